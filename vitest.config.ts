@@ -4,6 +4,7 @@ import { defineConfig } from 'vitest/config';
 
 /** A file belongs here when it takes more than a second and a half on an idle machine, or starts servers as processes. */
 const thorough = [
+  'test/**/*-process.test.ts',
   'test/integration/**/*.test.ts',
   'test/sim/**/*.test.ts',
   'test/raft/{slow-disks,upheaval,schedules/*}.test.ts',
@@ -13,7 +14,7 @@ const thorough = [
   'test/checkers/model-history.test.ts',
   'test/harness/{report/report,verdict/judge}.test.ts',
   'test/client/{discover/{forgotten,streams},provide/leaving}.test.ts',
-  'test/cli/{join-cluster,node-process,open-storage,proxy,recovery,refused-start,young-memory}.test.ts',
+  'test/cli/{join-cluster,open-storage,proxy,recovery,refused-start,young-memory}.test.ts',
   'test/conformance/{log,state}-store.test.ts',
   'test/damage/respool.test.ts',
   'test/{fuzz,golden}/*.test.ts',

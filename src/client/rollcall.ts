@@ -24,30 +24,15 @@ import {
 } from './discover/registered.ts';
 import { Service, type ServiceOptions } from './discover/service.ts';
 import { WatchStreams } from './discover/watch-streams.ts';
-import { type Logger, type Tell, teller } from './events.ts';
+import { type Logger, teller } from './events.ts';
 import type { RegistryLink } from './link.ts';
 import { isServiceName, namespaceName, serviceName } from './names.ts';
 import { checkOptions } from './option-names.ts';
 import { Outage } from './outage.ts';
-import { leaveOnSignal, randomHex } from './process.ts';
-import { advertisedHost } from './provide/advertised-host.ts';
-import { type Definition, statedInstance } from './provide/definition.ts';
-import { OwnInstance } from './provide/own-instance.ts';
-import { OwnInstances } from './provide/own-instances.ts';
-import { listening, type OtherServer } from './provide/server-end.ts';
+import type { OwnInstance } from './provide/own-instance.ts';
+import { Provider, type RegisterOptions } from './provide/provider.ts';
+import type { OtherServer } from './provide/server-end.ts';
 import { ClientError } from './client-error.ts';
-
-export interface RegisterOptions extends Definition {
-  /** Default: that of the client. */
-  readonly namespace?: string;
-  /** False: the program handles SIGTERM and SIGINT, and calls `leave`. Default: at the first signal everything leaves and the process ends. */
-  readonly signals?: boolean;
-  /** Closes the server when nobody calls any more, as in `() => app.close()`. Default: the server's own close, with `Connection: close` on the
-   * last answers. */
-  readonly close?: () => unknown;
-  /** Ends the wait for the registry. */
-  readonly signal?: AbortSignal;
-}
 
 export interface ExplainOptions extends AskOptions {
   /** Default: that of the client. */
@@ -65,7 +50,6 @@ interface Called {
   readonly caller: Caller;
 }
 
-const RETRY_MS = 1000;
 const SERVICE_OPTIONS = {
   namespace: true,
   tags: true,
@@ -75,46 +59,25 @@ const SERVICE_OPTIONS = {
   policy: true,
 } as const;
 const EXPLAIN_OPTIONS = { ...ASK_OPTIONS, namespace: true } as const;
-const REGISTER_OPTIONS = {
-  id: true,
-  host: true,
-  port: true,
-  check: true,
-  metadata: true,
-  tags: true,
-  version: true,
-  region: true,
-  zone: true,
-  weight: true,
-  ports: true,
-  status: true,
-  ttlMs: true,
-  namespace: true,
-  signals: true,
-  close: true,
-  signal: true,
-} as const;
 
 export class Rollcall {
   readonly #link: RegistryLink;
   readonly #namespace: string;
-  readonly #tell: Tell;
-  readonly #outage: Outage;
   readonly #streams: WatchStreams;
-  readonly #own: OwnInstances;
+  readonly #provider: Provider;
   readonly #services = new Map<string, Called>();
   readonly #closed = new AbortController();
 
   constructor({ link, namespace, logger }: ClientParts) {
     this.#link = link;
     this.#namespace = namespace;
-    this.#tell = teller(logger);
-    this.#outage = new Outage({
-      began: (reason) => this.#tell({ kind: 'outage', reason }),
-      over: () => this.#tell({ kind: 'outage-over' }),
+    const tell = teller(logger);
+    const outage = new Outage({
+      began: (reason) => tell({ kind: 'outage', reason }),
+      over: () => tell({ kind: 'outage-over' }),
     });
-    this.#streams = new WatchStreams(link, this.#outage, this.#tell);
-    this.#own = new OwnInstances(link, this.#outage, this.#tell, () => randomHex(16));
+    this.#streams = new WatchStreams(link, outage, tell);
+    this.#provider = new Provider({ link, namespace, outage, tell, closed: this.#closed.signal });
   }
 
   /** Follows a service from now on. The same arguments give the same object. */
@@ -210,31 +173,12 @@ export class Rollcall {
 
   /** Registers the server once it listens, and keeps it registered. Waits as long as the registry is away. Rejects with a TypeError where callers
    * could not reach the server, and with a ClientError where the registry refuses the registration. */
-  async register(
+  register(
     service: string,
     server: Server | OtherServer,
     options: RegisterOptions = {},
   ): Promise<OwnInstance> {
-    serviceName(service);
-    checkOptions(options, REGISTER_OPTIONS);
-    const { namespace = this.#namespace, signals = true, signal, close, ...definition } = options;
-    namespaceName(namespace);
-    const given = signal === undefined ? [] : [signal];
-    const stop = AbortSignal.any([this.#closed.signal, ...given]);
-    const { runtime } = this.#link;
-    const release = runtime.hold?.();
-    try {
-      const bound = await listening(server);
-      const host = definition.host ?? (await this.#hostOf(bound.host, stop));
-      const provided = { namespace, service, definition, bound: { host, port: bound.port } };
-      const held = await this.#own.register(statedInstance(provided, randomHex(4)), stop);
-      if (held === undefined) throw stop.reason;
-      const own = new OwnInstance({ own: this.#own, held, server, runtime, close });
-      if (signals) own.onLeft(leaveOnSignal(() => own.leave()));
-      return own;
-    } finally {
-      release?.();
-    }
+    return this.#provider.register(service, server, options);
   }
 
   /** Ends all that follows services, deregisters what is still registered, and ends the connection. Servers stay open. */
@@ -245,7 +189,7 @@ export class Rollcall {
     this.#streams.close();
     const release = this.#link.runtime.hold?.();
     try {
-      await this.#own.close();
+      await this.#provider.close();
     } finally {
       this.#link.close();
       release?.();
@@ -254,20 +198,5 @@ export class Rollcall {
 
   [Symbol.asyncDispose](): Promise<void> {
     return this.close();
-  }
-
-  async #hostOf(bound: string, stop: AbortSignal): Promise<string> {
-    for (;;) {
-      try {
-        const host = await advertisedHost(bound, this.#link);
-        this.#outage.over(this);
-        return host;
-      } catch (error) {
-        if (!(error instanceof ClientError) || error.fate === 'final') throw error;
-        this.#outage.began(this, error.message);
-        await this.#link.runtime.sleep(RETRY_MS, stop);
-        stop.throwIfAborted();
-      }
-    }
   }
 }
