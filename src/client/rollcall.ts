@@ -5,7 +5,7 @@ import type { ClientOptions } from '@grpc/grpc-js';
 import { Caller } from './call/caller.ts';
 import { ServiceAgent } from './call/http-agent.ts';
 import { ServiceChannel } from './call/service-channel.ts';
-import type { Picked } from './choose/picked.ts';
+import { parseAffinity } from './choose/affinity.ts';
 import { policyName } from './choose/policies.ts';
 import { ASK_OPTIONS, type AskOptions } from './discover/ask.ts';
 import { type Explanation, explanationOf } from './discover/explanation.ts';
@@ -57,6 +57,7 @@ const SERVICE_OPTIONS = {
   zone: true,
   protocol: true,
   policy: true,
+  affinity: true,
 } as const;
 const EXPLAIN_OPTIONS = { ...ASK_OPTIONS, namespace: true } as const;
 
@@ -118,12 +119,10 @@ export class Rollcall {
 
   /** For everything on node:http: `http://payment/…` goes to an instance of payment. Hosts with a dot, addresses and localhost are left alone. */
   httpAgent(options: AgentOptions & ServiceOptions = {}): ServiceAgent {
-    const pickFor = (host: string): ((signal: AbortSignal) => Promise<Picked>) | undefined => {
-      if (!isServiceName(host) || host === 'localhost') return undefined;
-      const { caller } = this.#called(host, options);
-      return (signal) => caller.first(signal);
-    };
-    return new ServiceAgent({ ...options, pickFor });
+    parseAffinity(options.affinity);
+    const callerFor = (host: string): Caller | undefined =>
+      isServiceName(host) && host !== 'localhost' ? this.#called(host, options).caller : undefined;
+    return new ServiceAgent({ ...options, callerFor });
   }
 
   /** For a client of grpc-js: `new PaymentClient('rollcall:///payment', credentials, rollcall.grpc())`. Each call goes to an instance. */
@@ -137,8 +136,7 @@ export class Rollcall {
           service,
           credentials,
           options: channelOptions,
-          picker: caller.picker,
-          first: (signal) => caller.first(signal),
+          caller,
           hold: () => this.#link.runtime.hold?.(),
         });
       },
@@ -158,13 +156,14 @@ export class Rollcall {
     this.#closed.signal.throwIfAborted();
     const { namespace = this.#namespace, tags = [], port, zone, protocol = 'http' } = options;
     const policy = policyName(options.policy ?? 'balanced');
-    const key = JSON.stringify([namespace, name, tags, port, zone, protocol, policy]);
+    const affinity = parseAffinity(options.affinity);
+    const key = JSON.stringify([namespace, name, tags, port, zone, protocol, policy, affinity]);
     const known = this.#services.get(key);
     if (known !== undefined) return known;
     const followed = this.#streams.service(namespaceName(namespace), serviceName(name));
     const { runtime } = this.#link;
     const view = new FilteredView(followed, { tags, port }, runtime);
-    const caller = new Caller({ view, runtime, policy, zone, protocol });
+    const caller = new Caller({ view, runtime, policy, affinity, zone, protocol });
     const parts = { view, caller, link: this.#link, tags, closed: this.#closed.signal };
     const called = { service: new Service(parts), caller };
     this.#services.set(key, called);

@@ -23,7 +23,7 @@ export type {
   ServicesOptions,
   ServiceSummary,
 } from './discover/registered.ts';
-export type { Service, ServiceOptions } from './discover/service.ts';
+export type { PickOptions, Service, ServiceOptions } from './discover/service.ts';
 export type { Freshness, ReadyOptions } from './discover/service-view.ts';
 export type { ClientEvent, Logger } from './events.ts';
 export { fixed, type FixedInstance } from './fixed.ts';
@@ -33,6 +33,7 @@ export type { OtherServer } from './provide/server-end.ts';
 export type { RegisterOptions } from './provide/provider.ts';
 export type { ExplainOptions, Rollcall } from './rollcall.ts';
 export type { CallEvent } from './call/watched-call.ts';
+export type { Affinity } from './choose/affinity.ts';
 export type { Picked } from './choose/picked.ts';
 export type { PolicyName } from './choose/policies.ts';
 export { ClientError } from './client-error.ts';

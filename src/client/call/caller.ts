@@ -1,4 +1,5 @@
 // One program calling one service: whom it chooses, what it has learnt of them, and how often it may repeat.
+import { type Affinity, affinityKey, type HeaderLookup } from '../choose/affinity.ts';
 import { Picker } from '../choose/picker.ts';
 import type { Picked } from '../choose/picked.ts';
 import type { PolicyName } from '../choose/policies.ts';
@@ -8,13 +9,14 @@ import { NoInstanceError } from '../no-instance-error.ts';
 import type { ClientRuntime } from '../runtime.ts';
 import { reasonOf } from './own-reasons.ts';
 import { RetryBudget } from './retry-budget.ts';
-import { serviceFetch } from './service-fetch.ts';
+import { headersOf, serviceFetch } from './service-fetch.ts';
 import { Tries } from './tries.ts';
 
 export interface CallerParts {
   readonly view: ServiceView;
   readonly runtime: ClientRuntime;
   readonly policy: PolicyName;
+  readonly affinity: Affinity | undefined;
   readonly zone: string | undefined;
   readonly protocol: 'http' | 'https';
 }
@@ -52,19 +54,30 @@ export class Caller {
     return this.#parts.view.ready(options);
   }
 
+  /** Whether requests are routed by an affinity key. */
+  get hasAffinity(): boolean {
+    return this.#parts.affinity !== undefined;
+  }
+
+  /** The affinity key of a request with these headers, if it has one. */
+  keyOf(header: HeaderLookup): string | undefined {
+    const { affinity } = this.#parts;
+    return affinity === undefined ? undefined : affinityKey(affinity, header);
+  }
+
   /** Throws NoInstanceError. */
-  pick(): Picked {
-    const picked = this.picker.pick();
+  pick(key?: string): Picked {
+    const picked = this.picker.pick(undefined, key);
     if (picked !== undefined) return picked;
     throw new NoInstanceError(this.#parts.view.name, this.explain());
   }
 
   /** Like `pick`, but the first word of the registry is waited for. */
-  async first(signal?: AbortSignal): Promise<Picked> {
-    const picked = this.picker.pick();
+  async first(signal?: AbortSignal, key?: string): Promise<Picked> {
+    const picked = this.picker.pick(undefined, key);
     if (picked !== undefined) return picked;
     const { view, runtime } = this.#parts;
-    if (view.freshness.revision !== '') return this.pick();
+    if (view.freshness.revision !== '') return this.pick(key);
     const stop = new AbortController();
     const given = signal === undefined ? [] : [signal];
     const late = runtime.sleep(FIRST_WORD_MS, stop.signal);
@@ -77,25 +90,25 @@ export class Caller {
     } finally {
       stop.abort();
     }
-    return this.pick();
+    return this.pick(key);
   }
 
   /** For one request. `mostUnsent`: of further instances for what never reached one. */
-  tries(mostUnsent?: number): Tries {
+  tries(mostUnsent?: number, key?: string): Tries {
     const { picker } = this;
     const now = (): number => this.#parts.runtime.now();
-    const parts = { picker, budget: this.#budget, now };
-    return new Tries(mostUnsent === undefined ? parts : { ...parts, mostUnsent });
+    return new Tries({ picker, budget: this.#budget, now, mostUnsent, key });
   }
 
   fetch(input: string | URL | Request, init?: RequestInit): Promise<Response> {
     const { view, protocol, runtime } = this.#parts;
+    const key = this.keyOf((name) => headersOf(input, init).get(name) ?? undefined);
     const parts = {
       name: view.name,
       protocol,
-      tries: this.tries(),
+      tries: this.tries(undefined, key),
       now: () => runtime.now(),
-      first: (signal: AbortSignal | undefined) => this.first(signal),
+      first: (signal: AbortSignal | undefined) => this.first(signal, key),
     };
     return serviceFetch(parts, input, init);
   }

@@ -4,6 +4,7 @@ import { errorMonitor } from 'node:events';
 import { Agent, type AgentOptions, ClientRequest, type IncomingMessage } from 'node:http';
 import type { Socket } from 'node:net';
 import type { Picked } from '../choose/picked.ts';
+import type { Caller } from './caller.ts';
 import { isTimeout } from './end-by-time.ts';
 
 interface Target {
@@ -23,25 +24,22 @@ const onSocket = Reflect.get(ClientRequest.prototype, 'onSocket') as OnSocket;
 
 const FIRST_FAILURE = 500;
 
-/** Waits for the first word of the registry, until the signal is aborted. */
-type PickOne = (signal: AbortSignal) => Promise<Picked>;
-
 export interface ServiceAgentOptions extends AgentOptions {
-  /** An instance of the service that a host name means. Absent: the host is none of a service, and is connected to as it stands. */
-  readonly pickFor: (host: string) => PickOne | undefined;
+  /** The caller of the service with this name; undefined for an ordinary host. */
+  readonly callerFor: (host: string) => Caller | undefined;
 }
 
 export class ServiceAgent extends Agent {
-  readonly #pickFor: ServiceAgentOptions['pickFor'];
+  readonly #callerFor: ServiceAgentOptions['callerFor'];
 
-  constructor({ pickFor, ...options }: ServiceAgentOptions) {
+  constructor({ callerFor, ...options }: ServiceAgentOptions) {
     super({ keepAlive: true, ...options });
-    this.#pickFor = pickFor;
+    this.#callerFor = callerFor;
   }
 
   addRequest(request: ClientRequest, target: Target): void {
-    const pick = this.#pickFor(target.host ?? '');
-    if (pick === undefined) return addRequest.call(this, request, target);
+    const caller = this.#callerFor(target.host ?? '');
+    if (caller === undefined) return addRequest.call(this, request, target);
     const connect = (picked: Picked): void => {
       if (request.destroyed) {
         picked.cancel();
@@ -52,21 +50,24 @@ export class ServiceAgent extends Agent {
       const { host, port } = picked;
       addRequest.call(this, request, { ...target, host, port });
     };
-    untilDestroyed(request, pick)
+    untilDestroyed(request, caller)
       .then(connect)
       .catch((error: unknown) => end(request, error));
   }
 }
 
 /** Before it has a socket, a request tells nobody that it was destroyed. */
-async function untilDestroyed(request: ClientRequest, pick: PickOne): Promise<Picked> {
+async function untilDestroyed(request: ClientRequest, caller: Caller): Promise<Picked> {
   const stop = new AbortController();
   request.destroy = (error) => {
     stop.abort();
     return destroy.call(request, error);
   };
   try {
-    return await pick(stop.signal);
+    // Headers may still be set after `http.request` has returned.
+    if (caller.hasAffinity) await Promise.resolve();
+    const key = caller.keyOf((name) => [request.getHeader(name) ?? []].flat().join('; '));
+    return await caller.first(stop.signal, key);
   } finally {
     Reflect.deleteProperty(request, 'destroy');
   }

@@ -7,8 +7,8 @@ export type ChannelCall = ReturnType<ChannelInterface['createCall']>;
 type Listener = Parameters<ChannelCall['start']>[1];
 
 export interface PendingCallParts {
-  /** The wait ends with the signal. */
-  readonly pick: (signal: AbortSignal) => Promise<Picked>;
+  /** Called when the call starts. The signal cancels the wait. */
+  readonly pick: (signal: AbortSignal, metadata: Metadata) => Promise<Picked>;
   readonly begin: (picked: Picked) => ChannelCall;
   readonly deadline: Date | number;
   /** Of the channel. Its reason is told. */
@@ -29,8 +29,11 @@ export class PendingCall implements ChannelCall {
   readonly #timer: NodeJS.Timeout | undefined;
 
   readonly #release: () => void;
+  readonly #parts: PendingCallParts;
 
-  constructor({ pick, begin, deadline, closed, release }: PendingCallParts) {
+  constructor(parts: PendingCallParts) {
+    const { deadline, closed, release } = parts;
+    this.#parts = parts;
     const close = (): void => this.#endWith(status.UNAVAILABLE, (closed.reason as Error).message);
     closed.addEventListener('abort', close);
     this.#release = () => {
@@ -42,18 +45,19 @@ export class PendingCall implements ChannelCall {
       const late = (): void => this.#endWith(status.DEADLINE_EXCEEDED, 'Deadline exceeded');
       this.#timer = setTimeout(late, leftMs).unref();
     }
-    pick(this.#waiting.signal)
+  }
+
+  start(...[metadata, listener]: Parameters<ChannelCall['start']>): void {
+    this.#listener = listener;
+    if (this.#end !== undefined) return this.#tellEnd(this.#end);
+    this.#say((call) => call.start(metadata, listener));
+    const { pick, begin } = this.#parts;
+    pick(this.#waiting.signal, metadata)
       .then((picked) => {
         if (this.#end === undefined) this.#goOn(begin(picked));
         else picked.cancel();
       })
       .catch((error: unknown) => this.#endWith(status.UNAVAILABLE, (error as Error).message));
-  }
-
-  start(...[metadata, listener]: Parameters<ChannelCall['start']>): void {
-    this.#listener = listener;
-    if (this.#end === undefined) this.#say((call) => call.start(metadata, listener));
-    else this.#tellEnd(this.#end);
   }
 
   cancelWithStatus(code: status, details: string): void {

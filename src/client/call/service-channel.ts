@@ -1,5 +1,6 @@
 // A gRPC channel that chooses an instance for each call. grpc-js has no stable interface for policies, but takes a channel of the
 // program's own: this one has a real channel for each instance.
+import { setMaxListeners } from 'node:events';
 import {
   Channel,
   type ChannelCredentials,
@@ -12,8 +13,8 @@ import {
 import { formatAddress } from '../../lib/address.ts';
 import { keyOf } from '../choose/endpoint.ts';
 import type { Picked } from '../choose/picked.ts';
-import type { Picker } from '../choose/picker.ts';
 import type { Instance } from '../discover/instance.ts';
+import type { Caller } from './caller.ts';
 import { type ChannelCall, PendingCall } from './pending-call.ts';
 
 type CallArguments = Parameters<ChannelInterface['createCall']>;
@@ -24,9 +25,7 @@ export interface ServiceChannelParts {
   readonly service: string;
   readonly credentials: ChannelCredentials;
   readonly options: ChannelOptions;
-  readonly picker: Picker;
-  /** Waits for the first word of the registry, and throws where nobody can take the call. */
-  readonly first: (signal: AbortSignal) => Promise<Picked>;
+  readonly caller: Caller;
   /** Keeps the process alive until the result is called. */
   readonly hold: () => (() => void) | undefined;
 }
@@ -66,14 +65,22 @@ export class ServiceChannel implements ChannelInterface {
 
   constructor(parts: ServiceChannelParts) {
     this.#parts = parts;
+    // Every pending call listens for it.
+    setMaxListeners(0, this.#closed.signal);
   }
 
   createCall(...args: CallArguments): ChannelCall {
     if (this.#closed.signal.aborted) throw new Error('Channel has been shut down');
-    const { ready } = this.#look();
+    const { caller } = this.#parts;
+    // An affinity key is in the metadata, which is not known until the call starts.
+    const ready = caller.hasAffinity ? undefined : this.#look().ready;
     if (ready !== undefined) return this.#callTo(ready, args);
     return new PendingCall({
-      pick: (signal) => this.#firstReady(signal),
+      pick: (signal, metadata) =>
+        this.#firstReady(
+          signal,
+          caller.keyOf((name) => metadata.get(name).join('; ')),
+        ),
       begin: (late) => this.#callTo(late, args),
       deadline: args[1],
       closed: this.#closed.signal,
@@ -96,7 +103,7 @@ export class ServiceChannel implements ChannelInterface {
     if (this.#closed.signal.aborted) return connectivityState.SHUTDOWN;
     this.#mustConnect ||= tryToConnect;
     if (this.#mustConnect)
-      for (const instance of this.#parts.picker.instances) this.#lineTo(instance);
+      for (const instance of this.#parts.caller.picker.instances) this.#lineTo(instance);
     const states = [...this.#lines.values()].map(({ channel }) =>
       channel.getConnectivityState(tryToConnect),
     );
@@ -128,11 +135,11 @@ export class ServiceChannel implements ChannelInterface {
   }
 
   /** An instance that is connected, while there is one: a call waits for no handshake, and none fails because a server has gone. */
-  #look(): Look {
+  #look(key?: string): Look {
     const tried = new Set<string>();
     const connecting: Connecting[] = [];
     for (;;) {
-      const picked = this.#parts.picker.pick(tried);
+      const picked = this.#parts.caller.picker.pick(tried, key);
       if (picked === undefined) return { ready: undefined, connecting };
       tried.add(keyOf(picked.instance));
       const { channel } = this.#lineTo(picked.instance);
@@ -144,15 +151,17 @@ export class ServiceChannel implements ChannelInterface {
       } else {
         picked.cancel();
         connecting.push({ channel, state });
+        // A call with an affinity key waits for its own instance.
+        if (key !== undefined) return { ready: undefined, connecting };
       }
     }
   }
 
   /** The first that is connected; where none can be, any of them, whose channel says why. */
-  async #firstReady(signal: AbortSignal): Promise<Picked> {
+  async #firstReady(signal: AbortSignal, key: string | undefined): Promise<Picked> {
     for (;;) {
-      const any = await this.#parts.first(signal);
-      const { ready, connecting } = this.#look();
+      const any = await this.#parts.caller.first(signal, key);
+      const { ready, connecting } = this.#look(key);
       if (ready === undefined && connecting.length === 0) return any;
       any.cancel();
       if (ready !== undefined) return ready;
@@ -201,7 +210,7 @@ export class ServiceChannel implements ChannelInterface {
 
   /** Ends the connections to instances that have left, once their last call is over. */
   #tidy(): void {
-    const { instances } = this.#parts.picker;
+    const { instances } = this.#parts.caller.picker;
     if (this.#lines.size <= instances.length) return;
     const present = new Set(instances.map(formatAddress));
     for (const [address, { channel, calls }] of this.#lines) {

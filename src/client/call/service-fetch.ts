@@ -83,12 +83,16 @@ function targetOf(input: string | URL | Request, origin: string): string | URL |
 const methodOf = (input: string | URL | Request, init: RequestInit): string =>
   (init.method ?? (input instanceof Request ? input.method : 'GET')).toUpperCase();
 
+/** The headers that `fetch(input, init)` sends. */
+export const headersOf = (input: string | URL | Request, init?: RequestInit): Headers =>
+  new Headers(init?.headers ?? (input instanceof Request ? input.headers : undefined));
+
 /** Twice is as good as once, and the body is there a second time. */
 function isSafeTwice(method: string, input: string | URL | Request, init: RequestInit): boolean {
   const from = input instanceof Request ? input : undefined;
   const body = init.body ?? from?.body ?? undefined;
   if (body !== undefined && !isWhole(body)) return false;
-  return isRepeatable(method, new Headers(init.headers ?? from?.headers).has('idempotency-key'));
+  return isRepeatable(method, headersOf(input, init).has('idempotency-key'));
 }
 
 const isWhole = (body: unknown): boolean =>

@@ -9,7 +9,9 @@ export interface TriesParts {
   readonly budget: RetryBudget;
   readonly now: () => number;
   /** Further instances for what never reached one. Default 2. */
-  readonly mostUnsent?: number;
+  readonly mostUnsent?: number | undefined;
+  /** The affinity key of the request. */
+  readonly key?: string | undefined;
 }
 
 const MOST_REPETITIONS = 2;
@@ -41,9 +43,9 @@ export class Tries {
 
   /** What was never sent has been no work for anybody, and is none of what the budget limits. Undefined where it has to end. */
   another(wasSent: boolean): Picked | undefined {
-    const { picker, budget, now, mostUnsent = MOST_REPETITIONS } = this.#parts;
+    const { picker, budget, now, key, mostUnsent = MOST_REPETITIONS } = this.#parts;
     if (this.#tried.size > (wasSent ? MOST_REPETITIONS : mostUnsent)) return undefined;
-    const picked = picker.pick(this.#tried);
+    const picked = picker.pick(this.#tried, key);
     if (picked === undefined) return undefined;
     if (!wasSent || budget.take(now())) return this.note(picked);
     picked.cancel();

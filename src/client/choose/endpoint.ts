@@ -1,4 +1,5 @@
 // What one caller has learnt of one instance: how quickly it answers, whether it fails, and how many requests it has right now.
+import { hashText } from '../../lib/text-hash.ts';
 import type { Instance } from '../discover/instance.ts';
 import { Breaker } from './breaker.ts';
 import { Latency } from './latency.ts';
@@ -16,6 +17,8 @@ export class Endpoint {
   /** As the registry describes it now. */
   instance: Instance;
   inFlight = 0;
+  /** Hash of host and port, for session affinity. */
+  readonly addressHash: number;
   readonly latency: Latency;
   breaker = new Breaker();
   readonly #sinceMs: number;
@@ -28,6 +31,7 @@ export class Endpoint {
   /** `sinceMs`: when it joined those that were there; -Infinity for one that was there first. */
   constructor(instance: Instance, sinceMs: number, latency: Latency) {
     this.instance = instance;
+    this.addressHash = hashText(`${instance.host} ${instance.port}`);
     this.#sinceMs = sinceMs;
     this.latency = latency;
   }

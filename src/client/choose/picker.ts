@@ -4,6 +4,7 @@ import { breakerWhy, type LeftOut } from '../call/own-reasons.ts';
 import type { Instance } from '../discover/instance.ts';
 import type { ServiceView } from '../discover/service-view.ts';
 import type { ClientRuntime } from '../runtime.ts';
+import { endpointFor } from './affinity.ts';
 import { Endpoint, keyOf } from './endpoint.ts';
 import { Latency } from './latency.ts';
 import { type Failure, Picked } from './picked.ts';
@@ -47,11 +48,14 @@ export class Picker {
     });
   }
 
-  /** Undefined where nobody is left that was not tried. `tried` has their keys: the registry may describe an instance anew at any time. */
-  pick(tried?: ReadonlySet<string>): Picked | undefined {
+  /**
+   * Picks an instance whose `keyOf` is not in `tried`; undefined if there is none. With an
+   * affinity `key`, consistent hashing replaces the policy and the zone preference.
+   */
+  pick(tried?: ReadonlySet<string>, key?: string): Picked | undefined {
     const { runtime } = this.#parts;
     const nowMs = runtime.now();
-    const endpoint = this.#choose(nowMs, tried);
+    const endpoint = this.#choose(nowMs, tried, key);
     return endpoint === undefined ? undefined : new Picked(endpoint, this.#listener, nowMs);
   }
 
@@ -97,12 +101,19 @@ export class Picker {
     return open;
   }
 
-  #choose(nowMs: number, tried: ReadonlySet<string> | undefined): Endpoint | undefined {
+  #choose(
+    nowMs: number,
+    tried: ReadonlySet<string> | undefined,
+    key: string | undefined,
+  ): Endpoint | undefined {
     const { near, nearPart, far, all } = this.#zoned;
     const random = this.#random;
     const isUntried = ({ instance }: Endpoint): boolean =>
       tried === undefined || !tried.has(keyOf(instance));
     const isWell = (one: Endpoint): boolean => one.breaker.admits(nowMs) && isUntried(one);
+    if (key !== undefined) {
+      return endpointFor(key, all.endpoints, isWell) ?? endpointFor(key, all.endpoints, isUntried);
+    }
     const isReady = (one: Endpoint): boolean => {
       const warmth = one.warmth(nowMs);
       return warmth === 1 || random() < warmth;

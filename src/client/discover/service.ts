@@ -1,8 +1,10 @@
 // A service as programs use it.
 import type { Caller } from '../call/caller.ts';
+import type { Affinity } from '../choose/affinity.ts';
 import type { Picked } from '../choose/picked.ts';
 import type { PolicyName } from '../choose/policies.ts';
 import type { RegistryLink } from '../link.ts';
+import { checkOptions } from '../option-names.ts';
 import { changesOf, type ChangesOptions, type ServiceChange } from './changes.ts';
 import type { AskOptions } from './ask.ts';
 import { type Explanation, explanationOf } from './explanation.ts';
@@ -18,10 +20,20 @@ export interface ServiceOptions {
   readonly port?: string;
   /** Who gets the next request. Default: `balanced`, the quicker and less busy one of two at random. */
   readonly policy?: PolicyName;
+  /**
+   * Session affinity by consistent hashing of the calling host's name (`'source'`), a request
+   * header or a cookie. Requests without that header or cookie follow `policy`.
+   */
+  readonly affinity?: Affinity;
   /** The caller's own: instances there are preferred while they can carry their part. */
   readonly zone?: string;
   /** Of `fetch`. Default: `http`. */
   readonly protocol?: 'http' | 'https';
+}
+
+export interface PickOptions {
+  /** Affinity key: picks with the same key get the same instance while it is available. */
+  readonly key?: string;
 }
 
 export interface ServiceParts {
@@ -75,8 +87,12 @@ export class Service {
 
   /** An instance for one request of any protocol: `using it = payment.pick()`, and `it.fail(error)` where it could not be used. Throws
    * NoInstanceError where nobody gets traffic. */
-  pick(): Picked {
-    return this.#parts.caller.pick();
+  pick(options: PickOptions = {}): Picked {
+    checkOptions(options, { key: true });
+    const { caller } = this.#parts;
+    const { key = caller.keyOf(() => undefined) } = options;
+    if (key !== undefined && typeof key !== 'string') throw new TypeError('key: must be a string');
+    return caller.pick(key);
   }
 
   /** The built-in fetch, sent to an instance: `payment.fetch('/charge')`. What never reached one goes to another one; what did only where twice is as

@@ -3,6 +3,7 @@ import {
   type ClientUnaryCall,
   credentials,
   makeGenericClientConstructor,
+  Metadata,
   Server,
   ServerCredentials,
   type ServiceDefinition,
@@ -137,4 +138,26 @@ describe('a gRPC client', () => {
       close();
     });
   });
+});
+
+test('calls with the same affinity header go to the same instance', async () => {
+  await using one = await echo('one');
+  await using other = await echo('other');
+  await using client = fixed({ echo: [one, other].map(({ host, port }) => `${host}:${port}`) });
+  const options = client.grpc({ affinity: { header: 'X-User' } });
+  const stub = new EchoClient('rollcall:///echo', credentials.createInsecure(), options);
+  const ask = (user: number): Promise<string> =>
+    new Promise((resolve, reject) => {
+      const metadata = new Metadata();
+      metadata.set('x-user', String(user));
+      stub['ask']?.('?', metadata, (error: ServiceError | null, value: string) =>
+        error === null ? resolve(value) : reject(error),
+      );
+    });
+  const round = (): Promise<string[]> =>
+    Promise.all(Array.from({ length: 40 }, (_, at) => ask(at)));
+  const first = await round();
+  expect(new Set(first)).toEqual(new Set(['one', 'other']));
+  expect(await round()).toEqual(first);
+  stub.close();
 });
