@@ -48,7 +48,7 @@ export function endpointFor(
   let bestScore = Number.NEGATIVE_INFINITY;
   for (const endpoint of endpoints) {
     const uniform = (mix(keyHash ^ endpoint.addressHash) + 0.5) / 2 ** 32;
-    const score = Math.log(uniform) / Math.max(1, endpoint.instance.weight);
+    const score = Math.log(uniform) / endpoint.weight;
     if (score <= bestScore || !mayUse(endpoint)) continue;
     best = endpoint;
     bestScore = score;

@@ -7,8 +7,8 @@ import { Latency } from './latency.ts';
 /** New instances are cold: their share grows over this time, from a tenth. */
 const RAMP_MS = 10_000;
 const FIRST_SHARE = 0.1;
-/** An instance that keeps requests waiting costs as much as one that fails, and no more: some answer late by design. */
-const MOST_SILENCE_MS = 1000;
+/** How long a failed request counts against an instance. */
+const PENALTY_MS = 5000;
 
 /** What is learnt belongs to an id at its address, however the registry describes it. */
 export const keyOf = ({ id, host, port }: Instance): string => `${id} ${host} ${port}`;
@@ -19,21 +19,23 @@ export class Endpoint {
   inFlight = 0;
   /** Hash of host and port, for session affinity. */
   readonly addressHash: number;
-  readonly latency: Latency;
+  readonly latency = new Latency();
+  /** Requests that it is owed by its weight; negative if it has had more than its share. */
+  credit = 0;
   breaker = new Breaker();
   readonly #sinceMs: number;
   /** Requests that it has not begun to answer. */
   #waiting = 0;
   /** They have heard nothing of it since. */
   #silentSinceMs = 0;
+  #failedAtMs = Number.NEGATIVE_INFINITY;
   #whenNoneWaits: (() => void)[] = [];
 
   /** `sinceMs`: when it joined those that were there; -Infinity for one that was there first. */
-  constructor(instance: Instance, sinceMs: number, latency: Latency) {
+  constructor(instance: Instance, sinceMs: number) {
     this.instance = instance;
     this.addressHash = hashText(`${instance.host} ${instance.port}`);
     this.#sinceMs = sinceMs;
-    this.latency = latency;
   }
 
   /** The registry describes it anew. Another process has failed nobody yet. */
@@ -62,16 +64,26 @@ export class Endpoint {
     });
   }
 
-  /** Time that one more request is expected to take, beside that of others. */
-  cost(nowMs: number): number {
-    const silentMs =
-      this.#waiting === 0 ? 0 : Math.min(nowMs - this.#silentSinceMs, MOST_SILENCE_MS);
-    return Math.max(this.latency.averageMs(nowMs), silentMs) * this.load;
+  failed(nowMs: number): void {
+    this.#failedAtMs = nowMs;
   }
 
-  /** Requests for its weight, the next one included. */
-  get load(): number {
-    return (this.inFlight + 1) / Math.max(1, this.instance.weight);
+  hasFailedRecently(nowMs: number): boolean {
+    return nowMs < this.#failedAtMs + PENALTY_MS;
+  }
+
+  /** Whether a request is waiting for the start of its response. */
+  get isWaiting(): boolean {
+    return this.#waiting > 0;
+  }
+
+  /** For how long it has left several requests waiting. One alone may just be a long request. */
+  stalledMs(nowMs: number): number {
+    return this.#waiting > 1 ? nowMs - this.#silentSinceMs : 0;
+  }
+
+  get weight(): number {
+    return Math.max(1, this.instance.weight);
   }
 
   /** The part of its share that it gets already, up to 1. */

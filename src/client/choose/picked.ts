@@ -59,7 +59,7 @@ export class Picked implements Disposable {
   answered(): void {
     if (!this.#isWaiting) return;
     const nowMs = this.#listener.now();
-    this.#endpoint.latency.answered(nowMs - this.#startedAtMs, nowMs);
+    this.#endpoint.latency.record(nowMs - this.#startedAtMs);
     this.#succeed(nowMs);
   }
 

@@ -6,7 +6,6 @@ import type { ServiceView } from '../discover/service-view.ts';
 import type { ClientRuntime } from '../runtime.ts';
 import { endpointFor } from './affinity.ts';
 import { Endpoint, keyOf } from './endpoint.ts';
-import { Latency } from './latency.ts';
 import { type Failure, Picked } from './picked.ts';
 import { type Moment, type Policy, type PolicyName, policyOf } from './policies.ts';
 import type { Shares } from './shares.ts';
@@ -24,8 +23,6 @@ export interface PickerParts {
 const DRAWS = 4;
 /** What has had no answer for so long has arrived, and is merely slow: the server lets it finish. */
 const LONGEST_WAY_MS = 5000;
-/** Before anybody has answered. */
-const GUESS_MS = 1;
 
 export class Picker {
   readonly #parts: PickerParts;
@@ -81,7 +78,7 @@ export class Picker {
     now: (): number => this.#parts.runtime.now(),
     failed: (endpoint: Endpoint, { refused, wasProbe }: Failure): void => {
       const nowMs = this.#parts.runtime.now();
-      endpoint.latency.failed(nowMs);
+      endpoint.failed(nowMs);
       if (endpoint.instance.probation) this.#parts.view.failed(endpoint.instance);
       const { breaker } = endpoint;
       const isReason = breaker.failed(nowMs);
@@ -141,23 +138,18 @@ export class Picker {
     const nowMs = this.#parts.runtime.now();
     const before = this.#endpoints;
     const sinceMs = before.size === 0 ? Number.NEGATIVE_INFINITY : nowMs;
-    const averageMs = this.#averageMs(nowMs);
     this.#endpoints = new Map();
     for (const instance of instances) {
       const key = keyOf(instance);
       const known = before.get(key);
       known?.update(instance);
-      const latency = new Latency(averageMs, nowMs);
-      this.#endpoints.set(key, known ?? new Endpoint(instance, sinceMs, latency));
+      this.#endpoints.set(key, known ?? new Endpoint(instance, sinceMs));
+    }
+    // Credits only balance among a fixed set of endpoints.
+    if ([...before.keys()].some((key) => !this.#endpoints.has(key))) {
+      for (const endpoint of this.#endpoints.values()) endpoint.credit = 0;
     }
     return zoned([...this.#endpoints.values()], this.#parts.zone);
-  }
-
-  /** What a new instance is taken to need. */
-  #averageMs(nowMs: number): number {
-    let sum = 0;
-    for (const { latency } of this.#endpoints.values()) sum += latency.averageMs(nowMs);
-    return sum === 0 ? GUESS_MS : sum / this.#endpoints.size;
   }
 }
 

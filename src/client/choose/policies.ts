@@ -1,8 +1,8 @@
-// Who gets the next request. A policy proposes; an endpoint that may not be used is passed over, and the policy is asked again.
+// Load-balancing policies. Each gives equally fast instances the shares that their weights state.
 import type { Endpoint } from './endpoint.ts';
 import type { Shares } from './shares.ts';
 
-/** `balanced`: the one of two at random that is expected to answer sooner. */
+/** `balanced`: weighted random choice that avoids slow, overloaded and failing instances. */
 export type PolicyName = 'balanced' | 'round-robin' | 'least-connections' | 'random';
 
 export interface Moment {
@@ -19,7 +19,7 @@ export type Policy = (shares: Shares, moment: Moment) => Endpoint | undefined;
 const POLICIES: Readonly<Record<PolicyName, () => Policy>> = {
   balanced: () => balanced,
   'round-robin': roundRobin,
-  'least-connections': leastConnections,
+  'least-connections': () => leastConnections,
   random: () => random,
 };
 
@@ -41,13 +41,58 @@ function random(shares: Shares, moment: Moment): Endpoint | undefined {
   return mayUse ? endpoint : undefined;
 }
 
-function balanced(shares: Shares, moment: Moment): Endpoint | undefined {
-  const one = drawn(shares, moment, undefined);
-  // Two that may be used: one beside another that may not would be chosen however slow it is.
-  const other = one === undefined ? undefined : drawn(shares, moment, one);
-  if (one === undefined || other === undefined) return one;
-  return lighter(one, other, moment, (endpoint) => endpoint.cost(moment.nowMs));
+/** Bounds the requests that an instance makes up for after it was passed over. */
+const MAX_CREDIT = 256;
+/** An instance is passed over if it is worse than another by this factor. */
+const TOLERANCE = 2;
+
+/** Returns the credit granted, which the chosen endpoint pays: the credits of all sum to zero. */
+function addCredit(endpoint: Endpoint, requests: number): number {
+  const granted = Math.min(requests, MAX_CREDIT - endpoint.credit);
+  endpoint.credit += granted;
+  return granted;
 }
+
+/**
+ * Power of two choices, where the first draw wins unless it is clearly worse. Noise makes healthy
+ * instances look worse now and then, so a diverted request is a credit that is repaid later.
+ */
+function balanced(shares: Shares, moment: Moment): Endpoint | undefined {
+  const first = drawn(shares, moment, undefined);
+  const second = first === undefined ? undefined : drawn(shares, moment, first);
+  if (first === undefined || second === undefined) return first;
+  const isDiverted =
+    isWorse(first, second, moment) ||
+    (second.credit > first.credit + 1 && !isWorse(second, first, moment));
+  if (!isDiverted) return afterSlowStart(first, second, moment);
+  second.credit -= addCredit(first, 1);
+  return second;
+}
+
+/** An instance in slow start leaves some of its requests to `other`, unless that one is worse. */
+const afterSlowStart = (chosen: Endpoint, other: Endpoint, moment: Moment): Endpoint =>
+  moment.isReady(chosen) || isWorse(other, chosen, moment) ? chosen : other;
+
+function isWorse(one: Endpoint, other: Endpoint, { nowMs, random: draw }: Moment): boolean {
+  const hasFailed = one.hasFailedRecently(nowMs);
+  if (hasFailed !== other.hasFailedRecently(nowMs)) return hasFailed;
+  const { floorMs, averageMs = 0 } = one.latency;
+  const weightRatio = one.weight / other.weight;
+  const loadRatio = (one.inFlight + 1) / (other.inFlight + 1);
+  // Counts the other's queue in time, so that load does not push requests to a slow instance.
+  const otherSlowdown = Math.max(1, timeMs(other, nowMs) / (averageMs || Number.POSITIVE_INFINITY));
+  if (one.inFlight > 1 && loadRatio > TOLERANCE * weightRatio * otherSlowdown) return true;
+  // More weight means a longer queue, which explains that much more latency.
+  const queueing = Math.max(1, Math.min(weightRatio, loadRatio));
+  const otherMs = Math.max(other.latency.averageMs ?? averageMs, other.stalledMs(nowMs));
+  const limitMs = TOLERANCE * Math.max(queueing, 1 / loadRatio) * otherMs;
+  if (limitMs > 0 && one.stalledMs(nowMs) > limitMs) return true;
+  // Only a request shows that a slow instance has recovered. These probes get rarer over time.
+  return floorMs > limitMs && (one.isWaiting || draw() * Math.max(2, one.credit) > 1);
+}
+
+const timeMs = (endpoint: Endpoint, nowMs: number): number =>
+  Math.max(endpoint.latency.floorMs, endpoint.stalledMs(nowMs));
 
 const MOST_STEPS = 8;
 
@@ -64,18 +109,6 @@ function drawn(
     if (endpoint !== undefined && endpoint !== taken && mayUse(endpoint)) return endpoint;
   }
   return undefined;
-}
-
-/** A new instance leaves part of its requests to the other one, but none to one that is so much worse that it may hang. */
-function lighter(
-  one: Endpoint,
-  other: Endpoint,
-  { nowMs, isReady }: Moment,
-  weigh: (endpoint: Endpoint) => number,
-): Endpoint {
-  const [light, heavy] = weigh(one) <= weigh(other) ? [one, other] : [other, one];
-  if (isReady(light)) return light;
-  return weigh(heavy) * light.warmth(nowMs) <= weigh(light) ? heavy : light;
 }
 
 /** Irrational, so that no pattern of weights meets the same places in each round. */
@@ -102,17 +135,30 @@ function roundRobin(): Policy {
   };
 }
 
-/** Looks at all of them, each time from another one on: equals take turns. */
-function leastConnections(): Policy {
-  let start = 0;
-  return ({ endpoints }, moment) => {
-    start += 1;
-    let least: Endpoint | undefined;
-    for (let step = 0; step < endpoints.length; step += 1) {
-      const endpoint = endpoints[(start + step) % endpoints.length];
-      if (endpoint === undefined || !moment.mayUse(endpoint)) continue;
-      least = least === undefined ? endpoint : lighter(least, endpoint, moment, ({ load }) => load);
-    }
-    return least;
-  };
+/**
+ * The fewest requests in flight, counted in units of the smallest weight. Smooth weighted round
+ * robin breaks ties, so that weights also hold when few requests are in flight.
+ */
+function leastConnections({ endpoints }: Shares, moment: Moment): Endpoint | undefined {
+  const { nowMs, mayUse } = moment;
+  let totalShare = 0;
+  let minShare = Number.POSITIVE_INFINITY;
+  const shareOf = (endpoint: Endpoint): number => endpoint.weight * endpoint.warmth(nowMs);
+  const usable = endpoints.filter(mayUse);
+  for (const endpoint of usable) {
+    totalShare += shareOf(endpoint);
+    minShare = Math.min(minShare, shareOf(endpoint));
+  }
+  let granted = 0;
+  let best: Endpoint | undefined;
+  let bestLoad = Number.POSITIVE_INFINITY;
+  for (const endpoint of usable) {
+    granted += addCredit(endpoint, shareOf(endpoint) / totalShare);
+    const load = Math.floor(endpoint.inFlight * (minShare / shareOf(endpoint)));
+    if (load > bestLoad || (load === bestLoad && endpoint.credit <= (best?.credit ?? 0))) continue;
+    best = endpoint;
+    bestLoad = load;
+  }
+  if (best !== undefined) best.credit -= granted;
+  return best;
 }

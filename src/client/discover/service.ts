@@ -18,7 +18,7 @@ export interface ServiceOptions {
   readonly tags?: readonly string[];
   /** Name of a further port of the instances, as in `ports: { metrics: 9100 }`: requests go there. Default: their own port. */
   readonly port?: string;
-  /** Who gets the next request. Default: `balanced`, the quicker and less busy one of two at random. */
+  /** The load-balancing policy. Default: `balanced`, by weight while avoiding slow instances. */
   readonly policy?: PolicyName;
   /**
    * Session affinity by consistent hashing of the calling host's name (`'source'`), a request

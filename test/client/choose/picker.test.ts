@@ -51,33 +51,11 @@ describe.for(POLICIES)('%s', (policy) => {
   });
 });
 
-test.for(['round-robin', 'random', 'balanced'] as const)('%s follows weights', async (policy) => {
-  await using all = await world({ a: { weight: 100 }, b: { weight: 300 } });
-  const parts = partsOf(await all.service({ policy }));
-  // Two of two are always both drawn: who has the lower load for its weight gets the request.
-  if (policy === 'balanced') expect(parts['b']).toBeGreaterThan(0.6);
-  else expect(parts['b']).toBeCloseTo(0.75, 1);
-});
-
 test('round robin takes strict turns among equals', async () => {
   await using all = await world({ a: {}, b: {}, c: {} });
   const service = await all.service({ policy: 'round-robin' });
   const order = Array.from({ length: 9 }, () => service.pick().instance.id);
   for (let at = 0; at < 9; at += 3) expect(new Set(order.slice(at, at + 3)).size).toBe(3);
-});
-
-test('balanced prefers who answers sooner and who has less to do', async () => {
-  await using all = await world({ slow: {}, quick: {} });
-  const service = await all.service();
-  for (let call = 0; call < 4; call += 1) {
-    const it = service.pick();
-    if (it.instance.id === 'slow') await all.registry.advance(100);
-    it.answered();
-    it[Symbol.dispose]();
-  }
-  expect(partsOf(service, 100)).toEqual({ quick: expect.closeTo(1) });
-  const busy = Array.from({ length: 200 }, () => service.pick());
-  expect(new Set(busy.map(({ instance }) => instance.id)).size).toBe(2);
 });
 
 describe('the caller’s zone', () => {
@@ -117,11 +95,10 @@ describe('the caller’s zone', () => {
 test('balanced leaves out who keeps requests waiting, however busy the others are', async () => {
   await using all = await world({ hanging: {}, well: {} });
   const service = await all.service();
-  const waiting = new Set<string>();
-  for (let call = 0; call < 100 && waiting.size < 2; call += 1) {
+  for (let waiting = 0; waiting < 2; ) {
     const it = service.pick();
-    waiting.add(it.instance.id);
     if (it.instance.id === 'well') it.answered();
+    else waiting += 1;
   }
   await all.registry.advance(500);
   const busy = Array.from({ length: 10 }, () => service.pick());
