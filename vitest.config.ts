@@ -13,7 +13,7 @@ const thorough = [
   'test/api/grpc/{access,availability,drains,expiry-brake,slow-readers,watches}.test.ts',
   'test/checkers/model-history.test.ts',
   'test/harness/{report/report,verdict/judge}.test.ts',
-  'test/client/{discover/{forgotten,streams},provide/leaving}.test.ts',
+  'test/client/{discover/{drains,forgotten,streams},provide/leaving}.test.ts',
   'test/cli/{join-cluster,open-storage,proxy,recovery,refused-start,young-memory}.test.ts',
   'test/conformance/{log,state}-store.test.ts',
   'test/damage/respool.test.ts',

@@ -2,6 +2,7 @@
 import type { Consistency } from '../rpc/gen/rollcall/v1/Consistency.ts';
 import type { Selector } from '../rpc/gen/rollcall/v1/Selector.ts';
 import type { WatchResponse__Output } from '../rpc/gen/rollcall/v1/WatchResponse.ts';
+import { Acknowledger, type InstancesInUse } from './acknowledger.ts';
 import { ClientError, isServiceError } from './client-error.ts';
 import type { RegistryClient } from './registry-client.ts';
 import { backoffMs } from './retry.ts';
@@ -13,9 +14,8 @@ export interface WatchOptions {
   readonly consistency?: Consistency;
   /** Instances that leave wait for this reader: a message counts as acted upon once the next one is asked for. Default false. */
   readonly acknowledges?: boolean;
-  /** What the reader has begun with those whom it has just let go, and what an acknowledgement therefore waits for. Messages go on meanwhile.
-   * Undefined: nothing. */
-  readonly underWay?: () => Promise<unknown> | undefined;
+  /** Instances whose drains wait for this watcher even after it has applied their removal. */
+  readonly inUse?: InstancesInUse;
   readonly signal: AbortSignal;
   /** Never gives up, not even before the first message; once every endpoint has failed in turn, it takes the state that a node has, however
    * old. Default false. */
@@ -115,28 +115,25 @@ async function* streamOnce(
     heardAt === undefined ? openedAt + FIRST_MESSAGE_MS : heardAt + SILENCE_MS;
   const guard = guardSilence(client, patience, cancel, silence.signal);
   const { selector, consistency = 'LINEARIZABLE', acknowledges = false } = options;
-  let acknowledged: Promise<unknown> | undefined;
-  let isOver = false;
-  const acknowledge = (revision: string): void => {
-    if (!isOver) call.write({ acknowledge: revision });
+  const acknowledger = new Acknowledger(options.inUse);
+  let isApplying = false;
+  const acknowledge = (): void => {
+    const request = isApplying ? undefined : acknowledger.next();
+    if (request !== undefined) call.write(request);
   };
+  const unsubscribe = options.inUse?.onChange(acknowledge);
   try {
-    call.write({ selector, resume_token: token, read: { consistency }, acknowledges });
+    const first = { selector, resume_token: token, read: { consistency }, acknowledges };
+    call.write({ ...first, ...acknowledger.next() });
     if (!acknowledges) call.end();
     for await (const message of call as AsyncIterable<WatchResponse__Output>) {
       heardAt = client.runtime.now();
+      isApplying = true;
       yield message;
-      if (!acknowledges || !isToBeActedUpon(message)) continue;
-      const underWay = options.underWay?.();
-      if (underWay === undefined && acknowledged === undefined) acknowledge(message.revision);
-      else {
-        // One stands for all before it.
-        const inOrder = Promise.all([acknowledged, underWay]).then(() => {
-          acknowledge(message.revision);
-          if (acknowledged === inOrder) acknowledged = undefined;
-        });
-        acknowledged = inOrder;
-      }
+      isApplying = false;
+      if (!acknowledges) continue;
+      if (isToBeActedUpon(message)) acknowledger.applied(message.revision);
+      acknowledge();
     }
     throw new ClientError(`${endpoint} ended the stream`, { fate: 'retry', status: 'OK' });
   } catch (error) {
@@ -144,11 +141,9 @@ async function* streamOnce(
   } finally {
     silence.abort();
     options.signal.removeEventListener('abort', cancel);
-    isOver = true;
+    unsubscribe?.();
     call.cancel();
     await guard;
-    // The next stream begins after what this one told, and so acknowledges it.
-    if (!options.signal.aborted) await acknowledged;
   }
 }
 

@@ -59,8 +59,11 @@ export interface WatchOpen {
 export interface WatchCursor {
   /** The sink can take more. */
   drained(): void;
-  /** Highest revision acted upon, as the reader says; what was not sent is ignored. */
-  acknowledge(revision: Revision): void;
+  /**
+   * Records the highest revision that the watcher has applied; one that was not sent is ignored.
+   * `inUse` replaces the ids of the instances that it still has requests to.
+   */
+  acknowledge(revision: Revision, inUse?: readonly string[]): void;
   /** From now on the reader may see this; undefined: everything. Where that is something else, it is told the state anew, marked reset. */
   look(view: View | undefined): void;
   /** The reader goes on reading and will acknowledge nothing more: no drain waits for it. */

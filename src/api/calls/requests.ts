@@ -164,6 +164,7 @@ export interface WatchInput {
   readonly acknowledge: Revision;
   readonly read: ReadInput;
   readonly acknowledges: boolean;
+  readonly partial?: { readonly revision: Revision; readonly inUse: readonly string[] } | undefined;
 }
 
 /** AddMemberRequest.member; what it says of `learner` is not looked at. */

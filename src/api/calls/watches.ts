@@ -1,10 +1,28 @@
 // What a reader follows, and from where. Doors bring the form of the messages and the way to the reader.
+import { ALL_IN_USE, MAX_IN_USE } from '../../lib/instances-in-use.ts';
+import type { Revision } from '../../lib/ids.ts';
 import type { WatchCursor, WatchOpen } from '../../ports/watch-hub.ts';
 import type { CallContext, Caller } from './caller.ts';
 import { readAsGuest, viewOf } from './guests.ts';
+import type { ApiLimits } from './limits.ts';
 import { defaultSelector, type WatchInput } from './requests.ts';
 import { parsePresentRead, parseSelector, staleRead } from './rules-request.ts';
+import { checkCount, checkInstanceId } from './rules-text.ts';
 import { whileGuest } from './stay.ts';
+
+/** Validates the acknowledgement in a watch message. Returns the arguments of `acknowledge`. */
+export function parseAcknowledgement(
+  { acknowledge, partial }: WatchInput,
+  limits: ApiLimits,
+): readonly [revision: Revision, inUse: readonly string[]] {
+  if (partial === undefined) return [acknowledge, []];
+  checkCount('partial.in_use', partial.inUse.length, 'ids', MAX_IN_USE);
+  for (const [position, id] of partial.inUse.entries()) {
+    if (id !== ALL_IN_USE)
+      checkInstanceId(`partial.in_use[${position}]`, id, limits.instanceIdBytes);
+  }
+  return [partial.revision > acknowledge ? partial.revision : acknowledge, partial.inUse];
+}
 
 /** Resolves with undefined when the reader went away meanwhile. */
 export async function openWatch(
@@ -14,7 +32,8 @@ export async function openWatch(
   reader: Pick<WatchOpen, 'format' | 'sink'>,
 ): Promise<WatchCursor | undefined> {
   const { node, limits } = context;
-  const { resumeToken, acknowledges, acknowledge } = input;
+  const { resumeToken, acknowledges } = input;
+  const acknowledgement = parseAcknowledgement(input, limits);
   const selector = parseSelector(input.selector ?? defaultSelector, limits);
   const asked = parsePresentRead(input.read);
   // A token says itself what its reader has seen, and a node that is behind it waits: nothing else must be fresh.
@@ -25,7 +44,7 @@ export async function openWatch(
   const view = viewOf(guest);
   const seen = { ...selector, view };
   const cursor = node.watches.open({ ...reader, selector: seen, resumeToken, acknowledges });
-  if (acknowledge > 0) cursor.acknowledge(acknowledge);
+  cursor.acknowledge(...acknowledgement);
   const leave = whileGuest(context, caller, {
     changed: (now) => cursor.look(viewOf(now)),
     lost(error) {
@@ -35,7 +54,7 @@ export async function openWatch(
   });
   return {
     drained: () => cursor.drained(),
-    acknowledge: (revision) => cursor.acknowledge(revision),
+    acknowledge: (revision, inUse) => cursor.acknowledge(revision, inUse),
     look: (other) => cursor.look(other),
     mute: () => cursor.mute(),
     close(how) {

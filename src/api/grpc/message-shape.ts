@@ -1,5 +1,6 @@
 // What a request may hold, by the .proto files. request-decoder.ts goes by it, so a new field needs no code in this door.
 import { assert, present } from '../../lib/assert.ts';
+import { MAX_IN_USE } from '../../lib/instances-in-use.ts';
 import {
   type FieldDescriptor,
   type MessageDescriptor,
@@ -69,6 +70,7 @@ const LIMITS: Readonly<Record<string, keyof ApiLimits | number>> = {
   'Selector.tags': 'selectorTags',
   'Selector.metadata': 'selectorMetadata',
   'Selector.statuses': 4,
+  'PartialAcknowledgement.in_use': MAX_IN_USE,
   'CreateGrantRequest.allow': 64,
   'CreateGrantRequest.networks': 16,
   'ChangeGrantRequest.allow': 64,

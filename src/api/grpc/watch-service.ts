@@ -7,7 +7,7 @@ import type { Call, Method } from '../../grpc/call.ts';
 import { invalidArgument } from '../../lib/registry-error.ts';
 import type { WatchCursor } from '../../ports/watch-hub.ts';
 import type { WatchInput } from '../calls/requests.ts';
-import { openWatch } from '../calls/watches.ts';
+import { openWatch, parseAcknowledgement } from '../calls/watches.ts';
 import type { ConnectionWatches } from './connection-watches.ts';
 import { type Door, admitSize, failCall, streamCaller } from './call.ts';
 import { decodeWatch } from './decode.ts';
@@ -39,6 +39,8 @@ class WatchStream {
   readonly #controller = new AbortController();
   #state: State = { kind: 'waiting' };
   #halfClosed = false;
+  /** The last acknowledgement that arrived while the stream was opening. */
+  #early: ReturnType<typeof parseAcknowledgement> | undefined;
   #cancelTimer: () => void = () => {};
   #release: () => void = () => {};
 
@@ -105,6 +107,7 @@ class WatchStream {
     if (cursor === undefined) return;
     if (this.#state.kind !== 'opening') return cursor.close();
     this.#state = { kind: 'open', cursor };
+    if (this.#early !== undefined) cursor.acknowledge(...this.#early);
     if (this.#halfClosed) cursor.mute();
   }
 
@@ -112,7 +115,9 @@ class WatchStream {
     if (input.selector !== undefined) {
       throw invalidArgument('selector', 'is allowed in the first message only');
     }
-    if (this.#state.kind === 'open') this.#state.cursor.acknowledge(input.acknowledge);
+    const acknowledgement = parseAcknowledgement(input, this.#services.door.limits);
+    if (this.#state.kind === 'open') this.#state.cursor.acknowledge(...acknowledgement);
+    else this.#early = acknowledgement;
   }
 
   /** Ends the stream with an error; a property, because it is handed around. */

@@ -3,19 +3,16 @@
 // even a body that can be read only once is still whole.
 import { formatAddress } from '../../lib/address.ts';
 import type { Picked } from '../choose/picked.ts';
+import {
+  type Dispatcher,
+  type DispatchRequest as Request,
+  globalDispatcher,
+  honouringNoProxy,
+} from './dispatcher.ts';
 import { isTimeout } from './end-by-time.ts';
 import { type FetchHandler, observed } from './fetch-handler.ts';
 
 type Headers = Readonly<Record<string, string>>;
-
-interface Request {
-  readonly origin: string | URL;
-  readonly headers: Headers;
-}
-
-interface Dispatcher {
-  dispatch(request: Request, handler: FetchHandler): boolean;
-}
 
 const FIRST_FAILURE = 500;
 /** It says what the server is, not how it does. */
@@ -28,6 +25,10 @@ export interface ExchangeParts {
   readonly signal: AbortSignal | undefined;
   /** Added where the caller has none of the name. In small letters. */
   readonly headers: Headers;
+  /** The dispatcher that the application passed to `fetch`, if any. */
+  readonly dispatcher: Dispatcher | undefined;
+  /** The instance for a redirect within the service. */
+  readonly redirected: (previous: Picked) => Picked | undefined;
   /** Another instance for what never reached this one; undefined where it has to fail. */
   readonly elsewhere: () => Picked | undefined;
 }
@@ -48,10 +49,18 @@ export class Exchange implements Dispatcher {
   }
 
   dispatch(request: Request, handler: FetchHandler): boolean {
-    const { protocol, service, headers } = this.#parts;
+    const { protocol, service, dispatcher, redirected } = this.#parts;
+    const isRedirect = this.isBegun;
     this.isBegun = true;
-    // A redirect led elsewhere.
-    if (originOf(request) !== `${protocol}://${service}`) return inUse().dispatch(request, handler);
+    if (originOf(request) !== `${protocol}://${service}`) {
+      return (dispatcher ?? globalDispatcher(handler)).dispatch(request, handler);
+    }
+    if (isRedirect) this.#picked = redirected(this.#picked) ?? this.#picked;
+    return this.#send(request, handler);
+  }
+
+  #send(request: Request, handler: FetchHandler): boolean {
+    const { protocol, service, headers, dispatcher } = this.#parts;
     const { instance } = this.#picked;
     const toInstance = {
       ...request,
@@ -60,7 +69,12 @@ export class Exchange implements Dispatcher {
       servername: service,
       headers: { ...missingIn(request.headers, headers), ...request.headers, host: service },
     };
-    return inUse().dispatch(toInstance, this.#observe(request, handler));
+    return honouringNoProxy(dispatcher, `${protocol}://${service}`, () =>
+      (dispatcher ?? globalDispatcher(handler)).dispatch(
+        toInstance,
+        this.#observe(request, handler),
+      ),
+    );
   }
 
   #observe(request: Request, handler: FetchHandler): FetchHandler {
@@ -99,7 +113,7 @@ export class Exchange implements Dispatcher {
     const picked = this.#parts.elsewhere();
     if (picked === undefined) return false;
     this.#picked = picked;
-    this.dispatch(request, handler);
+    this.#send(request, handler);
     return true;
   }
 }
@@ -120,17 +134,3 @@ const isCut = (error: unknown): boolean =>
   'code' in error &&
   typeof error.code === 'string' &&
   error.code !== 'UND_ERR_ABORTED';
-
-const IN_USE = [
-  Symbol.for('undici.globalDispatcher.2'),
-  Symbol.for('undici.globalDispatcher.1'),
-] as const;
-
-/** Node's own, or the one that the program has set. Its place is known to every copy of undici, and so to Node's. */
-function inUse(): Dispatcher {
-  for (const key of IN_USE) {
-    const found: unknown = Reflect.get(globalThis, key);
-    if (found !== undefined) return found as Dispatcher;
-  }
-  throw new Error('this version of Node.js does not say how its fetch connects');
-}

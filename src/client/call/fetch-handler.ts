@@ -37,8 +37,11 @@ export interface Observer {
   failed(error: unknown): boolean;
 }
 
+export const isControllerHandler = (handler: FetchHandler): handler is NewHandler =>
+  'onRequestStart' in handler;
+
 export const observed = (handler: FetchHandler, observer: Observer): FetchHandler =>
-  'onRequestStart' in handler
+  isControllerHandler(handler)
     ? new ObservedNew(handler, observer)
     : new ObservedOld(handler, observer);
 

@@ -95,7 +95,12 @@ export function follow(request: ClientRequest, picked: Picked): void {
   });
   request.prependOnceListener('close', () => {
     if (answer !== undefined && isCut(answer)) picked.fail();
-    picked[Symbol.dispose]();
+    const { socket } = request;
+    // After an upgrade or CONNECT, the request is closed but its connection carries on.
+    const isTunnel = answer === undefined && socket?.destroyed === false;
+    if (!isTunnel) return picked[Symbol.dispose]();
+    picked.answered();
+    socket.once('close', () => picked[Symbol.dispose]());
   });
 }
 

@@ -1,5 +1,6 @@
 // fetch for a service: the built-in one, sent to an instance, and repeated on another one where that is safe.
 import type { Picked } from '../choose/picked.ts';
+import type { Dispatcher } from './dispatcher.ts';
 import { Exchange } from './exchange.ts';
 import { isRepeatable, isUnavailable, type Tries } from './tries.ts';
 import { type Course, watched } from './watched-call.ts';
@@ -46,10 +47,20 @@ async function send(parts: FetchParts, request: Asked, course: Course): Promise<
     return next && asked(next);
   };
   const elsewhere = (): Picked | undefined => another(false);
+  const redirected = (previous: Picked): Picked | undefined => parts.tries.followUp(previous);
+  const given = init.dispatcher as Dispatcher | undefined;
   let picked = asked(parts.tries.note(await parts.first(signal)));
   for (;;) {
     const { headers } = course;
-    const exchange = new Exchange(picked, { protocol, service, signal, headers, elsewhere });
+    const exchange = new Exchange(picked, {
+      protocol,
+      service,
+      signal,
+      headers,
+      dispatcher: given,
+      redirected,
+      elsewhere,
+    });
     // Of all that a dispatcher can do, fetch asks for one method.
     const dispatcher = exchange as object as NonNullable<RequestInit['dispatcher']>;
     try {

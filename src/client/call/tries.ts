@@ -41,6 +41,11 @@ export class Tries {
     return picked;
   }
 
+  /** The instance for a redirect: that of `previous` unless it has left. Not a retry. */
+  followUp(previous: Picked): Picked | undefined {
+    return this.#parts.picker.pickAgain(previous);
+  }
+
   /** What was never sent has been no work for anybody, and is none of what the budget limits. Undefined where it has to end. */
   another(wasSent: boolean): Picked | undefined {
     const { picker, budget, now, key, mostUnsent = MOST_REPETITIONS } = this.#parts;

@@ -29,7 +29,6 @@ export class Endpoint {
   /** They have heard nothing of it since. */
   #silentSinceMs = 0;
   #failedAtMs = Number.NEGATIVE_INFINITY;
-  #whenNoneWaits: (() => void)[] = [];
 
   /** `sinceMs`: when it joined those that were there; -Infinity for one that was there first. */
   constructor(instance: Instance, sinceMs: number) {
@@ -53,15 +52,6 @@ export class Endpoint {
   waited(heardAtMs?: number): void {
     this.#waiting -= 1;
     this.#silentSinceMs = heardAtMs ?? this.#silentSinceMs;
-    if (this.#waiting === 0) for (const tell of this.#whenNoneWaits.splice(0)) tell();
-  }
-
-  /** Resolves once no request may still be on its way there. Undefined: none is. */
-  get noneWaits(): Promise<void> | undefined {
-    if (this.#waiting === 0) return undefined;
-    return new Promise((resolve) => {
-      this.#whenNoneWaits.push(resolve);
-    });
   }
 
   failed(nowMs: number): void {

@@ -14,6 +14,8 @@ export interface Failure {
 /** Told of failures, which may leave the endpoint out of what follows. */
 export interface Listener {
   failed(endpoint: Endpoint, failure: Failure): void;
+  /** The endpoint's last request has ended. */
+  idle(endpoint: Endpoint): void;
   now(): number;
 }
 
@@ -101,6 +103,7 @@ export class Picked implements Disposable {
     this.#isOpen = false;
     this.#endpoint.inFlight -= 1;
     if (this.#isProbe) this.#breaker.endProbe();
+    if (this.#endpoint.inFlight === 0) this.#listener.idle(this.#endpoint);
   }
 }
 

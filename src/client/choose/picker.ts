@@ -21,8 +21,6 @@ export interface PickerParts {
 
 /** Draws before all endpoints are looked at in turn. */
 const DRAWS = 4;
-/** What has had no answer for so long has arrived, and is merely slow: the server lets it finish. */
-const LONGEST_WAY_MS = 5000;
 
 export class Picker {
   readonly #parts: PickerParts;
@@ -31,6 +29,8 @@ export class Picker {
   readonly #farPolicy: Policy;
   readonly #random = (): number => this.#parts.runtime.random();
   #endpoints = new Map<string, Endpoint>();
+  /** Releases the drain hold of an endpoint; see `#updateHold`. */
+  readonly #holds = new Map<Endpoint, () => void>();
   #zoned: Zoned;
 
   constructor(parts: PickerParts) {
@@ -39,9 +39,7 @@ export class Picker {
     this.#farPolicy = policyOf(parts.policy);
     this.#zoned = this.#follow(parts.view.instances);
     parts.view.follow((instances) => {
-      const before = [...this.#endpoints];
       this.#zoned = this.#follow(instances);
-      return this.#begunAt(before.flatMap(([key, one]) => (this.#endpoints.has(key) ? [] : one)));
     });
   }
 
@@ -54,6 +52,13 @@ export class Picker {
     const nowMs = runtime.now();
     const endpoint = this.#choose(nowMs, tried, key);
     return endpoint === undefined ? undefined : new Picked(endpoint, this.#listener, nowMs);
+  }
+
+  /** For a follow-up request: the same instance as `picked` while it is listed, else another. */
+  pickAgain({ instance }: Picked): Picked | undefined {
+    const endpoint = this.#endpoints.get(keyOf(instance));
+    if (endpoint === undefined) return this.pick();
+    return new Picked(endpoint, this.#listener, this.#parts.runtime.now());
   }
 
   get instances(): readonly Instance[] {
@@ -76,6 +81,9 @@ export class Picker {
 
   readonly #listener = {
     now: (): number => this.#parts.runtime.now(),
+    idle: (endpoint: Endpoint): void => {
+      if (this.#holds.has(endpoint)) this.#updateHold(endpoint);
+    },
     failed: (endpoint: Endpoint, { refused, wasProbe }: Failure): void => {
       const nowMs = this.#parts.runtime.now();
       endpoint.failed(nowMs);
@@ -124,13 +132,17 @@ export class Picker {
     );
   }
 
-  /** A request may have been on its way when its instance left: if that closed its connections now, the request would fail. */
-  #begunAt(left: readonly Endpoint[]): Promise<unknown> | undefined {
-    const begun = left.flatMap(({ noneWaits }) => noneWaits ?? []);
-    if (begun.length === 0) return undefined;
-    const over = new AbortController();
-    const late = this.#parts.runtime.sleep(LONGEST_WAY_MS, over.signal);
-    return Promise.race([Promise.all(begun), late]).finally(() => over.abort());
+  /**
+   * Holds the drain of an instance that the registry does not list as healthy, for as long as it
+   * has requests in flight or, on probation, may get new ones.
+   */
+  #updateHold(endpoint: Endpoint): void {
+    const { instance, inFlight } = endpoint;
+    const isListed = this.#endpoints.get(keyOf(instance)) === endpoint;
+    const release = this.#holds.get(endpoint);
+    if (isListed ? instance.probation : inFlight > 0) {
+      if (release === undefined) this.#holds.set(endpoint, this.#parts.view.hold(instance.id));
+    } else if (this.#holds.delete(endpoint)) release?.();
   }
 
   /** Who stayed keeps what was learnt of it. */
@@ -145,9 +157,12 @@ export class Picker {
       known?.update(instance);
       this.#endpoints.set(key, known ?? new Endpoint(instance, sinceMs));
     }
-    // Credits only balance among a fixed set of endpoints.
-    if ([...before.keys()].some((key) => !this.#endpoints.has(key))) {
-      for (const endpoint of this.#endpoints.values()) endpoint.credit = 0;
+    const left = [...before].flatMap(([key, one]) => (this.#endpoints.has(key) ? [] : one));
+    for (const endpoint of left) this.#updateHold(endpoint);
+    for (const endpoint of this.#endpoints.values()) {
+      if (endpoint.instance.probation || this.#holds.has(endpoint)) this.#updateHold(endpoint);
+      // Credits only balance among a fixed set of endpoints.
+      if (left.length > 0) endpoint.credit = 0;
     }
     return zoned([...this.#endpoints.values()], this.#parts.zone);
   }

@@ -65,6 +65,10 @@ export class FilteredView implements ServiceView {
     return () => this.#followers.delete(follower);
   }
 
+  hold(instanceId: string): () => void {
+    return this.#service.holds.add(instanceId);
+  }
+
   failed(instance: Instance): void {
     this.#service.failed(instance);
   }
@@ -152,6 +156,6 @@ export class FilteredView implements ServiceView {
     const next = this.#choose();
     if (next.length === before.length && next.every((one, at) => one === before[at])) return;
     this.#instances = next;
-    for (const follower of this.#followers) this.#service.waitFor(follower(next));
+    for (const follower of this.#followers) follower(next);
   }
 }

@@ -5,6 +5,7 @@ import type { CheckResult__Output } from '../../rpc/gen/rollcall/v1/CheckResult.
 import type { Instance__Output } from '../../rpc/gen/rollcall/v1/Instance.ts';
 import { ClientError } from '../client-error.ts';
 import type { ClientRuntime } from '../runtime.ts';
+import { DrainHolds } from './drain-holds.ts';
 import { type Instance, instanceFrom, STATUSES } from './instance.ts';
 
 /** Where the records come from: one watch, shared with other services. */
@@ -64,13 +65,13 @@ export class FollowedService {
   revision = -1;
   /** Why the registry refuses to tell; undefined: it does not. */
   refusal: ClientError | undefined;
+  readonly holds = new DrainHolds();
   readonly #runtime: ClientRuntime;
   readonly #closed: AbortSignal;
   readonly #askChecks: AskChecks;
   readonly #records = new Map<string, Known>();
   readonly #lost = new Map<string, Lost>();
   readonly #listeners = new Set<() => void>();
-  readonly #underWay = new Set<Promise<unknown>>();
   /** Since when nobody tells of it; undefined: somebody does. */
   #cutOffAtMs: number | undefined;
   #forgetting = false;
@@ -93,17 +94,6 @@ export class FollowedService {
   get lost(): readonly Instance[] {
     const nowMs = this.#cutOffAtMs ?? this.#runtime.now();
     return [...this.#lost.values()].filter((one) => one.untilMs > nowMs).map((one) => one.instance);
-  }
-
-  /** What callers had begun with instances that have left. Undefined: nothing. */
-  get underWay(): Promise<unknown> | undefined {
-    return this.#underWay.size === 0 ? undefined : Promise.all(this.#underWay);
-  }
-
-  waitFor(begun: Promise<unknown> | undefined): void {
-    if (begun === undefined) return;
-    this.#underWay.add(begun);
-    void begun.finally(() => this.#underWay.delete(begun));
   }
 
   /** Called after each change; the result ends that. */

@@ -19,10 +19,11 @@ export interface ReadyOptions {
   readonly min?: number;
 }
 
-/** Called with each new list, in the turn in which it becomes current. An instance that left on purpose waits, before it ends, until every
- * follower has returned: by then none of them may begin anything new with it. It waits for the promise, too, which stands for what had begun
- * before. */
-export type Follower = (instances: readonly Instance[]) => Promise<unknown> | undefined;
+/**
+ * Called synchronously with each new list. Once it returns, the change is acknowledged: the
+ * follower must start nothing new with an instance that left, and `hold` those still in use.
+ */
+export type Follower = (instances: readonly Instance[]) => void;
 
 export interface ServiceView {
   readonly namespace: string;
@@ -34,6 +35,8 @@ export interface ServiceView {
   ready(options?: ReadyOptions): Promise<void>;
   /** Calls back at each change from now on. The result ends that. */
   follow(follower: Follower): () => void;
+  /** Keeps drains of this instance pending until the returned function is called. */
+  hold(instanceId: string): () => void;
   /** A caller could not use this instance. One that is on probation gets no traffic any more; any other one is the caller's to avoid. */
   failed(instance: Instance): void;
   /** One line: who is registered, and why some of them get no traffic. `remarks` are what the caller adds, as in `1 open breaker here`. */

@@ -2,10 +2,12 @@
 // watch of its own at once, which is merged with others soon after: the new watch takes over when it has told the state.
 import type { Change__Output } from '../../rpc/gen/rollcall/v1/Change.ts';
 import type { WatchResponse__Output } from '../../rpc/gen/rollcall/v1/WatchResponse.ts';
+import type { InstancesInUse } from '../acknowledger.ts';
 import { ClientError } from '../client-error.ts';
 import type { Tell } from '../events.ts';
 import type { RegistryLink } from '../link.ts';
 import type { Outage } from '../outage.ts';
+import { combined } from './drain-holds.ts';
 import { type AskChecks, type Feed, FollowedService } from './followed-service.ts';
 
 interface Stream extends Feed {
@@ -15,6 +17,9 @@ interface Stream extends Feed {
   readonly services: readonly FollowedService[];
   /** They end once this one has told the state. */
   readonly replaces: readonly Stream[];
+  /** A merged stream has taken over. This one stays open only to hold drains. */
+  isReplaced: boolean;
+  readonly inUse: InstancesInUse;
   readonly stop: AbortController;
   /** It has told the state once. */
   isTold: boolean;
@@ -104,8 +109,9 @@ export class WatchStreams {
   #open(services: readonly FollowedService[], replaces: readonly Stream[] = []): void {
     const namespace = services[0]?.namespace ?? '';
     const stop = new AbortController();
-    const silent = { live: false, heardAtMs: 0, isTold: false };
-    const stream: Stream = { ...silent, namespace, services, replaces, stop, parts: [] };
+    const silent = { live: false, heardAtMs: 0, isTold: false, isReplaced: false };
+    const inUse = combined(services.map(({ holds }) => holds));
+    const stream: Stream = { ...silent, namespace, services, replaces, inUse, stop, parts: [] };
     if (this.#closed.signal.aborted) return;
     this.#streams.add(stream);
     void this.#run(stream);
@@ -124,10 +130,7 @@ export class WatchStreams {
         selector: { namespace, services: services.map(({ name }) => name) },
         resumeToken: '',
         acknowledges: true,
-        underWay: () => {
-          const all = services.flatMap(({ underWay }) => underWay ?? []);
-          return all.length === 0 ? undefined : Promise.all(all);
-        },
+        inUse: stream.inUse,
         patient: true,
         signal: stop.signal,
         onReconnect: (reason, _endpoint, everywhere) => {
@@ -189,10 +192,22 @@ export class WatchStreams {
   }
 
   #takeOver(stream: Stream): void {
-    for (const replaced of stream.replaces) this.#end(replaced);
+    for (const replaced of stream.replaces) this.#retire(replaced);
     this.#openAsked();
     if (this.#partial(stream.namespace).length >= MANY_STREAMS) this.#merge(stream.namespace);
     else if (!this.#mergesLater) void this.#mergeLater();
+  }
+
+  /** A drain that began during the merge may know only the old stream, so that one waits for it. */
+  #retire(stream: Stream): void {
+    stream.isReplaced = true;
+    const endIfIdle = (): void => {
+      if (stream.inUse.ids().length > 0) return;
+      unsubscribe();
+      this.#end(stream);
+    };
+    const unsubscribe = stream.inUse.onChange(endIfIdle);
+    endIfIdle();
   }
 
   async #mergeLater(): Promise<void> {
@@ -208,6 +223,7 @@ export class WatchStreams {
   #partial(namespace: string): readonly Stream[] {
     return [...this.#streams]
       .filter((one) => one.namespace === namespace && one.live)
+      .filter(({ inUse }) => inUse.ids().length === 0)
       .filter(({ services }) => services.length < SERVICES_PER_STREAM)
       .toSorted((left, right) => left.services.length - right.services.length);
   }
@@ -235,7 +251,8 @@ export class WatchStreams {
     cutOff(stream);
     this.#end(stream);
     this.#openAsked();
-    if (replaces.length > 0) return;
+    // Other streams still cover its services.
+    if (stream.isReplaced || (replaces.length > 0 && !stream.isTold)) return;
     const [only] = services;
     if (services.length > 1 || only === undefined) {
       const half = Math.ceil(services.length / 2);

@@ -80,7 +80,8 @@ async function leave(
 ) {
   const kind = body.kind === 'deregister' ? 'deregistered' : 'statusSet';
   const answer = answerOf(memory.write(body, requestId), kind);
-  const pending = drainMs === undefined ? 0 : await memory.drained(answer.revision, drainMs);
+  const pending =
+    drainMs === undefined ? 0 : await memory.drained(body.instanceId, answer.revision, drainMs);
   const existed = answer.kind === 'deregistered' && answer.existed;
   return { revision: String(answer.revision), existed, watchers_pending: pending };
 }

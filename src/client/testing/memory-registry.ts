@@ -24,6 +24,7 @@ interface Reader {
   readonly acknowledges: boolean;
   /** Highest revision acted upon. */
   acknowledged: number;
+  readonly inUse: WatchOptions['inUse'];
 }
 
 type Refused = Exclude<ApplyResult['kind'], 'registered' | 'deregistered' | 'statusSet'>;
@@ -120,21 +121,23 @@ export class MemoryRegistry {
   }
 
   /** How many readers may still take for healthy what changed at `change`, after `withinMs` at most. */
-  async drained(change: number, withinMs: number): Promise<number> {
+  async drained(instanceId: string, change: number, withinMs: number): Promise<number> {
     const untilMs = this.clock.now() + withinMs;
-    const pending = (): number =>
-      [...this.#readers].filter((one) => one.acknowledges && one.acknowledged < change).length;
+    const holds = ({ acknowledges, acknowledged, inUse }: Reader): boolean =>
+      acknowledges && (acknowledged < change || inUse?.ids().includes(instanceId) === true);
+    const pending = (): number => [...this.#readers].filter(holds).length;
     while (pending() > 0 && this.clock.now() < untilMs) await this.#movement(untilMs);
     return pending();
   }
 
   /** As a node tells it: the state, then each revision that concerns the selector. While the registry is away, nothing comes. */
   async *watch(options: WatchOptions): AsyncGenerator<WatchResponse__Output, void, undefined> {
-    const { signal, resumeToken, acknowledges = false } = options;
+    const { signal, resumeToken, acknowledges = false, inUse } = options;
     const selector = selectorOf(options.selector);
     const stop = (): void => this.#moved();
     signal.addEventListener('abort', stop);
-    const reader: Reader = { acknowledges, acknowledged: Number(resumeToken) };
+    const reader: Reader = { acknowledges, acknowledged: Number(resumeToken), inUse };
+    const unsubscribe = inUse?.onChange(() => this.#moved());
     this.#readers.add(reader);
     let isTold = resumeToken !== '';
     let markAtMs = this.clock.now() + MARK_EVERY_MS;
@@ -170,6 +173,7 @@ export class MemoryRegistry {
       }
     } finally {
       signal.removeEventListener('abort', stop);
+      unsubscribe?.();
       this.#readers.delete(reader);
       this.#moved();
     }

@@ -1,6 +1,7 @@
 // Answers one question on each node: how many of its readers may still take an instance for healthy, as of a revision? Told
 // when the node has applied that revision, and again when the last of them has acknowledged, or one arrives that has not.
 import type { Revision } from '../../lib/ids.ts';
+import { ALL_IN_USE } from '../../lib/instances-in-use.ts';
 import type { NodeContext } from '../context.ts';
 import type { Holder } from './holders.ts';
 import { type InstanceName, type InstancePast, pastOf } from './instance-past.ts';
@@ -109,9 +110,21 @@ export class Census {
   joined(holder: Holder): void {
     for (const asked of this.#asked.values()) {
       if (!this.#holds(asked, holder)) continue;
-      asked.pending.push(holder);
-      if (asked.told === 0) this.#tell(asked);
+      this.#add(asked, holder);
     }
+  }
+
+  /** A holder that is not pending by its revision may have been dismissed already. */
+  usesMore(holder: Holder): void {
+    for (const asked of this.#asked.values()) {
+      if (!uses(asked, holder) || isBehind(asked, holder)) continue;
+      if (this.#holds(asked, holder) && !asked.pending.includes(holder)) this.#add(asked, holder);
+    }
+  }
+
+  #add(asked: Asked, holder: Holder): void {
+    asked.pending.push(holder);
+    if (asked.told === 0) this.#tell(asked);
   }
 
   #tell(asked: Asked): void {
@@ -127,9 +140,18 @@ export class Census {
     return pastOf(question, revision, hub.recent, registry.get(namespace, instanceId));
   }
 
-  #holds({ past }: Asked, holder: Holder | undefined): boolean {
-    if (past === undefined || holder === undefined) return false;
-    if (holder.heldSince >= past.healthyUntil(holder.selector)) return false;
-    return this.#node.holders.counts(holder);
+  #holds(asked: Asked, holder: Holder | undefined): boolean {
+    if (holder === undefined) return false;
+    return (isBehind(asked, holder) || uses(asked, holder)) && this.#node.holders.counts(holder);
   }
 }
+
+/** Whether the holder may still act on a state in which the instance was healthy. */
+const isBehind = ({ past }: Asked, holder: Holder): boolean =>
+  past !== undefined && holder.heldSince < past.healthyUntil(holder.selector);
+
+/** Whether the holder reports requests to the instance. It can only hold what it watches. */
+const uses = ({ past, question }: Asked, { inUse, selector }: Holder): boolean =>
+  inUse !== undefined &&
+  (inUse.has(question.instanceId) || inUse.has(ALL_IN_USE)) &&
+  past?.mayBeMeant(selector) === true;

@@ -11,6 +11,8 @@ export interface Holder {
   readonly selector: Selector;
   /** The oldest state that it may still act upon (Holding.since). */
   readonly heldSince: number;
+  /** Ids of the instances that it has requests to, whatever revision it has acknowledged. */
+  readonly inUse?: ReadonlySet<string> | undefined;
 }
 
 /** A reader that lost its node takes the next one within a moment, or is gone. */
@@ -23,6 +25,8 @@ const FORMER_READERS: Holder = { selector: everythingIn('*'), heldSince: UNKNOWN
 export interface HoldersListener {
   /** One more is there, which may have resumed from an old state. */
   joined(holder: Holder): void;
+  /** The holder has added to `inUse`. Called before its acknowledged revision advances. */
+  usesMore(holder: Holder): void;
   /** Something was applied or acknowledged, or somebody does not count any more. */
   changed(): void;
 }
@@ -49,6 +53,10 @@ export class Holders {
   joined(holder: Holder): void {
     this.#present.add(holder);
     this.#listener?.joined(holder);
+  }
+
+  usesMore(holder: Holder): void {
+    this.#listener?.usesMore(holder);
   }
 
   changed(): void {

@@ -58,13 +58,13 @@ export class InstancePast {
     const last = this.#states.find(
       ({ record }) => record.status === 'healthy' && matches(selector, record),
     );
-    const until = last?.until ?? (this.#mayBeMeant(selector) ? this.#reach : 0);
+    const until = last?.until ?? (this.mayBeMeant(selector) ? this.#reach : 0);
     this.#healthyUntil.set(selector, until);
     return until;
   }
 
   /** Of the states that are not known: it may have had any status, tag or zone then, but hardly another service. */
-  #mayBeMeant({ namespace, services, view }: Selector): boolean {
+  mayBeMeant({ namespace, services, view }: Selector): boolean {
     if (namespace !== '*' && namespace !== this.#namespace) return false;
     if (!this.maySee(view)) return false;
     if (services.length === 0 || this.#services.size === 0) return true;

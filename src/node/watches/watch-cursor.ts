@@ -62,6 +62,7 @@ const MAX_PART_INSTANCES = 2048;
 const MESSAGES_PER_TURN = 32;
 
 export class WatchReader implements WatchCursor, Holder {
+  inUse: ReadonlySet<string> | undefined;
   #audience: Audience<WatchReader>;
   readonly #source: WatchSource;
   readonly #format: WatchFormat;
@@ -132,13 +133,18 @@ export class WatchReader implements WatchCursor, Holder {
     this.#source.hub.schedule(this);
   }
 
-  acknowledge(acknowledged: Revision): void {
-    // 0 is what a message says that acknowledges nothing.
-    if (acknowledged === 0 || acknowledged > this.#sentRevision) return;
-    this.#holding.acknowledged(acknowledged);
-    const { until } = this.#former ?? {};
-    if (until !== undefined && acknowledged >= until) this.#former = undefined;
-    this.#source.node.holders.changed();
+  acknowledge(acknowledged: Revision, inUse: readonly string[] = []): void {
+    const { holders } = this.#source.node;
+    const before = this.inUse;
+    this.inUse = inUse.length === 0 ? undefined : new Set(inUse);
+    if (inUse.some((id) => before?.has(id) !== true)) holders.usesMore(this);
+    // Revision 0 acknowledges nothing.
+    if (acknowledged > 0 && acknowledged <= this.#sentRevision) {
+      this.#holding.acknowledged(acknowledged);
+      const { until } = this.#former ?? {};
+      if (until !== undefined && acknowledged >= until) this.#former = undefined;
+    }
+    holders.changed();
   }
 
   look(view: View | undefined): void {

@@ -1,6 +1,6 @@
 // Deregister and SetStatus with `drain`, as clients see them: whom they wait for, and what is refused.
 import { connect } from 'node:http2';
-import { type ClientDuplexStream, status } from '@grpc/grpc-js';
+import { type ClientDuplexStream, type ServiceError, status } from '@grpc/grpc-js';
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest';
 import { clientConstructors } from '../../../src/rpc/clients.ts';
 import type { DeregisterResponse__Output } from '../../../src/rpc/gen/rollcall/v1/DeregisterResponse.ts';
@@ -77,6 +77,16 @@ describe('a drain', () => {
     });
     for (const stream of streams) stream.cancel();
     expect(await deregister()).toMatchObject({ existed: false, watchers_pending: 0 });
+  });
+
+  test.for([
+    [['a b'], /^partial\.in_use\[0\]: /],
+    [Array.from({ length: 257 }, (_, at) => `i${at}`), /^partial\.in_use: 257 ids/],
+  ] as const)('rejects an invalid list of instances in use (%#)', async ([ids, message]) => {
+    const stream = client.watch();
+    const failed = new Promise<ServiceError>((resolve) => stream.once('error', resolve));
+    stream.write({ partial: { in_use: [...ids] } });
+    expect((await failed).details).toMatch(message);
   });
 
   test('does not wait for who has half-closed or cancelled', async () => {

@@ -88,9 +88,13 @@ test('an instance that keeps callers waiting past their time is left out', async
   await using hanging = await serve(() => undefined);
   await using client = fixed({ payment: [one.address, other.address, hanging.address] });
   const payment = client.service('payment', { policy: 'round-robin' });
-  const calls = Array.from({ length: 9 }, () =>
-    payment.fetch('/', { signal: AbortSignal.timeout(200) }).then((response) => response.text()),
-  );
+  const timeout = new AbortController();
+  let answered = 0;
+  const calls = Array.from({ length: 9 }, async () => {
+    await (await payment.fetch('/', { signal: timeout.signal })).text();
+    // As AbortSignal.timeout does, once only the calls to the hanging instance are left.
+    if (++answered === 6) timeout.abort(new DOMException('timed out', 'TimeoutError'));
+  });
   const ends = await Promise.allSettled(calls);
   expect(ends.filter(({ status }) => status === 'rejected')).toHaveLength(3);
   expect(payment.explain()).toBe('3 registered: 1 open breaker here');

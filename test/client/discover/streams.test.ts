@@ -203,3 +203,21 @@ test('clients that are made and closed leave nothing behind', async () => {
   await untilWatches(0);
   expect(handles()).toBeLessThan(before + 10);
 });
+
+test('services of a merged watch that is rejected later get new watches', async () => {
+  let merges = 0;
+  await using registry = await ScriptedRegistry.start(noCalls, ({ request }) => {
+    const { services } = request['selector'] as { services: readonly string[] };
+    const messages = [state(1 + merges, ...services.map((name) => record(name, 1)))];
+    if (services.length === 1 || ++merges > 1) return { messages };
+    return { messages, end: { code: status.UNAUTHENTICATED, details: 'unauthenticated: revoked' } };
+  });
+  await using client = rollcall({ endpoints: registry.endpoint });
+  const service = client.service('a');
+  await service.ready();
+  client.service('b');
+  const isWatchedAgain = (): boolean =>
+    service.freshness.live && service.freshness.revision === '2';
+  await pollUntil(isWatchedAgain, { what: 'a new watch', timeoutMs: 20_000 });
+  expect(service.instances).toHaveLength(1);
+});

@@ -56,6 +56,37 @@ function world(limits = {}): DrainWorld {
   return made;
 }
 
+describe('an instance that a watcher reports as in use', () => {
+  test('is held until the report ends, and other instances are not', () => {
+    const one = world();
+    const reader = one.follow();
+    one.publish(one.catalogue.deregister('a'));
+    one.publish(one.catalogue.deregister('b'));
+    one.clock.rest();
+    reader.cursor?.acknowledge(at(3), ['a']);
+    expect(one.ask('b')).toEqual([0]);
+    expect(one.ask('a')).toEqual([0, 1]);
+    one.acknowledge(reader);
+    expect(one.told).toEqual([0, 1, 0]);
+  });
+
+  test('is held by a watcher that resumes after the removal', () => {
+    const one = world();
+    one.publish(one.catalogue.deregister('a'));
+    const token = one.follow().last?.resumeToken;
+    expect(one.ask('a')).toEqual([0]);
+    one.follow({}, token).cursor?.acknowledge(at(0), ['a']);
+    expect(one.told).toEqual([0, 1]);
+  });
+
+  test.for(['a', '*'])('as %s is not held by a watcher of another service', (id) => {
+    const one = world();
+    one.follow({ services: ['s1'] }).cursor?.acknowledge(at(1), [id]);
+    one.publish(one.catalogue.deregister('a'));
+    expect(one.ask('a')).toEqual([0]);
+  });
+});
+
 describe('an instance that has left', () => {
   test('is held by who was told and has not acknowledged, until it has', () => {
     const one = world();

@@ -1,0 +1,75 @@
+// Finds the undici dispatcher that `fetch` would use, and sends a request to an instance over it.
+import { types } from 'node:util';
+import { type FetchHandler, isControllerHandler } from './fetch-handler.ts';
+
+export interface DispatchRequest {
+  readonly origin: string | URL;
+  readonly headers: Readonly<Record<string, string>>;
+}
+
+export interface Dispatcher {
+  dispatch(request: DispatchRequest, handler: FetchHandler): boolean;
+}
+
+/** Every copy of undici keeps the global dispatcher under these, one for each handler API. */
+const LEGACY_GLOBAL = Symbol.for('undici.globalDispatcher.1');
+const CURRENT_GLOBAL = Symbol.for('undici.globalDispatcher.2');
+
+const globalAt = (key: symbol): Dispatcher | undefined =>
+  Reflect.get(globalThis, key) as Dispatcher | undefined;
+
+/** The global dispatcher that understands this handler. */
+export function globalDispatcher(handler: FetchHandler): Dispatcher {
+  const [legacy, current] = [globalAt(LEGACY_GLOBAL), globalAt(CURRENT_GLOBAL)];
+  const found = isControllerHandler(handler) ? (current ?? legacy) : (legacy ?? current);
+  if (found === undefined) throw new Error('this version of Node.js has no global dispatcher');
+  return found;
+}
+
+/**
+ * Runs `dispatch`, which sends a request to an instance of the service at `serviceOrigin`.
+ * undici's EnvHttpProxyAgent sees only the instance's address, so it would not honour a `no_proxy`
+ * entry for the service's name. `given` is the dispatcher of the request, if it has its own.
+ */
+export function honouringNoProxy(
+  given: Dispatcher | undefined,
+  serviceOrigin: string,
+  dispatch: () => boolean,
+): boolean {
+  const agent = given ?? globalAt(CURRENT_GLOBAL) ?? globalAt(LEGACY_GLOBAL);
+  if (agent?.constructor?.name !== 'EnvHttpProxyAgent' || types.isProxy(agent)) return dispatch();
+  // The agent has no API for this. Without the private members, the address alone decides.
+  const symbols = Object.getOwnPropertySymbols(agent);
+  const [direct, http, https] = ['no', 'http', 'https'].map((kind) =>
+    symbols.find(({ description }) => description === `${kind} proxy agent`),
+  );
+  if (direct === undefined || http === undefined || https === undefined) return dispatch();
+  const [yes, no] = [{ dispatch: () => true }, { dispatch: () => false }];
+  const isExempt = withMembers(agent, { [direct]: yes, [http]: no, [https]: no }, () =>
+    agent.dispatch({ origin: serviceOrigin, headers: {} }, PROBE_HANDLER),
+  );
+  if (!isExempt) return dispatch();
+  const directAgent: unknown = Reflect.get(agent, direct);
+  return withMembers(agent, { [http]: directAgent, [https]: directAgent }, dispatch);
+}
+
+const ignore = (): void => undefined;
+/** Receives only the error of a closed agent, which the real request then gets too. */
+const PROBE_HANDLER: FetchHandler = {
+  onRequestStart: ignore,
+  onResponseStart: ignore,
+  onResponseData: ignore,
+  onResponseEnd: ignore,
+  onResponseError: ignore,
+};
+
+/** Replaces members of `target` for the duration of a synchronous call. */
+function withMembers(target: object, members: object, call: () => boolean): boolean {
+  const before = Reflect.ownKeys(members).map((key) => [key, Reflect.get(target, key)] as const);
+  Object.assign(target, members);
+  try {
+    return call();
+  } finally {
+    for (const [key, value] of before) Reflect.set(target, key, value);
+  }
+}

@@ -1,0 +1,7 @@
+// The contract of `PartialAcknowledgement.in_use`, shared by nodes and the client.
+
+/** The most instance ids that one acknowledgement may list. */
+export const MAX_IN_USE = 256;
+
+/** Stands for every instance that the watch selects, when there are too many to list. */
+export const ALL_IN_USE = '*';
