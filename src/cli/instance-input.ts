@@ -3,9 +3,7 @@ import type { StatedInstance } from '../client/index.ts';
 import { parseAddress } from '../config/address.ts';
 import { ConfigError } from '../config/config-error.ts';
 import { formatAddress } from '../lib/address.ts';
-import type { HealthCheck } from '../rpc/gen/rollcall/v1/HealthCheck.ts';
 import type { Instance } from '../rpc/gen/rollcall/v1/Instance.ts';
-import { readCheck } from '../written/check-definition.ts';
 import { DefinitionError } from '../written/definition-error.ts';
 import { cleanHost } from '../written/host.ts';
 import {
@@ -13,9 +11,10 @@ import {
   readInstanceDefinitions,
 } from '../written/instance-definition.ts';
 import { parseWholeNumber } from '../written/whole-number.ts';
+import { type CheckFlags, checksFromFlags } from './check-options.ts';
 import type { CliContext } from './context.ts';
 
-export interface InstanceFlags {
+export interface InstanceFlags extends CheckFlags {
   readonly service?: string;
   readonly host?: string;
   readonly port?: number;
@@ -29,7 +28,6 @@ export interface InstanceFlags {
   readonly serviceVersion?: string;
   readonly weight?: number;
   readonly ttlMs?: number;
-  readonly check?: readonly string[];
   readonly deregisterAfterMs?: number;
 }
 
@@ -61,6 +59,7 @@ export function instanceFromFlags(
     );
     throw new ConfigError(`--${missing?.[0] ?? 'service'}: required, unless there is --file`);
   }
+  const checks = checksFromFlags(flags, { host: clean.host, port }, context);
   const instance: Instance = {
     service_name: service,
     host: clean.host,
@@ -77,7 +76,7 @@ export function instanceFromFlags(
     ...(flags.serviceVersion === undefined ? {} : { version: flags.serviceVersion }),
     ...(flags.weight === undefined ? {} : { weight: flags.weight }),
     ...(flags.ttlMs === undefined ? {} : { ttl_ms: flags.ttlMs }),
-    ...(flags.check === undefined ? {} : { checks: flags.check.map(checkAt(clean.host, port)) }),
+    ...(checks.length === 0 ? {} : { checks }),
     ...(flags.deregisterAfterMs === undefined
       ? {}
       : { deregister_after_ms: flags.deregisterAfterMs }),
@@ -93,17 +92,6 @@ function metadataPair(text: string): readonly [string, string] {
   if (equals < 1) throw new ConfigError(`--meta: "${text}" is not key=value`);
   return [text.slice(0, equals), text.slice(equals + 1)];
 }
-
-const checkAt =
-  (host: string, port: number) =>
-  (text: string): HealthCheck => {
-    try {
-      return readCheck('--check', text, { host, port });
-    } catch (error) {
-      if (error instanceof DefinitionError) throw new ConfigError(error.message);
-      throw error;
-    }
-  };
 
 const HIGHEST_PORT = 65_535;
 

@@ -2,6 +2,7 @@
 import { type Command, Option } from 'commander';
 import type { StatedInstance } from '../client/index.ts';
 import { ConfigError } from '../config/config-error.ts';
+import { addCheckOptions } from './check-options.ts';
 import {
   anyCase,
   type ClientFlags,
@@ -21,7 +22,7 @@ const STATUSES = ['starting', 'healthy', 'draining'] as const;
 
 /** `host`: what the help says of that option. */
 export function addInstanceOptions(command: Command, host: string): Command {
-  return command
+  command
     .option('--service <name>', 'service name', nameAsMeant)
     .option('--host <host>', host)
     .option('--port <n>', 'port', wholeNumber(1, 65_535))
@@ -46,12 +47,8 @@ export function addInstanceOptions(command: Command, host: string): Command {
       '--ttl-ms <n>',
       'default: 30000; with --check none',
       timeIn('milliseconds', 1, 86_400_000),
-    )
-    .option(
-      '--check <check>',
-      'asked by the nodes: http:/healthz, tcp or grpc[:service]; may be repeated',
-      several,
-    )
+    );
+  return addCheckOptions(command)
     .option(
       '--deregister-after-ms <n>',
       'remove it once a check has failed for so long (default: never)',
@@ -72,7 +69,7 @@ export function readInstances(
     'serviceVersion',
     'weight',
     'ttlMs',
-    'check',
+    ...Object.keys(flags).filter((name) => name.startsWith('check')),
     'deregisterAfterMs',
   ].find((name) => name in flags);
   if (clash !== undefined) {

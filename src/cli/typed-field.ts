@@ -41,6 +41,23 @@ const REQUEST: Readonly<Record<string, string>> = {
   'member.client_address': 'client_addr',
 };
 
+/** The check fields that have a flag of their own. */
+const CHECK: Readonly<Record<string, string>> = {
+  name: '--check-name',
+  interval_ms: '--check-interval-ms',
+  timeout_ms: '--check-timeout-ms',
+  failures_to_unhealthy: '--check-failures',
+  successes_to_healthy: '--check-successes',
+  method: '--check-method',
+  headers: '--check-header',
+  host: '--check-host',
+  expected_statuses: '--check-status',
+  body_contains: '--check-body',
+  tls_verify: '--check-tls-verify',
+  tls_ca: '--check-tls-ca',
+  tls_server_name: '--check-tls-server-name',
+};
+
 /** A refusal that begins with the path of a field begins with what was typed instead: a flag, an argument, or a field of that file. */
 export function withTypedField(message: string, file: string | undefined): string {
   const held = /^already_exists: instance_id(: .*)$/s.exec(message)?.[1];
@@ -55,6 +72,9 @@ export function withTypedField(message: string, file: string | undefined): strin
   const field = path.startsWith('instance.') ? path.slice('instance.'.length) : undefined;
   const typed = field === undefined ? REQUEST[path] : INSTANCE[field];
   if (typed === undefined) return message;
+  const [, checkField = '', problem = ''] = /^\[\d+\]\.(?:\w+\.)?(\w+)([ :].*)$/s.exec(rest) ?? [];
+  const checkFlag = field === 'checks' ? CHECK[checkField] : undefined;
+  if (checkFlag !== undefined) return checkFlag + problem;
   // `[0].http.path: …`: the part of a check is named, as it was typed without names. Of a repeated flag the place is told from the second on.
   const place = Number(/^\[(\d+)\]/.exec(rest)?.[1] ?? 0);
   const which = place === 0 ? '' : ` (number ${place + 1})`;

@@ -74,8 +74,19 @@ function definitionChanges(before: DecodedInstance, after: DecodedInstance): rea
     for (const key of was.keys()) if (!is.has(key)) words.push(`${what} ${shown(key)} removed`);
   }
   tell('checks', checksText(before.checks), checksText(after.checks));
+  for (const check of after.checks) {
+    const former = before.checks.find(({ name }) => name === check.name);
+    const isSameCheck = former !== undefined && labelOf(former) === labelOf(check);
+    // The settings are not listed, because header values may be secrets.
+    if (isSameCheck && settingsText(former) !== settingsText(check)) {
+      words.push(`check ${shown(labelOf(check))} reconfigured`);
+    }
+  }
   return words;
 }
+
+const settingsText = (check: HealthCheck): string =>
+  JSON.stringify(check, (_key, value: unknown) => (value instanceof Map ? [...value] : value));
 
 const checksText = (checks: readonly HealthCheck[]): string =>
   checks.map(labelOf).join(', ') || 'none';

@@ -23,6 +23,9 @@ export function madeSo(
   const isMade = ({ before, after }: PastChange): boolean =>
     after !== undefined && before?.[respect] !== after[respect];
   const made = changes.find(isMade);
+  if (respect === 'maintenance' && made?.reason === 'maintenance_inherited') {
+    return ', inherited from an earlier instance at the same address';
+  }
   return made === undefined ? '' : `, set ${byWhom(made, nowMs)}${wordsOf(made)}`;
 }
 

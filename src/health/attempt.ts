@@ -4,7 +4,7 @@ import { isSelfConnection } from '../lib/self-connection.ts';
 import type { Clock } from '../ports/ports.ts';
 import type { ProbeOutcome } from '../ports/prober.ts';
 import { failureOf } from './failure-words.ts';
-import type { Question } from './question.ts';
+import type { Exchange } from './exchange.ts';
 
 /** A time-out that is noticed so much later was this process's: it did not run, and the answer may have waited for it. */
 const LATE_MS = 100;
@@ -15,7 +15,7 @@ export class Attempt {
   readonly #dueMs: number;
   readonly #cancel: () => void;
   readonly #outcome: Deferred<ProbeOutcome> = deferred();
-  #question: Question | undefined;
+  #exchange: Exchange | undefined;
   #isReached = false;
   #isOver = false;
 
@@ -35,19 +35,19 @@ export class Attempt {
     this.#end({ result: 'failed', output, reached: true });
   }
 
-  begin(open: (leftMs: number) => Question): void {
+  begin(open: (leftMs: number) => Exchange): void {
     if (this.#isOver) return;
     try {
-      const question = open(Math.max(1, Math.round(this.#dueMs - this.#clock.now())));
-      this.#question = question;
-      question.socket.on('error', (error) => this.fail(error));
-      question.socket.once('connect', () => {
-        if (isSelfConnection(question.socket)) this.fail(nobodyThere());
+      const exchange = open(Math.max(1, Math.round(this.#dueMs - this.#clock.now())));
+      this.#exchange = exchange;
+      exchange.socket.on('error', (error) => this.fail(error));
+      exchange.socket.once('connect', () => {
+        if (isSelfConnection(exchange.socket)) this.fail(nobodyThere());
         this.#isReached = true;
       });
-      question.ask({
-        given: (isWell, output) =>
-          this.#end({ result: isWell ? 'passed' : 'failed', output, reached: true }),
+      exchange.start({
+        responded: (passed, output) =>
+          this.#end({ result: passed ? 'passed' : 'failed', output, reached: true }),
         failed: (error) => this.fail(error),
       });
     } catch (error) {
@@ -74,7 +74,7 @@ export class Attempt {
     if (this.#isOver) return;
     this.#isOver = true;
     this.#cancel();
-    this.#question?.close();
+    this.#exchange?.finish(Math.max(0, Math.round(this.#dueMs - this.#clock.now())));
     this.#outcome.resolve(outcome);
   }
 }

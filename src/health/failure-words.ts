@@ -31,7 +31,29 @@ export interface Failure {
   readonly isAnswer: boolean;
 }
 
+/** By verification error of OpenSSL or Node. */
+const CERTIFICATE_ERRORS: Readonly<Record<string, string>> = {
+  CERT_HAS_EXPIRED: 'certificate has expired',
+  CERT_NOT_YET_VALID: 'certificate is not yet valid',
+  ERR_TLS_CERT_ALTNAME_INVALID: 'certificate is for another name: set tls_server_name',
+};
+const UNKNOWN_ISSUER = /^UNABLE_TO_(?:GET_ISSUER|VERIFY_LEAF)|SELF_SIGNED/;
+
+/** The instance's certificate failed verification. */
+export class CertificateError extends Error {
+  constructor(code: string) {
+    super(
+      UNKNOWN_ISSUER.test(code)
+        ? 'certificate is from an unknown CA: set tls_ca'
+        : (CERTIFICATE_ERRORS[code] ?? `certificate is invalid: ${code}`),
+    );
+  }
+}
+
 export function failureOf(error: unknown): Failure {
+  if (error instanceof CertificateError) {
+    return { words: error.message, isOwnFault: false, isAnswer: true };
+  }
   const code = tellingCode(codesOf(error));
   return {
     words: WORDS[code] ?? wordsOfFamily(code),

@@ -4,13 +4,13 @@ import type { AddressRange } from '../lib/address-range.ts';
 import type { Clock } from '../ports/ports.ts';
 import type { Probe, Prober } from '../ports/prober.ts';
 import { Attempt } from './attempt.ts';
-import type { Place } from './connection.ts';
-import { askGrpc } from './grpc-question.ts';
+import { Connector, type Destination } from './connection.ts';
+import type { Exchange } from './exchange.ts';
+import { grpcExchange } from './grpc-check.ts';
 import { HostAddresses, type Lookup } from './host-addresses.ts';
-import { askHttp } from './http-question.ts';
-import type { Question } from './question.ts';
+import { httpExchange } from './http-check.ts';
 import { createTargetRules } from './target-rules.ts';
-import { askTcp } from './tcp-question.ts';
+import { tcpExchange } from './tcp-check.ts';
 
 export interface ProberOptions {
   readonly clock: Clock;
@@ -29,6 +29,7 @@ const MAX_ADDRESSES = 4;
 export function createProber(options: ProberOptions): Prober {
   const { clock, userAgent } = options;
   const hosts = new HostAddresses(clock, options.lookup);
+  const connector = new Connector(clock);
   const refusal = createTargetRules(options.checkTargets);
   return {
     async probe(probe) {
@@ -39,7 +40,7 @@ export function createProber(options: ProberOptions): Prober {
         const open = addresses.filter((address) => refusal(address, loopback) === undefined);
         const [first = ''] = addresses;
         if (open.length === 0) attempt.refuse(refusal(first, loopback) ?? 'name not found');
-        else attempt.begin((leftMs) => question(probe, open.slice(0, MAX_ADDRESSES), leftMs));
+        else attempt.begin((leftMs) => exchange(probe, open.slice(0, MAX_ADDRESSES), leftMs));
       };
       if (isIP(host) !== 0) ask([host]);
       else hosts.find(host).then(ask, (error: unknown) => attempt.fail(error));
@@ -49,16 +50,16 @@ export function createProber(options: ProberOptions): Prober {
     },
   };
 
-  function question(probe: Probe, addresses: readonly string[], timeoutMs: number): Question {
+  function exchange(probe: Probe, addresses: readonly string[], timeoutMs: number): Exchange {
     const { host, port, target } = probe;
-    const place: Place = { addresses, host, port: target.port || port, timeoutMs };
+    const destination: Destination = { addresses, host, port: target.port || port, timeoutMs };
     switch (target.kind) {
       case 'http':
-        return askHttp(target, place, userAgent);
+        return httpExchange(connector, destination, target, userAgent);
       case 'tcp':
-        return askTcp(place);
+        return tcpExchange(connector, destination);
       case 'grpc':
-        return askGrpc(target, place, userAgent);
+        return grpcExchange(connector, destination, target, userAgent);
     }
   }
 }

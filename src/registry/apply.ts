@@ -21,7 +21,15 @@ import type { Applied } from './contract.ts';
 import { JOURNAL_LEVEL } from './command-level.ts';
 import { failingAnew, healthOfRegistration, heard, isSilent } from './health.ts';
 import { writeDown } from './journal.ts';
-import { dropOverride, forgetOldOverrides, hasOverride, keepOverride } from './overrides.ts';
+import { endedAddress, endedWith, inheritsMaintenance, trackedAddress } from './maintenance.ts';
+import {
+  addressOfOverride,
+  dropOverride,
+  dropOverridesAt,
+  forgetOldOverrides,
+  hasOverride,
+  keepOverride,
+} from './overrides.ts';
 import { type Cause, putRecord, type RegistryState, removeRecord } from './registry-state.ts';
 import { answerAgain, rememberFirst, serviceOf } from './retries.ts';
 import { deriveStatus } from './status.ts';
@@ -84,7 +92,11 @@ function applyBody(state: RegistryState, header: CommandHeader, body: CommandBod
     refusalOf(state, body, header.grant) ?? answerWithoutWriting(state, body, header.limits);
   if (answer !== undefined) return { result: answer, group: undefined };
   if (isAboutGrants(body)) return applyAccess(state, header, body);
-  if (body.kind === 'setStatus' && concernsAbsent(state, body)) {
+  if (
+    body.kind === 'setStatus' &&
+    concernsAbsent(state, body) &&
+    endedWith(state, body).length === 0
+  ) {
     // What is remembered of an instance that is not there is told to no reader, and has no revision.
     moveOverride(state, body);
     return { result: { kind: 'statusSet', revision: state.revision }, group: undefined };
@@ -105,15 +117,17 @@ function applyBody(state: RegistryState, header: CommandHeader, body: CommandBod
 
 function moveOverride(state: RegistryState, body: SetStatus): void {
   const { namespace, instanceId, maintenance } = body;
-  if (maintenance === true) keepOverride(state, namespace, instanceId);
-  else dropOverride(state, namespace, instanceId);
+  const address = addressOfOverride(state, namespace, instanceId);
+  if (maintenance === true) return keepOverride(state, namespace, instanceId, address);
+  dropOverride(state, namespace, instanceId);
+  dropOverridesAt(state, address);
 }
 
 /** The instance goes, and the operator's override stays behind for a while. */
 function remove(state: RegistryState, record: InstanceRecord, at: Revision, cause: Cause): Change {
   const change = removeRecord(state, record, at, cause);
   if (record.maintenance && state.level >= OVERRIDES_STAY) {
-    keepOverride(state, record.namespace, record.instanceId);
+    keepOverride(state, record.namespace, record.instanceId, trackedAddress(state, record));
   }
   return change;
 }
@@ -139,7 +153,7 @@ function write(
       return [remove(state, record, at, { reason, actor: header.actor })];
     }
     case 'setStatus':
-      return [setStatus(state, header, body, at)];
+      return setStatuses(state, header, body, at);
     case 'expire':
       return expiring(state, body).map((record) => {
         const { reason = 'ttl_expired' } = body;
@@ -193,7 +207,9 @@ function register(
 ): Change {
   const before = entry?.record;
   const namespace = state.catalog.namespaces.get(item.namespace);
-  const maintenance = before?.maintenance ?? hasOverride(state, item.namespace, item.instanceId);
+  const own = before?.maintenance ?? hasOverride(state, item.namespace, item.instanceId);
+  const isInherited = before === undefined && !own && inheritsMaintenance(state, item);
+  const maintenance = own || isInherited;
   dropOverride(state, item.namespace, item.instanceId);
   const { lifecycle } = item;
   const health = healthOfRegistration(before, item, state.registryTimeMs);
@@ -212,7 +228,25 @@ function register(
     registeredAtMs: header.unixTimeMs,
     lastHeartbeatMs: header.unixTimeMs,
   };
-  return putRecord(state, entry, record, item.body, { reason: '', actor: header.actor });
+  const reason = isInherited ? 'maintenance_inherited' : '';
+  return putRecord(state, entry, record, item.body, { reason, actor: header.actor });
+}
+
+/** Ending maintenance ends it for the whole address, or the next restart would inherit it again. */
+function setStatuses(
+  state: RegistryState,
+  header: CommandHeader,
+  body: SetStatus,
+  at: Revision,
+): readonly Change[] {
+  const others = endedWith(state, body).map(
+    ({ instanceId }): SetStatus => ({ ...body, instanceId, lifecycle: undefined }),
+  );
+  const isRegistered = current(state, body.namespace, body.instanceId) !== undefined;
+  dropOverridesAt(state, endedAddress(state, body));
+  return (isRegistered ? [body, ...others] : others).map((one) =>
+    setStatus(state, header, one, at),
+  );
 }
 
 function setStatus(

@@ -3,6 +3,7 @@
 import { present } from '../lib/assert.ts';
 import { type Revision, revision } from '../lib/ids.ts';
 import { tagsOf } from './codec/body-scan.ts';
+import { maintenanceAddress } from './holder.ts';
 import type { Cell } from './record-ledger.ts';
 import { insert, itemsOf, remove, type SortedList, sortedList } from './sorted-list.ts';
 import type { InstanceRecord, Status } from './types.ts';
@@ -37,6 +38,8 @@ interface NamespaceEntry {
 export interface Catalog {
   readonly namespaces: Map<string, NamespaceEntry>;
   readonly sortedNamespaces: SortedList<NamespaceEntry>;
+  /** Instances in maintenance that have a generated id, by `maintenanceAddress`. */
+  readonly inMaintenance: Map<string, Set<InstanceEntry>>;
   instanceCount: number;
 }
 
@@ -47,6 +50,7 @@ export function emptyCatalog(): Catalog {
   return {
     namespaces: new Map(),
     sortedNamespaces: sortedList<NamespaceEntry>(nameOf),
+    inMaintenance: new Map(),
     instanceCount: 0,
   };
 }
@@ -87,6 +91,7 @@ export function addInstance(catalog: Catalog, entry: InstanceEntry): ServiceEntr
   }
   namespace.instances.set(instanceId, entry);
   catalog.instanceCount += 1;
+  indexMaintenance(catalog, entry, entry.record);
   return joinService(namespace, entry);
 }
 
@@ -99,6 +104,7 @@ export function removeInstance(catalog: Catalog, entry: InstanceEntry): void {
   );
   namespace.instances.delete(record.instanceId);
   catalog.instanceCount -= 1;
+  unindexMaintenance(catalog, entry);
   leaveService(namespace, entry);
   if (namespace.instances.size === 0) {
     catalog.namespaces.delete(namespace.name);
@@ -116,6 +122,8 @@ export function replaceInstance(
     catalog.namespaces.get(record.namespace),
     'an instance in the catalogue has its namespace there',
   );
+  unindexMaintenance(catalog, entry);
+  indexMaintenance(catalog, entry, record);
   const service = namespace.services.get(record.serviceName);
   if (record.serviceName !== entry.record.serviceName || service === undefined) {
     leaveService(namespace, entry);
@@ -132,6 +140,22 @@ export function replaceInstance(
   }
   countTags(service, record, 1);
   return service;
+}
+
+function indexMaintenance(catalog: Catalog, entry: InstanceEntry, record: InstanceRecord): void {
+  const address = record.maintenance ? maintenanceAddress(record, record.encoded) : '';
+  if (address === '') return;
+  const entries = catalog.inMaintenance.get(address) ?? new Set();
+  catalog.inMaintenance.set(address, entries.add(entry));
+}
+
+function unindexMaintenance(catalog: Catalog, entry: InstanceEntry): void {
+  const { record } = entry;
+  if (!record.maintenance) return;
+  const address = maintenanceAddress(record, record.encoded);
+  const entries = catalog.inMaintenance.get(address);
+  entries?.delete(entry);
+  if (entries?.size === 0) catalog.inMaintenance.delete(address);
 }
 
 function joinService(namespace: NamespaceEntry, entry: InstanceEntry): ServiceEntry {

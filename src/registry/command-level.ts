@@ -1,12 +1,13 @@
 // Which commands there are, and what they mean: a cluster has a level, which only rises, by an entry of its log, once every member reads the
 // next one (docs/compatibility.md, "Levels of commands"). A state machine cannot pass over what it does not know.
 import { UnknownFormatError } from '../lib/unknown-format.ts';
-import type { Command, CommandBody } from './command.ts';
+import type { Command, CommandBody, RegisterItem } from './command.ts';
+import type { HealthCheck } from './types.ts';
 
 /** Of versions that say nothing of levels, and of every cluster when it forms. */
 export const FIRST_LEVEL = 1;
 /** The highest that this version reads. */
-export const NEWEST_LEVEL = 8;
+export const NEWEST_LEVEL = 9;
 /** From here on a command says from where it was asked for, and the journal keeps what it changes. */
 export const JOURNAL_LEVEL = 5;
 
@@ -15,6 +16,9 @@ export const LULL_LEVEL = 7;
 
 /** From here on it is kept who changed which grant. */
 export const GRANT_CHANGES_LEVEL = 8;
+
+/** From this level on, a check can match the response and verify the certificate. */
+const EXTENDED_CHECKS_LEVEL = 9;
 
 /** From here on there are grants, and a command says by which of them it was asked for. */
 const GRANTS = 6;
@@ -29,10 +33,9 @@ export function levelOfCommand({ header, body }: Pick<Command, 'header' | 'body'
 export function levelOf(body: CommandBody): number {
   switch (body.kind) {
     case 'register':
-      if (body.item.checks !== undefined) return 3;
-      return body.ifAbsent === true ? 2 : FIRST_LEVEL;
+      return Math.max(levelOfItem(body.item), body.ifAbsent === true ? 2 : FIRST_LEVEL);
     case 'registerBatch':
-      return body.items.some(({ checks }) => checks !== undefined) ? 3 : FIRST_LEVEL;
+      return body.items.reduce((level, item) => Math.max(level, levelOfItem(item)), FIRST_LEVEL);
     case 'expire':
       return body.reason === undefined ? FIRST_LEVEL : 3;
     case 'verdict':
@@ -48,6 +51,26 @@ export function levelOf(body: CommandBody): number {
     case 'setStatus':
       return FIRST_LEVEL;
   }
+}
+
+function levelOfItem({ checks, extendedChecks }: RegisterItem): number {
+  if (extendedChecks === true) return EXTENDED_CHECKS_LEVEL;
+  return checks === undefined ? FIRST_LEVEL : 3;
+}
+
+/** The part of a RegisterItem that describes the checks in its body. */
+export function checkSummary(
+  checks: readonly HealthCheck[],
+): Pick<RegisterItem, 'checks' | 'extendedChecks'> {
+  if (checks.length === 0) return {};
+  const names = checks.map(({ name }) => name);
+  return checks.some(isExtended) ? { checks: names, extendedChecks: true } : { checks: names };
+}
+
+function isExtended({ target }: HealthCheck): boolean {
+  if (target.kind === 'tcp') return false;
+  if (target.tlsVerify || target.tlsCa !== '' || target.tlsServerName !== '') return true;
+  return target.kind === 'http' && (target.expectedStatuses !== '' || target.bodyContains !== '');
 }
 
 /** The level where this version reads it. Throws UnknownFormatError; `where` says what was found to have it. */

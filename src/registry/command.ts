@@ -41,6 +41,8 @@ export interface RegisterItem {
   readonly ttlMs: number;
   /** Names of the checks in the body. Absent where there are none. Level 3. */
   readonly checks?: readonly string[];
+  /** A check in the body has fields that nodes below level 9 would skip. Level 9. */
+  readonly extendedChecks?: true;
   /** Canonical encoding of the InstanceBody. */
   readonly body: Uint8Array;
 }

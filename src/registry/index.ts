@@ -1,7 +1,9 @@
 // The public surface of the state machine. Pure: apply(command) -> result + changes; no clock, no I/O, no randomness.
 export type * from './command.ts';
 export type * from './contract.ts';
+export { EMPTY_GRPC_TARGET, EMPTY_HTTP_TARGET } from './codec/check-codec.ts';
 export {
+  checkSummary,
   FIRST_LEVEL,
   GRANT_CHANGES_LEVEL,
   levelOf,

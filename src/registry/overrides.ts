@@ -4,9 +4,11 @@
 import { instanceKey, loadOverride, overrideKey, storeOverride } from './codec/record-codec.ts';
 import { type Cell, enter, enterStored, type RecordLedger, strike } from './record-ledger.ts';
 
-/** Both are part of what the commands mean: another value needs a level of its own. */
+/** These are part of what the commands mean: another value needs a level of its own. */
 const KEPT_MS = 24 * 60 * 60 * 1000;
 const MAX_KEPT = 10_000;
+/** Keeps a crash loop from evicting the overrides of other instances. */
+const MAX_PER_ADDRESS = 8;
 /** How many one command forgets at most. */
 const FORGET_PER_COMMAND = 64;
 
@@ -16,17 +18,21 @@ interface Override extends Cell {
   /** When the instance went. */
   readonly registryTimeMs: number;
   readonly sequence: number;
+  /** New instances at this address inherit it (maintenance.ts); '': only the same id does. */
+  readonly address: string;
 }
 
 export interface Overrides {
   /** By the key of the instance, in the order in which they went. */
   readonly kept: Map<string, Override>;
+  /** The keys of `kept` by address, in the same order. */
+  readonly byAddress: Map<string, Set<string>>;
   /** Sequence of the last of them; 0 without any. Not a counter, which a restart would begin anew. */
   newest: number;
 }
 
 export function emptyOverrides(): Overrides {
-  return { kept: new Map(), newest: 0 };
+  return { kept: new Map(), byAddress: new Map(), newest: 0 };
 }
 
 interface Place {
@@ -36,20 +42,50 @@ interface Place {
 }
 
 /** The instance goes, or is away, and is to be out of rotation when it comes back. */
-export function keepOverride(place: Place, namespace: string, instanceId: string): void {
+export function keepOverride(
+  place: Place,
+  namespace: string,
+  instanceId: string,
+  address: string,
+): void {
   const { overrides, ledger, registryTimeMs } = place;
   dropOverride(place, namespace, instanceId);
   const sequence = overrides.newest + 1;
   const key = overrideKey(namespace, instanceId);
-  const stored = storeOverride({ registryTimeMs, sequence });
+  const stored = storeOverride({ registryTimeMs, sequence, address });
   const cell = enter(ledger, key, stored);
-  const override = { key, stored, registryTimeMs, sequence, ...cell };
-  overrides.kept.set(instanceKey(namespace, instanceId), override);
-  overrides.newest = sequence;
+  const override = { key, stored, registryTimeMs, sequence, address, ...cell };
+  append(overrides, instanceKey(namespace, instanceId), override);
+  // The first one stays, because it has the id that the operator put into maintenance.
+  const [, ...later] = overrides.byAddress.get(address) ?? [];
+  if (later[0] !== undefined && later.length >= MAX_PER_ADDRESS) forget(place, later[0]);
   for (const oldest of overrides.kept.keys()) {
     if (overrides.kept.size <= MAX_KEPT) return;
     forget(place, oldest);
   }
+}
+
+function append(overrides: Overrides, name: string, override: Override): void {
+  const { address, sequence } = override;
+  overrides.kept.set(name, override);
+  overrides.newest = sequence;
+  if (address === '') return;
+  overrides.byAddress.set(address, (overrides.byAddress.get(address) ?? new Set()).add(name));
+}
+
+/** '' if the instance has no override, or one without an address. */
+export const addressOfOverride = (place: Place, namespace: string, instanceId: string): string =>
+  place.overrides.kept.get(instanceKey(namespace, instanceId))?.address ?? '';
+
+export function hasOverrideAt({ overrides, registryTimeMs }: Place, address: string): boolean {
+  return [...(overrides.byAddress.get(address) ?? [])].some((name) => {
+    const override = overrides.kept.get(name);
+    return override !== undefined && !isOver(override, registryTimeMs);
+  });
+}
+
+export function dropOverridesAt(place: Place, address: string): void {
+  for (const name of place.overrides.byAddress.get(address) ?? []) forget(place, name);
 }
 
 /** An instance that comes back now is out of rotation. */
@@ -90,10 +126,7 @@ export function overridesLoader(overrides: Overrides, ledger: RecordLedger): Ove
     },
     link() {
       found.sort(([, one], [, other]) => one.sequence - other.sequence);
-      for (const [instance, override] of found) {
-        overrides.kept.set(instance, override);
-        overrides.newest = override.sequence;
-      }
+      for (const [instance, override] of found) append(overrides, instance, override);
     },
   };
 }
@@ -107,6 +140,9 @@ function forget({ overrides, ledger }: Place, name: string): void {
   const override = kept.get(name);
   if (override === undefined) return;
   kept.delete(name);
+  const atAddress = overrides.byAddress.get(override.address);
+  atAddress?.delete(name);
+  if (atAddress?.size === 0) overrides.byAddress.delete(override.address);
   if (override.sequence === overrides.newest) {
     overrides.newest = 0;
     for (const { sequence } of kept.values()) overrides.newest = sequence;

@@ -18,29 +18,40 @@ export interface HealthCheck {
   readonly successesToHealthy: number;
 }
 export type CheckTarget = HttpTarget | TcpTarget | GrpcTarget;
-export interface HttpTarget {
+export interface TlsSettings {
+  readonly tls: boolean;
+  /** Whether the certificate chain and the server name are verified. */
+  readonly tlsVerify: boolean;
+  /** The trusted CA certificates as PEM; '': the node's trust store. */
+  readonly tlsCa: string;
+  /** The name for SNI and verification; '': derived from the host. */
+  readonly tlsServerName: string;
+}
+export interface HttpTarget extends TlsSettings {
   readonly kind: 'http';
   readonly path: string;
   /** 0: the instance's port. */
   readonly port: number;
   readonly method: string;
   readonly headers: ReadonlyMap<string, string>;
-  readonly tls: boolean;
   /** The Host header; '': the instance's host and port. */
   readonly host: string;
+  /** The status codes that pass, as in `200-299,401`; '': 200 to 299. */
+  readonly expectedStatuses: string;
+  /** Text that the body must contain; '': any body passes. */
+  readonly bodyContains: string;
 }
 export interface TcpTarget {
   readonly kind: 'tcp';
   /** 0: the instance's port. */
   readonly port: number;
 }
-export interface GrpcTarget {
+export interface GrpcTarget extends TlsSettings {
   readonly kind: 'grpc';
   /** 0: the instance's port. */
   readonly port: number;
   /** '': the whole server. */
   readonly service: string;
-  readonly tls: boolean;
 }
 
 /** What a node found out about one check of an instance. */

@@ -13,13 +13,33 @@ import {
 } from './check-text.ts';
 import { DefinitionError } from './definition-error.ts';
 import { readMilliseconds } from './duration.ts';
-import { mapOf, numberFrom, oneOf, readName, readSwitch, readText } from './fields.ts';
+import { listOf, mapOf, numberFrom, oneOf, readName, readSwitch, readText } from './fields.ts';
 import { contractName, type Form, namedFields, readFields } from './named-fields.ts';
 import { isWrittenMap, type Written } from './parse-written.ts';
 
 const readPort = numberFrom(0, 65_535);
 const readCount = numberFrom(0, 2 ** 32 - 1);
 const asIs = (_path: string, value: Written): Written => value;
+
+/** One text, as in `200-299,401`, or a list of codes and ranges. */
+const readStatuses = (path: string, value: Written): string =>
+  Array.isArray(value) ? listOf(readName)(path, value).join(',') : readName(path, value);
+
+const TLS_READERS = {
+  tls: readSwitch,
+  tls_verify: readSwitch,
+  tls_ca: readText,
+  tls_server_name: readName,
+};
+const TLS_OTHER_NAMES = {
+  verify: 'tls_verify',
+  tls_skip_verify: 'tls_verify, which is false by default',
+  ca: 'tls_ca',
+  ca_file: 'tls_ca, with the content of the file',
+  tls_ca_file: 'tls_ca, with the content of the file',
+  server_name: 'tls_server_name',
+  sni: 'tls_server_name',
+};
 
 const CHECK: Form = {
   readers: {
@@ -41,6 +61,11 @@ const CHECK: Form = {
     header: 'http: {path: …, headers: …}',
     headers: 'http: {path: …, headers: …}',
     tls: 'http: {path: …, tls: true}',
+    expected_statuses: 'http: {path: …, expected_statuses: …}',
+    body_contains: 'http: {path: …, body_contains: …}',
+    tls_verify: 'http: {path: …, tls: true, tls_verify: true}',
+    tls_ca: 'http: {path: …, tls: true, tls_ca: …}',
+    tls_server_name: 'http: {path: …, tls: true, tls_server_name: …}',
     service: 'grpc: {service: …}',
     grpc_use_tls: 'grpc: {tls: true}',
     port: 'tcp: {port: …}',
@@ -61,11 +86,24 @@ const HTTP: Form = {
     port: readPort,
     method: readName,
     headers: mapOf(readText),
-    tls: readSwitch,
     host: readName,
+    expected_statuses: readStatuses,
+    body_contains: readText,
+    ...TLS_READERS,
   },
-  otherNames: { header: 'headers', https: 'tls', url: 'path' },
-  unknown: 'an HTTP check has path, port, method, headers, tls and host',
+  otherNames: {
+    header: 'headers',
+    https: 'tls',
+    url: 'path',
+    status: 'expected_statuses',
+    statuses: 'expected_statuses',
+    status_codes: 'expected_statuses',
+    body: 'body_contains',
+    expected_body: 'body_contains',
+    ...TLS_OTHER_NAMES,
+  },
+  unknown:
+    'an HTTP check has path, port, method, headers, host, expected_statuses, body_contains, tls, tls_verify, tls_ca and tls_server_name',
 };
 const TCP: Form = {
   readers: { port: readPort },
@@ -73,9 +111,9 @@ const TCP: Form = {
   unknown: 'a TCP check has a port',
 };
 const GRPC: Form = {
-  readers: { port: readPort, service: readName, tls: readSwitch },
-  otherNames: { name: 'service' },
-  unknown: 'a gRPC check has port, service and tls',
+  readers: { port: readPort, service: readName, ...TLS_READERS },
+  otherNames: { name: 'service', ...TLS_OTHER_NAMES },
+  unknown: 'a gRPC check has port, service, tls, tls_verify, tls_ca and tls_server_name',
 };
 
 const FORMS: Readonly<Record<CheckKind, Form>> = { http: HTTP, tcp: TCP, grpc: GRPC };

@@ -55,14 +55,23 @@ function translated(check: WrittenMap, place: CheckedPlace): readonly HealthChec
   };
   try {
     const read = readCheck('', ours, place);
-    const tls = check['grpcusetls'] === 'true';
-    if (read.http) return [{ ...read, http: { ...read.http, ...requestOf(check) } }];
-    return [read.grpc && tls ? { ...read, grpc: { ...read.grpc, tls } } : read];
+    if (read.http) {
+      const verification = read.http.tls === true ? verificationOf(check) : {};
+      return [{ ...read, http: { ...read.http, ...requestOf(check), ...verification } }];
+    }
+    if (!read.grpc || check['grpcusetls'] !== 'true') return [read];
+    return [{ ...read, grpc: { ...read.grpc, tls: true, ...verificationOf(check) } }];
   } catch (error) {
     if (error instanceof DefinitionError) return [];
     throw error;
   }
 }
+
+/** Translates the TLS settings that the check states explicitly. */
+const verificationOf = ({ tlsskipverify: skip, tlsservername: name }: WrittenMap): object => ({
+  ...(skip === 'false' ? { tls_verify: true } : {}),
+  ...(typeof name === 'string' ? { tls_server_name: name } : {}),
+});
 
 /** There a header has a list of values. */
 function requestOf({ method, header }: WrittenMap): object {

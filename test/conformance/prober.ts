@@ -1,7 +1,7 @@
 // What every Prober must do (port: src/ports/prober.ts). Run for the one that connects and for the one in memory.
 import { describe, expect, test } from 'vitest';
 import type { Prober } from '../../src/ports/prober.ts';
-import type { HttpTarget } from '../../src/registry/index.ts';
+import { EMPTY_HTTP_TARGET, type HttpTarget } from '../../src/registry/index.ts';
 
 export interface ProberHarness {
   readonly prober: Prober;
@@ -12,13 +12,9 @@ export interface ProberHarness {
 }
 
 const target: HttpTarget = {
-  kind: 'http',
+  ...EMPTY_HTTP_TARGET,
   path: '/',
-  port: 0,
   method: 'GET',
-  headers: new Map(),
-  tls: false,
-  host: '',
 };
 
 export function proberConformance(name: string, create: () => ProberHarness): void {

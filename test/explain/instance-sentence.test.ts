@@ -1,7 +1,7 @@
 // What people are told of one instance: whether it gets traffic, why, since when, and what would change that.
 import { describe, expect, test } from 'vitest';
 import { instanceSentence, shortAbsence } from '../../src/explain/instance-sentence.ts';
-import type { CommandBody } from '../../src/registry/index.ts';
+import { EMPTY_HTTP_TARGET, type CommandBody } from '../../src/registry/index.ts';
 import {
   checkOf,
   type ItemFields,
@@ -17,13 +17,9 @@ const NOW_MS = Date.UTC(2026, 11, 23, 19, 32, 1);
 const MINUTE_MS = 60_000;
 const http = checkOf('http', {
   target: {
-    kind: 'http',
+    ...EMPTY_HTTP_TARGET,
     path: '/up',
-    port: 0,
     method: 'GET',
-    headers: new Map(),
-    tls: false,
-    host: '',
   },
 });
 

@@ -1,11 +1,12 @@
 // What people are told of an instance that is gone.
 import { expect, test } from 'vitest';
 import { departure } from '../../src/explain/past-words.ts';
+import { EMPTY_HTTP_TARGET } from '../../src/registry/index.ts';
 import { checkOf, register, sessionOf, verdict, verdicts } from '../registry/fixtures.ts';
 
 test('a check that removed an instance has the name that it had while it failed', () => {
-  const target = { kind: 'http', path: '/up', port: 0, method: 'GET', tls: false, host: '' };
-  const http = checkOf('http', { target: { ...target, kind: 'http', headers: new Map() } });
+  const target = { ...EMPTY_HTTP_TARGET, path: '/up', method: 'GET' };
+  const http = checkOf('http', { target });
   const session = sessionOf({}, undefined, 5);
   session.apply(register({ checks: [http], ttlMs: 0 }));
   const failed = { check: 'http', output: '503', sinceMs: 0, checkedAtMs: 0 };

@@ -2,43 +2,43 @@
 import { connect, Socket } from 'node:net';
 import { expect, test } from 'vitest';
 import { Attempt } from '../../src/health/attempt.ts';
-import type { Answer, Question } from '../../src/health/question.ts';
+import type { Exchange, ResultSink } from '../../src/health/exchange.ts';
 import { FakeClock } from '../support/fake-clock.ts';
 import { freePorts } from '../support/free-ports.ts';
 
-interface Silent extends Question {
-  answer: Answer | undefined;
+interface Silent extends Exchange {
+  sink: ResultSink | undefined;
   closed: number;
 }
 
 function silent(): Silent {
-  const question: Silent = {
+  const exchange: Silent = {
     socket: new Socket(),
-    answer: undefined,
+    sink: undefined,
     closed: 0,
-    ask(answer) {
-      question.answer = answer;
+    start(sink) {
+      exchange.sink = sink;
     },
-    close: () => question.closed++,
+    finish: () => exchange.closed++,
   };
-  return question;
+  return exchange;
 }
 
 function begun(timeoutMs: number) {
   const clock = new FakeClock();
   const attempt = new Attempt(clock, timeoutMs);
-  const question = silent();
-  attempt.begin(() => question);
-  return { clock, attempt, question };
+  const exchange = silent();
+  attempt.begin(() => exchange);
+  return { clock, attempt, exchange };
 }
 
 test('nobody answers in time: the instance has failed', async () => {
-  const { clock, attempt, question } = begun(2000);
-  question.socket.emit('connect');
+  const { clock, attempt, exchange } = begun(2000);
+  exchange.socket.emit('connect');
   await clock.advance(2000);
   const output = 'timed out after 2000 ms';
   expect(await attempt.outcome).toEqual({ result: 'failed', output, reached: true });
-  expect(question.closed).toBe(1);
+  expect(exchange.closed).toBe(1);
 });
 
 test('this process stood still meanwhile: nothing is known of the instance', async () => {
@@ -55,31 +55,31 @@ test('the port of a dead instance on this host leads back to the probe: nobody i
   const socket = connect({ host, port, localAddress: host, localPort: port });
   attempt.begin(() => ({
     socket,
-    ask: (answer) => socket.once('connect', () => answer.given(true, 'connected')),
-    close: () => socket.resetAndDestroy(),
+    start: (sink) => socket.once('connect', () => sink.responded(true, 'connected')),
+    finish: () => socket.resetAndDestroy(),
   }));
   const output = 'connection refused';
   expect(await attempt.outcome).toEqual({ result: 'failed', output, reached: true });
 });
 
 test('an answer that waited while this process stood still counts', async () => {
-  const { clock, attempt, question } = begun(2000);
+  const { clock, attempt, exchange } = begun(2000);
   // Sockets are read once the timers that fell due have run.
-  clock.after(2001, () => question.answer?.given(true, '200'));
+  clock.after(2001, () => exchange.sink?.responded(true, '200'));
   await clock.jump(9000);
   expect(await attempt.outcome).toEqual({ result: 'passed', output: '200', reached: true });
 });
 
 test('this process has no sockets left: nothing is known of the instance', async () => {
-  const { attempt, question } = begun(2000);
-  question.socket.emit('error', Object.assign(new Error('too many'), { code: 'EMFILE' }));
-  question.answer?.given(false, '503');
+  const { attempt, exchange } = begun(2000);
+  exchange.socket.emit('error', Object.assign(new Error('too many'), { code: 'EMFILE' }));
+  exchange.sink?.responded(false, '503');
   expect(await attempt.outcome).toEqual({
     result: 'untold',
     output: 'failed: EMFILE',
     reached: false,
   });
-  expect(question.closed).toBe(1);
+  expect(exchange.closed).toBe(1);
 });
 
 test('a name that is found too late is not used', async () => {

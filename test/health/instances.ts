@@ -31,8 +31,8 @@ export async function listening(server: Server): Promise<number> {
 export const httpInstance = (answer: RequestListener): Promise<number> =>
   listening(createHttpServer(answer));
 
-export const httpsInstance = (answer: RequestListener): Promise<number> =>
-  listening(createHttpsServer({ key, cert }, answer));
+export const httpsInstance = (answer: RequestListener, pair = { key, cert }): Promise<number> =>
+  listening(createHttpsServer(pair, answer));
 
 export const tcpInstance = (connected: (socket: Socket) => void): Promise<number> =>
   listening(createServer(connected));
@@ -48,7 +48,7 @@ export async function closedPort(): Promise<number> {
 /** grpc.health.v1 as grpc-js serves it: the number of a ServingStatus for each name, or no answer; NOT_FOUND for others. */
 export async function grpcInstance(
   statuses: Readonly<Record<string, number | 'hangs'>>,
-  { tls = false, serves = true } = {},
+  { tls = false, serves = true, identity = { key, cert } } = {},
 ): Promise<number> {
   const server = new GrpcServer();
   if (serves) {
@@ -65,7 +65,7 @@ export async function grpcInstance(
     });
   }
   ends.push(() => server.forceShutdown());
-  const pair = { private_key: Buffer.from(key), cert_chain: Buffer.from(cert) };
+  const pair = { private_key: Buffer.from(identity.key), cert_chain: Buffer.from(identity.cert) };
   const credentials = tls
     ? ServerCredentials.createSsl(null, [pair])
     : ServerCredentials.createInsecure();

@@ -6,7 +6,12 @@ import { describe, expect, test } from 'vitest';
 import { systemClock } from '../../src/cli/system-clock.ts';
 import { createProber } from '../../src/health/prober.ts';
 import type { Probe, ProbeOutcome } from '../../src/ports/prober.ts';
-import type { CheckTarget, HttpTarget } from '../../src/registry/index.ts';
+import {
+  EMPTY_GRPC_TARGET,
+  EMPTY_HTTP_TARGET,
+  type CheckTarget,
+  type HttpTarget,
+} from '../../src/registry/index.ts';
 import {
   closedPort,
   grpcInstance,
@@ -34,17 +39,11 @@ const prober = createProber({
 });
 
 const http = (more: Partial<HttpTarget> = {}): HttpTarget => ({
-  kind: 'http',
-  path: '',
-  port: 0,
-  method: '',
-  headers: new Map(),
-  tls: false,
-  host: '',
+  ...EMPTY_HTTP_TARGET,
   ...more,
 });
 const tcp: CheckTarget = { kind: 'tcp', port: 0 };
-const grpc = (service = '', tls = false): CheckTarget => ({ kind: 'grpc', port: 0, service, tls });
+const grpc = (service = '', tls = false): CheckTarget => ({ ...EMPTY_GRPC_TARGET, service, tls });
 
 const probe = (port: number, target: CheckTarget, more: Partial<Probe> = {}) =>
   prober.probe({ host: '127.0.0.1', port, target, timeoutMs: 5000, loopback: true, ...more });

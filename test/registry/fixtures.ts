@@ -3,6 +3,7 @@ import { type Revision, revision } from '../../src/lib/ids.ts';
 import {
   type Applied,
   type ChangeGroup,
+  checkSummary,
   type Command,
   type CommandBody,
   createRegistry,
@@ -55,9 +56,8 @@ export function itemOf(fields: ItemFields = {}): RegisterItem {
   const { lifecycle = 'serving', ...rest } = fields;
   const body = bodyOf(rest);
   const { namespace, serviceName, instanceId, ttlMs } = body;
-  const checks = body.checks.map(({ name }) => name);
   const item = { namespace, serviceName, instanceId, lifecycle, ttlMs, body: encodeBody(body) };
-  return checks.length === 0 ? item : { ...item, checks };
+  return { ...item, ...checkSummary(body.checks) };
 }
 
 /** A TCP check with this name. */

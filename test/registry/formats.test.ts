@@ -3,6 +3,8 @@ import { readFileSync } from 'node:fs';
 import { describe, expect, test } from 'vitest';
 import { pack, unpack } from '../../src/lib/positional.ts';
 import {
+  EMPTY_GRPC_TARGET,
+  EMPTY_HTTP_TARGET,
   type ApplyResult,
   applyResultFromArray,
   applyResultToArray,
@@ -84,7 +86,7 @@ const checked: InstanceBody = bodyOf({
   checks: [
     checkOf('up', {
       target: {
-        kind: 'http',
+        ...EMPTY_HTTP_TARGET,
         path: '/up',
         port: 9_000,
         method: 'GET',
@@ -94,7 +96,7 @@ const checked: InstanceBody = bodyOf({
       },
     }),
     checkOf('tcp'),
-    checkOf('grpc', { target: { kind: 'grpc', port: 0, service: 'a.B', tls: false } }),
+    checkOf('grpc', { target: { ...EMPTY_GRPC_TARGET, service: 'a.B' } }),
   ],
   ttlMs: 0,
   deregisterAfterMs: 60_000,

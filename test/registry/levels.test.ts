@@ -2,8 +2,14 @@
 // free stays with its holder, and the operator's override outlives the registration.
 import { describe, expect, test } from 'vitest';
 import { revision } from '../../src/lib/ids.ts';
-import type { CommandBody } from '../../src/registry/index.ts';
-import { deregister, register, rev, sessionOf } from './fixtures.ts';
+import {
+  type CheckTarget,
+  type CommandBody,
+  EMPTY_GRPC_TARGET,
+  EMPTY_HTTP_TARGET,
+  levelOf,
+} from '../../src/registry/index.ts';
+import { checkOf, deregister, register, rev, sessionOf } from './fixtures.ts';
 import { DAY_MS } from './naive-registry.ts';
 
 type Session = ReturnType<typeof sessionOf>;
@@ -147,4 +153,16 @@ describe('an id in use', () => {
     session.apply(deregister('a'));
     expect(session.apply(ifAbsent(81)).result).toMatchObject({ kind: 'registered', revision: 3 });
   });
+});
+
+test.for<[CheckTarget, number]>([
+  [{ ...EMPTY_HTTP_TARGET, tls: true, headers: new Map([['a', 'b']]) }, 3],
+  [{ ...EMPTY_GRPC_TARGET, tls: true }, 3],
+  [{ ...EMPTY_HTTP_TARGET, expectedStatuses: '401' }, 9],
+  [{ ...EMPTY_HTTP_TARGET, bodyContains: 'ok' }, 9],
+  [{ ...EMPTY_HTTP_TARGET, tlsVerify: true }, 9],
+  [{ ...EMPTY_GRPC_TARGET, tlsCa: 'PEM' }, 9],
+  [{ ...EMPTY_GRPC_TARGET, tlsServerName: 'a.example' }, 9],
+])('check %# needs level $1', ([target, level]) => {
+  expect(levelOf(register({ checks: [checkOf('tcp'), checkOf('other', { target })] }))).toBe(level);
 });

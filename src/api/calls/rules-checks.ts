@@ -1,16 +1,27 @@
 // The rules of active checks (registry.proto, HealthCheck): defaults filled in, names given, and nothing in a probe but what its fields say.
 import { type RegistryError, invalidArgument } from '../../lib/registry-error.ts';
-import type { CheckTarget, GrpcTarget, HealthCheck, HttpTarget } from '../../registry/index.ts';
+import { normalizeStatuses } from '../../lib/status-ranges.ts';
+import type {
+  CheckTarget,
+  GrpcTarget,
+  HealthCheck,
+  HttpTarget,
+  TlsSettings,
+} from '../../registry/index.ts';
+import { certificatesIn, tidyPem } from '../../tls/pem.ts';
 import { oddCharacter } from '../../written/odd-character.ts';
 import type { ApiLimits } from './limits.ts';
 import type { HealthCheckInput } from './requests.ts';
-import { checkCount, checkLabel, checkText } from './rules-text.ts';
+import { checkCount, checkHost, checkLabel, checkText } from './rules-text.ts';
 
 const INTERVAL_MS = 10_000;
 const TIMEOUT_MS = 2_000;
 const FAILURES_TO_UNHEALTHY = 3;
 const SUCCESSES_TO_HEALTHY = 2;
 const HIGHEST_PORT = 65_535;
+const MAX_STATUSES_BYTES = 128;
+const MAX_BODY_TEXT_BYTES = 1024;
+const MAX_CA_BYTES = 8 * 1024;
 
 /** `field`: of the list. Throws invalidArgument, naming the field below it. */
 export function parseChecks(
@@ -106,7 +117,43 @@ function parseTarget(path: string, target: CheckTarget, limits: ApiLimits): Chec
 
 function parseGrpc(path: string, target: GrpcTarget, limits: ApiLimits): GrpcTarget {
   checkText(`${path}.service`, target.service, limits.checkPathBytes);
-  return target;
+  return { ...target, ...parseTls(path, target, limits) };
+}
+
+function parseTls(path: string, settings: TlsSettings, limits: ApiLimits): TlsSettings {
+  const { tls, tlsVerify, tlsCa, tlsServerName } = settings;
+  const fields = { tls_verify: tlsVerify, tls_ca: tlsCa, tls_server_name: tlsServerName };
+  const [stated] = Object.entries(fields).find(([, value]) => Boolean(value)) ?? [];
+  if (stated !== undefined && !tls) {
+    throw invalidArgument(`${path}.${stated}`, 'requires TLS: set tls, or use https or grpcs');
+  }
+  if (tlsServerName !== '') checkHost(`${path}.tls_server_name`, tlsServerName, limits.hostBytes);
+  if (tlsCa === '') return { tls, tlsVerify, tlsCa, tlsServerName };
+  return { tls, tlsVerify: true, tlsCa: parseCa(`${path}.tls_ca`, tlsCa), tlsServerName };
+}
+
+/** Returns the certificates in canonical PEM. */
+function parseCa(field: string, text: string): string {
+  checkText(field, text, MAX_CA_BYTES);
+  const pem = tidyPem(text);
+  if (pem.includes('PRIVATE KEY')) {
+    throw invalidArgument(field, 'contains a private key: pass only the CA certificate');
+  }
+  try {
+    return certificatesIn(pem).join('');
+  } catch {
+    throw invalidArgument(field, 'is not a PEM certificate: pass the content of the CA file');
+  }
+}
+
+function parseStatuses(field: string, text: string): string {
+  if (text === '') return text;
+  const statuses = normalizeStatuses(text);
+  if (statuses === undefined) {
+    throw invalidArgument(field, 'must list status codes from 200 to 599, as in 200-299,401');
+  }
+  checkText(field, statuses, MAX_STATUSES_BYTES);
+  return statuses;
 }
 
 /** What an instance can be asked without being told to change anything, or with what people use for a check of their own. */
@@ -122,7 +169,17 @@ function parseHttp(path: string, target: HttpTarget, limits: ApiLimits): HttpTar
   checkText(`${path}.host`, target.host, limits.hostBytes);
   const odd = oddCharacter(target.host, /[A-Za-z0-9._:[\]-]/);
   if (odd !== undefined) throw invalidArgument(`${path}.host`, `has ${odd}`);
-  return { ...target, path: target.path === '' ? '/' : target.path, method };
+  checkText(`${path}.body_contains`, target.bodyContains, MAX_BODY_TEXT_BYTES);
+  if (method === 'HEAD' && target.bodyContains !== '') {
+    throw invalidArgument(`${path}.body_contains`, 'never matches a response to HEAD: use GET');
+  }
+  return {
+    ...target,
+    ...parseTls(path, target, limits),
+    path: target.path === '' ? '/' : target.path,
+    method,
+    expectedStatuses: parseStatuses(`${path}.expected_statuses`, target.expectedStatuses),
+  };
 }
 
 function checkPath(field: string, path: string, limit: number): void {

@@ -1,7 +1,12 @@
 // The rules of an instance (registry.proto, Instance): what a client states becomes a canonical body with its
 // defaults filled in, or an error that names the field.
 import { invalidArgument } from '../../lib/registry-error.ts';
-import type { InstanceBody, Lifecycle, RegisterItem } from '../../registry/index.ts';
+import {
+  checkSummary,
+  type InstanceBody,
+  type Lifecycle,
+  type RegisterItem,
+} from '../../registry/index.ts';
 import { encodeBody } from '../../registry/codec/instance-codec.ts';
 import type { ApiLimits } from './limits.ts';
 import type { InstanceInput } from './requests.ts';
@@ -49,7 +54,7 @@ export function parseInstance(path: string, input: InstanceInput, limits: ApiLim
   }
   const { namespace, serviceName, instanceId, ttlMs } = body;
   const item = { namespace, serviceName, instanceId, lifecycle, ttlMs, body: encoded };
-  return body.checks.length === 0 ? item : { ...item, checks: body.checks.map(({ name }) => name) };
+  return body.checks.length === 0 ? item : { ...item, ...checkSummary(body.checks) };
 }
 
 function parseBody(path: string, input: InstanceInput, limits: ApiLimits): InstanceBody {

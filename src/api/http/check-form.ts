@@ -1,6 +1,8 @@
 // Active checks between JSON and what the registry keeps: rollcall.v1.HealthCheck and CheckResult.
-import type { CheckState, HealthCheck } from '../../registry/index.ts';
+import type { CheckState, CheckTarget, HealthCheck, TlsSettings } from '../../registry/index.ts';
+import type { GrpcCheck } from '../../rpc/gen/rollcall/v1/GrpcCheck.ts';
 import type { HealthCheck as WrittenCheck } from '../../rpc/gen/rollcall/v1/HealthCheck.ts';
+import type { HttpCheck } from '../../rpc/gen/rollcall/v1/HttpCheck.ts';
 import type { HealthCheckInput } from '../calls/requests.ts';
 
 /** What was written has been checked by its readers. */
@@ -21,29 +23,59 @@ function targetOf({ http, tcp, grpc }: WrittenCheck): HealthCheckInput['target']
       port: http.port ?? 0,
       method: http.method ?? '',
       headers: new Map(Object.entries(http.headers ?? {})),
-      tls: http.tls ?? false,
       host: http.host ?? '',
+      expectedStatuses: http.expected_statuses ?? '',
+      bodyContains: http.body_contains ?? '',
+      ...tlsOf(http),
     };
   }
   if (grpc) {
-    const { port = 0, service = '', tls = false } = grpc;
-    return { kind: 'grpc', port, service, tls };
+    const { port = 0, service = '' } = grpc;
+    return { kind: 'grpc', port, service, ...tlsOf(grpc) };
   }
   return tcp ? { kind: 'tcp', port: tcp.port ?? 0 } : undefined;
 }
 
-export function checkForm({ target: { kind, ...asked }, ...check }: HealthCheck): object {
-  const target =
-    'headers' in asked ? { ...asked, headers: Object.fromEntries(asked.headers) } : asked;
-  return {
-    name: check.name,
-    interval_ms: check.intervalMs,
-    timeout_ms: check.timeoutMs,
-    failures_to_unhealthy: check.failuresToUnhealthy,
-    successes_to_healthy: check.successesToHealthy,
-    [kind]: target,
-    kind,
+const tlsOf = (check: GrpcCheck | HttpCheck): TlsSettings => ({
+  tls: check.tls ?? false,
+  tlsVerify: check.tls_verify ?? false,
+  tlsCa: check.tls_ca ?? '',
+  tlsServerName: check.tls_server_name ?? '',
+});
+
+export const checkForm = ({ target, ...check }: HealthCheck): object => ({
+  name: check.name,
+  interval_ms: check.intervalMs,
+  timeout_ms: check.timeoutMs,
+  failures_to_unhealthy: check.failuresToUnhealthy,
+  successes_to_healthy: check.successesToHealthy,
+  [target.kind]: targetForm(target),
+  kind: target.kind,
+});
+
+function targetForm(target: CheckTarget): object {
+  const { port } = target;
+  if (target.kind === 'tcp') return { port };
+  const { tls } = target;
+  const verification = {
+    tls_verify: target.tlsVerify,
+    tls_ca: target.tlsCa,
+    tls_server_name: target.tlsServerName,
   };
+  if (target.kind === 'grpc') {
+    return { port, service: target.service, tls, ...verification } satisfies Required<GrpcCheck>;
+  }
+  return {
+    path: target.path,
+    port,
+    method: target.method,
+    headers: Object.fromEntries(target.headers),
+    tls,
+    host: target.host,
+    expected_statuses: target.expectedStatuses,
+    body_contains: target.bodyContains,
+    ...verification,
+  } satisfies Required<HttpCheck>;
 }
 
 export const resultForm = ({ name, verdict }: CheckState): object => ({

@@ -1,6 +1,8 @@
 // Records between the two forms that they have: messages of the contract, and what the state machine keeps.
 import protobuf from 'protobufjs/minimal.js';
 import {
+  checkSummary,
+  type CheckTarget,
   encodeBody,
   type HealthCheck,
   type InstanceRecord,
@@ -76,33 +78,38 @@ export function itemOf(stated: StatedInstance): RegisterItem {
   });
   const lifecycle: Lifecycle =
     LIFECYCLES[(stated.lifecycle ?? 'SERVING') as keyof typeof LIFECYCLES] ?? 'serving';
-  const item = { namespace, serviceName, instanceId, lifecycle, ttlMs, body };
-  return checks.length === 0 ? item : { ...item, checks: checks.map(({ name }) => name) };
+  return { namespace, serviceName, instanceId, lifecycle, ttlMs, body, ...checkSummary(checks) };
 }
 
 function checkOf(check: StatedCheck, position: number): HealthCheck {
-  const { http, tcp, grpc } = check;
-  const kind = http ? 'http' : grpc ? 'grpc' : 'tcp';
-  const port = (http ?? grpc ?? tcp)?.port ?? 0;
+  const target = targetOf(check);
+  const { kind } = target;
   return {
     name: check.name || (position === 0 ? kind : `${kind}-${position + 1}`),
-    target: http
-      ? {
-          kind: 'http',
-          port,
-          path: http.path || '/',
-          method: 'GET',
-          headers: new Map(),
-          tls: false,
-          host: '',
-        }
-      : grpc
-        ? { kind: 'grpc', port, service: grpc.service ?? '', tls: false }
-        : { kind: 'tcp', port },
+    target,
     intervalMs: check.interval_ms || 10_000,
     timeoutMs: check.timeout_ms || 2000,
     failuresToUnhealthy: check.failures_to_unhealthy || 3,
     successesToHealthy: check.successes_to_healthy || 2,
+  };
+}
+
+function targetOf({ http, tcp, grpc }: StatedCheck): CheckTarget {
+  const stated = http ?? grpc;
+  if (!stated) return { kind: 'tcp', port: tcp?.port ?? 0 };
+  const { port = 0, tls = false, tls_ca: tlsCa = '', tls_server_name: tlsServerName = '' } = stated;
+  const tlsVerify = stated.tls_verify === true || tlsCa !== '';
+  const common = { port, tls, tlsVerify, tlsCa, tlsServerName };
+  if (!http) return { ...common, kind: 'grpc', service: grpc?.service ?? '' };
+  return {
+    ...common,
+    kind: 'http',
+    path: http.path || '/',
+    method: http.method?.toUpperCase() || 'GET',
+    headers: new Map(Object.entries(http.headers ?? {})),
+    host: http.host ?? '',
+    expectedStatuses: http.expected_statuses ?? '',
+    bodyContains: http.body_contains ?? '',
   };
 }
 

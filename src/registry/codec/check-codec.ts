@@ -10,12 +10,35 @@ import {
   writeText,
   writeTextValue,
 } from './protobuf-fields.ts';
-import type { CheckTarget, GrpcTarget, HealthCheck, HttpTarget, TcpTarget } from '../types.ts';
+import type {
+  CheckTarget,
+  GrpcTarget,
+  HealthCheck,
+  HttpTarget,
+  TcpTarget,
+  TlsSettings,
+} from '../types.ts';
 
 type Reader = protobuf.Reader;
 
 /** The fields of the oneof in rollcall.v1.HealthCheck. */
 const TARGET = { http: 2, tcp: 3, grpc: 4 } as const satisfies Record<CheckTarget['kind'], number>;
+
+const NO_TLS: TlsSettings = { tls: false, tlsVerify: false, tlsCa: '', tlsServerName: '' };
+
+/** Targets in which every field has its protobuf default. */
+export const EMPTY_HTTP_TARGET: HttpTarget = {
+  kind: 'http',
+  path: '',
+  port: 0,
+  method: '',
+  headers: new Map(),
+  host: '',
+  expectedStatuses: '',
+  bodyContains: '',
+  ...NO_TLS,
+};
+export const EMPTY_GRPC_TARGET: GrpcTarget = { kind: 'grpc', port: 0, service: '', ...NO_TLS };
 
 /** The content of a rollcall.v1.HealthCheck. */
 export function writeCheck(writer: ByteWriter, check: HealthCheck): void {
@@ -27,6 +50,9 @@ export function writeCheck(writer: ByteWriter, check: HealthCheck): void {
   if (target.kind === 'grpc') {
     writeText(content, 2, target.service);
     writeNumber(content, 3, Number(target.tls));
+    writeNumber(content, 4, Number(target.tlsVerify));
+    writeText(content, 5, target.tlsCa);
+    writeText(content, 6, target.tlsServerName);
   }
   content.ldelim();
   writeNumber(writer, 5, check.intervalMs);
@@ -42,6 +68,11 @@ function writeHttp(writer: ByteWriter, target: HttpTarget): void {
   writeMap(writer, 4, target.headers, writeTextValue);
   writeNumber(writer, 5, Number(target.tls));
   writeText(writer, 6, target.host);
+  writeText(writer, 7, target.expectedStatuses);
+  writeText(writer, 8, target.bodyContains);
+  writeNumber(writer, 9, Number(target.tlsVerify));
+  writeText(writer, 10, target.tlsCa);
+  writeText(writer, 11, target.tlsServerName);
 }
 
 /** Reads a length-delimited HealthCheck, as writeCheck made it. Throws RangeError or Error for bytes that are no protobuf. */
@@ -71,7 +102,7 @@ export function readCheck(reader: Reader): HealthCheck {
 
 function readHttp(reader: Reader): HttpTarget {
   const headers = new Map<string, string>();
-  const target = { kind: 'http' as const, path: '', port: 0, method: '', tls: false, host: '' };
+  const target = { ...EMPTY_HTTP_TARGET, headers };
   readFields(reader, (field) => {
     if (field === 1) target.path = reader.string();
     else if (field === 2) target.port = reader.uint32();
@@ -79,10 +110,15 @@ function readHttp(reader: Reader): HttpTarget {
     else if (field === 4) readMapEntry(headers, reader, '', () => reader.string());
     else if (field === 5) target.tls = reader.bool();
     else if (field === 6) target.host = reader.string();
+    else if (field === 7) target.expectedStatuses = reader.string();
+    else if (field === 8) target.bodyContains = reader.string();
+    else if (field === 9) target.tlsVerify = reader.bool();
+    else if (field === 10) target.tlsCa = reader.string();
+    else if (field === 11) target.tlsServerName = reader.string();
     else return false;
     return true;
   });
-  return { ...target, headers };
+  return target;
 }
 
 function readTcp(reader: Reader): TcpTarget {
@@ -96,11 +132,14 @@ function readTcp(reader: Reader): TcpTarget {
 }
 
 function readGrpc(reader: Reader): GrpcTarget {
-  const target = { kind: 'grpc' as const, port: 0, service: '', tls: false };
+  const target = { ...EMPTY_GRPC_TARGET };
   readFields(reader, (field) => {
     if (field === 1) target.port = reader.uint32();
     else if (field === 2) target.service = reader.string();
     else if (field === 3) target.tls = reader.bool();
+    else if (field === 4) target.tlsVerify = reader.bool();
+    else if (field === 5) target.tlsCa = reader.string();
+    else if (field === 6) target.tlsServerName = reader.string();
     else return false;
     return true;
   });

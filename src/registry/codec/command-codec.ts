@@ -160,7 +160,8 @@ function itemToArray(item: RegisterItem): readonly unknown[] {
     ttlMs,
     body,
   ];
-  return checks === undefined ? fields : [...fields, checks];
+  if (checks === undefined) return fields;
+  return item.extendedChecks === true ? [...fields, checks, true] : [...fields, checks];
 }
 
 function maintenanceToNumber(maintenance: boolean | undefined): number {
@@ -245,7 +246,7 @@ function setStatusFromFields(fields: Fields): CommandBody {
 
 function itemFromArray(array: unknown, bodyAt: typeof copyAt): RegisterItem {
   const all = listOf(array, 'register item');
-  const fields = fieldsOf(all, all.length === 7 ? 7 : 6, 'register item');
+  const fields = fieldsOf(all, Math.min(Math.max(all.length, 6), 8), 'register item');
   const item = {
     namespace: textAt(fields, 0, 'namespace'),
     serviceName: textAt(fields, 1, 'service name'),
@@ -257,7 +258,10 @@ function itemFromArray(array: unknown, bodyAt: typeof copyAt): RegisterItem {
   if (fields.length === 6) return item;
   const checks = listOf(fields[6], 'names of checks');
   if (checks.length === 0) throw new MalformedArrayError('names of checks: said for nothing');
-  return { ...item, checks: checks.map((_, at) => textAt(checks, at, 'name of a check')) };
+  const checked = { ...item, checks: checks.map((_, at) => textAt(checks, at, 'name of a check')) };
+  if (fields.length === 7) return checked;
+  if (flagAt(fields, 7, 'extended checks')) return { ...checked, extendedChecks: true };
+  throw new MalformedArrayError('extended checks: must be omitted if false');
 }
 
 function expireFromFields(fields: Fields): Expire {

@@ -219,17 +219,22 @@ interface StoredOverride {
   readonly registryTimeMs: number;
   /** Position in the order of forgetting. */
   readonly sequence: number;
+  /** The `maintenanceAddress` of the instance; '' if it had a fixed id, and below level 9. */
+  readonly address: string;
 }
 
-export function storeOverride({ registryTimeMs, sequence }: StoredOverride): Uint8Array {
-  return pack([FORMAT_VERSION, registryTimeMs, sequence]);
+export function storeOverride({ registryTimeMs, sequence, address }: StoredOverride): Uint8Array {
+  return pack([FORMAT_VERSION, registryTimeMs, sequence, ...(address === '' ? [] : [address])]);
 }
 
 export function loadOverride(value: Uint8Array): StoredOverride {
-  const fields = versioned(value, 'override', 3);
+  const array = unpack(value);
+  const hasAddress = Array.isArray(array) && array.length === 4;
+  const fields = versionedArray(array, 'override', hasAddress ? 4 : 3);
   return {
     registryTimeMs: countAt(fields, 1, 'registry time'),
     sequence: countAt(fields, 2, 'sequence'),
+    address: hasAddress ? textAt(fields, 3, 'address') : '',
   };
 }
 

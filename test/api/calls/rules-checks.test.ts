@@ -3,18 +3,18 @@ import { describe, expect, test } from 'vitest';
 import type { HealthCheckInput } from '../../../src/api/calls/requests.ts';
 import { parseChecks } from '../../../src/api/calls/rules-checks.ts';
 import { defaultLimits } from '../../../src/config/limits.ts';
-import type { CheckTarget, HealthCheck } from '../../../src/registry/index.ts';
+import {
+  EMPTY_GRPC_TARGET,
+  EMPTY_HTTP_TARGET,
+  type CheckTarget,
+  type HealthCheck,
+} from '../../../src/registry/index.ts';
+import { cert, key } from '../../health/certificate.ts';
 
 const tcp: CheckTarget = { kind: 'tcp', port: 0 };
-const grpc: CheckTarget = { kind: 'grpc', port: 0, service: '', tls: false };
+const grpc: CheckTarget = EMPTY_GRPC_TARGET;
 const http = (fields: Partial<Extract<CheckTarget, { kind: 'http' }>> = {}): CheckTarget => ({
-  kind: 'http',
-  path: '',
-  port: 0,
-  method: '',
-  headers: new Map(),
-  tls: false,
-  host: '',
+  ...EMPTY_HTTP_TARGET,
   ...fields,
 });
 const input = (fields: Partial<HealthCheckInput> = {}): HealthCheckInput => ({
@@ -132,5 +132,40 @@ describe('a check', () => {
   test('whose name another one has is refused', () => {
     const again = input({ name: 'a' });
     expect(() => parse(again, again)).toThrow('checks[1].name: is the name of another check, too');
+  });
+});
+
+const targetOf = (target: CheckTarget): CheckTarget | undefined =>
+  parse(input({ target }))[0]?.target;
+
+describe('response matching and certificate verification', () => {
+  test('status codes are normalized', () => {
+    expect(targetOf(http({ expectedStatuses: ' 2XX, 301 - 302,401' }))).toMatchObject({
+      expectedStatuses: '200-299,301-302,401',
+    });
+  });
+
+  test('a CA turns verification on, and is stored as canonical PEM', () => {
+    const tlsCa = `subject=nobody\r\n${cert.replaceAll('\n', '\r\n  ')}`;
+    expect(targetOf(http({ tls: true, tlsCa }))).toMatchObject({
+      tlsVerify: true,
+      tlsCa: `${cert}\n`,
+    });
+  });
+
+  test.for([
+    ...['ok', '100', '600', '299-200', '200,', '200 204', '20x'].map(
+      (expectedStatuses) => [http({ expectedStatuses }), 'expected_statuses: must list'] as const,
+    ),
+    [http({ bodyContains: 'x'.repeat(1025) }), 'body_contains: 1025 bytes, limit 1024'],
+    [http({ bodyContains: 'ok', method: 'head' }), 'body_contains: never matches'],
+    [http({ tlsVerify: true }), 'http.tls_verify: requires TLS'],
+    [{ ...EMPTY_GRPC_TARGET, tlsServerName: 'a.example' }, 'grpc.tls_server_name: requires TLS'],
+    [http({ tls: true, tlsServerName: 'a b' }), 'tls_server_name: '],
+    [http({ tls: true, tlsCa: '/etc/ssl/ca.crt' }), 'tls_ca: is not a PEM certificate'],
+    [http({ tls: true, tlsCa: `${cert}\n${key}` }), 'tls_ca: contains a private key'],
+    [http({ tls: true, tlsCa: `${cert}\n`.repeat(20) }), 'limit 8192'],
+  ] as const)('invalid input %# is rejected: $1', ([target, message]) => {
+    expect(() => targetOf(target)).toThrow(message);
   });
 });

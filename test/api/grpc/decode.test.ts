@@ -27,6 +27,7 @@ const counter = fc.integer({ min: 0, max: Number.MAX_SAFE_INTEGER });
 const enumNumber = fc.integer({ min: -(2 ** 31), max: 2 ** 31 - 1 });
 const pairs = fc.dictionary(fc.string({ maxLength: 8 }), text, { noNullPrototype: true });
 
+const tls = { tls: fc.boolean(), tls_verify: fc.boolean(), tls_ca: text, tls_server_name: text };
 const target = fc.oneof(
   fc.record({
     http: fc.record({
@@ -34,12 +35,14 @@ const target = fc.oneof(
       port: uint32,
       method: text,
       headers: pairs,
-      tls: fc.boolean(),
       host: text,
+      expected_statuses: text,
+      body_contains: text,
+      ...tls,
     }),
   }),
   fc.record({ tcp: fc.record({ port: uint32 }) }),
-  fc.record({ grpc: fc.record({ port: uint32, service: text, tls: fc.boolean() }) }),
+  fc.record({ grpc: fc.record({ port: uint32, service: text, ...tls }) }),
   fc.record({}),
 );
 const check = fc
@@ -58,9 +61,12 @@ const check = fc
 /** The check as a decoder gives it, with plain objects for maps. */
 function decodedCheck({ name, ...fields }: Record<string, unknown>): object {
   const kind = ['http', 'tcp', 'grpc'].find((one) => one in fields);
+  const inCamelCase = Object.entries(kind === undefined ? {} : (fields[kind] as object)).map(
+    ([key, value]) => [key.replaceAll(/_(.)/g, (_, letter: string) => letter.toUpperCase()), value],
+  );
   return {
     name,
-    target: kind && { kind, ...(fields[kind] as object) },
+    target: kind && { kind, ...Object.fromEntries(inCamelCase) },
     intervalMs: fields['interval_ms'],
     timeoutMs: fields['timeout_ms'],
     failuresToUnhealthy: fields['failures_to_unhealthy'],

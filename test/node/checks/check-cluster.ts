@@ -1,6 +1,10 @@
 // A cluster in memory whose nodes check instances of a made-up world.
 import { present } from '../../../src/lib/assert.ts';
-import type { HealthCheck, InstanceRecord } from '../../../src/registry/index.ts';
+import {
+  EMPTY_HTTP_TARGET,
+  type HealthCheck,
+  type InstanceRecord,
+} from '../../../src/registry/index.ts';
 import { checkOf, type ItemFields, register } from '../../registry/fixtures.ts';
 import { InstanceWorld } from '../../support/instance-world.ts';
 import { MemoryCluster, type MemoryClusterOptions } from '../../support/memory-cluster.ts';
@@ -20,13 +24,9 @@ export interface CheckCluster {
 }
 
 const http: HealthCheck['target'] = {
-  kind: 'http',
+  ...EMPTY_HTTP_TARGET,
   path: '/healthz',
-  port: 0,
   method: 'GET',
-  headers: new Map(),
-  tls: false,
-  host: '',
 };
 
 /** How exactly `until` tells time. Checks take seconds, and to look costs more than to wait. */

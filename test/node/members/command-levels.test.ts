@@ -2,9 +2,9 @@
 // from then on. An earlier version is played by a node that says in its hello what such a version says.
 import { describe, expect, test } from 'vitest';
 import { nodeId } from '../../../src/lib/ids.ts';
-import { type CommandBody, NEWEST_LEVEL } from '../../../src/registry/index.ts';
+import { type CommandBody, EMPTY_HTTP_TARGET, NEWEST_LEVEL } from '../../../src/registry/index.ts';
 import { levelOf } from '../../../src/registry/command-level.ts';
-import { checkOf, register } from '../../registry/fixtures.ts';
+import { checkOf, register, registerBatch } from '../../registry/fixtures.ts';
 import { MemoryCluster, registration } from '../../support/memory-cluster.ts';
 import { SMALL, trimmed } from '../state/snapshot-cluster.ts';
 
@@ -21,6 +21,8 @@ function ifAbsent(id: string): CommandBody {
   const body = registration(id);
   return body.kind === 'register' ? { ...body, ifAbsent: true } : body;
 }
+
+const MATCHING = { ...EMPTY_HTTP_TARGET, bodyContains: 'ok' };
 
 /** With an active check. */
 function checked(id: string): CommandBody {
@@ -94,6 +96,18 @@ describe('the level of commands', () => {
     expect(await answer(cluster, 'n3', checked('b'))).toBe('done');
     await cluster.level();
     expectSame(cluster);
+  });
+
+  test('a check with fields of level 9 is rejected, also in a batch, until the level is 9', async () => {
+    const { cluster } = await withEarlier();
+    const fields = { instanceId: 'a', checks: [checkOf('http', { target: MATCHING })] };
+    for (const body of [register(fields), registerBatch({ instanceId: 'b' }, fields)]) {
+      expect(await answer(cluster, 'n1', body)).toMatch(/needs commands of level 9, .*n3 runs/);
+    }
+    cluster.earlier.delete('n3');
+    await restart(cluster, 'n3');
+    await raised(cluster);
+    expect(await answer(cluster, 'n3', register(fields))).toBe('done');
   });
 
   test('waits for a learner, too', async () => {

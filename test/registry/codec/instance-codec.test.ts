@@ -21,6 +21,7 @@ const Instance = root.lookupType('rollcall.v1.Instance');
 
 const text = fc.string({ unit: 'grapheme', maxLength: 12 });
 const uint32 = fc.nat({ max: 0xffffffff });
+const tls = { tls: fc.boolean(), tlsVerify: fc.boolean(), tlsCa: text, tlsServerName: text };
 const check: fc.Arbitrary<HealthCheck> = fc.record({
   name: text,
   target: fc.oneof(
@@ -30,15 +31,17 @@ const check: fc.Arbitrary<HealthCheck> = fc.record({
       port: uint32,
       method: text,
       headers: fc.array(fc.tuple(text, text), { maxLength: 3 }).map((pairs) => new Map(pairs)),
-      tls: fc.boolean(),
       host: text,
+      expectedStatuses: text,
+      bodyContains: text,
+      ...tls,
     }),
     fc.record({ kind: fc.constant('tcp' as const), port: uint32 }),
     fc.record({
       kind: fc.constant('grpc' as const),
       port: uint32,
       service: text,
-      tls: fc.boolean(),
+      ...tls,
     }),
   ),
   intervalMs: uint32,

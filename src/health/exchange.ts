@@ -1,0 +1,21 @@
+// What the three kinds of checks have in common: a connection, a request on it, and a result.
+import type { Socket } from 'node:net';
+
+/** Receives the result of an exchange. Only the first call counts. */
+export interface ResultSink {
+  /** The instance responded. `output` is a short description, such as the status code. */
+  readonly responded: (passed: boolean, output: string) => void;
+  readonly failed: (error: unknown) => void;
+}
+
+export interface Exchange {
+  /** May still be connecting. */
+  readonly socket: Socket;
+  /** Sends the request once the connection is established. */
+  readonly start: (sink: ResultSink) => void;
+  /**
+   * Called once the result is known. Reads the rest of the response in the background, for at most
+   * `remainingMs`, and then closes the connection.
+   */
+  readonly finish: (remainingMs: number) => unknown;
+}

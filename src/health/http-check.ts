@@ -1,0 +1,103 @@
+// An HTTP check: one request on its own connection. The status code decides, and the body too if
+// the check expects a substring. The body is always read up to a limit, and never reported.
+import { type IncomingMessage, request } from 'node:http';
+import { Duplex } from 'node:stream';
+import { formatAddress } from '../lib/address.ts';
+import { isExpectedStatus } from '../lib/status-ranges.ts';
+import type { HttpTarget } from '../registry/index.ts';
+import type { Connection, Connector, Destination } from './connection.ts';
+import type { Exchange, ResultSink } from './exchange.ts';
+
+const MAX_HEADER_BYTES = 64 * 1024;
+const MAX_BODY_BYTES = 64 * 1024;
+
+export function httpExchange(
+  connector: Connector,
+  destination: Destination,
+  target: HttpTarget,
+  userAgent: string,
+): Exchange {
+  const { path, method, headers, host } = target;
+  const defaultName = host === '' ? destination.host : withoutPort(host);
+  const connection = connector.open(destination, { ...target, defaultName, protocol: 'http/1.1' });
+  let isRequested = false;
+  const send = (sink: ResultSink): void => {
+    const outgoing = request({
+      createConnection: () => streamOver(connection),
+      setHost: false,
+      maxHeaderSize: MAX_HEADER_BYTES,
+      method: method === '' ? 'GET' : method,
+      path: path === '' ? '/' : path,
+      headers: {
+        host: host === '' ? formatAddress(destination) : host,
+        'user-agent': userAgent,
+        accept: '*/*',
+        ...Object.fromEntries(headers),
+        connection: 'close',
+      },
+    });
+    outgoing.on('error', sink.failed);
+    outgoing.on('response', (response) => readResponse(response, target, sink));
+    outgoing.end();
+    isRequested = true;
+  };
+  return {
+    socket: connection.socket,
+    start: (sink) => connection.whenEstablished(() => send(sink), sink.failed),
+    finish: (remainingMs) => connection.finish(isRequested ? remainingMs : 0),
+  };
+}
+
+/** Node's HTTP client destroys its socket when it is done. This turns that into an orderly close. */
+function streamOver(connection: Connection): Duplex {
+  const { socket } = connection;
+  const stream = new Duplex({
+    allowHalfOpen: false,
+    read: () => undefined,
+    write(chunk: Buffer, _encoding, done) {
+      socket.write(chunk);
+      done();
+    },
+    final(done) {
+      connection.close();
+      done();
+    },
+    destroy(error, done) {
+      connection.close();
+      done(error);
+    },
+  });
+  socket.on('data', (chunk: Buffer) => stream.destroyed || stream.push(chunk));
+  socket.once('end', () => stream.push(null));
+  return stream;
+}
+
+function readResponse(response: IncomingMessage, target: HttpTarget, sink: ResultSink): void {
+  const { statusCode: status = 0 } = response;
+  const expected = Buffer.from(target.bodyContains);
+  if (!isExpectedStatus(target.expectedStatuses, status)) sink.responded(false, describe(status));
+  else if (expected.length === 0) sink.responded(true, String(status));
+  let remainingBytes = MAX_BODY_BYTES;
+  // The end of the previous chunks, in case the substring spans several of them.
+  let tail = Buffer.alloc(0);
+  response.on('data', (chunk: Buffer) => {
+    if (expected.length > 0) {
+      const window = Buffer.concat([tail, chunk.subarray(0, remainingBytes)]);
+      if (window.includes(expected)) sink.responded(true, String(status));
+      tail = window.subarray(-expected.length);
+    }
+    remainingBytes -= chunk.length;
+    if (remainingBytes >= 0) return;
+    sink.responded(false, `${status}, but the first 64 KiB of the body lack the expected text`);
+    response.destroy();
+  });
+  response.on('end', () =>
+    sink.responded(false, `${status}, but the body lacks the expected text`),
+  );
+  response.on('error', () => sink.responded(false, `${status}, but the body is incomplete`));
+}
+
+const describe = (status: number): string =>
+  status >= 300 && status <= 399 ? `${status}, and redirects are not followed` : String(status);
+
+const withoutPort = (host: string): string => host.replace(/:\d*$/, '').replace(/^\[|\]$/g, '');

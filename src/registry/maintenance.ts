@@ -1,0 +1,44 @@
+// Maintenance follows the address of an instance with a generated id, because a restart gives the
+// program a new id. Instances with a fixed id are tracked by id alone (overrides.ts).
+import { compareBytewise } from './byte-order.ts';
+import { findInstance } from './catalog.ts';
+import type { RegisterItem, SetStatus } from './command.ts';
+import { maintenanceAddress } from './holder.ts';
+import { addressOfOverride, hasOverrideAt } from './overrides.ts';
+import type { RegistryState } from './registry-state.ts';
+import type { InstanceRecord } from './types.ts';
+
+const ADDRESS_LEVEL = 9;
+/** Bounds the changes of one command. Part of the command's meaning: changing it needs a level. */
+const MAX_ENDED = 100;
+
+/** The address under which the maintenance of this instance is tracked; '' if only by id. */
+export const trackedAddress = ({ level }: RegistryState, record: InstanceRecord): string =>
+  level < ADDRESS_LEVEL ? '' : maintenanceAddress(record, record.encoded);
+
+/** Whether a new instance succeeds one that is in maintenance, or was when it left. */
+export function inheritsMaintenance(state: RegistryState, item: RegisterItem): boolean {
+  const { inMaintenance } = state.catalog;
+  // Every registration comes through here, and most clusters have no instance in maintenance.
+  if (inMaintenance.size + state.overrides.byAddress.size === 0) return false;
+  if (state.level < ADDRESS_LEVEL) return false;
+  const address = maintenanceAddress(item, item.body);
+  return inMaintenance.has(address) || hasOverrideAt(state, address);
+}
+
+/** The address at which the command ends maintenance; '' if there is none. */
+export function endedAddress(state: RegistryState, body: SetStatus): string {
+  if (body.maintenance !== false) return '';
+  const record = findInstance(state.catalog, body.namespace, body.instanceId)?.record;
+  if (record === undefined) return addressOfOverride(state, body.namespace, body.instanceId);
+  return record.maintenance ? trackedAddress(state, record) : '';
+}
+
+/** The other registered instances whose maintenance the command ends, ordered by id. */
+export function endedWith(state: RegistryState, body: SetStatus): readonly InstanceRecord[] {
+  const entries = state.catalog.inMaintenance.get(endedAddress(state, body)) ?? [];
+  return Array.from(entries, ({ record }) => record)
+    .filter(({ instanceId }) => instanceId !== body.instanceId)
+    .toSorted((one, other) => compareBytewise(one.instanceId, other.instanceId))
+    .slice(0, MAX_ENDED);
+}

@@ -1,0 +1,125 @@
+// Expected status codes, a body substring and certificate verification, against real servers.
+import { readFileSync } from 'node:fs';
+import type { TLSSocket } from 'node:tls';
+import { afterAll, describe, expect, test } from 'vitest';
+import { EMPTY_GRPC_TARGET, EMPTY_HTTP_TARGET, type HttpTarget } from '../../src/registry/index.ts';
+import { Certificates, type Wish } from '../support/certificates.ts';
+import { grpcInstance, httpInstance, httpsInstance, tcpInstance } from './instances.ts';
+import { probe } from './probe.ts';
+
+async function check(port: number, fields: Partial<HttpTarget>): Promise<string> {
+  const { result, output } = await probe(port, { ...EMPTY_HTTP_TARGET, ...fields });
+  return `${result}: ${output}`;
+}
+
+test.for([
+  [401, '200-299,401', 'passed: 401'],
+  [302, '200-399', 'passed: 302'],
+  [200, '204', 'failed: 200'],
+  [402, '200-299,401', 'failed: 402'],
+] as const)('status %i with expected statuses %s', async ([status, expectedStatuses, outcome]) => {
+  const port = await httpInstance((_, response) => response.writeHead(status).end());
+  expect(await check(port, { expectedStatuses })).toBe(outcome);
+});
+
+test('response headers of more than 16 KiB are accepted', async () => {
+  const port = await httpInstance((_, response) =>
+    response.setHeader('set-cookie', 'a'.repeat(30_000)).end(),
+  );
+  expect(await check(port, {})).toBe('passed: 200');
+});
+
+const respondingWith = (status: number, ...parts: readonly (string | Buffer)[]): Promise<number> =>
+  httpInstance((_, response) => {
+    response.writeHead(status);
+    for (const part of parts) response.write(part);
+    response.end();
+  });
+
+describe('a body substring', () => {
+  test('is found across chunks, also inside a character', async () => {
+    const bytes = Array.from(Buffer.from('{"state":"grün"}'), (byte) => Buffer.of(byte));
+    const port = await respondingWith(200, ...bytes);
+    expect(await check(port, { bodyContains: '"grün"' })).toBe('passed: 200');
+    expect(await check(port, { bodyContains: '"Grün"' })).toBe(
+      'failed: 200, but the body lacks the expected text',
+    );
+  });
+
+  test('does not make up for the status code', async () => {
+    expect(await check(await respondingWith(503, 'ok'), { bodyContains: 'ok' })).toBe(
+      'failed: 503',
+    );
+  });
+
+  test('must be within the first 64 KiB', async () => {
+    const port = await respondingWith(200, 'x'.repeat(64 * 1024 - 2), 'ok!');
+    expect(await check(port, { bodyContains: 'ok' })).toBe('passed: 200');
+    expect(await check(port, { bodyContains: 'ok!' })).toMatch(
+      /^failed: 200, but the first 64 KiB/,
+    );
+  });
+
+  test('is found in a response that stays open', async () => {
+    const port = await httpInstance((_, response) => response.write('data: ok\n\n'));
+    expect(await check(port, { bodyContains: 'ok' })).toBe('passed: 200');
+  });
+
+  test('fails at once if the body is truncated', async () => {
+    const port = await tcpInstance((socket) =>
+      socket.resume().end('HTTP/1.1 200 OK\r\nContent-Length: 9\r\n\r\no'),
+    );
+    expect(await check(port, { bodyContains: 'ok' })).toBe(
+      'failed: 200, but the body is incomplete',
+    );
+  });
+});
+
+describe('certificate verification', () => {
+  const certificates = new Certificates();
+  afterAll(() => certificates[Symbol.dispose]());
+  const read = (name: string): string => readFileSync(certificates.path(name), 'utf8');
+  const verified = { tls: true, tlsVerify: true, tlsCa: read('ca.crt') };
+  const issue = (wish: Wish) => {
+    certificates.issue('service', wish);
+    return { key: read('service.key'), cert: read('service.crt') };
+  };
+  const serving = (wish: Wish): Promise<number> =>
+    httpsInstance((_, response) => response.end(), issue(wish));
+
+  test('accepts an IP address of a private CA only if that CA is given', async () => {
+    const port = await serving({ hosts: ['127.0.0.1'] });
+    expect(await check(port, verified)).toBe('passed: 200');
+    expect(await check(port, { ...verified, tlsCa: '' })).toBe(
+      'failed: certificate is from an unknown CA: set tls_ca',
+    );
+  });
+
+  test('checks the server name, which it sends as SNI', async () => {
+    const port = await httpsInstance(
+      ({ socket }, response) => response.end(`SNI ${(socket as TLSSocket).servername}`),
+      issue({ hosts: ['pay.example'] }),
+    );
+    const named = { ...verified, bodyContains: 'SNI pay.example' };
+    expect(await check(port, named)).toMatch(/^failed: certificate is for another name/);
+    expect(await check(port, { ...named, tlsServerName: 'pay.example' })).toBe('passed: 200');
+    expect(await check(port, { ...named, host: 'pay.example:8443' })).toBe('passed: 200');
+    expect(await check(port, { ...named, host: 'pay.example', tlsServerName: '10.0.0.1' })).toMatch(
+      /^failed: certificate is for another name/,
+    );
+  });
+
+  test('rejects an expired certificate, but only on request', async () => {
+    const port = await serving({ validMs: -1000 });
+    expect(await check(port, verified)).toBe('failed: certificate has expired');
+    expect(await check(port, { tls: true })).toBe('passed: 200');
+  });
+
+  test('applies to gRPC', async () => {
+    const identity = issue({ hosts: ['pay.example'] });
+    const port = await grpcInstance({ '': 1 }, { tls: true, identity });
+    const target = { ...EMPTY_GRPC_TARGET, ...verified };
+    expect((await probe(port, target)).output).toMatch(/^certificate is for another name/);
+    expect((await probe(port, { ...target, tlsServerName: 'pay.example' })).output).toBe('SERVING');
+  });
+});
