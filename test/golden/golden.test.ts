@@ -71,6 +71,7 @@ test('there are files of the first version, of the first release and of this for
       'v7',
       'v8',
       'v9',
+      'v10',
     ]),
   );
   expect(dataDirs.length).toBeGreaterThanOrEqual(14);
@@ -266,6 +267,9 @@ test.for(texts)('"$which" of $name means what it meant', async ({ which, hex }) 
 });
 
 test('this version writes what the newest of the files hold', async () => {
-  const newest = versions.filter(({ name }) => /^v\d+$/.test(name)).at(-1);
+  const newest = versions
+    .filter(({ name }) => /^v\d+$/.test(name))
+    .toSorted((one, other) => Number(one.name.slice(1)) - Number(other.name.slice(1)))
+    .at(-1);
   expect(await samplesInHex()).toEqual(newest?.book.samples);
 });

@@ -107,6 +107,7 @@ async function runCluster(workshop: Workshop, name: string, count: number): Prom
   });
   try {
     await write(cluster, count);
+    if (workshop.hasGrants) inheritMaintenance(workshop, cluster);
     if (workshop.hasGrants) await repeatUnderTokens(cluster, letEverybodyIn(workshop, cluster));
     const hash = await cluster.waitForEqualHashes();
     if (count >= 100) {
@@ -123,6 +124,18 @@ async function runCluster(workshop: Workshop, name: string, count: number): Prom
   const dataDir = join(directory, 'n1');
   await keepDataDir(workshop, name, dataDir);
   return directory;
+}
+
+/** Level 9: a check with its newer fields, and a maintenance override that has an address. */
+function inheritMaintenance({ main }: Workshop, cluster: ProcessCluster): void {
+  const run = (line: string): void =>
+    rollcall(main, [...line.split(' '), '--endpoints', cluster.endpoints.join(',')]);
+  const instance = '--service checked --host 127.0.0.1 --port 1';
+  const check = '--check https:/up --check-status 200,401 --check-body ok --check-tls-verify';
+  run(`register ${instance} ${check} --id checked-0000000a`);
+  run('maintenance on checked-0000000a');
+  run('deregister checked-0000000a');
+  run(`register ${instance} ${check} --id checked-0000000b`);
 }
 
 /** Access is controlled, with a grant of each kind. The result is a folder with tokens. */

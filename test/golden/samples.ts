@@ -15,11 +15,16 @@ import {
 import { decodePageToken, encodePageToken } from '../../src/ports/page-token.ts';
 import { decodeChunk, encodeChunk } from '../../src/ports/snapshot-stream.ts';
 import { decodeResumeToken, digestOf, encodeResumeToken } from '../../src/ports/watch-token.ts';
-import { type Command, decodeCommand, encodeCommand } from '../../src/registry/index.ts';
+import {
+  type Command,
+  decodeCommand,
+  EMPTY_HTTP_TARGET,
+  encodeCommand,
+} from '../../src/registry/index.ts';
 import { IDENTITY_FILE, readIdentity, writeIdentity } from '../../src/storage/identity.ts';
 import { decodeMeta, encodeMeta, type StateMeta } from '../../src/storage/keys.ts';
 import { decodeMessage, encodeHello, encodeRefusal } from '../../src/transport/wire.ts';
-import { commandOf, register } from '../registry/fixtures.ts';
+import { checkOf, commandOf, register } from '../registry/fixtures.ts';
 import { sampleHello } from '../support/peer-frames.ts';
 
 interface Sample {
@@ -78,6 +83,18 @@ const configuration = { index: logIndex(9), payload: new Uint8Array(encodeMember
 const command = commandOf(register({ instanceId: 'pay-1', tags: ['blue'] }), {
   requestId: 'order-66',
 });
+const extendedCheck = checkOf('http', {
+  target: {
+    ...EMPTY_HTTP_TARGET,
+    expectedStatuses: '200-299,401',
+    bodyContains: 'ok',
+    tls: true,
+    tlsVerify: true,
+    tlsCa: 'PEM',
+    tlsServerName: 'pay.example',
+  },
+});
+const levelNineCommand = commandOf(register({ instanceId: 'pay-1', checks: [extendedCheck] }));
 const chunk = {
   header: {
     clusterId: 'golden',
@@ -192,6 +209,12 @@ export const samples: readonly Sample[] = [
     encode: () => encodeCommand(command),
     decode: (bytes) => withOwnBytes(decodeCommand(bytes)),
     value: command,
+  },
+  {
+    name: 'command of level 9',
+    encode: () => encodeCommand(levelNineCommand),
+    decode: (bytes) => withOwnBytes(decodeCommand(bytes)),
+    value: levelNineCommand,
   },
   {
     name: 'snapshot of one chunk',
