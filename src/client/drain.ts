@@ -16,6 +16,8 @@ const CHANGE_MS = 3000;
 /** No node waits for less. */
 const LEAST_DRAIN_MS = 1000;
 const PAUSE_MS = 100;
+/** The lowest `drain_max_ms` that a node can have. */
+const ALWAYS_ACCEPTED_MS = 15_000;
 
 /** `watchers_pending` of the answer is 0 once it is safe to exit, and else how many may still call the instance after `drainMs`. Rejects
  * with a ClientError when the change itself failed. */
@@ -65,9 +67,17 @@ export async function watchersLeft(
   drainMs: number,
   signal?: AbortSignal,
 ): Promise<number | undefined> {
+  const call = async (drain: Drain, context: CallContext): Promise<Left> => {
+    try {
+      return await client.deregister({ ...request, drain }, context);
+    } catch (error) {
+      const isRejected = error instanceof ClientError && error.status === 'INVALID_ARGUMENT';
+      if (!isRejected || (drain.timeout_ms ?? 0) <= ALWAYS_ACCEPTED_MS) throw error;
+      // Longer than the node allows for one call: wait in several.
+      return client.deregister({ ...request, drain: { timeout_ms: ALWAYS_ACCEPTED_MS } }, context);
+    }
+  };
   try {
-    const call = (drain: Drain, context: CallContext) =>
-      client.deregister({ ...request, drain }, context);
     const answer = await drained(client, drainMs, call, ownSignal(signal).signal);
     return answer.watchers_pending;
   } catch (error) {

@@ -1,4 +1,4 @@
-// What the SDK takes from the process that it runs in: its environment, time, chance and signals.
+// What the SDK takes from the process that it runs in: its environment, time and randomness.
 import { randomBytes } from 'node:crypto';
 import { setTimeout as delay } from 'node:timers/promises';
 import { bareText } from '../lib/bare-text.ts';
@@ -31,24 +31,22 @@ export const environmentOf = (
   return text === '' ? undefined : text;
 };
 
-const SIGNALS = ['SIGTERM', 'SIGINT'] as const;
-const leavers = new Set<() => Promise<unknown>>();
-
-/** Calls `leave` at the first SIGTERM or SIGINT, and ends the process when all that were given have left. A second signal finds no handler
- * and kills. The result takes it back. */
-export function leaveOnSignal(leave: () => Promise<unknown>): () => void {
-  if (leavers.size === 0) for (const signal of SIGNALS) process.on(signal, onSignal);
-  leavers.add(leave);
-  return () => {
-    if (leavers.delete(leave) && leavers.size === 0) ignoreSignals();
-  };
+/**
+ * Returns the one value of this name in the process, also when several copies of the SDK are
+ * loaded. The copies may be of different versions: if the value's interface changes, rename it.
+ */
+export function processWide<T>(name: string, create: () => T): T {
+  const values = globalThis as unknown as Record<symbol, T | undefined>;
+  return (values[Symbol.for(`rollcall.${name}`)] ??= create());
 }
 
-function ignoreSignals(): void {
-  for (const signal of SIGNALS) process.off(signal, onSignal);
-}
-
-function onSignal(): void {
-  ignoreSignals();
-  void Promise.allSettled([...leavers].map((leave) => leave())).then(() => process.exit());
+/** Resolves with true once `work` has fulfilled, or with false after `timeoutMs` of real time. */
+export async function finishesWithin(work: Promise<unknown>, timeoutMs: number): Promise<boolean> {
+  const finished = new AbortController();
+  const timeout = processRuntime.sleep(timeoutMs, finished.signal).then(() => false);
+  try {
+    return await Promise.race([work.then(() => true), timeout]);
+  } finally {
+    finished.abort();
+  }
 }

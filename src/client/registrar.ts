@@ -1,10 +1,9 @@
 // Keeps registrations alive: registers, renews all of them in one message, and removes them in the end. No outage of the
 // registry ends it, of any length, at the start or later; what was lost meanwhile is registered again as it was last.
-import type { Instance__Output } from '../rpc/gen/rollcall/v1/Instance.ts';
-import type { ReadOptions } from '../rpc/gen/rollcall/v1/ReadOptions.ts';
 import { ClientError } from './client-error.ts';
 import { type Departure, ownSignal, watchersLeft } from './drain.ts';
 import {
+  currentRecord,
   isOwn,
   keyOf,
   lastStated,
@@ -53,6 +52,8 @@ export interface LeaveOptions {
   readonly signal?: AbortSignal;
   /** Only this one; the others go on. Default: all. */
   readonly only?: StatedInstance;
+  /** Called between the deregistration, even a failed one, and the wait for watchers. */
+  readonly onDeregistered?: () => void;
 }
 
 export interface RegistrarOptions {
@@ -168,6 +169,7 @@ export class Registrar {
       const departure = await this.#deregister(held, how);
       if (departure !== undefined) departures.push(departure);
     });
+    how.onDeregistered?.();
     await Promise.all(
       departures.map(async ({ instance, existed, request }) => {
         const watchersPending =
@@ -176,6 +178,11 @@ export class Registrar {
       }),
     );
     if (failure !== undefined) throw failure;
+  }
+
+  /** Stops renewing an instance without deregistering it. */
+  forget(instance: StatedInstance): void {
+    this.#held.delete(keyOf(instance));
   }
 
   /** What the registry has made of it last; '0' while it has not answered, or where somebody else has the id. */
@@ -276,7 +283,7 @@ export class Registrar {
   }
 
   async #registerAgain(lost: readonly Registration[], stop: AbortSignal): Promise<void> {
-    const instances = lost.map(lastStated);
+    const instances = await lastStated(this.#client, lost, stop);
     try {
       const options = { last: stop, ifAbsent: this.#ifAbsent };
       const answer = await register(this.#client, instances, this.#newRequestId(), options);
@@ -320,26 +327,16 @@ export class Registrar {
 
   /** Learns whether the living generation is this process's own, and takes it over then. */
   async #adopt(held: Registration, context?: CallContext): Promise<boolean> {
-    const living = await this.#get(held, { consistency: 'LINEARIZABLE' }, context);
+    const living = await currentRecord(
+      this.#client,
+      held,
+      { consistency: 'LINEARIZABLE' },
+      context,
+    );
     if (living === undefined || !isOwn(held, living)) return false;
     const { generation } = living;
     this.#held.set(keyOf(held.instance), { ...held, generation, unsure: false });
     return true;
-  }
-
-  async #get(
-    { instance }: Registration,
-    read: ReadOptions,
-    context?: CallContext,
-  ): Promise<Instance__Output | undefined> {
-    const { namespace = '', instance_id } = instance;
-    try {
-      const answer = await this.#client.getInstance({ namespace, instance_id, read }, context);
-      return answer.instance ?? undefined;
-    } catch (error) {
-      if (error instanceof ClientError && error.status === 'NOT_FOUND') return undefined;
-      throw error;
-    }
   }
 
   /** Learns what has been set since, by whomever, so that it can be stated again. Takes half of an interval at most and goes on in
@@ -359,7 +356,7 @@ export class Registrar {
       const failure = await inParts(part, part.length, async (key) => {
         const held = this.#held.get(key);
         if (held === undefined) return;
-        const living = await this.#get(held, read, { signal: stop, timeoutMs });
+        const living = await currentRecord(this.#client, held, read, { signal: stop, timeoutMs });
         if (living !== undefined) this.#held.set(key, withSeen(held, living));
       });
       if (failure !== undefined) return;

@@ -5,9 +5,11 @@ import type {
   Instance__Output,
 } from '../rpc/gen/rollcall/v1/Instance.ts';
 import type { Holder__Output as Holder } from '../rpc/gen/rollcall/v1/Holder.ts';
+import type { ReadOptions } from '../rpc/gen/rollcall/v1/ReadOptions.ts';
 import type { RegisterBatchResponse__Output } from '../rpc/gen/rollcall/v1/RegisterBatchResponse.ts';
 import type { RegisterResponse__Output } from '../rpc/gen/rollcall/v1/RegisterResponse.ts';
 import { ClientError } from './client-error.ts';
+import { inParts } from './in-parts.ts';
 import type { RegistryCalls } from './link.ts';
 import type { CallContext } from './registry-client.ts';
 
@@ -90,9 +92,55 @@ export async function register(
 export const keyOf = (named: { namespace?: string; instance_id?: string }): string =>
   `${named.namespace || 'default'}/${named.instance_id ?? ''}`;
 
-/** The record to register again: with the lifecycle that it had last, whoever set it. */
-export const lastStated = ({ instance, seen }: Registration): StatedInstance =>
-  seen === undefined ? instance : { ...instance, lifecycle: seen.lifecycle };
+/** Reads the record that has the registration's id; undefined if there is none. */
+export async function currentRecord(
+  client: RegistryCalls,
+  { instance }: Registration,
+  read: ReadOptions,
+  context?: CallContext,
+): Promise<Instance__Output | undefined> {
+  const { namespace = '', instance_id } = instance;
+  try {
+    const response = await client.getInstance({ namespace, instance_id, read }, context);
+    return response.instance ?? undefined;
+  } catch (error) {
+    if (error instanceof ClientError && error.status === 'NOT_FOUND') return undefined;
+    throw error;
+  }
+}
+
+const CONCURRENT_LOOKUPS = 32;
+/** For all journal lookups together: they delay the registration. */
+const LOOKUP_TIMEOUT_MS = 3000;
+
+/**
+ * Returns the records with which to re-register lost instances, each with its last lifecycle.
+ * Another client may have changed that after the last heartbeat, so the journal is consulted. If it
+ * cannot be read or no longer has the removal, the lifecycle that was last seen is used.
+ */
+export async function lastStated(
+  client: RegistryCalls,
+  lost: readonly Registration[],
+  stop: AbortSignal,
+): Promise<readonly StatedInstance[]> {
+  const untilMs = client.runtime.now() + LOOKUP_TIMEOUT_MS;
+  const updated = new Map<Registration, Registration>();
+  await inParts(lost, CONCURRENT_LOOKUPS, async (registration) => {
+    const timeoutMs = untilMs - client.runtime.now();
+    if (timeoutMs <= 0) return;
+    const { namespace = '', instance_id } = registration.instance;
+    const request = { namespace, instance_id, page_size: 1 };
+    // A signal of its own: Node warns when more than 10 calls listen to one.
+    const signal = AbortSignal.any([stop]);
+    const { entries } = await client.history(request, { timeoutMs, signal });
+    const removed = entries[0]?.change?.instance;
+    if (removed) updated.set(registration, withSeen(registration, removed));
+  });
+  return lost.map((registration) => {
+    const { instance, seen } = updated.get(registration) ?? registration;
+    return seen === undefined ? instance : { ...instance, lifecycle: seen.lifecycle };
+  });
+}
 
 /** True when the living record may be what this process registered: the same service at the same address. */
 export const isOwn = ({ instance }: Registration, living: Instance__Output): boolean =>

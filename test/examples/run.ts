@@ -1,4 +1,5 @@
-// npm run suite -- examples: each server and each caller of examples/node, installed with its packages into a temporary folder.
+// npm run suite -- examples: each server and each caller of examples/node, installed with its packages into a temporary folder,
+// and graceful shutdown beside third-party software.
 import { type ChildProcess, execFile, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { cpSync, mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs';
@@ -11,6 +12,7 @@ import { pollUntil } from '../support/poll.ts';
 import { ProcessCluster } from '../support/process-cluster.ts';
 import { repositoryRoot } from '../support/repository-root.ts';
 import { conclude, interruption, print, runTrials, type Trial } from '../support/trials.ts';
+import { SHUTDOWN_PACKAGES, shutdownTrial } from './shutdown.ts';
 
 const run = promisify(execFile);
 const MOST_LINES = 30;
@@ -24,12 +26,13 @@ const home = mkdtempSync(join(tmpdir(), 'rollcall-examples-'));
 
 async function install(): Promise<void> {
   cpSync(join(root, 'examples/node'), home, { recursive: true });
+  cpSync(join(root, 'test/examples/programs'), join(home, 'programs'), { recursive: true });
   await run(process.execPath, [join(root, 'build/packaging/client-package.js')]);
   const { stdout } = await run('npm', ['pack', '--silent', join(root, 'build/client-package')], {
     cwd: home,
   });
   const words = ['install', '--no-audit', '--no-fund', '--ignore-scripts', `./${stdout.trim()}`];
-  await run('npm', words, { cwd: home, timeout: INSTALL_MS });
+  await run('npm', [...words, ...SHUTDOWN_PACKAGES], { cwd: home, timeout: INSTALL_MS });
 }
 
 const filesOf = (folder: string): readonly string[] => readdirSync(join(home, folder)).toSorted();
@@ -91,6 +94,11 @@ try {
       run: () => tryServer(file, env),
     }),
   );
+  // The examples mostly wait, so this trial runs beside them.
+  const shutdown = shutdownTrial(home, cluster.endpoints);
+  const outcome = shutdown.run();
+  outcome.catch(() => undefined);
+  trials.push({ ...shutdown, run: () => outcome });
   process.exitCode = conclude(await runTrials(trials, print, interruption()), 0, print);
 } finally {
   rmSync(home, { recursive: true, force: true });

@@ -15,5 +15,6 @@ const port = await new Promise((resolve, reject) => {
 });
 
 const close = () => new Promise((resolve) => server.tryShutdown(resolve));
-const me = await rollcall.register('ledger', { port, close }, { check: 'tcp' });
+const drain = () => server.drain(`[::]:${port}`, 60_000); // sends GOAWAY
+const me = await rollcall.register('ledger', { port, close, drain }, { check: 'tcp' });
 console.log(`${me.id} listens on port ${me.port}`);

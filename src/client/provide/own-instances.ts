@@ -5,12 +5,15 @@ import type { RegistryLink } from '../link.ts';
 import type { Outage } from '../outage.ts';
 import { Registrar, type RegistrarEvent } from '../registrar.ts';
 import { keyOf, type StatedInstance } from '../registration.ts';
+import type { WorkerGroup } from './worker-group.ts';
 
 /** One registration, while it lives. */
 export interface Held {
   readonly instance: StatedInstance;
   /** Aborted when another process has registered the id. */
   readonly taken: AbortController;
+  /** Set in a worker of node:cluster, whose siblings may have registered the same id. */
+  readonly group: WorkerGroup | undefined;
 }
 
 interface Loop {
@@ -41,29 +44,30 @@ export class OwnInstances {
     this.#registrar = new Registrar({ client: link, newRequestId, report });
   }
 
-  /** Waits as long as the registry is away; undefined: stopped before it had answered. Rejects with a ClientError when it refuses for good. */
-  async register(instance: StatedInstance, stop: AbortSignal): Promise<Held | undefined> {
+  /** Waits as long as the registry is away; false: stopped before it had answered. Rejects with a ClientError when it refuses for good. */
+  async register(held: Held, stop: AbortSignal): Promise<boolean> {
+    const { instance, group } = held;
     const key = keyOf(instance);
     if (this.#held.has(key)) {
       throw new TypeError(`id: ${instance.instance_id} is registered by this process already`);
     }
-    const held: Held = { instance, taken: new AbortController() };
     this.#held.set(key, held);
     try {
+      await group?.join();
       const answer = await this.#registrar.register([instance], stop);
       if (answer !== undefined) {
         this.#goesOn();
         await this.#restart();
-        return held;
+        return true;
       }
       // A try may have been applied all the same.
-      await this.#registrar.leave({ only: instance });
+      await this.leave(held, 0, '');
+      return false;
     } catch (error) {
       this.#held.delete(key);
+      await group?.leave();
       throw error;
     }
-    this.#held.delete(key);
-    return undefined;
   }
 
   generationOf({ instance }: Held): string {
@@ -81,14 +85,22 @@ export class OwnInstances {
   /** Resolves with how many callers may still use it; undefined: nobody can tell, because the registry is away, somebody else has the id, or
    * `drainMs` is 0 and so nobody was asked. */
   async leave(
-    { instance, taken }: Held,
+    { instance, taken, group }: Held,
     drainMs: number,
     reason: string,
+    onDeregistered: () => void = () => undefined,
   ): Promise<number | undefined> {
     const key = keyOf(instance);
     if (!this.#held.has(key) || taken.signal.aborted) return undefined;
+    const isShared = (await group?.leave()) === true;
     // A renewal under way might register again what is leaving.
     await this.#pause();
+    if (isShared) {
+      this.#registrar.forget(instance);
+      this.#held.delete(key);
+      this.#resume();
+      return undefined;
+    }
     const giveUp = new AbortController();
     const over = new AbortController();
     void this.#link.runtime.sleep(drainMs + LEAVE_MS, over.signal).then(() => giveUp.abort());
@@ -98,6 +110,7 @@ export class OwnInstances {
       reason,
       signal: giveUp.signal,
       only: instance,
+      onDeregistered,
     });
     this.#resume();
     try {
@@ -163,6 +176,7 @@ export class OwnInstances {
         const id = event.instance.instance_id;
         const held = this.#held.get(keyOf(event.instance));
         this.#tell({ kind: 'taken', id });
+        void held?.group?.leave();
         const parts = { fate: 'final', status: 'FAILED_PRECONDITION' } as const;
         return held?.taken.abort(new ClientError(`another process has registered ${id}`, parts));
       }

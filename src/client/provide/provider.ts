@@ -6,20 +6,26 @@ import type { RegistryLink } from '../link.ts';
 import { namespaceName, serviceName } from '../names.ts';
 import { checkOptions } from '../option-names.ts';
 import type { Outage } from '../outage.ts';
-import { leaveOnSignal, randomHex } from '../process.ts';
+import { randomHex } from '../process.ts';
 import { advertisedHost } from './advertised-host.ts';
 import { type Definition, statedInstance } from './definition.ts';
 import { OwnInstance } from './own-instance.ts';
-import { OwnInstances } from './own-instances.ts';
+import { type Held, OwnInstances } from './own-instances.ts';
 import { listening, type OtherServer } from './server-end.ts';
+import { Shutdown, type ShutdownOptions, TIMEOUT_OPTIONS, timeoutsOf } from './shutdown.ts';
+import { shutDownOnSignal } from './signals.ts';
+import { workerGroup } from './worker-group.ts';
 
-export interface RegisterOptions extends Definition {
+export interface RegisterOptions extends Definition, ShutdownOptions {
   /** Default: that of the client. */
   readonly namespace?: string;
-  /** False: the program handles SIGTERM and SIGINT, and calls `leave`. Default: at the first signal everything leaves and the process ends. */
+  /**
+   * By default, SIGTERM and SIGINT deregister and drain the instance. Then the application's own
+   * handlers are called; if it has none, the server is closed and the process exits. With false,
+   * the SDK ignores signals and the application calls `leave`.
+   */
   readonly signals?: boolean;
-  /** Closes the server when nobody calls any more, as in `() => app.close()`. Default: the server's own close, with `Connection: close` on the
-   * last answers. */
+  /** Closes the server after the drain, as in `() => app.close()`. Default: `server.close()`. */
   readonly close?: () => unknown;
   /** Ends the wait for the registry. */
   readonly signal?: AbortSignal;
@@ -54,12 +60,14 @@ const REGISTER_OPTIONS = {
   signals: true,
   close: true,
   signal: true,
+  ...TIMEOUT_OPTIONS,
 } as const;
 
 export class Provider {
   readonly #link: RegistryLink;
   readonly #namespace: string;
   readonly #outage: Outage;
+  readonly #tell: Tell;
   readonly #closed: AbortSignal;
   readonly #own: OwnInstances;
 
@@ -67,6 +75,7 @@ export class Provider {
     this.#link = link;
     this.#namespace = namespace;
     this.#outage = outage;
+    this.#tell = tell;
     this.#closed = closed;
     this.#own = new OwnInstances(link, outage, tell, () => randomHex(16));
   }
@@ -81,19 +90,54 @@ export class Provider {
     checkOptions(options, REGISTER_OPTIONS);
     const { namespace = this.#namespace, signals = true, signal, close, ...definition } = options;
     namespaceName(namespace);
-    const given = signal === undefined ? [] : [signal];
-    const stop = AbortSignal.any([this.#closed, ...given]);
+    if (close !== undefined && typeof close !== 'function') {
+      throw new TypeError('close: must be a function, as in () => app.close()');
+    }
+    const timeouts = timeoutsOf(options);
+    const cancelled = AbortSignal.any([this.#closed, ...(signal === undefined ? [] : [signal])]);
     const { runtime } = this.#link;
+    const [own, tell] = [this.#own, this.#tell];
     const release = runtime.hold?.();
+    let shutdown: Shutdown | undefined;
     try {
       const bound = await listening(server);
-      const host = definition.host ?? (await this.#hostOf(bound.host, stop));
-      const provided = { namespace, service, definition, bound: { host, port: bound.port } };
-      const held = await this.#own.register(statedInstance(provided, randomHex(4)), stop);
-      if (held === undefined) throw stop.reason;
-      const own = new OwnInstance({ own: this.#own, held, server, runtime, close });
-      if (signals) own.onLeft(leaveOnSignal(() => own.leave()));
-      return own;
+      const random = randomHex(4);
+      const heldAt = (host: string): Held => {
+        const provided = { namespace, service, definition, bound: { host, port: bound.port } };
+        const instance = statedInstance(provided, random);
+        const group = definition.id === undefined ? undefined : workerGroup(instance, tell);
+        return { instance, taken: new AbortController(), group };
+      };
+      let held = heldAt(bound.host);
+      // A shutdown may begin while the registry is still being waited for.
+      const stopping = new AbortController();
+      const stop = AbortSignal.any([cancelled, stopping.signal]);
+      const register = async (): Promise<boolean> => {
+        const host = definition.host ?? (await this.#hostOf(bound.host, stop));
+        if (host === undefined) return false;
+        held = heldAt(host);
+        return own.register(held, stop);
+      };
+      const registering = register();
+      shutdown = new Shutdown({
+        server,
+        close,
+        timeouts,
+        runtime,
+        tell,
+        id: () => held.instance.instance_id,
+        async deregister(...how) {
+          stopping.abort();
+          return (await registering.catch(() => false)) ? own.leave(held, ...how) : undefined;
+        },
+      });
+      if (signals) shutdown.onFinished(shutDownOnSignal(shutdown));
+      // A rejection during a shutdown would crash the application in the middle of it.
+      if (!(await registering) && !stopping.signal.aborted) throw stop.reason;
+      return new OwnInstance({ own, held, runtime, shutdown });
+    } catch (error) {
+      shutdown?.finish();
+      throw error;
     } finally {
       release?.();
     }
@@ -104,8 +148,9 @@ export class Provider {
     return this.#own.close();
   }
 
-  async #hostOf(bound: string, stop: AbortSignal): Promise<string> {
-    for (;;) {
+  /** Returns the host to advertise; undefined if stopped first. */
+  async #hostOf(bound: string, stop: AbortSignal): Promise<string | undefined> {
+    while (!stop.aborted) {
       try {
         const host = await advertisedHost(bound, this.#link);
         this.#outage.over(this);
@@ -114,8 +159,8 @@ export class Provider {
         if (!(error instanceof ClientError) || error.fate === 'final') throw error;
         this.#outage.began(this, error.message);
         await this.#link.runtime.sleep(RETRY_MS, stop);
-        stop.throwIfAborted();
       }
     }
+    return undefined;
   }
 }

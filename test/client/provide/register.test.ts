@@ -130,6 +130,21 @@ describe('a registration', () => {
     expect(inRegistry(me.id)?.status).toBe('draining');
   });
 
+  test('that is lost returns with a status that was set after its last heartbeat', async () => {
+    await using one = client();
+    const me = await one.register('paused', serve(), { ...HERE, status: 'starting', ttlMs: 3000 });
+    const named = { instance_id: me.id };
+    await call((done) =>
+      world.registry().setStatus({ ...named, status: 'HEALTHY' }, done as never),
+    );
+    await call((done) => world.registry().deregister(named, done as never));
+    await pollUntil(() => inRegistry(me.id) !== undefined, {
+      what: 'its return',
+      timeoutMs: 20_000,
+    });
+    expect(inRegistry(me.id)?.status).toBe('healthy');
+  });
+
   test('whose id another process takes hears of it, and the others of its process live on (G10)', async () => {
     await using one = client();
     const options = { ...HERE, ttlMs: 600 };

@@ -1,0 +1,89 @@
+// Holds back the application's listeners for a signal until the SDK has drained.
+//
+// An emitter cannot stop an event from reaching its other listeners, so each one is replaced by a
+// placeholder. Like the wrappers of `once`, a placeholder exposes the original as `listener`, which
+// keeps `process.off`, `process.listeners` and `process.listenerCount` working.
+import type { EventEmitter } from 'node:stream';
+
+export type SignalListener = ((...args: unknown[]) => unknown) & { listener?: unknown };
+
+const emitter: EventEmitter = process;
+
+export class SignalGate {
+  readonly #signal: NodeJS.Signals;
+  readonly #onSignal: SignalListener;
+  /** The raw listener that each placeholder stands for. */
+  readonly #originals = new WeakMap<SignalListener, SignalListener>();
+  #isClosed = true;
+  #isReplacing = false;
+
+  /** From now on the signal calls `onSignal` (once per listener) and no other listener. */
+  constructor(signal: NodeJS.Signals, onSignal: (args: readonly unknown[]) => void) {
+    this.#signal = signal;
+    this.#onSignal = (...args) => onSignal(args);
+    emitter.on(signal, this.#onSignal).on('newListener', this.#onNewListener);
+    this.#holdBack();
+  }
+
+  /** True if the application handles the signal. */
+  get hasHandlers(): boolean {
+    return this.#listeners.length > signalExitListeners();
+  }
+
+  /** Restores the application's listeners and removes the SDK's. */
+  open(): void {
+    this.#isClosed = false;
+    emitter.off('newListener', this.#onNewListener);
+    this.#replace((listener) => this.#originals.get(listener) ?? listener);
+    emitter.off(this.#signal, this.#onSignal);
+  }
+
+  /** Calls the listeners as `emit` does, and returns their results. */
+  deliver(args: readonly unknown[]): readonly unknown[] {
+    return this.#listeners.map((listener) => listener.call(process, ...args));
+  }
+
+  get #listeners(): readonly SignalListener[] {
+    const all = emitter.rawListeners(this.#signal) as SignalListener[];
+    return all.filter((listener) => listener !== this.#onSignal);
+  }
+
+  /** 'newListener' precedes the addition. No signal is dispatched before a microtask. */
+  readonly #onNewListener = (event: unknown): void => {
+    if (event !== this.#signal || this.#isReplacing) return;
+    void Promise.resolve().then(() => this.#holdBack());
+  };
+
+  #holdBack(): void {
+    if (!this.#isClosed) return;
+    this.#replace((original) => {
+      if (this.#originals.has(original)) return original;
+      const placeholder: SignalListener = (...args) =>
+        (this.#isClosed ? this.#onSignal : original).call(process, ...args);
+      placeholder.listener = original.listener ?? original;
+      this.#originals.set(placeholder, original);
+      return placeholder;
+    });
+  }
+
+  /** Replaces all listeners, keeping their order. The SDK's own keeps the signal caught. */
+  #replace(replacement: (listener: SignalListener) => SignalListener): void {
+    const listeners = this.#listeners;
+    this.#isReplacing = true;
+    for (const listener of listeners) emitter.off(this.#signal, listener);
+    for (const listener of listeners) emitter.on(this.#signal, replacement(listener));
+    this.#isReplacing = false;
+  }
+}
+
+/**
+ * Counts the listeners of the package signal-exit (versions 3 and 4), which many libraries load.
+ * They only run exit hooks, which `process.exit()` does too, and then kill the process.
+ */
+function signalExitListeners(): number {
+  const emitters = [
+    Reflect.get(process, '__signal_exit_emitter__'),
+    Reflect.get(globalThis, Symbol.for('signal-exit emitter')),
+  ] as readonly ({ readonly count?: number } | undefined)[];
+  return emitters.reduce((sum, one) => sum + (one?.count ?? 0), 0);
+}
