@@ -66,6 +66,8 @@ export interface WatchCursor {
   acknowledge(revision: Revision, inUse?: readonly string[]): void;
   /** From now on the reader may see this; undefined: everything. Where that is something else, it is told the state anew, marked reset. */
   look(view: View | undefined): void;
+  /** Encodes all later messages with this format. */
+  setFormat(format: WatchFormat): void;
   /** The reader goes on reading and will acknowledge nothing more: no drain waits for it. */
   mute(): void;
   /** The reader went away. `broken`: its connection did, so it may act upon what it was told for a while longer. */

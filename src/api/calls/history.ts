@@ -4,7 +4,7 @@ import type { Revision } from '../../lib/ids.ts';
 import { RegistryError } from '../../lib/registry-error.ts';
 import { decodePageToken, encodePageToken } from '../../ports/page-token.ts';
 import { digestOf } from '../../ports/watch-token.ts';
-import { JOURNAL_LEVEL, type PastChange } from '../../registry/index.ts';
+import { JOURNAL_LEVEL, type PastChange, redact, secretScope } from '../../registry/index.ts';
 import type { CallContext, Caller } from './caller.ts';
 import { readAsGuest, viewOf } from './guests.ts';
 import { readOptions } from './lists.ts';
@@ -57,7 +57,13 @@ export async function history(
   };
   const below =
     pageToken === '' ? Infinity : Number(decodePageToken(pageToken, walk, 1).position[0]);
-  const { changes, more } = await node.history(query, below, pageSize);
+  const { changes: stored, more } = await node.history(query, below, pageSize);
+  const scope = secretScope(guest.grant);
+  const changes = stored.map((change) => ({
+    ...change,
+    before: change.before && redact(change.before, scope),
+    after: change.after && redact(change.after, scope),
+  }));
   const fitting = countFitting(changes.map(bytesOf), limits.messageOutBytes);
   const last = changes[fitting - 1];
   const goesOn = last !== undefined && (more || fitting < changes.length);

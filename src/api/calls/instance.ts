@@ -5,6 +5,8 @@ import type { CallOptions, ReadOptions } from '../../ports/registry-node.ts';
 import {
   type CheckState,
   type InstanceRecord,
+  redact,
+  secretScope,
   sees,
   sightOf,
   withLastHeartbeat,
@@ -41,9 +43,10 @@ export async function getInstance(
   const { atRevision: at } = input.read;
   if (at > 0) return getFormer(context, { namespace, instanceId, at }, options, caller);
   const { ageMs, guest } = await readAsGuest(context, options, caller);
-  const record = sightOf(node.registry, viewOf(guest)).get(namespace, instanceId);
+  const stored = sightOf(node.registry, viewOf(guest)).get(namespace, instanceId);
   const { revision } = node.registry;
-  if (record === undefined) throw noSuchInstance();
+  if (stored === undefined) throw noSuchInstance();
+  const record = redact(stored, secretScope(guest.grant));
   const encoded =
     read.consistency === 'linearizable'
       ? await withExactHeartbeat(context, record, caller.brief)
@@ -77,7 +80,7 @@ async function getFormer(
   if (record === undefined || !sees(viewOf(guest), namespace, record.serviceName)) {
     throw new RegistryError('notFound', `no such instance at revision ${at}`);
   }
-  const { encoded, health } = record;
+  const { encoded, health } = redact(record, secretScope(guest.grant));
   return { revision: at, ageMs, encoded, checks: health?.checks ?? [] };
 }
 

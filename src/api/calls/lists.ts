@@ -12,13 +12,16 @@ import { digestOf, selectorDigest } from '../../ports/watch-token.ts';
 import {
   canonicalSelector,
   type ChangeGroup,
+  type Grant,
   type InstanceRecord,
+  redact,
+  secretScope,
   type Selector,
   type ServiceSummary,
   type View,
 } from '../../registry/index.ts';
 import type { CallContext, Caller } from './caller.ts';
-import { readAsGuest, viewOf } from './guests.ts';
+import { readAsGuest } from './guests.ts';
 import { readPast } from './past-state.ts';
 import type { ListInstancesInput, ListServicesInput, ReadInput } from './requests.ts';
 import {
@@ -75,8 +78,8 @@ interface Cut<T> {
 interface Walk<T> {
   readonly digest: () => Uint8Array;
   readonly positionParts: 2 | 3;
-  /** As it is for who may see no more than this. */
-  readonly listing: (view: View | undefined) => Listing<T>;
+  /** The list for a principal with this grant; undefined: without access control. */
+  readonly listing: (grant: Grant | undefined) => Listing<T>;
 }
 
 /** One kind of list: what is walked, and how a page of it is cut. */
@@ -103,7 +106,13 @@ export function openInstances(
   const walk: Walk<InstanceRecord> = {
     digest: () => selectorDigest(selector),
     positionParts: 3,
-    listing: (view) => instancesOf(context, { ...selector, view }, pageSize),
+    listing: (grant) =>
+      instancesOf(
+        context,
+        { ...selector, view: grant?.view },
+        pageSize,
+        secretScope(grant, selector),
+      ),
   };
   return open(context, walk, input, caller);
 }
@@ -119,7 +128,8 @@ export function openServices(
   const walk: Walk<ServiceSummary> = {
     digest: () => digestOf(namespace),
     positionParts: 2,
-    listing: (view) => servicesOf(context, { namespace, view }, pageSize, summaryBytes),
+    listing: (grant) =>
+      servicesOf(context, { namespace, view: grant?.view }, pageSize, summaryBytes),
   };
   return open(context, walk, input, caller);
 }
@@ -135,7 +145,7 @@ async function open<T>(
   if (pageToken === '' && atRevision === 0) {
     const asked = readOptions(parseRead(read), caller);
     const { ageMs, guest } = await readAsGuest(context, asked, caller);
-    const listing = walk.listing(viewOf(guest));
+    const listing = walk.listing(guest.grant);
     const { cacheKey, scope } = listing;
     const first = (): Page<T> =>
       pageAt(context, walk, listing, { revision: node.registry.revision, ageMs });
@@ -156,7 +166,7 @@ async function open<T>(
     field,
     what,
   });
-  const listing = walk.listing(viewOf(past.guest));
+  const listing = walk.listing(past.guest.grant);
   const ageMs = past.undo === undefined ? past.ageMs : UNKNOWN_AGE_MS;
   const next = (): Page<T> => pageAt(context, walk, listing, { ...point, ageMs }, past.undo);
   return { cacheKey: undefined, scope: listing.scope, ageMs, read: next };
@@ -186,17 +196,22 @@ function instancesOf(
   context: CallContext,
   selector: Selector,
   pageSize: number,
+  secrets: View | undefined,
 ): Listing<InstanceRecord> {
   const { registry } = context.node;
   const limit = { count: pageSize, bytes: roomFor(context, pageSize) };
   return {
-    cacheKey: `instances ${pageSize} ${canonicalSelector(selector)}`,
+    cacheKey: `instances ${pageSize} [${secrets?.key ?? '*'}] ${canonicalSelector(selector)}`,
     scope: selector,
     cut: (after, undo) => {
       const [namespace = '', serviceName = '', instanceId = ''] = after ?? [];
       const position = after && { namespace, serviceName, instanceId };
       const { records, more } = registry.list(selector, position, limit, undo);
-      return { items: records, more };
+      if (secrets === undefined) return { items: records, more };
+      // The placeholder may be longer than the value that it replaces.
+      const redacted = records.map((record) => redact(record, secrets));
+      const fitting = countFitting(redacted, limit.bytes, ({ encoded }) => encoded.length);
+      return { items: redacted.slice(0, fitting), more: more || fitting < records.length };
     },
     positionOf: ({ namespace, serviceName, instanceId }) => [namespace, serviceName, instanceId],
     allUnhealthy: (undo) => registry.allUnhealthy(selector, undo),
@@ -229,18 +244,18 @@ function servicesOf(
   };
 }
 
-/** As many summaries as fit, at least one. */
-function countFitting(
-  services: readonly ServiceSummary[],
+/** As many items as fit, at least one. */
+function countFitting<T>(
+  items: readonly T[],
   room: number,
-  summaryBytes: SummaryBytes,
+  sizeOf: (item: T, room: number) => number,
 ): number {
   let bytes = 0;
-  for (const [position, summary] of services.entries()) {
-    bytes += summaryBytes(summary, room);
+  for (const [position, item] of items.entries()) {
+    bytes += sizeOf(item, room);
     if (bytes > room && position > 0) return position;
   }
-  return services.length;
+  return items.length;
 }
 
 /** Bytes of a page that are left for its items' content. */

@@ -1,12 +1,13 @@
 // The rules of active checks (registry.proto, HealthCheck): defaults filled in, names given, and nothing in a probe but what its fields say.
 import { type RegistryError, invalidArgument } from '../../lib/registry-error.ts';
 import { normalizeStatuses } from '../../lib/status-ranges.ts';
-import type {
-  CheckTarget,
-  GrpcTarget,
-  HealthCheck,
-  HttpTarget,
-  TlsSettings,
+import {
+  type CheckTarget,
+  type GrpcTarget,
+  type HealthCheck,
+  type HttpTarget,
+  REDACTED,
+  type TlsSettings,
 } from '../../registry/index.ts';
 import { certificatesIn, tidyPem } from '../../tls/pem.ts';
 import { oddCharacter } from '../../written/odd-character.ts';
@@ -229,6 +230,12 @@ function headerFlaw(field: string, name: string, value: string): RegistryError |
     return invalidArgument(field, 'has Host, which has a field of its own: host');
   if (FRAMING.has(name)) {
     return invalidArgument(field, `has ${name}, which the check itself decides`);
+  }
+  if (value.trim() === REDACTED) {
+    return invalidArgument(
+      field,
+      `${name} is ${REDACTED}: set the real value, or read the instance with a token that may register it`,
+    );
   }
   const oddInValue = oddCharacter(value, /[\t -~]/);
   if (oddInValue !== undefined) return invalidArgument(`${field} (a value)`, `has ${oddInValue}`);

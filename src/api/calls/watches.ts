@@ -1,10 +1,12 @@
 // What a reader follows, and from where. Doors bring the form of the messages and the way to the reader.
 import { ALL_IN_USE, MAX_IN_USE } from '../../lib/instances-in-use.ts';
 import type { Revision } from '../../lib/ids.ts';
-import type { WatchCursor, WatchOpen } from '../../ports/watch-hub.ts';
+import type { WatchCursor, WatchFormat, WatchOpen } from '../../ports/watch-hub.ts';
+import { secretScope } from '../../registry/index.ts';
 import type { CallContext, Caller } from './caller.ts';
-import { readAsGuest, viewOf } from './guests.ts';
+import { type Guest, readAsGuest, viewOf } from './guests.ts';
 import type { ApiLimits } from './limits.ts';
+import { redactingFormat } from './redacting-format.ts';
 import { defaultSelector, type WatchInput } from './requests.ts';
 import { parsePresentRead, parseSelector, staleRead } from './rules-request.ts';
 import { checkCount, checkInstanceId } from './rules-text.ts';
@@ -43,10 +45,21 @@ export async function openWatch(
   if (options.signal.aborted) return undefined;
   const view = viewOf(guest);
   const seen = { ...selector, view };
-  const cursor = node.watches.open({ ...reader, selector: seen, resumeToken, acknowledges });
+  const formatFor = ({ grant }: Guest): WatchFormat =>
+    redactingFormat(reader.format, secretScope(grant, selector));
+  const cursor = node.watches.open({
+    sink: reader.sink,
+    format: formatFor(guest),
+    selector: seen,
+    resumeToken,
+    acknowledges,
+  });
   cursor.acknowledge(...acknowledgement);
   const leave = whileGuest(context, caller, {
-    changed: (now) => cursor.look(viewOf(now)),
+    changed(now) {
+      cursor.setFormat(formatFor(now));
+      cursor.look(viewOf(now));
+    },
     lost(error) {
       cursor.close('broken');
       reader.sink.end(error);
@@ -56,6 +69,7 @@ export async function openWatch(
     drained: () => cursor.drained(),
     acknowledge: (revision, inUse) => cursor.acknowledge(revision, inUse),
     look: (other) => cursor.look(other),
+    setFormat: (format) => cursor.setFormat(format),
     mute: () => cursor.mute(),
     close(how) {
       leave();

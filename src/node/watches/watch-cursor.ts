@@ -65,7 +65,7 @@ export class WatchReader implements WatchCursor, Holder {
   inUse: ReadonlySet<string> | undefined;
   #audience: Audience<WatchReader>;
   readonly #source: WatchSource;
-  readonly #format: WatchFormat;
+  #format: WatchFormat;
   readonly #sink: WatchSink;
   #position: Position;
   /** Up to here one message per revision is owed whatever the reader's pace: it resumed to get exactly what it missed. */
@@ -155,6 +155,10 @@ export class WatchReader implements WatchCursor, Holder {
     if (this.#position.kind === 'waiting') {
       this.#position = { kind: 'waiting', until: { ...this.#position.until, more: true } };
     } else this.restart();
+  }
+
+  setFormat(format: WatchFormat): void {
+    this.#format = format;
   }
 
   mute(): void {

@@ -1,0 +1,27 @@
+// Watch formats that redact check headers. The hub caches encodings by format object, so watchers
+// with the same secret scope share them, and watchers with different scopes never do.
+import type { WatchFormat } from '../../ports/watch-hub.ts';
+import { redact, type View } from '../../registry/index.ts';
+
+/** Per API. An evicted format stays correct; only new watchers stop sharing its encodings. */
+const MAX_FORMATS = 1024;
+
+const formats = new WeakMap<WatchFormat, Map<string, WatchFormat>>();
+
+/** `base` as a watcher with this secret scope needs it. */
+export function redactingFormat(base: WatchFormat, scope: View | undefined): WatchFormat {
+  if (scope === undefined) return base;
+  const byScope = formats.get(base) ?? new Map<string, WatchFormat>();
+  const known = byScope.get(scope.key);
+  if (known !== undefined) return known;
+  const format: WatchFormat = {
+    encodeChange: (change) =>
+      base.encodeChange(
+        change.kind === 'put' ? { ...change, record: redact(change.record, scope) } : change,
+      ),
+    encodeMessage: (message) => base.encodeMessage(message),
+  };
+  if (byScope.size === MAX_FORMATS) byScope.clear();
+  formats.set(base, byScope.set(scope.key, format));
+  return format;
+}

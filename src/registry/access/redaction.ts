@@ -1,0 +1,52 @@
+// Check headers often carry credentials. Their values are visible only to principals that may
+// register the service, and could therefore replace them anyway.
+import { decodeInstance, encodeBody } from '../codec/instance-codec.ts';
+import type { Selector } from '../selector.ts';
+import type { HealthCheck, InstanceRecord } from '../types.ts';
+import { coversName } from './access-rule.ts';
+import type { Grant } from './grant.ts';
+import { sees, type View, viewOf } from './view.ts';
+
+/** Replaces a header value in responses. Registrations that contain it are rejected. */
+export const REDACTED = '[redacted]';
+
+/**
+ * The services whose header values a principal may read; undefined: all, as without access control.
+ * A selector narrows the result to the rules that matter for it, so that more clients get the same
+ * key and share cached encodings.
+ */
+export function secretScope(grant: Grant | undefined, selector?: Selector): View | undefined {
+  if (grant === undefined) return undefined;
+  const { namespace = '*', services = [] } = selector ?? {};
+  return viewOf(
+    grant.rules.filter(
+      (rule) =>
+        rule.rights.includes('register') &&
+        (namespace === '*' || coversName(rule.namespace, namespace)) &&
+        (services.length === 0 || services.some((name) => coversName(rule.service, name))),
+    ),
+  );
+}
+
+/** The record as a client with this secret scope receives it. For responses only. */
+export function redact(record: InstanceRecord, scope: View | undefined): InstanceRecord {
+  const { health, namespace, serviceName } = record;
+  if (health === undefined || sees(scope, namespace, serviceName)) return record;
+  const instance = decodeInstance(record.encoded);
+  if (!instance.checks.some(({ target }) => target.kind === 'http' && target.headers.size > 0)) {
+    return record;
+  }
+  const body = encodeBody({ ...instance, checks: instance.checks.map(redactCheck) });
+  const registryFields = record.encoded.subarray(record.bodyLength);
+  const encoded = new Uint8Array(body.length + registryFields.length);
+  encoded.set(body);
+  encoded.set(registryFields, body.length);
+  return { ...record, encoded, encodedFrom: 0, bodyLength: body.length };
+}
+
+function redactCheck(check: HealthCheck): HealthCheck {
+  const { target } = check;
+  if (target.kind !== 'http') return check;
+  const headers = new Map(Array.from(target.headers.keys(), (name) => [name, REDACTED]));
+  return { ...check, target: { ...target, headers } };
+}
