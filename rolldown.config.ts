@@ -1,7 +1,8 @@
 // Puts the program together: all modules of nodes and commands in a few files. With a file for each of 570 modules, a server took half as long again to start, and
-// 8 MB more memory. What other programs import stays as tsc makes it (tsconfig.build.json).
+// 8 MB more memory.
 import { readFileSync } from 'node:fs';
 import { defineConfig, type Plugin } from 'rolldown';
+import { sdkBundle } from './packaging/sdk-bundle.ts';
 
 /** Dependencies stay outside, but for the one of which we use a small part. */
 const outside = /^(?!\.|\/|\0|zod)/;
@@ -21,6 +22,7 @@ const asBuilt: Plugin = {
 };
 
 export default defineConfig([
+  sdkBundle,
   {
     input: {
       main: 'src/cli/main.ts',

@@ -10,6 +10,7 @@ import { summaryOf } from '../lib/absence.ts';
 import { yetToCome } from './discover/registered.ts';
 import { endpointList } from './names.ts';
 import type { RegistryLink } from './link.ts';
+import { warnOfUnknownOptions } from './option-names.ts';
 import { processRuntime } from './process.ts';
 import { Rollcall } from './rollcall.ts';
 
@@ -36,6 +37,12 @@ export function fixed(services: Readonly<Record<string, readonly FixedInstance[]
 
 function recordOf(name: string, instance: FixedInstance): Instance__Output {
   const { address, ...details } = typeof instance === 'string' ? { address: instance } : instance;
+  warnOfUnknownOptions<FixedDetails>(details, {
+    tags: true,
+    metadata: true,
+    zone: true,
+    weight: true,
+  });
   const { tags = [], metadata = {}, zone = '', weight = 100 }: FixedDetails = details;
   const [endpoint = ''] = endpointList(name, [address]);
   const { host, port } = splitAddress(endpoint);

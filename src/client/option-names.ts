@@ -1,15 +1,32 @@
-// Misspelled options: TypeScript finds them, and JavaScript would leave them out in silence.
+// Reports unknown options, which TypeScript finds but JavaScript would ignore silently.
 import { nearestWord } from '../lib/nearest-word.ts';
+import { printable } from '../lib/printable.ts';
 
-/** Throws a TypeError for a name that stands for one of these. What is like none of them is left alone, because programs hand on objects that have more in them. */
-export function checkOptions<T extends object>(
-  given: T,
-  known: Readonly<Record<keyof T, true>>,
-): void {
+type Known<T> = Readonly<Record<keyof T, true>>;
+
+/** Each warning is emitted once, for at most this many names. */
+const MAX_WARNINGS = 100;
+const warned = new Set<string>();
+
+/** Throws a TypeError for a misspelled option, and warns of any other unknown one. */
+export function checkOptions<T extends object>(given: T, known: Known<T>): void {
   for (const name of Object.keys(given)) {
     if (Object.hasOwn(known, name)) continue;
     const meant = nearestWord(name, Object.keys(known));
     if (meant === undefined || Object.hasOwn(given, meant)) continue;
     throw new TypeError(`${name}: there is no such option: write ${meant}`);
+  }
+  warnOfUnknownOptions(given, known);
+}
+
+/** Only warns: applications may pass a settings object that has further fields. */
+export function warnOfUnknownOptions<T extends object>(given: T, known: Known<T>): void {
+  for (const [name, value] of Object.entries(given)) {
+    if (value === undefined || Object.hasOwn(known, name)) continue;
+    const names = Object.keys(known).join(', ');
+    const message = `rollcall: unknown option "${printable(name)}" is ignored; the options here are ${names}`;
+    if (warned.has(message) || warned.size >= MAX_WARNINGS) continue;
+    warned.add(message);
+    process.emitWarning(message, { code: 'ROLLCALL_UNKNOWN_OPTION' });
   }
 }

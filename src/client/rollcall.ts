@@ -1,9 +1,9 @@
 // The client that programs hold: one connection, on which it provides their services and finds others.
 import type { AgentOptions } from 'node:http';
 import type { Server } from 'node:net';
-import type { ClientOptions } from '@grpc/grpc-js';
+import type { ChannelCredentials } from '@grpc/grpc-js';
 import { Caller } from './call/caller.ts';
-import { ServiceAgent } from './call/http-agent.ts';
+import { AGENT_OPTIONS, ServiceAgent } from './call/http-agent.ts';
 import { ServiceChannel } from './call/service-channel.ts';
 import { parseAffinity } from './choose/affinity.ts';
 import { policyName } from './choose/policies.ts';
@@ -27,7 +27,7 @@ import { WatchStreams } from './discover/watch-streams.ts';
 import { type Logger, teller } from './events.ts';
 import type { RegistryLink } from './link.ts';
 import { isServiceName, namespaceName, serviceName } from './names.ts';
-import { checkOptions } from './option-names.ts';
+import { checkOptions, warnOfUnknownOptions } from './option-names.ts';
 import { Outage } from './outage.ts';
 import type { OwnInstance } from './provide/own-instance.ts';
 import { Provider, type RegisterOptions } from './provide/provider.ts';
@@ -37,6 +37,14 @@ import { ClientError } from './client-error.ts';
 export interface ExplainOptions extends AskOptions {
   /** Default: that of the client. */
   readonly namespace?: string;
+}
+
+/**
+ * Client options for grpc-js. The types of two copies of grpc-js are incompatible, so the channel
+ * is typed as `never`, which every copy accepts.
+ */
+export interface GrpcOptions {
+  readonly channelFactoryOverride: (target: string, credentials: object, options: object) => never;
 }
 
 export interface ClientParts {
@@ -119,6 +127,7 @@ export class Rollcall {
 
   /** For everything on node:http: `http://payment/…` goes to an instance of payment. Hosts with a dot, addresses and localhost are left alone. */
   httpAgent(options: AgentOptions & ServiceOptions = {}): ServiceAgent {
+    warnOfUnknownOptions<object>(options, { ...SERVICE_OPTIONS, ...AGENT_OPTIONS });
     parseAffinity(options.affinity);
     const callerFor = (host: string): Caller | undefined =>
       isServiceName(host) && host !== 'localhost' ? this.#called(host, options).caller : undefined;
@@ -126,19 +135,20 @@ export class Rollcall {
   }
 
   /** For a client of grpc-js: `new PaymentClient('rollcall:///payment', credentials, rollcall.grpc())`. Each call goes to an instance. */
-  grpc(options: ServiceOptions = {}): Pick<ClientOptions, 'channelFactoryOverride'> {
+  grpc(options: ServiceOptions = {}): GrpcOptions {
+    warnOfUnknownOptions(options, SERVICE_OPTIONS);
     return {
-      channelFactoryOverride: (target, credentials, channelOptions) => {
+      channelFactoryOverride: (target: string, credentials: object, given: object) => {
         const service = serviceName(target.replace(/^rollcall:(\/\/)?\/*/, ''));
         const { caller } = this.#called(service, options);
         return new ServiceChannel({
           target,
           service,
-          credentials,
-          options: channelOptions,
+          credentials: credentials as ChannelCredentials,
+          options: given,
           caller,
           hold: () => this.#link.runtime.hold?.(),
-        });
+        }) as never;
       },
     };
   }

@@ -31,7 +31,7 @@ export type { Check } from './provide/definition.ts';
 export type { Left, LeaveOptions, OwnInstance } from './provide/own-instance.ts';
 export type { OtherServer } from './provide/server-end.ts';
 export type { RegisterOptions } from './provide/provider.ts';
-export type { ExplainOptions, Rollcall } from './rollcall.ts';
+export type { ExplainOptions, GrpcOptions, Rollcall } from './rollcall.ts';
 export type { CallEvent } from './call/watched-call.ts';
 export type { Affinity } from './choose/affinity.ts';
 export type { Picked } from './choose/picked.ts';

@@ -1,16 +1,9 @@
-// Finds and loads the .proto files, which are read at run time. They lie at the root of the package, above src/rpc,
-// dist/rpc and build/src/rpc alike.
+// Finds and loads the .proto files at the root of the package. The SDK's build replaces this module
+// with embedded definitions (packaging/sdk-bundle.ts).
 import { type PackageDefinition, loadSync } from '@grpc/proto-loader';
 import { assert, present } from '../lib/assert.ts';
 import { folderAbove } from '../lib/folder-above.ts';
-
-/** What clients may call, in the order reflection lists it. */
-const PUBLIC_FILES = [
-  'rollcall/v1/registry.proto',
-  'rollcall/v1/cluster.proto',
-  'rollcall/v1/access.proto',
-  'grpc/health/v1/health.proto',
-] as const;
+import { PROTO_OPTIONS, PUBLIC_FILES } from './proto-options.ts';
 
 /** A file only this package has, so that a foreign `proto` folder further up is not mistaken for ours. */
 const LANDMARK = 'rollcall/v1/registry.proto';
@@ -19,23 +12,14 @@ const LANDMARK = 'rollcall/v1/registry.proto';
 export const protoDirectory = (): string =>
   present(folderAbove('proto', LANDMARK), `proto/${LANDMARK} is a part of the package`);
 
-/** Loads .proto files given relative to the folder `proto`; field names stay snake_case, as in the files. */
-function loadProtos(files: readonly string[]): PackageDefinition {
-  return loadSync([...files], {
-    includeDirs: [protoDirectory()],
-    keepCase: true,
-    longs: String,
-    enums: String,
-    defaults: true,
-    oneofs: true,
-  });
-}
-
 let publicPackage: PackageDefinition | undefined;
 
 /** rollcall.v1 and grpc.health.v1; loaded once per process, synchronously, at the first call. */
 export function publicProtos(): PackageDefinition {
-  publicPackage ??= loadProtos(PUBLIC_FILES);
+  publicPackage ??= loadSync([...PUBLIC_FILES], {
+    ...PROTO_OPTIONS,
+    includeDirs: [protoDirectory()],
+  });
   return publicPackage;
 }
 

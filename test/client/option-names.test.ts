@@ -1,6 +1,7 @@
 // Options that are misspelled in a program without types.
+import { setImmediate } from 'node:timers/promises';
 import { expect, test } from 'vitest';
-import { rollcall } from '../../src/client/sdk.ts';
+import { rollcall, type Rollcall } from '../../src/client/sdk.ts';
 import { testRegistry } from '../../src/client/testing/test-registry.ts';
 
 const server = { port: 8080, close: () => undefined };
@@ -22,7 +23,29 @@ test.for<readonly [what: string, options: object, problem: string]>([
   await expect(begin()).rejects.toThrow(new TypeError(problem));
 });
 
-test('what is like no option may be there, too: programs hand on their own settings', async () => {
-  const options = { tags: ['a'], tag: 'b', retries: 3, timeout: 5 };
-  expect(testRegistry().client().service('payment', options).instances).toEqual([]);
+test.for<readonly [option: string, use: (client: Rollcall, options: object) => unknown]>([
+  ['retries', (client, options) => client.service('payment', options)],
+  ['maxSocket', (client, options) => client.httpAgent({ maxSockets: 1, ...options })],
+  ['lbPolicy', (client, options) => client.grpc(options)],
+  ['timeoutMs', (client, options) => client.service('payment').ready({ min: 0, ...options })],
+  [
+    'drainTimeout',
+    (client, options) =>
+      client.register('a', server, { signals: false, host: '10.0.0.1', ...options }),
+  ],
+])('the unknown option %s causes one warning', async ([option, use]) => {
+  const warnings: string[] = [];
+  const collect = ({ message }: Error): void => void warnings.push(message);
+  process.on('warning', collect);
+  try {
+    await using client = testRegistry().client();
+    await use(client, { [option]: 3 });
+    await use(client, { [option]: 3 });
+    await setImmediate();
+  } finally {
+    process.off('warning', collect);
+  }
+  expect(warnings.filter((message) => message.includes('unknown option'))).toEqual([
+    expect.stringContaining(`unknown option "${option}" is ignored`),
+  ]);
 });

@@ -1,16 +1,18 @@
 // The small package rollcall-client in an empty project: from the file of npm pack, and from a git repository that holds it.
 import { execFile } from 'node:child_process';
 import { existsSync } from 'node:fs';
-import { readdir, stat } from 'node:fs/promises';
+import { readdir, readFile, stat } from 'node:fs/promises';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { assert, present } from '../../src/lib/assert.ts';
 import { startWorld } from '../api/grpc/door-world.ts';
 import { lintPackage, tryExports } from './exports.ts';
 import { emptyProject, installWithinMs } from './project.ts';
+import { tryToolchains } from './toolchains.ts';
 
 const run = promisify(execFile);
 const NAME = 'rollcall-client';
+const GRPC = '@grpc/grpc-js';
 const MOST_BYTES = 1_000_000;
 
 /** The folder with the package, made anew. */
@@ -28,8 +30,8 @@ export async function tryClient(
   folder: string,
   home: string,
 ): Promise<string> {
-  const wanted = way === 'client' ? await packed(folder, home) : await committed(folder);
-  const project = await emptyProject(home, [wanted, '@grpc/grpc-js']);
+  const project = await emptyProject(home, way === 'client' ? [] : [await committed(folder), GRPC]);
+  if (way === 'client') await installAsDocumented(folder, project, home);
   const modules = join(project, 'node_modules');
   const all = await readdir(modules, { recursive: true });
   const native = all.filter((path) => /\.node$|binding\.gyp$/.test(path));
@@ -38,14 +40,18 @@ export async function tryClient(
   assert(bytes < MOST_BYTES, `it is small: ${bytes} bytes`);
   await using world = await startWorld();
   await tryExports(project, NAME, world.address);
+  if (way === 'client') await tryToolchains(project, world.address);
   return `its exports work in an empty project, ${Math.round(bytes / 1000)} KB without native code`;
 }
 
-async function packed(folder: string, home: string): Promise<string> {
-  const { stdout } = await run('npm', ['pack', '--silent', folder], { cwd: home });
-  const file = join(home, present(stdout.trim().split('\n').at(-1), 'npm names the file'));
-  await lintPackage(file, home);
-  return file;
+/** Runs the install line of docs/client.md, which is the package's README. */
+async function installAsDocumented(folder: string, project: string, home: string): Promise<void> {
+  const manual = await readFile(join(folder, 'README.md'), 'utf8');
+  const line = present(/^npm install .*$/m.exec(manual)?.[0], 'the manual has an install line');
+  const command = line.replace('/path/to/rollcall/build/client-package', folder);
+  await run('sh', ['-c', command], { cwd: project, timeout: installWithinMs });
+  const archive = (await readdir(project)).find((name) => name.endsWith('.tgz'));
+  await lintPackage(join(project, present(archive, 'the archive is in the project')), home);
 }
 
 async function committed(folder: string): Promise<string> {

@@ -17,6 +17,7 @@ const program = (name: string): string => `
 import { createServer } from 'node:http';
 import { existsSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
+import { credentials, Client, type ServiceError } from '@grpc/grpc-js';
 import { fixed, rollcall, type Instance, type ServiceSummary } from '${name}';
 import { testRegistry } from '${name}/testing';
 
@@ -36,7 +37,16 @@ await inMemory.ready();
 
 const known = fixed({ b: ['10.0.0.1:1'] }).service('b').instances.length;
 const proto = existsSync(fileURLToPath(import.meta.resolve('${name}/proto/rollcall/v1/registry.proto')));
-console.log(JSON.stringify([found[0]?.id === me.id, pending, inMemory.instances.length, known, proto, then[0]?.total]));
+
+// The node's own health service stands in for an application's gRPC server.
+const grpc = fixed({ c: [process.env.ROLLCALL_ENDPOINTS ?? ''] }).grpc();
+const stub = new Client('rollcall:///c', credentials.createInsecure(), grpc);
+const same = (bytes: Buffer): Buffer => bytes;
+const failure = await new Promise<ServiceError | null>((resolve) =>
+  stub.makeUnaryRequest('/grpc.health.v1.Health/Check', same, same, Buffer.alloc(0), resolve),
+);
+stub.close();
+console.log(JSON.stringify([failure, found[0]?.id === me.id, pending, inMemory.instances.length, known, proto, then[0]?.total]));
 `;
 
 /** Compiles a program against the types of the package, strictly, and runs it. It has to end by itself. */
@@ -57,7 +67,7 @@ export async function tryExports(project: string, name: string, endpoints: strin
     env: { ...process.env, ROLLCALL_ENDPOINTS: endpoints },
     timeout: withinMs,
   });
-  assert(stdout === '[true,0,1,1,true,1]\n', `the exports of ${name} work: ${stdout}`);
+  assert(stdout === '[null,true,0,1,1,true,1]\n', `the exports of ${name} work: ${stdout}`);
 }
 
 /** Of the file that `npm pack` made. Both end with an error for a fault. */
@@ -66,5 +76,5 @@ export async function lintPackage(file: string, home: string): Promise<void> {
   const options = { cwd: home, timeout: withinMs };
   const npx = (...words: readonly string[]) => run('npx', ['--yes', ...words], options);
   await npx(publint, file, '--strict');
-  await npx(attw, file, '--profile', 'esm-only', '--format', 'ascii');
+  await npx(attw, file, '--format', 'ascii');
 }

@@ -23,6 +23,9 @@ const say = (text: string): void => {
   process.stdout.write(`${text}\n`);
 };
 
+/** Not the version that the package depends on, so the project has two copies of grpc-js. */
+const OLDER_GRPC = '@grpc/grpc-js@1.14.4';
+
 type WholePackage = 'pack' | 'git';
 
 /** Makes what `npm install` is given, from a clone that nobody has built. */
@@ -103,7 +106,7 @@ async function tryPackage(
     if (way === 'client' || way === 'client-git') {
       return await tryClient(way, await clientFolder(), home);
     }
-    const project = await emptyProject(home, [await packages[way](clone)]);
+    const project = await emptyProject(home, [await packages[way](clone), OLDER_GRPC]);
     return await withCluster(project, async (output) => {
       const told = await registerAsTold(output(), home);
       const endpoints = present(/--endpoints (\S+)/.exec(told)?.[1], 'the address of the cluster');

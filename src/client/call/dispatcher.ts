@@ -1,5 +1,6 @@
 // Finds the undici dispatcher that `fetch` would use, and sends a request to an instance over it.
 import { types } from 'node:util';
+import { runInThisContext } from 'node:vm';
 import { type FetchHandler, isControllerHandler } from './fetch-handler.ts';
 
 export interface DispatchRequest {
@@ -15,8 +16,11 @@ export interface Dispatcher {
 const LEGACY_GLOBAL = Symbol.for('undici.globalDispatcher.1');
 const CURRENT_GLOBAL = Symbol.for('undici.globalDispatcher.2');
 
+/** Under Jest, `globalThis` is a sandbox, and `fetch` uses the global object of the process. */
+const processGlobal = runInThisContext('globalThis') as object;
+
 const globalAt = (key: symbol): Dispatcher | undefined =>
-  Reflect.get(globalThis, key) as Dispatcher | undefined;
+  (Reflect.get(globalThis, key) ?? Reflect.get(processGlobal, key)) as Dispatcher | undefined;
 
 /** The global dispatcher that understands this handler. */
 export function globalDispatcher(handler: FetchHandler): Dispatcher {

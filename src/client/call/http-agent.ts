@@ -24,6 +24,15 @@ const onSocket = Reflect.get(ClientRequest.prototype, 'onSocket') as OnSocket;
 
 const FIRST_FAILURE = 500;
 
+/** The options of `http.Agent`, and those that it passes to `net.connect`. */
+export const AGENT_OPTIONS: Readonly<Record<string, true>> = Object.fromEntries(
+  `keepAlive keepAliveMsecs agentKeepAliveTimeoutBuffer maxSockets maxTotalSockets maxFreeSockets
+  scheduling timeout proxyEnv defaultPort autoSelectFamily autoSelectFamilyAttemptTimeout blockList
+  family hints keepAliveInitialDelay localAddress localPort lookup noDelay`
+    .split(/\s+/)
+    .map((name) => [name, true]),
+);
+
 export interface ServiceAgentOptions extends AgentOptions {
   /** The caller of the service with this name; undefined for an ordinary host. */
   readonly callerFor: (host: string) => Caller | undefined;

@@ -1,6 +1,6 @@
 // A gRPC call whose instance is not known yet, because the registry has not answered or nobody is connected: it keeps what it is told, and
 // passes it on.
-import { type ChannelInterface, Metadata, type StatusObject, status } from '@grpc/grpc-js';
+import { type ChannelInterface, type Metadata, type StatusObject, status } from '@grpc/grpc-js';
 import type { Picked } from '../choose/picked.ts';
 
 export type ChannelCall = ReturnType<ChannelInterface['createCall']>;
@@ -10,6 +10,8 @@ export interface PendingCallParts {
   /** Called when the call starts. The signal cancels the wait. */
   readonly pick: (signal: AbortSignal, metadata: Metadata) => Promise<Picked>;
   readonly begin: (picked: Picked) => ChannelCall;
+  /** Empty trailers, for a call that fails before it reaches an instance. */
+  readonly trailers: Metadata;
   readonly deadline: Date | number;
   /** Of the channel. Its reason is told. */
   readonly closed: AbortSignal;
@@ -107,7 +109,7 @@ export class PendingCall implements ChannelCall {
   #endWith(code: status, details: string): void {
     if (this.#end !== undefined || this.#call !== undefined) return;
     this.#stopWaiting();
-    this.#end = { code, details, metadata: new Metadata() };
+    this.#end = { code, details, metadata: this.#parts.trailers };
     this.#waiting.abort();
     this.#tellEnd(this.#end);
   }

@@ -2,7 +2,6 @@
 // program's own: this one has a real channel for each instance.
 import { setMaxListeners } from 'node:events';
 import {
-  Channel,
   type ChannelCredentials,
   type ChannelInterface,
   type ChannelOptions,
@@ -15,6 +14,7 @@ import { keyOf } from '../choose/endpoint.ts';
 import type { Picked } from '../choose/picked.ts';
 import type { Instance } from '../discover/instance.ts';
 import type { Caller } from './caller.ts';
+import { type GrpcCopy, grpcCopyOf } from './grpc-copy.ts';
 import { type ChannelCall, PendingCall } from './pending-call.ts';
 
 type CallArguments = Parameters<ChannelInterface['createCall']>;
@@ -58,6 +58,7 @@ const FAILURES = new Set<number>([
 
 export class ServiceChannel implements ChannelInterface {
   readonly #parts: ServiceChannelParts;
+  readonly #grpc: GrpcCopy;
   readonly #lines = new Map<string, Line>();
   readonly #closed = new AbortController();
   /** Somebody waits for connections, also for those to instances that come later. */
@@ -65,6 +66,7 @@ export class ServiceChannel implements ChannelInterface {
 
   constructor(parts: ServiceChannelParts) {
     this.#parts = parts;
+    this.#grpc = grpcCopyOf(parts.credentials);
     // Every pending call listens for it.
     setMaxListeners(0, this.#closed.signal);
   }
@@ -82,6 +84,7 @@ export class ServiceChannel implements ChannelInterface {
           caller.keyOf((name) => metadata.get(name).join('; ')),
         ),
       begin: (late) => this.#callTo(late, args),
+      trailers: new this.#grpc.Metadata(),
       deadline: args[1],
       closed: this.#closed.signal,
       release: this.#parts.hold(),
@@ -203,7 +206,7 @@ export class ServiceChannel implements ChannelInterface {
       'grpc.max_reconnect_backoff_ms': LONGEST_PAUSE_MS,
       ...options,
     };
-    const line = { channel: new Channel(address, credentials, named), calls: 0 };
+    const line = { channel: new this.#grpc.Channel(address, credentials, named), calls: 0 };
     this.#lines.set(address, line);
     return line;
   }

@@ -4,7 +4,7 @@ import type { Affinity } from '../choose/affinity.ts';
 import type { Picked } from '../choose/picked.ts';
 import type { PolicyName } from '../choose/policies.ts';
 import type { RegistryLink } from '../link.ts';
-import { checkOptions } from '../option-names.ts';
+import { warnOfUnknownOptions } from '../option-names.ts';
 import { changesOf, type ChangesOptions, type ServiceChange } from './changes.ts';
 import type { AskOptions } from './ask.ts';
 import { type Explanation, explanationOf } from './explanation.ts';
@@ -65,7 +65,8 @@ export class Service {
   }
 
   /** Resolves once instances are there. */
-  ready(options?: ReadyOptions): Promise<void> {
+  ready(options: ReadyOptions = {}): Promise<void> {
+    warnOfUnknownOptions(options, { min: true, signal: true });
     return this.#parts.view.ready(options);
   }
 
@@ -88,7 +89,7 @@ export class Service {
   /** An instance for one request of any protocol: `using it = payment.pick()`, and `it.fail(error)` where it could not be used. Throws
    * NoInstanceError where nobody gets traffic. */
   pick(options: PickOptions = {}): Picked {
-    checkOptions(options, { key: true });
+    warnOfUnknownOptions(options, { key: true });
     const { caller } = this.#parts;
     const { key = caller.keyOf(() => undefined) } = options;
     if (key !== undefined && typeof key !== 'string') throw new TypeError('key: must be a string');
@@ -102,6 +103,7 @@ export class Service {
 
   /** Every change in order, none missed, whatever becomes of nodes and connections. */
   changes(options: ChangesOptions = {}): AsyncGenerator<ServiceChange, void, undefined> {
+    warnOfUnknownOptions(options, { from: true, signal: true });
     const { link, view, tags, closed } = this.#parts;
     const { namespace, name } = view;
     return changesOf(link, { namespace, name, tags }, options, closed);

@@ -65,6 +65,8 @@ describe('an instance that a watcher reports as in use', () => {
     one.clock.rest();
     reader.cursor?.acknowledge(at(3), ['a']);
     expect(one.ask('b')).toEqual([0]);
+    const cancel = { namespace: 'default', instanceId: 'b', revision: at(3), forMs: 0 };
+    one.census.ask('one', cancel, () => undefined);
     expect(one.ask('a')).toEqual([0, 1]);
     one.acknowledge(reader);
     expect(one.told).toEqual([0, 1, 0]);

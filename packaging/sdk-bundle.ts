@@ -1,0 +1,83 @@
+// The build of the SDK: one CommonJS implementation that reads no files of its own, and ES modules
+// that re-export it (ADR 0038).
+import { readFileSync } from 'node:fs';
+import { posix, resolve } from 'node:path';
+import protobuf from 'protobufjs';
+import type { Plugin, RolldownOptions } from 'rolldown';
+import { PROTO_OPTIONS, PUBLIC_FILES } from '../src/rpc/proto-options.ts';
+
+/** Replaces the module that loads the .proto files with one that contains their definitions. */
+const embedProtos: Plugin = {
+  name: 'embed-protos',
+  load(id) {
+    if (id !== resolve('src/rpc/protos.ts')) return undefined;
+    const files = PUBLIC_FILES.map((file) => resolve('proto', file));
+    const schema = new protobuf.Root().loadSync(files, PROTO_OPTIONS);
+    return `
+      import { fromJSON } from '@grpc/proto-loader';
+      import { PROTO_OPTIONS } from './proto-options.ts';
+      const SCHEMA = ${JSON.stringify(JSON.stringify(schema))};
+      export const publicProtos = () => fromJSON(JSON.parse(SCHEMA), PROTO_OPTIONS);`;
+  },
+};
+
+/**
+ * Turns the import of the optional OpenTelemetry API into a guarded `require`. Bundlers put an
+ * `import()` into a file of its own, and accept a missing module only inside `try`.
+ */
+const requireTracing: Plugin = {
+  name: 'require-tracing',
+  transform: (code) =>
+    code.replace(
+      /(?<=\?\?= )import\(['"]@opentelemetry\/api['"]\)/,
+      `(async () => { try { return require('@opentelemetry/api'); } catch {} })()`,
+    ),
+};
+
+/** Adds the ES module of each entry with its types, and the license of what is bundled. */
+const packageFiles: Plugin = {
+  name: 'package-files',
+  generateBundle(_options, bundle) {
+    const emit = (fileName: string, source: string): void =>
+      void this.emitFile({ type: 'asset', fileName, source });
+    emit('commonjs/package.json', '{ "type": "commonjs" }\n');
+    emit('commonjs/msgpackr.LICENSE', readFileSync('node_modules/msgpackr/LICENSE', 'utf8'));
+    for (const chunk of Object.values(bundle)) {
+      if (chunk.type !== 'chunk' || !chunk.isEntry) continue;
+      const from = posix.relative(posix.dirname(chunk.name), chunk.fileName);
+      emit(`${chunk.name}.js`, `export { ${chunk.exports.join(', ')} } from '${from}';\n`);
+      emit(`${chunk.name}.d.ts`, `export * from '${from}';\n`);
+    }
+  },
+};
+
+// In an ES module bundle by esbuild, `require` of a built-in module throws unless there is a global
+// `require`. grpc-js needs one, so it exists while the SDK loads.
+const PROVIDE_REQUIRE = `let lacksRequire = false;
+try { require('node:http2'); } catch { lacksRequire = true; }
+if (lacksRequire) globalThis.require = (name) => process.getBuiltinModule(name);`;
+const REMOVE_REQUIRE = 'if (lacksRequire) delete globalThis.require;';
+
+export const sdkBundle: RolldownOptions = {
+  input: {
+    'client/sdk': 'src/client/sdk.ts',
+    'client/testing/test-registry': 'src/client/testing/test-registry.ts',
+  },
+  platform: 'node',
+  // As a dependency, msgpackr would install native code. Only its JavaScript part is used.
+  external: /^(?!\.|\/|\0|msgpackr)/,
+  resolve: { alias: { 'msgpackr/pack': resolve('node_modules/msgpackr/index.js') } },
+  transform: { target: 'es2023' },
+  plugins: [embedProtos, requireTracing, packageFiles],
+  logLevel: 'warn',
+  output: {
+    dir: 'dist',
+    format: 'cjs',
+    strict: true,
+    entryFileNames: 'commonjs/[name].js',
+    chunkFileNames: 'commonjs/parts/[name].js',
+    comments: false,
+    intro: ({ isEntry }) => (isEntry ? PROVIDE_REQUIRE : ''),
+    outro: ({ isEntry }) => (isEntry ? REMOVE_REQUIRE : ''),
+  },
+};
