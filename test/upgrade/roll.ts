@@ -115,7 +115,7 @@ export async function raiseLevel(from: Build, to: Build): Promise<string> {
     pollUntil(met, { what, timeoutMs: patienceMs, explain: () => cluster.logTails() });
   for (const id of ids) {
     const levels = await Promise.all(cluster.nodes.map(levelOf));
-    if (levels.some((level) => level > 1))
+    if (levels.some((level) => level >= NEWEST_LEVEL))
       throw new Error(`the level rose before ${id} was exchanged: ${levels.join()}`);
     await exchange(cluster, id, to);
   }

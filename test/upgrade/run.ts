@@ -20,6 +20,7 @@ interface Earlier {
 }
 
 const earlierBuilds: readonly Earlier[] = [
+  { commit: '3b0f2b9', what: 'the last version of command level 8', back: true },
   {
     commit: '826bf54',
     what: 'with certificates, before nodes had them for each other',
