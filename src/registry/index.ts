@@ -22,7 +22,13 @@ export {
 export type { Rule } from './access/access-rule.ts';
 export { allowsAllOf, type Grant, isOver, type Proof } from './access/grant.ts';
 export type { GrantChange } from './codec/grant-change-codec.ts';
-export { type GrantFields, loadGrant, storeGrant } from './codec/grant-codec.ts';
+export {
+  ACCESS_KEY,
+  type GrantFields,
+  grantKey,
+  loadGrant,
+  storeGrant,
+} from './codec/grant-codec.ts';
 export { isSilent } from './health.ts';
 export { heartbeatInterval, intervalOfAll } from './heartbeat-interval.ts';
 export {

@@ -1,6 +1,7 @@
 // `rollcall snapshot restore`: an empty directory becomes the only voter of a new cluster epoch that begins with a backup.
 import { randomBytes } from 'node:crypto';
 import { resolve } from 'node:path';
+import { type AccessSummary, summarizeAccess } from './access-summary.ts';
 import { type BackupSummary, VerifiedBackup } from './backup-file.ts';
 import { lockDataDir } from './data-dir-lock.ts';
 import { buildEpoch, type Epoch, type EpochPlan, enterEpoch } from './epoch.ts';
@@ -12,6 +13,7 @@ export type RestorePlan = Omit<EpochPlan, 'source'>;
 
 export interface Restored extends Epoch {
   readonly backup: BackupSummary;
+  readonly access: AccessSummary;
 }
 
 /** Verifies the file before anything is written, and what was written before it takes its place.
@@ -44,8 +46,9 @@ async function restoreFrom(
     const { meta } = summary.header;
     const source = { meta, records: () => backup.records() };
     const epoch = await buildEpoch(directory, { ...plan, source });
+    const access = await summarizeAccess(backup.records());
     await enterEpoch(directory);
-    return { ...epoch, backup: summary };
+    return { ...epoch, backup: summary, access };
   } finally {
     await lock.release();
   }

@@ -7,6 +7,7 @@ import { logIndex } from '../lib/ids.ts';
 import { decodeClusterRecord } from '../ports/cluster-record.ts';
 import type { Member } from '../ports/peer-protocol.ts';
 import { decodeCommand, type StoredRecord } from '../registry/index.ts';
+import type { AccessSummary } from './access-summary.ts';
 import { lockDataDir } from './data-dir-lock.ts';
 import { type Rebuilt, rebuild, type SurveyedState, surveyState } from './data-survey.ts';
 import {
@@ -37,6 +38,7 @@ export interface Survivor {
   readonly commitIndex: number;
   readonly revision: number;
   readonly instances: number;
+  readonly access: AccessSummary;
   /** Ids of those that were registered after `commitIndex`, the first of them, with their namespaces: where a later leader has replaced the
    * entry, another process may hold the same generation (docs/adr/0017). */
   readonly unsettled: readonly string[];
@@ -205,6 +207,7 @@ async function describe(
     commitIndex: Math.max(committed, floor.index),
     revision: registry.revision,
     instances: registry.instanceCount,
+    access: { enabled: registry.grants.closed, grants: registry.grants.all() },
     unsettled,
     unsettledCount,
     lastWriteMs: await lastWriteOf(log),

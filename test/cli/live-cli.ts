@@ -1,5 +1,6 @@
 // Runs command lines against a real node.
 import { randomBytes } from 'node:crypto';
+import { systemRuntime } from '../../src/cli/system-clock.ts';
 import { FakeContext } from '../support/cli-context.ts';
 import { run } from '../support/cli-run.ts';
 
@@ -21,6 +22,7 @@ export function runAt(
   { files = {}, environment }: Surroundings = {},
 ): ReturnType<typeof run> {
   const context = new LiveContext();
+  Object.assign(context, { runtime: systemRuntime });
   Object.assign(context.environment, { ROLLCALL_ENDPOINTS: endpoint }, environment);
   for (const [name, text] of Object.entries(files)) context.files.set(name, text);
   return run(line, context);

@@ -2,6 +2,7 @@
 import type { Command } from 'commander';
 import { counted } from '../../lib/counted.ts';
 import type { Recovered, Survivor } from '../../storage/survivor.ts';
+import { accessJson, accessReport } from '../access-report.ts';
 import { dialledAddress } from '../client-options.ts';
 import { type CliContext, CommandFailed } from '../context.ts';
 import { EXIT } from '../exit-codes.ts';
@@ -49,7 +50,8 @@ async function recover(flags: Flags, context: CliContext): Promise<void> {
   if (recovered.kind === 'refused') {
     throw new CommandFailed('not confirmed: nothing was changed', EXIT.failed);
   }
-  if (flags.json === true) context.print(JSON.stringify(jsonForm(recovered, flags.dataDir)));
+  if (flags.json === true)
+    context.print(JSON.stringify(jsonForm(recovered, flags.dataDir, plan.unixNowMs)));
   else context.print(outcome(recovered, flags.dataDir).map(printable).join('\n'));
 }
 
@@ -57,7 +59,8 @@ const advertised = (flag: string, text: string | undefined): string | undefined 
   text === undefined ? undefined : dialledAddress(flag, text);
 
 async function confirm(survivor: Survivor, flags: Flags, context: CliContext): Promise<boolean> {
-  for (const line of statement(survivor)) context.warn(printable(line));
+  const access = accessReport(survivor.access, "this node's last entry", context.runtime.unixNow());
+  for (const line of [...statement(survivor), ...access]) context.warn(printable(line));
   if (flags.yesIAcceptDataLoss === true) return true;
   const { nodeId } = survivor.identity;
   return (await context.ask(`Type ${nodeId} to go on: `)).trim() === nodeId;
@@ -125,6 +128,7 @@ function outcome(recovered: Done, dataDir: string): readonly string[] {
     const { nodeId, clusterUuid } = recovered.identity;
     return [
       `What an interrupted call had begun is done: ${nodeId} is the only member of cluster ${clusterUuid}.`,
+      'Its tokens are those that this node knew: check them with rollcall token list.',
       ...kept,
       next,
     ];
@@ -138,7 +142,7 @@ function outcome(recovered: Done, dataDir: string): readonly string[] {
   ];
 }
 
-function jsonForm(recovered: Done, dataDir: string): object {
+function jsonForm(recovered: Done, dataDir: string, nowMs: number): object {
   const place = { data_dir: dataDir, former: recovered.former };
   if (recovered.kind === 'completed') {
     return { ...place, cluster_uuid: recovered.identity.clusterUuid };
@@ -154,5 +158,6 @@ function jsonForm(recovered: Done, dataDir: string): object {
     last_index: String(survivor.lastIndex),
     commit_index: String(survivor.commitIndex),
     instances: String(survivor.instances),
+    access_control: accessJson(survivor.access, nowMs),
   };
 }

@@ -3,6 +3,7 @@ import type { Command } from 'commander';
 import { takeBackup } from '../../client/index.ts';
 import { counted } from '../../lib/counted.ts';
 import type { BackupSummary, Replaced } from '../../storage/backup-file.ts';
+import { accessJson, accessReport } from '../access-report.ts';
 import { addClientOptions, type ClientFlags, withClient } from '../client-options.ts';
 import type { CliContext } from '../context.ts';
 import { inHome } from '../home-words.ts';
@@ -62,7 +63,7 @@ async function restoreSnapshot(
   const plan = { ...place, aboveRevision: above, unixNowMs: context.runtime.unixNow() };
   const path = inHome('file', file, context.environment['HOME']);
   const restored = await offline(() => restoreBackup(path, dataDir, plan));
-  const { clusterUuid, incarnation, revision, backup } = restored;
+  const { clusterUuid, incarnation, revision, backup, access } = restored;
   if (json === true) {
     const form = {
       ...summaryForm(backup),
@@ -74,6 +75,7 @@ async function restoreSnapshot(
       revision: String(revision),
       former_cluster_uuid: backup.header.clusterUuid,
       former_revision: String(backup.header.meta.revision),
+      access_control: accessJson(access, plan.unixNowMs),
     };
     context.print(JSON.stringify(form));
     return;
@@ -82,6 +84,7 @@ async function restoreSnapshot(
     `${dataDir} is now ${place.nodeId}, the only member of a new cluster ${place.clusterId} (${clusterUuid}).`,
     `It begins at revision ${revision} with the backup: ${sentence(backup)}.`,
     'What was acknowledged after that backup is lost. Old resume and page tokens are told apart from new ones.',
+    ...accessReport(access, 'the backup', plan.unixNowMs),
     'Start it with the same flags; start the other nodes with empty data directories and --join.',
   ];
   context.print(lines.map(printable).join('\n'));
