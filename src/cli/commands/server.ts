@@ -1,6 +1,6 @@
 // `rollcall server`: the flags of a node, made from the configuration's schema.
 import type { Command } from 'commander';
-import { loadConfig } from '../../config/load-config.ts';
+import { loadConfig, type LoadedConfig } from '../../config/load-config.ts';
 import { type Field, fields } from '../../config/schema.ts';
 import { type CliContext, CommandFailed } from '../context.ts';
 import { givenFlags } from '../given-flags.ts';
@@ -29,14 +29,19 @@ export function addServer(program: Command, context: CliContext): void {
     command.option(`${field.flag}${value}`, describeField(field));
   }
   command.action(async () => {
-    const loaded = loadConfig({
-      flags: givenFlags(command),
-      environment: context.environment,
-      readFile: (path) => context.readText(path),
-    });
+    const flags = givenFlags(command);
+    const load = (): LoadedConfig =>
+      loadConfig({
+        flags,
+        environment: context.environment,
+        readFile: (path) => context.readText(path),
+      });
+    const loaded = load();
+    // Standard input can be read only once.
+    const reload = flags.get('config') === '-' ? () => loaded : load;
     // Loaded late: no other command needs LevelDB, the peers' door or the node.
     const { runServer } = await loadCode(() => import('../server/run-server.ts'));
-    const code = await runServer(loaded, context);
+    const code = await runServer(loaded, context, () => reload().config);
     if (code !== 0) throw new CommandFailed('', code);
   });
 }

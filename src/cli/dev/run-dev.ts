@@ -57,7 +57,7 @@ export async function runDev(options: DevOptions, context: CliContext): Promise<
   const certificates = options.secure ? await devCertificates(dataDir, names, context) : undefined;
   const plans = planned.map((plan) => (certificates ? secured(plan, certificates) : plan));
 
-  const interruption = context.interruption();
+  const interruption = AbortSignal.any([context.interruption(), hangup(context)]);
   const cluster = new DevCluster(plans, options, context);
   cluster.start();
   const client = new RegistryClient({
@@ -79,6 +79,17 @@ export async function runDev(options: DevOptions, context: CliContext): Promise<
   } finally {
     client.close();
   }
+}
+
+/** `dev` belongs to its terminal: when that closes, the nodes are stopped in order. */
+function hangup(context: CliContext): AbortSignal {
+  const controller = new AbortController();
+  process.on('SIGHUP', () => {
+    context.outliveReader();
+    context.warn('Stopping the cluster after SIGHUP.');
+    controller.abort();
+  });
+  return controller.signal;
 }
 
 const isLogFile = (name: string): boolean => name.startsWith('node.log');

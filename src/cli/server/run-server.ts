@@ -28,6 +28,7 @@ import { logGrantEnds } from './grant-ends.ts';
 import { openNodeTls, warnOfOpenDoors } from './node-tls.ts';
 import { openStorage, type Storage } from './open-storage.ts';
 import type { CheckThreadData } from './check-thread.ts';
+import { reloadOnHangup } from './reload.ts';
 import { startThread } from './start-thread.ts';
 import { codeAtRun, endProcess, exitCodeOf, guardProcess, messageOf } from './process-end.ts';
 import { keepYoungMemorySmall } from './young-memory.ts';
@@ -50,6 +51,7 @@ interface RunningNode {
 export async function runServer(
   { config, warnings }: LoadedConfig,
   context: CliContext,
+  readConfig: () => NodeConfig,
 ): Promise<number> {
   const format = config.logFormat ?? (context.isTerminal ? 'pretty' : 'json');
   const logger = await createLogger({ level: config.logLevel, format, descriptor: 1 });
@@ -66,6 +68,7 @@ export async function runServer(
   for (const warning of [...warnings, ...poolWarning(context)]) log.warn(warning);
 
   const ended = endOfService(context, log);
+  reloadOnHangup({ config, readConfig, log });
   // The node's own timers never hold the process; between start and stop this one does.
   const endLooks = keepYoungMemorySmall();
   try {

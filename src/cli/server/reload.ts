@@ -1,0 +1,37 @@
+// SIGHUP, which certificate renewal hooks and logrotate send: the node reloads and keeps running.
+import { isDeepStrictEqual } from 'node:util';
+import type { NodeConfig } from '../../config/load-config.ts';
+import type { Logger } from '../../telemetry/logger.ts';
+import { messageOf } from './process-end.ts';
+
+interface ReloadParts {
+  /** The settings that the node started with. */
+  readonly config: NodeConfig;
+  /** Reads the settings again. Throws if the configuration file is invalid. */
+  readonly readConfig: () => NodeConfig;
+  readonly log: Logger;
+}
+
+/** The handler stays for the life of the process, so that SIGHUP cannot cut a shutdown short. */
+export function reloadOnHangup(parts: ReloadParts): void {
+  process.on('SIGHUP', () => {
+    parts.log.info({ event: 'reloading', cause: 'SIGHUP' });
+    warnOfChangedSettings(parts);
+  });
+}
+
+/** Settings take effect only at a start, which an operator who sends SIGHUP may not expect. */
+function warnOfChangedSettings({ config, readConfig, log }: ReloadParts): void {
+  try {
+    if (isDeepStrictEqual(readConfig(), config)) return;
+    log.warn(
+      { event: 'config_not_applied' },
+      'the settings changed: restart the node to apply them',
+    );
+  } catch (error) {
+    log.warn(
+      { event: 'config_not_applied', detail: messageOf(error) },
+      'the configuration is invalid: the next start will fail',
+    );
+  }
+}
