@@ -2,9 +2,21 @@
 import { describe, expect, test } from 'vitest';
 import { runProgram } from '../../src/cli/program.ts';
 import { FakeContext } from '../support/cli-context.ts';
-import { ask, run } from '../support/cli-run.ts';
+import { ask as askRegistry, run } from '../support/cli-run.ts';
 import { type Answer, ScriptedRegistry } from '../support/scripted-registry.ts';
 import { status } from '@grpc/grpc-js';
+
+/**
+ * Timeouts pass in fake time, but gRPC deadlines are real: on a busy host, an attempt of 300 ms would
+ * expire before the registry responds. No test here is about deadlines, so they are moved far away.
+ */
+function withoutDeadlines(context = new FakeContext()): FakeContext {
+  context.runtime.unixNow = () => Date.now() + 600_000;
+  return context;
+}
+
+const ask: typeof askRegistry = (line, answer, context, moreEndpoints) =>
+  askRegistry(line, answer, withoutDeadlines(context), moreEndpoints);
 
 describe('wrong usage ends with exit code 2 and one line', () => {
   test.for([
@@ -337,7 +349,7 @@ describe('an answer of the registry', () => {
       message: { existed: true },
     }));
     const { endpoint } = registry;
-    const context = new FakeContext();
+    const context = withoutDeadlines();
     await runProgram([...words, `${endpoint}, ${endpoint}`], context, '1');
     expect(context.err.join()).toMatch(
       new RegExp(`: rollcall maintenance on p1 --endpoints ${endpoint}$`),
@@ -367,7 +379,10 @@ describe('an answer of the registry', () => {
   });
 
   test('is not waited for when nobody listens', async () => {
-    const { exitCode, err } = await run('services --endpoints 127.0.0.1:1 --timeout-ms 500');
+    const { exitCode, err } = await run(
+      'services --endpoints 127.0.0.1:1 --timeout-ms 500',
+      withoutDeadlines(),
+    );
     expect({ exitCode, err }).toEqual({
       exitCode: 1,
       err: 'rollcall: 127.0.0.1:1 refused the connection',
