@@ -1,8 +1,12 @@
 // Instances as people state them: with flags, or in a JSON or YAML file. The registry checks the values.
+import { createHash } from 'node:crypto';
 import type { StatedInstance } from '../client/index.ts';
 import { parseAddress } from '../config/address.ts';
 import { ConfigError } from '../config/config-error.ts';
 import { formatAddress } from '../lib/address.ts';
+import { DEFAULT_NAMESPACE } from '../lib/label.ts';
+import { printable } from '../lib/printable.ts';
+import { ZERO_WEIGHT_WARNING } from '../lib/zero-weight.ts';
 import type { Instance } from '../rpc/gen/rollcall/v1/Instance.ts';
 import { DefinitionError } from '../written/definition-error.ts';
 import { cleanHost } from '../written/host.ts';
@@ -13,6 +17,7 @@ import {
 import { parseWholeNumber } from '../written/whole-number.ts';
 import { type CheckFlags, checksFromFlags } from './check-options.ts';
 import type { CliContext } from './context.ts';
+import { warnOfIgnoredNamespace } from './namespace-warning.ts';
 
 export interface InstanceFlags extends CheckFlags {
   readonly service?: string;
@@ -44,10 +49,36 @@ export function defaultInstanceId(
   return head.slice(0, MAX_ID_LENGTH - tail.length) + tail;
 }
 
+/** Returns the id for an instance that states none. */
+export type IdSource = (instance: Instance) => string;
+
+export const randomIds =
+  (context: Pick<CliContext, 'randomHex'>): IdSource =>
+  (instance) =>
+    defaultInstanceId(instance, (bytes) => context.randomHex(bytes));
+
+/**
+ * For registrations that no process keeps alive. An instance with checks and no TTL never expires,
+ * so its id is derived from its address: registering it again updates it instead of adding another.
+ */
+export function repeatableIds(context: Pick<CliContext, 'randomHex'>): IdSource {
+  const occurrences = new Map<string, number>();
+  return (instance) => {
+    if (!needsNoHeartbeat(instance)) return randomIds(context)(instance);
+    const { namespace, service_name: service, host, port } = instance;
+    const address = JSON.stringify([namespace || DEFAULT_NAMESPACE, service, host, port]);
+    const occurrence = occurrences.get(address) ?? 0;
+    occurrences.set(address, occurrence + 1);
+    const digest = createHash('sha256').update(`${address}${occurrence}`).digest();
+    return defaultInstanceId(instance, (bytes) => digest.toString('hex', 0, bytes));
+  };
+}
+
 export function instanceFromFlags(
   flags: InstanceFlags,
   namespace: string | undefined,
   context: CliContext,
+  idOf = randomIds(context),
 ): StatedInstance {
   const { service, host, port } = flags;
   // First, because a host with its port in it is why the port is missing.
@@ -81,8 +112,7 @@ export function instanceFromFlags(
       ? {}
       : { deregister_after_ms: flags.deregisterAfterMs }),
   };
-  const id = flags.id ?? defaultInstanceId(instance, (bytes) => context.randomHex(bytes));
-  return { ...instance, instance_id: id };
+  return { ...instance, instance_id: flags.id ?? idOf(instance) };
 }
 
 const STATUSES = { starting: 'STARTING', healthy: 'HEALTHY', draining: 'DRAINING' } as const;
@@ -111,6 +141,7 @@ export function instancesFromFile(
   path: string,
   namespace: string | undefined,
   context: CliContext,
+  idOf = randomIds(context),
 ): readonly StatedInstance[] {
   const instances = readFile(path, context);
   if (instances.length === 0) throw new ConfigError(`--file: ${path} holds no instance`);
@@ -119,12 +150,22 @@ export function instancesFromFile(
       `--file: ${path} holds ${instances.length} instances, limit ${MAX_FILE_INSTANCES}`,
     );
   }
-  return instances.map((stated) => {
-    const instance = inNamespace(path, namespace, stated);
-    const id =
-      instance.instance_id ?? defaultInstanceId(instance, (bytes) => context.randomHex(bytes));
-    return { ...instance, instance_id: id };
-  });
+  const placed = instances.map((stated) => inNamespace(path, namespace, stated));
+  if (placed.some((instance) => !instance.namespace)) warnOfIgnoredNamespace(context);
+  warnOfZeroWeights(path, placed, context);
+  return placed.map((one) => ({ ...one, instance_id: one.instance_id ?? idOf(one) }));
+}
+
+function warnOfZeroWeights(
+  path: string,
+  instances: readonly Instance[],
+  context: CliContext,
+): void {
+  const [first, ...others] = instances.flatMap(({ weight }, at) => (weight === 0 ? [at] : []));
+  if (first === undefined) return;
+  const field = instances.length === 1 ? 'weight' : `instances[${first}].weight`;
+  const more = others.length === 0 ? '' : ` (and ${others.length} more)`;
+  context.warn(printable(`rollcall: warning: ${path}: ${field}${more}: ${ZERO_WEIGHT_WARNING}`));
 }
 
 function readFile(path: string, context: CliContext): readonly InstanceDefinition[] {
@@ -157,7 +198,7 @@ function inNamespace(
 }
 
 /** It has checks and no TTL. */
-export const needsNoHeartbeat = ({ checks = [], ttl_ms: ttlMs = 0 }: StatedInstance): boolean =>
+export const needsNoHeartbeat = ({ checks = [], ttl_ms: ttlMs = 0 }: Instance): boolean =>
   checks.length > 0 && ttlMs === 0;
 
 /** What a process keeps by its heartbeats has a TTL beside its checks, so that nobody's record stays for ever. */

@@ -1,7 +1,8 @@
 // The options that state instances, for every command that registers some.
-import { type Command, Option } from 'commander';
+import { type Command, InvalidArgumentError, Option } from 'commander';
 import type { StatedInstance } from '../client/index.ts';
 import { ConfigError } from '../config/config-error.ts';
+import { NO_TRAFFIC_ADVICE } from '../lib/zero-weight.ts';
 import { addCheckOptions } from './check-options.ts';
 import {
   anyCase,
@@ -12,13 +13,23 @@ import {
   wholeNumber,
 } from './client-options.ts';
 import type { CliContext } from './context.ts';
-import { type InstanceFlags, instanceFromFlags, instancesFromFile } from './instance-input.ts';
+import {
+  type IdSource,
+  type InstanceFlags,
+  instanceFromFlags,
+  instancesFromFile,
+} from './instance-input.ts';
 
 export interface StatedFlags extends InstanceFlags {
   readonly file?: string;
 }
 
 const STATUSES = ['starting', 'healthy', 'draining'] as const;
+
+function parseWeight(text: string): number {
+  if (text.trim() !== '0') return wholeNumber(1, 65_535)(text);
+  throw new InvalidArgumentError(`It must be a whole number, 1 to 65535; ${NO_TRAFFIC_ADVICE}.`);
+}
 
 /** `host`: what the help says of that option. */
 export function addInstanceOptions(command: Command, host: string): Command {
@@ -42,7 +53,7 @@ export function addInstanceOptions(command: Command, host: string): Command {
     .option('--zone <zone>', 'zone')
     .option('--region <region>', 'region')
     .option('--service-version <version>', 'version of the service')
-    .option('--weight <n>', 'default: 100', wholeNumber(1, 65_535))
+    .option('--weight <n>', 'default: 100', parseWeight)
     .option(
       '--ttl-ms <n>',
       'default: 30000; with --check none',
@@ -60,8 +71,9 @@ export function addInstanceOptions(command: Command, host: string): Command {
 export function readInstances(
   flags: StatedFlags & Pick<ClientFlags, 'namespace'>,
   context: CliContext,
+  idOf?: IdSource,
 ): readonly StatedInstance[] {
-  if (flags.file === undefined) return [instanceFromFlags(flags, flags.namespace, context)];
+  if (flags.file === undefined) return [instanceFromFlags(flags, flags.namespace, context, idOf)];
   const stated = ['service', 'host', 'port', 'id', 'status', 'tag', 'meta', 'namedPort', 'zone'];
   const clash = [
     ...stated,
@@ -76,5 +88,5 @@ export function readInstances(
     const flag = clash.replaceAll(/[A-Z]/g, (letter) => `-${letter.toLowerCase()}`);
     throw new ConfigError(`--${flag}: not together with --file, which states the whole instance`);
   }
-  return instancesFromFile(flags.file, flags.namespace, context);
+  return instancesFromFile(flags.file, flags.namespace, context, idOf);
 }

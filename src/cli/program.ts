@@ -8,6 +8,7 @@ import { expandedAsterisk } from './expanded-asterisk.ts';
 import { behindCommand } from './global-options.ts';
 import { loadCode } from './load-code.ts';
 import { withHome } from './home-words.ts';
+import { checkNamespace } from './namespace-warning.ts';
 import { programApart } from './run/program-apart.ts';
 import { nearestWord } from '../lib/nearest-word.ts';
 import { printable } from '../lib/printable.ts';
@@ -33,6 +34,7 @@ function createProgram(context: CliContext, version: string, addCommands: AddCom
       'after',
       '\n--endpoints, --namespace, --json and --timeout-ms may stand before the command too.',
     )
+    .hook('preAction', (_program, command) => checkNamespace(command, context))
     .exitOverride()
     .configureHelp({ showGlobalOptions: false, helpWidth: 110 })
     .configureOutput({

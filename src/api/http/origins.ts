@@ -15,7 +15,7 @@ export interface OriginRules {
 export const CROSS_ORIGIN_HEADERS = {
   'access-control-allow-methods': 'GET, POST, PUT, DELETE',
   'access-control-allow-headers': 'authorization, content-type, idempotency-key, last-event-id',
-  'access-control-expose-headers': 'link, retry-after, x-rollcall-revision',
+  'access-control-expose-headers': 'link, retry-after, x-rollcall-revision, x-rollcall-warning',
   'access-control-max-age': '600',
 };
 

@@ -1,4 +1,6 @@
 // The routes that change instances.
+import { ZERO_WEIGHT_WARNING } from '../../lib/zero-weight.ts';
+import type { Instance } from '../../rpc/gen/rollcall/v1/Instance.ts';
 import { DefinitionError } from '../../written/definition-error.ts';
 import { readMilliseconds } from '../../written/duration.ts';
 import { oneOf, reader, readSwitch, readText } from '../../written/fields.ts';
@@ -6,7 +8,7 @@ import { isWrittenMap } from '../../written/parse-written.ts';
 import { parseDrain } from '../calls/drains.ts';
 import { deregister, register, registerBatch, setStatus } from '../calls/registrations.ts';
 import type { DrainInput } from '../calls/requests.ts';
-import { type Door, type Route, route } from './call.ts';
+import { type Answer, type Door, type Route, route } from './call.ts';
 import { instanceInput, revisionOf, STATUS_WORDS, statusNumber } from './decode.ts';
 import {
   encodeDeregisterResponse,
@@ -41,7 +43,10 @@ export function writeRoutes(door: Door): readonly Route[] {
           ifGeneration: query.if_generation ?? NONE,
           ifAbsent: query.if_absent ?? false,
         };
-        return { body: encodeRegisterResponse(await register(door, input, caller)) };
+        return {
+          body: encodeRegisterResponse(await register(door, input, caller)),
+          ...warningOf([body]),
+        };
       },
     }),
     route({
@@ -55,7 +60,7 @@ export function writeRoutes(door: Door): readonly Route[] {
       async handle({ query, body, requestId, caller }) {
         const instances = body.map((one) => instanceInput(one, query.namespace));
         const answer = await registerBatch(door, { instances, requestId }, caller);
-        return { body: encodeRegisterBatchResponse(answer) };
+        return { body: encodeRegisterBatchResponse(answer), ...warningOf(body) };
       },
     }),
     route({
@@ -80,6 +85,11 @@ export function writeRoutes(door: Door): readonly Route[] {
     statusRoute(door),
   ];
 }
+
+const warningOf = (instances: readonly Instance[]): Pick<Answer, 'headers'> =>
+  instances.some(({ weight }) => weight === 0)
+    ? { headers: { 'x-rollcall-warning': `weight: ${ZERO_WEIGHT_WARNING}` } }
+    : {};
 
 const drainInput = (timeoutMs: number | undefined): DrainInput | undefined =>
   timeoutMs === undefined ? undefined : { timeoutMs };

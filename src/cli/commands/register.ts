@@ -9,7 +9,7 @@ import {
 import { formatAddress } from '../../lib/address.ts';
 import { addClientOptions, type ClientFlags, newRequestId, withClient } from '../client-options.ts';
 import type { CliContext } from '../context.ts';
-import { needsNoHeartbeat, withTtl } from '../instance-input.ts';
+import { needsNoHeartbeat, repeatableIds, withTtl } from '../instance-input.ts';
 import { addInstanceOptions, readInstances, type StatedFlags } from '../instance-options.ts';
 import { jsonLine } from '../json-output.ts';
 import { keepRegistered } from '../keep-registered.ts';
@@ -38,8 +38,10 @@ export function addRegister(program: Command, context: CliContext): void {
 }
 
 async function register(flags: RegisterFlags, context: CliContext): Promise<void> {
-  const stated = readInstances(flags, context);
-  const instances = flags.keep === true ? stated.map(withTtl) : stated;
+  const instances =
+    flags.keep === true
+      ? readInstances(flags, context).map(withTtl)
+      : readInstances(flags, context, repeatableIds(context));
   const ifAbsent = flags.ifAbsent === true;
   if (ifAbsent && instances.length > 1) {
     throw new ConfigError(`--if-absent: takes one instance, and --file has ${instances.length}`);

@@ -1,5 +1,6 @@
 // What a program says of the service that it provides, as a record of the registry.
 import { Server as TlsServer } from 'node:tls';
+import { ZERO_WEIGHT_WARNING } from '../../lib/zero-weight.ts';
 import { serviceName } from '../names.ts';
 import type { StatedInstance } from '../registration.ts';
 import { numberField, portField } from '../number-field.ts';
@@ -25,7 +26,7 @@ export interface Definition {
   readonly version?: string;
   readonly region?: string;
   readonly zone?: string;
-  /** Share of the traffic beside the others'. Default 100. */
+  /** Share of the traffic beside the others'. Default 100, which 0 means too. */
   readonly weight?: number;
   /** Further ports by name. */
   readonly ports?: Readonly<Record<string, number>>;
@@ -58,6 +59,11 @@ export function statedInstance(provided: Provided, random: string): StatedInstan
   const start = `${serviceName(service)}-${host}`.slice(0, ID_BYTES - end.length);
   const { check = [], status, metadata = {}, tags = [], version = '' } = definition;
   const { region = '', zone = '', weight = 0, ports = {}, ttlMs = TTL_MS } = definition;
+  if (definition.weight === 0) {
+    process.emitWarning(`rollcall: weight: ${ZERO_WEIGHT_WARNING}`, {
+      code: 'ROLLCALL_ZERO_WEIGHT',
+    });
+  }
   const named = Object.entries(ports).map(([name, one]) => [name, portField(`ports.${name}`, one)]);
   const checks = (Array.isArray(check) ? check : [check]) as readonly (string | Check)[];
   const target = { host, port, tls: provided.server instanceof TlsServer && port === bound.port };

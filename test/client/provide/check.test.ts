@@ -1,4 +1,5 @@
 // An application can state every field of a health check.
+import { once } from 'node:events';
 import { createServer as createHttpServer } from 'node:http';
 import { createSecureServer } from 'node:http2';
 import { createServer as createHttpsServer } from 'node:https';
@@ -85,4 +86,14 @@ test.for([
   ['http://other.example/up', "checks go to the instance's host"],
 ] as const)('%o is rejected', ([check, message]) => {
   expect(() => stated(check as Check)).toThrow(message);
+});
+
+test.for([
+  [{ check: { http: '/', retries: 3 } }, 'unknown option "retries"'],
+  [{ weight: 0 }, 'weight: 0 means the default weight of 100'],
+] as const)('%o gets a warning', async ([definition, message]) => {
+  const warned = once(process, 'warning');
+  const bound = { host: '10.0.0.7', port: 8080 };
+  statedInstance({ namespace: 'default', service: 'shop', definition, bound }, '0000000a');
+  expect(String(await warned)).toContain(message);
 });

@@ -1,0 +1,7 @@
+// A weight of 0 selects the default, because protobuf cannot tell it from an absent field. Users of
+// other load balancers expect it to stop traffic, so every input that can tell says so.
+
+export const NO_TRAFFIC_ADVICE =
+  'to stop traffic, set the status to draining or starting, or use rollcall maintenance on';
+
+export const ZERO_WEIGHT_WARNING = `0 means the default weight of 100; ${NO_TRAFFIC_ADVICE}`;
