@@ -30,6 +30,8 @@ export interface CliContext {
   outliveReader(): void;
   /** Aborted at the first SIGINT or SIGTERM once asked for; a second signal ends the process at once. */
   interruption(): AbortSignal;
+  /** From now on SIGHUP calls the listener instead of terminating the process. */
+  onHangup(listener: () => void): void;
 }
 
 /** A command that cannot do what was asked: one line for people and the exit code. */

@@ -35,7 +35,12 @@ export async function keepRegistered(
     ifAbsent,
     report: (event) => reportEvent(event, tell, (line) => context.warn(line)),
   });
-  const stop = context.interruption();
+  const hangup = new AbortController();
+  context.onHangup(() => {
+    if (!hangup.signal.aborted) context.warn('received SIGHUP, deregistering');
+    hangup.abort();
+  });
+  const stop = AbortSignal.any([context.interruption(), hangup.signal]);
   const registered = await registrar.register(instances, stop);
   if (registered === undefined) {
     context.warn('stopped before the registry had answered');

@@ -42,6 +42,7 @@ export function processContext(): CliContext {
     outliveReader: () => {
       outlivesReader = true;
     },
+    onHangup: (listener) => void process.on('SIGHUP', listener),
     interruption() {
       interruption ??= listenForSignals();
       return interruption;

@@ -1,6 +1,7 @@
 // Programs as `rollcall run` starts them: real processes, their ends and their signals.
+import { once } from 'node:events';
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
-import { createServer } from 'node:net';
+import { type AddressInfo, createServer, type Socket } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
@@ -91,4 +92,15 @@ test('a port takes connections as long as somebody listens', async () => {
   expect(await processHost.accepts('127.0.0.1', port)).toBe(true);
   await new Promise((resolve) => server.close(resolve));
   expect(await processHost.accepts('127.0.0.1', port)).toBe(false);
+});
+
+test('the probe of a port does not reset a server that sends first', async () => {
+  const server = createServer({ allowHalfOpen: true }).listen(0, '127.0.0.1');
+  await once(server, 'listening');
+  const probe = processHost.accepts('127.0.0.1', (server.address() as AddressInfo).port);
+  const [socket] = (await once(server, 'connection')) as [Socket];
+  // Too much for the socket buffers, so it is written only if the probe reads it.
+  socket.resume().end(Buffer.alloc(8 << 20));
+  expect([await once(socket, 'close'), await probe]).toEqual([[false], true]);
+  server.close();
 });

@@ -93,6 +93,17 @@ describe('rollcall run', () => {
     expect(run.context.out, 'standard output is the program’s').toEqual([]);
   });
 
+  test('warns that requests may be aborted when the drain times out', async () => {
+    const run = new Run('busy', '--drain-ms 1000');
+    await run.says('registered busy');
+    await using caller = follow(() => new Promise(() => undefined));
+    await pollUntil(() => caller.seen.has('busy'), { what: 'a caller', timeoutMs: 5000 });
+    run.host.signal('SIGTERM');
+    await run.says('may still call it after 1000 ms, so stopping the program may abort requests');
+    run.host.end(0);
+    await run.exitCode;
+  });
+
   test('deregisters a program that ends by itself, and ends as it did', async () => {
     const run = new Run('crashing');
     await run.says('registered crashing');
@@ -188,6 +199,9 @@ describe('rollcall run', () => {
     ['run --srvice s --port 1 ls', "unknown option '--srvice' (Did you mean --service?)"],
     ['run --service s --port 1 --json -- ls', '--json: not with run'],
     ['run --file - -- ls', '--file: not from standard input with run'],
+    ['run --service s --port 1 --stop-signal STOP ls', 'It must be a signal that stops a program'],
+    ['run --service s --port 1 --stop-signal 0 ls', 'It must be a signal that stops a program'],
+    ['run --service s --port 1 --kill-after soon ls', 'It must be 0 to 3600000 milliseconds'],
     ['run --port 1 -- ls', '--service: required'],
   ])('refuses %s', async ([line = '', message = '']) => {
     const context = new FakeContext();

@@ -13,7 +13,7 @@ const left = (pending: number): Answer => ({
 const fails = (code: status, details: string): Answer => ({ kind: 'error', code, details });
 
 /** Registers some, and leaves; `waited` answers those calls that wait for watchers. */
-async function leave(ids: readonly string[], waited: (asked: Asked) => Answer) {
+async function leave(ids: readonly string[], waited: (asked: Asked) => Answer, drainMs = DRAIN_MS) {
   const runtime = new FakeRuntime();
   await using registry = await ScriptedRegistry.start((asked) => {
     if (asked.method === 'Deregister') return asked.request['drain'] ? waited(asked) : left(0);
@@ -28,7 +28,7 @@ async function leave(ids: readonly string[], waited: (asked: Asked) => Answer) {
   const { signal } = new AbortController();
   const instances = ids.map((instance_id) => ({ instance_id, service_name: 's', host: 'h' }));
   await registrar.register(instances, signal);
-  await registrar.leave({ drainMs: DRAIN_MS, signal });
+  await registrar.leave({ drainMs, signal });
   client.close();
   const calls = registry.asked.filter(({ method }) => method === 'Deregister');
   return { events, calls: calls.map(({ request }) => request) };
@@ -53,6 +53,16 @@ describe('leaving', () => {
       requestsOf(calls.slice(0, 40)),
     );
     expect(events).toHaveLength(40);
+  });
+
+  test('waits in several calls if the node rejects a timeout that long', async () => {
+    const answers = [left(1), left(0)];
+    const waited = ({ request }: Asked): Answer =>
+      (request['drain'] as { timeout_ms: number }).timeout_ms > 15_000
+        ? fails(status.INVALID_ARGUMENT, 'drain.timeout_ms: 600000 ms is long, limit 15000')
+        : (answers.shift() ?? left(9));
+    const { events } = await leave(['i'], waited, 600_000);
+    expect(events).toMatchObject([{ kind: 'left', watchersPending: 0 }]);
   });
 
   test('tells who may still call, or that nobody could tell', async () => {

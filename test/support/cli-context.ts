@@ -39,14 +39,14 @@ export class FakeRuntime implements ClientRuntime {
 class FakeHost implements ProgramHost {
   readonly started: (readonly string[])[] = [];
   /** What the program was sent. */
-  readonly killed: HandledSignal[] = [];
+  readonly killed: NodeJS.Signals[] = [];
   listens = true;
   readonly #exit = deferred<number>();
   #listener: (signal: HandledSignal) => void = () => undefined;
 
   start(words: readonly string[]): Promise<RunningProgram> {
     this.started.push(words);
-    const kill = (signal: HandledSignal): boolean => {
+    const kill = (signal: NodeJS.Signals): boolean => {
       this.killed.push(signal);
       return true;
     };
@@ -55,6 +55,10 @@ class FakeHost implements ProgramHost {
 
   onSignal(listener: (signal: HandledSignal) => void): void {
     this.#listener = listener;
+  }
+
+  isInForeground(): boolean {
+    return false;
   }
 
   accepts(): Promise<boolean> {
@@ -141,6 +145,10 @@ export class FakeContext implements CliContext {
 
   interruption(): AbortSignal {
     return this.#interruption.signal;
+  }
+
+  onHangup(): void {
+    // Tests of SIGHUP use real processes.
   }
 
   /** As if a signal had come. */

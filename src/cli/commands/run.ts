@@ -1,33 +1,33 @@
 // `rollcall run`: a program that is registered as long as it runs, and that is told to end only once nobody calls it any more.
-import { type Command, Option } from 'commander';
-import {
-  advertisedHost,
-  type ClientError,
-  type RegistryClient,
-  type StatedInstance,
-} from '../../client/index.ts';
+import { constants } from 'node:os';
+import { type Command, InvalidArgumentError, Option } from 'commander';
+import { advertisedHost, type RegistryClient, type StatedInstance } from '../../client/index.ts';
 import { ConfigError } from '../../config/config-error.ts';
 import { addClientOptions, type ClientFlags, timeIn, withClient } from '../client-options.ts';
 import { type CliContext, CommandFailed } from '../context.ts';
 import { withTtl } from '../instance-input.ts';
 import { addInstanceOptions, readInstances, type StatedFlags } from '../instance-options.ts';
-import { type HandledSignal, isEnding, type RunningProgram } from '../run/program-host.ts';
 import { Service } from '../run/service.ts';
+import { Supervisor } from '../run/supervisor.ts';
 
 const EXAMPLE = 'rollcall run --service payment --port 8080 -- node server.js';
 
 interface RunFlags extends ClientFlags, StatedFlags {
   readonly ifAbsent?: true;
   readonly drainMs: number;
+  readonly minDrain: number;
+  readonly stopSignal?: NodeJS.Signals;
+  readonly killAfter?: number;
 }
 
 /** Container engines kill after 10 s, and the program needs some of them; a watcher whose connection broke counts for 5. */
 const DRAIN_MS = 7000;
-const MAX_DRAIN_MS = 300_000;
-/** npm hands a signal on that this process gets as well: that is not a second request. */
-const ECHO_MS = 500;
+const MAX_TIMEOUT_MS = 3_600_000;
+/** These suspend or resume a process. */
+const JOB_CONTROL = new Set(['SIGSTOP', 'SIGTSTP', 'SIGTTIN', 'SIGTTOU', 'SIGCONT']);
 
 export function addRun(program: Command, context: CliContext): void {
+  const duration = timeIn('milliseconds', 0, MAX_TIMEOUT_MS);
   const command = program
     .command('run')
     .summary('run a program, registered as long as it runs')
@@ -45,12 +45,39 @@ export function addRun(program: Command, context: CliContext): void {
         '--drain-ms <n>',
         'wait so long at most until no watcher calls it any more; 0 waits for none',
       )
-        .argParser(timeIn('milliseconds', 0, MAX_DRAIN_MS))
+        .argParser(duration)
         .default(DRAIN_MS),
+    )
+    .option(
+      '--min-drain <time>',
+      'keep the program running at least this long after deregistering, for callers that poll',
+      duration,
+      0,
+    )
+    .option(
+      '--stop-signal <signal>',
+      'signal that stops the program, such as SIGQUIT (default: the signal received)',
+      signalName,
+    )
+    .option(
+      '--kill-after <time>',
+      'send SIGKILL if the program is still running this long after the stop signal',
+      duration,
     );
   addClientOptions(command, { namespace: true }).action(
     (words: readonly string[], flags: RunFlags) => run(words, flags, context),
   );
+}
+
+/** Accepts a name with or without SIG, in any case, or a number. */
+function signalName(text: string): NodeJS.Signals {
+  const wanted = text.trim().toUpperCase();
+  const [name] =
+    Object.entries(constants.signals).find(([known, number]) =>
+      [known, known.slice(3), String(number)].includes(wanted),
+    ) ?? [];
+  if (name !== undefined && !JOB_CONTROL.has(name)) return name as NodeJS.Signals;
+  throw new InvalidArgumentError('It must be a signal that stops a program, such as SIGTERM.');
 }
 
 async function run(words: readonly string[], flags: RunFlags, context: CliContext): Promise<void> {
@@ -77,55 +104,11 @@ async function run(words: readonly string[], flags: RunFlags, context: CliContex
       (file ?? host) ? known : stated(await advertisedHost('::', client));
     const ifAbsent = flags.ifAbsent === true;
     const service = new Service({ client, instances, ifAbsent, context, say });
-    return attend(words, service, { drainMs: flags.drainMs, say }, context);
+    const { drainMs, minDrain: minDrainMs, stopSignal, killAfter: killAfterMs } = flags;
+    const options = { drainMs, minDrainMs, stopSignal, killAfterMs };
+    return new Supervisor(service, options, context, say).run(words);
   };
   const exitCode = await withClient(flags, context, 'write', work, say);
   // Without a word: the program has said what there is to say.
   if (exitCode !== 0) throw new CommandFailed('', exitCode);
-}
-
-/** Until the program has ended; resolves with its exit code. Rejects with what the registry refuses it for. */
-async function attend(
-  words: readonly string[],
-  service: Service,
-  { drainMs, say }: { readonly drainMs: number; readonly say: (line: string) => void },
-  { host, runtime }: CliContext,
-): Promise<number> {
-  const hurry = new AbortController();
-  let askedMs: number | undefined;
-  let leaving = Promise.resolve();
-  host.onSignal((signal) => {
-    if (!isEnding(signal)) return pass(signal);
-    const nowMs = runtime.now();
-    if (askedMs === undefined) {
-      askedMs = nowMs;
-      leaving = service.leave({ drainMs, hurry: hurry.signal }).then(() => {
-        if (!hurry.signal.aborted) pass(signal);
-      });
-    } else if (nowMs > askedMs + ECHO_MS) {
-      hurry.abort();
-      pass(signal);
-    }
-  });
-  const starting = host.start(words);
-  const pass = (signal: HandledSignal): void => {
-    const kill = (program: RunningProgram): void => {
-      if (!program.kill(signal)) say(`${signal} cannot be passed on to a program of another user`);
-    };
-    // What keeps it from starting is told below.
-    starting.then(kill, () => undefined);
-  };
-  const program = await starting;
-  let refusal: ClientError | undefined;
-  service.begin((error) => {
-    refusal = error;
-    say('the registry refuses it, so the program is ended');
-    program.kill('SIGTERM');
-  });
-  const exitCode = await program.ended;
-  hurry.abort();
-  await leaving;
-  await service.leave({ reason: `its program ended with exit code ${exitCode}` });
-  if (refusal !== undefined) throw refusal;
-  return exitCode;
 }

@@ -1,24 +1,25 @@
 // The machine that this process runs on, as `rollcall run` sees it.
-import { spawn } from 'node:child_process';
+import { type ChildProcess, spawn } from 'node:child_process';
 import { connect } from 'node:net';
 import { constants } from 'node:os';
-import { setTimeout as delay } from 'node:timers/promises';
 import { isSelfConnection } from '../../lib/self-connection.ts';
 import { CommandFailed } from '../context.ts';
-import { groupRuns, signalGroup } from './process-group.ts';
+import { isInForeground } from './process-table.ts';
+import { ProcessTree } from './process-tree.ts';
 import {
   ENDING,
   isEnding,
   PASSED_ON,
+  type ProgramEvents,
   type ProgramHost,
   type RunningProgram,
 } from './program-host.ts';
+import { startWatchdog } from './watchdog.ts';
 
 /** As shells end for a program that they cannot find, or may not start. */
 const NOT_FOUND = 127;
 const NOT_STARTED = 126;
 const CONNECT_MS = 1000;
-const LOOK_MS = 50;
 
 export const processHost: ProgramHost = {
   start,
@@ -26,35 +27,49 @@ export const processHost: ProgramHost = {
     for (const signal of [...ENDING, ...PASSED_ON]) process.on(signal, () => listener(signal));
   },
   accepts,
+  isInForeground,
 };
 
-/** In a group of its own: Ctrl-C reaches a whole group, and this process is to hear of it first. */
-function start([file = '', ...words]: readonly string[]): Promise<RunningProgram> {
-  const child = spawn(file, words, { stdio: 'inherit', detached: true });
-  let group = 0;
-  let toldToEnd = false;
-  const exited = new Promise<number>((resolve) => {
-    child.once('exit', (code, signal) => {
-      resolve(code ?? 128 + (signal === null ? 0 : constants.signals[signal]));
-    });
-  });
-  const ended = exited.then(async (code) => {
-    // `npx` and `sh -c` are gone at once, and the server that they started still answers its last calls.
-    if (toldToEnd) while (groupRuns(group)) await delay(LOOK_MS);
-    return code;
-  });
-  const kill: RunningProgram['kill'] = (signal) => {
-    if (!isEnding(signal)) return child.kill(signal) || child.exitCode !== null;
-    toldToEnd = true;
-    return signalGroup(group, signal);
+/** The program gets a session of its own, so that Ctrl-C reaches it only after the drain. */
+async function start(
+  [file = '', ...words]: readonly string[],
+  { onOrphans, warn }: ProgramEvents = {},
+): Promise<RunningProgram> {
+  const watchdog = startWatchdog(({ message }) =>
+    warn?.(`the program will keep running if this command is killed: ${message}`),
+  );
+  let child: ChildProcess;
+  try {
+    child = spawn(file, words, { stdio: 'inherit', detached: true });
+    if (child.pid === undefined) throw await new Promise((resolve) => child.once('error', resolve));
+  } catch (error) {
+    watchdog.dismiss();
+    throw notStarted(file, error as NodeJS.ErrnoException);
+  }
+  watchdog.guard(child.pid);
+  // `kill` reports a failure by its result, too.
+  child.on('error', () => undefined);
+  const tree = new ProcessTree(child.pid);
+  let hasEnded = false;
+  const waitForAll = async (code: number | null, signal: NodeJS.Signals | null) => {
+    const exitCode = code ?? 128 + (signal === null ? 0 : constants.signals[signal]);
+    const reaped = tree.reap(signal !== null);
+    if (tree.isRunning) onOrphans?.(exitCode);
+    await reaped;
+    hasEnded = true;
+    watchdog.dismiss();
+    return exitCode;
   };
-  return new Promise((resolve, reject) => {
-    child.once('spawn', () => {
-      group = child.pid ?? 0;
-      resolve({ ended, kill });
-    });
-    child.once('error', (error: NodeJS.ErrnoException) => reject(notStarted(file, error)));
-  });
+  return {
+    ended: new Promise((resolve) => {
+      child.once('exit', (code, signal) => resolve(waitForAll(code, signal)));
+    }),
+    kill(signal, scope = isEnding(signal) ? 'tree' : 'program') {
+      if (hasEnded) return true;
+      if (scope !== 'program') return scope === 'all' ? tree.stopAll(signal) : tree.stop(signal);
+      return child.kill(signal) || (child.exitCode ?? child.signalCode) !== null;
+    },
+  };
 }
 
 function notStarted(file: string, { code, message }: NodeJS.ErrnoException): CommandFailed {
@@ -70,15 +85,22 @@ function notStarted(file: string, { code, message }: NodeJS.ErrnoException): Com
   return new CommandFailed(`${file}: there is no such program${advice}`, NOT_FOUND);
 }
 
+/** Closes with a FIN and reads what the server sends: a reset would crash some servers. */
 function accepts(host: string, port: number): Promise<boolean> {
   const socket = connect({ host, port });
+  const timeout = setTimeout(() => socket.destroy(), CONNECT_MS).unref();
   return new Promise((resolve) => {
-    const done = (accepted: boolean): void => {
-      socket.destroy();
-      resolve(accepted);
-    };
-    socket.setTimeout(CONNECT_MS, () => done(false));
-    socket.once('connect', () => done(!isSelfConnection(socket)));
-    socket.once('error', () => done(false));
+    socket.once('connect', () => {
+      const isAccepted = !isSelfConnection(socket);
+      timeout.refresh();
+      if (isAccepted) socket.resume().unref().end();
+      else socket.destroy();
+      resolve(isAccepted);
+    });
+    socket.on('error', () => undefined);
+    socket.once('close', () => {
+      clearTimeout(timeout);
+      resolve(false);
+    });
   });
 }

@@ -6,19 +6,42 @@ export const ENDING = ['SIGTERM', 'SIGINT', 'SIGQUIT'] as const;
 export const PASSED_ON = ['SIGHUP', 'SIGUSR1', 'SIGUSR2', 'SIGWINCH'] as const;
 export type HandledSignal = (typeof ENDING)[number] | (typeof PASSED_ON)[number];
 
-export const isEnding = (signal: HandledSignal): boolean =>
+export const isEnding = (signal: NodeJS.Signals): boolean =>
   ENDING.some((ending) => ending === signal);
 
+/**
+ * `program`: the program alone. `tree`: the program, and each descendant once it is an orphan.
+ * `all`: its whole process group at once.
+ */
+export type SignalScope = 'program' | 'tree' | 'all';
+
 export interface RunningProgram {
-  /** Resolves with its exit code, or with 128 and the number of the signal that ended it, as in a shell. */
+  /**
+   * Resolves when the program and its descendants have exited: with its exit code, or with 128 plus
+   * the number of the signal that killed it, as in a shell.
+   */
   readonly ended: Promise<number>;
-  /** A signal to end goes to what the program has started, too. False: this process may not. Nothing happens once it has ended. */
-  kill(signal: HandledSignal): boolean;
+  /**
+   * The default scope is `tree` for a signal in ENDING, else `program`. Returns false if this
+   * process lacks the permission. Does nothing once all have exited.
+   */
+  kill(signal: NodeJS.Signals, scope?: SignalScope): boolean;
+}
+
+export interface ProgramEvents {
+  /** The program has exited, and processes that it started are still running. */
+  readonly onOrphans?: (exitCode: number) => void;
+  readonly warn?: (line: string) => void;
 }
 
 export interface ProgramHost {
-  /** Starts it on the standard streams of this process. Rejects with CommandFailed where there is no such program. */
-  start(words: readonly string[]): Promise<RunningProgram>;
+  /**
+   * Starts a program on the standard streams of this process; it is killed if this process dies.
+   * Rejects with CommandFailed if it cannot be started.
+   */
+  start(words: readonly string[], events?: ProgramEvents): Promise<RunningProgram>;
+  /** True if this process is in the foreground of a terminal, where Ctrl-C reaches it. */
+  isInForeground(): boolean;
   /** From now on these signals are told to the listener, and do not end this process. */
   onSignal(listener: (signal: HandledSignal) => void): void;
   /** Somebody takes connections there. */

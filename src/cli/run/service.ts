@@ -25,6 +25,8 @@ export interface ServiceOptions {
 export interface LeaveOptions {
   /** Milliseconds to wait at most until nobody calls it any more. Default 0. */
   readonly drainMs?: number;
+  /** Milliseconds to wait at least after the deregistration, for clients that poll. Default 0. */
+  readonly minDrainMs?: number;
   /** Ends the wait. Without it this is the last try, and tells when it fails. */
   readonly hurry?: AbortSignal;
   /** Told to watchers. */
@@ -44,7 +46,7 @@ export class Service {
   readonly #stop = new AbortController();
   #kept: Promise<void> = Promise.resolve();
   #mayBeRegistered = false;
-  #drains = false;
+  #drainMs = 0;
 
   constructor(options: ServiceOptions) {
     this.#options = options;
@@ -66,7 +68,7 @@ export class Service {
   }
 
   /** Deregisters what may be registered, and says what became of it. */
-  async leave({ drainMs = 0, hurry, reason = '' }: LeaveOptions): Promise<void> {
+  async leave({ drainMs = 0, minDrainMs = 0, hurry, reason = '' }: LeaveOptions): Promise<void> {
     const { say, context } = this.#options;
     this.#stop.abort();
     await this.#kept;
@@ -75,10 +77,15 @@ export class Service {
     const signal = hurry === undefined ? over.signal : AbortSignal.any([hurry, over.signal]);
     // The registry may go away while it is waited for.
     void context.runtime.sleep(GOODBYE_MS + drainMs, signal).then(() => over.abort());
-    this.#drains = drainMs > 0;
+    this.#drainMs = drainMs;
+    let minDrain: Promise<void> | undefined;
+    const onDeregistered = (): void => {
+      if (minDrainMs > 0) minDrain = context.runtime.sleep(minDrainMs, hurry);
+    };
     try {
-      const wait = this.#drains ? { drainMs } : {};
-      await this.#registrar.leave({ reason, signal, timeoutMs: GOODBYE_MS, ...wait });
+      const wait = drainMs > 0 ? { drainMs } : {};
+      const how = { reason, signal, timeoutMs: GOODBYE_MS, onDeregistered };
+      await this.#registrar.leave({ ...how, ...wait });
       this.#mayBeRegistered = false;
     } catch (error) {
       if (!(error instanceof ClientError)) throw error;
@@ -87,6 +94,7 @@ export class Service {
     } finally {
       over.abort();
     }
+    await minDrain;
   }
 
   async #keep(): Promise<void> {
@@ -150,7 +158,13 @@ export class Service {
         const done = event.existed
           ? `deregistered ${idOf(event)}`
           : `${idOf(event)} was gone already`;
-        return say(this.#drains ? `${done}; ${callersLeft(event.watchersPending)}` : done);
+        if (this.#drainMs === 0) return say(done);
+        const { watchersPending: pending } = event;
+        const advice =
+          (pending ?? 0) > 0
+            ? ` after ${this.#drainMs} ms, so stopping the program may abort requests: raise --drain-ms`
+            : '';
+        return say(`${done}; ${callersLeft(pending)}${advice}`);
       }
     }
   }

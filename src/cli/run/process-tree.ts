@@ -1,0 +1,126 @@
+// Stops a program and its descendants from the top down: a process gets the stop signal from its
+// parent, or from here once its parent has exited (ADR 0023).
+import { setTimeout as delay } from 'node:timers/promises';
+import {
+  hasSignal,
+  isPackageManager,
+  isShell,
+  type ProcessEntry,
+  sessionProcesses,
+} from './process-table.ts';
+
+const POLL_MS = 50;
+/** A parent that handled the signal may have forwarded it, and a second one often kills. */
+const ORPHAN_DELAY_MS = 5000;
+/** A shell neither forwards these nor exits: it expects the terminal to signal its children. */
+const TERMINAL_SIGNALS: ReadonlySet<NodeJS.Signals> = new Set(['SIGINT', 'SIGQUIT', 'SIGWINCH']);
+
+export class ProcessTree {
+  /** Of the program, and so the id of its session and process group. */
+  readonly #pid: number;
+  readonly #signalled = new Set<number>();
+  /** When a process gets the stop signal if it is an orphan by then. */
+  readonly #dueAtMs = new Map<number, number>();
+  #stopSignal: NodeJS.Signals | undefined;
+  #hasExited = false;
+
+  constructor(pid: number) {
+    this.#pid = pid;
+  }
+
+  get isRunning(): boolean {
+    const processes = sessionProcesses(this.#pid);
+    return processes === undefined ? send(-this.#pid, 0) !== 'ESRCH' : processes.length > 0;
+  }
+
+  /** Signals the program, or its orphans if it has exited. False if that is not permitted. */
+  stop(signal: NodeJS.Signals): boolean {
+    this.#stopSignal = signal;
+    const processes = sessionProcesses(this.#pid);
+    if (processes === undefined) {
+      const isForGroup = this.#hasExited || TERMINAL_SIGNALS.has(signal);
+      return isForGroup ? this.stopAll(signal) : send(this.#pid, signal) !== 'EPERM';
+    }
+    const roots = this.#hasExited
+      ? orphans(processes)
+      : processes.filter(({ pid }) => pid === this.#pid);
+    // /proc may hide the processes of other users.
+    if (roots.length === 0 && !this.#hasExited) return send(this.#pid, signal) !== 'EPERM';
+    return roots.map((root) => this.#signal(root, signal, processes)).every(Boolean);
+  }
+
+  /** Signals the whole process group; SIGKILL, the whole session. False if not permitted. */
+  stopAll(signal: NodeJS.Signals): boolean {
+    this.#stopSignal = signal;
+    this.#signalled.add(-this.#pid);
+    for (const { pid, group, ignoredSignals } of sessionProcesses(this.#pid) ?? []) {
+      if (signal === 'SIGKILL') send(pid, signal);
+      else if (group === this.#pid && !hasSignal(ignoredSignals, signal)) this.#signalled.add(pid);
+    }
+    return send(-this.#pid, signal) !== 'EPERM';
+  }
+
+  /**
+   * Call when the program has exited. Passes the stop signal on to orphans, and resolves when none
+   * is left. A program that was killed by a signal has not forwarded it.
+   */
+  async reap(wasKilled: boolean): Promise<void> {
+    this.#hasExited = true;
+    if (wasKilled) {
+      for (const { pid } of orphans(sessionProcesses(this.#pid) ?? [])) this.#dueAtMs.set(pid, 0);
+    }
+    for (; this.isRunning; await delay(POLL_MS)) {
+      if (this.#stopSignal !== undefined) this.#signalOrphans(this.#stopSignal);
+    }
+  }
+
+  #signalOrphans(signal: NodeJS.Signals): void {
+    const processes = sessionProcesses(this.#pid);
+    if (processes === undefined) {
+      if (!this.#signalled.has(-this.#pid)) this.stopAll(signal);
+      return;
+    }
+    for (const orphan of orphans(processes)) {
+      if (this.#signalled.has(orphan.pid)) continue;
+      const dueAtMs = this.#dueAtMs.get(orphan.pid) ?? performance.now() + ORPHAN_DELAY_MS;
+      this.#dueAtMs.set(orphan.pid, dueAtMs);
+      if (dueAtMs <= performance.now()) this.#signal(orphan, signal, processes);
+    }
+  }
+
+  #signal(target: ProcessEntry, signal: NodeJS.Signals, all: readonly ProcessEntry[]): boolean {
+    this.#passThrough(target, signal, all);
+    this.#signalled.add(target.pid);
+    // A shell starts its background jobs with SIGINT and SIGQUIT ignored.
+    const isIgnored = target.pid !== this.#pid && hasSignal(target.ignoredSignals, signal);
+    return send(target.pid, isIgnored ? 'SIGTERM' : signal) !== 'EPERM';
+  }
+
+  /** Takes care of the descendants of a process that will not stop them itself. */
+  #passThrough(parent: ProcessEntry, signal: NodeJS.Signals, all: readonly ProcessEntry[]): void {
+    const children = all.filter(({ parentPid }) => parentPid === parent.pid);
+    if (TERMINAL_SIGNALS.has(signal) && isShell(parent)) {
+      for (const child of children) this.#signal(child, signal, all);
+    } else if (!hasSignal(parent.caughtSignals, signal) || isPackageManager(parent)) {
+      for (const child of children) {
+        this.#dueAtMs.set(child.pid, 0);
+        this.#passThrough(child, signal, all);
+      }
+    }
+  }
+}
+
+function orphans(processes: readonly ProcessEntry[]): readonly ProcessEntry[] {
+  const pids = new Set(processes.map(({ pid }) => pid));
+  return processes.filter(({ parentPid }) => !pids.has(parentPid));
+}
+
+/** Returns the error code, if any. A negative pid is a process group. */
+function send(pid: number, signal: NodeJS.Signals | 0): string | undefined {
+  try {
+    process.kill(pid, signal);
+    return undefined;
+  } catch (error) {
+    return (error as NodeJS.ErrnoException).code;
+  }
+}
