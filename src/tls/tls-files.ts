@@ -87,7 +87,7 @@ export class TlsFiles {
   /** Called at once, and after each change until the result is called. */
   follow(listener: Listener): () => void {
     this.#listeners.add(listener);
-    this.#timer ??= setInterval(() => void this.#reread(), this.#rereadMs).unref();
+    this.#timer ??= setInterval(() => void this.reload(), this.#rereadMs).unref();
     listener(this.#content);
     return () => {
       this.#listeners.delete(listener);
@@ -117,7 +117,8 @@ export class TlsFiles {
     this.#events.onEnding?.(validTo);
   }
 
-  async #reread(): Promise<void> {
+  /** Reads the files now, as the timer does. Never rejects: errors go to `onRefused`. */
+  async reload(): Promise<void> {
     this.#warnInTime();
     const { ca, own } = this.#places;
     try {

@@ -1,7 +1,7 @@
 // Files of TLS that are read again: what their owner is told.
 import { createPrivateKey, X509Certificate } from 'node:crypto';
 import { readFileSync, writeFileSync } from 'node:fs';
-import { expect, test, vi } from 'vitest';
+import { expect, test } from 'vitest';
 import { TlsFiles } from '../../src/tls/tls-files.ts';
 import { Certificates } from '../support/certificates.ts';
 import { pollUntil } from '../support/poll.ts';
@@ -28,8 +28,6 @@ test('a certificate in the last fifth of its time is told of, until it is renewe
   }
 });
 
-const isRead = (): boolean => !process.getActiveResourcesInfo().includes('FSReqPromise');
-
 test('files that stay wrong are told of once, and not that one of a pair came before the other', async () => {
   using place = new Certificates();
   place.issue('n1');
@@ -37,30 +35,23 @@ test('files that stay wrong are told of once, and not that one of a pair came be
   const told: string[] = [];
   const give = (kind: 'crt' | 'key', text = readFileSync(place.path(`next.${kind}`), 'utf8')) =>
     writeFileSync(place.path(`n1.${kind}`), text);
-  vi.useFakeTimers({ toFake: ['setInterval', 'clearInterval'] });
-  const reread = async (): Promise<readonly string[]> => {
-    vi.advanceTimersToNextTimer();
-    await pollUntil(isRead, { what: 'the files', timeoutMs: 10_000 });
-    return told.splice(0);
-  };
   const events = {
     onRefused: (reason: string) => told.push(reason.replace(/^.* is/, 'is')),
     onChanged: () => told.push('changed'),
   };
-  const end = place.files('n1', events).follow(() => undefined);
-  try {
-    give('key');
-    expect(await reread()).toEqual([]);
-    give('crt');
-    expect(await reread()).toEqual(['changed']);
-    give('crt', 'soon');
-    expect(await reread()).toEqual([]);
-    expect(await reread()).toEqual([expect.stringContaining('is no certificate in PEM')]);
-    expect(await reread()).toEqual([]);
-  } finally {
-    end();
-    vi.useRealTimers();
-  }
+  const files = place.files('n1', events);
+  const reread = async (): Promise<readonly string[]> => {
+    await files.reload();
+    return told.splice(0);
+  };
+  give('key');
+  expect(await reread()).toEqual([]);
+  give('crt');
+  expect(await reread()).toEqual(['changed']);
+  give('crt', 'soon');
+  expect(await reread()).toEqual([]);
+  expect(await reread()).toEqual([expect.stringContaining('is no certificate in PEM')]);
+  expect(await reread()).toEqual([]);
 });
 
 test('a file that cannot be used is named, with what is wrong', () => {

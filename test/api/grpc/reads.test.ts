@@ -1,5 +1,5 @@
 // GetInstance, ListInstances and ListServices through the door: order, pages of one revision, freshness.
-import { status } from '@grpc/grpc-js';
+import { Metadata, status } from '@grpc/grpc-js';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import type { GetInstanceResponse__Output } from '../../../src/rpc/gen/rollcall/v1/GetInstanceResponse.ts';
 import type { ListInstancesResponse__Output } from '../../../src/rpc/gen/rollcall/v1/ListInstancesResponse.ts';
@@ -7,12 +7,15 @@ import type { ListServicesResponse__Output } from '../../../src/rpc/gen/rollcall
 import type { RegisterBatchResponse__Output } from '../../../src/rpc/gen/rollcall/v1/RegisterBatchResponse.ts';
 import type { RegistryClient } from '../../../src/rpc/gen/rollcall/v1/Registry.ts';
 import { revision as revisionOf } from '../../../src/lib/ids.ts';
+import { systemClock } from '../../../src/cli/system-clock.ts';
 import { call, type DoorWorld, failure, instance, newestLevel, startWorld } from './door-world.ts';
 
 let world: DoorWorld;
 let client: RegistryClient;
 beforeAll(async () => {
-  world = await startWorld({ limits: { ringChanges: 150 } });
+  // The listener's timers never fire: on a busy host, its deadline timer could beat the node's answer.
+  const clock = { ...systemClock, after: () => () => undefined };
+  world = await startWorld({ limits: { ringChanges: 150 }, clock });
   client = world.registry();
 });
 afterAll(() => world[Symbol.asyncDispose]());
@@ -26,10 +29,12 @@ const list = (request: Fields) =>
   call<ListInstancesResponse__Output>((done) => client.listInstances(request, done));
 const services = (request: Fields) =>
   call<ListServicesResponse__Output>((done) => client.listServices(request, done));
-const get = (request: Fields, timeoutMs = 5000) =>
-  call<GetInstanceResponse__Output>((done) =>
-    client.getInstance(request, { deadline: Date.now() + timeoutMs }, done),
-  );
+/** States the deadline as a header, so that the client has no timer to race the response. */
+function get(request: Fields, timeoutMs = 20_000): Promise<GetInstanceResponse__Output> {
+  const metadata = new Metadata();
+  metadata.set('grpc-timeout', `${timeoutMs}m`);
+  return call((done) => client.getInstance(request, metadata, done));
+}
 const idsOf = (answer: ListInstancesResponse__Output) =>
   answer.instances.map(({ instance_id }) => instance_id);
 
