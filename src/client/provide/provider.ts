@@ -132,8 +132,11 @@ export class Provider {
         },
       });
       if (signals) shutdown.onFinished(shutDownOnSignal(shutdown));
-      // A rejection during a shutdown would crash the application in the middle of it.
-      if (!(await registering) && !stopping.signal.aborted) throw stop.reason;
+      if (!(await registering)) {
+        if (!stopping.signal.aborted) throw stop.reason;
+        // A rejection would crash the application in the middle of its shutdown.
+        await shutdown.handedOver;
+      }
       return new OwnInstance({ own, held, runtime, shutdown });
     } catch (error) {
       shutdown?.finish();

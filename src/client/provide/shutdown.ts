@@ -88,6 +88,7 @@ export class Shutdown implements SignalParticipant, ServerRegistration {
   readonly #parts: ShutdownParts;
   readonly #tracked: TrackedServer;
   readonly #deregistered = deferred<void>();
+  readonly #handedOver = deferred<void>();
   readonly #finishListeners: (() => void)[] = [];
   #timeouts: ShutdownOptions;
   #drainStartMs = 0;
@@ -106,6 +107,11 @@ export class Shutdown implements SignalParticipant, ServerRegistration {
 
   get graceMs(): number {
     return this.#timeouts.graceMs ?? GRACE_MS;
+  }
+
+  /** Resolves when the application continues the shutdown; never if the SDK ends the process. */
+  get handedOver(): Promise<void> {
+    return this.#handedOver.promise;
   }
 
   /** Deregisters, and waits for watchers and for `minDrainMs`. Runs once. */
@@ -147,6 +153,7 @@ export class Shutdown implements SignalParticipant, ServerRegistration {
       this.report({ kind: 'drain-timeout', id: id(), requests });
     }
     if (isServer(server)) server.unref();
+    this.#handedOver.resolve();
   }
 
   /** The SDK can neither see whether a foreign server was closed nor unref it: it closes it. */
@@ -178,6 +185,7 @@ export class Shutdown implements SignalParticipant, ServerRegistration {
 
   onServerClosing(): Promise<void> {
     const { server } = this.#parts;
+    if (this.#left === undefined) this.#handedOver.resolve();
     if (this.#serverClosed === undefined && isServer(server)) {
       this.#serverClosed = new Promise((resolve) => server.once('close', resolve));
       const drained = this.drain('its server closed', Math.min(this.#drainMs, CLOSED_DRAIN_MS));

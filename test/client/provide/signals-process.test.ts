@@ -103,6 +103,13 @@ describe.concurrent('an application with its own signal handler', () => {
 });
 
 describe.concurrent('a signal', () => {
+  test('ends a process that is still waiting for the registry', async ({ expect }) => {
+    using shop = new Shop({ ROLLCALL_ENDPOINTS: `127.0.0.1:${ports.pop()}` });
+    await shop.prints('the registry is unavailable');
+    shop.kill('SIGTERM');
+    expect([await shop.exited(), shop.count('registered')]).toEqual([0, 0]);
+  });
+
   test('that is repeated at once counts once', async ({ expect }) => {
     using shop = new Shop({ HANDLER: 'removed on hang' });
     const { body } = await shop.serving(1000);
