@@ -1,6 +1,7 @@
 // The connections of all callers together: no more than a limit, and an end for all of them.
 import type { Socket } from 'node:net';
 import type { Tell } from './events.ts';
+import { reset } from './splice.ts';
 
 export class Connections {
   readonly #limit: number;
@@ -20,11 +21,10 @@ export class Connections {
 
   /** Returns false for one too many, which is closed. */
   admit(socket: Socket): boolean {
-    if (this.#open.has(socket)) return true;
     if (this.#open.size >= this.#limit) {
       if (!this.#isFull) this.#tell({ kind: 'full', limit: this.#limit });
       this.#isFull = true;
-      socket.resetAndDestroy();
+      socket.on('error', () => undefined).resetAndDestroy();
       return false;
     }
     this.#open.add(socket);
@@ -39,7 +39,7 @@ export class Connections {
     });
     if (this.#open.size > 0) await Promise.race([none, late]);
     const left = this.#open.size;
-    for (const socket of this.#open) socket.resetAndDestroy();
+    for (const socket of this.#open) reset(socket);
     return left;
   }
 

@@ -1,67 +1,76 @@
-// Finds an instance that takes a connection. Nothing has been sent yet, so whoever refuses or does not answer is passed over, and the
-// caller notices none of it.
-import { connect, type Socket } from 'node:net';
+// Connects to an instance. Nothing has been sent yet, so an instance that refuses the connection
+// or does not accept it in time is skipped without the client noticing.
+import type { Socket } from 'node:net';
 import type { Caller, Picked } from '../client/index.ts';
+import type { Place } from './events.ts';
 import { ownPlace } from './own-places.ts';
+import { UpstreamSocket } from './upstream-socket.ts';
 
 export interface Dialled {
   readonly socket: Socket;
-  /** Disposed of by whoever ends the connection. */
+  /** The caller of `dial` disposes of it when the connection closes. */
   readonly picked: Picked;
 }
 
-/** Of a service whose instances are all dead: each connection of a caller must not become one to each of them. */
-export const MOST_OTHERS = 7;
-/** Finds out about hosts that vanished: after a minute of silence ten questions, one a second. */
+/** Limits the connection attempts for one client when all instances of a service are down. */
+export const MAX_OTHER_INSTANCES = 7;
+/** TCP keepalive detects vanished hosts: ten probes, one a second, after a minute of silence. */
 export const KEEP_ALIVE = { keepAlive: true, keepAliveInitialDelay: 60_000 } as const;
-/** This process or this host lacks something; the instance has done nothing wrong. */
-const OWN_FAULTS = new Set(['EMFILE', 'ENFILE', 'EADDRNOTAVAIL', 'ENOBUFS', 'ENOMEM']);
+/** Resource errors of this process or host, which say nothing about the instance. */
+const LOCAL_ERRORS = new Set(['EMFILE', 'ENFILE', 'EADDRNOTAVAIL', 'ENOBUFS', 'ENOMEM']);
 
-/** Each instance has `connectMs` to answer. Rejects with a NoInstanceError where nobody gets traffic, else with the last failure. */
-export async function dial(caller: Caller, connectMs: number): Promise<Dialled> {
-  const tries = caller.tries(MOST_OTHERS);
-  let picked: Picked | undefined = tries.note(await caller.first());
-  let failure: unknown;
-  while (picked !== undefined) {
-    try {
-      const socket = await open(picked, connectMs);
+/** Rejects with a NoInstanceError if no instance gets traffic, otherwise with the last error. */
+export async function dial(caller: Caller, connectMs: number, key?: string): Promise<Dialled> {
+  const tries = caller.tries(MAX_OTHER_INSTANCES, key);
+  let picked = tries.note(await caller.first(undefined, key));
+  for (;;) {
+    const options = { allowHalfOpen: true, noDelay: true, ...KEEP_ALIVE };
+    const socket = new UpstreamSocket(options);
+    const failure = await connectTo(socket, picked, connectMs);
+    if (failure === undefined) {
       picked.answered();
       return { socket, picked };
-    } catch (error) {
-      if (isOwnFault(error)) picked.cancel();
-      else picked.fail(error);
-      picked[Symbol.dispose]();
-      failure = error;
     }
-    picked = tries.another(false);
+    reportConnectError(picked, failure);
+    const next = tries.another(false);
+    if (next === undefined) throw failure;
+    picked = next;
   }
-  throw failure;
 }
 
-const isOwnFault = (error: unknown): boolean =>
-  error instanceof Error && 'code' in error && OWN_FAULTS.has(String(error.code));
-
-/** After a pause of this process time-outs are told first, and then the connections that were made meanwhile. */
-export function stillConnecting(socket: Socket, then: () => void): void {
-  setImmediate(() => {
-    if (socket.connecting) then();
-  });
+/** Ends `picked` after a failed connection attempt. */
+export function reportConnectError(picked: Picked, error: Error): void {
+  if ('code' in error && LOCAL_ERRORS.has(String(error.code))) picked.cancel();
+  else picked.fail(error);
+  picked[Symbol.dispose]();
 }
 
-function open({ host, port }: Picked, withinMs: number): Promise<Socket> {
-  return new Promise((resolve, reject) => {
-    const own = ownPlace({ host, port });
-    if (own !== undefined) return reject(own);
-    const socket = connect({ host, port, allowHalfOpen: true, noDelay: true, ...KEEP_ALIVE });
-    const late = (): void => {
-      const error = new Error(`${host}:${port} did not answer within ${withinMs} ms`);
-      stillConnecting(socket, () => socket.destroy(Object.assign(error, { code: 'ETIMEDOUT' })));
+/** Resolves with undefined once connected, or with the error that destroyed the socket. */
+export function connectTo(
+  socket: Socket,
+  { host, port }: Place,
+  timeoutMs: number,
+): Promise<Error | undefined> {
+  return new Promise((resolve) => {
+    // After a pause of this process, timers run before the connections made meanwhile are reported.
+    const timer = setTimeout(() => {
+      setImmediate(() => {
+        if (!socket.connecting) return;
+        const error = new Error(`${host}:${port} did not accept a connection in ${timeoutMs} ms`);
+        socket.destroy(Object.assign(error, { code: 'ETIMEDOUT' }));
+      });
+    }, timeoutMs);
+    const settle = (error?: Error): void => {
+      clearTimeout(timer);
+      resolve(error);
     };
-    socket.once('error', reject);
-    socket.setTimeout(withinMs, late);
-    socket.once('connect', () => {
-      socket.setTimeout(0, late).off('error', reject);
-      resolve(socket);
-    });
+    socket.on('error', settle).once('connect', settle);
+    try {
+      const loop = ownPlace({ host, port });
+      if (loop === undefined) socket.connect({ host, port });
+      else socket.destroy(loop);
+    } catch (error) {
+      socket.destroy(error instanceof Error ? error : new Error(String(error)));
+    }
   });
 }

@@ -1,105 +1,309 @@
-// One request of a caller: sent to an instance, to a further one where that is safe, and answered.
-import type { Agent, ClientRequest, IncomingMessage, ServerResponse } from 'node:http';
-import { isRepeatable, isUnavailable, NoInstanceError, type Picked } from '../client/index.ts';
-import { MOST_OTHERS } from './dial.ts';
-import { answerWith, refuse } from './http-answer.ts';
-import { ask, type Outcome } from './http-ask.ts';
-import { keptBody, streamBody } from './http-body.ts';
-import { requestFields, targetOf } from './http-fields.ts';
-import type { Route } from './route.ts';
+// One request and its response: relays both between a client and an instance, with backpressure.
+import type { Socket } from 'node:net';
+import { isUnavailable, NoInstanceError } from '../client/index.ts';
+import { type Session, sessionOf } from './affinity.ts';
+import { Attempts, type AttemptsParts } from './http-attempts.ts';
+import type { Message, MessageParser } from './http-parser.ts';
+import { parseRejection, type RequestHead } from './http-request.ts';
+import { errorResponse, responseHead } from './http-response.ts';
+import type { Upstream } from './http-upstream.ts';
+import { MessageWriter } from './http-writer.ts';
+import { afterWrites, splice } from './splice.ts';
 
-export interface ExchangeParts {
-  readonly route: Route;
-  readonly agent: Agent;
-  /** How long one instance may take to accept a connection. */
-  readonly connectMs: number;
-  /** Aborted once the proxy ends: callers are asked to let their connections go. */
-  readonly ending: AbortSignal;
+/** The client connection, as an exchange sees it. */
+export interface Downstream {
+  readonly socket: Socket;
+  readonly address: string;
+  readonly parser: MessageParser;
+  /** The proxy is shutting down, so the connection closes after this response. */
+  readonly isDraining: boolean;
+  /** Calls `Exchange.advance`, and acts on its result. */
+  readonly advance: () => void;
+  /** Stops reading HTTP from the socket. */
+  detach(): void;
 }
 
-export type Upgraded = Extract<Outcome, { kind: 'upgrade' }>;
+/** What the client connection does next. */
+export type Progress = 'pending' | 'keep-alive' | 'close' | 'reset' | 'tunnel';
 
-/** `upgrade`: the protocol that the caller asks for. Resolves with the connection to an instance that speaks it from now on; undefined where the
- * request has its answer. Never rejects. */
-export async function exchange(
-  request: IncomingMessage,
-  response: ServerResponse,
-  parts: ExchangeParts,
-  upgrade?: string,
-): Promise<Upgraded | undefined> {
-  const coding = request.headers['transfer-encoding'];
-  if (coding !== undefined && coding.toLowerCase() !== 'chunked') {
-    refuse(response, 501, `Transfer-Encoding: ${coding} is not supported`);
-    return undefined;
-  }
-  const { route, ending } = parts;
-  try {
-    const outcome = await find(request, response, parts, upgrade);
-    if (outcome === undefined) return undefined;
-    route.requests += 1;
-    route.served();
-    if (outcome.kind === 'upgrade') return outcome;
-    if (ending.aborted) response.shouldKeepAlive = false;
-    answerWith(outcome.answer, request, response);
-  } catch (error) {
-    if (isGone(response)) return undefined;
-    route.fail(error);
-    const reason = error instanceof Error ? error.message : String(error);
-    refuse(response, error instanceof NoInstanceError ? 503 : 502, reason);
-  }
-  return undefined;
-}
+type Phase = 'awaiting-response' | 'relaying' | 'responded' | 'switching' | 'broken';
 
-/** Undefined: the caller has gone. Throws what the last instance failed with. */
-async function find(
-  request: IncomingMessage,
-  response: ServerResponse,
-  { route, agent, connectMs }: ExchangeParts,
-  upgrade: string | undefined,
-): Promise<Exclude<Outcome, { kind: 'failure' }> | undefined> {
-  const { method = 'GET', headers } = request;
-  const { path, host } = targetOf(request);
-  const fields = requestFields(request, host, upgrade);
-  const kept = await keptBody(request);
-  const mayRepeat =
-    kept !== undefined && isRepeatable(method, headers['idempotency-key'] !== undefined);
-  const sendBody = (to: ClientRequest): void => {
-    if (kept === undefined) streamBody(request, response, to);
-    else to.end(kept.length === 0 ? undefined : kept);
-  };
-  let asked: ClientRequest | undefined;
-  const begun = (one: ClientRequest): void => {
-    asked = one;
-  };
-  response.once('close', () => {
-    // Whoever has gone needs no answer, and whoever has it sends no more.
-    if (asked?.writableFinished !== true || !response.writableFinished) asked?.destroy();
-  });
-  const what = { agent, method, path, fields, connectMs, sendBody, begun };
-  const tries = route.caller.tries(MOST_OTHERS);
-  let picked: Picked = tries.note(await route.caller.first());
-  while (!isGone(response)) {
-    const outcome = await ask(picked, what);
-    const next = isGone(response) ? undefined : another(outcome);
-    if (next === undefined) {
-      if (outcome.kind === 'failure') throw outcome.error;
-      return outcome;
+/** A request with a larger body is not kept for retries. */
+const MAX_RETAINED_BYTES = 65_536;
+/**
+ * A client's FIN is a half-close or a cancellation, and only the instance can decide which. It is
+ * forwarded this long after the request at the earliest, because many servers take it for the latter.
+ */
+const HALF_CLOSE_DELAY_MS = 1000;
+/** After a FIN was forwarded, this long without data from the instance ends the exchange. */
+const HALF_CLOSED_IDLE_MS = 60_000;
+
+export class Exchange {
+  readonly #client: Downstream;
+  readonly #request: Message;
+  readonly #head: RequestHead;
+  readonly #parts: AttemptsParts;
+  readonly #session: Session;
+  readonly #attempts: Attempts;
+  readonly #startedAtMs = performance.now();
+  #phase: Phase = 'awaiting-response';
+  /** The connection that `#requestWriter` writes to. */
+  #sentOn: Upstream | undefined;
+  #requestWriter: MessageWriter | undefined;
+  #responseWriter: MessageWriter | undefined;
+  #hasInterim = false;
+  #isContinued = false;
+  #keepAlive = false;
+  #allowsReuse = false;
+  /** The socket whose pending writes the exchange is waiting for. */
+  #flushing: Socket | undefined;
+  #halfCloseTimer: NodeJS.Timeout | undefined;
+
+  constructor(client: Downstream, request: Message, head: RequestHead, parts: AttemptsParts) {
+    this.#client = client;
+    this.#request = request;
+    this.#head = head;
+    this.#parts = parts;
+    this.#session = sessionOf(parts.affinity, parts.route.caller, client.address, head.fields);
+    const isRetryable = this.#isRetryable && (request.isComplete || !head.isChunked);
+    this.#attempts = new Attempts(parts, this.#session.key, isRetryable, client.advance);
+  }
+
+  /** True while the client must not send more of the body. */
+  get isBackpressured(): boolean {
+    const { upstream } = this.#attempts;
+    if (upstream !== undefined) return upstream.socket.writableNeedDrain;
+    return this.#phase === 'awaiting-response' && this.#request.bodyBytes > MAX_RETAINED_BYTES;
+  }
+
+  /** Does all that the state of both connections allows. Called after each event on either. */
+  advance(): Progress {
+    const attempts = this.#attempts;
+    const { parser } = this.#client;
+    if (!this.#request.isComplete && parser.error !== undefined) {
+      const { status, reason } = parseRejection(parser.error);
+      this.cancel();
+      if (this.#phase === 'awaiting-response') this.#respond(status, reason);
+      return this.#phase === 'responded' ? 'close' : 'reset';
     }
-    if (outcome.kind === 'answer') outcome.answer.resume();
-    route.repeated += 1;
-    picked = next;
+    if (attempts.upstream !== undefined && attempts.upstream === this.#sentOn) {
+      this.#receive(attempts.upstream);
+    }
+    if (attempts.upstream !== undefined) this.#send(attempts.upstream);
+    if (attempts.failure !== undefined && this.#phase === 'awaiting-response') {
+      this.#respondWithFailure(attempts.failure.error);
+    }
+    switch (this.#phase) {
+      case 'awaiting-response':
+      case 'relaying':
+        return 'pending';
+      case 'responded':
+        return this.#finish();
+      case 'switching':
+        return this.#switchProtocols();
+      case 'broken':
+        return 'reset';
+    }
   }
-  picked.cancel();
-  return undefined;
 
-  function another(outcome: Outcome): Picked | undefined {
-    if (outcome.kind === 'failure' && !outcome.wasSent) return tries.another(false);
-    const hasFailed =
-      outcome.kind === 'failure' ||
-      (outcome.kind === 'answer' && isUnavailable(outcome.answer.statusCode ?? 0));
-    return hasFailed && mayRepeat ? tries.another(true) : undefined;
+  /** Releases everything that the exchange still holds. */
+  cancel(): void {
+    clearTimeout(this.#halfCloseTimer);
+    this.#attempts.cancel();
+  }
+
+  get #isRetryable(): boolean {
+    const bytes = Math.max(this.#head.contentLength, this.#request.bodyBytes);
+    return this.#head.isIdempotent && !this.#hasInterim && bytes <= MAX_RETAINED_BYTES;
+  }
+
+  /** The client is still waiting for 100 (Continue), so it may never send the body. */
+  get #isBodyWithheld(): boolean {
+    const { isComplete, bodyBytes } = this.#request;
+    return this.#head.expectsContinue && !isComplete && !this.#isContinued && bodyBytes === 0;
+  }
+
+  get #mayKeepAlive(): boolean {
+    // After a declined upgrade, the bytes that follow may already belong to the other protocol.
+    const mustClose = this.#client.isDraining || this.#head.mayTunnel || this.#isBodyWithheld;
+    return this.#request.keepAlive && !mustClose;
+  }
+
+  #send(upstream: Upstream): void {
+    const request = this.#request;
+    if (upstream !== this.#sentOn) {
+      const { text, isChunked } = this.#head;
+      this.#sentOn = upstream;
+      this.#requestWriter = new MessageWriter(upstream.socket, request, text, isChunked);
+      upstream.parser.requestMethod = request.method;
+      clearTimeout(this.#halfCloseTimer);
+      this.#halfCloseTimer = undefined;
+    }
+    if (upstream.socket.writable) {
+      this.#requestWriter?.write(this.#phase === 'awaiting-response' && this.#isRetryable);
+    }
+    const { socket, parser } = this.#client;
+    if (socket.readableEnded && parser.messages.length === 1) this.#forwardHalfClose(upstream);
+  }
+
+  #forwardHalfClose({ socket }: Upstream): void {
+    const elapsedMs = performance.now() - this.#startedAtMs;
+    const delayMs = this.#request.isComplete ? Math.max(0, HALF_CLOSE_DELAY_MS - elapsedMs) : 0;
+    this.#halfCloseTimer ??= setTimeout(() => {
+      socket.end().on('timeout', () => {
+        // A paused socket is waiting for a slow client, not for the instance.
+        if (socket.isPaused()) socket.setTimeout(HALF_CLOSED_IDLE_MS);
+        else socket.destroy();
+      });
+      socket.setTimeout(HALF_CLOSED_IDLE_MS);
+    }, delayMs);
+  }
+
+  #receive(upstream: Upstream): void {
+    const { messages, error } = upstream.parser;
+    while (this.#phase === 'awaiting-response' && upstream === this.#attempts.upstream) {
+      const response = messages.shift();
+      if (response === undefined) break;
+      // Nothing has been sent to the client yet, so an error in the first read can still be a 502.
+      if (error !== undefined && !response.isComplete) break;
+      this.#receiveHead(upstream, response);
+    }
+    if (upstream !== this.#attempts.upstream) return;
+    if (this.#phase === 'relaying') {
+      this.#responseWriter?.write(false);
+      if (this.#responseWriter?.isComplete === true) this.#phase = 'responded';
+    }
+    if (this.#phase === 'awaiting-response' || this.#phase === 'relaying') {
+      if (error !== undefined) return this.#fail(upstream, invalidResponse(error.reason));
+      if (upstream.isClosed) return this.#fail(upstream, upstream.error ?? hangUp());
+    }
+    const isBlocked =
+      this.#phase === 'switching' ||
+      (this.#phase !== 'responded' && this.#client.socket.writableNeedDrain);
+    if (isBlocked) upstream.socket.pause();
+    else if (upstream.socket.isPaused()) upstream.socket.resume();
+  }
+
+  #receiveHead(upstream: Upstream, response: Message): void {
+    const { status, isUpgrade } = response;
+    const request = this.#request;
+    const attempts = this.#attempts;
+    if (isUpgrade && !this.#head.mayTunnel) {
+      return this.#fail(upstream, invalidResponse('101 without an upgrade request'));
+    }
+    // An instance that closes during an upload wants the client to stop sending.
+    const keepAlive = this.#mayKeepAlive && (request.isComplete || response.keepAlive);
+    const head = responseHead(response, request, keepAlive, this.#session.responseLines);
+    if (head.kind === 'invalid') return this.#fail(upstream, invalidResponse(head.reason));
+    const { socket } = this.#client;
+    if (status < 200 && !isUpgrade) {
+      this.#hasInterim = true;
+      this.#isContinued ||= status === 100;
+      if (request.version === '1.1') socket.write(head.text, 'latin1');
+      return;
+    }
+    // Some servers send 408 when they close an idle connection.
+    if (status === 408 && upstream.idleSinceMs !== undefined && this.#isRetryable) {
+      return attempts.reconnect();
+    }
+    if (status >= 500) attempts.picked?.fail();
+    else attempts.picked?.answered();
+    if (isUnavailable(status) && this.#isRetryable && attempts.retry()) return;
+    this.#parts.route.requests += 1;
+    this.#parts.route.served();
+    this.#keepAlive = head.keepAlive;
+    // After an early response, the instance may not have read the rest of the body.
+    const isSent = this.#requestWriter?.isComplete === true;
+    this.#allowsReuse = head.allowsReuse && this.#head.allowsReuse && isSent;
+    this.#responseWriter = new MessageWriter(socket, response, head.text, head.isChunked);
+    this.#phase = isUpgrade ? 'switching' : 'relaying';
+    if (isUpgrade) this.#responseWriter.write(false);
+  }
+
+  /** Handles a connection that failed before the response was complete. */
+  #fail(upstream: Upstream, error: Error): void {
+    const attempts = this.#attempts;
+    if (upstream.socket.writableEnded) {
+      // The instance took the client's FIN for a cancellation.
+      this.#phase = this.#phase === 'relaying' ? 'broken' : 'responded';
+      this.#keepAlive = false;
+      return this.cancel();
+    }
+    const mayRetry = this.#phase === 'awaiting-response' && this.#isRetryable;
+    const isStale = upstream.idleSinceMs !== undefined && upstream.isClosed;
+    if (mayRetry && isStale) return attempts.reconnect();
+    attempts.picked?.fail(error);
+    if (mayRetry && attempts.retry()) return;
+    attempts.release(false);
+    if (this.#phase === 'awaiting-response') this.#respondWithFailure(error);
+    else this.#phase = 'broken';
+  }
+
+  #respondWithFailure(error: unknown): void {
+    this.#parts.route.fail(error);
+    const reason = error instanceof Error ? error.message : String(error);
+    this.#keepAlive = this.#mayKeepAlive && this.#request.isComplete;
+    this.#respond(error instanceof NoInstanceError ? 503 : 502, reason);
+  }
+
+  #respond(status: number, reason: string): void {
+    const text = errorResponse(status, reason, this.#request, this.#keepAlive);
+    this.#client.socket.write(text, 'latin1');
+    this.#phase = 'responded';
+  }
+
+  /** After the response: waits for the rest of the request, and for the client's socket. */
+  #finish(): Progress {
+    const { socket } = this.#client;
+    const { upstream } = this.#attempts;
+    const request = this.#request;
+    if (upstream !== undefined) {
+      const isAbandoned = !request.isComplete && (socket.readableEnded || this.#isBodyWithheld);
+      const isUploading = !request.isComplete || upstream.socket.writableLength > 0;
+      const isIntact = !upstream.isClosed && upstream.parser.isIdle;
+      if (isUploading && !isAbandoned && isIntact) {
+        // The instance responded early and may still want the body.
+        if (!request.isComplete && !this.#keepAlive) socket.end();
+        if (request.isComplete) this.#awaitFlush(upstream.socket);
+        return 'pending';
+      }
+      clearTimeout(this.#halfCloseTimer);
+      this.#attempts.release(this.#allowsReuse && isIntact && upstream.socket.writable);
+    }
+    request.body.length = 0;
+    if (socket.writableLength > 0) {
+      this.#awaitFlush(socket);
+      return 'pending';
+    }
+    this.#attempts.finish();
+    if (!this.#keepAlive) return 'close';
+    if (request.isComplete) return 'keep-alive';
+    return socket.readableEnded || this.#client.isDraining ? 'close' : 'pending';
+  }
+
+  #awaitFlush(socket: Socket): void {
+    if (this.#flushing === socket) return;
+    this.#flushing = socket;
+    afterWrites(socket, this.#client.advance);
+  }
+
+  #switchProtocols(): Progress {
+    const { upstream, picked } = this.#attempts;
+    if (upstream === undefined || upstream.socket.destroyed) return 'reset';
+    const { socket, parser } = this.#client;
+    // The new protocol starts after the body of the request.
+    if (!this.#request.isComplete) return socket.readableEnded ? 'reset' : 'pending';
+    clearTimeout(this.#halfCloseTimer);
+    this.#client.detach();
+    const instance = upstream.detach().once('close', () => picked?.[Symbol.dispose]());
+    if (instance.writable) instance.write(parser.remainder ?? '');
+    socket.write(upstream.parser.remainder ?? '');
+    splice(socket, instance);
+    return 'tunnel';
   }
 }
 
-/** The caller, with its connection. An answer that waits for its turn has no socket of its own. */
-const isGone = ({ destroyed, req }: ServerResponse): boolean => destroyed || req.socket.destroyed;
+const hangUp = (): Error => new Error('socket hang up');
+
+const invalidResponse = (reason: string): Error =>
+  new Error(`invalid response from the instance: ${reason}`);

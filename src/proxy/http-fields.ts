@@ -1,102 +1,100 @@
-// Which header fields pass between a caller and an instance. Those that say how one connection carries a message end with it; how long a
-// body is, is said anew from what was parsed.
-import type { IncomingMessage } from 'node:http';
+// Header fields: lookup, and the removal of hop-by-hop fields (RFC 9110, section 7.6.1).
+// All other fields keep their bytes, their case and their order.
 
-const OF_ONE_CONNECTION = new Set([
+/** Transfer-Encoding is not listed: a body is forwarded in the coding in which it arrived. */
+const HOP_BY_HOP = new Set([
   'connection',
-  'keep-alive',
-  'proxy-authenticate',
-  'proxy-authorization',
-  'proxy-connection',
   'http2-settings',
+  'keep-alive',
+  'proxy-connection',
   'te',
-  'transfer-encoding',
   'upgrade',
 ]);
-/** What a caller may not take from the instance by naming it in Connection. */
-const ALWAYS_PASS = new Set(['content-length', 'cookie', 'host']);
-/** They would change what the message was taken for. */
-const NOT_IN_TRAILERS = new Set([
-  ...OF_ONE_CONNECTION,
+/** Fields that are forwarded even if Connection names them. */
+const END_TO_END = new Set(['content-length', 'cookie', 'host', 'transfer-encoding']);
+/** Fields that would change the framing or meaning of a message (RFC 9110, section 6.5.1). */
+const FORBIDDEN_TRAILERS = new Set([
   'authorization',
   'content-encoding',
   'content-length',
   'content-range',
   'content-type',
   'host',
+  'proxy-authenticate',
+  'proxy-authorization',
   'set-cookie',
   'trailer',
+  'transfer-encoding',
 ]);
 
-const NONE: ReadonlySet<string> = new Set();
+const TOKEN = /^[!#$%&'*+.^`|~\w-]+$/;
+const UNSAFE = /[\0\r\n]/;
+const NONE: readonly string[] = [];
 
-/** Names and values in turn, as they came. */
-export function fieldsOf(message: IncomingMessage, without: ReadonlySet<string> = NONE): string[] {
-  const { rawHeaders, headers } = message;
-  const named = new Set((headers.connection ?? '').toLowerCase().split(/[\s,]+/));
-  const fields: string[] = [];
-  for (let at = 0; at < rawHeaders.length; at += 2) {
-    const name = rawHeaders[at] ?? '';
-    const key = name.toLowerCase();
-    const isEnded = OF_ONE_CONNECTION.has(key) || (named.has(key) && !ALWAYS_PASS.has(key));
-    if (!isEnded && !without.has(key)) fields.push(name, rawHeaders[at + 1] ?? '');
+export const isToken = (text: string): boolean => TOKEN.test(text);
+
+/** Replaces CR, LF and NUL with spaces (RFC 9110, section 5.5). */
+export const safeText = (text: string): string =>
+  UNSAFE.test(text) ? text.replaceAll(/[\0\r\n]/g, ' ') : text;
+
+/** The lower-case members of a comma-separated list. */
+export const listMembers = (value: string): readonly string[] =>
+  value
+    .toLowerCase()
+    .split(/[ \t,]+/)
+    .filter((member) => member !== '');
+
+export class Fields {
+  readonly #raw: readonly string[];
+  /** The lower-case name of each field. */
+  readonly #names: string[] = [];
+
+  /** `raw` has alternating names and values. */
+  constructor(raw: readonly string[]) {
+    this.#raw = raw;
+    for (let at = 0; at < raw.length; at += 2) this.#names.push((raw[at] ?? '').toLowerCase());
   }
-  return fields;
-}
 
-const FORWARDED = new Set(['x-forwarded-for', 'x-forwarded-proto', 'x-forwarded-host', 'host']);
-
-interface Target {
-  readonly path: string;
-  readonly host: string;
-}
-
-/** Fields of the request for the instance. */
-export function requestFields(
-  request: IncomingMessage,
-  host: string,
-  upgrade: string | undefined,
-): string[] {
-  const { headers, socket } = request;
-  const fields = fieldsOf(request, FORWARDED);
-  const from = (socket.remoteAddress ?? '').replace(/^::ffff:/, '');
-  const before = headers['x-forwarded-for'];
-  fields.push(
-    'Host',
-    host,
-    'X-Forwarded-For',
-    before === undefined ? from : `${String(before)}, ${from}`,
-    'X-Forwarded-Proto',
-    String(headers['x-forwarded-proto'] ?? 'http'),
-    'X-Forwarded-Host',
-    String(headers['x-forwarded-host'] ?? host),
-  );
-  // Whoever began this list gets it whole.
-  if (headers.forwarded !== undefined) {
-    const address = from.includes(':') ? `"[${from}]"` : from;
-    fields.push('Forwarded', `for=${address}`);
+  get hasValidNames(): boolean {
+    return this.#names.every(isToken);
   }
-  if (/\btrailers\b/i.test(String(headers['te']))) fields.push('TE', 'trailers');
-  if (headers['transfer-encoding'] !== undefined) fields.push('Transfer-Encoding', 'chunked');
-  if (upgrade !== undefined) fields.push('Connection', 'Upgrade', 'Upgrade', upgrade);
-  return fields;
-}
 
-/** `http://payment/path`, as callers write that take this for a web proxy, means its host. */
-export function targetOf({ url = '/', headers }: IncomingMessage): Target {
-  const host = headers.host ?? '';
-  const [, named, path = ''] = /^https?:\/\/([^/?#@]+)([/?].*)?$/i.exec(url) ?? [];
-  // Anything else is for the instance to judge.
-  if (named === undefined) return { path: url, host };
-  return { path: path.startsWith('/') ? path : `/${path}`, host: named };
-}
-
-/** Pairs, for `addTrailers`. */
-export function trailersOf({ rawTrailers }: IncomingMessage): [string, string][] {
-  const fields: [string, string][] = [];
-  for (let at = 0; at < rawTrailers.length; at += 2) {
-    const name = rawTrailers[at] ?? '';
-    if (!NOT_IN_TRAILERS.has(name.toLowerCase())) fields.push([name, rawTrailers[at + 1] ?? '']);
+  has(name: string): boolean {
+    return this.#names.includes(name);
   }
-  return fields;
+
+  isRepeated(name: string): boolean {
+    return this.#names.includes(name, this.#names.indexOf(name) + 1);
+  }
+
+  /** The values of all fields with this lower-case name, joined. */
+  get(name: string, separator = ', '): string | undefined {
+    let joined: string | undefined;
+    for (let at = this.#names.indexOf(name); at >= 0; at = this.#names.indexOf(name, at + 1)) {
+      const value = safeText(this.#raw[2 * at + 1] ?? '');
+      joined = joined === undefined ? value : joined + separator + value;
+    }
+    return joined;
+  }
+
+  /** The header lines to forward: all but hop-by-hop fields and those that `omit` selects. */
+  lines(omit: (name: string) => boolean): string {
+    const connection = this.get('connection');
+    const named =
+      connection === undefined || connection === 'keep-alive' ? NONE : listMembers(connection);
+    let text = '';
+    for (let at = 0; at < this.#names.length; at += 1) {
+      const name = this.#names[at] ?? '';
+      if (HOP_BY_HOP.has(name) || omit(name)) continue;
+      if (named.includes(name) && !END_TO_END.has(name)) continue;
+      text += `${this.#raw[2 * at]}: ${safeText(this.#raw[2 * at + 1] ?? '')}\r\n`;
+    }
+    return text;
+  }
 }
+
+const isForbiddenTrailer = (name: string): boolean =>
+  FORBIDDEN_TRAILERS.has(name) || !isToken(name);
+
+export const trailerLines = (trailers: readonly string[]): string =>
+  trailers.length === 0 ? '' : new Fields(trailers).lines(isForbiddenTrailer);

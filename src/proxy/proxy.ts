@@ -2,13 +2,13 @@
 import type { Server } from 'node:net';
 import type { ClientRuntime, PolicyName, Rollcall } from '../client/index.ts';
 import { deferred } from '../lib/deferred.ts';
+import { type Affinity, callerAffinity } from './affinity.ts';
 import { Connections } from './connections.ts';
 import type { Place, RouteName, Tell } from './events.ts';
-import { waitingConnections } from './http-ask.ts';
-import { httpDoor } from './http-door.ts';
+import { HttpServer } from './http-server.ts';
 import { Listener } from './listener.ts';
 import { Route } from './route.ts';
-import { tcpDoor } from './tcp-door.ts';
+import { tcpServer } from './tcp-server.ts';
 
 export interface ProxyOptions {
   /** Its connection to the registry. Closed by whoever made it. */
@@ -22,6 +22,8 @@ export interface ProxyOptions {
   readonly maxConnections: number;
   /** Reads HTTP, and chooses an instance for each request. False: for each connection. */
   readonly http: boolean;
+  /** Session affinity. Without `http`, only `source` applies. */
+  readonly affinity?: Affinity | undefined;
   readonly tell: Tell;
 }
 
@@ -32,8 +34,6 @@ export class Proxy {
   readonly #options: ProxyOptions;
   readonly #connections: Connections;
   readonly #listeners = new Set<Listener>();
-  readonly #agent = waitingConnections();
-  readonly #ending = new AbortController();
   /** Callers can connect somewhere. */
   readonly #opened = deferred<void>();
 
@@ -52,13 +52,19 @@ export class Proxy {
 
   /** Serves this service there until the result is closed. */
   open(name: RouteName, at: Place): Listener {
-    const { client, runtime, policy, zone, tell } = this.#options;
+    const { client, runtime, policy, zone, affinity, tell } = this.#options;
     const { namespace, service, port } = name;
-    const wanted = { namespace, policy, ...(zone && { zone }), ...(port && { port }) };
+    const wanted = {
+      namespace,
+      policy,
+      ...(zone && { zone }),
+      ...(port && { port }),
+      ...callerAffinity(affinity),
+    };
     const route = new Route(name, () => client.caller(service, wanted), tell);
     // Whom somebody may call while the registry is away has to be known before.
     if (this.#listeners.size < MOST_FOLLOWED) route.caller.explain();
-    const create = (): Server => this.#doorTo(route);
+    const create = (): Server => this.#serverFor(route);
     const closed = (): void => void this.#listeners.delete(listener);
     const opened = (): void => this.#opened.resolve();
     const listener = new Listener({ route, at, create, runtime, tell, opened, closed });
@@ -83,21 +89,17 @@ export class Proxy {
 
   /** Takes no further connections, and lets those that are open end until `withinMs` has passed. Resolves with how many were cut off. */
   async end(withinMs: number): Promise<number> {
-    this.#ending.abort();
     for (const listener of this.#listeners) listener.close();
     const over = new AbortController();
     const late = this.#options.runtime.sleep(withinMs, over.signal);
     const left = await this.#connections.end(late);
     over.abort();
-    this.#agent.destroy();
     return left;
   }
 
-  #doorTo(route: Route): Server {
-    const { http, connectMs } = this.#options;
-    const connections = this.#connections;
-    if (!http) return tcpDoor(route, { connections, connectMs });
-    const agent = this.#agent;
-    return httpDoor(connections, { route, agent, connectMs, ending: this.#ending.signal });
+  #serverFor(route: Route): Server {
+    const { http, connectMs, affinity, runtime } = this.#options;
+    const parts = { connections: this.#connections, connectMs, affinity };
+    return http ? new HttpServer(route, parts, () => runtime.now()) : tcpServer(route, parts);
   }
 }

@@ -1,26 +1,43 @@
-// Joins two connections: bytes, ends and resets of each go on to the other, at the pace of whoever reads.
+// Joins two connections: forwards data, half-closes and resets both ways, with backpressure.
 import type { Socket } from 'node:net';
 
+/** How long a reset waits for a peer to read the data that precedes it. */
+const FLUSH_MS = 30_000;
+
 export function splice(one: Socket, other: Socket): void {
-  passOn(one, other);
-  passOn(other, one);
+  one.pipe(other).pipe(one);
+  forwardReset(one, other);
+  forwardReset(other, one);
 }
 
-function passOn(from: Socket, to: Socket): void {
-  from.pipe(to);
-  // Told by `close`, which follows.
+function forwardReset(from: Socket, to: Socket): void {
+  // Handled by `close`, which follows.
   from.on('error', () => undefined);
   from.once('close', () => {
-    // One that ended has handed its end on; every other close is a reset, and looks like one to whoever is left.
+    // `pipe` has forwarded an orderly end. Any other close is forwarded as a reset.
     if (!from.readableEnded || from.errored !== null) resetAfterWrites(to);
   });
 }
 
-/** What has been received still arrives, as it would without us. */
-function resetAfterWrites(socket: Socket): void {
+/** Calls back once pending writes have reached the kernel. It may not if the socket fails. */
+export function afterWrites(socket: Socket, callback: () => void): void {
+  if (socket.writableEnded) socket.once('finish', callback);
+  else socket.write('', callback);
+}
+
+export function resetAfterWrites(socket: Socket): void {
+  if (socket.destroyed || socket.writableLength === 0) return reset(socket);
+  const timer = setTimeout(() => reset(socket), FLUSH_MS);
+  // Input is discarded: an UpstreamSocket reports a failed write only at the end of its input.
+  socket.once('close', () => clearTimeout(timer)).resume();
+  afterWrites(socket, () => reset(socket));
+}
+
+export function reset(socket: Socket): void {
   if (socket.destroyed) return;
-  const reset = (): void => void socket.resetAndDestroy();
-  if (socket.writableLength === 0) reset();
-  else if (socket.writableEnded) socket.once('finish', reset);
-  else socket.write('', reset);
+  // libuv rejects a reset while a shutdown is pending, and Node then never closes the socket.
+  const isShuttingDown =
+    socket.writableEnded && !socket.writableFinished && socket.writableLength === 0;
+  if (isShuttingDown) socket.destroy();
+  else socket.resetAndDestroy();
 }

@@ -2,7 +2,7 @@
 import { type AddressInfo, connect, createServer, type Server, type Socket } from 'node:net';
 import { processRuntime } from '../../src/client/process.ts';
 import { type TestRegistry, testRegistry } from '../../src/client/testing/test-registry.ts';
-import type { ProxyEvent } from '../../src/proxy/events.ts';
+import type { Place, ProxyEvent } from '../../src/proxy/events.ts';
 import { Proxy, type ProxyOptions } from '../../src/proxy/proxy.ts';
 
 export interface ProxyWorld extends AsyncDisposable {
@@ -90,5 +90,44 @@ export function bytesOf(socket: Socket): Promise<readonly Buffer[]> {
   return new Promise((resolve, reject) => {
     socket.once('error', reject).once('end', () => resolve(parts));
     socket.on('data', (bytes) => parts.push(bytes));
+  });
+}
+
+/** A proxy in HTTP mode in front of these instances. */
+export const httpProxy = (
+  instances: readonly Place[],
+  options: Partial<ProxyOptions> = {},
+): Promise<ProxyWorld> =>
+  proxyWorld(
+    (registry) => {
+      for (const { host, port } of instances) registry.put('payment', { host, port });
+    },
+    { http: true, ...options },
+  );
+
+/** An instance that calls `respond` for each request head. It takes a body for part of the next. */
+export const rawInstance = (
+  respond: (socket: Socket, head: string) => void,
+): Promise<TcpInstance> =>
+  tcpInstance((socket) => {
+    let text = '';
+    socket.on('end', () => socket.end());
+    socket.on('data', (bytes: Buffer) => {
+      const heads = (text + bytes.toString('latin1')).split('\r\n\r\n');
+      text = heads.pop() ?? '';
+      for (const head of heads) respond(socket, head);
+    });
+  });
+
+/** Reads Latin-1 text until it has `length` characters, or until the peer ends or resets. */
+export function readUntil(socket: Socket, length = Number.POSITIVE_INFINITY): Promise<string> {
+  let text = '';
+  return new Promise((resolve) => {
+    const done = (): void => resolve(text);
+    socket.on('end', done).on('error', done);
+    socket.resume().on('data', (bytes: Buffer) => {
+      text += bytes.toString('latin1');
+      if (text.length >= length) done();
+    });
   });
 }

@@ -1,6 +1,6 @@
 // `rollcall proxy`: an address that stays, for callers that know nothing of the registry.
 import { isIP } from 'node:net';
-import { type Command, Option } from 'commander';
+import { type Command, InvalidArgumentError, Option } from 'commander';
 import {
   linkOf,
   namespaceName,
@@ -13,6 +13,7 @@ import {
 import { addressFlaw, parseAddress } from '../../config/address.ts';
 import { ConfigError } from '../../config/config-error.ts';
 import type { Address } from '../../lib/address.ts';
+import { type Affinity, parseAffinity } from '../../proxy/affinity.ts';
 import { metricsDoor } from '../../proxy/metrics.ts';
 import { Proxy } from '../../proxy/proxy.ts';
 import type { RouteName } from '../../proxy/events.ts';
@@ -29,17 +30,19 @@ import {
 import type { CliContext } from '../context.ts';
 import { explainNoPort, explainNothing } from '../explain-nothing.ts';
 import { checkDoors } from '../listen-check.ts';
-import { proxyLog } from '../proxy/proxy-log.ts';
+import { handleHangup } from '../proxy/hangup.ts';
+import { type Level, type ProxyLog, proxyLog } from '../proxy/proxy-log.ts';
 
 interface ProxyFlags extends ClientFlags {
   readonly service?: readonly string[];
   readonly listen?: readonly string[];
   readonly http?: true;
   readonly policy: PolicyName;
+  readonly affinity?: Affinity;
   readonly zone?: string;
   readonly connectMs: number;
   readonly maxConnections: number;
-  readonly drainMs: number;
+  readonly drainMs?: number;
   readonly metrics?: string;
 }
 
@@ -47,8 +50,10 @@ const CONNECT_MS = 2000;
 const MAX_CONNECT_MS = 60_000;
 const MAX_CONNECTIONS = 10_000;
 const MOST_MAX_CONNECTIONS = 1_000_000;
-/** Container engines kill after 10 s. */
+/** In TCP mode an idle connection looks like a busy one, and container engines kill after 10 s. */
 const DRAIN_MS = 7000;
+/** In HTTP mode idle connections are closed, so only requests and tunnels are waited for. */
+const HTTP_DRAIN_MS = 30_000;
 const MAX_DRAIN_MS = 3_600_000;
 
 export function addProxy(program: Command, context: CliContext): void {
@@ -78,6 +83,11 @@ export function addProxy(program: Command, context: CliContext): void {
         .argParser(anyCase(policyNames))
         .default('balanced'),
     )
+    .option(
+      '--affinity <key>',
+      'session affinity: source, or with --http cookie, cookie:NAME or header:NAME',
+      affinityFrom,
+    )
     .option('--zone <name>', 'zone of the callers: instances there are preferred')
     .addOption(
       new Option('--connect-ms <n>', 'for each instance to accept a connection')
@@ -90,9 +100,10 @@ export function addProxy(program: Command, context: CliContext): void {
         .default(MAX_CONNECTIONS),
     )
     .addOption(
-      new Option('--drain-ms <n>', 'for connections to end after SIGTERM')
-        .argParser(timeIn('milliseconds', 1, MAX_DRAIN_MS))
-        .default(DRAIN_MS),
+      new Option(
+        '--drain-ms <n>',
+        `for connections to end after SIGTERM (default: ${DRAIN_MS}, with --http ${HTTP_DRAIN_MS})`,
+      ).argParser(timeIn('milliseconds', 1, MAX_DRAIN_MS)),
     );
   command.option('--metrics <address>', 'host:port for /metrics of Prometheus');
   addClientOptions(command, { namespace: true }).action((flags: ProxyFlags) => run(flags, context));
@@ -105,18 +116,14 @@ async function run(flags: ProxyFlags, context: CliContext): Promise<void> {
   if (namespace === '*' && flags.listen !== undefined) {
     throw new ConfigError('--namespace: "*" may be several services: name the one for --listen');
   }
+  const affinity = affinityOf(flags);
   const places = await placesOf(flags);
   const [told] = await listenable(flags.metrics === undefined ? [] : [flags.metrics], '--metrics');
   context.outliveReader();
   const stop = context.interruption();
   const log = proxyLog(context, json);
-  const from =
-    (level: 'info' | 'warn') =>
-    (line: string): void => {
-      // At the end the client lets go of the registry, which is no news of it.
-      if (!stop.aborted) log.say(level, 'registry', line.replace(/^rollcall: /, ''));
-    };
-  const logger = { info: from('info'), warn: from('warn') };
+  const logger = clientLogger(log, stop);
+  const stopHandlingHangup = handleHangup(log);
   await withClient(
     flags,
     context,
@@ -127,7 +134,7 @@ async function run(flags: ProxyFlags, context: CliContext): Promise<void> {
         const { runtime } = context;
         const http = flags.http === true;
         const limits = { connectMs, maxConnections };
-        const parts = { client, runtime, http, policy, zone, ...limits, tell: log.tell };
+        const parts = { client, runtime, http, policy, affinity, zone, ...limits, tell: log.tell };
         const proxy = new Proxy(parts);
         const metrics = told && metricsDoor(proxy).listen(told).unref();
         const ready = async (): Promise<void> => {
@@ -155,7 +162,7 @@ async function run(flags: ProxyFlags, context: CliContext): Promise<void> {
           await proxy.end(0);
           throw error;
         }
-        const cut = await proxy.end(flags.drainMs);
+        const cut = await proxy.end(flags.drainMs ?? (http ? HTTP_DRAIN_MS : DRAIN_MS));
         metrics?.close();
         const many = cut === 1 ? '1 connection was' : `${cut} connections were`;
         const end = cut === 0 ? 'ended' : `ended, ${many} cut off`;
@@ -165,7 +172,17 @@ async function run(flags: ProxyFlags, context: CliContext): Promise<void> {
       }
     },
     (line, about) => log.say('warn', about, line),
-  );
+  ).finally(stopHandlingHangup);
+}
+
+function clientLogger(log: ProxyLog, stop: AbortSignal): Record<Level, (line: string) => void> {
+  const from =
+    (level: Level) =>
+    (line: string): void => {
+      // At shutdown the client disconnects from the registry, which is not worth a line.
+      if (!stop.aborted) log.say(level, 'registry', line.replace(/^rollcall: /, ''));
+    };
+  return { info: from('info'), warn: from('warn') };
 }
 
 /** What of these names the registry does not have yet. */
@@ -203,6 +220,17 @@ async function placesOf({
 async function listenable(texts: readonly string[], name: string): Promise<readonly Address[]> {
   const wanted = texts.map((text) => ({ address: addressFrom(text, name), name }));
   return (await checkDoors(wanted)).flatMap((address) => address ?? []);
+}
+
+function affinityFrom(text: string): Affinity {
+  const affinity = parseAffinity(text);
+  if (affinity !== undefined) return affinity;
+  throw new InvalidArgumentError('Use source, cookie, cookie:NAME or header:NAME.');
+}
+
+function affinityOf({ affinity, http }: ProxyFlags): Affinity | undefined {
+  if (affinity === undefined || affinity.kind === 'source' || http === true) return affinity;
+  throw new ConfigError(`--affinity: ${affinity.kind} requires --http: add it, or use source`);
 }
 
 function nameFrom(text: string, namespace: string): RouteName {

@@ -12,7 +12,7 @@ export interface ProxyLog {
   say(level: Level, event: string, text: string, fields?: object): void;
 }
 
-type Level = 'info' | 'warn';
+export type Level = 'info' | 'warn';
 
 export function proxyLog(context: CliContext, json: boolean): ProxyLog {
   const say = (level: Level, event: string, text: string, fields: object = {}): void => {

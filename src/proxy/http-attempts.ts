@@ -1,0 +1,131 @@
+// The attempts of one request: picks an instance, obtains a connection, and retries where allowed.
+import type { Caller, Picked } from '../client/index.ts';
+import type { Affinity } from './affinity.ts';
+import { connectTo, MAX_OTHER_INSTANCES, reportConnectError } from './dial.ts';
+import type { Pool } from './http-pool.ts';
+import { Upstream } from './http-upstream.ts';
+import type { Route } from './route.ts';
+
+export interface AttemptsParts {
+  readonly route: Route;
+  readonly pool: Pool;
+  /** How long one instance may take to accept a connection. */
+  readonly connectMs: number;
+  readonly affinity: Affinity | undefined;
+}
+
+export class Attempts {
+  /** The connection of the current attempt. Undefined while connecting and after `release`. */
+  upstream: Upstream | undefined;
+  /** The instance of the current attempt. Its drain stays pending until `finish` or `cancel`. */
+  picked: Picked | undefined;
+  /** Set when no instance accepted a connection. */
+  failure: { readonly error: unknown } | undefined;
+  readonly #parts: AttemptsParts;
+  readonly #isRetryable: boolean;
+  readonly #notify: () => void;
+  readonly #tries: ReturnType<Caller['tries']>;
+  #connecting: Upstream | undefined;
+  #isCancelled = false;
+
+  /** Starts the first attempt. `notify` is called after each later event, never synchronously. */
+  constructor(
+    parts: AttemptsParts,
+    key: string | undefined,
+    isRetryable: boolean,
+    notify: () => void,
+  ) {
+    this.#parts = parts;
+    this.#isRetryable = isRetryable;
+    this.#notify = notify;
+    const { caller } = parts.route;
+    this.#tries = caller.tries(MAX_OTHER_INSTANCES, key);
+    const picked = caller.picker.pick(undefined, key);
+    if (picked === undefined) this.#await(this.#waitForInstance(caller, key));
+    else this.#begin(this.#tries.note(picked));
+  }
+
+  /** Retries on a new connection to the same instance, which is not counted as having failed. */
+  reconnect(): void {
+    this.release(false);
+    this.#parts.route.repeated += 1;
+    if (this.picked !== undefined) this.#await(this.#connect(this.picked));
+  }
+
+  /** Retries on another instance. Returns false if there is none or the retry budget is spent. */
+  retry(): boolean {
+    const next = this.#tries.another(true);
+    if (next === undefined) return false;
+    this.release(false);
+    this.#moveTo(next);
+    return true;
+  }
+
+  /** Gives up the connection: returns it to the pool, or closes it. */
+  release(isReusable: boolean): void {
+    const { upstream, picked } = this;
+    this.upstream = undefined;
+    if (upstream === undefined) return;
+    if (isReusable && picked !== undefined) this.#parts.pool.release(picked, upstream);
+    else upstream.destroy();
+  }
+
+  /** Ends the attempt with the outcome that was reported to `picked`. */
+  finish(): void {
+    this.picked?.[Symbol.dispose]();
+    this.picked = undefined;
+  }
+
+  /** Ends the attempt because of the client, without blaming the instance. */
+  cancel(): void {
+    this.#isCancelled = true;
+    this.#connecting?.socket.destroy(new Error('the request was cancelled'));
+    this.release(false);
+    this.picked?.cancel();
+    this.picked = undefined;
+  }
+
+  async #waitForInstance(caller: Caller, key: string | undefined): Promise<void> {
+    const picked = await caller.first(undefined, key);
+    if (this.#isCancelled) picked.cancel();
+    else this.#begin(this.#tries.note(picked));
+  }
+
+  #moveTo(next: Picked): void {
+    this.finish();
+    this.#parts.route.repeated += 1;
+    this.#begin(next);
+  }
+
+  #begin(picked: Picked): void {
+    this.picked = picked;
+    const pooled = this.#parts.pool.take(picked, this.#isRetryable);
+    if (pooled === undefined) this.#await(this.#connect(picked));
+    else this.#use(pooled);
+  }
+
+  async #connect(picked: Picked): Promise<void> {
+    const upstream = new Upstream();
+    this.#connecting = upstream;
+    const failure = await connectTo(upstream.socket, picked, this.#parts.connectMs);
+    this.#connecting = undefined;
+    if (this.#isCancelled) return upstream.destroy();
+    if (failure === undefined) return this.#use(upstream);
+    reportConnectError(picked, failure);
+    const next = this.#tries.another(false);
+    if (next === undefined) throw failure;
+    this.#moveTo(next);
+  }
+
+  #use(upstream: Upstream): void {
+    this.upstream = upstream;
+    upstream.onActivity = this.#notify;
+  }
+
+  #await(step: Promise<void>): void {
+    step.then(this.#notify, (error: unknown) => {
+      this.failure = { error };
+      this.#notify();
+    });
+  }
+}

@@ -1,0 +1,120 @@
+// Idle keep-alive connections to the instances of one service.
+import type { Place } from './events.ts';
+import type { Upstream } from './http-upstream.ts';
+
+/** Below the 5 s after which Node and Apache close an idle connection. */
+const MAX_IDLE_MS = 4000;
+/**
+ * A request that cannot be retried fails if the instance closes the connection at that moment, and
+ * most servers do not announce their timeout. Such a request only uses a recently used connection.
+ */
+const SAFE_IDLE_MS = 500;
+/** How long a shorter timeout that an instance has shown is remembered. */
+const REMEMBER_MS = 60_000;
+const MAX_IDLE_PER_INSTANCE = 256;
+const SWEEP_MS = 100;
+
+interface Entry {
+  /** Most recently used last. */
+  readonly idle: Upstream[];
+  safeIdleMs: number;
+  learnedAtMs: number;
+}
+
+const addressOf = ({ host, port }: Place): string => `${host}:${port}`;
+
+export class Pool {
+  readonly #instances: () => readonly Place[];
+  readonly #now: () => number;
+  /** One entry for each current instance that has been used. */
+  readonly #entries = new Map<string, Entry>();
+  #known: readonly Place[] = [];
+  #addresses: ReadonlySet<string> = new Set();
+  #timer: NodeJS.Timeout | undefined;
+  #isClosed = false;
+
+  /** `instances` returns the instances that get traffic: the same array until they change. */
+  constructor(instances: () => readonly Place[], now: () => number) {
+    this.#instances = instances;
+    this.#now = now;
+  }
+
+  take(instance: Place, isRetryable: boolean): Upstream | undefined {
+    const entry = this.#entries.get(addressOf(instance));
+    const upstream = entry?.idle.at(-1);
+    if (entry === undefined || upstream === undefined) return undefined;
+    if (!isRetryable) {
+      const nowMs = this.#now();
+      const limitMs = nowMs - entry.learnedAtMs < REMEMBER_MS ? entry.safeIdleMs : SAFE_IDLE_MS;
+      if (nowMs - (upstream.idleSinceMs ?? 0) >= limitMs) return undefined;
+    }
+    return entry.idle.pop();
+  }
+
+  /** Keeps the connection for another request, or closes it. */
+  release(instance: Place, upstream: Upstream): void {
+    const entry = this.#entryOf(addressOf(instance));
+    if (entry === undefined) return upstream.destroy();
+    if (entry.idle.length >= MAX_IDLE_PER_INSTANCE) entry.idle.shift()?.destroy();
+    const sinceMs = this.#now();
+    upstream.idleSinceMs = sinceMs;
+    upstream.onActivity = () => {
+      if (!upstream.isClosed && upstream.parser.isIdle) return;
+      // The instance closed the connection, or sent data that no request asked for.
+      entry.idle.splice(entry.idle.indexOf(upstream), 1);
+      upstream.destroy();
+      const nowMs = this.#now();
+      const halfMs = (nowMs - sinceMs) / 2;
+      if (halfMs >= SAFE_IDLE_MS) return;
+      entry.safeIdleMs = halfMs;
+      entry.learnedAtMs = nowMs;
+    };
+    entry.idle.push(upstream);
+    this.#timer ??= setInterval(() => this.#sweep(), SWEEP_MS).unref();
+  }
+
+  /** Closes all idle connections, and those that are released later. */
+  close(): void {
+    this.#isClosed = true;
+    for (const address of this.#entries.keys()) this.#remove(address);
+  }
+
+  #entryOf(address: string): Entry | undefined {
+    if (this.#isClosed) return undefined;
+    this.#removeDeparted();
+    let entry = this.#entries.get(address);
+    if (entry === undefined && this.#addresses.has(address)) {
+      entry = { idle: [], safeIdleMs: SAFE_IDLE_MS, learnedAtMs: 0 };
+      this.#entries.set(address, entry);
+    }
+    return entry;
+  }
+
+  #removeDeparted(): void {
+    const instances = this.#instances();
+    if (instances === this.#known) return;
+    this.#known = instances;
+    this.#addresses = new Set(instances.map(addressOf));
+    for (const address of this.#entries.keys()) {
+      if (!this.#addresses.has(address)) this.#remove(address);
+    }
+  }
+
+  #remove(address: string): void {
+    for (const upstream of this.#entries.get(address)?.idle ?? []) upstream.destroy();
+    this.#entries.delete(address);
+  }
+
+  #sweep(): void {
+    if (!this.#isClosed) this.#removeDeparted();
+    const oldestMs = this.#now() - MAX_IDLE_MS;
+    let remaining = 0;
+    for (const { idle } of this.#entries.values()) {
+      while (idle.length > 0 && (idle[0]?.idleSinceMs ?? 0) <= oldestMs) idle.shift()?.destroy();
+      remaining += idle.length;
+    }
+    if (remaining > 0) return;
+    clearInterval(this.#timer);
+    this.#timer = undefined;
+  }
+}

@@ -1,0 +1,65 @@
+// One HTTP connection to an instance: its socket, its response parser and its state.
+import type { Socket } from 'node:net';
+import { KEEP_ALIVE } from './dial.ts';
+import { MessageParser } from './http-parser.ts';
+import { UpstreamSocket } from './upstream-socket.ts';
+
+/** Shared by all connections: the parser copies what it keeps. */
+const READ_BUFFER = Buffer.allocUnsafeSlow(65_536);
+
+const ignore = (): void => undefined;
+
+export class Upstream {
+  readonly socket: Socket;
+  readonly parser = new MessageParser('response');
+  /** Called after each event. Set by the current owner: an exchange or the pool. */
+  onActivity: () => void = ignore;
+  /** No more input will arrive. */
+  isClosed = false;
+  error: Error | undefined;
+  /** When it last entered the pool. Undefined for a new connection. */
+  idleSinceMs: number | undefined;
+  #isTunnel = false;
+
+  constructor() {
+    const onread = { buffer: READ_BUFFER, callback: (size: number) => this.#read(size) };
+    const options = { allowHalfOpen: true, noDelay: true, ...KEEP_ALIVE, onread };
+    this.socket = new UpstreamSocket(options);
+    this.socket.on('drain', () => this.onActivity());
+    this.socket.on('error', (error) => {
+      this.error = error;
+    });
+    this.socket.on('end', () => {
+      this.parser.finish();
+      this.isClosed = true;
+      this.onActivity();
+    });
+    this.socket.on('close', () => {
+      this.parser.close();
+      this.isClosed = true;
+      this.onActivity();
+    });
+  }
+
+  /** Stops parsing and returns the socket as an ordinary stream. */
+  detach(): Socket {
+    this.#isTunnel = true;
+    this.onActivity = ignore;
+    this.parser.close();
+    return this.socket;
+  }
+
+  destroy(): void {
+    this.onActivity = ignore;
+    this.socket.destroy();
+  }
+
+  /** Returns false to stop reading. */
+  #read(size: number): boolean {
+    const bytes = READ_BUFFER.subarray(0, size);
+    if (this.#isTunnel) return this.socket.push(Buffer.from(bytes));
+    this.parser.feed(bytes);
+    this.onActivity();
+    return true;
+  }
+}

@@ -1,0 +1,39 @@
+// The listener of one service in TCP mode: joins each connection with one to an instance.
+import { createServer, type Server, type Socket } from 'node:net';
+import { type Affinity, clientAddress, sourceKey } from './affinity.ts';
+import type { Connections } from './connections.ts';
+import { dial, KEEP_ALIVE } from './dial.ts';
+import type { Route } from './route.ts';
+import { reset, splice } from './splice.ts';
+
+export interface ServerParts {
+  readonly connections: Connections;
+  /** How long one instance may take to accept a connection. */
+  readonly connectMs: number;
+  readonly affinity: Affinity | undefined;
+}
+
+export function tcpServer(route: Route, parts: ServerParts): Server {
+  // The client's data waits in the kernel until an instance is connected.
+  const options = { allowHalfOpen: true, pauseOnConnect: true, noDelay: true, ...KEEP_ALIVE };
+  return createServer(options, (socket) => {
+    if (parts.connections.admit(socket)) void forward(socket, route, parts);
+  });
+}
+
+async function forward(socket: Socket, route: Route, parts: ServerParts): Promise<void> {
+  route.connections += 1;
+  // An error while connecting shows as `destroyed` below.
+  socket.on('error', () => undefined);
+  try {
+    const key = parts.affinity === undefined ? undefined : sourceKey(clientAddress(socket));
+    const { socket: instance, picked } = await dial(route.caller, parts.connectMs, key);
+    instance.once('close', () => picked[Symbol.dispose]());
+    route.served();
+    if (socket.destroyed) reset(instance);
+    else splice(socket, instance);
+  } catch (error) {
+    route.fail(error);
+    reset(socket);
+  }
+}
