@@ -2,6 +2,7 @@
 import { pino } from 'pino';
 import { describe, expect, test } from 'vitest';
 import { openNodeTls, warnOfOpenDoors } from '../../src/cli/server/node-tls.ts';
+import { reload } from '../../src/cli/server/reload.ts';
 import { findPlaces } from '../../src/cli/server/doors.ts';
 import { loadConfig, type NodeConfig } from '../../src/config/load-config.ts';
 import { Certificates } from '../support/certificates.ts';
@@ -72,4 +73,15 @@ test('a node does not start with a certificate that the others would refuse', ()
   expect(start('web')).toThrow('is that of the client web, not of a node');
   expect(start('n1', { 'cluster-id': 'prod' })).toThrow('of the cluster rollcall, not of prod');
   expect(start('n1', { 'advertise-peer': '10.0.0.1:7401' })).toThrow('is not for 10.0.0.1');
+});
+
+test('a reload takes a renewed certificate without waiting for the next poll', async () => {
+  using certificates = new Certificates();
+  certificates.issue('n1');
+  const tlsFiles = certificates.files('n1');
+  const before = tlsFiles.content.own?.cert;
+  certificates.issue('n1');
+  const config = configOf({});
+  await reload({ config, readConfig: () => config, tlsFiles, log: pino({ level: 'silent' }) });
+  expect(tlsFiles.content.own?.cert).not.toBe(before);
 });

@@ -84,7 +84,7 @@ export async function runDev(options: DevOptions, context: CliContext): Promise<
 /** `dev` belongs to its terminal: when that closes, the nodes are stopped in order. */
 function hangup(context: CliContext): AbortSignal {
   const controller = new AbortController();
-  process.on('SIGHUP', () => {
+  context.onHangup(() => {
     context.outliveReader();
     context.warn('Stopping the cluster after SIGHUP.');
     controller.abort();

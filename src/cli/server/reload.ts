@@ -2,6 +2,7 @@
 import { isDeepStrictEqual } from 'node:util';
 import type { NodeConfig } from '../../config/load-config.ts';
 import type { Logger } from '../../telemetry/logger.ts';
+import type { TlsFiles } from '../../tls/tls-files.ts';
 import { messageOf } from './process-end.ts';
 
 interface ReloadParts {
@@ -9,15 +10,14 @@ interface ReloadParts {
   readonly config: NodeConfig;
   /** Reads the settings again. Throws if the configuration file is invalid. */
   readonly readConfig: () => NodeConfig;
+  readonly tlsFiles: TlsFiles | undefined;
   readonly log: Logger;
 }
 
-/** The handler stays for the life of the process, so that SIGHUP cannot cut a shutdown short. */
-export function reloadOnHangup(parts: ReloadParts): void {
-  process.on('SIGHUP', () => {
-    parts.log.info({ event: 'reloading', cause: 'SIGHUP' });
-    warnOfChangedSettings(parts);
-  });
+export async function reload(parts: ReloadParts): Promise<void> {
+  parts.log.info({ event: 'reloading', cause: 'SIGHUP' });
+  warnOfChangedSettings(parts);
+  await parts.tlsFiles?.reload();
 }
 
 /** Settings take effect only at a start, which an operator who sends SIGHUP may not expect. */

@@ -28,7 +28,7 @@ import { logGrantEnds } from './grant-ends.ts';
 import { openNodeTls, warnOfOpenDoors } from './node-tls.ts';
 import { openStorage, type Storage } from './open-storage.ts';
 import type { CheckThreadData } from './check-thread.ts';
-import { reloadOnHangup } from './reload.ts';
+import { reload } from './reload.ts';
 import { startThread } from './start-thread.ts';
 import { codeAtRun, endProcess, exitCodeOf, guardProcess, messageOf } from './process-end.ts';
 import { keepYoungMemorySmall } from './young-memory.ts';
@@ -68,11 +68,12 @@ export async function runServer(
   for (const warning of [...warnings, ...poolWarning(context)]) log.warn(warning);
 
   const ended = endOfService(context, log);
-  reloadOnHangup({ config, readConfig, log });
   // The node's own timers never hold the process; between start and stop this one does.
   const endLooks = keepYoungMemorySmall();
   try {
-    const running = await start(config, log, fatal);
+    const tls = openNodeTls(config, log);
+    context.onHangup(() => void reload({ config, readConfig, tlsFiles: tls?.files, log }));
+    const running = await start(config, log, fatal, tls);
     announce(running, config, log);
     warnOfOpenDoors(running.places, config, log);
     const endLog = logGrantEnds({ node: running.node, clock: systemClock, log });
@@ -93,8 +94,12 @@ export async function runServer(
   }
 }
 
-async function start(config: NodeConfig, log: Logger, fatal: Fatal): Promise<RunningNode> {
-  const tls = openNodeTls(config, log);
+async function start(
+  config: NodeConfig,
+  log: Logger,
+  fatal: Fatal,
+  tls: NodeTls | undefined,
+): Promise<RunningNode> {
   const places = await findPlaces(config);
   const [storage] = await Promise.all([openStorage(config, log), loadDoors(places)]);
   try {
