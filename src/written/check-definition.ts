@@ -164,5 +164,12 @@ function targetOf(path: string, word: string, asked: Written, place: CheckedPlac
   }
   const form = FORMS[kind];
   const within = (key: string): string => `${path}.${key}`;
-  return { [kind]: readFields(form, namedFields(form, asked, within), within) };
+  const fields = readFields(form, namedFields(form, asked, within), within);
+  if (fields['tls_verify'] === false && Boolean(fields['tls_ca'])) {
+    throw new DefinitionError(
+      within('tls_ca'),
+      'turns verification on: remove either it or tls_verify: false',
+    );
+  }
+  return { [kind]: fields };
 }

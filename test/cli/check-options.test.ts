@@ -95,6 +95,7 @@ test.for([
   ['--check /up --check-header secret', '--check-header: must be "Name: value"'],
   ['--check /up --check-status 99', '--check-status: must list status codes'],
   ['--check https --check-tls-ca gone', '--check-tls-ca: gone cannot be read'],
+  ['--check {"grpc":{"tls_verify":false,"tls_ca":"PEM"}}', 'tls_ca: turns verification on'],
   ['--check {tcp', '--check: '],
   ['--file f --check-body ok', 'not together with --file'],
 ] as const)('%s is rejected', async ([line, message]) => {

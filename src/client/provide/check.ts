@@ -142,7 +142,7 @@ function tlsFields(check: Check, isTlsServer: boolean): GrpcCheck {
       ? new TextDecoder().decode(check.tlsCa)
       : textOf(check, 'tlsCa');
   if (ca !== '' && check.tlsVerify === false) {
-    throw new TypeError('check.tlsCa: turns verification on: remove it, or tlsVerify: false');
+    throw new TypeError('check.tlsCa: turns verification on: remove either it or tlsVerify: false');
   }
   return {
     tls: flagOf(check, 'tls') ?? isTlsServer,

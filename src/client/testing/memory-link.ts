@@ -23,7 +23,8 @@ export function memoryLink(memory: MemoryRegistry): RegistryLink {
     endpoints: ['127.0.0.1:7400'],
     timeoutMs: 10_000,
     runtime: memory.clock,
-    status: () => Promise.resolve({ node_id: 'test', command_level: 0, members: [] }),
+    status: () =>
+      Promise.resolve({ node_id: 'test', command_level: memory.registry.level, members: [] }),
     watch: (options) => memory.watch(options),
     close: () => undefined,
     register: call(({ instance, request_id: requestId = '' }) => {
