@@ -13,7 +13,7 @@ export const isEnding = (signal: NodeJS.Signals): boolean =>
  * `program`: the program alone. `tree`: the program, and each descendant once it is an orphan.
  * `all`: its whole process group at once.
  */
-export type SignalScope = 'program' | 'tree' | 'all';
+type SignalScope = 'program' | 'tree' | 'all';
 
 export interface RunningProgram {
   /**
