@@ -52,7 +52,7 @@ export function defaultInstanceId(
 /** Returns the id for an instance that states none. */
 export type IdSource = (instance: Instance) => string;
 
-export const randomIds =
+const randomIds =
   (context: Pick<CliContext, 'randomHex'>): IdSource =>
   (instance) =>
     defaultInstanceId(instance, (bytes) => context.randomHex(bytes));
