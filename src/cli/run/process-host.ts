@@ -1,7 +1,9 @@
 // The machine that this process runs on, as `rollcall run` sees it.
 import { type ChildProcess, spawn } from 'node:child_process';
+import { existsSync } from 'node:fs';
 import { connect } from 'node:net';
 import { constants } from 'node:os';
+import { delimiter, join } from 'node:path';
 import { isSelfConnection } from '../../lib/self-connection.ts';
 import { CommandFailed } from '../context.ts';
 import { isInForeground } from './process-table.ts';
@@ -73,10 +75,13 @@ async function start(
 }
 
 function notStarted(file: string, { code, message }: NodeJS.ErrnoException): CommandFailed {
-  if (code === 'EACCES') {
+  // An unreadable directory in PATH gives EACCES for a program that does not exist.
+  const isMissing =
+    code === 'ENOENT' || (code === 'EACCES' && !file.includes('/') && !isInPath(file));
+  if (code === 'EACCES' && !isMissing) {
     return new CommandFailed(`${file}: is no program that you may start`, NOT_STARTED);
   }
-  if (code !== 'ENOENT') {
+  if (!isMissing) {
     return new CommandFailed(`${file}: cannot be started: ${message}`, NOT_STARTED);
   }
   const advice = /\s/.test(file)
@@ -84,6 +89,11 @@ function notStarted(file: string, { code, message }: NodeJS.ErrnoException): Com
     : '';
   return new CommandFailed(`${file}: there is no such program${advice}`, NOT_FOUND);
 }
+
+const isInPath = (file: string): boolean =>
+  (process.env['PATH'] ?? '')
+    .split(delimiter)
+    .some((directory) => existsSync(join(directory, file)));
 
 /** Closes with a FIN and reads what the server sends: a reset would crash some servers. */
 function accepts(host: string, port: number): Promise<boolean> {
