@@ -66,7 +66,7 @@ export class Attempts {
     const { upstream, picked } = this;
     this.upstream = undefined;
     if (upstream === undefined) return;
-    if (isReusable && picked !== undefined) this.#parts.pool.release(picked, upstream);
+    if (isReusable && picked !== undefined) this.#parts.pool.release(picked.instance, upstream);
     else upstream.destroy();
   }
 
@@ -99,7 +99,7 @@ export class Attempts {
 
   #begin(picked: Picked): void {
     this.picked = picked;
-    const pooled = this.#parts.pool.take(picked, this.#isRetryable);
+    const pooled = this.#parts.pool.take(picked.instance, this.#isRetryable);
     if (pooled === undefined) this.#await(this.#connect(picked));
     else this.#use(pooled);
   }

@@ -29,7 +29,8 @@ export class Pool {
   /** One entry for each current instance that has been used. */
   readonly #entries = new Map<string, Entry>();
   #known: readonly Place[] = [];
-  #addresses: ReadonlySet<string> = new Set();
+  /** The address of each current instance, so that no request has to format and hash one. */
+  #addresses: ReadonlyMap<Place, string> = new Map();
   #timer: NodeJS.Timeout | undefined;
   #isClosed = false;
 
@@ -40,7 +41,7 @@ export class Pool {
   }
 
   take(instance: Place, isRetryable: boolean): Upstream | undefined {
-    const entry = this.#entries.get(addressOf(instance));
+    const entry = this.#entryOf(instance);
     const upstream = entry?.idle.at(-1);
     if (entry === undefined || upstream === undefined) return undefined;
     if (!isRetryable) {
@@ -53,7 +54,7 @@ export class Pool {
 
   /** Keeps the connection for another request, or closes it. */
   release(instance: Place, upstream: Upstream): void {
-    const entry = this.#entryOf(addressOf(instance));
+    const entry = this.#entryOf(instance);
     if (entry === undefined) return upstream.destroy();
     if (entry.idle.length >= MAX_IDLE_PER_INSTANCE) entry.idle.shift()?.destroy();
     const sinceMs = this.#now();
@@ -79,11 +80,13 @@ export class Pool {
     for (const address of this.#entries.keys()) this.#remove(address);
   }
 
-  #entryOf(address: string): Entry | undefined {
+  #entryOf(instance: Place): Entry | undefined {
     if (this.#isClosed) return undefined;
     this.#removeDeparted();
+    const address = this.#addresses.get(instance);
+    if (address === undefined) return undefined;
     let entry = this.#entries.get(address);
-    if (entry === undefined && this.#addresses.has(address)) {
+    if (entry === undefined) {
       entry = { idle: [], safeIdleMs: SAFE_IDLE_MS, learnedAtMs: 0 };
       this.#entries.set(address, entry);
     }
@@ -94,9 +97,10 @@ export class Pool {
     const instances = this.#instances();
     if (instances === this.#known) return;
     this.#known = instances;
-    this.#addresses = new Set(instances.map(addressOf));
+    this.#addresses = new Map(instances.map((one) => [one, addressOf(one)]));
+    const current = new Set(this.#addresses.values());
     for (const address of this.#entries.keys()) {
-      if (!this.#addresses.has(address)) this.#remove(address);
+      if (!current.has(address)) this.#remove(address);
     }
   }
 
