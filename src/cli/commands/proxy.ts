@@ -30,7 +30,6 @@ import {
 import type { CliContext } from '../context.ts';
 import { explainNoPort, explainNothing } from '../explain-nothing.ts';
 import { checkDoors } from '../listen-check.ts';
-import { handleHangup } from '../proxy/hangup.ts';
 import { type Level, type ProxyLog, proxyLog } from '../proxy/proxy-log.ts';
 
 interface ProxyFlags extends ClientFlags {
@@ -123,7 +122,10 @@ async function run(flags: ProxyFlags, context: CliContext): Promise<void> {
   const stop = context.interruption();
   const log = proxyLog(context, json);
   const logger = clientLogger(log, stop);
-  const stopHandlingHangup = handleHangup(log);
+  // Certificate renewal hooks send it. The client itself rereads both kinds of files every 2 s.
+  context.onHangup(() =>
+    log.say('info', 'reload', 'SIGHUP: changed TLS and token files take effect within 2 s'),
+  );
   await withClient(
     flags,
     context,
@@ -172,7 +174,7 @@ async function run(flags: ProxyFlags, context: CliContext): Promise<void> {
       }
     },
     (line, about) => log.say('warn', about, line),
-  ).finally(stopHandlingHangup);
+  );
 }
 
 function clientLogger(log: ProxyLog, stop: AbortSignal): Record<Level, (line: string) => void> {
