@@ -95,6 +95,8 @@ function validate(
   if (version !== '1.1' && version !== '1.0') {
     return rejection(505, `HTTP/${version} is not supported: use HTTP/1.1`);
   }
+  // The llhttp of Node 20.19.0 accepts a space before the colon.
+  if (!fields.hasValidNames) return rejection(400, 'invalid request: Invalid header token');
   if (fields.isRepeated('host')) return rejection(400, 'the request has more than one Host header');
   if (version === '1.1' && !fields.has('host')) {
     return rejection(400, 'the request has no Host header');

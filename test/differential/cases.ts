@@ -12,8 +12,17 @@ export interface Case {
   readonly tunnelBytes?: number;
   /** Default: all. */
   readonly backends?: readonly Backend[];
-  /** The proxy must differ from the back end: its final status, and the rule that says so. */
-  readonly deviation?: { readonly status: number; readonly rule: string; readonly has?: RegExp };
+  readonly deviation?: Deviation;
+}
+
+/** A result that an RFC prescribes or permits instead of the back end's own response. */
+interface Deviation {
+  readonly status: number;
+  readonly rule: string;
+  /** Must match the observation as JSON. */
+  readonly has?: RegExp;
+  /** The back end's own response is acceptable too. */
+  readonly isOptional?: boolean;
 }
 
 /** The back ends that send the response which a `/raw/` target contains. */
@@ -202,7 +211,10 @@ const DEVIATIONS: readonly Case[] = [
   rejected('invalid chunk size', `${request('POST /', CHUNKED)}zz\r\n`, 'RFC 9112, 7.1'),
   rejected('folded request header', request('GET /', 'X-Test: a', ' b'), 'RFC 9112, 5.2'),
   rejected('space before a colon in a request', request('GET /', 'X-Test : a'), 'RFC 9112, 5.1'),
-  rejected('unescaped UTF-8 in the target', request(`GET /${utf8('ü')}`), 'RFC 9112, 3'),
+  // Whether llhttp accepts it depends on the version of Node.
+  sent('unescaped UTF-8 in the target', [request(`GET /${utf8('ü')}`)], {
+    deviation: { status: 400, rule: 'RFC 9112, 3', isOptional: true },
+  }),
   badGateway('space before a colon', ok('Content-Length: 0', 'X-Name : a'), 'RFC 9112, 5.1'),
   badGateway('not HTTP', 'SSH-2.0-OpenSSH\r\n\r\n', 'RFC 9110, 15.6.3'),
   badGateway(

@@ -18,7 +18,8 @@ export async function compare(paths: Paths, all: readonly Case[]): Promise<strin
   let haproxyDiffers = 0;
   const work = async (): Promise<void> => {
     for (const one of queue) {
-      const directMs = one.deviation === undefined ? TIMEOUT_MS : REFERENCE_TIMEOUT_MS;
+      const isOracle = one.deviation === undefined || one.deviation.isOptional === true;
+      const directMs = isOracle ? TIMEOUT_MS : REFERENCE_TIMEOUT_MS;
       const [direct, haproxy, rollcall] = await Promise.all([
         observe(paths.direct, one, directMs),
         observe(paths.haproxy, one, REFERENCE_TIMEOUT_MS),
@@ -39,7 +40,7 @@ export async function compare(paths: Paths, all: readonly Case[]): Promise<strin
   }
   const deviations = cases.filter(({ deviation }) => deviation !== undefined).length;
   const same = cases.length - deviations;
-  return `${same} identical, ${deviations} as an RFC prescribes; HAProxy differs in ${haproxyDiffers}`;
+  return `${same} identical, ${deviations} as an RFC allows; HAProxy differs in ${haproxyDiffers}`;
 }
 
 const textOf = (observation: Observation): string => JSON.stringify(observation);
@@ -51,6 +52,7 @@ function isAcceptable({ deviation }: Case, direct: Observation, proxied: Observa
     const isCut = direct.end === 'truncated' && proxied.end === 'closed';
     return textOf(direct) === textOf(isCut ? { ...proxied, end: 'truncated' } : proxied);
   }
+  if (deviation.isOptional === true && textOf(direct) === textOf(proxied)) return true;
   const isComplete = proxied.end === 'complete';
   const hasStatus = proxied.responses.at(-1)?.status === deviation.status;
   return isComplete && hasStatus && (deviation.has?.test(textOf(proxied)) ?? true);
