@@ -1,6 +1,7 @@
-// A service under `rollcall run`, replaced instance by instance while clients call it.
+// A service that is replaced instance by instance while clients call it.
 import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
+import { constants } from 'node:os';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { fileURLToPath } from 'node:url';
@@ -10,21 +11,42 @@ import { freePorts } from '../support/free-ports.ts';
 import { repositoryRoot } from '../support/repository-root.ts';
 import type { CallerLine } from './caller-line.ts';
 
-const CALLERS = 3;
-const CALLS_PER_SECOND = 300;
 /** Of a machine that has much else to do. */
 const PATIENCE_MS = 60_000;
 
-const script = (name: string): string => fileURLToPath(new URL(`./${name}.js`, import.meta.url));
+export const script = (name: string): string =>
+  fileURLToPath(new URL(`./${name}.js`, import.meta.url));
 const rollcall = join(repositoryRoot(), 'dist', 'cli', 'main.js');
+
+interface Placement {
+  readonly service: string;
+  readonly id: string;
+  readonly port: number;
+}
+
+/** The command line of an instance. It writes `registered ID …` to standard error. */
+export type Launch = (placement: Placement) => readonly string[];
 
 export interface DeploymentOptions {
   readonly endpoints: readonly string[];
-  /** How long a client needs to act upon news. */
-  readonly momentMs: number;
-  /** Longest wait for the clients; 0 waits for none. */
-  readonly drainMs: number;
+  readonly service: string;
+  readonly launch: Launch;
+  /** The arguments of node for each client process. They print `CallerLine`s. */
+  readonly callers: readonly (readonly string[])[];
 }
+
+/** Runs `program` under `rollcall run`. All that the program logs goes to standard output. */
+export const underRun =
+  (
+    drainMs: number,
+    program: (port: number) => readonly string[],
+    more: readonly string[] = [],
+  ): Launch =>
+  ({ service, id, port }) => {
+    const flags = `--service ${service} --id ${id} --host 127.0.0.1 --port ${port} --drain-ms ${drainMs}`;
+    const redirected = ['sh', '-c', 'exec "$@" 2>&1', 'sh', ...program(port)];
+    return [process.execPath, rollcall, 'run', ...flags.split(' '), ...more, '--', ...redirected];
+  };
 
 interface Instance {
   readonly id: string;
@@ -41,10 +63,12 @@ export class Deployment {
   #started = 0;
   #made = 0;
   readonly failures: string[] = [];
+  /** What the instances' programs have logged. */
+  readonly logged: string[] = [];
 
   private constructor(options: DeploymentOptions) {
     this.#options = options;
-    this.#callers = Array.from({ length: CALLERS }, (_, position) => this.#startCaller(position));
+    this.#callers = options.callers.map((words) => this.#startCaller(words));
   }
 
   /** With two instances, so that there is always one to call. */
@@ -61,17 +85,19 @@ export class Deployment {
   }
 
   async add(): Promise<void> {
-    const id = `payment-${++this.#started}`;
-    const { endpoints, drainMs } = this.#options;
+    const { endpoints, service, launch } = this.#options;
+    const id = `${service}-${++this.#started}`;
     const [port = 0] = await freePorts(1);
-    const options = `--service payment --id ${id} --host 127.0.0.1 --port ${port} --drain-ms ${drainMs}`;
-    const program = ['--', process.execPath, script('service'), String(port)];
-    const words = ['run', ...options.split(' '), '--endpoints', endpoints.join(','), ...program];
-    const command = spawn(process.execPath, [rollcall, ...words], {
-      stdio: ['ignore', 'inherit', 'pipe'],
-    });
+    const [file = '', ...words] = launch({ service, id, port });
+    const env = { ...process.env, ROLLCALL_ENDPOINTS: endpoints.join(',') };
+    const command = spawn(file, words, { env, stdio: ['ignore', 'pipe', 'pipe'] });
     const said: string[] = [];
-    createInterface({ input: command.stderr }).on('line', (line) => said.push(line));
+    createInterface({ input: command.stdout }).on('line', (line) => this.logged.push(line));
+    createInterface({ input: command.stderr }).on('line', (line) => {
+      said.push(line);
+      // Without `rollcall run`, standard error is the program's too.
+      if (words[0] !== rollcall && !line.startsWith('registered ')) this.logged.push(line);
+    });
     const instance = { id, command, said };
     this.#instances.push(instance);
     await this.says(instance, `registered ${id} `);
@@ -96,9 +122,11 @@ export class Deployment {
     const ended = once(command, 'exit');
     command.kill('SIGTERM');
     await meanwhile?.(id);
-    const [code] = (await ended) as [number | null];
+    const [code, signal] = (await ended) as [number | null, string | null];
     this.#instances.shift();
-    if (code !== 0) throw new Error(`${id} ended with ${code}:\n${said.join('\n')}`);
+    // A program without a handler, and NestJS, end by the signal.
+    if (code !== 0 && code !== 128 + constants.signals.SIGTERM && signal !== 'SIGTERM')
+      throw new Error(`${id} ended with ${code}:\n${said.join('\n')}`);
     return said.at(-1) ?? '';
   }
 
@@ -111,11 +139,7 @@ export class Deployment {
     return `${this.#made} calls, ${perSecond.toFixed(0)} a second, ${this.failures.length} failed`;
   }
 
-  #startCaller(position: number): ChildProcess {
-    const { endpoints, momentMs } = this.#options;
-    // Each of them reads from another node.
-    const own = [...endpoints.slice(position), ...endpoints.slice(0, position)].join(',');
-    const words = [script('caller'), own, String(CALLS_PER_SECOND / CALLERS), String(momentMs)];
+  #startCaller(words: readonly string[]): ChildProcess {
     const caller = spawn(process.execPath, words, { stdio: ['pipe', 'pipe', 'inherit'] });
     createInterface({ input: caller.stdout }).on('line', (text) => {
       const line = JSON.parse(text) as CallerLine;
@@ -128,7 +152,7 @@ export class Deployment {
   async [Symbol.asyncDispose](): Promise<void> {
     for (const caller of this.#callers) caller.stdin?.end();
     const ends = this.#instances.map(async ({ command }) => {
-      if (command.exitCode !== null) return;
+      if (command.exitCode !== null || command.signalCode !== null) return;
       const ended = once(command, 'exit');
       // The second one reaches the program at once, whoever still calls.
       command.kill('SIGTERM');

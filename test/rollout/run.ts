@@ -7,9 +7,11 @@ import { pollUntil } from '../support/poll.ts';
 import { ProcessCluster } from '../support/process-cluster.ts';
 import { conclude, interruption, runTrials, type Trial } from '../support/trials.ts';
 import { parseUsage, usageOrExit } from '../support/usage.ts';
-import { Deployment } from './deployment.ts';
+import { Deployment, script, underRun } from './deployment.ts';
+import { rollFrameworks } from './frameworks.ts';
 
 const REPLACEMENTS = 20;
+const CALLS_PER_SECOND = 300;
 const MOMENT_MS = 50;
 const DRAIN_MS = 30_000;
 const DONE = 'no watcher calls it any more';
@@ -17,6 +19,21 @@ const DONE = 'no watcher calls it any more';
 const say = (text: string): void => {
   process.stdout.write(`${text}\n`);
 };
+
+/** `momentMs`: how long a client takes to apply a change. `drainMs` 0 waits for no client. */
+function deploy(
+  endpoints: readonly string[],
+  momentMs: number,
+  drainMs: number,
+): Promise<Deployment> {
+  // Each client watches another node.
+  const callers = endpoints.map((_, at) => {
+    const own = [...endpoints.slice(at), ...endpoints.slice(0, at)].join(',');
+    return [script('caller'), own, String(CALLS_PER_SECOND / endpoints.length), String(momentMs)];
+  });
+  const launch = underRun(drainMs, (port) => [process.execPath, script('service'), String(port)]);
+  return Deployment.start({ endpoints, service: 'payment', launch, callers });
+}
 
 async function withoutFailure(deployment: Deployment, seen: string): Promise<string> {
   const calls = await deployment.finish();
@@ -30,8 +47,7 @@ function expectSafe(said: string): void {
 }
 
 async function replaced({ endpoints }: ProcessCluster): Promise<string> {
-  const options = { endpoints, momentMs: MOMENT_MS, drainMs: DRAIN_MS };
-  await using deployment = await Deployment.start(options);
+  await using deployment = await deploy(endpoints, MOMENT_MS, DRAIN_MS);
   for (let replacement = 0; replacement < REPLACEMENTS; replacement++) {
     await deployment.add();
     expectSafe(await deployment.removeOldest());
@@ -42,8 +58,7 @@ async function replaced({ endpoints }: ProcessCluster): Promise<string> {
 /** The clients are still at work on the news when the node dies that some of them had it from. */
 async function leaderKilled(cluster: ProcessCluster): Promise<string> {
   const { endpoints } = cluster;
-  const options = { endpoints, momentMs: 1500, drainMs: DRAIN_MS };
-  await using deployment = await Deployment.start(options);
+  await using deployment = await deploy(endpoints, 1500, DRAIN_MS);
   await deployment.add();
   const said = await deployment.removeOldest(async (id) => {
     await untilGone(endpoints, id);
@@ -68,7 +83,7 @@ async function untilGone(endpoints: readonly string[], id: string): Promise<void
 }
 
 async function notWaitedFor({ endpoints }: ProcessCluster): Promise<string> {
-  await using deployment = await Deployment.start({ endpoints, momentMs: MOMENT_MS, drainMs: 0 });
+  await using deployment = await deploy(endpoints, MOMENT_MS, 0);
   for (let replacement = 1; replacement <= REPLACEMENTS; replacement++) {
     await deployment.add();
     await deployment.removeOldest();
@@ -82,17 +97,22 @@ const trials = {
   replaced,
   'leader-killed': leaderKilled,
   'not-waited-for': notWaitedFor,
+  frameworks: (cluster: ProcessCluster) => rollFrameworks(cluster, false),
+  'frameworks-sdk': (cluster: ProcessCluster) => rollFrameworks(cluster, true),
 } as const;
 
-function parseOptions(words: readonly string[]): { readonly only?: string } {
+function parseOptions(words: readonly string[]): { readonly only?: string; readonly quick?: true } {
   const command = new Command('npm run suite -- rollout')
     .description('replaces a service under load, with and without waiting for its clients')
+    .option('--quick', 'leave out the frameworks, which take minutes')
     .option('--only <trial>', Object.keys(trials).join(', '));
   return parseUsage(command, words).opts();
 }
 
-const { only } = usageOrExit(parseOptions);
-const chosen = Object.entries(trials).filter(([name]) => only === undefined || name === only);
+const { only, quick = false } = usageOrExit(parseOptions);
+const chosen = Object.entries(trials).filter(([name]) =>
+  only === undefined ? !(quick && name.startsWith('frameworks')) : name === only,
+);
 const tally = await runTrials(
   chosen.map(
     ([name, run]): Trial => ({
