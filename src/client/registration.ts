@@ -8,6 +8,7 @@ import type { Holder__Output as Holder } from '../rpc/gen/rollcall/v1/Holder.ts'
 import type { ReadOptions } from '../rpc/gen/rollcall/v1/ReadOptions.ts';
 import type { RegisterBatchResponse__Output } from '../rpc/gen/rollcall/v1/RegisterBatchResponse.ts';
 import type { RegisterResponse__Output } from '../rpc/gen/rollcall/v1/RegisterResponse.ts';
+import { requireCheckSupport } from './check-support.ts';
 import { ClientError } from './client-error.ts';
 import { inParts } from './in-parts.ts';
 import type { RegistryCalls } from './link.ts';
@@ -69,6 +70,7 @@ export async function register(
   requestId: string,
   { ifAbsent = false, ...context }: RegisterOptions = {},
 ): Promise<Registered> {
+  await requireCheckSupport(client, instances, context.signal);
   const [instance] = instances;
   if (instance !== undefined && instances.length === 1) {
     if (ifAbsent) await refuseEarlierNodes(client);

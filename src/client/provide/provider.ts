@@ -103,7 +103,13 @@ export class Provider {
       const bound = await listening(server);
       const random = randomHex(4);
       const heldAt = (host: string): Held => {
-        const provided = { namespace, service, definition, bound: { host, port: bound.port } };
+        const provided = {
+          namespace,
+          service,
+          definition,
+          server,
+          bound: { host, port: bound.port },
+        };
         const instance = statedInstance(provided, random);
         const group = definition.id === undefined ? undefined : workerGroup(instance, tell);
         return { instance, taken: new AbortController(), group };
