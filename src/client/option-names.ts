@@ -24,9 +24,13 @@ export function warnOfUnknownOptions<T extends object>(given: T, known: Known<T>
   for (const [name, value] of Object.entries(given)) {
     if (value === undefined || Object.hasOwn(known, name)) continue;
     const names = Object.keys(known).join(', ');
-    const message = `rollcall: unknown option "${printable(name)}" is ignored; the options here are ${names}`;
-    if (warned.has(message) || warned.size >= MAX_WARNINGS) continue;
-    warned.add(message);
-    process.emitWarning(message, { code: 'ROLLCALL_UNKNOWN_OPTION' });
+    warnOfIgnored(`unknown option "${printable(name)}" is ignored; the options here are ${names}`);
   }
+}
+
+/** Emits a process warning about an option that has no effect, once for each message. */
+export function warnOfIgnored(message: string): void {
+  if (warned.has(message) || warned.size >= MAX_WARNINGS) return;
+  warned.add(message);
+  process.emitWarning(`rollcall: ${message}`, { code: 'ROLLCALL_IGNORED_OPTION' });
 }

@@ -29,6 +29,7 @@ export type { ClientEvent, Logger } from './events.ts';
 export { fixed, type FixedInstance } from './fixed.ts';
 export type { Check } from './provide/definition.ts';
 export type { Left, LeaveOptions, OwnInstance } from './provide/own-instance.ts';
+export type { ShutdownOptions } from './provide/shutdown.ts';
 export type { OtherServer } from './provide/server-end.ts';
 export type { RegisterOptions } from './provide/provider.ts';
 export type { ExplainOptions, GrpcOptions, Rollcall } from './rollcall.ts';
@@ -59,7 +60,10 @@ export interface RollcallOptions {
   /** Says who calls, where the cluster asks: a token, or a file that holds one, which is read again when it changes. Default: the variables
    * ROLLCALL_TOKEN and ROLLCALL_TOKEN_FILE. */
   readonly token?: Written;
-  /** Is told of outages and of lost registrations. Default: nobody is; `rollcall:client:*` on node:diagnostics_channel always are. */
+  /**
+   * Receives outages, lost registrations and shutdown problems, which are also published on
+   * `rollcall:client:*`. Default: the first warning of each kind goes to `process.emitWarning`.
+   */
   readonly logger?: Logger;
 }
 

@@ -3,7 +3,7 @@ import type { GrpcCheck } from '../../rpc/gen/rollcall/v1/GrpcCheck.ts';
 import type { HealthCheck } from '../../rpc/gen/rollcall/v1/HealthCheck.ts';
 import type { HttpCheck } from '../../rpc/gen/rollcall/v1/HttpCheck.ts';
 import { numberField } from '../number-field.ts';
-import { checkOptions } from '../option-names.ts';
+import { warnOfIgnored, warnOfUnknownOptions } from '../option-names.ts';
 
 /** A health check that the registry's nodes run. Set one of `http`, `tcp` and `grpc`. */
 export interface Check {
@@ -53,7 +53,8 @@ interface Target {
   readonly tls: boolean;
 }
 
-const KINDS = ['http', 'tcp', 'grpc'] as const;
+/** In order of precedence. */
+const KINDS = ['http', 'grpc', 'tcp'] as const;
 const HTTP_ONLY = ['method', 'headers', 'host', 'expectedStatuses', 'bodyContains'] as const;
 const TLS_ONLY = ['tls', 'tlsVerify', 'tlsCa', 'tlsServerName'] as const;
 const NOT_APPLICABLE = { http: [], grpc: HTTP_ONLY, tcp: [...HTTP_ONLY, ...TLS_ONLY] } as const;
@@ -82,7 +83,7 @@ const MAX_UINT32 = 2 ** 32 - 1;
 /** Throws a TypeError that names the field. The registry validates the values. */
 export function checkMessage(given: string | Check, target: Target): HealthCheck {
   const check = typeof given === 'string' ? parseCheck(given, target) : given;
-  checkOptions(check, CHECK_OPTIONS);
+  warnOfUnknownOptions(check, CHECK_OPTIONS);
   const kind = kindOf(check);
   const numberOf = (field: keyof Check, max = MAX_UINT32): number =>
     numberField(`check.${field}`, check[field] ?? 0, 0, max);
@@ -107,11 +108,12 @@ function kindOf(check: Check): (typeof KINDS)[number] {
   const [kind, other] = KINDS.filter(isSet);
   if (kind === undefined) throw new TypeError('check: asks nothing: give http, tcp or grpc');
   if (other !== undefined) {
-    throw new TypeError(`check: has both ${kind} and ${other}: pass an array of checks`);
+    warnOfIgnored(`check.${other} is ignored beside check.${kind}: pass an array of checks`);
   }
-  const misplaced = NOT_APPLICABLE[kind].find(isSet);
-  if (misplaced === undefined) return kind;
-  throw new TypeError(`check.${misplaced}: does not apply to a ${kind} check`);
+  for (const field of NOT_APPLICABLE[kind].filter(isSet)) {
+    warnOfIgnored(`check.${field} is ignored: it does not apply to a ${kind} check`);
+  }
+  return kind;
 }
 
 function httpFields(check: Check): HttpCheck {

@@ -19,7 +19,7 @@ const REQUEST_START = 'http.server.request.start';
 const SWEEP_INTERVAL_MS = 50;
 /** A client that has been idle this long is unlikely to send just as its connection closes. */
 const QUIET_MS = 500;
-/** How long a busy connection pool can postpone the closing of its idle connections. */
+/** How long a busy connection pool, or a pending watcher, can postpone the closing of its idle connections. */
 const MAX_POSTPONE_MS = 3000;
 
 export class Connections {
@@ -31,6 +31,7 @@ export class Connections {
   /** Sockets that were open when the drain began. Later ones serve one request each. */
   #persistent = new Set<Socket>();
   #drains = 0;
+  #awaitsWatchers = (): boolean => false;
   #sweeper: NodeJS.Timeout | undefined;
   #drainStartMs = 0;
   #quietAtMs = 0;
@@ -77,9 +78,11 @@ export class Connections {
 
   /**
    * Asks clients to close their connections, with `Connection: close` or GOAWAY, and closes idle
-   * ones. The server keeps serving. Returns a function that ends this.
+   * ones. The server keeps serving. Returns a function that ends this. While `awaitsWatchers`
+   * holds, a watcher that lags may still send on any connection, however long it has been idle.
    */
-  drain(): () => void {
+  drain(awaitsWatchers: () => boolean): () => void {
+    this.#awaitsWatchers = awaitsWatchers;
     if (this.#drains++ === 0) {
       this.#drainStartMs = processRuntime.now();
       this.#quietAtMs = this.#drainStartMs + QUIET_MS;
@@ -89,7 +92,9 @@ export class Connections {
         if (last?.headersSent === false) last.shouldKeepAlive = false;
       }
       for (const session of this.#sessions) session.close();
-      this.#sweeper = setInterval(() => this.#closeIdle(), SWEEP_INTERVAL_MS).unref();
+      // After the poll phase: a request that arrived while the process was busy is read first.
+      const sweep = (): void => void setImmediate(() => this.#closeIdle());
+      this.#sweeper = setInterval(sweep, SWEEP_INTERVAL_MS).unref();
     }
     return () => {
       if (--this.#drains === 0) clearInterval(this.#sweeper);
@@ -114,6 +119,8 @@ export class Connections {
 
   #closeIdle(): void {
     if (!this.isHttp || !this.isQuiet || this.isFlushing) return;
+    const mayPostpone = processRuntime.now() < this.#drainStartMs + MAX_POSTPONE_MS;
+    if (mayPostpone && this.#awaitsWatchers()) return;
     this.#server.closeIdleConnections?.();
     // Node does not count a connection as idle before its first request.
     for (const socket of this.#persistent) if (socket.bytesRead === 0) socket.destroy();

@@ -3,7 +3,7 @@ import cluster from 'node:cluster';
 import type { Server } from 'node:net';
 import { deferred } from '../../lib/deferred.ts';
 import type { ClientEvent, Tell } from '../events.ts';
-import { checkOptions } from '../option-names.ts';
+import { warnOfUnknownOptions } from '../option-names.ts';
 import { finishesWithin, processRuntime } from '../process.ts';
 import type { ClientRuntime } from '../runtime.ts';
 import { isServer, type OtherServer } from './server-end.ts';
@@ -91,6 +91,7 @@ export class Shutdown implements SignalParticipant, ServerRegistration {
   readonly #handedOver = deferred<void>();
   readonly #finishListeners: (() => void)[] = [];
   #timeouts: ShutdownOptions;
+  #awaitsWatchers = true;
   #drainStartMs = 0;
   #drained: Promise<number | undefined> | undefined;
   #left: Promise<Left> | undefined;
@@ -122,7 +123,7 @@ export class Shutdown implements SignalParticipant, ServerRegistration {
 
   /** Drains, and closes the server unless it has other registrations. Runs once. */
   leave(options: LeaveOptions = {}): Promise<Left> {
-    checkOptions(options, { ...TIMEOUT_OPTIONS, reason: true });
+    warnOfUnknownOptions(options, { ...TIMEOUT_OPTIONS, reason: true });
     const timeouts = timeoutsOf(options);
     if (this.#left === undefined) {
       this.#timeouts = { ...this.#timeouts, ...timeouts };
@@ -240,6 +241,7 @@ export class Shutdown implements SignalParticipant, ServerRegistration {
     };
     try {
       const pending = await deregister(drainMs, reason, onDeregistered);
+      this.#awaitsWatchers = false;
       onDeregistered();
       await minDrain;
       return pending;
@@ -251,7 +253,8 @@ export class Shutdown implements SignalParticipant, ServerRegistration {
   async #drainConnections(): Promise<void> {
     const { server } = this.#parts;
     if (!isServer(server)) await server.drain?.();
-    else if (!this.#isFinished) this.#stopDraining = this.#tracked.connections?.drain();
+    else if (!this.#isFinished)
+      this.#stopDraining = this.#tracked.connections?.drain(() => this.#awaitsWatchers);
   }
 
   async #leave(reason: string | undefined): Promise<Left> {

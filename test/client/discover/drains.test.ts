@@ -1,7 +1,7 @@
 // A drain waits for the last byte of the SDK's requests to the instance, and for nothing else.
 import { once } from 'node:events';
 import { request, type ServerResponse } from 'node:http';
-import type { Socket } from 'node:net';
+import { connect, type Socket } from 'node:net';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { rollcall, type Rollcall, type Service } from '../../../src/client/sdk.ts';
 import { deferred } from '../../../src/lib/deferred.ts';
@@ -145,4 +145,22 @@ test('more instances in use than an acknowledgement lists are all held', async (
   await expectHeld(many, `many-${MAX_IN_USE}`);
   for (const picked of picks) picked[Symbol.dispose]();
   expect(await drain('many-0', LONG_MS)).toBe(0);
+});
+
+test('a draining server keeps idle connections open for 3 s while a watcher is pending', async () => {
+  await using server = await serve((_request, response) => response.end('ok'));
+  server.server.keepAliveTimeout = 0;
+  await using client = rollcall({ endpoints: node.address });
+  const options = { host: '127.0.0.1', signals: false };
+  const me = await client.register('idle', server.server, options);
+  const picked = (await watched(client, 'idle')).pick();
+  const socket = connect(picked.port, picked.host);
+  socket.write('GET / HTTP/1.1\r\nHost: idle\r\n\r\n');
+  await once(socket, 'data');
+  const beganMs = performance.now();
+  const left = me.leave();
+  await once(socket.resume(), 'close');
+  expect(performance.now() - beganMs).toBeGreaterThanOrEqual(3000);
+  picked[Symbol.dispose]();
+  expect(await left).toEqual({ pending: 0 });
 });

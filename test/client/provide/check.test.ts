@@ -75,14 +75,10 @@ test('a check of a TLS server uses TLS, unless it goes to another port or opts o
 });
 
 test.for([
-  [{ http: '/', tcp: true }, 'check: has both http and tcp'],
-  [{ tcp: true, tls: true }, 'check.tls: does not apply to a tcp check'],
-  [{ grpc: '', headers: {} }, 'check.headers: does not apply to a grpc check'],
   [{ http: '/', headers: { authorization: undefined } }, 'check.headers.authorization: must be'],
   [{ http: '/', bodyContains: /ok/ }, 'check.bodyContains: must be a string'],
   [{ http: '/', tls: 'false' }, 'check.tls: must be true or false'],
   [{ http: '/', tlsCa: 'PEM', tlsVerify: false }, 'check.tlsCa: turns verification on'],
-  [{ http: '/', intervalMS: 1 }, 'write intervalMs'],
   ['http://other.example/up', "checks go to the instance's host"],
 ] as const)('%o is rejected', ([check, message]) => {
   expect(() => stated(check as Check)).toThrow(message);
@@ -90,6 +86,9 @@ test.for([
 
 test.for([
   [{ check: { http: '/', retries: 3 } }, 'unknown option "retries"'],
+  [{ check: { http: '/', intervalMS: 1 } }, 'unknown option "intervalMS"'],
+  [{ check: { http: '/', tcp: true } }, 'check.tcp is ignored beside check.http'],
+  [{ check: { tcp: true, tls: true } }, 'check.tls is ignored: it does not apply to a tcp check'],
   [{ weight: 0 }, 'weight: 0 means the default weight of 100'],
 ] as const)('%o gets a warning', async ([definition, message]) => {
   const warned = once(process, 'warning');
