@@ -31,8 +31,8 @@ type Phase = 'awaiting-response' | 'relaying' | 'responded' | 'switching' | 'bro
 /** A request with a larger body is not kept for retries. */
 const MAX_RETAINED_BYTES = 65_536;
 /**
- * A client's FIN is a half-close or a cancellation, and only the instance can decide which. It is
- * forwarded this long after the request at the earliest, because many servers take it for the latter.
+ * A client's FIN is a half-close or a cancellation, and only the instance can decide which.
+ * It is forwarded no sooner than this after the request, because many servers cancel at once.
  */
 const HALF_CLOSE_DELAY_MS = 1000;
 /** After a FIN was forwarded, this long without data from the instance ends the exchange. */

@@ -11,10 +11,15 @@ import { type Environment, PROGRAMS } from './environment.ts';
 const run = promisify(execFile);
 const TIMEOUT = { timeout: 60_000 };
 const SOCKET_IO = ['socket.io@4.8.1', 'socket.io-client@4.8.1'];
+const JAVA = 'java';
 const SESSIONS = 20;
 const HELLO_HASH = createHash('sha256').update('hello').digest('hex');
 
-export const hasJava = (): boolean => spawnSync('javac', ['-version']).status === 0;
+/** Running a source file needs the compiler of a JDK. */
+export function hasJava(): boolean {
+  const { status, stdout } = spawnSync(JAVA, ['--list-modules'], { encoding: 'utf8' });
+  return status === 0 && stdout.includes('jdk.compiler');
+}
 
 /** `command` posts `hello` twice to an echoing back end. */
 async function postsTwice([command = '', ...words]: readonly string[]): Promise<string> {
@@ -27,7 +32,7 @@ export const curlWithH2c = (url: string): Promise<string> =>
   postsTwice(['curl', '-sS', '--noproxy', '*', '--http2', '-d', 'hello', url, url]);
 
 export const javaWithH2c = (url: string): Promise<string> =>
-  postsTwice(['java', join(PROGRAMS, 'Post.java'), url]);
+  postsTwice([JAVA, join(PROGRAMS, 'Post.java'), url]);
 
 export async function socketIo(environment: Environment): Promise<string> {
   const cwd = environment.directory;

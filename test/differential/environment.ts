@@ -14,7 +14,7 @@ import type { ProcessCluster } from '../support/process-cluster.ts';
 import { ProxyProcess } from '../support/proxy-process.ts';
 import { repositoryRoot } from '../support/repository-root.ts';
 
-export const BACKENDS = ['node', 'python-10', 'python-11', 'nginx'] as const;
+const BACKENDS = ['node', 'python-10', 'python-11', 'nginx'] as const;
 export type Backend = (typeof BACKENDS)[number];
 
 /** The ports that lead to one back end. */
@@ -26,7 +26,7 @@ export interface Paths {
 }
 
 export const PROGRAMS = join(repositoryRoot(), 'test/differential/programs');
-export const ENVIRONMENT = { ...process.env, PATH: `${process.env['PATH']}:/usr/sbin:/sbin` };
+const ENVIRONMENT = { ...process.env, PATH: `${process.env['PATH']}:/usr/sbin:/sbin` };
 
 export class Environment implements AsyncDisposable {
   readonly directory = mkdtempSync(join(tmpdir(), 'rollcall-differential-'));

@@ -4,7 +4,7 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { UpstreamSocket } from '../../src/proxy/upstream-socket.ts';
 import type { Case } from './cases.ts';
 
-export interface Response {
+interface Response {
   readonly status: number;
   readonly reason: string;
   /** End-to-end header lines, byte for byte and in order. */
