@@ -1,7 +1,6 @@
 // The public surface of the client. It knows the contract (rpc/) and no code of the server.
 export { takeBackup } from './backup.ts';
 export type { Caller } from './call/caller.ts';
-export { follow } from './call/http-agent.ts';
 export { isRepeatable, isUnavailable } from './call/tries.ts';
 export type { Picked } from './choose/picked.ts';
 export { type PolicyName, policyNames } from './choose/policies.ts';

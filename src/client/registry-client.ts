@@ -210,6 +210,12 @@ export class RegistryClient {
     return this.#token?.current;
   }
 
+  /** Reads the token and TLS files now, instead of at the next periodic check. */
+  async reloadCredentials(): Promise<void> {
+    this.#token?.reread();
+    await this.#tls?.reload();
+  }
+
   close(): void {
     this.#closed.abort();
     for (const stub of this.#stubs.values()) stub.close();

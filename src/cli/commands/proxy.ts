@@ -30,6 +30,7 @@ import {
 import type { CliContext } from '../context.ts';
 import { explainNoPort, explainNothing } from '../explain-nothing.ts';
 import { checkDoors } from '../listen-check.ts';
+import { reloadOnHangup } from '../proxy/hangup.ts';
 import { type Level, type ProxyLog, proxyLog } from '../proxy/proxy-log.ts';
 
 interface ProxyFlags extends ClientFlags {
@@ -122,15 +123,13 @@ async function run(flags: ProxyFlags, context: CliContext): Promise<void> {
   const stop = context.interruption();
   const log = proxyLog(context, json);
   const logger = clientLogger(log, stop);
-  // Certificate renewal hooks send it. The client itself rereads both kinds of files every 2 s.
-  context.onHangup(() =>
-    log.say('info', 'reload', 'SIGHUP: changed TLS and token files take effect within 2 s'),
-  );
+  const setReloaded = reloadOnHangup(context, log);
   await withClient(
     flags,
     context,
     'read',
     async (registry) => {
+      setReloaded(registry);
       const client = new Rollcall({ link: linkOf(registry), namespace: 'default', logger });
       try {
         const { runtime } = context;

@@ -87,7 +87,7 @@ const end = (request: ClientRequest, error?: unknown): void =>
   onSocket.call(request, undefined, request.destroyed ? undefined : error);
 
 /** What becomes of the request tells how the instance does. */
-export function follow(request: ClientRequest, picked: Picked): void {
+function follow(request: ClientRequest, picked: Picked): void {
   let answer: IncomingMessage | undefined;
   request.prependOnceListener('response', (response: IncomingMessage) => {
     answer = response;
