@@ -79,7 +79,7 @@ export class Connections {
   /**
    * Asks clients to close their connections, with `Connection: close` or GOAWAY, and closes idle
    * ones. The server keeps serving. Returns a function that ends this. While `awaitsWatchers`
-   * holds, a watcher that lags may still send on any connection, however long it has been idle.
+   * holds, a watcher that lags may still send on an idle connection, or be reading from it.
    */
   drain(awaitsWatchers: () => boolean): () => void {
     this.#awaitsWatchers = awaitsWatchers;
@@ -119,8 +119,8 @@ export class Connections {
 
   #closeIdle(): void {
     if (!this.isHttp || !this.isQuiet || this.isFlushing) return;
-    const mayPostpone = processRuntime.now() < this.#drainStartMs + MAX_POSTPONE_MS;
-    if (mayPostpone && this.#awaitsWatchers()) return;
+    const quietForMs = processRuntime.now() - this.#quietAtMs + QUIET_MS;
+    if (quietForMs < MAX_POSTPONE_MS && this.#awaitsWatchers()) return;
     this.#server.closeIdleConnections?.();
     // Node does not count a connection as idle before its first request.
     for (const socket of this.#persistent) if (socket.bytesRead === 0) socket.destroy();
