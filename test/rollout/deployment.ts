@@ -50,6 +50,7 @@ export const underRun =
 
 interface Instance {
   readonly id: string;
+  readonly port: number;
   readonly command: ChildProcess;
   /** Lines of the command. */
   readonly said: string[];
@@ -98,7 +99,7 @@ export class Deployment {
       // Without `rollcall run`, standard error is the program's too.
       if (words[0] !== rollcall && !line.startsWith('registered ')) this.logged.push(line);
     });
-    const instance = { id, command, said };
+    const instance = { id, port, command, said };
     this.#instances.push(instance);
     await this.says(instance, `registered ${id} `);
   }

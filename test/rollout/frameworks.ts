@@ -65,15 +65,21 @@ async function roll(
   const callers = [[script('mixed-caller'), endpoints.join(','), service, ...proxy.addresses]];
   await using deployment = await Deployment.start({ endpoints, service, launch, callers });
   let longestMs = 0;
+  const stops: string[] = [];
   for (let replacement = 1; replacement <= REPLACEMENTS; replacement++) {
     await deployment.add();
     const beganMs = performance.now();
-    await deployment.removeOldest(replacement === 2 ? duringDrain : undefined);
+    const stopping = `${new Date().toISOString()} stopping port ${deployment.oldest.port}`;
+    const last = await deployment.removeOldest(replacement === 2 ? duringDrain : undefined);
+    stops.push(stopping, `${new Date().toISOString()} ${last}`);
     longestMs = Math.max(longestMs, performance.now() - beganMs);
   }
   const calls = await deployment.finish();
   const { failures, logged } = deployment;
-  assert(failures.length === 0, `${service}: ${calls}:\n${failures.slice(0, 10).join('\n')}`);
+  assert(
+    failures.length === 0,
+    `${service}: ${calls}:\n${[...failures.slice(0, 10), ...stops].join('\n')}`,
+  );
   assert(logged.length === 0, `${service} logged:\n${logged.slice(0, 20).join('\n')}`);
   assert(longestMs > LONG_DRAIN_MS, `inconclusive: no drain of ${service} met a long request`);
   return `${service}: ${calls}, longest drain ${Math.round(longestMs / 1000)} s`;
@@ -97,7 +103,10 @@ export async function rollFrameworks(cluster: ProcessCluster, withSdk: boolean):
     const rolls = Object.entries(launches(folder, withSdk)).map(([service, launch]) =>
       roll(cluster, service, launch, killLeader),
     );
-    await Promise.allSettled(rolls);
+    const errors = (await Promise.allSettled(rolls)).flatMap((result) =>
+      result.status === 'rejected' ? [String(result.reason)] : [],
+    );
+    if (errors.length > 0) throw new Error(errors.join('\n'));
     return (await Promise.all(rolls)).join('; ');
   } finally {
     rmSync(folder, { recursive: true, force: true });

@@ -62,9 +62,12 @@ let calls = 0;
 
 function start(id: string, request: Promise<void>): void {
   calls += 1;
+  const beganMs = Date.now();
   const tracked = request
     .catch(({ message, cause }: Error) => {
-      report({ kind: 'failed', id, problem: cause instanceof Error ? cause.message : message });
+      const reason = cause instanceof Error ? `${cause.message} ${JSON.stringify(cause)}` : message;
+      const when = `sent at ${new Date(beganMs).toISOString()}, failed after ${Date.now() - beganMs} ms`;
+      report({ kind: 'failed', id, problem: `${reason}; ${when}` });
     })
     .finally(() => inFlight.delete(tracked));
   inFlight.add(tracked);

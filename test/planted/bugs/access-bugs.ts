@@ -12,8 +12,8 @@ export const accessBugs: readonly PlantedBug[] = [
     'a list of instances shows those of others',
     tenants,
     'api/calls/lists.ts',
-    'instancesOf(context, { ...selector, view }, pageSize)',
-    'instancesOf(context, { ...selector, view: view && undefined }, pageSize)',
+    '{ ...selector, view: grant?.view },',
+    '{ ...selector, view: undefined },',
   ),
   access(
     'a list of services names those of others',
