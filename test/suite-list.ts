@@ -31,6 +31,10 @@ export const suites: Readonly<Record<string, Suite>> = {
     isBare: true,
   },
   deploy: { file: './deploy/run.js', about: 'a service that uses the SDK, replaced under load' },
+  differential: {
+    file: './differential/run.js',
+    about: 'the same requests directly, through HAProxy and through the proxy',
+  },
   examples: {
     file: './examples/run.js',
     about: 'the examples for Node, with their packages',
