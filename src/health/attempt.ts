@@ -19,11 +19,12 @@ export class Attempt {
   #isReached = false;
   #isOver = false;
 
-  constructor(clock: Clock, timeoutMs: number) {
+  constructor(clock: Clock, timeoutMs: number, startMs = clock.now()) {
     this.#clock = clock;
     this.#timeoutMs = timeoutMs;
-    this.#dueMs = clock.now() + timeoutMs;
-    this.#cancel = clock.after(timeoutMs, () => this.#timeOut());
+    this.#dueMs = startMs + timeoutMs;
+    const leftMs = Math.max(0, Math.ceil(this.#dueMs - clock.now()));
+    this.#cancel = clock.after(leftMs, () => this.#timeOut());
   }
 
   get outcome(): Promise<ProbeOutcome> {

@@ -25,6 +25,9 @@ const OWN_FAULTS = new Set(['EMFILE', 'ENFILE', 'ENOBUFS', 'ENOMEM', 'EADDRNOTAV
 /** The other end was there to say no. */
 const ANSWERS = new Set(['ECONNREFUSED', 'ECONNRESET', 'EPIPE', 'EPROTO']);
 
+/** The TLS server supports none of the offered application protocols. */
+export const ALPN_MISMATCH = 'another protocol over TLS';
+
 export interface Failure {
   readonly words: string;
   readonly isOwnFault: boolean;
@@ -64,7 +67,7 @@ export function failureOf(error: unknown): Failure {
 
 function wordsOfFamily(code: string): string {
   if (code.startsWith('HPE_')) return 'no HTTP answer';
-  if (code.endsWith('NO_APPLICATION_PROTOCOL')) return 'another protocol over TLS';
+  if (code.endsWith('NO_APPLICATION_PROTOCOL')) return ALPN_MISMATCH;
   if (code.startsWith('ERR_SSL') || code.startsWith('ERR_TLS')) return 'no TLS answer';
   if (code.startsWith('ERR_HTTP2')) return 'no HTTP/2 answer';
   return code === '' ? 'failed' : `failed: ${code}`;

@@ -1,7 +1,8 @@
 // An HTTP check: one request on its own connection. The status code decides, and the body too if
 // the check expects a substring. The body is always read up to a limit, and never reported.
-import { type IncomingMessage, request } from 'node:http';
-import { Duplex } from 'node:stream';
+import { request } from 'node:http';
+import { type ClientHttp2Stream, connect, constants } from 'node:http2';
+import { Duplex, type Readable } from 'node:stream';
 import { formatAddress } from '../lib/address.ts';
 import { isExpectedStatus } from '../lib/status-ranges.ts';
 import type { HttpTarget } from '../registry/index.ts';
@@ -37,7 +38,9 @@ export function httpExchange(
       },
     });
     outgoing.on('error', sink.failed);
-    outgoing.on('response', (response) => readResponse(response, target, sink));
+    outgoing.on('response', (response) => {
+      readResponse(response.statusCode ?? 0, response, target, sink);
+    });
     outgoing.end();
     isRequested = true;
   };
@@ -45,6 +48,52 @@ export function httpExchange(
     socket: connection.socket,
     start: (sink) => connection.whenEstablished(() => send(sink), sink.failed),
     finish: (remainingMs) => connection.finish(isRequested ? remainingMs : 0),
+  };
+}
+
+/** The same check for a TLS server that supports only HTTP/2. */
+export function http2Exchange(
+  connector: Connector,
+  destination: Destination,
+  target: HttpTarget,
+  userAgent: string,
+): Exchange {
+  const { path, method, headers, host } = target;
+  const defaultName = host === '' ? destination.host : withoutPort(host);
+  const connection = connector.open(destination, { ...target, defaultName, protocol: 'h2' });
+  const { socket } = connection;
+  let call: ClientHttp2Stream | undefined;
+  const send = (sink: ResultSink): void => {
+    const address = formatAddress(destination);
+    const session = connect(`https://${address}`, { createConnection: () => socket });
+    session.on('error', sink.failed);
+    const stream = session.request(
+      {
+        ':method': method === '' ? 'GET' : method,
+        ':path': path === '' ? '/' : path,
+        ':authority': host === '' ? address : host,
+        'user-agent': userAgent,
+        accept: '*/*',
+        ...Object.fromEntries([...headers].map(([name, value]) => [name.toLowerCase(), value])),
+      },
+      { endStream: true },
+    );
+    call = stream;
+    stream.on('error', sink.failed);
+    stream.on('response', (head) => readResponse(head[':status'] ?? 0, stream, target, sink));
+    stream.once('close', () => {
+      sink.responded(false, 'no HTTP/2 answer');
+      // Sends GOAWAY and a FIN, and reads until the peer closes.
+      connection.close(() => session.close());
+    });
+  };
+  return {
+    socket,
+    start: (sink) => connection.whenEstablished(() => send(sink), sink.failed),
+    finish(remainingMs) {
+      if (call === undefined) connection.finish(0);
+      else connection.finish(remainingMs, () => call?.close(constants.NGHTTP2_CANCEL));
+    },
   };
 }
 
@@ -72,8 +121,12 @@ function streamOver(connection: Connection): Duplex {
   return stream;
 }
 
-function readResponse(response: IncomingMessage, target: HttpTarget, sink: ResultSink): void {
-  const { statusCode: status = 0 } = response;
+function readResponse(
+  status: number,
+  response: Readable,
+  target: HttpTarget,
+  sink: ResultSink,
+): void {
   const expected = Buffer.from(target.bodyContains);
   if (!isExpectedStatus(target.expectedStatuses, status)) sink.responded(false, describe(status));
   else if (expected.length === 0) sink.responded(true, String(status));

@@ -2,13 +2,14 @@
 import { isIP } from 'node:net';
 import type { AddressRange } from '../lib/address-range.ts';
 import type { Clock } from '../ports/ports.ts';
-import type { Probe, Prober } from '../ports/prober.ts';
+import type { Probe, ProbeOutcome, Prober } from '../ports/prober.ts';
 import { Attempt } from './attempt.ts';
 import { Connector, type Destination } from './connection.ts';
 import type { Exchange } from './exchange.ts';
+import { ALPN_MISMATCH } from './failure-words.ts';
 import { grpcExchange } from './grpc-check.ts';
 import { HostAddresses, type Lookup } from './host-addresses.ts';
-import { httpExchange } from './http-check.ts';
+import { http2Exchange, httpExchange } from './http-check.ts';
 import { createTargetRules } from './target-rules.ts';
 import { tcpExchange } from './tcp-check.ts';
 
@@ -23,6 +24,8 @@ export interface ProberOptions {
   readonly userAgent: string;
 }
 
+type HttpExchange = typeof httpExchange;
+
 /** Addresses of one name that are tried. */
 const MAX_ADDRESSES = 4;
 
@@ -33,29 +36,42 @@ export function createProber(options: ProberOptions): Prober {
   const refusal = createTargetRules(options.checkTargets);
   return {
     async probe(probe) {
-      const { host, timeoutMs } = probe;
-      const loopback = probe.loopback && options.isLocal;
-      const attempt = new Attempt(clock, timeoutMs);
-      const ask = (addresses: readonly string[]): void => {
-        const open = addresses.filter((address) => refusal(address, loopback) === undefined);
-        const [first = ''] = addresses;
-        if (open.length === 0) attempt.refuse(refusal(first, loopback) ?? 'name not found');
-        else attempt.begin((leftMs) => exchange(probe, open.slice(0, MAX_ADDRESSES), leftMs));
-      };
-      if (isIP(host) !== 0) ask([host]);
-      else hosts.find(host).then(ask, (error: unknown) => attempt.fail(error));
-      const outcome = await attempt.outcome;
-      if (!outcome.reached) hosts.doubt(host);
-      return outcome;
+      const startMs = clock.now();
+      const outcome = await run(probe, startMs, httpExchange);
+      // Offering both protocols at once would move every server that has both to HTTP/2.
+      const needsHttp2 = probe.target.kind === 'http' && outcome.output === ALPN_MISMATCH;
+      return needsHttp2 ? run(probe, startMs, http2Exchange) : outcome;
     },
   };
 
-  function exchange(probe: Probe, addresses: readonly string[], timeoutMs: number): Exchange {
+  async function run(probe: Probe, startMs: number, http: HttpExchange): Promise<ProbeOutcome> {
+    const { host, timeoutMs } = probe;
+    const loopback = probe.loopback && options.isLocal;
+    const attempt = new Attempt(clock, timeoutMs, startMs);
+    const ask = (addresses: readonly string[]): void => {
+      const open = addresses.filter((address) => refusal(address, loopback) === undefined);
+      const [first = ''] = addresses;
+      if (open.length === 0) attempt.refuse(refusal(first, loopback) ?? 'name not found');
+      else attempt.begin((leftMs) => exchange(probe, open.slice(0, MAX_ADDRESSES), leftMs, http));
+    };
+    if (isIP(host) !== 0) ask([host]);
+    else hosts.find(host).then(ask, (error: unknown) => attempt.fail(error));
+    const outcome = await attempt.outcome;
+    if (!outcome.reached) hosts.doubt(host);
+    return outcome;
+  }
+
+  function exchange(
+    probe: Probe,
+    addresses: readonly string[],
+    timeoutMs: number,
+    http: HttpExchange,
+  ): Exchange {
     const { host, port, target } = probe;
     const destination: Destination = { addresses, host, port: target.port || port, timeoutMs };
     switch (target.kind) {
       case 'http':
-        return httpExchange(connector, destination, target, userAgent);
+        return http(connector, destination, target, userAgent);
       case 'tcp':
         return tcpExchange(connector, destination);
       case 'grpc':

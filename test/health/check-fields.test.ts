@@ -1,10 +1,13 @@
 // Expected status codes, a body substring and certificate verification, against real servers.
+import { once } from 'node:events';
 import { readFileSync } from 'node:fs';
+import { createSecureServer } from 'node:http2';
 import type { TLSSocket } from 'node:tls';
 import { afterAll, describe, expect, test } from 'vitest';
 import { EMPTY_GRPC_TARGET, EMPTY_HTTP_TARGET, type HttpTarget } from '../../src/registry/index.ts';
 import { Certificates, type Wish } from '../support/certificates.ts';
-import { grpcInstance, httpInstance, httpsInstance, tcpInstance } from './instances.ts';
+import { cert, key } from './certificate.ts';
+import { grpcInstance, httpInstance, httpsInstance, listening, tcpInstance } from './instances.ts';
 import { probe } from './probe.ts';
 
 async function check(port: number, fields: Partial<HttpTarget>): Promise<string> {
@@ -72,6 +75,40 @@ describe('a body substring', () => {
     expect(await check(port, { bodyContains: 'ok' })).toBe(
       'failed: 200, but the body is incomplete',
     );
+  });
+});
+
+describe('a TLS server with HTTP/2', () => {
+  test.for([
+    [false, '2.0'],
+    [true, '1.1'],
+  ] as const)('and allowHTTP1: %s is checked over HTTP/%s', async ([allowHTTP1, version]) => {
+    const server = createSecureServer({ key, cert, allowHTTP1 }, (request, response) => {
+      const { httpVersion, method, url, headers } = request;
+      response.statusCode = url === '/up' ? 200 : 503;
+      const host = headers.host ?? headers[':authority'];
+      response.end(`${httpVersion} ${method} ${host} ${headers['user-agent']}`);
+    });
+    const port = await listening(server);
+    const fields: Partial<HttpTarget> = {
+      tls: true,
+      method: 'POST',
+      host: 'pay.example',
+      headers: new Map([['User-Agent', 'probe']]),
+      bodyContains: `${version} POST pay.example probe`,
+    };
+    expect(await check(port, { ...fields, path: '/up' })).toBe('passed: 200');
+    expect(await check(port, fields)).toBe('failed: 503');
+  });
+
+  test.for([2, 500_000])('sees an orderly close after a body of %i bytes', async (bytes) => {
+    const server = createSecureServer({ key, cert }, (_, response) =>
+      response.end('x'.repeat(bytes)),
+    );
+    // `once` rejects on an 'error' event.
+    const closed = once(server, 'session').then(([session]) => once(session, 'close'));
+    expect(await check(await listening(server), { tls: true })).toBe('passed: 200');
+    await closed;
   });
 });
 
