@@ -6,7 +6,7 @@ interface OldHandler {
   onConnect(abort: unknown, context: unknown): unknown;
   onResponseStarted?(): unknown;
   onHeaders(status: number, headers: unknown, resume: unknown, statusText: string): unknown;
-  onData(chunk: unknown): unknown;
+  onData(chunk: Uint8Array): unknown;
   onComplete(trailers: unknown): unknown;
   onError(error: unknown): unknown;
 }
@@ -21,7 +21,7 @@ interface NewHandler {
     headers: unknown,
     statusText: string,
   ): unknown;
-  onResponseData(controller: unknown, chunk: unknown): unknown;
+  onResponseData(controller: unknown, chunk: Uint8Array): unknown;
   onResponseEnd(controller: unknown, trailers: unknown): unknown;
   onResponseError(controller: unknown, error: unknown): unknown;
 }
@@ -45,9 +45,27 @@ export const observed = (handler: FetchHandler, observer: Observer): FetchHandle
     ? new ObservedNew(handler, observer)
     : new ObservedOld(handler, observer);
 
+/**
+ * While a slow reader has paused undici on the last chunk of a body, undici reports the server's
+ * closing of the idle connection as an error. A draining server closes it just then.
+ */
+function isComplete(error: unknown, headers: unknown, bodyBytes: number): boolean {
+  if (bodyBytes === 0 || Reflect.get(Object(error), 'code') !== 'UND_ERR_SOCKET') return false;
+  // Alternating names and values up to undici 7, an object in undici 8.
+  const fields: unknown[] = Array.isArray(headers)
+    ? headers
+    : Object.entries(Object(headers)).flat();
+  const at = fields.findIndex(
+    (name, index) => index % 2 === 0 && /^content-length$/i.test(String(name)),
+  );
+  return at >= 0 && Number(String(fields[at + 1])) === bodyBytes;
+}
+
 class ObservedOld implements OldHandler {
   readonly #handler: OldHandler;
   readonly #observer: Observer;
+  #headers: unknown;
+  #bodyBytes = 0;
 
   constructor(handler: OldHandler, observer: Observer) {
     this.#handler = handler;
@@ -64,11 +82,13 @@ class ObservedOld implements OldHandler {
   }
 
   onHeaders(status: number, headers: unknown, resume: unknown, statusText: string): unknown {
+    this.#headers = headers;
     this.#observer.head(status);
     return this.#handler.onHeaders(status, headers, resume, statusText);
   }
 
-  onData(chunk: unknown): unknown {
+  onData(chunk: Uint8Array): unknown {
+    this.#bodyBytes += chunk.length;
     return this.#handler.onData(chunk);
   }
 
@@ -78,6 +98,7 @@ class ObservedOld implements OldHandler {
   }
 
   onError(error: unknown): unknown {
+    if (isComplete(error, this.#headers, this.#bodyBytes)) return this.onComplete([]);
     return this.#observer.failed(error) ? undefined : this.#handler.onError(error);
   }
 }
@@ -85,6 +106,8 @@ class ObservedOld implements OldHandler {
 class ObservedNew implements NewHandler {
   readonly #handler: NewHandler;
   readonly #observer: Observer;
+  #headers: unknown;
+  #bodyBytes = 0;
 
   constructor(handler: NewHandler, observer: Observer) {
     this.#handler = handler;
@@ -106,11 +129,13 @@ class ObservedNew implements NewHandler {
     headers: unknown,
     statusText: string,
   ): unknown {
+    this.#headers = headers;
     this.#observer.head(status);
     return this.#handler.onResponseStart(controller, status, headers, statusText);
   }
 
-  onResponseData(controller: unknown, chunk: unknown): unknown {
+  onResponseData(controller: unknown, chunk: Uint8Array): unknown {
+    this.#bodyBytes += chunk.length;
     return this.#handler.onResponseData(controller, chunk);
   }
 
@@ -120,6 +145,8 @@ class ObservedNew implements NewHandler {
   }
 
   onResponseError(controller: unknown, error: unknown): unknown {
+    if (isComplete(error, this.#headers, this.#bodyBytes))
+      return this.onResponseEnd(controller, {});
     return this.#observer.failed(error)
       ? undefined
       : this.#handler.onResponseError(controller, error);

@@ -1,5 +1,6 @@
 // How calls of `payment.fetch` end when somebody does not play along, and what the client learns of it.
 import { subscribe, unsubscribe } from 'node:diagnostics_channel';
+import { once } from 'node:events';
 import { describe, expect, test } from 'vitest';
 import { fixed, type Service } from '../../../src/client/sdk.ts';
 import { testRegistry } from '../../../src/client/testing/test-registry.ts';
@@ -63,6 +64,22 @@ test('an early hint is not the answer', async () => {
   await using client = fixed({ payment: [hinting.address] });
   expect(await (await client.service('payment').fetch('/')).text()).toBe('late');
 });
+
+test.for([20_000, 65_536, 100_000])(
+  'a slow reader gets all %i bytes although the server has closed the idle connection',
+  async (bytes) => {
+    const closed: Promise<unknown>[] = [];
+    await using draining = await serve(({ socket }, response) => {
+      closed.push(once(socket, 'close'));
+      response.end(Buffer.alloc(bytes), () => socket.end());
+    });
+    await using client = fixed({ payment: [draining.address] });
+    const response = await client.service('payment').fetch('/');
+    // The client closes its side only if it has read up to the FIN before the body is consumed.
+    await Promise.race([...closed, once(AbortSignal.timeout(200), 'abort')]);
+    expect((await response.arrayBuffer()).byteLength).toBe(bytes);
+  },
+);
 
 test('an instance that does not finish its answers is left out', async () => {
   await using one = await named('one');
