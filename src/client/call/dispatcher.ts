@@ -2,6 +2,7 @@
 import { types } from 'node:util';
 import { runInThisContext } from 'node:vm';
 import { type FetchHandler, isControllerHandler } from './fetch-handler.ts';
+import { IDLE_TIMEOUT_MS } from './idle-timeout.ts';
 
 export interface DispatchRequest {
   readonly origin: string | URL;
@@ -28,6 +29,40 @@ export function globalDispatcher(handler: FetchHandler): Dispatcher {
   const found = isControllerHandler(handler) ? (current ?? legacy) : (legacy ?? current);
   if (found === undefined) throw new Error('this version of Node.js has no global dispatcher');
   return found;
+}
+
+const instanceDispatchers = new WeakMap<Dispatcher, Dispatcher>();
+
+/**
+ * The dispatcher for requests to instances: the global one if the application has configured it,
+ * and otherwise an agent of the same class with a shorter idle timeout.
+ */
+export function instanceDispatcher(handler: FetchHandler): Dispatcher {
+  const global = globalDispatcher(handler);
+  const known = instanceDispatchers.get(global);
+  if (known !== undefined) return known;
+  const Agent = global.constructor as new (options: object) => Dispatcher;
+  const chosen = isDefaultAgent(global) ? new Agent({ keepAliveTimeout: IDLE_TIMEOUT_MS }) : global;
+  instanceDispatchers.set(global, chosen);
+  return chosen;
+}
+
+const isUnset = (value: unknown): boolean => value === undefined || value === Infinity;
+
+/** Whether this is an undici Agent as Node creates it: no options, listeners or interceptors. */
+function isDefaultAgent(dispatcher: Dispatcher): boolean {
+  if (dispatcher.constructor?.name !== 'Agent' || types.isProxy(dispatcher)) return false;
+  const member = (name: string): unknown => {
+    const key = Object.getOwnPropertySymbols(dispatcher).find((one) => one.description === name);
+    return key && Reflect.get(dispatcher, key);
+  };
+  const options = member('options');
+  return (
+    typeof options === 'object' &&
+    Object.values(options ?? {}).every(isUnset) &&
+    (member('factory') as (() => unknown) | undefined)?.name === 'defaultFactory' &&
+    Reflect.get(dispatcher, '_eventsCount') === 0
+  );
 }
 
 /**

@@ -7,6 +7,7 @@ import {
   type Dispatcher,
   type DispatchRequest as Request,
   globalDispatcher,
+  instanceDispatcher,
   honouringNoProxy,
 } from './dispatcher.ts';
 import { isTimeout } from './end-by-time.ts';
@@ -70,7 +71,7 @@ export class Exchange implements Dispatcher {
       headers: { ...missingIn(request.headers, headers), ...request.headers, host: service },
     };
     return honouringNoProxy(dispatcher, `${protocol}://${service}`, () =>
-      (dispatcher ?? globalDispatcher(handler)).dispatch(
+      (dispatcher ?? instanceDispatcher(handler)).dispatch(
         toInstance,
         this.#observe(request, handler),
       ),

@@ -6,6 +6,7 @@ import type { Socket } from 'node:net';
 import type { Picked } from '../choose/picked.ts';
 import type { Caller } from './caller.ts';
 import { isTimeout } from './end-by-time.ts';
+import { IDLE_TIMEOUT_MS } from './idle-timeout.ts';
 
 interface Target {
   host?: string | null;
@@ -40,10 +41,25 @@ export interface ServiceAgentOptions extends AgentOptions {
 
 export class ServiceAgent extends Agent {
   readonly #callerFor: ServiceAgentOptions['callerFor'];
+  /** The `timeout` option, which Node applies to idle connections too. */
+  readonly #timeoutMs: number | undefined;
 
   constructor({ callerFor, ...options }: ServiceAgentOptions) {
     super({ keepAlive: true, ...options });
     this.#callerFor = callerFor;
+    this.#timeoutMs = options.timeout;
+  }
+
+  override keepSocketAlive(socket: Socket): boolean {
+    // Returns whether to keep it, although its type declares no result.
+    const isKept: unknown = super.keepSocketAlive(socket);
+    if (this.#timeoutMs === undefined) socket.setTimeout(IDLE_TIMEOUT_MS);
+    return isKept !== false;
+  }
+
+  override reuseSocket(socket: Socket, request: ClientRequest): void {
+    super.reuseSocket(socket, request);
+    if (this.#timeoutMs === undefined) socket.setTimeout(0);
   }
 
   addRequest(request: ClientRequest, target: Target): void {
