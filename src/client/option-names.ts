@@ -7,12 +7,17 @@ type Known<T> = Readonly<Record<keyof T, true>>;
 /** Each warning is emitted once, for at most this many names. */
 const MAX_WARNINGS = 100;
 const warned = new Set<string>();
+/** Earlier versions accepted names that resemble these options, so those must not throw. */
+const WARNING_ONLY: ReadonlySet<string> = new Set(['drainMs', 'minDrainMs', 'graceMs', 'affinity']);
 
 /** Throws a TypeError for a misspelled option, and warns of any other unknown one. */
 export function checkOptions<T extends object>(given: T, known: Known<T>): void {
   for (const name of Object.keys(given)) {
     if (Object.hasOwn(known, name)) continue;
-    const meant = nearestWord(name, Object.keys(known));
+    const meant = nearestWord(
+      name,
+      Object.keys(known).filter((one) => !WARNING_ONLY.has(one)),
+    );
     if (meant === undefined || Object.hasOwn(given, meant)) continue;
     throw new TypeError(`${name}: there is no such option: write ${meant}`);
   }

@@ -33,6 +33,13 @@ test.for<readonly [option: string, use: (client: Rollcall, options: object) => u
     (client, options) =>
       client.register('a', server, { signals: false, host: '10.0.0.1', ...options }),
   ],
+  // These resemble options that were added later.
+  ['infinity', (client, options) => client.service('payment', options)],
+  [
+    'traces',
+    (client, options) =>
+      client.register('a', server, { signals: false, host: '10.0.0.1', ...options }),
+  ],
 ])('the unknown option %s causes one warning', async ([option, use]) => {
   const warnings: string[] = [];
   const collect = ({ message }: Error): void => void warnings.push(message);
