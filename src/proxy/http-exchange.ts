@@ -214,7 +214,9 @@ export class Exchange {
     this.#keepAlive = head.keepAlive;
     // After an early response, the instance may not have read the rest of the body.
     const isSent = this.#requestWriter?.isComplete === true;
-    this.#allowsReuse = head.allowsReuse && this.#head.allowsReuse && isSent;
+    // The next client on an authenticated connection would act as this one.
+    const isAuthenticated = this.#head.authenticatesConnection && status !== 401;
+    this.#allowsReuse = head.allowsReuse && this.#head.allowsReuse && isSent && !isAuthenticated;
     this.#responseWriter = new MessageWriter(socket, response, head.text, head.isChunked);
     this.#phase = isUpgrade ? 'switching' : 'relaying';
     if (isUpgrade) this.#responseWriter.write(false);

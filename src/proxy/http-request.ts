@@ -24,6 +24,8 @@ export interface RequestHead {
   readonly isIdempotent: boolean;
   /** False if the upstream connection must not serve another request afterwards. */
   readonly allowsReuse: boolean;
+  /** NTLM and Negotiate authenticate the connection, not just this request (RFC 4559). */
+  readonly authenticatesConnection: boolean;
 }
 
 const ABSOLUTE_FORM = /^https?:\/\/([^/?#@]+)([/?].*)?$/i;
@@ -82,6 +84,7 @@ export function requestHead(request: Message, clientAddress: string): RequestHea
     expectsContinue: fields.has('expect'),
     isIdempotent: isRepeatable(method, fields.has('idempotency-key')),
     allowsReuse: hasPlainFraming && !mayTunnel,
+    authenticatesConnection: /^(?:NTLM|Negotiate) /i.test(fields.get('authorization') ?? ''),
   };
 }
 

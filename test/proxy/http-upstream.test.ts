@@ -163,3 +163,15 @@ test('an instance may be registered by host name', async ({ expect }) => {
   await using world = await httpProxy([{ host: 'localhost', port: instance.port }]);
   expect(await call(world.port, GET)).toBe(OK);
 });
+
+test.for([
+  ['NTLM', 2],
+  ['Negotiate', 2],
+  ['Bearer', 1],
+] as const)('after %s, two clients use %i connections', async ([scheme, count], { expect }) => {
+  await using instance = await rawInstance((socket) => socket.write(OK));
+  await using world = await httpProxy([instance], { runtime: manualClock().runtime });
+  await call(world.port, `GET / HTTP/1.1\r\nHost: a\r\nAuthorization: ${scheme} abcd\r\n\r\n`);
+  await call(world.port, GET);
+  expect(instance.taken).toHaveLength(count);
+});
