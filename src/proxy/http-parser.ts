@@ -43,7 +43,8 @@ interface NativeParser {
 }
 
 type Callback = `kOn${'MessageBegin' | 'Headers' | 'HeadersComplete' | 'Body' | 'MessageComplete'}`;
-type Leniency = `kLenient${'Headers' | 'ChunkedLength' | 'OptionalCRBeforeLF'}`;
+type Leniency =
+  `kLenient${'Headers' | 'ChunkedLength' | 'OptionalCRBeforeLF' | 'SpacesAfterChunkSize'}`;
 
 interface Binding {
   readonly HTTPParser: (new () => NativeParser) &
@@ -67,6 +68,8 @@ const SKIP_BODY = 1;
 const SWITCH_PROTOCOL = 2;
 
 const METHOD = /^[!#$%&'*+.^`|~\w-]{1,64}(?= )/;
+const METHOD_AND_TARGET = /^[\w-]+ ([!-~\x80-\xff]+) /;
+const NON_ASCII = /[\x80-\xff]/g;
 const NO_FIELDS: readonly string[] = [];
 
 export class MessageParser {
@@ -87,6 +90,7 @@ export class MessageParser {
   #fields: string[] = [];
   #target = '';
   #extensionMethod: string | undefined;
+  #nonAsciiTarget: string | undefined;
 
   constructor(kind: 'request' | 'response') {
     this.#kind = kind;
@@ -127,6 +131,7 @@ export class MessageParser {
     if (typeof result !== 'number') {
       const isFirst = wasIdle && this.messages.length === count;
       if (isFirst && result.code === 'HPE_INVALID_METHOD' && this.#feedExtension(bytes)) return;
+      if (isFirst && result.code === 'HPE_INVALID_URL' && this.#feedNonAscii(bytes)) return;
       this.error = result;
     } else if (this.#current?.isUpgrade === true && this.#current.isComplete) {
       this.remainder = Buffer.from(bytes.subarray(result));
@@ -167,19 +172,34 @@ export class MessageParser {
     const lenient =
       (parser.kLenientHeaders ?? 0) |
       (parser.kLenientChunkedLength ?? 0) |
-      (parser.kLenientOptionalCRBeforeLF ?? 0);
+      (parser.kLenientOptionalCRBeforeLF ?? 0) |
+      (parser.kLenientSpacesAfterChunkSize ?? 0);
     this.#native.initialize(parser.RESPONSE, {}, MAX_HEAD_BYTES, lenient);
   }
 
   /** llhttp has a fixed list of methods. Others, such as Vault's LIST, are parsed as POST. */
   #feedExtension(bytes: Buffer): boolean {
     const [method] = METHOD.exec(bytes.toString('latin1', 0, 65)) ?? [];
-    if (method === undefined) return false;
-    this.#initialize();
+    if (method === undefined || this.#extensionMethod !== undefined) return false;
     this.#extensionMethod = method;
-    this.#native.execute(Buffer.from('POST'));
-    this.feed(bytes.subarray(method.length));
+    this.#restart('POST', bytes.subarray(method.length));
     return true;
+  }
+
+  /** llhttp rejects raw UTF-8 in a target, which curl sends. It parses an ASCII placeholder. */
+  #feedNonAscii(bytes: Buffer): boolean {
+    const [start = '', target] = METHOD_AND_TARGET.exec(bytes.toString('latin1')) ?? [];
+    const ascii = start.replaceAll(NON_ASCII, 'x');
+    if (ascii === start) return false;
+    this.#nonAsciiTarget = target;
+    this.#restart(ascii, bytes.subarray(start.length));
+    return true;
+  }
+
+  /** Parses the current request again, with a substitute for its first bytes. */
+  #restart(start: string, rest: Buffer): void {
+    this.#initialize();
+    this.feed(Buffer.concat([Buffer.from(start), rest]));
   }
 
   #onHead(
@@ -198,7 +218,7 @@ export class MessageParser {
     this.#current = {
       version: major === 1 && minor === 1 ? '1.1' : `${major}.${minor}`,
       method: this.#extensionMethod ?? (method === undefined ? '' : (allMethods[method] ?? '')),
-      target: target ?? this.#target,
+      target: this.#nonAsciiTarget ?? target ?? this.#target,
       status,
       reason,
       fields: fields ?? this.#takeFields(),
@@ -210,6 +230,7 @@ export class MessageParser {
       isComplete: false,
     };
     this.#extensionMethod = undefined;
+    this.#nonAsciiTarget = undefined;
     this.messages.push(this.#current);
     return action;
   }

@@ -21,8 +21,6 @@ interface Deviation {
   readonly rule: string;
   /** Must match the observation as JSON. */
   readonly has?: RegExp;
-  /** The back end's own response is acceptable too. */
-  readonly isOptional?: boolean;
 }
 
 /** The back ends that send the response which a `/raw/` target contains. */
@@ -71,6 +69,7 @@ const REQUESTS: readonly Case[] = [
   sent('extension method', [request('LIST /')]),
   sent('HTTP/1.0 without Host', [head('GET / HTTP/1.0')]),
   sent('HTTP/1.0 with keep-alive', [head('GET / HTTP/1.0', 'Host: a', 'Connection: keep-alive')]),
+  sent('unescaped UTF-8 in the target', [request(`GET /?q=${utf8('ü')}`)]),
   sent('UTF-8 in a header', [request('GET /', `X-Test: ${utf8('ü报告')}`)]),
   sent('100 KB of headers', [
     request('GET /', `A: ${'a'.repeat(50_000)}`, `B: ${'b'.repeat(50_000)}`),
@@ -211,10 +210,6 @@ const DEVIATIONS: readonly Case[] = [
   rejected('invalid chunk size', `${request('POST /', CHUNKED)}zz\r\n`, 'RFC 9112, 7.1'),
   rejected('folded request header', request('GET /', 'X-Test: a', ' b'), 'RFC 9112, 5.2'),
   rejected('space before a colon in a request', request('GET /', 'X-Test : a'), 'RFC 9112, 5.1'),
-  // Whether llhttp accepts it depends on the version of Node.
-  sent('unescaped UTF-8 in the target', [request(`GET /${utf8('ü')}`)], {
-    deviation: { status: 400, rule: 'RFC 9112, 3', isOptional: true },
-  }),
   badGateway('space before a colon', ok('Content-Length: 0', 'X-Name : a'), 'RFC 9112, 5.1'),
   badGateway('not HTTP', 'SSH-2.0-OpenSSH\r\n\r\n', 'RFC 9110, 15.6.3'),
   badGateway(

@@ -18,7 +18,7 @@ export async function compare(paths: Paths, all: readonly Case[]): Promise<strin
   let haproxyDiffers = 0;
   const work = async (): Promise<void> => {
     for (const one of queue) {
-      const isOracle = one.deviation === undefined || one.deviation.isOptional === true;
+      const isOracle = one.deviation === undefined;
       const directMs = isOracle ? TIMEOUT_MS : REFERENCE_TIMEOUT_MS;
       const [direct, haproxy, rollcall] = await Promise.all([
         observe(paths.direct, one, directMs),
@@ -52,7 +52,6 @@ function isAcceptable({ deviation }: Case, direct: Observation, proxied: Observa
     const isCut = direct.end === 'truncated' && proxied.end === 'closed';
     return textOf(direct) === textOf(isCut ? { ...proxied, end: 'truncated' } : proxied);
   }
-  if (deviation.isOptional === true && textOf(direct) === textOf(proxied)) return true;
   const isComplete = proxied.end === 'complete';
   const hasStatus = proxied.responses.at(-1)?.status === deviation.status;
   return isComplete && hasStatus && (deviation.has?.test(textOf(proxied)) ?? true);

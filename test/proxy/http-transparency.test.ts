@@ -45,6 +45,14 @@ describe.concurrent('a response arrives unchanged', () => {
     expect(await readUntil(client, 2 * response.length)).toBe(response + response);
   });
 
+  test('but for spaces after a chunk size', async ({ expect }) => {
+    const padded = ok('Transfer-Encoding: chunked', '2  \r\nhi\r\n0\r\n\r\n');
+    const expected = padded.replace('  ', '');
+    await using instance = await rawInstance((socket) => socket.write(padded));
+    await using world = await httpProxy([instance]);
+    expect(await readUntil(send(world.port, GET), expected.length)).toBe(expected);
+  });
+
   test('after the client has half-closed', async ({ expect }) => {
     await using instance = await rawInstance((socket) => socket.write(OK));
     await using world = await httpProxy([instance]);
@@ -56,6 +64,8 @@ describe.concurrent('a request arrives unchanged', () => {
   test.for([
     ['a POST without a body', 'POST / HTTP/1.1\r\nHost: a\r\n', ''],
     ['an extension method', 'LIST /keys HTTP/1.1\r\nHost: a\r\n', ''],
+    ['UTF-8 in the target', 'GET /\xc3\xbc?q=\xc3\xa0 HTTP/1.1\r\nHost: a\r\n', ''],
+    ['an extension method and UTF-8', 'LIST /\xc3\xbc HTTP/1.1\r\nHost: a\r\n', ''],
     ['HTTP/1.0', 'GET / HTTP/1.0\r\nhOst: a\r\nX: \xc3\xbc\r\n', ''],
     ['100 KB of headers', `GET / HTTP/1.1\r\nHost: a\r\nX: ${'a'.repeat(100_000)}\r\n`, ''],
     [
