@@ -5,6 +5,7 @@ import { cpSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
+import { rollcall } from '../../src/client/sdk.ts';
 import { assert } from '../../src/lib/assert.ts';
 import { pythonWith } from '../python/environment.ts';
 import type { ProcessCluster } from '../support/process-cluster.ts';
@@ -64,10 +65,13 @@ async function roll(
   await using proxy = await ProxyProcess.start(endpoints, flags);
   const callers = [[script('mixed-caller'), endpoints.join(','), service, ...proxy.addresses]];
   await using deployment = await Deployment.start({ endpoints, service, launch, callers });
+  await using observer = rollcall({ endpoints });
   let longestMs = 0;
   const stops: string[] = [];
   for (let replacement = 1; replacement <= REPLACEMENTS; replacement++) {
     await deployment.add();
+    // As a supervisor does, wait until the new instance is healthy.
+    await observer.service(service).ready({ min: 3, signal: AbortSignal.timeout(DRAIN_MS) });
     const beganMs = performance.now();
     const stopping = `${new Date().toISOString()} stopping port ${deployment.oldest.port}`;
     const last = await deployment.removeOldest(replacement === 2 ? duringDrain : undefined);

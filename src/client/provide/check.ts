@@ -125,7 +125,7 @@ function httpFields(check: Check): HttpCheck {
       : Object.entries(Object(headers));
   const texts = entries.map((entry) => {
     const [name, value] = Array.isArray(entry) ? entry : [];
-    if (typeof value === 'string') return [name, value];
+    if (typeof value === 'string' || typeof value === 'number') return [name, String(value)];
     throw new TypeError(`check.headers${name === undefined ? '' : `.${name}`}: must be a string`);
   });
   return {
