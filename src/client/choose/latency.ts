@@ -1,7 +1,7 @@
 // The response times of one instance as one caller has measured them.
 
 /** `floorMs` is the fastest of this many responses. */
-const WINDOW = 4;
+const WINDOW = 8;
 /** The weight of a new sample in the moving average, once there are enough samples. */
 const SMOOTHING = 1 / 16;
 /** Shorter times are measurement noise. */

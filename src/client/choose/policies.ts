@@ -17,7 +17,7 @@ export interface Moment {
 export type Policy = (shares: Shares, moment: Moment) => Endpoint | undefined;
 
 const POLICIES: Readonly<Record<PolicyName, () => Policy>> = {
-  balanced: () => balanced,
+  balanced,
   'round-robin': roundRobin,
   'least-connections': () => leastConnections,
   random: () => random,
@@ -45,6 +45,9 @@ function random(shares: Shares, moment: Moment): Endpoint | undefined {
 const MAX_CREDIT = 256;
 /** An instance is passed over if it is worse than another by this factor. */
 const TOLERANCE = 2;
+/** One in so many requests goes to an instance that has just turned out to be slow. */
+const FIRST_PROBE = 16;
+const MAX_DRAWS = 3;
 
 /** Returns the credit granted, which the chosen endpoint pays: the credits of all sum to zero. */
 function addCredit(endpoint: Endpoint, requests: number): number {
@@ -53,20 +56,41 @@ function addCredit(endpoint: Endpoint, requests: number): number {
   return granted;
 }
 
+/** The first draws step by the golden ratio, so even a few hundred requests match the weights. */
+function balanced(): Policy {
+  let position: number | undefined;
+  return (shares, moment) => {
+    const nextPosition = (): number => (position = ((position ?? moment.random()) + SHIFT) % 1);
+    const first = candidate(shares, moment, nextPosition);
+    const second = first && candidate(shares, moment, moment.random, first);
+    return first === undefined || second === undefined ? first : better(first, second, moment);
+  };
+}
+
 /**
  * Power of two choices, where the first draw wins unless it is clearly worse. Noise makes healthy
  * instances look worse now and then, so a diverted request is a credit that is repaid later.
  */
-function balanced(shares: Shares, moment: Moment): Endpoint | undefined {
-  const first = drawn(shares, moment, undefined);
-  const second = first === undefined ? undefined : drawn(shares, moment, first);
-  if (first === undefined || second === undefined) return first;
+function better(first: Endpoint, second: Endpoint, moment: Moment): Endpoint {
   const isDiverted =
     isWorse(first, second, moment) ||
     (second.credit > first.credit + 1 && !isWorse(second, first, moment));
   if (!isDiverted) return afterSlowStart(first, second, moment);
   second.credit -= addCredit(first, 1);
   return second;
+}
+
+/** Draws again after a failing instance, which would let even a slow one win the comparison. */
+function candidate(
+  shares: Shares,
+  moment: Moment,
+  position: () => number,
+  taken?: Endpoint,
+): Endpoint | undefined {
+  for (let draws = 1; ; draws += 1) {
+    const endpoint = drawn(shares, moment, position(), taken);
+    if (draws === MAX_DRAWS || endpoint?.hasFailedRecently(moment.nowMs) !== true) return endpoint;
+  }
 }
 
 /** An instance in slow start leaves some of its requests to `other`, unless that one is worse. */
@@ -85,10 +109,11 @@ function isWorse(one: Endpoint, other: Endpoint, { nowMs, random: draw }: Moment
   // More weight means a longer queue, which explains that much more latency.
   const queueing = Math.max(1, Math.min(weightRatio, loadRatio));
   const otherMs = Math.max(other.latency.averageMs ?? averageMs, other.stalledMs(nowMs));
-  const limitMs = TOLERANCE * Math.max(queueing, 1 / loadRatio) * otherMs;
+  const limitMs = TOLERANCE * queueing * otherMs;
   if (limitMs > 0 && one.stalledMs(nowMs) > limitMs) return true;
+  if (floorMs <= limitMs) return false;
   // Only a request shows that a slow instance has recovered. These probes get rarer over time.
-  return floorMs > limitMs && (one.isWaiting || draw() * Math.max(2, one.credit) > 1);
+  return one.isWaiting || draw() * (Math.max(0, one.credit) + FIRST_PROBE) > 1;
 }
 
 const timeMs = (endpoint: Endpoint, nowMs: number): number =>
@@ -96,14 +121,15 @@ const timeMs = (endpoint: Endpoint, nowMs: number): number =>
 
 const MOST_STEPS = 8;
 
-/** One at random, or the next one after it that may be used. */
+/** The endpoint at `position`, or the next one after it that may be used. */
 function drawn(
   shares: Shares,
-  { random: draw, mayUse }: Moment,
+  { mayUse }: Moment,
+  position: number,
   taken: Endpoint | undefined,
 ): Endpoint | undefined {
   const { size, endpoints } = shares;
-  const start = shares.indexAt(draw());
+  const start = shares.indexAt(position);
   for (let step = 0; step < Math.min(size, MOST_STEPS); step += 1) {
     const endpoint = endpoints[(start + step) % size];
     if (endpoint !== undefined && endpoint !== taken && mayUse(endpoint)) return endpoint;

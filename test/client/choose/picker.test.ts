@@ -95,10 +95,8 @@ describe('the caller’s zone', () => {
 test('balanced leaves out who keeps requests waiting, however busy the others are', async () => {
   await using all = await world({ hanging: {}, well: {} });
   const service = await all.service();
-  for (let waiting = 0; waiting < 2; ) {
-    const it = service.pick();
+  for (const it of Array.from({ length: 6 }, () => service.pick())) {
     if (it.instance.id === 'well') it.answered();
-    else waiting += 1;
   }
   await all.registry.advance(500);
   const busy = Array.from({ length: 10 }, () => service.pick());

@@ -21,12 +21,14 @@ interface Load {
   readonly responseMs: ResponseMs;
 }
 
-/** The share of the requests that each instance received. */
-async function sharesUnder({ policy, weights, inFlight, responseMs }: Load): Promise<number[]> {
+/** A service whose instances have these weights and their index as id, on a clock that is set. */
+async function serviceWith(policy: PolicyName, weights: readonly number[], seed = 1) {
   const clock = new TurnedClock();
-  let nowMs = 0;
+  const time = { nowMs: 0 };
+  const random = seededRandom(seed);
   // Set directly: `advance` takes a macrotask for each step.
-  clock.now = () => nowMs;
+  clock.now = () => time.nowMs;
+  clock.random = () => random.next();
   const link = memoryLink(new MemoryRegistry(clock));
   const instances = weights.map((weight, index) => ({
     service_name: 'pay',
@@ -36,9 +38,16 @@ async function sharesUnder({ policy, weights, inFlight, responseMs }: Load): Pro
     weight,
   }));
   await link.registerBatch({ instances });
-  await using client = new Rollcall({ link, namespace: 'default', logger: undefined });
+  const client = new Rollcall({ link, namespace: 'default', logger: undefined });
   const service = client.service('pay', { policy });
   await service.ready({ min: weights.length });
+  return { service, time, [Symbol.asyncDispose]: () => client.close() };
+}
+
+/** The share of the requests that each instance received. */
+async function sharesUnder({ policy, weights, inFlight, responseMs }: Load): Promise<number[]> {
+  await using fixture = await serviceWith(policy, weights);
+  const { service, time } = fixture;
   const random = seededRandom(inFlight);
   const shares = weights.map(() => 0);
   const open: { readonly picked: Picked; readonly endMs: number }[] = [];
@@ -46,10 +55,10 @@ async function sharesUnder({ policy, weights, inFlight, responseMs }: Load): Pro
     const picked = service.pick();
     const index = Number(picked.instance.id);
     shares[index] = (shares[index] ?? 0) + 1 / REQUESTS;
-    open.push({ picked, endMs: nowMs + responseMs(random, index, count) });
+    open.push({ picked, endMs: time.nowMs + responseMs(random, index, count) });
     open.sort((left, right) => right.endMs - left.endMs);
     const done = open.length < inFlight ? undefined : open.pop();
-    nowMs = done?.endMs ?? nowMs;
+    time.nowMs = done?.endMs ?? time.nowMs;
     done?.picked.answered();
     done?.picked[Symbol.dispose]();
   }
@@ -97,4 +106,37 @@ describe.for([1, 8, 32])('balanced with %i in flight', (inFlight) => {
     const [recovered] = await sharesUnder({ ...load, responseMs: oneSlowAtFirst });
     expect(recovered).toBeGreaterThan(0.13);
   });
+});
+
+test('balanced avoids a slow and a failing instance from the start', async () => {
+  const [SLOW, FAILING, RUNS, CALLS] = [0, 1, 20, 700];
+  const calls = Array.from({ length: 10 }, () => 0);
+  for (let seed = 0; seed < RUNS; seed += 1) {
+    await using fixture = await serviceWith(
+      'balanced',
+      calls.map(() => 100),
+      seed,
+    );
+    const { service, time } = fixture;
+    // Each instance serves one request at a time, and a request arrives every 7 ms.
+    const busyUntilMs = calls.map(() => 0);
+    const due = new Map<number, Picked[]>();
+    for (time.nowMs = 0; time.nowMs < CALLS * 7; time.nowMs += 1) {
+      for (const picked of due.get(time.nowMs) ?? []) {
+        if (picked.instance.id === String(FAILING)) picked.fail();
+        else picked.answered();
+        picked[Symbol.dispose]();
+      }
+      if (time.nowMs % 7 !== 0) continue;
+      const picked = service.pick();
+      const index = Number(picked.instance.id);
+      const serviceMs = { [SLOW]: 300, [FAILING]: 1 }[index] ?? 30;
+      const endMs = Math.max(time.nowMs, busyUntilMs[index] ?? 0) + serviceMs;
+      busyUntilMs[index] = endMs;
+      due.set(endMs, [...(due.get(endMs) ?? []), picked]);
+      calls[index] = (calls[index] ?? 0) + 1 / (RUNS * CALLS);
+    }
+  }
+  expect(calls[SLOW]).toBeLessThan(0.01);
+  expect(calls[FAILING]).toBeLessThan(0.005);
 });
