@@ -40,7 +40,18 @@ const coded = (code: string): Error => Object.assign(new Error(`${code}: refused
 const worded = (words: string): Error =>
   new Error('Database failed to open', { cause: new Error(`IO error: /d/000005.ldb: ${words}`) });
 
-describe('rights', () => {
+/** Why this process cannot drop root; some builds of Node 20 forbid it. */
+const CANNOT_DROP_ROOT = ((): string | undefined => {
+  try {
+    if (process.getuid?.() === 0) process.seteuid?.(0);
+    return undefined;
+  } catch (error) {
+    return `the tests of permissions are skipped: ${String(error)}`;
+  }
+})();
+if (CANNOT_DROP_ROOT !== undefined) process.stderr.write(`${CANNOT_DROP_ROOT}\n`);
+
+describe.skipIf(CANNOT_DROP_ROOT !== undefined)('rights', () => {
   test('a parent directory that can be passed and not read, as with mode 0711, is no obstacle', async () => {
     const parent = join(root, 'srv');
     await withoutPrivileges(async () => {
