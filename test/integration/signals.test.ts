@@ -74,7 +74,10 @@ test('a second signal ends it at once', async () => {
   child.kill('SIGTERM');
   const isGone = () => world.node.registry.get('default', id) === undefined;
   await pollUntil(isGone, { what: 'its deregistration', timeoutMs: 10_000 });
-  child.kill('SIGTERM');
-  expect(await once(child, 'exit')).toEqual([null, 'SIGTERM']);
+  // A signal within 500 ms of the first counts as the same one.
+  const repeating = setInterval(() => child.kill('SIGTERM'), 100);
+  const exit = await once(child, 'exit');
+  clearInterval(repeating);
+  expect(exit).toEqual([null, 'SIGTERM']);
   stubborn.cancel();
 });
