@@ -8,8 +8,11 @@ const PAYMENT = 'payment.default.svc.cluster.local';
 test('a node without a quorum goes on answering, and one that stops says so', async () => {
   await using dns = await startDnsWorld({ members: 3 });
   await dns.register('a', { host: '10.0.0.1' });
-  dns.world.network.partition('n1 | n2 n3');
   const { node } = dns.world;
+  // A follower can acknowledge a forwarded write before it has applied it.
+  const isApplied = (): boolean => node.registry.get('default', 'a') !== undefined;
+  await pollUntil(isApplied, { what: 'n1 to apply the registration', timeoutMs: 10_000 });
+  dns.world.network.partition('n1 | n2 n3');
   await pollUntil(() => node.status().leaderId === '', { what: 'no leader', timeoutMs: 10_000 });
   expect((await dns.ask(PAYMENT, 'A')).answers).toMatchObject([{ data: '10.0.0.1' }]);
 
