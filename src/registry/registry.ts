@@ -78,8 +78,6 @@ export interface Registry extends StateMachine {
   readonly registryTimeMs: number;
   /** Number of instances of the service, in any status. */
   countOf(namespace: string, serviceName: string): number;
-  /** Revision of the service's last change; undefined if it has no instances. */
-  revisionOf(namespace: string, serviceName: string): Revision | undefined;
   get(namespace: string, instanceId: string): InstanceRecord | undefined;
   /** The names visible in `view`, or all names without one. */
   names(view: View | undefined): Names;
@@ -170,7 +168,6 @@ export function createRegistry(limits: RegistryLimits, image?: RegistryImage): R
       return state.registryTimeMs;
     },
     countOf: (namespace, name) => findService(state.catalog, namespace, name)?.total ?? 0,
-    revisionOf: (namespace, name) => findService(state.catalog, namespace, name)?.revision,
     get: (namespace, instanceId) => findInstance(state.catalog, namespace, instanceId)?.record,
     names: (view) =>
       view === undefined ? namesIn(state.catalog) : visibleNames(state.catalog, view),
