@@ -3,6 +3,7 @@
 import { lookup } from 'node:dns/promises';
 import type { Server } from 'node:net';
 import { retryEphemeral } from '../lib/ephemeral-port.ts';
+import { errorCode } from '../lib/errors.ts';
 
 export interface HostListener {
   readonly port: number;
@@ -67,6 +68,4 @@ const closeServer = (server: Server): Promise<void> =>
   new Promise((resolve) => void server.close(() => resolve()));
 
 const isUnavailable = (error: unknown): boolean =>
-  error instanceof Error &&
-  'code' in error &&
-  (error.code === 'EADDRNOTAVAIL' || error.code === 'EAFNOSUPPORT');
+  ['EADDRNOTAVAIL', 'EAFNOSUPPORT'].includes(errorCode(error));
