@@ -6,6 +6,7 @@ import { systemRuntime } from '../../src/server/system-clock.ts';
 import { RegistryClient } from '../../src/client/index.ts';
 import { pollUntil } from './poll.ts';
 import { ProcessCluster, type ProcessNode } from './process-cluster.ts';
+import { childrenOf } from './process-state.ts';
 
 export const signals = ['SIGINT', 'SIGTERM', 'SIGHUP', 'SIGQUIT', 'SIGKILL'] as const;
 export const targets = ['group', 'reader', 'everything'] as const;
@@ -111,15 +112,6 @@ async function readersOf({ id, pid, running }: ProcessNode): Promise<readonly nu
     everyMs: 1,
   });
   return childrenOf(pid);
-}
-
-function childrenOf(pid: number): readonly number[] {
-  try {
-    const children = readFileSync(`/proc/${pid}/task/${pid}/children`, 'utf8');
-    return children.split(' ').filter(Boolean).map(Number);
-  } catch {
-    return [];
-  }
 }
 
 function send(pid: number, signal: NodeJS.Signals): void {

@@ -18,10 +18,10 @@ export function registration(instanceId: string, more: RegisterOptions = {}): Co
 }
 
 /** Removes any generation of an instance in the default namespace. */
-export const deregistration = (instanceId: string): CommandBody => ({
+export const deregistration = (instanceId: string, reason = ''): CommandBody => ({
   kind: 'deregister',
   namespace: 'default',
   instanceId,
   generation: revision(0),
-  reason: '',
+  reason,
 });

@@ -5,12 +5,12 @@ import {
   type handleUnaryCall,
   Metadata,
   Server,
-  ServerCredentials,
   type ServiceError,
   status,
   type UntypedServiceImplementation,
 } from '@grpc/grpc-js';
 import { clientConstructors } from '../../src/schema/clients.ts';
+import { bindGrpc } from './bind-grpc.ts';
 import { freeAddress } from './free-ports.ts';
 
 export type Reply =
@@ -80,12 +80,7 @@ export class ScriptedRegistry {
     for (const method of CLUSTER_METHODS) changes[method] = unaryHandler(method, calls, respond);
     server.addService(Cluster.service, changes);
     const address = await freeAddress();
-    const port = await new Promise<number>((resolve, reject) => {
-      server.bindAsync(address, ServerCredentials.createInsecure(), (error, bound) => {
-        if (error === null) resolve(bound);
-        else reject(error);
-      });
-    });
+    const port = await bindGrpc(server, address);
     return new ScriptedRegistry(server, `127.0.0.1:${port}`, calls);
   }
 

@@ -3,7 +3,7 @@ import { connect, createServer, type Socket } from 'node:net';
 import { forward, type Link } from './delay-line.ts';
 import { freeAddress } from './free-ports.ts';
 
-export interface SocketRelay {
+export interface SocketRelay extends AsyncDisposable {
   /** host:port to dial instead of the target. */
   readonly address: string;
   /** The number of connections accepted so far. */
@@ -16,7 +16,6 @@ export interface SocketRelay {
   cutNewest(): void;
   /** From now on no byte passes in either direction, as in a partition; connections stay open. */
   stall(): void;
-  close(): Promise<void>;
 }
 
 export interface SocketRelayOptions extends Partial<Link> {
@@ -76,7 +75,7 @@ export async function startSocketRelay(
       for (const stop of stops) stop();
       for (const socket of sockets) socket.pause();
     },
-    close: async () => {
+    [Symbol.asyncDispose]: async () => {
       for (const socket of sockets) socket.destroy();
       await new Promise<void>((resolve) => server.close(() => resolve()));
     },

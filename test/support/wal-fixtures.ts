@@ -5,7 +5,7 @@ import type { Configuration, CompactionPoint } from '../../src/raft/index.ts';
 import { DamagedLogError } from '../../src/storage/errors.ts';
 import { openWal, type WalOptions } from '../../src/storage/wal/open-wal.ts';
 import type { WriteAheadLog } from '../../src/storage/wal/write-ahead-log.ts';
-import type { BatchPlan, LogModel } from './log-batches.ts';
+import { type BatchPlan, LogModel } from './log-batches.ts';
 import { MemoryDisk } from './memory-disk.ts';
 import { runsOf } from './memory-log-store.ts';
 
@@ -15,6 +15,12 @@ export const segmentFile = (id: number): string =>
 
 export function openOn(files: MemoryDisk, options: WalOptions = {}): Promise<WriteAheadLog> {
   return openWal(walDirectory, { segmentBytes: 8192, ...options, files });
+}
+
+/** A new log on its own disk, and the model that generates its batches. */
+export async function openEmpty(options: WalOptions = {}) {
+  const disk = new MemoryDisk();
+  return { disk, model: new LogModel(), wal: await openOn(disk, options) };
 }
 
 /** Builds a log with one write per plan. */

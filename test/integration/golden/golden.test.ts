@@ -118,16 +118,16 @@ describe.for(dataDirs)('the data-dir "$which" of $name', ({ name, which, expecte
   });
 });
 
+async function openState(directory: string) {
+  const { incarnation: owner } = defined(await readIdentity(directory), 'the identity');
+  const options = { imageHasher, createLoader: createRegistryLoader, owner };
+  return openStateStore(join(directory, 'state'), options);
+}
+
 test.for(['stopped', 'restored'])(
   'the data-dir "%s" keeps the virtual addresses of its services',
   async (which) => {
-    const directory = unpacked('v5', which);
-    const { incarnation: owner } = defined(await readIdentity(directory), 'the identity');
-    const state = await openStateStore(join(directory, 'state'), {
-      imageHasher,
-      createLoader: createRegistryLoader,
-      owner,
-    });
+    const state = await openState(unpacked('v5', which));
     const { virtual } = createRegistry(registryDefaults, state.image);
     expect(virtual).toMatchObject({ waiting: 0, taken: 10 });
     const address = '127.79.152.239';
@@ -139,13 +139,7 @@ test.for(['stopped', 'restored'])(
 test.for(['stopped', 'restored'])(
   'the data-dir "%s" keeps the actors of changes and the grants',
   async (which) => {
-    const directory = unpacked('v7', which);
-    const { incarnation: owner } = defined(await readIdentity(directory), 'the identity');
-    const state = await openStateStore(join(directory, 'state'), {
-      imageHasher,
-      createLoader: createRegistryLoader,
-      owner,
-    });
+    const state = await openState(unpacked('v7', which));
     const { grants, journal } = createRegistry(registryDefaults, state.image);
     const everything = { namespace: '*', serviceName: '', instanceId: '', sinceMs: 0 };
     const positions = journal.find({ ...everything, view: undefined }, Infinity, 1000);
@@ -174,13 +168,7 @@ test.for(['stopped', 'restored'])(
 test.for(['stopped', 'restored'])(
   'the data-dir "%s" remembers a write that succeeded after another token was denied',
   async (which) => {
-    const directory = unpacked('v8', which);
-    const { incarnation: owner } = defined(await readIdentity(directory), 'the identity');
-    const state = await openStateStore(join(directory, 'state'), {
-      imageHasher,
-      createLoader: createRegistryLoader,
-      owner,
-    });
+    const state = await openState(unpacked('v8', which));
     const registry = createRegistry(registryDefaults, state.image);
     await state.close();
     const named = { namespace: 'default', instanceId: 'instance-3' };
@@ -198,13 +186,7 @@ test.for(['stopped', 'restored'])(
 test.for(['stopped', 'restored'])(
   'the data-dir "%s" keeps the actors of token changes',
   async (which) => {
-    const directory = unpacked('v9', which);
-    const { incarnation: owner } = defined(await readIdentity(directory), 'the identity');
-    const state = await openStateStore(join(directory, 'state'), {
-      imageHasher,
-      createLoader: createRegistryLoader,
-      owner,
-    });
+    const state = await openState(unpacked('v9', which));
     const { grants } = createRegistry(registryDefaults, state.image);
     await state.close();
     const changes = grants.changes({ name: '', sinceMs: 0, below: Infinity, limit: 9 });

@@ -1,6 +1,7 @@
 // Liveness probe: without faults, a write and a linearizable read through a node must succeed
 // (G15).
 import { revision } from '../../../src/lib/ids.ts';
+import { deregistration } from '../../support/registration.ts';
 import type { Machine } from '../machines/machine.ts';
 import type { ClientContext } from './session.ts';
 
@@ -28,16 +29,7 @@ export async function probe(env: ClientContext, machine: Machine): Promise<strin
 
 async function probeOnce({ api }: ClientContext, machine: Machine): Promise<string | undefined> {
   const wrote = await api.call(machine, TIMEOUT_MS, (node) =>
-    node.writes.execute(
-      {
-        kind: 'deregister',
-        namespace: 'default',
-        instanceId: 'nobody',
-        generation: revision(0),
-        reason: '',
-      },
-      { requestId: '', actor: 'probe', from: '' },
-    ),
+    node.writes.execute(deregistration('nobody'), { requestId: '', actor: 'probe', from: '' }),
   );
   if (wrote.kind !== 'value') return `${machine.id} did not serve a write: ${describe(wrote)}`;
   const read = await api.call(machine, TIMEOUT_MS, (node) =>

@@ -45,9 +45,7 @@ const pausedLeader = coreScenario(
   'a response to an earlier round confirms no later read',
   'etcd#20418, etcd-io/raft#397',
   (cores) => {
-    cores.cluster('n1', 'n2', 'n3');
-    cores.elect('n1');
-    cores.run(10);
+    cores.startThree('n1', 10);
     const first = cores.readAt('n1');
     cores.deliver(({ from }) => from === 'n1');
     const late = cores.network.take(({ to }) => to === 'n1');
@@ -84,9 +82,7 @@ const restartedReader = coreScenario(
   'a response from before a restart confirms no read',
   'etcd#20418, etcd-io/raft#397',
   (cores) => {
-    cores.cluster('n1', 'n2', 'n3');
-    cores.elect('n1');
-    cores.run(20);
+    cores.startThree('n1', 20);
     cores.readAt('n3');
     cores.deliver(({ to, message }) => !(to === 'n3' && message.kind === 'readIndexResponse'));
     const late = cores.network.take(({ to }) => to === 'n3');
@@ -110,9 +106,7 @@ const unsavedEntries = coreScenario(
   'nothing is acknowledged or committed before it is durable',
   'etcd#14370, etcd#10508',
   (cores) => {
-    cores.cluster('n1', 'n2', 'n3');
-    cores.elect('n1');
-    cores.run(10);
+    cores.startThree('n1', 10);
     const { commitIndex: before } = cores.view('n1');
     for (const id of cores.ids) cores.node(id).diskMode = 'stalled';
     cores.proposeAt('n1', 'in memory');

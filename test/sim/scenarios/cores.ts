@@ -56,6 +56,13 @@ export class Cores extends RaftCluster {
     for (const id of ids) this.bootstrap(id, { voters: ids });
   }
 
+  /** Starts n1, n2 and n3, elects `leader`, and runs for `ticks`. */
+  startThree(leader: string, ticks: number): void {
+    this.cluster('n1', 'n2', 'n3');
+    this.elect(leader);
+    this.run(ticks);
+  }
+
   /** Restarts the process with its state at the compaction point, or without any state. */
   restart(id: string, { lostState = false } = {}): void {
     const node = this.node(id);

@@ -33,9 +33,7 @@ const slowDisk = coreScenario(
   'a follower whose disk takes a second for each write is sent each entry once',
   'etcd#7617, hashicorp/raft#503',
   (cores) => {
-    cores.cluster('n1', 'n2', 'n3');
-    cores.elect('n1');
-    cores.run(20);
+    cores.startThree('n1', 20);
     const sent = new Deliveries();
     cores.node('n3').diskMode = 'stalled';
     for (let tick = 0; tick < 600; tick++) {
@@ -61,9 +59,7 @@ const slowLink = coreScenario(
   'a follower on a slow link catches up with few retransmissions',
   'consul#9609',
   (cores) => {
-    cores.cluster('n1', 'n2', 'n3');
-    cores.elect('n1');
-    cores.run(20);
+    cores.startThree('n1', 20);
     cores.network.isolated.add('n3');
     for (let entry = 0; entry < 250; entry++) cores.proposeAt('n1', ENTRY);
     cores.run(5, ['n1', 'n2']);
@@ -110,9 +106,7 @@ const lateResponse = coreScenario(
   'a delayed response confirms its own read and no later one',
   'etcd#20418',
   (cores) => {
-    cores.cluster('n1', 'n2', 'n3');
-    cores.elect('n1');
-    cores.run(20);
+    cores.startThree('n1', 20);
     const first = cores.readAt('n3');
     cores.deliver((packet) => !isResponse(packet));
     const late = cores.network.take(isResponse);

@@ -13,9 +13,7 @@ const phantom = coreScenario(
   'a configuration that was never committed does not outlive a snapshot',
   'openraft#1808, openraft#1892, matrixone#23281',
   (cores) => {
-    cores.cluster('n1', 'n2', 'n3');
-    cores.elect('n3');
-    cores.run(10);
+    cores.startThree('n3', 10);
     cores.network.isolated.add('n3');
     for (let entry = 0; entry < 20; entry++) cores.proposeAt('n3', `lost ${entry}`);
     cores.changeAt('n3', members('n1 n2 n3', 'n9'));
@@ -209,9 +207,7 @@ const rolledBack = coreScenario(
   'truncating a configuration entry rolls it back',
   'dissertation 4.1, hashicorp/raft, openraft',
   (cores) => {
-    cores.cluster('n1', 'n2', 'n3');
-    cores.elect('n1');
-    cores.run(20);
+    cores.startThree('n1', 20);
     cores.network.isolated.add('n1');
     cores.changeAt('n1', members('n1 n2 n3', 'n9'));
     cores.network.take(() => true);

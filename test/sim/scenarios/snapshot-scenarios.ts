@@ -15,9 +15,7 @@ const conflict = coreScenario(
   'a log that conflicts with a snapshot is dropped whole',
   'hashicorp/raft#697',
   (cores) => {
-    cores.cluster('n1', 'n2', 'n3');
-    cores.elect('n3');
-    cores.run(10);
+    cores.startThree('n3', 10);
     cores.network.isolated.add('n3');
     for (let entry = 0; entry < 30; entry++) cores.proposeAt('n3', `lost ${entry}`);
     cores.run(150, ['n1', 'n2']);
@@ -42,9 +40,7 @@ const throttled = coreScenario(
   'a slow follower whose entries were compacted gets a snapshot',
   'etcd-io/raft#31',
   (cores) => {
-    cores.cluster('n1', 'n2', 'n3');
-    cores.elect('n1');
-    cores.run(20);
+    cores.startThree('n1', 20);
     for (let entry = 0; entry < 20; entry++) {
       cores.proposeAt('n1', `entry ${entry}`);
       cores.deliver(({ from, to }) => from !== 'n3' && to !== 'n3');
@@ -62,9 +58,7 @@ const overtaken = coreScenario(
   'a snapshot that is out of date when it arrives is followed by another',
   'consul#9609, hashicorp/raft#212',
   (cores) => {
-    cores.cluster('n1', 'n2', 'n3');
-    cores.elect('n1');
-    cores.run(20);
+    cores.startThree('n1', 20);
     const others = ['n1', 'n2'];
     const writeAndCompact = (what: string): void => {
       for (let entry = 0; entry < 10; entry++) cores.proposeAt('n1', `${what} ${entry}`);
@@ -93,9 +87,7 @@ const earlyAck = coreScenario(
   'a snapshot is acknowledged only after the log reset is durable',
   'etcd#10219, etcd#11888, etcd#5664',
   (cores) => {
-    cores.cluster('n1', 'n2', 'n3');
-    cores.elect('n1');
-    cores.run(20);
+    cores.startThree('n1', 20);
     cores.network.isolated.add('n3');
     for (let entry = 0; entry < 10; entry++) cores.proposeAt('n1', `entry ${entry}`);
     cores.run(5, ['n1', 'n2']);
@@ -124,9 +116,7 @@ const lostState = coreScenario(
   'a node that lost its state asks for it, and does not lead before it has it',
   'etcd#10219, etcd#11888, etcd#8935',
   (cores) => {
-    cores.cluster('n1', 'n2', 'n3');
-    cores.elect('n1');
-    cores.run(20);
+    cores.startThree('n1', 20);
     for (let entry = 0; entry < 10; entry++) cores.proposeAt('n1', `entry ${entry}`);
     cores.run(5);
     compactAll(cores, cores.ids);
@@ -143,9 +133,7 @@ const replayedResponses = coreScenario(
   'responses replayed after a compaction change nothing',
   'etcd-io/raft#31, etcd-io/raft#349',
   (cores) => {
-    cores.cluster('n1', 'n2', 'n3');
-    cores.elect('n1');
-    cores.run(20);
+    cores.startThree('n1', 20);
     const write = (what: string, ids: readonly string[]): void => {
       for (let entry = 0; entry < 5; entry++) cores.proposeAt('n1', `${what} ${entry}`);
       cores.run(5, ids);
@@ -196,9 +184,7 @@ const failedTransfer = coreScenario(
   'a failed transfer blocks no writes afterwards, nor in a later term',
   'hashicorp/raft#696',
   (cores) => {
-    cores.cluster('n1', 'n2', 'n3');
-    cores.elect('n1');
-    cores.run(20);
+    cores.startThree('n1', 20);
     cores.network.isolated.add('n3');
     cores.step('n1', { kind: 'transferLeadership', target: cores.node('n3').id });
     const rejected = cores.proposeAt('n1', 'meanwhile');
@@ -231,9 +217,7 @@ const laggingTransferee = coreScenario(
   'the transferee gets TimeoutNow only after it has caught up',
   'dissertation 3.10, etcd#10201',
   (cores) => {
-    cores.cluster('n1', 'n2', 'n3');
-    cores.elect('n1');
-    cores.run(20);
+    cores.startThree('n1', 20);
     for (let entry = 0; entry < 5; entry++) cores.proposeAt('n1', `entry ${entry}`);
     cores.step('n1', { kind: 'transferLeadership', target: cores.node('n3').id });
     cores.deliver(({ to }) => to !== 'n3');

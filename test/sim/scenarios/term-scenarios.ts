@@ -9,9 +9,7 @@ const staleLeader = coreScenario(
   'a leader appends only in the term in which it was elected',
   'hashicorp/raft#695',
   (cores) => {
-    cores.cluster('n1', 'n2', 'n3');
-    cores.elect('n1');
-    cores.run(10);
+    cores.startThree('n1', 10);
     const { term: own } = cores.view('n1');
     cores.network.isolated.add('n1');
     cores.run(100, ['n2', 'n3']);
@@ -53,9 +51,7 @@ const harmlessPreVote = coreScenario(
   'repeated pre-votes do not disrupt the leader',
   'hashicorp/raft#605, #609',
   (cores) => {
-    cores.cluster('n1', 'n2', 'n3');
-    cores.elect('n1');
-    cores.run(10);
+    cores.startThree('n1', 10);
     const { term: before } = cores.view('n1');
     // n3 can send to all nodes but receives nothing.
     cores.network.cut(['n1', 'n2'], ['n3']);
@@ -74,9 +70,7 @@ const stuckDisk = coreScenario(
   'a leader with a stalled disk steps down',
   'hashicorp/raft#503, #522, etcd#3068, vault#14372, dqlite#589',
   (cores) => {
-    cores.cluster('n1', 'n2', 'n3');
-    cores.elect('n1');
-    cores.run(10);
+    cores.startThree('n1', 10);
     cores.node('n1').diskMode = 'stalled';
     cores.proposeAt('n1', 'stuck');
     cores.run(250);
@@ -96,9 +90,7 @@ const slowDisk = coreScenario(
   'heartbeats do not wait for the disk of a leader, nor of a follower',
   'etcd#7617, etcd#7312',
   (cores) => {
-    cores.cluster('n1', 'n2', 'n3');
-    cores.elect('n1');
-    cores.run(10);
+    cores.startThree('n1', 10);
     const { term: before } = cores.view('n1');
     for (let write = 0; write < 10; write++) {
       for (const id of cores.ids) cores.node(id).diskMode = 'stalled';

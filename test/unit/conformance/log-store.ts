@@ -5,7 +5,7 @@ import { logIndex, nodeId } from '../../../src/lib/ids.ts';
 import type { LogStore } from '../../../src/ports/ports.ts';
 import type { Configuration, LogEntry } from '../../../src/raft/index.ts';
 import { type BatchPlan, LogModel, payload } from '../../support/log-batches.ts';
-import { runsOf } from '../../support/raft/entries.ts';
+import { expectLog } from '../../support/wal-fixtures.ts';
 
 /** Opens stores for the suite. Each call reopens the data of the previous, closed store. */
 export interface LogStoreHarness {
@@ -45,18 +45,8 @@ export function describeLogStore(name: string, create: () => Promise<LogStoreHar
     };
     const all = (): Promise<readonly LogEntry[]> =>
       store.read(model.firstIndex, model.lastIndex, Number.MAX_SAFE_INTEGER);
-    const expectModel = async (): Promise<void> => {
-      expect(store.image.hardState).toEqual(model.hardState);
-      const { compacted, configurations } = store.image;
-      expect({ ...compacted, configuration: hex(compacted.configuration) }).toEqual({
-        ...model.compacted,
-        configuration: hex(model.compacted.configuration),
-      });
-      expect(configurations.map(hex)).toEqual(model.configurations.map(hex));
-      expect(store.image.lastIndex).toBe(model.lastIndex);
-      expect(store.image.runs).toEqual(runsOf(model.entries));
-      if (model.entries.length > 0) expect(plain(await all())).toEqual(plain(model.entries));
-    };
+    const expectModel = (): Promise<void> => expectLog(store, model);
+    const expectDurable = (): Promise<void> => reopen().then(expectModel);
 
     test('opens empty, in term 0, without a vote', async () => {
       await expectModel();
@@ -64,8 +54,7 @@ export function describeLogStore(name: string, create: () => Promise<LogStoreHar
 
     test('persists a vote without entries across a restart', async () => {
       await store.append(model.next({ rise: 7, votedFor: nodeId('n2') }));
-      await reopen();
-      await expectModel();
+      await expectDurable();
     });
 
     test('reads back entries of every kind and size unchanged', async () => {
@@ -77,8 +66,7 @@ export function describeLogStore(name: string, create: () => Promise<LogStoreHar
       const entries = bootstrap.entries.map((entry) => ({ ...entry, kind: 'bootstrap' as const }));
       model.entries.splice(-1, 1, ...entries);
       await store.append({ ...bootstrap, entries });
-      await reopen();
-      await expectModel();
+      await expectDurable();
     });
 
     test('completes appends from one loop iteration in order', async () => {
@@ -89,8 +77,7 @@ export function describeLogStore(name: string, create: () => Promise<LogStoreHar
       });
       await Promise.all(appends);
       expect(order).toEqual([1, 2, 3, 4, 5]);
-      await reopen();
-      await expectModel();
+      await expectDurable();
     });
 
     test('replaces a truncated suffix with the new entries', async () => {
@@ -98,18 +85,15 @@ export function describeLogStore(name: string, create: () => Promise<LogStoreHar
       await store.append(model.next({ rise: 2, cut: 2, payloads: [payload(40, 9)] }));
       expect(plain(await all())).toEqual(plain(model.entries));
       await expect(store.read(logIndex(4), logIndex(4), 1)).rejects.toThrow();
-      await reopen();
-      await expectModel();
+      await expectDurable();
     });
 
     test('persists a truncation without new entries', async () => {
       await store.append(model.next({ payloads: [payload(40, 1), payload(40, 2)] }));
       await store.append(model.next({ cut: 1 }));
-      await reopen();
-      await expectModel();
+      await expectDurable();
       await store.append(model.next({ cut: 1 }));
-      await reopen();
-      await expectModel();
+      await expectDurable();
     });
 
     test('lets batches from one loop iteration truncate each other', async () => {
@@ -119,8 +103,7 @@ export function describeLogStore(name: string, create: () => Promise<LogStoreHar
         store.append(model.next({ rise: 1, cut: 1, payloads: [payload(40, 6)] })),
       ]);
       expect(plain(await all())).toEqual(plain(model.entries));
-      await reopen();
-      await expectModel();
+      await expectDurable();
     });
 
     test('limits a read to about maxBytes but returns at least one entry', async () => {
@@ -165,13 +148,11 @@ export function describeLogStore(name: string, create: () => Promise<LogStoreHar
         await store.append(model.next({ ...someEntries(6), commit: 6 }));
         await store.append(model.next({ compact: 4, payloads: [payload(9)] }));
         expect(plain(await all())).toEqual(plain(model.entries));
-        await reopen();
-        await expectModel();
+        await expectDurable();
         expect(store.image.compacted.index).toBe(4);
         expect(store.image.runs).toEqual([{ firstIndex: 5, term: 1 }]);
         await store.append(model.next({ rise: 1, cut: 2, ...someEntries(3) }));
-        await reopen();
-        await expectModel();
+        await expectDurable();
       });
 
       test('rejects reads at or below it and never moves it back', async () => {
@@ -189,14 +170,12 @@ export function describeLogStore(name: string, create: () => Promise<LogStoreHar
       test('can compact the whole log and append afterwards', async () => {
         await store.append(model.next({ rise: 3, ...someEntries(3), commit: 3 }));
         await store.append(model.next({ compact: 3 }));
-        await reopen();
-        await expectModel();
+        await expectDurable();
         expect(store.image).toMatchObject({ lastIndex: 3, runs: [] });
         await store.append(model.next({ ...someEntries(2), commit: 2 }));
         await expect(store.read(logIndex(3), logIndex(4), 1_000)).rejects.toThrow();
         await store.append(model.next({ compact: 1, payloads: [payload(7)] }));
-        await reopen();
-        await expectModel();
+        await expectDurable();
       });
 
       test('keeps the configuration in effect there and all later ones', async () => {
@@ -204,13 +183,11 @@ export function describeLogStore(name: string, create: () => Promise<LogStoreHar
         await store.append(model.next({ membership: true, ...someEntries(2), commit: 2 }));
         await store.append(model.next({ membership: true, ...someEntries(2), commit: 1 }));
         await store.append(model.next({ compact: 3 }));
-        await reopen();
-        await expectModel();
+        await expectDurable();
         expect(store.image.compacted.configuration.index).toBe(3);
         expect(store.image.configurations.map(({ index }) => index)).toEqual([5]);
         await store.append(model.next({ rise: 1, cut: 2 }));
-        await reopen();
-        await expectModel();
+        await expectDurable();
         expect(store.image.configurations).toEqual([]);
       });
 
@@ -222,8 +199,7 @@ export function describeLogStore(name: string, create: () => Promise<LogStoreHar
         await store.append(model.next({ install, ...someEntries(2) }));
         expect(plain(await all())).toEqual(plain(model.entries));
         expect(model.firstIndex).toBe(install.beyond + 2);
-        await reopen();
-        await expectModel();
+        await expectDurable();
         expect(store.image.configurations).toEqual([]);
       });
 
@@ -231,8 +207,7 @@ export function describeLogStore(name: string, create: () => Promise<LogStoreHar
         await store.append(model.next({ ...someEntries(5), commit: 1 }));
         await store.append(model.next({ install: { beyond: 2, kept: true } }));
         expect(model.entries).toHaveLength(2);
-        await reopen();
-        await expectModel();
+        await expectDurable();
       });
 
       test('lets batches from one loop iteration truncate, compact and drop the log', async () => {
@@ -244,8 +219,7 @@ export function describeLogStore(name: string, create: () => Promise<LogStoreHar
           store.append(model.next({ cut: 1, compact: 1, ...someEntries(2) })),
         ]);
         expect(plain(await all())).toEqual(plain(model.entries));
-        await reopen();
-        await expectModel();
+        await expectDurable();
       });
 
       test('rejects compaction above the commit index', async () => {
@@ -260,8 +234,7 @@ export function describeLogStore(name: string, create: () => Promise<LogStoreHar
           hardState: { ...rest.hardState, commitIndex: hardState.commitIndex },
         });
         await expect(early).rejects.toThrow('compacted <= committed');
-        await reopen();
-        await expectModel();
+        await expectDurable();
       });
 
       test('uses bounded space however much is written', async () => {
@@ -276,8 +249,7 @@ export function describeLogStore(name: string, create: () => Promise<LogStoreHar
         expect(model.lastIndex).toBe(960);
         expect(peakBytes).toBeGreaterThan(0);
         expect(peakBytes).toBeLessThan(400 * 1024);
-        await reopen();
-        await expectModel();
+        await expectDurable();
       });
     });
 
@@ -289,8 +261,7 @@ export function describeLogStore(name: string, create: () => Promise<LogStoreHar
       await expect(store.append(gap)).rejects.toThrow();
       const valid = new LogModel(model);
       await expect(store.append(valid.next({ payloads: [payload(1)] }))).rejects.toThrow();
-      await reopen();
-      await expectModel();
+      await expectDurable();
     });
   });
 }

@@ -90,8 +90,7 @@ describe('a node whose log is lost', () => {
   });
 
   test('does not help elect a node that lacks writes it had acknowledged (G1)', async () => {
-    const cluster = await MemoryCluster.elected({ ids: ['n1', 'n2', 'n3'] });
-    const leader = cluster.leader() ?? '';
+    const { cluster, leader } = await electedCluster({ ids: ['n1', 'n2', 'n3'] });
     const [victim = '', behind = ''] = cluster.followers();
     // Acknowledged by the leader and by the one whose log will be lost.
     await cluster.crash(behind);

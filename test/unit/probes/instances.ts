@@ -5,6 +5,7 @@ import { createServer, type Server, type Socket } from 'node:net';
 import { Server as GrpcServer, ServerCredentials, status } from '@grpc/grpc-js';
 import { afterEach } from 'vitest';
 import { serviceNames } from '../../../src/schema/service-names.ts';
+import { bindGrpc } from '../../support/bind-grpc.ts';
 import { rawService } from '../../support/raw-service.ts';
 import { cert, key } from './certificate.ts';
 import { freePorts, listenLocally } from '../../support/free-ports.ts';
@@ -70,9 +71,5 @@ export async function grpcInstance(
   const credentials = tls
     ? ServerCredentials.createSsl(null, [pair])
     : ServerCredentials.createInsecure();
-  return new Promise((resolve, reject) => {
-    server.bindAsync('127.0.0.1:0', credentials, (error, port) =>
-      error === null ? resolve(port) : reject(error),
-    );
-  });
+  return bindGrpc(server, '127.0.0.1:0', credentials);
 }

@@ -6,7 +6,6 @@ import {
   acknowledge,
   appendEntries,
   at,
-  becomeLeader,
   committedBy,
   entries,
   entry,
@@ -20,8 +19,8 @@ import {
   propose,
   rejectAppend,
   sentTo,
+  startAcknowledged,
   startNode,
-  type Work,
 } from './single-node.ts';
 
 const three: Membership = { voters: [n1, n2, n3], learners: [] };
@@ -33,17 +32,20 @@ function ackSnapshot(node: SingleNode, from: typeof n2, session: number, index: 
 }
 
 /** A leader in term 2 with entries 1 to 6 applied and the log compacted to `upTo`. */
-function leadCompacted(
-  upTo: number,
-  start: SingleNodeStart = {},
-): { node: SingleNode; work: Work } {
-  const node = startNode({ log: entries(1, 1, 1, 1, 1), term: 1, ...start });
-  const work = becomeLeader(node);
-  acknowledge(node, n2, work, 6);
-  node.settle();
+function leadCompacted(upTo: number, start: SingleNodeStart = {}) {
+  const { node, work } = startAcknowledged(6, { log: entries(1, 1, 1, 1, 1), term: 1, ...start });
   node.step({ kind: 'compact', index: at(upTo) });
   node.settle();
   return { node, work };
+}
+
+/** A leader compacted to 4 that has sent InstallSnapshot to n3, whose log is empty. */
+function offeringSnapshot() {
+  const { node, work } = leadCompacted(4);
+  rejectAppend(node, n3, work, 5, [1, 0]);
+  rejectAppend(node, n3, node.settle(), 4, [1, 0]);
+  const [install] = sentTo(node.settle(), n3, 'installSnapshot');
+  return { node, install };
 }
 
 function flowOf(node: SingleNode, peer: typeof n3): string | undefined {
@@ -198,10 +200,7 @@ describe('a peer that needs compacted entries', () => {
   });
 
   test('is probed and then replicated to from the end of its snapshot', () => {
-    const { node, work } = leadCompacted(4);
-    rejectAppend(node, n3, work, 5, [1, 0]);
-    rejectAppend(node, n3, node.settle(), 4, [1, 0]);
-    const [install] = sentTo(node.settle(), n3, 'installSnapshot');
+    const { node, install } = offeringSnapshot();
     ackSnapshot(node, n3, install?.session ?? 0, 5);
     expect(flowOf(node, n3)).toBe('probe');
     const probe = node.settle();
@@ -211,10 +210,7 @@ describe('a peer that needs compacted entries', () => {
   });
 
   test('gets another snapshot if the log was compacted further meanwhile', () => {
-    const { node, work } = leadCompacted(4);
-    rejectAppend(node, n3, work, 5, [1, 0]);
-    rejectAppend(node, n3, node.settle(), 4, [1, 0]);
-    const [install] = sentTo(node.settle(), n3, 'installSnapshot');
+    const { node, install } = offeringSnapshot();
     node.step({ kind: 'compact', index: at(6) });
     node.settle();
     ackSnapshot(node, n3, install?.session ?? 0, 5);
@@ -224,10 +220,7 @@ describe('a peer that needs compacted entries', () => {
   });
 
   test('has its response ignored if it is from an earlier session or beyond the log', () => {
-    const { node, work } = leadCompacted(4);
-    rejectAppend(node, n3, work, 5, [1, 0]);
-    rejectAppend(node, n3, node.settle(), 4, [1, 0]);
-    const [install] = sentTo(node.settle(), n3, 'installSnapshot');
+    const { node, install } = offeringSnapshot();
     ackSnapshot(node, n3, (install?.session ?? 0) - 1, 6);
     ackSnapshot(node, n3, install?.session ?? 0, 99);
     expect(flowOf(node, n3)).toBe('snapshot');
@@ -249,10 +242,7 @@ describe('a peer that needs compacted entries', () => {
   });
 
   test('a duplicate response after compaction neither triggers a snapshot nor stops the leader', () => {
-    const { node, work } = leadCompacted(4);
-    rejectAppend(node, n3, work, 5, [1, 0]);
-    rejectAppend(node, n3, node.settle(), 4, [1, 0]);
-    const [install] = sentTo(node.settle(), n3, 'installSnapshot');
+    const { node, install } = offeringSnapshot();
     ackSnapshot(node, n3, install?.session ?? 0, 5);
     const probe = node.settle();
     node.step({ kind: 'compact', index: at(6) });

@@ -1,11 +1,10 @@
 // Disk stall detection: leadership depends on disk progress, heartbeats do not.
 import { describe, expect, test } from 'vitest';
 import { nodeId } from '../../../src/lib/ids.ts';
-import type { Ready } from '../../../src/raft/index.ts';
+import type { RaftConfig, Ready } from '../../../src/raft/index.ts';
 import {
   acknowledge,
   appendEntries,
-  becomeLeader,
   entries,
   inTerm,
   type SingleNode,
@@ -13,6 +12,7 @@ import {
   n2,
   n3,
   propose,
+  startLeader,
   startNode,
   timeOut,
   type Work,
@@ -29,9 +29,11 @@ function proposeToFast(node: SingleNode): Ready {
 }
 
 /** Elects the node and delivers the peers' responses. */
-function lead(node: SingleNode): void {
-  respond(node, becomeLeader(node).sent);
+function lead(config: Partial<RaftConfig> = stallLimit): SingleNode {
+  const { node, work } = startLeader({ config });
+  respond(node, work.sent);
   respond(node, node.settle().sent);
+  return node;
 }
 
 function respond(node: SingleNode, messages: Work['sent']): void {
@@ -73,8 +75,7 @@ function finish(node: SingleNode, sequence: number): void {
 
 describe('a leader with a dead disk', () => {
   test('steps down when its oldest pending write is too old, although peers respond', () => {
-    const node = startNode({ config: stallLimit });
-    lead(node);
+    const node = lead();
     proposeToFast(node);
     advance(node, 39);
     expect(node.raft.view().role).toBe('leader');
@@ -83,8 +84,7 @@ describe('a leader with a dead disk', () => {
   });
 
   test('steps down even if newer writes are queued behind the stalled one', () => {
-    const node = startNode({ config: stallLimit });
-    lead(node);
+    const node = lead();
     for (let write = 0; write < 4; write++) {
       proposeToFast(node);
       advance(node, 10);
@@ -93,8 +93,7 @@ describe('a leader with a dead disk', () => {
   });
 
   test('stays leader if each write finishes within the timeout', () => {
-    const node = startNode({ config: stallLimit });
-    lead(node);
+    const node = lead();
     for (let write = 0; write < 10; write++) {
       const { persist } = proposeToFast(node);
       advance(node, 39);
@@ -104,8 +103,7 @@ describe('a leader with a dead disk', () => {
   });
 
   test('does not count a host pause towards the timeout', () => {
-    const node = startNode({ config: stallLimit });
-    lead(node);
+    const node = lead();
     proposeToFast(node);
     advance(node, 39);
     node.step({ kind: 'clockGap', ticks: 500 });
@@ -114,8 +112,7 @@ describe('a leader with a dead disk', () => {
   });
 
   test('steps down despite repeated host pauses', () => {
-    const node = startNode({ config: stallLimit });
-    lead(node);
+    const node = lead();
     proposeToFast(node);
     for (let gap = 0; gap < 10; gap++) {
       advance(node, 10);
@@ -137,8 +134,7 @@ describe('a leader with a dead disk', () => {
 
 describe('a leader with a slow disk whose peers are no faster', () => {
   test('stays leader, because no peer would do better', () => {
-    const node = startNode({ config: stallLimit });
-    lead(node);
+    const node = lead();
     propose(node, 'a');
     const { sendNow, persist } = node.take();
     advanceAllStalled(node, 80);
@@ -152,8 +148,7 @@ describe('a leader with a slow disk whose peers are no faster', () => {
   });
 
   test('steps down once it takes three times as long as its peers', () => {
-    const node = startNode({ config: stallLimit });
-    lead(node);
+    const node = lead();
     propose(node, 'a');
     const { sendNow } = node.take();
     advanceAllStalled(node, 20);
@@ -165,8 +160,7 @@ describe('a leader with a slow disk whose peers are no faster', () => {
   });
 
   test('does not let a host pause distort the measured speed of its peers', () => {
-    const node = startNode({ config: stallLimit });
-    lead(node);
+    const node = lead();
     propose(node, 'a');
     const { sendNow } = node.take();
     advanceAllStalled(node, 50);
@@ -180,8 +174,7 @@ describe('a leader with a slow disk whose peers are no faster', () => {
   });
 
   test('steps down when no disk completes a write for eight stall timeouts', () => {
-    const node = startNode({ config: stallLimit });
-    lead(node);
+    const node = lead();
     propose(node, 'a');
     node.take();
     advanceAllStalled(node, 8 * 40 - 1);
@@ -202,8 +195,7 @@ function compact(node: SingleNode): Ready {
 
 describe('a write that no peer has to make', () => {
   test('is not used to compare disk speeds', () => {
-    const node = startNode({ config: stallLimit });
-    lead(node);
+    const node = lead();
     const { persist } = compact(node);
     advance(node, 100);
     expect(node.raft.view().role).toBe('leader');
@@ -213,8 +205,7 @@ describe('a write that no peer has to make', () => {
   });
 
   test('does not mask a later write on which the peers were faster', () => {
-    const node = startNode({ config: stallLimit });
-    lead(node);
+    const node = lead();
     compact(node);
     proposeToFast(node);
     advance(node, 40);
@@ -224,8 +215,7 @@ describe('a write that no peer has to make', () => {
 
 describe('a node with a stalled disk', () => {
   test('campaigns only after all pending writes complete', () => {
-    const node = startNode();
-    lead(node);
+    const node = lead({});
     const first = proposeToFast(node).persist;
     advance(node, 90);
     const second = proposeToFast(node).persist;
@@ -250,8 +240,7 @@ describe('a node with a stalled disk', () => {
   });
 
   test('commits with a quorum of peers while its own disk is slow', () => {
-    const node = startNode({ config: stallLimit });
-    const work = becomeLeader(node);
+    const { node, work } = startLeader({ config: stallLimit });
     propose(node, 'a');
     node.take();
     acknowledge(node, n2, work, 2);

@@ -2,34 +2,22 @@
 import { describe, expect, test } from 'vitest';
 import { nodeId } from '../../../src/lib/ids.ts';
 import {
+  ackHeartbeat,
   becomeCandidate,
-  becomeLeader,
   inTerm,
-  type SingleNode,
   n1,
   n2,
   n3,
   requestVote,
   sentTo,
+  startLeader,
   startNode,
   vote,
-  type Work,
 } from './single-node.ts';
-
-function ackHeartbeat(node: SingleNode, work: Work, session?: number): void {
-  const [sent] = sentTo(work, n2, 'appendEntries');
-  node.receive(n2, {
-    kind: 'heartbeatResponse',
-    term: node.raft.view().term,
-    session: session ?? sent?.session ?? 0,
-    round: 0,
-  });
-}
 
 describe('CheckQuorum', () => {
   test('a leader steps down after an election timeout without a quorum', () => {
-    const node = startNode();
-    becomeLeader(node);
+    const { node } = startLeader();
     node.tick(29);
     expect(node.raft.view().role).toBe('leader');
     node.tick(1);
@@ -42,8 +30,7 @@ describe('CheckQuorum', () => {
   });
 
   test('one response per window is enough in a cluster of three', () => {
-    const node = startNode();
-    const work = becomeLeader(node);
+    const { node, work } = startLeader();
     for (let window = 0; window < 5; window++) {
       node.tick(29);
       ackHeartbeat(node, work);
@@ -55,8 +42,7 @@ describe('CheckQuorum', () => {
   });
 
   test('a response from another session does not count', () => {
-    const node = startNode();
-    const work = becomeLeader(node);
+    const { node, work } = startLeader();
     ackHeartbeat(node, work, 99);
     node.tick(30);
     expect(node.raft.view().role).toBe('follower');
@@ -73,8 +59,7 @@ describe('CheckQuorum', () => {
 
 describe('a clock gap on a leader', () => {
   test('invalidates earlier responses for CheckQuorum', () => {
-    const node = startNode();
-    const work = becomeLeader(node);
+    const { node, work } = startLeader();
     ackHeartbeat(node, work);
     node.step({ kind: 'clockGap', ticks: 50 });
     node.tick(29);
@@ -84,8 +69,7 @@ describe('a clock gap on a leader', () => {
   });
 
   test('triggers a heartbeat and suspends stickiness until a quorum responds', () => {
-    const node = startNode();
-    const work = becomeLeader(node);
+    const { node, work } = startLeader();
     node.receive(n3, requestVote(2, [9, 1]));
     expect(node.raft.view()).toMatchObject({ role: 'leader', term: 1 });
     node.step({ kind: 'clockGap', ticks: 50 });
@@ -104,8 +88,7 @@ describe('non-members', () => {
   const n9 = nodeId('n9');
 
   test('their responses do not count for CheckQuorum', () => {
-    const node = startNode();
-    becomeLeader(node);
+    const { node } = startLeader();
     for (let ticks = 0; ticks < 30; ticks++) {
       node.receive(n9, { kind: 'heartbeatResponse', term: inTerm(1), session: 1, round: 0 });
       node.tick();
@@ -121,8 +104,7 @@ describe('non-members', () => {
   });
 
   test('their campaigns do not disrupt a live leader', () => {
-    const node = startNode();
-    becomeLeader(node);
+    const { node } = startLeader();
     node.receive(n9, requestVote(7, [9, 9]));
     expect(node.settle().sent).toEqual([]);
     expect(node.raft.view()).toMatchObject({ role: 'leader', term: 1 });

@@ -28,6 +28,7 @@ import {
   payloadOf,
   propose,
   sentTo,
+  startLeader,
   startNode,
   timeOut,
   type Work,
@@ -117,8 +118,7 @@ describe('a learner', () => {
   });
 
   test('does not count for commits, read rounds or CheckQuorum', () => {
-    const node = startNode({ learners: [n4] });
-    const work = becomeLeader(node);
+    const { node, work } = startLeader({ learners: [n4] });
     acknowledge(node, n4, work, 1);
     expect(node.raft.view().commitIndex).toBe(0);
     for (let ticks = 0; ticks < 30; ticks++) {
@@ -185,8 +185,7 @@ describe('a change', () => {
   });
 
   test('is rejected until the leader has committed in its term', () => {
-    const node = startNode();
-    const work = becomeLeader(node);
+    const { node, work } = startLeader();
     expect(tryChange(node, withLearner)).toBe('termNotCommitted');
     acknowledge(node, n2, work, 1);
     expect(tryChange(node, withLearner)).toBeUndefined();

@@ -8,7 +8,6 @@ import {
   acknowledge,
   appendEntries,
   at,
-  becomeLeader,
   entries,
   entry,
   logStart,
@@ -22,6 +21,7 @@ import {
   propose,
   requestVote,
   runsOf,
+  startLeader,
   startNode,
 } from './single-node.ts';
 
@@ -183,8 +183,7 @@ describe('persistence', () => {
   });
 
   test('nothing is handed out twice', () => {
-    const node = startNode();
-    const work = becomeLeader(node);
+    const { node, work } = startLeader();
     propose(node, 'a');
     acknowledge(node, n2, work, 1);
     expect(node.raft.hasReady()).toBe(true);

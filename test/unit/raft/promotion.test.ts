@@ -14,6 +14,7 @@ import {
   propose,
   rejectAppend,
   sentTo,
+  startLeader,
   startNode,
 } from './single-node.ts';
 
@@ -64,8 +65,7 @@ test('a learner is probed again in each session, and its matchIndex may decrease
 });
 
 test('a voter keeps its matchIndex across sessions', () => {
-  const node = startNode();
-  const work = becomeLeader(node);
+  const { node, work } = startLeader();
   acknowledge(node, n2, work, 1);
   node.step({ kind: 'peerUnreachable', peer: n2 });
   node.tick(10);

@@ -5,7 +5,6 @@ import { defined } from '../../../src/lib/assert.ts';
 import { logIndex, type NodeId, nodeId } from '../../../src/lib/ids.ts';
 import {
   acknowledge,
-  becomeLeader,
   heartbeat,
   inTerm,
   type SingleNode,
@@ -14,17 +13,15 @@ import {
   n2,
   n3,
   sentTo,
+  startAcknowledged,
+  startLeader,
   startNode,
   timeOut,
   type Work,
 } from './single-node.ts';
 
 function leading(start: SingleNodeStart = {}): SingleNode {
-  const node = startNode(start);
-  const work = becomeLeader(node);
-  acknowledge(node, n2, work, 1);
-  node.settle();
-  return node;
+  return startAcknowledged(1, start).node;
 }
 
 /** A leader of five, so that one follower does not complete a quorum. */
@@ -130,8 +127,7 @@ describe('reads at the leader', () => {
   });
 
   test('a new leader defers reads until it has committed in its term', () => {
-    const node = startNode();
-    const work = becomeLeader(node);
+    const { node, work } = startLeader();
     read(node, 1);
     expect(node.raft.hasReady()).toBe(false);
     acknowledge(node, n2, work, 1);
@@ -208,8 +204,7 @@ describe('reads at the leader', () => {
   });
 
   test('a new leader defers forwarded reads until it has committed in its term', () => {
-    const node = startNode();
-    const work = becomeLeader(node);
+    const { node, work } = startLeader();
     node.receive(n3, request);
     expect(sentTo(node.settle(), n3, 'readIndexResponse')).toEqual([]);
     acknowledge(node, n2, work, 1);

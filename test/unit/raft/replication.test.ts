@@ -1,13 +1,12 @@
 // Replication to one peer: batching, flow control, lost messages, sessions, evicted entries and
 // limits.
 import { describe, expect, test } from 'vitest';
-import { defined } from '../../../src/lib/assert.ts';
 import { LostWritesError } from '../../../src/lib/errors.ts';
 import type { RaftConfig } from '../../../src/raft/index.ts';
 import {
+  ackHeartbeat,
   acknowledge,
   appendEntries,
-  becomeLeader,
   entries,
   heartbeat,
   type SingleNode,
@@ -17,6 +16,8 @@ import {
   propose,
   rejectAppend,
   sentTo,
+  startAcknowledged,
+  startLeader,
   startNode,
   type Work,
 } from './single-node.ts';
@@ -26,21 +27,8 @@ function replicating(
   config: Partial<RaftConfig> = {},
   start: SingleNodeStart = {},
 ): [SingleNode, Work] {
-  const node = startNode({ ...start, config });
-  const work = becomeLeader(node);
-  acknowledge(node, n2, work, (start.log?.length ?? 0) + 1);
-  node.settle();
+  const { node, work } = startAcknowledged((start.log?.length ?? 0) + 1, { ...start, config });
   return [node, work];
-}
-
-function ackHeartbeat(node: SingleNode, work: Work): void {
-  const session = defined(sentTo(work, n2, 'appendEntries').at(-1), 'a message').session;
-  node.receive(n2, {
-    kind: 'heartbeatResponse',
-    term: node.raft.view().term,
-    session,
-    round: 0,
-  });
 }
 
 function sentIndexes(node: SingleNode): number[][] {
@@ -86,8 +74,7 @@ describe('flow control', () => {
   });
 
   test('a peer that has not responded gets a single probe', () => {
-    const node = startNode();
-    const work = becomeLeader(node);
+    const { node, work } = startLeader();
     expect(sentTo(work, n3, 'appendEntries')).toHaveLength(1);
     propose(node, ...texts(3));
     expect(sentTo(node.settle(), n3, 'appendEntries')).toEqual([]);
@@ -96,8 +83,7 @@ describe('flow control', () => {
 
 describe('lost messages', () => {
   test('an unanswered probe is retried without entries after a later heartbeat response', () => {
-    const node = startNode();
-    const work = becomeLeader(node);
+    const { node, work } = startLeader();
     expect(sentTo(work, n2, 'appendEntries')).toMatchObject([{ entries: [{ index: 1 }] }]);
     ackHeartbeat(node, work);
     expect(sentIndexes(node)).toEqual([]);
@@ -180,15 +166,13 @@ describe('lost messages', () => {
 
 describe('fast backtracking', () => {
   test('resumes after the last entry of the conflicting term if the leader has that term', () => {
-    const node = startNode({ log: entries(1, 1, 2, 2, 4, 4) });
-    const work = becomeLeader(node);
+    const { node, work } = startLeader({ log: entries(1, 1, 2, 2, 4, 4) });
     rejectAppend(node, n2, work, 6, [3, 2]);
     expect(sentTo(node.settle(), n2, 'appendEntries')).toMatchObject([{ prevLogIndex: 4 }]);
   });
 
   test('otherwise resumes at the first index of that term on the peer', () => {
-    const node = startNode({ log: entries(1, 1, 2, 2, 4) });
-    const work = becomeLeader(node);
+    const { node, work } = startLeader({ log: entries(1, 1, 2, 2, 4) });
     rejectAppend(node, n2, work, 5, [3, 3]);
     expect(sentTo(node.settle(), n2, 'appendEntries')).toMatchObject([{ prevLogIndex: 2 }]);
   });
@@ -251,14 +235,19 @@ describe('evicted entries', () => {
 
   /** n3 is far behind; the first entries are evicted. */
   function withEvicted(): { node: SingleNode; work: Work } {
-    const node = startNode({ config: small });
-    const work = becomeLeader(node);
-    acknowledge(node, n2, work, 1);
-    node.settle();
+    const { node, work } = startAcknowledged(1, { config: small });
     propose(node, ...texts(6));
     node.settle();
     acknowledge(node, n2, work, 7);
     node.settle();
+    return { node, work };
+  }
+
+  /** n3 has accepted a probe, so the evicted entries are being fetched. */
+  function fetching(): { node: SingleNode; work: Work } {
+    const { node, work } = withEvicted();
+    acknowledge(node, n3, work, 1);
+    node.take();
     return { node, work };
   }
 
@@ -274,9 +263,7 @@ describe('evicted entries', () => {
   });
 
   test('are sent in messages of at most maxAppendBytes, and the rest is fetched next', () => {
-    const { node, work } = withEvicted();
-    acknowledge(node, n3, work, 1);
-    node.take();
+    const { node } = fetching();
     node.step({ kind: 'fetched', ticket: 1, entries: node.written().slice(1, 5) });
     const ready = node.take();
     const [sent] = sentTo({ sent: ready.sendNow, readys: [] }, n3, 'appendEntries');
@@ -285,9 +272,7 @@ describe('evicted entries', () => {
   });
 
   test('are ignored if the ticket is unknown or repeated, or the fetch is outdated', () => {
-    const { node, work } = withEvicted();
-    acknowledge(node, n3, work, 1);
-    node.take();
+    const { node, work } = fetching();
     const fetched = node.written().slice(1, 3);
     node.step({ kind: 'fetched', ticket: 9, entries: fetched });
     expect(node.raft.hasReady()).toBe(false);
@@ -301,9 +286,7 @@ describe('evicted entries', () => {
   });
 
   test('are not sent if the session was lost during the fetch', () => {
-    const { node, work } = withEvicted();
-    acknowledge(node, n3, work, 1);
-    node.take();
+    const { node } = fetching();
     node.step({ kind: 'peerUnreachable', peer: n3 });
     node.settle();
     node.step({ kind: 'fetched', ticket: 1, entries: node.written().slice(1, 3) });
@@ -311,9 +294,7 @@ describe('evicted entries', () => {
   });
 
   test('stop the node if they contradict the log', () => {
-    const { node, work } = withEvicted();
-    acknowledge(node, n3, work, 1);
-    node.take();
+    const { node } = fetching();
     expect(() =>
       node.step({
         kind: 'fetched',
@@ -342,10 +323,7 @@ describe('proposals', () => {
     ]);
     acknowledge(node, n2, work, 2);
     node.settle();
-    const persisted = startNode({ config: { maxUncommittedBytes: 1 } });
-    const first = becomeLeader(persisted);
-    acknowledge(persisted, n2, first, 1);
-    persisted.settle();
+    const [persisted] = replicating({ maxUncommittedBytes: 1 });
     propose(persisted, 'x'.repeat(100), 'y');
     expect(persisted.take()).toMatchObject({
       appended: [{ token: 1 }],
@@ -354,8 +332,10 @@ describe('proposals', () => {
   });
 
   test('a new leader counts inherited uncommitted entries towards the limit', () => {
-    const node = startNode({ log: entries(1, 1, 1), config: { maxUncommittedBytes: 100 } });
-    const work = becomeLeader(node);
+    const { node, work } = startLeader({
+      log: entries(1, 1, 1),
+      config: { maxUncommittedBytes: 100 },
+    });
     propose(node, 'a');
     expect(node.take().rejected).toEqual([{ token: 1, reason: 'overloaded' }]);
     acknowledge(node, n2, work, 4);

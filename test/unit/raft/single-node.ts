@@ -138,6 +138,19 @@ export function becomeLeader(node: SingleNode): Work {
   return node.settle();
 }
 
+export function startLeader(start?: SingleNodeStart): { node: SingleNode; work: Work } {
+  const node = startNode(start);
+  return { node, work: becomeLeader(node) };
+}
+
+/** Starts a leader whose log n2 has acknowledged up to `matchIndex`. */
+export function startAcknowledged(matchIndex: number, start?: SingleNodeStart) {
+  const { node, work } = startLeader(start);
+  acknowledge(node, n2, work, matchIndex);
+  node.settle();
+  return { node, work };
+}
+
 export function appendEntries(
   atTerm: number,
   prev: readonly [index: number, term: number],
@@ -202,6 +215,17 @@ export function rejectAppend(
     matchIndex: logIndex(prevLogIndex),
     conflictIndex: logIndex(hint[0]),
     conflictTerm: term(hint[1]),
+  });
+}
+
+/** Delivers n2's heartbeat response, by default in the session of its last AppendEntries. */
+export function ackHeartbeat(node: SingleNode, work: Work, inSession?: number): void {
+  const { term: atTerm, session } = reply(node, n2, work);
+  node.receive(n2, {
+    kind: 'heartbeatResponse',
+    term: atTerm,
+    session: inSession ?? session,
+    round: 0,
   });
 }
 

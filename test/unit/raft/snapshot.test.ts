@@ -5,7 +5,6 @@ import type { Membership } from '../../../src/raft/index.ts';
 import {
   appendEntries,
   at,
-  becomeLeader,
   committedBy,
   entries,
   entry,
@@ -18,6 +17,7 @@ import {
   n3,
   payloadOf,
   sentTo,
+  startLeader,
   startNode,
   timeOut,
 } from './single-node.ts';
@@ -216,8 +216,7 @@ describe('a follower that receives InstallSnapshot', () => {
   });
 
   test('ignores a snapshot as leader', () => {
-    const node = startNode();
-    becomeLeader(node);
+    const { node } = startLeader();
     deliver(node, 99, 1);
     expect(node.take()).toMatchObject({ install: undefined, persist: undefined });
   });

@@ -19,19 +19,11 @@ import {
   propose,
   requestVote,
   sentTo,
+  startAcknowledged,
   startNode,
-  type Work,
 } from './single-node.ts';
 
 const n4 = nodeId('n4');
-
-function lead(start: Parameters<typeof startNode>[0] = {}): { node: SingleNode; work: Work } {
-  const node = startNode(start);
-  const work = becomeLeader(node);
-  acknowledge(node, n2, work, 1);
-  node.settle();
-  return { node, work };
-}
 
 function transfer(node: SingleNode, target?: NodeId): void {
   node.step({ kind: 'transferLeadership', target });
@@ -43,7 +35,7 @@ function rejected(node: SingleNode): readonly string[] {
 
 describe('a transfer', () => {
   test('sends TimeoutNow only once the target has the whole log', () => {
-    const { node, work } = lead();
+    const { node, work } = startAcknowledged(1);
     propose(node, 'a');
     node.settle();
     transfer(node, n2);
@@ -56,7 +48,7 @@ describe('a transfer', () => {
   });
 
   test('blocks proposals and membership changes', () => {
-    const { node } = lead();
+    const { node } = startAcknowledged(1);
     transfer(node, n2);
     node.settle();
     propose(node, 'a', 'b');
@@ -67,7 +59,7 @@ describe('a transfer', () => {
   });
 
   test('is aborted after an election timeout, and writes resume', () => {
-    const { node, work } = lead();
+    const { node, work } = startAcknowledged(1);
     transfer(node, n2);
     node.tick(15);
     acknowledge(node, n2, work, 1);
@@ -80,7 +72,7 @@ describe('a transfer', () => {
   });
 
   test('does not block writes when the same node leads a later term', () => {
-    const { node } = lead();
+    const { node } = startAcknowledged(1);
     transfer(node, n2);
     node.settle();
     node.receive(n3, heartbeat(2));
@@ -95,7 +87,7 @@ describe('a transfer', () => {
   });
 
   test('defaults to the most up-to-date active voter', () => {
-    const { node, work } = lead({ learners: [n4] });
+    const { node, work } = startAcknowledged(1, { learners: [n4] });
     acknowledge(node, n4, work, 1);
     propose(node, 'a');
     node.settle();
@@ -111,7 +103,7 @@ describe('a transfer', () => {
     ['a non-member', nodeId('n9')],
     ['an unresponsive voter', n3],
   ])('to %s is not started', ([, target]) => {
-    const { node, work } = lead({ learners: [n4] });
+    const { node, work } = startAcknowledged(1, { learners: [n4] });
     acknowledge(node, n4, work, 1);
     node.settle();
     transfer(node, target);
@@ -120,7 +112,7 @@ describe('a transfer', () => {
   });
 
   test('is not started twice or by a non-leader', () => {
-    const { node, work } = lead();
+    const { node, work } = startAcknowledged(1);
     acknowledge(node, n3, work, 1);
     transfer(node, n2);
     transfer(node, n3);
@@ -177,7 +169,7 @@ describe('a node that receives TimeoutNow', () => {
     expect(follower.messages('requestVoteResponse')).toMatchObject([
       { term: 2, voteGranted: true },
     ]);
-    const { node } = lead();
+    const { node } = startAcknowledged(1);
     node.receive(n2, { ...requestVote(2, [1, 1]), transfer: true });
     expect(node.raft.view()).toMatchObject({ role: 'follower', term: 2 });
     expect(node.messages('requestVoteResponse')).toMatchObject([{ term: 2, voteGranted: true }]);

@@ -3,7 +3,7 @@ import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
 import { decodeChunk } from '../../../src/ports/snapshot-stream.ts';
-import { imageHasher, NEWEST_LEVEL } from '../../../src/registry/index.ts';
+import { NEWEST_LEVEL } from '../../../src/registry/index.ts';
 import {
   verifyBackup,
   identifyFile,
@@ -11,6 +11,7 @@ import {
 } from '../../../src/storage/offline/backup-file.ts';
 import { backupParts, contentOf } from '../../support/backups.ts';
 import { tempDirForEach } from '../../support/hooks.ts';
+import { hashOfImage } from '../../support/image-hash.ts';
 
 const directory = tempDirForEach('backup');
 const path = join(directory, 'registry.backup');
@@ -24,15 +25,9 @@ async function* failing(): AsyncGenerator<Uint8Array> {
   }
 }
 
-function hashOf(records: typeof content.records, stamp: Omit<typeof content.meta, 'hash'>): string {
-  const hasher = imageHasher();
-  for (const record of records) hasher.add(record);
-  return hasher.hash(stamp);
-}
-
 function atLevel(level: number): typeof content {
   const stamp = { ...content.meta, level };
-  return { ...content, meta: { ...stamp, hash: hashOf(content.records, stamp) } };
+  return { ...content, meta: { ...stamp, hash: hashOfImage(content.records, stamp) } };
 }
 
 /** The chunks as read by releases 0.1.0 and 0.2.0, which do not know the marker record. */
@@ -48,7 +43,7 @@ describe('the command level of a backup', () => {
     const records = chunks.flatMap((chunk) => chunk.records);
     const { revision, registryTimeMs } = content.meta;
     const stamp = { revision, registryTimeMs };
-    expect(chunks[0]?.header?.meta).toEqual({ ...stamp, hash: hashOf(records, stamp) });
+    expect(chunks[0]?.header?.meta).toEqual({ ...stamp, hash: hashOfImage(records, stamp) });
     expect(chunks[1]?.total).toBe(records.length);
 
     const summary = await writeBackup(path, backupParts(atLevel(NEWEST_LEVEL)), 'x');

@@ -24,33 +24,29 @@ describe('a link', () => {
     await using n1 = await startEndpoint('n1');
     await using n2 = await startEndpoint('n2');
     // The bulk data takes 16 s, so the test fails if it has to wait for it.
-    const relay = await startSocketRelay(n2.transport.address, { bytesPerMs: 512 });
-    n1.dial({ n2: relay.address });
-    await until('the stream', () => n1.count('connected n2') === 1);
+    await using relay = await startSocketRelay(n2.transport.address, { bytesPerMs: 512 });
+    await n1.connect('n2', relay.address);
     sendBulk(n1, 32);
     await until('some of the bulk', () => bulkAt(n2) > 0);
     expect(n1.transport.send(n2Id, [numbered(7)])).toBe(true);
     await until('the small frame', () => n2.received.some(({ frame }) => 'id' in frame));
     expect(bulkAt(n2)).toBeLessThan(32);
-    await relay.close();
   });
 
   test('keeps 8 MiB in flight regardless of latency', async () => {
     await using n1 = await startEndpoint('n1');
     await using n2 = await startEndpoint('n2');
-    const relay = await startSocketRelay(n2.transport.address, { delayMs: 100 });
-    n1.dial({ n2: relay.address });
-    await until('the stream', () => n1.count('connected n2') === 1);
+    await using relay = await startSocketRelay(n2.transport.address, { delayMs: 100 });
+    await n1.connect('n2', relay.address);
     sendBulk(n1, 32);
     // With HTTP/2's initial window size this would take 128 round trips, or 25 s.
     await until('all of it', () => bulkAt(n2) === 32);
-    await relay.close();
   });
 
   test('reconnects both streams when the bulk stream is lost', async () => {
     await using n1 = await startEndpoint('n1');
     await using n2 = await startEndpoint('n2');
-    const relay = await startSocketRelay(n2.transport.address);
+    await using relay = await startSocketRelay(n2.transport.address);
     n1.dial({ n2: relay.address });
     await until('both streams', () => relay.accepted() === 2);
     sendBulk(n1, 1);
@@ -62,7 +58,6 @@ describe('a link', () => {
     n1.transport.send(n2Id, [numbered(1)]);
     await until('frames of both kinds', () => n2.received.length === 3);
     expect(relay.accepted()).toBe(4);
-    await relay.close();
   });
 
   test('does not report a high-latency peer as gone while reconnecting', async () => {
@@ -70,13 +65,11 @@ describe('a link', () => {
     // more second of margin.
     await using n1 = await startEndpoint('n1', { heartbeatMs: 500, dialTimeoutMs: 20_000 });
     await using n2 = await startEndpoint('n2');
-    const relay = await startSocketRelay(n2.transport.address, { delayMs: 300 });
-    n1.dial({ n2: relay.address });
-    await until('the stream', () => n1.count('connected n2') === 1);
+    await using relay = await startSocketRelay(n2.transport.address, { delayMs: 300 });
+    await n1.connect('n2', relay.address);
     const before = n1.count('gone n2');
     relay.cut();
     await until('the next stream', () => n1.count('connected n2') === 2);
     expect(n1.count('gone n2')).toBe(before);
-    await relay.close();
   });
 });

@@ -35,9 +35,8 @@ test('an unresponsive link is redialed when the peer dials in', async () => {
   const pings = { pingIntervalMs: 1000, pingTimeoutMs: 60_000 };
   await using n1 = await startEndpoint('n1', { heartbeatMs: 20, ...pings });
   await using n2 = await startEndpoint('n2');
-  const relay = await startSocketRelay(n2.transport.address);
-  n1.dial({ n2: relay.address });
-  await until('the link', () => n1.count('connected n2') === 1);
+  await using relay = await startSocketRelay(n2.transport.address);
+  await n1.connect('n2', relay.address);
   relay.stall();
   // The peer keeps dialing until a ping on the stalled link has been outstanding long enough.
   let dials = 0;
@@ -50,7 +49,6 @@ test('an unresponsive link is redialed when the peer dials in', async () => {
     return n1.count('connected n2') === 2;
   });
   expect(n1.count('broken n2')).toBe(1);
-  await relay.close();
 });
 
 test('a link pings immediately when it sends frames but receives nothing from the peer', async () => {
@@ -58,14 +56,12 @@ test('a link pings immediately when it sends frames but receives nothing from th
   const limits = { pingIntervalMs: 60_000, pingTimeoutMs: 300, silenceMs: 50 };
   await using n1 = await startEndpoint('n1', limits);
   await using n2 = await startEndpoint('n2');
-  const relay = await startSocketRelay(n2.transport.address);
-  n1.dial({ n2: relay.address });
-  await until('the link', () => n1.count('connected n2') === 1);
+  await using relay = await startSocketRelay(n2.transport.address);
+  await n1.connect('n2', relay.address);
   relay.stall();
   await until('the next link', () => {
     n1.transport.send(nodeId('n2'), [numbered(1)]);
     return n1.count('connected n2') === 2;
   });
   expect(n1.count('broken n2')).toBe(1);
-  await relay.close();
 });

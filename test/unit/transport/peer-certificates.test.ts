@@ -47,15 +47,13 @@ describe('a peer with a certificate', () => {
   test('is admitted and sends on both streams while its files are renewed', async () => {
     await using n1 = await start('n1');
     await using n2 = await start('n2');
-    n1.dial({ n2: n2.transport.address });
-    await until('the link', () => n1.count('connected n2') === 1);
+    await n1.connect('n2', n2.transport.address);
     n1.transport.send(nodeId('n2'), [numbered(1)], 'bulk');
     n1.transport.send(nodeId('n2'), [numbered(2)], 'urgent');
     await until('both frames', () => n2.received.length === 2);
     certs.issue('n2', { cluster });
     certs.issue('n1', { cluster });
-    n2.dial({ n1: n1.transport.address });
-    await until('the link back', () => n2.count('connected n1') === 1);
+    await n2.connect('n1', n1.transport.address);
     expect([...n1.log, ...n2.log]).toEqual([]);
   });
 
@@ -118,8 +116,7 @@ describe('during a migration to TLS', () => {
   ])('a node with TLS %s reaches one with TLS %s', async ([dialler, listener, expected]) => {
     await using n1 = await startEndpoint('n1', modes[dialler]('n1'));
     await using n2 = await startEndpoint('n2', modes[listener]('n2'));
-    n1.dial({ n2: n2.transport.address });
-    await until('the link', () => n1.count('connected n2') === 1);
+    await n1.connect('n2', n2.transport.address);
     n1.transport.send(nodeId('n2'), [numbered(1)], 'bulk');
     await until('a frame', () => n2.received.length === 1);
     expect(n1.events).toEqual(['connected n2']);
@@ -148,8 +145,7 @@ describe('during a migration to TLS', () => {
       tls: others.node('n1', { cluster, optional: true }),
     });
     await using n2 = await startEndpoint('n2', modes.optional('n2'));
-    n1.dial({ n2: n2.transport.address });
-    await until('the link', () => n1.count('connected n2') === 1);
+    await n1.connect('n2', n2.transport.address);
     expect(n1.log).toEqual([
       expect.objectContaining({
         msg: 'speaks without TLS to a peer',

@@ -1,7 +1,8 @@
 // Outbound links over real sockets: failure detection, false positives and misbehaving servers.
-import { Server, ServerCredentials, type ServerDuplexStream } from '@grpc/grpc-js';
+import { Server, type ServerDuplexStream } from '@grpc/grpc-js';
 import { describe, expect, test } from 'vitest';
 import { nodeId } from '../../../src/lib/ids.ts';
+import { bindGrpc } from '../../support/bind-grpc.ts';
 import { peerService } from './exchange.ts';
 import { decodeMessage, encodeFrames, encodeHello } from '../../../src/transport/wire.ts';
 import { sampleHello } from '../../support/peer-frames.ts';
@@ -17,11 +18,7 @@ async function startFakeListener(onStream: (call: Call) => void): Promise<{
 }> {
   const server = new Server();
   server.addService(peerService, { exchange: onStream });
-  const port = await new Promise<number>((resolve, reject) =>
-    server.bindAsync('127.0.0.1:0', ServerCredentials.createInsecure(), (error, bound) =>
-      error === null ? resolve(bound) : reject(error),
-    ),
-  );
+  const port = await bindGrpc(server);
   return { address: `127.0.0.1:${port}`, [Symbol.dispose]: () => server.forceShutdown() };
 }
 
@@ -33,8 +30,7 @@ describe('an outbound stream', () => {
     for (let round = 0; round < 5; round++) {
       await using n1 = await startEndpoint('n1');
       const n2 = await startEndpoint('n2');
-      n1.dial({ n2: n2.transport.address });
-      await until('the stream', () => n1.count('connected n2') === 1);
+      await n1.connect('n2', n2.transport.address);
       const stopped = n2.transport.stop();
       await until('the break', () => n1.count('broken n2') === 1);
       const brokenAt = performance.now();
@@ -56,19 +52,17 @@ describe('an outbound stream', () => {
     const limits = { minRedialDelayMs: 60_000, maxRedialDelayMs: 60_000 };
     await using n1 = await startEndpoint('n1', limits);
     await using n2 = await startEndpoint('n2');
-    const relay = await startSocketRelay(n2.transport.address);
-    n1.dial({ n2: relay.address });
-    await until('the stream', () => n1.count('connected n2') === 1);
+    await using relay = await startSocketRelay(n2.transport.address);
+    await n1.connect('n2', relay.address);
     relay.cut();
     await until('the next stream', () => n1.count('connected n2') === 2);
     expect(n1.events).toEqual(['connected n2', 'broken n2', 'connected n2']);
     n1.transport.send(sampleHello('n2', 'n2').nodeId, [numbered(5)]);
     await until('a frame', () => n2.received.length === 1);
-    await relay.close();
   });
 
   test('reports an unanswered dial after two heartbeats, and again for the next dial', async () => {
-    const silent = await startSocketRelay(undefined);
+    await using silent = await startSocketRelay(undefined);
     await using n1 = await startEndpoint('n1', { heartbeatMs: 20, dialTimeoutMs: 160 });
     const began = performance.now();
     n1.dial({ n2: silent.address });
@@ -79,7 +73,6 @@ describe('an outbound stream', () => {
     expect(silent.accepted()).toBe(2);
     expect(new Set(n1.goneDials)).toEqual(new Set(['unanswered']));
     expect(new Set(n1.events)).toEqual(new Set(['gone n2']));
-    await silent.close();
   });
 
   test('accepts the response of a slow peer that was already reported gone', async () => {
@@ -96,13 +89,11 @@ describe('an outbound stream', () => {
   test('closes a stalled link', async () => {
     await using n1 = await startEndpoint('n1', { pingIntervalMs: 300, pingTimeoutMs: 300 });
     await using n2 = await startEndpoint('n2');
-    const relay = await startSocketRelay(n2.transport.address);
-    n1.dial({ n2: relay.address });
-    await until('the stream', () => n1.count('connected n2') === 1);
+    await using relay = await startSocketRelay(n2.transport.address);
+    await n1.connect('n2', relay.address);
     relay.stall();
     await until('the next stream', () => n1.count('connected n2') === 2);
     expect(n1.count('broken n2')).toBe(1);
-    await relay.close();
   });
 
   test('retries an unresolvable name like a refused connection', async () => {
@@ -147,8 +138,7 @@ describe('an outbound stream', () => {
         }
       });
     });
-    n1.dial({ n2: legacy.address });
-    await until('the stream', () => n1.count('connected n2') === 1);
+    await n1.connect('n2', legacy.address);
     n1.transport.send(nodeId('n2'), [numbered(1)], 'bulk');
     n1.transport.send(nodeId('n2'), [numbered(2)], 'urgent');
     await until('both frames', () => kinds.length === 3);
@@ -199,8 +189,7 @@ describe('an outbound stream', () => {
         call.pause();
       });
     });
-    n1.dial({ n2: stalled.address });
-    await until('the stream', () => n1.count('connected n2') === 1);
+    await n1.connect('n2', stalled.address);
     const peer = sampleHello('n2', 'n2').nodeId;
     const large = {
       kind: 'lastHeartbeatRequest',

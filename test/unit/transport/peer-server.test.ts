@@ -235,8 +235,7 @@ describe('a transport', () => {
   test('delivers the frames that it accepted before stopping', async () => {
     await using n2 = await startEndpoint('n2');
     const n1 = await startEndpoint('n1');
-    n1.dial({ n2: n2.transport.address });
-    await until('the stream', () => n1.count('connected n2') === 1);
+    await n1.connect('n2', n2.transport.address);
     const peer = sampleHello('n2', 'n2').nodeId;
     const expected = Array.from({ length: 1000 }, (_, id) => id);
     for (const id of expected) expect(n1.transport.send(peer, [numbered(id)])).toBe(true);

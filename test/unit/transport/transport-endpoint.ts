@@ -26,6 +26,8 @@ export interface TransportEndpoint extends AsyncDisposable {
   readonly log: { readonly msg: string; readonly [field: string]: unknown }[];
   /** Dials the named peers at the given addresses. */
   dial(peers: Readonly<Record<string, string>>): void;
+  /** Dials one peer and waits for the first stream to it. */
+  connect(peer: string, address: string): Promise<void>;
   count(event: string): number;
 }
 
@@ -69,7 +71,7 @@ export async function startEndpoint(
     },
     onRejected: (peer, { reason }) => void events.push(`refused ${peer} ${reason}`),
   });
-  return {
+  const endpoint: TransportEndpoint = {
     transport,
     events,
     goneDials,
@@ -79,9 +81,14 @@ export async function startEndpoint(
       transport.connect(
         Object.entries(peers).map(([peer, address]) => ({ nodeId: nodeId(peer), address })),
       ),
+    connect(peer, address) {
+      endpoint.dial({ [peer]: address });
+      return until(`the stream to ${peer}`, () => endpoint.count(`connected ${peer}`) === 1);
+    },
     count: (event) => events.filter((other) => other === event).length,
     [Symbol.asyncDispose]: () => transport.stop(),
   };
+  return endpoint;
 }
 
 export const until = (what: string, condition: () => boolean, timeoutMs = 10_000): Promise<void> =>

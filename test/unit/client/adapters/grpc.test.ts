@@ -5,7 +5,6 @@ import {
   makeGenericClientConstructor,
   Metadata,
   Server,
-  ServerCredentials,
   type ServiceDefinition,
   type ServiceError,
   status,
@@ -14,6 +13,7 @@ import {
 import { describe, expect, test } from 'vitest';
 import { fixed, type Rollcall } from '../../../../src/client/sdk.ts';
 import { type TestRegistry, testRegistry } from '../../../../src/client/testing/test-registry.ts';
+import { bindGrpc } from '../../../support/bind-grpc.ts';
 import { deadPort } from './http-instances.ts';
 
 const asText = { serialize: (text: string) => Buffer.from(text), deserialize: String };
@@ -45,11 +45,7 @@ async function echo(reply: string): Promise<Echo> {
     else done(null, reply);
   };
   server.addService(ECHO, { ask });
-  const port = await new Promise<number>((resolve, reject) =>
-    server.bindAsync('127.0.0.1:0', ServerCredentials.createInsecure(), (error, bound) =>
-      error === null ? resolve(bound) : reject(error),
-    ),
-  );
+  const port = await bindGrpc(server);
   return {
     host: '127.0.0.1',
     port,

@@ -47,7 +47,7 @@ describe('services', () => {
     expect(relay.accepted()).toBe(1);
     expect(peak).toBeLessThan(64);
     await client.close();
-    await relay.close();
+    await relay[Symbol.asyncDispose]();
   });
 
   test('miss no change during a merge', async () => {

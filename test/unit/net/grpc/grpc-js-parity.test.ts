@@ -8,9 +8,10 @@ import {
   type OutgoingHttpHeaders,
 } from 'node:http2';
 import { gzipSync } from 'node:zlib';
-import { type handleUnaryCall, Metadata, Server, ServerCredentials, status } from '@grpc/grpc-js';
+import { type handleUnaryCall, Metadata, Server, status } from '@grpc/grpc-js';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { serviceNames } from '../../../../src/schema/service-names.ts';
+import { bindGrpc } from '../../../support/bind-grpc.ts';
 import { rawService } from '../../../support/raw-service.ts';
 import { pollUntil } from '../../../support/poll.ts';
 import { framed } from './raw-call.ts';
@@ -126,11 +127,7 @@ async function startGrpcJs(): Promise<Side> {
     List: check,
     Watch: notCalled,
   });
-  const port = await new Promise<number>((resolve, reject) => {
-    server.bindAsync('127.0.0.1:0', ServerCredentials.createInsecure(), (error, bound) =>
-      error === null ? resolve(bound) : reject(error),
-    );
-  });
+  const port = await bindGrpc(server);
   const session = connect(`http://127.0.0.1:${port}`);
   const stop = (): void => {
     session.destroy();

@@ -84,8 +84,7 @@ test('a node closes its own link to a peer whose certificate expires', async () 
     tls: certificates.node('n2', { cluster: 'sample' }),
   });
   setClock(expiresAtMs - 50);
-  n1.dial({ n2: n2.transport.address });
-  await until('the link', () => n1.count('connected n2') === 1);
+  await n1.connect('n2', n2.transport.address);
   vi.setSystemTime(expiresAtMs);
   await until('the link to close', () => n1.count('broken n2') === 1);
 });

@@ -283,9 +283,7 @@ describe('a heartbeat of a silent instance', () => {
     env.advance(3100, true);
     const silent = ids.filter((id) => env.has(id));
     expect(silent).toHaveLength(2);
-    const results = env.beat(...silent);
-    env.clock.flush();
-    env.decideRounds();
+    const results = env.confirmedBeat(...silent);
     env.clock.flush();
     expect(results).toEqual([]);
     // One entry for the whole call.
@@ -303,9 +301,7 @@ describe('a heartbeat of a silent instance', () => {
     env.catalogue.register(...ids.map((id) => ({ id, ttlMs: 3000 })));
     env.lead();
     env.advance(3100, true);
-    const results = env.beat(...ids.filter((id) => env.has(id)));
-    env.clock.flush();
-    env.decideRounds();
+    const results = env.confirmedBeat(...ids.filter((id) => env.has(id)));
     env.clock.flush();
     for (const proposal of env.proposals.splice(0)) proposal.lose();
     expect(results).toEqual([]);

@@ -9,9 +9,13 @@ describe('a heartbeat response', () => {
   test('lists failures in request order, with their reasons', () => {
     const env = leaderWith('a');
     env.publish(env.catalogue.register({ id: 'a', ttlMs: 3000, port: 81 }));
-    const results = env.beat('no such id', beatOf('a', 1), 'a', beatOf('a', 2), '../../..');
-    env.clock.flush();
-    env.decideRounds();
+    const results = env.confirmedBeat(
+      'no such id',
+      beatOf('a', 1),
+      'a',
+      beatOf('a', 2),
+      '../../..',
+    );
     expect(results).toEqual([
       {
         kind: 'acknowledged',
@@ -28,9 +32,7 @@ describe('a heartbeat response', () => {
 
   test('reports a generation that was never issued as unknown, so the client registers again', () => {
     const env = leaderWith('a');
-    const results = env.beat(beatOf('a', 7));
-    env.clock.flush();
-    env.decideRounds();
+    const results = env.confirmedBeat(beatOf('a', 7));
     expect(results).toMatchObject([{ failures: [{ position: 0, reason: 'unknown' }] }]);
   });
 
@@ -48,8 +50,7 @@ describe('a heartbeat response', () => {
     const env = leaderWith('a');
     env.publish(env.catalogue.register({ id: 'long', ttlMs: 60_000 }));
     const results = [env.beat('long', 'a'), env.beat('long'), env.beat(), env.beat('none')];
-    env.clock.flush();
-    env.decideRounds();
+    env.confirmRound();
     const intervals = results.flat().map((result) => 'heartbeatIntervalMs' in result && result);
     expect(intervals).toMatchObject([
       { heartbeatIntervalMs: 1000 },
@@ -120,8 +121,7 @@ describe('a lease', () => {
     const arrivedUnixMs = env.clock.unixNow();
     env.beat('a');
     env.clock.advance(500);
-    env.clock.flush();
-    env.decideRounds();
+    env.confirmRound();
     expect(env.leases.lastHeartbeat('default', 'a')).toBe(arrivedUnixMs);
     expect(env.leases.lastHeartbeat('default', 'none')).toBeUndefined();
     env.leases.stepDown();
@@ -140,8 +140,7 @@ describe('pending beats are bounded (G17)', () => {
     expect(rejected).toEqual([
       expect.objectContaining({ code: 'resourceExhausted', message: expect.stringMatching(/4$/) }),
     ]);
-    env.clock.flush();
-    env.decideRounds();
+    env.confirmRound();
     expect(accepted).toEqual([acknowledged]);
     expect(env.beat('a', 'a', 'a')).toEqual([]);
   });

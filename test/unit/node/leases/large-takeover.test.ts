@@ -25,8 +25,7 @@ test('an instance that has no lease yet can send a heartbeat, change and leave (
   const results = env.beat(beating);
   env.publish(env.catalogue.setLifecycle(changed, 'draining'));
   env.publish(env.catalogue.deregister(removed));
-  env.clock.flush();
-  env.decideRounds();
+  env.confirmRound();
   expect(results).toMatchObject([{ kind: 'acknowledged', failures: [] }]);
   expect(env.leases.size).toBe(COUNT - 1);
   env.advance(2900, true);

@@ -180,8 +180,7 @@ test('G7 to G9: on a host that pauses repeatedly, silent instances expire in tim
           awake();
           env.clock.advance(10);
           env.leases.tick(env.clock.now());
-          env.clock.flush();
-          env.decideRounds();
+          env.confirmRound();
           env.applyProposals();
           const silentMs = env.clock.now() - startMs;
           expect(env.has('beating')).toBe(true);

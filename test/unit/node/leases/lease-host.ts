@@ -84,15 +84,17 @@ export class LeaseFixture {
   }
 
   decideRounds(confirmed = true): void {
-    const rounds = this.rounds;
-    this.rounds = [];
-    for (const round of rounds) round.decide(confirmed);
+    for (const round of this.rounds.splice(0)) round.decide(confirmed);
+  }
+
+  /** Runs a loop iteration and confirms the round that it begins. */
+  confirmRound(): void {
+    this.clock.flush();
+    this.decideRounds();
   }
 
   applyProposals(): void {
-    const proposals = this.proposals;
-    this.proposals = [];
-    for (const proposal of proposals) proposal.apply();
+    for (const proposal of this.proposals.splice(0)) proposal.apply();
   }
 
   /**
@@ -114,6 +116,12 @@ export class LeaseFixture {
     const results: HeartbeatOutcome[] = [];
     const beats = ids.map((id) => (typeof id === 'string' ? beatOf(id) : id));
     this.leases.heartbeat(beats, (outcome) => results.push(outcome));
+    return results;
+  }
+
+  confirmedBeat(...ids: readonly (string | Beat)[]): HeartbeatOutcome[] {
+    const results = this.beat(...ids);
+    this.confirmRound();
     return results;
   }
 

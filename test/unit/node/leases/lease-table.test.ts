@@ -4,6 +4,14 @@ import { LeaseFixture, leaderWith } from './lease-host.ts';
 
 const acknowledged = expect.objectContaining({ kind: 'acknowledged', failures: [] });
 
+/** Expects the instance to survive `afterMs`, and to be gone `withinMs` later. */
+function expectExpiry(env: LeaseFixture, id: string, time: { afterMs: number; withinMs: number }) {
+  env.advance(time.afterMs, true);
+  expect(env.has(id)).toBe(true);
+  env.advance(time.withinMs, true);
+  expect(env.has(id)).toBe(false);
+}
+
 describe('rule 1: a heartbeat is acknowledged only after a round that began after it arrived (G7)', () => {
   test('there is no response before the round is confirmed', () => {
     const env = leaderWith('a');
@@ -23,8 +31,7 @@ describe('rule 1: a heartbeat is acknowledged only after a round that began afte
     env.decideRounds();
     expect(first).toEqual([acknowledged]);
     expect(second).toEqual([]);
-    env.clock.flush();
-    env.decideRounds();
+    env.confirmRound();
     expect(second).toEqual([acknowledged]);
   });
 
@@ -53,10 +60,7 @@ describe('rule 1: a heartbeat is acknowledged only after a round that began afte
   test.for([20, 25])('%i calls a second are answered immediately', (perSecond) => {
     const env = leaderWith('a');
     for (let call = 0; call < 100; call++) {
-      const results = env.beat('a');
-      env.clock.flush();
-      env.decideRounds();
-      expect(results).toEqual([acknowledged]);
+      expect(env.confirmedBeat('a')).toEqual([acknowledged]);
       env.clock.advance(1000 / perSecond);
     }
   });
@@ -147,15 +151,9 @@ describe('rule 2: an expiry needs a leadership confirmed after the deadline', ()
   test('a heartbeat during the round saves the instance (G7)', () => {
     const env = leaderWith('a');
     env.advance(3100);
-    const results = env.beat('a');
-    env.clock.flush();
-    env.decideRounds();
-    expect(results).toEqual([acknowledged]);
+    expect(env.confirmedBeat('a')).toEqual([acknowledged]);
     expect(env.proposals).toEqual([]);
-    env.advance(2900, true);
-    expect(env.has('a')).toBe(true);
-    env.advance(400, true);
-    expect(env.has('a')).toBe(false);
+    expectExpiry(env, 'a', { afterMs: 2900, withinMs: 400 });
   });
 
   test('a silent instance expires within TTL + 1 s + 1% (G8), a live one stays', () => {
@@ -189,10 +187,7 @@ describe('rule 2: an expiry needs a leadership confirmed after the deadline', ()
     const env = new LeaseFixture();
     env.catalogue.register({ id: 'long', ttlMs: 250_000 });
     env.lead();
-    env.advance(249_900, true);
-    expect(env.has('long')).toBe(true);
-    env.advance(300, true);
-    expect(env.has('long')).toBe(false);
+    expectExpiry(env, 'long', { afterMs: 249_900, withinMs: 300 });
   });
 });
 
@@ -211,9 +206,7 @@ function expiring(): LeaseFixture {
 describe('rule 3: a heartbeat that meets a proposed expiry waits for its outcome', () => {
   test('it answers unknown when the instance was expired', () => {
     const env = expiring();
-    const results = env.beat('b', 'a');
-    env.clock.flush();
-    env.decideRounds();
+    const results = env.confirmedBeat('b', 'a');
     expect(results).toEqual([]);
     env.applyProposals();
     expect(results).toEqual([
@@ -223,9 +216,7 @@ describe('rule 3: a heartbeat that meets a proposed expiry waits for its outcome
 
   test('it is acknowledged when the expiry was lost, and the lease runs from its arrival', () => {
     const env = expiring();
-    const results = env.beat('a');
-    env.clock.flush();
-    env.decideRounds();
+    const results = env.confirmedBeat('a');
     for (const proposal of env.proposals.splice(0)) proposal.lose();
     expect(results).toEqual([acknowledged]);
     env.advance(2900, true);
@@ -241,10 +232,7 @@ describe('rule 3: a heartbeat that meets a proposed expiry waits for its outcome
 
   test('calls without the expiring instance do not wait', () => {
     const env = expiring();
-    const results = env.beat('b');
-    env.clock.flush();
-    env.decideRounds();
-    expect(results).toEqual([acknowledged]);
+    expect(env.confirmedBeat('b')).toEqual([acknowledged]);
   });
 
   test('an unchanged registration is not acknowledged while its expiry is proposed', () => {
@@ -258,10 +246,7 @@ describe('rule 3: a heartbeat that meets a proposed expiry waits for its outcome
     env.publish(env.catalogue.register({ id: 'a', ttlMs: 3000, port: 81 }));
     env.applyProposals();
     expect(env.has('a')).toBe(true);
-    const results = env.beat('a');
-    env.clock.flush();
-    env.decideRounds();
-    expect(results).toEqual([acknowledged]);
+    expect(env.confirmedBeat('a')).toEqual([acknowledged]);
   });
 });
 
@@ -272,10 +257,7 @@ describe('rule 4: a new leader grants every lease a full TTL (G9)', () => {
     env.leases.stepDown();
     env.clock.advance(60_000);
     env.lead();
-    env.advance(2900, true);
-    expect(env.has('a')).toBe(true);
-    env.advance(300, true);
-    expect(env.has('a')).toBe(false);
+    expectExpiry(env, 'a', { afterMs: 2900, withinMs: 300 });
   });
 
   test('calls in flight at the end of a leadership fail with notLeader, once', () => {
@@ -284,8 +266,7 @@ describe('rule 4: a new leader grants every lease a full TTL (G9)', () => {
     env.clock.flush();
     const arriving = env.beat('a');
     env.leases.stepDown();
-    env.clock.flush();
-    env.decideRounds();
+    env.confirmRound();
     const failed = [expect.objectContaining({ code: 'notLeader' })];
     expect([inRound, arriving, env.beat('a')]).toEqual([failed, failed, failed]);
     expect(env.leases.leading).toBe(false);
@@ -301,10 +282,7 @@ describe('rule 5: a pause of the node shifts every deadline (G9)', () => {
     env.leases.tick(env.clock.now());
     env.clock.flush();
     expect(env.roundCount).toBe(0);
-    env.advance(50, true);
-    expect(env.has('a')).toBe(true);
-    env.advance(300, true);
-    expect(env.has('a')).toBe(false);
+    expectExpiry(env, 'a', { afterMs: 50, withinMs: 300 });
   });
 
   test('a heartbeat handled before the pause is noticed renews for one TTL, not for the pause as well (G8)', () => {
@@ -314,13 +292,9 @@ describe('rule 5: a pause of the node shifts every deadline (G9)', () => {
     const results = env.beat('a');
     env.leases.pause(60_000);
     env.leases.tick(env.clock.now());
-    env.clock.flush();
-    env.decideRounds();
+    env.confirmRound();
     expect(results).toEqual([acknowledged]);
-    env.advance(2900, true);
-    expect(env.has('a')).toBe(true);
-    env.advance(500, true);
-    expect(env.has('a')).toBe(false);
+    expectExpiry(env, 'a', { afterMs: 2900, withinMs: 500 });
   });
 
   test('a heartbeat read late from the backlog of a short pause renews for a full TTL (G7)', () => {
@@ -333,12 +307,8 @@ describe('rule 5: a pause of the node shifts every deadline (G9)', () => {
     }
     env.leases.pause(600);
     env.leases.tick(env.clock.now());
-    env.clock.flush();
-    env.decideRounds();
-    env.advance(2900, true);
-    expect(env.has('a')).toBe(true);
-    env.advance(200, true);
-    expect(env.has('a')).toBe(false);
+    env.confirmRound();
+    expectExpiry(env, 'a', { afterMs: 2900, withinMs: 200 });
   });
 
   test('pending input is read before an overdue lease is expired', () => {
@@ -348,8 +318,7 @@ describe('rule 5: a pause of the node shifts every deadline (G9)', () => {
     // A single-node leader would confirm the round immediately.
     expect(env.roundCount).toBe(0);
     env.beat('a');
-    env.clock.flush();
-    env.decideRounds();
+    env.confirmRound();
     expect(env.proposals).toEqual([]);
   });
 });

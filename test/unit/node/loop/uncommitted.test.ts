@@ -1,21 +1,14 @@
 // Retries and conflicting requests while slow disks keep an earlier entry uncommitted.
 import { describe, expect, test } from 'vitest';
 import { deferred } from '../../../../src/lib/deferred.ts';
-import { revision } from '../../../../src/lib/ids.ts';
-import type { CommandBody } from '../../../../src/registry/index.ts';
 import {
   MemoryCluster,
   type MemoryClusterOptions,
   registration,
 } from '../../../support/memory-cluster.ts';
+import { deregistration } from '../../../support/registration.ts';
 
-const removal: CommandBody = {
-  kind: 'deregister',
-  namespace: 'default',
-  instanceId: 'a',
-  generation: revision(0),
-  reason: 'stopped',
-};
+const removal = deregistration('a', 'stopped');
 
 /** `stall` blocks the followers' disks for half a second, and returns after the first tenth. */
 async function clusterOf(options: MemoryClusterOptions = {}) {

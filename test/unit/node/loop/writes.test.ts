@@ -1,9 +1,9 @@
 // Write outcomes: an error states whether the write definitely did not happen or may have (G3).
 import { describe, expect, test } from 'vitest';
-import { revision } from '../../../../src/lib/ids.ts';
 import { type ApplyResult, decodeCommand } from '../../../../src/registry/index.ts';
 import { electedCluster } from '../../../support/elected-cluster.ts';
 import { MemoryCluster, registration } from '../../../support/memory-cluster.ts';
+import { deregistration } from '../../../support/registration.ts';
 
 const errorCode = (outcome: { readonly value: unknown } | { readonly error: { code: string } }) =>
   'error' in outcome ? outcome.error.code : 'applied';
@@ -60,15 +60,7 @@ describe('a write', () => {
     const { cluster, follower } = await electedCluster();
     const first = await cluster.register(follower, 'a');
     expect(first).toMatchObject({ kind: 'registered', revision: 1, generations: [1] });
-    const second = await cluster.finish(
-      cluster.write(follower, {
-        kind: 'deregister',
-        namespace: 'default',
-        instanceId: 'a',
-        generation: revision(0),
-        reason: 'done',
-      }),
-    );
+    const second = await cluster.finish(cluster.write(follower, deregistration('a', 'done')));
     expect(second).toMatchObject({ kind: 'deregistered', revision: 2, existed: true });
   });
 
@@ -116,8 +108,9 @@ describe('a write', () => {
   test('beyond the pending-byte limit is rejected, and the bytes are freed afterwards (G17)', async () => {
     const one = registration('i-0');
     const bytes = one.kind === 'register' ? one.item.body.length : 0;
-    const cluster = await MemoryCluster.elected({ limits: { maxPendingWriteBytes: 3 * bytes } });
-    const leader = cluster.leader() ?? '';
+    const { cluster, leader } = await electedCluster({
+      limits: { maxPendingWriteBytes: 3 * bytes },
+    });
     const burst = (from: number) =>
       Promise.all(
         Array.from({ length: 4 }, (_, at) =>

@@ -81,8 +81,10 @@ describe('a change is rejected', () => {
 describe('two operators', () => {
   test('cannot split the cluster by each removing a node at the same time', async () => {
     for (let seed = 1; seed <= 5; seed++) {
-      const cluster = await MemoryCluster.elected({ ids: ['n1', 'n2', 'n3', 'n4', 'n5'], seed });
-      const leader = cluster.leader() ?? '';
+      const { cluster, leader } = await electedCluster({
+        ids: ['n1', 'n2', 'n3', 'n4', 'n5'],
+        seed,
+      });
       const [a = '', b = ''] = cluster.followers();
       const outcomes = await Promise.all([
         attempt(cluster, a, remove(b)),

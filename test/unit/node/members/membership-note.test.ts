@@ -70,19 +70,18 @@ test.for([
   },
 );
 
+async function expectJoinToExit(cluster: MemoryCluster): Promise<void> {
+  await cluster.startNode('n4', { join: true });
+  await cluster.clock.until(() => cluster.fatals.length > 0, 'n4 exits');
+  const reason = 'the cluster membership could not be recorded in the data directory';
+  expect(cluster.fatals).toMatchObject([{ id: 'n4', code: 10, reason }]);
+}
+
 test('a node that cannot write its identity exits with code 10', async () => {
   const cluster = await MemoryCluster.elected({
     identity: (id) => (id === 'n4' ? Promise.reject(new Error('EIO')) : Promise.resolve()),
   });
-  await cluster.startNode('n4', { join: true });
-  await cluster.clock.until(() => cluster.fatals.length > 0, 'n4 exits');
-  expect(cluster.fatals).toMatchObject([
-    {
-      id: 'n4',
-      code: 10,
-      reason: 'the cluster membership could not be recorded in the data directory',
-    },
-  ]);
+  await expectJoinToExit(cluster);
 });
 
 test('a node that cannot write its identity on restart also exits with code 10, without blaming its log', async () => {
@@ -96,15 +95,7 @@ test('a node that cannot write its identity on restart also exits with code 10, 
   await cluster.startNode('n4', { join: true });
   await cluster.clock.until(() => writes.length === 1, 'n4 learns that it is a member');
   await cluster.crash('n4');
-  await cluster.startNode('n4', { join: true });
-  await cluster.clock.until(() => cluster.fatals.length > 0, 'n4 exits');
-  expect(cluster.fatals).toMatchObject([
-    {
-      id: 'n4',
-      code: 10,
-      reason: 'the cluster membership could not be recorded in the data directory',
-    },
-  ]);
+  await expectJoinToExit(cluster);
 });
 
 test('a node that crashed before recording its membership records it on restart, before sending anything (G14)', async () => {

@@ -81,21 +81,10 @@ describe('a follower whose snapshot comes from a leader', () => {
   ];
 
   test.each(faults)('that $what continues the transfer', async ({ fault }) => {
-    const retention = { ...SMALL, chunkBytes: 100 };
-    const { cluster, lagging, leader } = await leftBehind({ retention }, 300);
-    for (const id of cluster.ids) cluster.network.setRoundTrip(lagging, id, 200);
-    await cluster.startNode(lagging);
-    const chunks: number[] = [];
-    const { transport } = cluster.running(lagging);
-    const send = transport.send.bind(transport);
-    transport.send = (to, frames) => {
-      for (const frame of frames) if (frame.kind === 'snapshotRequest') chunks.push(frame.chunk);
-      return send(to, frames);
-    };
-    await cluster.clock.until(() => chunks.includes(200), 'most of the snapshot');
+    const { cluster, lagging, leader, restarts } = await slowTransfer(200);
     await fault(cluster, leader, lagging);
     await cluster.waitForSync();
-    expect(chunks.filter((chunk) => chunk === 0)).toHaveLength(1);
+    expect(restarts()).toBe(0);
     expectEqual(cluster);
     await cluster.stop();
   });
@@ -105,7 +94,7 @@ describe('a follower whose snapshot comes from a leader', () => {
  * Starts a transfer of several seconds. `restarts` counts the requests for a new snapshot after the
  * first chunk.
  */
-async function slowTransfer() {
+async function slowTransfer(untilChunk = 1) {
   const retention = { ...SMALL, chunkBytes: 100 };
   const behind = await leftBehind({ retention }, 300);
   const { cluster, lagging } = behind;
@@ -118,7 +107,7 @@ async function slowTransfer() {
     for (const frame of frames) if (frame.kind === 'snapshotRequest') chunks.push(frame.chunk);
     return send(to, frames);
   };
-  await cluster.clock.until(() => chunks.includes(1), 'the first chunk');
+  await cluster.clock.until(() => chunks.includes(untilChunk), `chunk ${untilChunk}`);
   return { ...behind, restarts: () => chunks.filter((chunk) => chunk === 0).length - 1 };
 }
 

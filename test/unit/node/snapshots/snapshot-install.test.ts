@@ -5,6 +5,7 @@ import type { PeerFrame } from '../../../../src/ports/peer-protocol.ts';
 import { electedCluster } from '../../../support/elected-cluster.ts';
 import { MemoryCluster, registration } from '../../../support/memory-cluster.ts';
 import { emptyMemoryState } from '../../../support/memory-state-store.ts';
+import { deregistration } from '../../../support/registration.ts';
 import { selector } from '../catalogue.ts';
 import { expectEqual, leftBehind, SMALL, compacted } from './snapshot-cluster.ts';
 import { Watcher, viewOf, WatchFixture } from '../watches/watch-fixture.ts';
@@ -77,15 +78,7 @@ describe('a follower far behind', () => {
     const leader = cluster.leader() ?? '';
     const first = await cluster.register(leader, 'once', { requestId: 'request-1' });
     for (let i = 0; i < 60; i++) await cluster.register(leader, `behind-${i}`);
-    await cluster.finish(
-      cluster.write(leader, {
-        kind: 'deregister',
-        namespace: 'default',
-        instanceId: 'once',
-        generation: revision(0),
-        reason: 'gone',
-      }),
-    );
+    await cluster.finish(cluster.write(leader, deregistration('once', 'gone')));
     await compacted(cluster);
     await cluster.startNode(lagging);
     await cluster.settled();
@@ -174,15 +167,7 @@ describe('watches on a node that gets a snapshot', () => {
     const seenBefore = all.last?.revision ?? 0;
     cluster.network.partition(`${behind} | ${cluster.ids.filter((id) => id !== behind).join(' ')}`);
     for (let i = 0; i < 60; i++) await cluster.register(leader, `behind-${i}`);
-    await cluster.finish(
-      cluster.write(leader, {
-        kind: 'deregister',
-        namespace: 'default',
-        instanceId: 'early-2',
-        generation: revision(0),
-        reason: 'gone',
-      }),
-    );
+    await cluster.finish(cluster.write(leader, deregistration('early-2', 'gone')));
     await compacted(cluster);
     cluster.network.heal();
     await cluster.settled();

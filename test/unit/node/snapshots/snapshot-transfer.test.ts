@@ -32,6 +32,11 @@ function expectContent(env: TransferFixture, from = SOURCE): void {
   expect(sealed?.content.records).toEqual(state.records);
 }
 
+async function expectTransfer(env: TransferFixture, withinMs = RUN_MS, from = SOURCE) {
+  await env.run(withinMs, from);
+  expectContent(env, from);
+}
+
 const countBy = (env: TransferFixture): Map<number, number> => {
   const counts = new Map<number, number>();
   for (const { chunk } of env.requests) counts.set(chunk, (counts.get(chunk) ?? 0) + 1);
@@ -41,8 +46,7 @@ const countBy = (env: TransferFixture): Map<number, number> => {
 describe('a snapshot', () => {
   test('arrives complete and in order, with each chunk requested once', async () => {
     const env = await envWith(50);
-    await env.run(RUN_MS);
-    expectContent(env);
+    await expectTransfer(env);
     const counts = countBy(env);
     expect(counts.size).toBeGreaterThan(10);
     expect(Math.max(...counts.values())).toBe(1);
@@ -50,8 +54,7 @@ describe('a snapshot', () => {
 
   test('of an empty registry is one chunk', async () => {
     const env = await envWith(0);
-    await env.run(RUN_MS);
-    expectContent(env);
+    await expectTransfer(env);
   });
 
   test('loads into a registry with the same content, hash and deduplication table', async () => {
@@ -97,8 +100,7 @@ describe('a snapshot', () => {
     const before = env.requests.length;
     env.mangle = (chunk) => chunk;
     env.cut = false;
-    await env.run(RUN_MS);
-    expectContent(env);
+    await expectTransfer(env);
     expect(env.events).toEqual(['snapshot_pull_begun', 'snapshot_pull_resumed']);
     const again = env.requests.slice(before);
     expect(Math.min(...again.map(({ chunk }) => chunk))).toBeGreaterThanOrEqual(5);
@@ -116,8 +118,7 @@ describe('a snapshot', () => {
       data[7] = (data[7] ?? 0) ^ 1;
       return { ...chunk, data };
     };
-    await env.run(RUN_MS);
-    expectContent(env);
+    await expectTransfer(env);
     const repeated = [...countBy(env)].filter(([, count]) => count > 1);
     expect(repeated).toEqual([[4, 2]]);
   });
@@ -129,8 +130,7 @@ describe('a snapshot', () => {
       if (chunk.chunk !== 4 || garbled++ > 6) return chunk;
       return { ...chunk, crc: chunk.crc ^ 1 };
     };
-    await env.run(RUN_MS);
-    expectContent(env);
+    await expectTransfer(env);
     expect(countBy(env).get(0)).toBe(2);
   });
 
@@ -143,8 +143,7 @@ describe('a snapshot', () => {
       if (count % 4 === 0) env.pull.onChunk(SOURCE, chunk);
       return chunk;
     };
-    await env.run(120_000);
-    expectContent(env);
+    await expectTransfer(env, 120_000);
   });
 
   test('starts over when the source restarts', async () => {
@@ -159,8 +158,7 @@ describe('a snapshot', () => {
       }
       return chunk;
     };
-    await env.run(RUN_MS);
-    expectContent(env);
+    await expectTransfer(env);
     expect(new Set(env.requests.map(({ snapshotId }) => snapshotId))).toEqual(
       new Set(['', '1000', '7000000']),
     );
@@ -175,8 +173,7 @@ describe('a snapshot', () => {
     env.node().compacted = logIndex(15);
     env.offered = false;
     const startMs = env.clock.now();
-    await env.run(RUN_MS);
-    expectContent(env);
+    await expectTransfer(env);
     expect(env.state.sealed?.header.index).toBe(20);
     expect(env.clock.now() - startMs).toBeLessThan(1000);
   });
@@ -187,8 +184,7 @@ describe('a snapshot', () => {
     env.mangle = (chunk) =>
       chunk.chunk < 5 || Number(chunk.snapshotId) > 800_000 ? chunk : undefined;
     await env.run(1000);
-    await env.run(RUN_MS, OTHER);
-    expectContent(env, OTHER);
+    await expectTransfer(env, RUN_MS, OTHER);
   });
 
   test('stays with its source after a leader change while it makes progress', async () => {
@@ -256,8 +252,7 @@ describe('a snapshot that cannot be used', () => {
     await env.clock.advance(5000);
     expect(env.pull.problem, 'it is not needed any more').toBeUndefined();
     env.node().compacted = logIndex(10);
-    await env.run(3000);
-    expectContent(env);
+    await expectTransfer(env, 3000);
   });
 
   test('because the disk is full is retried without failing the node', async () => {
@@ -270,8 +265,7 @@ describe('a snapshot that cannot be used', () => {
     await env.run(3000);
     expect(env.pull.problem).toContain('it could not be staged: ENOSPC');
     full = false;
-    await env.run(3000);
-    expectContent(env);
+    await expectTransfer(env, 3000);
   });
 
   test('because the core rejected it is discarded, and not pulled again immediately', async () => {
@@ -302,8 +296,7 @@ describe('the source', () => {
     expect(source.open()).toEqual([]);
     env.cut = false;
     env.mangle = (chunk) => chunk;
-    await env.run(RUN_MS);
-    expectContent(env);
+    await expectTransfer(env);
     expect(countBy(env).get(0)).toBe(2);
   });
 

@@ -32,6 +32,15 @@ function harness() {
   return { window, sent, reply, advance, chunks: () => sent.map(({ chunk }) => chunk) };
 }
 
+/** The first chunk is consumed and the next sixteen are requested. */
+function afterFirstChunk() {
+  const env = harness();
+  env.window.receive(env.reply(0));
+  env.window.next();
+  env.window.advance();
+  return env;
+}
+
 const sixteen = Array.from({ length: 16 }, (_, position) => position + 1);
 
 describe('the window', () => {
@@ -47,10 +56,7 @@ describe('the window', () => {
   });
 
   test('delivers chunks once and in order, whatever order they arrive in', () => {
-    const { window, reply } = harness();
-    window.receive(reply(0));
-    window.next();
-    window.advance();
+    const { window, reply } = afterFirstChunk();
     expect(window.receive(reply(2))).toBe('taken');
     expect(window.receive(reply(2))).toBe('stale');
     expect(window.next()).toBeUndefined();
@@ -60,10 +66,7 @@ describe('the window', () => {
   });
 
   test('resends after a 500 ms timeout, and still accepts the late first response', () => {
-    const { window, sent, reply, advance, chunks } = harness();
-    window.receive(reply(0));
-    window.next();
-    window.advance();
+    const { window, sent, reply, advance, chunks } = afterFirstChunk();
     const late = reply(1);
     advance(499);
     expect(sent).toHaveLength(17);
@@ -74,10 +77,7 @@ describe('the window', () => {
   });
 
   test('immediately resends a request that a later response has overtaken', () => {
-    const { window, reply, chunks } = harness();
-    window.receive(reply(0));
-    window.next();
-    window.advance();
+    const { window, reply, chunks } = afterFirstChunk();
     window.receive(reply(3));
     expect(chunks().slice(17)).toEqual([1, 2]);
     window.receive(reply(4));
@@ -85,10 +85,7 @@ describe('the window', () => {
   });
 
   test('resends immediately after a reconnect, whatever the backoff was', () => {
-    const { window, reply, advance, chunks } = harness();
-    window.receive(reply(0));
-    window.next();
-    window.advance();
+    const { window, reply, advance, chunks } = afterFirstChunk();
     for (let waitedMs = 0; waitedMs < 5000; waitedMs += 100) advance(100);
     const before = chunks().length;
     expect(window.linkChanged()).toBe(true);
@@ -101,10 +98,7 @@ describe('the window', () => {
   });
 
   test('does not resend while chunks keep arriving, and backs off after each timeout', () => {
-    const { window, reply, advance, chunks } = harness();
-    window.receive(reply(0));
-    window.next();
-    window.advance();
+    const { window, reply, advance, chunks } = afterFirstChunk();
     // A slow link: each chunk takes 400 ms, so the last arrives after more than 6 s.
     for (const chunk of sixteen.slice(0, 8)) {
       advance(400);
@@ -121,10 +115,7 @@ describe('the window', () => {
   });
 
   test('requests nothing beyond the last chunk once it is known', () => {
-    const { window, reply, chunks } = harness();
-    window.receive(reply(0));
-    window.next();
-    window.advance();
+    const { window, reply, chunks } = afterFirstChunk();
     window.receive(reply(2, { last: true }));
     expect(chunks()).toEqual([0, ...sixteen, 1]);
     window.receive(reply(1));

@@ -2,7 +2,6 @@
 import { describe, expect, test } from 'vitest';
 import {
   appendEntries,
-  becomeLeader,
   entries,
   entry,
   heartbeat,
@@ -11,6 +10,8 @@ import {
   propose,
   sentTo,
   acknowledge,
+  startAcknowledged,
+  startLeader,
   startNode,
   at,
   inTerm,
@@ -26,18 +27,14 @@ describe('Figure 2, AppendEntries RPC: arguments and results', () => {
   });
 
   test('prevLogIndex and prevLogTerm: they name the entry just before the new ones', () => {
-    const node = startNode({ log: entries(1, 2, 2) });
-    const work = becomeLeader(node);
+    const { work } = startLeader({ log: entries(1, 2, 2) });
     expect(sentTo(work, n2, 'appendEntries')).toMatchObject([
       { prevLogIndex: 3, prevLogTerm: 2, entries: [{ index: 4, term: 3 }] },
     ]);
   });
 
   test('entries[]: several travel in one message, none in a heartbeat', () => {
-    const node = startNode();
-    const work = becomeLeader(node);
-    acknowledge(node, n2, work, 1);
-    node.settle();
+    const { node } = startAcknowledged(1);
     propose(node, 'a', 'b');
     propose(node, 'c');
     const sent = sentTo(node.settle(), n2, 'appendEntries');
@@ -50,8 +47,7 @@ describe('Figure 2, AppendEntries RPC: arguments and results', () => {
   });
 
   test('leaderCommit: the leader sends its commit index', () => {
-    const node = startNode();
-    const work = becomeLeader(node);
+    const { node, work } = startLeader();
     acknowledge(node, n2, work, 1);
     expect(sentTo(node.settle(), n2, 'appendEntries')).toMatchObject([
       { entries: [], leaderCommit: 1 },
@@ -59,8 +55,7 @@ describe('Figure 2, AppendEntries RPC: arguments and results', () => {
   });
 
   test('result term: a stale leader updates its term from the response and steps down', () => {
-    const node = startNode();
-    becomeLeader(node);
+    const { node } = startLeader();
     node.receive(n2, {
       ...appendEntries(1, [0, 0], []),
       kind: 'appendEntriesResponse',

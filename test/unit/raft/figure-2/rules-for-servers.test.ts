@@ -17,6 +17,8 @@ import {
   rejectAppend,
   requestVote,
   sentTo,
+  startAcknowledged,
+  startLeader,
   startNode,
   timeOut,
   vote,
@@ -161,8 +163,7 @@ describe('Figure 2, Rules: candidates', () => {
 
 describe('Figure 2, Rules: leaders', () => {
   test('line 1: upon election, send the no-op of section 8 to each server', () => {
-    const node = startNode();
-    const work = becomeLeader(node);
+    const { work } = startLeader();
     for (const peer of [n2, n3]) {
       expect(sentTo(work, peer, 'appendEntries')).toMatchObject([
         { term: 1, entries: [{ index: 1, kind: 'noop' }] },
@@ -171,8 +172,7 @@ describe('Figure 2, Rules: leaders', () => {
   });
 
   test('line 1: in idle periods heartbeats go out within every election timeout', () => {
-    const node = startNode();
-    becomeLeader(node);
+    const { node } = startLeader();
     for (let beat = 0; beat < 4; beat++) {
       node.tick(5);
       expect(node.settle().sent.map(({ to, message }) => [to, message.kind])).toEqual([
@@ -183,10 +183,7 @@ describe('Figure 2, Rules: leaders', () => {
   });
 
   test('line 2: a command is appended, and handed out once committed', () => {
-    const node = startNode();
-    const work = becomeLeader(node);
-    acknowledge(node, n2, work, 1);
-    node.settle();
+    const { node, work } = startAcknowledged(1);
     propose(node, 'a');
     const ready = node.take();
     expect(ready.appended).toEqual([{ token: 1, index: 2, term: 1 }]);
@@ -198,18 +195,14 @@ describe('Figure 2, Rules: leaders', () => {
   });
 
   test('line 3: a lagging peer gets the entries starting at nextIndex', () => {
-    const node = startNode();
-    const work = becomeLeader(node);
-    acknowledge(node, n2, work, 1);
-    node.settle();
+    const { node } = startAcknowledged(1);
     propose(node, 'a', 'b');
     const [sent] = sentTo(node.settle(), n2, 'appendEntries');
     expect(sent).toMatchObject({ prevLogIndex: 1, entries: [{ index: 2 }, { index: 3 }] });
   });
 
   test('line 3, success: nextIndex and matchIndex move up', () => {
-    const node = startNode({ log: entries(1, 1) });
-    const work = becomeLeader(node);
+    const { node, work } = startLeader({ log: entries(1, 1) });
     acknowledge(node, n2, work, 3);
     expect(node.raft.view().commitIndex).toBe(3);
     node.settle();
@@ -218,8 +211,7 @@ describe('Figure 2, Rules: leaders', () => {
   });
 
   test('line 3, failure: nextIndex moves down and the leader tries again', () => {
-    const node = startNode({ log: entries(1, 1, 1, 2) });
-    const work = becomeLeader(node);
+    const { node, work } = startLeader({ log: entries(1, 1, 1, 2) });
     rejectAppend(node, n2, work, 4, [3, 0]);
     expect(sentTo(node.settle(), n2, 'appendEntries')).toMatchObject([
       { prevLogIndex: 2, prevLogTerm: 1, entries: [{ index: 3 }, { index: 4 }, { index: 5 }] },
@@ -227,8 +219,7 @@ describe('Figure 2, Rules: leaders', () => {
   });
 
   test('line 4: an entry of the current term is committed once a majority holds it', () => {
-    const node = startNode();
-    const work = becomeLeader(node);
+    const { node, work } = startLeader();
     propose(node, 'a', 'b');
     node.settle();
     acknowledge(node, n3, work, 2);
@@ -238,8 +229,7 @@ describe('Figure 2, Rules: leaders', () => {
   });
 
   test('line 4: an entry of an earlier term is committed only with one of the current term', () => {
-    const node = startNode({ log: entries(1, 2), term: 2 });
-    const work = becomeLeader(node);
+    const { node, work } = startLeader({ log: entries(1, 2), term: 2 });
     acknowledge(node, n2, work, 2);
     acknowledge(node, n3, work, 2);
     expect(node.raft.view()).toMatchObject({ commitIndex: 0, committedInTerm: false });
@@ -248,8 +238,7 @@ describe('Figure 2, Rules: leaders', () => {
   });
 
   test('line 4: the copy on the leader counts only once it is durable', () => {
-    const node = startNode();
-    const work = becomeLeader(node);
+    const { node, work } = startLeader();
     propose(node, 'a');
     const { persist } = node.take();
     acknowledge(node, n2, work, 2);
@@ -260,8 +249,7 @@ describe('Figure 2, Rules: leaders', () => {
   });
 
   test('line 4: two followers commit an entry before the leader has persisted it', () => {
-    const node = startNode();
-    const work = becomeLeader(node);
+    const { node, work } = startLeader();
     propose(node, 'a');
     node.take();
     acknowledge(node, n2, work, 2);
@@ -270,8 +258,7 @@ describe('Figure 2, Rules: leaders', () => {
   });
 
   test('a heartbeat of the same term from another leader stops the node', () => {
-    const node = startNode();
-    becomeLeader(node);
+    const { node } = startLeader();
     expect(() => node.receive(n2, heartbeat(1))).toThrow(/at most one leader/);
   });
 });

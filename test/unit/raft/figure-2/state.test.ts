@@ -5,7 +5,6 @@ import {
   acknowledge,
   appendEntries,
   becomeCandidate,
-  becomeLeader,
   committedBy,
   entries,
   entry,
@@ -16,6 +15,8 @@ import {
   propose,
   requestVote,
   sentTo,
+  startAcknowledged,
+  startLeader,
   startNode,
   textOf,
   vote,
@@ -57,8 +58,7 @@ describe('Figure 2, State: persistent on all servers', () => {
   });
 
   test('log[], line 3: an entry holds the command and the term its leader received it in, from index 1', () => {
-    const node = startNode();
-    const work = becomeLeader(node);
+    const { node, work } = startLeader();
     propose(node, 'a', 'b');
     acknowledge(node, n2, work, 1);
     node.settle();
@@ -135,8 +135,7 @@ describe('Figure 2, State: volatile on all servers', () => {
 
 describe('Figure 2, State: volatile on leaders', () => {
   test('nextIndex[], line 1: it starts just after the last entry of the leader', () => {
-    const node = startNode({ log: entries(1, 1, 2) });
-    const work = becomeLeader(node);
+    const { work } = startLeader({ log: entries(1, 1, 2) });
     for (const peer of [n2, n3]) {
       const first = defined(sentTo(work, peer, 'appendEntries')[0], 'a first AppendEntries');
       expect(first).toMatchObject({ prevLogIndex: 3, prevLogTerm: 2 });
@@ -144,8 +143,7 @@ describe('Figure 2, State: volatile on leaders', () => {
   });
 
   test('matchIndex[], line 2: it starts at 0, so nothing of an earlier term counts as held', () => {
-    const node = startNode({ log: entries(1, 1) });
-    const work = becomeLeader(node);
+    const { node, work } = startLeader({ log: entries(1, 1) });
     node.tick(5);
     const sent = sentTo(node.settle(), n2, 'heartbeat');
     expect(sent).toMatchObject([{ leaderCommit: 0 }]);
@@ -155,10 +153,7 @@ describe('Figure 2, State: volatile on leaders', () => {
   });
 
   test('matchIndex[], line 2: a heartbeat never names a commit index beyond what its receiver holds', () => {
-    const node = startNode();
-    const work = becomeLeader(node);
-    acknowledge(node, n2, work, 1);
-    node.settle();
+    const { node } = startAcknowledged(1);
     node.tick(5);
     const beat = node.settle();
     expect(sentTo(beat, n2, 'heartbeat')).toMatchObject([{ leaderCommit: 1 }]);
@@ -166,8 +161,7 @@ describe('Figure 2, State: volatile on leaders', () => {
   });
 
   test('matchIndex[], line 2: it only rises, also when an older acknowledgement arrives late', () => {
-    const node = startNode();
-    const work = becomeLeader(node);
+    const { node, work } = startLeader();
     propose(node, 'a', 'b');
     node.settle();
     acknowledge(node, n2, work, 3);
@@ -178,10 +172,7 @@ describe('Figure 2, State: volatile on leaders', () => {
   });
 
   test('caption: both are reinitialized after each election', () => {
-    const node = startNode();
-    const work = becomeLeader(node);
-    acknowledge(node, n2, work, 1);
-    node.settle();
+    const { node, work } = startAcknowledged(1);
     node.receive(n2, heartbeat(2));
     node.settle();
     becomeCandidate(node);

@@ -4,17 +4,14 @@ import { describe, expect, test } from 'vitest';
 import { DiskError } from '../../../../src/storage/errors.ts';
 import type { WriteAheadLog } from '../../../../src/storage/wal/write-ahead-log.ts';
 import { LogModel, payload } from '../../../support/log-batches.ts';
-import { MemoryDisk } from '../../../support/memory-disk.ts';
 import { until } from '../../../support/poll.ts';
-import { expectEntries, expectLog, openOn } from '../../../support/wal-fixtures.ts';
+import { expectEntries, expectLog, openEmpty, openOn } from '../../../support/wal-fixtures.ts';
 
 const options = { segmentBytes: 4096 };
 
 /** A log whose active segment has space for two such entries, on a disk where no file can grow. */
 async function filled(code = 'ENOSPC') {
-  const disk = new MemoryDisk();
-  const model = new LogModel();
-  const wal = await openOn(disk, options);
+  const { disk, model, wal } = await openEmpty(options);
   const fill = (): void => {
     disk.fault = ({ action, path, bytes, position }) => {
       const end = (position ?? 0) + (bytes?.length ?? 0);

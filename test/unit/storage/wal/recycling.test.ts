@@ -10,6 +10,7 @@ import { MemoryDisk } from '../../../support/memory-disk.ts';
 import {
   expectEntries,
   expectLog,
+  openEmpty,
   openOn,
   openOrError,
   openErrorOf,
@@ -32,9 +33,7 @@ interface Filled {
 
 /** A log with the given number of segments, two entries in each. */
 async function filled(segments: number): Promise<Filled> {
-  const disk = new MemoryDisk();
-  const model = new LogModel();
-  const wal = await openOn(disk, options);
+  const { disk, model, wal } = await openEmpty(options);
   for (let mark = 1; mark <= segments; mark++) await wal.append(model.next(filling(mark)));
   await untilIdle();
   expect(wal.stats().segments).toBe(segments);

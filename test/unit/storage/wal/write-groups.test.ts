@@ -6,16 +6,20 @@ import { deferred } from '../../../../src/lib/deferred.ts';
 import { DiskError } from '../../../../src/storage/errors.ts';
 import { LogModel, payload } from '../../../support/log-batches.ts';
 import { MemoryDisk, type DiskCall } from '../../../support/memory-disk.ts';
-import { expectEntries, expectLog, openOn, segmentFile } from '../../../support/wal-fixtures.ts';
+import {
+  expectEntries,
+  expectLog,
+  openEmpty,
+  openOn,
+  segmentFile,
+} from '../../../support/wal-fixtures.ts';
 
 const logWrites = (disk: MemoryDisk): readonly DiskCall[] =>
   disk.calls.filter(({ action, path }) => action === 'write' && path.endsWith('.wal'));
 
 describe('group commit', () => {
   test('64 synchronous appends form one write', async () => {
-    const disk = new MemoryDisk();
-    const model = new LogModel();
-    const wal = await openOn(disk, { segmentBytes: 65_536 });
+    const { disk, model, wal } = await openEmpty({ segmentBytes: 65_536 });
     const appends = Array.from({ length: 64 }, (_, mark) =>
       wal.append(model.next({ payloads: [payload(50, mark)] })),
     );
@@ -26,9 +30,7 @@ describe('group commit', () => {
   });
 
   test('appends during a write form the next write, and are acknowledged only after it', async () => {
-    const disk = new MemoryDisk();
-    const model = new LogModel();
-    const wal = await openOn(disk, { segmentBytes: 65_536 });
+    const { disk, model, wal } = await openEmpty({ segmentBytes: 65_536 });
     const entered = deferred<void>();
     const gate = deferred<void>();
     disk.fault = (call) => {
@@ -53,9 +55,7 @@ describe('group commit', () => {
   });
 
   test('frames are limited to maxFrameBytes, and a larger batch is split', async () => {
-    const disk = new MemoryDisk();
-    const model = new LogModel();
-    const wal = await openOn(disk, { segmentBytes: 65_536, maxFrameBytes: 2_000 });
+    const { disk, model, wal } = await openEmpty({ segmentBytes: 65_536, maxFrameBytes: 2_000 });
     await Promise.all(
       [1, 2, 3, 4].map((mark) => wal.append(model.next({ payloads: [payload(900, mark)] }))),
     );
@@ -74,9 +74,7 @@ describe('group commit', () => {
   });
 
   test('a crash within a split batch leaves a valid Raft log', async () => {
-    const disk = new MemoryDisk();
-    const model = new LogModel();
-    const wal = await openOn(disk, { segmentBytes: 65_536, maxFrameBytes: 1_000 });
+    const { disk, model, wal } = await openEmpty({ segmentBytes: 65_536, maxFrameBytes: 1_000 });
     await wal.append(model.next({ rise: 1, payloads: [payload(10), payload(10)], commit: 1 }));
     let left = 2;
     disk.fault = ({ action }) => {
@@ -97,9 +95,7 @@ describe('group commit', () => {
   });
 
   test('an entry larger than a segment is rejected with the limit, and nothing is written', async () => {
-    const disk = new MemoryDisk();
-    const model = new LogModel();
-    const wal = await openOn(disk, { segmentBytes: 4096 });
+    const { disk, model, wal } = await openEmpty({ segmentBytes: 4096 });
     const maxBytes = 472 + 5 * 508 - 38 - 13;
     await wal.append(model.next({ payloads: [payload(maxBytes)] }));
     const writes = logWrites(disk).length;
@@ -118,9 +114,7 @@ describe('batches that violate Raft invariants are rejected before writing', () 
     ['a commit beyond the log', { commitIndex: 9 }],
   ] as const;
   test.for(cases)('%s', async ([, wrong]) => {
-    const disk = new MemoryDisk();
-    const model = new LogModel();
-    const wal = await openOn(disk);
+    const { disk, model, wal } = await openEmpty();
     await wal.append(model.next({ rise: 5, payloads: [payload(10)] }));
     const writes = logWrites(disk).length;
     const batch = new LogModel(model).next({ payloads: [payload(10)] });
@@ -141,9 +135,7 @@ describe('batches that violate Raft invariants are rejected before writing', () 
 
 describe('disk errors', () => {
   test('a failed write is permanent: queued and later appends reject, and nothing is retried', async () => {
-    const disk = new MemoryDisk();
-    const model = new LogModel();
-    const wal = await openOn(disk);
+    const { disk, model, wal } = await openEmpty();
     await wal.append(model.next({ payloads: [payload(10)] }));
     const writes = logWrites(disk).length;
     disk.fault = ({ action }) => {
@@ -167,9 +159,7 @@ describe('disk errors', () => {
   });
 
   test('failing to prepare the next segment is fatal only when it is needed', async () => {
-    const disk = new MemoryDisk();
-    const model = new LogModel();
-    const wal = await openOn(disk, { segmentBytes: 4096 });
+    const { disk, model, wal } = await openEmpty({ segmentBytes: 4096 });
     disk.fault = ({ action, path }) => {
       if (action === 'write' && path.startsWith(`${segmentFile(2)}.`)) throw new Error('EIO');
     };
@@ -194,9 +184,7 @@ describe('disk errors', () => {
   );
 
   test('a failed read is a DiskError', async () => {
-    const disk = new MemoryDisk();
-    const model = new LogModel();
-    const wal = await openOn(disk);
+    const { disk, model, wal } = await openEmpty();
     await wal.append(model.next({ payloads: [payload(10)] }));
     disk.fault = ({ action }) => {
       if (action === 'read') throw new Error('EIO');
