@@ -24,7 +24,13 @@ interface StatePart {
 
 /** Encoding overhead per instance in a part. */
 const CHANGE_OVERHEAD_BYTES = 24;
-const MAX_PART_INSTANCES = 2048;
+/** Most states fit into the first part. */
+const FIRST_PART_INSTANCES = 2048;
+/**
+ * The buffers of a small part are freed by minor garbage collections. Those of large parts outlive
+ * them, and a long state then causes major collections, which stall the event loop.
+ */
+const LATER_PART_INSTANCES = 256;
 
 interface StatePosition {
   readonly at: Revision;
@@ -57,7 +63,8 @@ export function* readStatePart(
 ): Steps<StatePart | undefined> {
   const { selector } = watcherGroup;
   const fitting = Math.floor(partBytes / (4 * CHANGE_OVERHEAD_BYTES));
-  const count = Math.max(1, Math.min(MAX_PART_INSTANCES, fitting));
+  const maxInstances = after === undefined ? FIRST_PART_INSTANCES : LATER_PART_INSTANCES;
+  const count = Math.max(1, Math.min(maxInstances, fitting));
   const limit = { count, bytes: partBytes - count * CHANGE_OVERHEAD_BYTES };
   let page: Page;
   try {
