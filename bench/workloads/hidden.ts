@@ -66,7 +66,7 @@ const clientOf = (endpoint: string, token: string): RegistryClient =>
   new RegistryClient({
     endpoints: [endpoint],
     runtime: systemRuntime,
-    token: new TokenSource({ spelling: 'bench', from: token }, Date.now),
+    token: new TokenSource({ sourceName: 'bench', from: token }, Date.now),
   });
 
 /** Latency in milliseconds. Errors count as responses here. */

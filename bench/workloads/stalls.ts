@@ -98,7 +98,7 @@ export const stalls: Workload = {
     const client = new RegistryClient({
       endpoints: [...target.addresses],
       runtime: systemRuntime,
-      token: new TokenSource({ spelling: 'bench', from: admin }, Date.now),
+      token: new TokenSource({ sourceName: 'bench', from: admin }, Date.now),
     });
     const revisions = await fill(client, `round-${round}`);
     const leader = defined(await target.leader(), 'a leader');

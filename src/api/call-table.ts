@@ -12,7 +12,7 @@ import { bootstrap, changeGrant, createGrant, revokeGrant } from './handlers/gra
 import { history } from './handlers/history.ts';
 import { getInstance } from './handlers/instance.ts';
 import { addMember, promoteMember, removeMember, transferLeadership } from './handlers/members.ts';
-import { type StatusContext, statusFor } from './handlers/overview.ts';
+import { type StatusContext, statusFor } from './handlers/node-status.ts';
 import { deregister, register, registerBatch, setStatus } from './handlers/registrations.ts';
 import type { Input } from './validation/request-types.ts';
 
@@ -95,7 +95,7 @@ function row<Rpc extends keyof Rpcs>(
   routes: HttpRoutes = {},
 ): UnaryCall {
   const { methods } = publicSchema().lookupService(service);
-  const method = defined(methods[rpc], `${service} has the method ${rpc}`);
+  const method = defined(methods[rpc], `${service} has no method ${rpc}`);
   const request = method.requestType as keyof Protos;
   const response = method.responseType as keyof Protos;
   return { service, rpc, request, response, handler, routes };

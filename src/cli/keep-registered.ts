@@ -54,7 +54,7 @@ export async function keepRegistered(
   try {
     // Losing every id is already logged and is not an error: a supervisor would restart a failed
     // process, which would take the ids back.
-    await registrar.keep(stop);
+    await registrar.renewThenLeave(stop);
   } catch (error) {
     if (error instanceof ClientError)
       context.warn('not deregistered: the remaining instances expire by TTL');

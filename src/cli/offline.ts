@@ -2,7 +2,7 @@
 import { isDiskFault } from '../storage/errors.ts';
 import { CommandFailed } from './context.ts';
 import { EXIT } from '../lib/exit-codes.ts';
-import { resourceExitCode } from '../server/process-end.ts';
+import { resourceExitCode } from '../server/fatal-handler.ts';
 
 export async function runOffline<T>(work: () => Promise<T>): Promise<T> {
   try {

@@ -5,7 +5,7 @@ import { messageOf } from '../lib/errors.ts';
 import { addServer } from './commands/server.ts';
 import { type CliContext, CommandFailed } from './context.ts';
 import { EXIT } from '../lib/exit-codes.ts';
-import { shellGlobError } from './options/expanded-asterisk.ts';
+import { shellGlobError } from './options/shell-glob.ts';
 import { moveGlobalOptions } from './options/global-options.ts';
 import { loadCode } from './load-code.ts';
 import { expandArgs } from './options/home-expansion.ts';

@@ -9,8 +9,8 @@ import type { ServiceSummary__Output } from '../schema/gen/rollcall/v1/ServiceSu
 import { trafficSummary } from '../lib/no-traffic-reason.ts';
 import { futureRevisionError } from './discovery/queries.ts';
 import { parseEndpoints } from './core/names.ts';
-import type { RegistryApi } from './core/link.ts';
-import { warnOfUnknownOptions } from './core/option-names.ts';
+import type { RegistryApi } from './core/registry-api.ts';
+import { warnUnknownOptions } from './core/option-names.ts';
 import { processRuntime } from './core/process.ts';
 import { Rollcall } from './rollcall.ts';
 
@@ -35,12 +35,12 @@ export function fixed(services: Readonly<Record<string, readonly FixedInstance[]
       instances.map((instance) => recordOf(name, instance)),
     ]),
   );
-  return new Rollcall({ link: fixedLink(records), namespace: 'default', logger: undefined });
+  return new Rollcall({ api: staticRegistry(records), namespace: 'default', logger: undefined });
 }
 
 function recordOf(name: string, instance: FixedInstance): Instance__Output {
   const { address, ...details } = typeof instance === 'string' ? { address: instance } : instance;
-  warnOfUnknownOptions<FixedDetails>(details, {
+  warnUnknownOptions<FixedDetails>(details, {
     tags: true,
     metadata: true,
     zone: true,
@@ -75,7 +75,7 @@ function recordOf(name: string, instance: FixedInstance): Instance__Output {
   };
 }
 
-function fixedLink(records: ReadonlyMap<string, readonly Instance__Output[]>): RegistryApi {
+function staticRegistry(records: ReadonlyMap<string, readonly Instance__Output[]>): RegistryApi {
   const changesOf = (name: string): Change__Output[] =>
     (records.get(name) ?? []).map((instance) => ({ kind: 'PUT', instance, reason: '', actor: '' }));
   const all = [...records.values()].flat();
@@ -84,7 +84,7 @@ function fixedLink(records: ReadonlyMap<string, readonly Instance__Output[]>): R
     endpoints: ['127.0.0.1:7400'],
     timeoutMs: 1000,
     runtime: processRuntime,
-    known: changesOf,
+    staticState: changesOf,
     status: () => Promise.resolve({ node_id: '', command_level: 0, members: [] }),
     register: () => Promise.resolve({ ...registered, generation: '1', replaced: null }),
     registerBatch: () =>
@@ -159,8 +159,8 @@ function explainFixed(
   const revision = '1';
   if (id === '') {
     const registered = records.get(service)?.length ?? 0;
-    const presence = { service, namespace: 'default', registered, counts: new Map(), remarks: [] };
-    return { revision, summary: trafficSummary(presence), reasons: [] };
+    const input = { service, namespace: 'default', registered, counts: new Map(), remarks: [] };
+    return { revision, summary: trafficSummary(input), reasons: [] };
   }
   const isKnown = [...records.values()].flat().some((one) => one.instance_id === id);
   if (!isKnown)

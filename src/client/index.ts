@@ -1,6 +1,6 @@
 // The client's exports for the rest of Rollcall. It depends on schema/, not on server code.
 export { takeBackup } from './core/backup.ts';
-export type { Caller } from './adapters/caller.ts';
+export type { ServiceCaller } from './adapters/caller.ts';
 export { isRetryable, isUnavailable } from './adapters/attempts.ts';
 export type { Picked } from './balancer/picked.ts';
 export { type PolicyName, policyNames } from './balancer/policies.ts';
@@ -8,7 +8,7 @@ export { ClientError } from './core/client-error.ts';
 export { awaitDrain } from './core/drain.ts';
 export { watchGrantExpiry, otherExpiringGrants } from './core/grant-expiry.ts';
 export { allGrants } from './core/grants.ts';
-export { createLink } from './core/link.ts';
+export { createRegistryApi } from './core/registry-api.ts';
 export { Outage } from './core/outage.ts';
 export { NoInstanceError } from './core/no-instance-error.ts';
 export { validNamespace, validService } from './core/names.ts';

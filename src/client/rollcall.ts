@@ -2,7 +2,7 @@
 import type { AgentOptions } from 'node:http';
 import type { Server } from 'node:net';
 import type { ChannelCredentials } from '@grpc/grpc-js';
-import { Caller } from './adapters/caller.ts';
+import { ServiceCaller } from './adapters/caller.ts';
 import { AGENT_OPTIONS, ServiceAgent } from './adapters/http-agent.ts';
 import { ServiceChannel } from './adapters/service-channel.ts';
 import { parseAffinity } from './balancer/affinity.ts';
@@ -25,9 +25,9 @@ import {
 import { Service, type ServiceOptions } from './discovery/service.ts';
 import { WatchStreams } from './discovery/watch-streams.ts';
 import { type Logger, createEventEmitter } from './core/events.ts';
-import type { RegistryApi } from './core/link.ts';
+import type { RegistryApi } from './core/registry-api.ts';
 import { isServiceName, validNamespace, validService } from './core/names.ts';
-import { checkOptions, warnOfUnknownOptions } from './core/option-names.ts';
+import { checkOptions, warnUnknownOptions } from './core/option-names.ts';
 import { Outage } from './core/outage.ts';
 import type { OwnInstance } from './registration/own-instance.ts';
 import { Provider, type RegisterOptions } from './registration/provider.ts';
@@ -48,14 +48,14 @@ export interface GrpcOptions {
 }
 
 export interface ClientParts {
-  readonly link: RegistryApi;
+  readonly api: RegistryApi;
   readonly namespace: string;
   readonly logger: Logger | undefined;
 }
 
 interface ServiceEntry {
   readonly service: Service;
-  readonly caller: Caller;
+  readonly caller: ServiceCaller;
 }
 
 const SERVICE_OPTIONS = {
@@ -71,23 +71,23 @@ const EXPLAIN_OPTIONS = { ...READ_OPTIONS, namespace: true } as const;
 
 /** A registry client, for service registration and discovery. Create one with `rollcall()`. */
 export class Rollcall {
-  readonly #link: RegistryApi;
+  readonly #api: RegistryApi;
   readonly #namespace: string;
   readonly #streams: WatchStreams;
   readonly #provider: Provider;
   readonly #services = new Map<string, ServiceEntry>();
   readonly #closed = new AbortController();
 
-  constructor({ link, namespace, logger }: ClientParts) {
-    this.#link = link;
+  constructor({ api, namespace, logger }: ClientParts) {
+    this.#api = api;
     this.#namespace = namespace;
     const emit = createEventEmitter(logger);
     const outage = new Outage({
-      began: (reason) => emit({ kind: 'outage', reason }),
-      over: () => emit({ kind: 'outage-over' }),
+      onStart: (reason) => emit({ kind: 'outage', reason }),
+      onEnd: () => emit({ kind: 'outage-over' }),
     });
-    this.#streams = new WatchStreams(link, outage, emit);
-    this.#provider = new Provider({ link, namespace, outage, emit, closed: this.#closed.signal });
+    this.#streams = new WatchStreams(api, outage, emit);
+    this.#provider = new Provider({ api, namespace, outage, emit, closed: this.#closed.signal });
   }
 
   /**
@@ -108,7 +108,7 @@ export class Rollcall {
     checkOptions(options, EXPLAIN_OPTIONS);
     const { namespace = this.#namespace, ...rest } = options;
     const subject = { namespace: validNamespace(namespace), instance_id: id };
-    return fetchExplanation(this.#link, this.#closed.signal, subject, rest);
+    return fetchExplanation(this.#api, this.#closed.signal, subject, rest);
   }
 
   /**
@@ -116,7 +116,7 @@ export class Rollcall {
    * responds.
    */
   history(options: HistoryOptions = {}): Promise<readonly PastChange[]> {
-    return fetchHistory(this.#link, this.#closed.signal, this.#namespace, options);
+    return fetchHistory(this.#api, this.#closed.signal, this.#namespace, options);
   }
 
   /**
@@ -149,9 +149,9 @@ export class Rollcall {
    * discovery.
    */
   httpAgent(options: AgentOptions & ServiceOptions = {}): ServiceAgent {
-    warnOfUnknownOptions<object>(options, { ...SERVICE_OPTIONS, ...AGENT_OPTIONS });
+    warnUnknownOptions<object>(options, { ...SERVICE_OPTIONS, ...AGENT_OPTIONS });
     parseAffinity(options.affinity);
-    const callerFor = (host: string): Caller | undefined =>
+    const callerFor = (host: string): ServiceCaller | undefined =>
       isServiceName(host) && host !== 'localhost'
         ? this.#entryFor(host, options).caller
         : undefined;
@@ -163,7 +163,7 @@ export class Rollcall {
    * PaymentClient('rollcall:///payment', credentials, rollcall.grpc())`.
    */
   grpc(options: ServiceOptions = {}): GrpcOptions {
-    warnOfUnknownOptions(options, SERVICE_OPTIONS);
+    warnUnknownOptions(options, SERVICE_OPTIONS);
     return {
       channelFactoryOverride: (target: string, credentials: object, given: object) => {
         const service = validService(target.replace(/^rollcall:(\/\/)?\/*/, ''));
@@ -174,19 +174,19 @@ export class Rollcall {
           credentials: credentials as ChannelCredentials,
           options: given,
           caller,
-          hold: () => this.#link.runtime.hold?.(),
+          hold: () => this.#api.runtime.hold?.(),
         }) as never;
       },
     };
   }
 
   /** Low-level access to a service's load balancer, for intermediaries such as a proxy. */
-  caller(name: string, options: ServiceOptions = {}): Caller {
+  caller(name: string, options: ServiceOptions = {}): ServiceCaller {
     return this.#entryFor(name, options).caller;
   }
 
   get #queryContext(): QueryContext {
-    return { link: this.#link, closed: this.#closed.signal, defaultNamespace: this.#namespace };
+    return { api: this.#api, closed: this.#closed.signal, defaultNamespace: this.#namespace };
   }
 
   #entryFor(name: string, options: ServiceOptions): ServiceEntry {
@@ -198,10 +198,10 @@ export class Rollcall {
     const known = this.#services.get(key);
     if (known !== undefined) return known;
     const watched = this.#streams.service(validNamespace(namespace), validService(name));
-    const { runtime } = this.#link;
+    const { runtime } = this.#api;
     const view = new FilteredView(watched, { tags, port }, runtime);
-    const caller = new Caller({ view, runtime, policy, affinity, zone, protocol });
-    const parts = { view, caller, link: this.#link, tags, closed: this.#closed.signal };
+    const caller = new ServiceCaller({ view, runtime, policy, affinity, zone, protocol });
+    const parts = { view, caller, api: this.#api, tags, closed: this.#closed.signal };
     const entry = { service: new Service(parts), caller };
     this.#services.set(key, entry);
     return entry;
@@ -230,11 +230,11 @@ export class Rollcall {
     const parts = { fate: 'final', status: 'CANCELLED' } as const;
     this.#closed.abort(new ClientError('this client is closed', parts));
     this.#streams.close();
-    const release = this.#link.runtime.hold?.();
+    const release = this.#api.runtime.hold?.();
     try {
       await this.#provider.close();
     } finally {
-      this.#link.close();
+      this.#api.close();
       release?.();
     }
   }

@@ -3,7 +3,7 @@ import { parseEndpoints } from './core/names.ts';
 import { readEnv, processRuntime } from './core/process.ts';
 import { type Logger, type EmitEvent, createEventEmitter } from './core/events.ts';
 import { watchGrantExpiry } from './core/grant-expiry.ts';
-import { createLink } from './core/link.ts';
+import { createRegistryApi } from './core/registry-api.ts';
 import { checkOptions } from './core/option-names.ts';
 import { RegistryClient } from './core/registry-client.ts';
 import { Rollcall } from './rollcall.ts';
@@ -107,7 +107,7 @@ function connect(options: RollcallOptions = {}): Rollcall {
   });
   client.prefer(Math.floor(startFraction * endpoints.length));
   if (client.hasCredentials) void warnBeforeExpiry(client, emit);
-  return new Rollcall({ link: createLink(client), namespace, logger });
+  return new Rollcall({ api: createRegistryApi(client), namespace, logger });
 }
 
 /**
@@ -119,7 +119,7 @@ const FIRST_CHECK_MS = 10_000;
 async function warnBeforeExpiry(client: RegistryClient, emit: EmitEvent): Promise<void> {
   await client.runtime.sleep(FIRST_CHECK_MS * (1 + client.runtime.random()), client.closed);
   if (!client.closed.aborted) {
-    await watchGrantExpiry(client, (end) => emit({ kind: 'grant-ends', ...end }));
+    await watchGrantExpiry(client, (expiry) => emit({ kind: 'grant-ends', ...expiry }));
   }
 }
 
@@ -134,32 +134,33 @@ function loadTls(
   }
   const file = (name: 'ca' | 'cert' | 'key', variable: 'TLS_CA' | 'TLS_CERT' | 'TLS_KEY') =>
     given === undefined
-      ? { spelling: `ROLLCALL_${variable}`, from: readEnv(variable) }
-      : { spelling: `tls.${name}`, from: toText(`tls.${name}`, given[name]) };
+      ? { sourceName: `ROLLCALL_${variable}`, from: readEnv(variable) }
+      : { sourceName: `tls.${name}`, from: toText(`tls.${name}`, given[name]) };
   const paths = tlsPaths({
     ca: file('ca', 'TLS_CA'),
     cert: file('cert', 'TLS_CERT'),
     key: file('key', 'TLS_KEY'),
   });
-  if (paths.kind === 'refused') throw new TypeError(paths.problem);
+  if (paths.kind === 'invalid') throw new TypeError(paths.problem);
   return paths.paths && new TlsFiles(paths.paths, clientEvents(emit));
 }
 
 /** Throws if the source has no valid token. The error names the source, never the token. */
 function loadToken(given: TextOrBytes | undefined): TokenSource | undefined {
-  const inOption = { spelling: 'token', from: toText('token', given) };
-  const inText = { spelling: 'ROLLCALL_TOKEN', from: readEnv('TOKEN') };
-  const inFile = { spelling: 'ROLLCALL_TOKEN_FILE', from: readEnv('TOKEN_FILE') };
-  const { spelling, from } = [inOption, inText].find((one) => one.from !== undefined) ?? inFile;
+  const fromOption = { sourceName: 'token', from: toText('token', given) };
+  const fromEnv = { sourceName: 'ROLLCALL_TOKEN', from: readEnv('TOKEN') };
+  const fromFile = { sourceName: 'ROLLCALL_TOKEN_FILE', from: readEnv('TOKEN_FILE') };
+  const { sourceName, from } =
+    [fromOption, fromEnv].find((one) => one.from !== undefined) ?? fromFile;
   return from === undefined
     ? undefined
-    : new TokenSource({ spelling, from }, () => processRuntime.now());
+    : new TokenSource({ sourceName, from }, () => processRuntime.now());
 }
 
-function toText(spelling: string, given: TextOrBytes | undefined): string | undefined {
+function toText(sourceName: string, given: TextOrBytes | undefined): string | undefined {
   if (given === undefined || typeof given === 'string') return given;
   if (given instanceof Uint8Array) return Buffer.from(given).toString();
-  throw new TypeError(`${spelling}: must be a file path or the content of the file`);
+  throw new TypeError(`${sourceName}: must be a file path or the content of the file`);
 }
 
 let defaultClient: Rollcall | undefined;

@@ -10,7 +10,7 @@ export interface LimitSpec {
   readonly max: number;
   readonly unit: LimitUnit;
   /** Help text: the purpose of the limit, and what a client sees on reaching it. */
-  readonly why: string;
+  readonly help: string;
 }
 
 export const KIB = 1024;

@@ -94,7 +94,7 @@ const OTHER_VARIABLES = new Set(
 interface Setting {
   readonly value: unknown;
   /** The name as the user wrote it: `--node-id`, `ROLLCALL_NODE_ID`, `n1.yaml: node_id`. */
-  readonly spelling: string;
+  readonly sourceName: string;
 }
 
 /** Throws ConfigError naming the field, variable or flag. */
@@ -154,7 +154,7 @@ function readVariables(environment: ConfigSources['environment']): {
   for (const [variable, value] of Object.entries(environment)) {
     if (!variable.startsWith('ROLLCALL_') || value === undefined) continue;
     const key = byVariable.get(variable);
-    if (key !== undefined) settings.set(key, { value, spelling: variable });
+    if (key !== undefined) settings.set(key, { value, sourceName: variable });
     else if (!OTHER_VARIABLES.has(variable)) {
       warnings.push(`The variable ${variable} is not known and was ignored.`);
     }
@@ -169,7 +169,7 @@ function readFlags(flags: ConfigSources['flags']): ReadonlyMap<string, Setting> 
     if (flag === 'config') continue;
     const key = byFlag.get(`--${flag}`);
     if (key === undefined) throw new ConfigError(`--${flag}: no such flag`);
-    settings.set(key, { value, spelling: `--${flag}` });
+    settings.set(key, { value, sourceName: `--${flag}` });
   }
   return settings;
 }
@@ -187,7 +187,7 @@ function readConfigFile(
       const advice = match === undefined ? '' : `: use ${match}`;
       throw new ConfigError(`${path}: ${key}: no such field${advice}`);
     }
-    settings.set(key, { value, spelling: `${path}: ${key}` });
+    settings.set(key, { value, sourceName: `${path}: ${key}` });
   };
   for (const [key, value] of Object.entries(content)) {
     if (key !== 'limits') add(key, value);
@@ -260,7 +260,7 @@ function toConfigError(error: z.ZodError, settings: ReadonlyMap<string, Setting>
   }
   const shown = JSON.stringify(setting.value) ?? String(setting.value);
   const short = shown.length > 80 ? `${shown.slice(0, 77)}…` : shown;
-  return new ConfigError(`${setting.spelling}: ${issue.message} (got ${short})`);
+  return new ConfigError(`${setting.sourceName}: ${issue.message} (got ${short})`);
 }
 
 /** Performs cross-field validation and builds the typed configuration. */
@@ -270,7 +270,7 @@ function buildConfig(
   home: string | undefined,
 ): NodeConfig {
   const nameOf = (key: string): string =>
-    settings.get(key)?.spelling ?? `--${key.replaceAll('_', '-')}`;
+    settings.get(key)?.sourceName ?? `--${key.replaceAll('_', '-')}`;
   if (parsed.election_ms < 3 * parsed.heartbeat_ms) {
     throw new ConfigError(
       `${nameOf('election_ms')}: ${parsed.election_ms} is less than three heartbeats of ${parsed.heartbeat_ms} ms`,
@@ -292,12 +292,12 @@ function buildConfig(
   }
   // Check only an explicit range: a node may be in the default range, where a collision with a
   // service is unlikely.
-  const used = settings.has('virtual_cidr')
+  const conflict = settings.has('virtual_cidr')
     ? hostWithin(parsed.virtual_cidr, hostsOf(parsed))
     : undefined;
-  if (used !== undefined) {
+  if (conflict !== undefined) {
     throw new ConfigError(
-      `${nameOf('virtual_cidr')}: contains ${used}, the address of a node: use a range that no machine uses`,
+      `${nameOf('virtual_cidr')}: contains ${conflict}, the address of a node: use a range that no machine uses`,
     );
   }
   return {
@@ -356,25 +356,25 @@ function tlsPathsOf(
 ): TlsPaths | undefined {
   const file = (key: 'tls_ca' | 'tls_cert' | 'tls_key') => {
     const path = parsed[key];
-    const spelling = nameOf(key);
-    return { spelling, from: path && expandPath(spelling, path, home) };
+    const sourceName = nameOf(key);
+    return { sourceName, from: path && expandPath(sourceName, path, home) };
   };
   const result = tlsPaths({ ca: file('tls_ca'), cert: file('tls_cert'), key: file('tls_key') });
-  if (result.kind === 'refused') throw new ConfigError(result.problem);
+  if (result.kind === 'invalid') throw new ConfigError(result.problem);
   if (result.paths === undefined && settings.has('tls_mode')) {
     throw new ConfigError(`${nameOf('tls_ca')}: required together with ${nameOf('tls_mode')}`);
   }
-  if (result.paths !== undefined && result.paths.own === undefined) {
+  if (result.paths !== undefined && result.paths.keyPair === undefined) {
     throw new ConfigError(`${nameOf('tls_cert')}: required together with ${nameOf('tls_ca')}`);
   }
   return result.paths;
 }
 
-function expandPath(spelling: string, path: string, home: string | undefined): string {
+function expandPath(sourceName: string, path: string, home: string | undefined): string {
   try {
     return expandHome(path, home);
   } catch (error) {
-    throw new ConfigError(`${spelling}: ${messageOf(error)}`);
+    throw new ConfigError(`${sourceName}: ${messageOf(error)}`);
   }
 }
 

@@ -30,7 +30,7 @@ interface FieldHelp {
   readonly unit: string;
   readonly range: string;
   /** The field's description. */
-  readonly why: string;
+  readonly help: string;
 }
 
 const path = () => z.string({ error: 'must be a path' }).min(1, { error: 'must be a path' });
@@ -118,17 +118,17 @@ function withHelp<T extends z.ZodType>(
   placeholder: string,
   unit: string,
   range: string,
-  why: string,
+  help: string,
 ): T {
-  return schema.meta({ placeholder, unit, range, why } satisfies FieldHelp);
+  return schema.meta({ placeholder, unit, range, help } satisfies FieldHelp);
 }
 
 const limitFields = Object.fromEntries(
   limitNames.map((name) => {
-    const { min, max, unit, why, default: defaultText } = limitSpecs[name];
+    const { min, max, unit, help, default: defaultText } = limitSpecs[name];
     const parseTime = unit === 'milliseconds' ? parseDuration : noDuration;
     const schema = integer(min, max, parseTime).prefault(defaultText);
-    return [snakeCase(name), withHelp(schema, 'N', unit, `${min} to ${max}`, why)];
+    return [snakeCase(name), withHelp(schema, 'N', unit, `${min} to ${max}`, help)];
   }),
 );
 
@@ -241,7 +241,7 @@ export const configSchema = z.strictObject({
     'ADDRS',
     'host:port,…',
     `1 to ${MAX_JOIN_ADDRESSES} addresses`,
-    'client addresses of an existing cluster; a node with an empty data directory asks to ' +
+    'client addresses of an existing cluster; a node with an empty data directory requests to ' +
       'join as a learner and waits. Alternative to --initial-members',
   ),
   allow_remote_admin: withHelp(

@@ -31,7 +31,7 @@ export function App({ session }: { readonly session: Session }): VNode {
   useEffect(() => {
     document.title = `${pageTitle(route)} · ${cluster}`;
   });
-  const authError = liveness.kind === 'refused' ? liveness.problem : undefined;
+  const authError = liveness.kind === 'unauthorized' ? liveness.problem : undefined;
   return (
     <>
       <header>
@@ -101,7 +101,7 @@ function AuthButton({ session, onSignIn }: AuthButtonProps): VNode | undefined {
       </button>
     );
   }
-  if (session.rules === undefined || session.liveness.kind === 'refused') return undefined;
+  if (session.rules === undefined || session.liveness.kind === 'unauthorized') return undefined;
   return (
     <button type="button" onClick={onSignIn}>
       Sign in

@@ -40,18 +40,18 @@ export function attributionText(
 export function removalText(change: PastChange | undefined, nowMs: number): string | undefined {
   if (change?.before === undefined || change.after !== undefined) return undefined;
   const { instanceId, reason, before } = change;
-  const how = actorText(change, nowMs);
+  const attribution = actorText(change, nowMs);
   switch (reason) {
     case 'deregistered':
-      return `${instanceId} was deregistered ${how}`;
+      return `${instanceId} was deregistered ${attribution}`;
     case 'ttl_expired':
-      return `${instanceId} was removed ${how}, because it sent no heartbeat within its TTL of ${durationText(before.ttlMs)}`;
+      return `${instanceId} was removed ${attribution}, because it sent no heartbeat within its TTL of ${durationText(before.ttlMs)}`;
     case 'checks_failed':
-      return `${instanceId} was removed ${how}, because ${failureText(before)}`;
+      return `${instanceId} was removed ${attribution}, because ${failureText(before)}`;
     case 'moved':
-      return `${instanceId} moved to another service ${how}`;
+      return `${instanceId} moved to another service ${attribution}`;
     default:
-      return `${instanceId} was deregistered ${how}${reasonText(change)}`;
+      return `${instanceId} was deregistered ${attribution}${reasonText(change)}`;
   }
 }
 

@@ -58,8 +58,8 @@ const LABELS: Readonly<Record<string, string>> = {
 
 function definitionChanges(before: DecodedInstance, after: DecodedInstance): readonly string[] {
   const parts: string[] = [];
-  const compare = (what: string, was: string, is: string): void => {
-    if (was !== is) parts.push(`${what} ${display(is)}, was ${display(was)}`);
+  const compare = (what: string, oldValue: string, newValue: string): void => {
+    if (oldValue !== newValue) parts.push(`${what} ${display(newValue)}, was ${display(oldValue)}`);
   };
   compare('address', `${before.host}:${before.port}`, `${after.host}:${after.port}`);
   for (const field of SCALAR_FIELDS) {
@@ -69,17 +69,18 @@ function definitionChanges(before: DecodedInstance, after: DecodedInstance): rea
   const removed = before.tags.filter((one) => !after.tags.includes(one));
   if (added.length > 0) parts.push(`tag ${display(added.join(', '))} added`);
   if (removed.length > 0) parts.push(`tag ${display(removed.join(', '))} removed`);
-  for (const [what, was, is] of [
+  for (const [what, oldValue, newValue] of [
     ['metadata', before.metadata, after.metadata],
     ['port', before.ports, after.ports],
   ] as const) {
-    for (const [key, value] of is) {
-      const former = was.get(key);
+    for (const [key, value] of newValue) {
+      const former = oldValue.get(key);
       if (former === undefined)
         parts.push(`${what} ${display(key)}=${display(String(value))} added`);
       else compare(`${what} ${display(key)}`, String(former), String(value));
     }
-    for (const key of was.keys()) if (!is.has(key)) parts.push(`${what} ${display(key)} removed`);
+    for (const key of oldValue.keys())
+      if (!newValue.has(key)) parts.push(`${what} ${display(key)} removed`);
   }
   compare('checks', checksText(before.checks), checksText(after.checks));
   for (const check of after.checks) {
@@ -104,8 +105,11 @@ function checkChanges(before: InstanceRecord, after: InstanceRecord): readonly s
   const known = new Map(before.health?.checks.map(({ name, result }) => [name, result]));
   const labels = checkLabels(after);
   return (after.health?.checks ?? []).flatMap(({ name, result }) => {
-    const was = known.get(name);
-    if (result === undefined || (was?.status === result.status && was.output === result.output)) {
+    const oldValue = known.get(name);
+    if (
+      result === undefined ||
+      (oldValue?.status === result.status && oldValue.output === result.output)
+    ) {
       return [];
     }
     const label = labels.get(name) ?? name;

@@ -64,10 +64,10 @@ export async function explainInstance(
   const record = scope.get(namespace, instanceId);
   const query = { namespace, instanceId, serviceName: '' };
   if (record === undefined) {
-    const unknown = await sources.run(unknownIdHint(scope, namespace, instanceId));
+    const notFoundText = await sources.run(unknownIdHint(scope, namespace, instanceId));
     const [last] = await sources.changes(query, 1);
     const removal = removalText(last, nowMs) ?? (await lowerCaseRemoval(sources, query));
-    return { revision, summary: removal === undefined ? unknown : `${removal}.`, reasons: [] };
+    return { revision, summary: removal === undefined ? notFoundText : `${removal}.`, reasons: [] };
   }
   const isSetByClient = record.maintenance || record.lifecycle !== 'serving';
   const changes = isSetByClient ? await sources.changes(query, MAX_SCANNED) : [];

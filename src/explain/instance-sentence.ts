@@ -61,10 +61,10 @@ function causesOf(record: InstanceRecord, context: ExplainContext): readonly Cau
   const { lifecycle, maintenance, ttlMs } = record;
   const { nowMs, heartbeatMs, changes } = context;
   const causes: Cause[] = [];
-  const healthy = commandFor(record, 'set-status', 'healthy');
+  const setHealthy = commandFor(record, 'set-status', 'healthy');
   if (lifecycle === 'draining') {
     const why = `it is draining${attributionText(changes, 'lifecycle', nowMs)}`;
-    causes.push({ why, remedy: `To restore traffic, run ${healthy}.` });
+    causes.push({ why, remedy: `To restore traffic, run ${setHealthy}.` });
   }
   if (maintenance) {
     const remedy = `To end maintenance, run ${commandFor(record, 'maintenance off')}.`;
@@ -74,13 +74,16 @@ function causesOf(record: InstanceRecord, context: ExplainContext): readonly Cau
   if (hasMissedTtl(record)) {
     const last = heartbeatMs === undefined ? '' : `, last heartbeat ${timeAgo(heartbeatMs, nowMs)}`;
     const why = `it sent no heartbeat within its TTL of ${durationText(ttlMs)}${last}`;
-    const kept =
+    const brakeNote =
       'Many instances missed heartbeats at once, so the expiry brake keeps it for up to two minutes.';
-    causes.push({ why, remedy: `A heartbeat restores traffic. ${kept}` });
+    causes.push({ why, remedy: `A heartbeat restores traffic. ${brakeNote}` });
   }
   if (lifecycle === 'starting') {
     const why = `it is starting${attributionText(changes, 'lifecycle', nowMs)}`;
-    causes.push({ why, remedy: `It gets traffic once it reports healthy, or after ${healthy}.` });
+    causes.push({
+      why,
+      remedy: `It gets traffic once it reports healthy, or after ${setHealthy}.`,
+    });
   }
   return [...causes, ...checkCauses(record, nowMs)];
 }
@@ -90,31 +93,35 @@ function checkCauses(record: InstanceRecord, nowMs: number): readonly Cause[] {
   return checks.flatMap((check): readonly Cause[] => {
     const known = record.health?.checks.find(({ name }) => name === check.name)?.result;
     const { successesToHealthy: passes } = check;
-    const enough =
+    const threshold =
       passes === 1 ? 'one successful check' : `${passes} consecutive successful checks`;
     if (known === undefined) {
       const why = `its check ${checkLabel(check)} has no result yet`;
-      return [{ why, remedy: `It gets traffic after ${enough}.` }];
+      return [{ why, remedy: `It gets traffic after ${threshold}.` }];
     }
     if (known.status === 'healthy') return [];
-    const found = `checked by ${known.nodeId} ${timeAgo(known.checkedAtMs, nowMs)}`;
+    const checkedBy = `checked by ${known.nodeId} ${timeAgo(known.checkedAtMs, nowMs)}`;
     // The check was already failing with a different output.
-    const isOlder = known.sinceMs < known.checkedAtMs;
-    const before = isOlder ? `, and has failed for ${durationText(nowMs - known.sinceMs)}` : '';
-    const why = `its check ${checkLabel(check)} fails (${known.output}), ${found}${before}`;
+    const failedBefore = known.sinceMs < known.checkedAtMs;
+    const before = failedBefore
+      ? `, and has failed for ${durationText(nowMs - known.sinceMs)}`
+      : '';
+    const why = `its check ${checkLabel(check)} fails (${known.output}), ${checkedBy}${before}`;
     const removal =
       deregisterAfterMs === 0
         ? ''
         : ` It is removed once a check has failed for ${durationText(deregisterAfterMs)}.`;
-    return [{ why, remedy: `Traffic resumes after ${enough}.${removal}` }];
+    return [{ why, remedy: `Traffic resumes after ${threshold}.${removal}` }];
   });
 }
 
 /** Returns a CLI command that the user can copy. */
-function commandFor(record: InstanceRecord, verb: string, word?: string): string {
+function commandFor(record: InstanceRecord, verb: string, argument?: string): string {
   const { namespace, instanceId } = record;
   const where = namespace === DEFAULT_NAMESPACE ? '' : ` --namespace ${namespace}`;
-  return ['rollcall', verb, instanceId, ...(word === undefined ? [] : [word])].join(' ') + where;
+  return (
+    ['rollcall', verb, instanceId, ...(argument === undefined ? [] : [argument])].join(' ') + where
+  );
 }
 
 function healthyText(record: InstanceRecord, { nowMs, heartbeatMs }: ExplainContext): string {

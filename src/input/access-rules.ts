@@ -33,7 +33,7 @@ export function parseRules(field: string, texts: readonly string[]): readonly Ra
 /** Formats a rule in the syntax that parseRules accepts. */
 export function ruleText({ rights, namespace, service }: RawRule): string {
   const scope = namespace === '*' && service === '*' ? '*' : `${namespace}/${service}`;
-  return `${rightsText(rights)}:${scope}`;
+  return `${formatRights(rights)}:${scope}`;
 }
 
 function parseText(field: string, text: string): readonly RawRule[] {
@@ -47,7 +47,7 @@ function parseText(field: string, text: string): readonly RawRule[] {
     if (colon < 0 && !hasScope && /[/*]/.test(part)) {
       throw new DefinitionError(
         field,
-        `"${part}" has no colon before it: use ${rightsText(rights)}:${part}`,
+        `"${part}" has no colon before it: use ${formatRights(rights)}:${part}`,
       );
     }
     if (!isScope) {
@@ -74,11 +74,11 @@ const normalize = (text: string): string =>
     .replaceAll(/(:[^\s,;:/\\]+)[:\\](?=[^\s,;])/g, '$1/');
 
 /** Formats the permissions part of a rule, before the colon. */
-const rightsText = (rights: readonly Permission[]): string =>
+const formatRights = (rights: readonly Permission[]): string =>
   API_PERMISSIONS.every((right) => rights.includes(right)) ? ALL : rights.join(',') || 'read';
 
 const noScopeError = (text: string, rights: readonly Permission[]): string =>
-  `"${text}" has no scope: use ${rightsText(rights)}:* for all services, or ${rightsText(rights)}:NAMESPACE/SERVICE`;
+  `"${text}" has no scope: use ${formatRights(rights)}:* for all services, or ${formatRights(rights)}:NAMESPACE/SERVICE`;
 
 function parsePermission(field: string, text: string): readonly Permission[] {
   const name = text.toLowerCase();

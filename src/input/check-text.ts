@@ -99,10 +99,11 @@ const tooManyError = (path: string): DefinitionError =>
 /** Parses `8080/healthz`, `//localhost:8080/healthz`, `/healthz` or `my.Service`. */
 function parseAddress(spec: CheckSpec): Address {
   const { path, text, prefix, kind, tls } = spec;
-  const ownHost = { word: '', port: undefined };
-  if (/^(?:true|yes|on)?$/i.test(text)) return { ...ownHost, tail: '' };
-  const gap = /[\s,]+(\w*)/.exec(text);
-  if (gap !== null && CHECK_KEYWORDS.has((gap[1] ?? '').toLowerCase())) throw tooManyError(path);
+  const noAddress = { word: '', port: undefined };
+  if (/^(?:true|yes|on)?$/i.test(text)) return { ...noAddress, tail: '' };
+  const separator = /[\s,]+(\w*)/.exec(text);
+  if (separator !== null && CHECK_KEYWORDS.has((separator[1] ?? '').toLowerCase()))
+    throw tooManyError(path);
   if (/\s/.test(text)) {
     const fix = kind === 'http' ? `use ${prefix}${text.replaceAll(/\s/g, '%20')}` : 'remove it';
     throw new DefinitionError(path, `${quoted(text)} contains a space: ${fix}`);
@@ -115,7 +116,7 @@ function parseAddress(spec: CheckSpec): Address {
       'contains a user name or password: use an Authorization header',
     );
   }
-  if (name === '') return { ...ownHost, tail };
+  if (name === '') return { ...noAddress, tail };
   const [, host, digits] = /^(?:(.*):)?(\d+)$/.exec(isIP(name) === 0 ? name : '') ?? [];
   if (digits !== undefined) {
     const port = readPort(path, digits);
@@ -124,9 +125,9 @@ function parseAddress(spec: CheckSpec): Address {
   }
   if (isUrl || kind === 'tcp' || (kind === 'grpc' && isAddress(name))) {
     if (/^\d/.test(name) && isIP(name) === 0) readPort(path, name);
-    checkSameHost(spec, name, { ...ownHost, tail });
-    const standard = tls ? 443 : 80;
-    return { word: '', port: kind === 'http' ? standard : undefined, tail };
+    checkSameHost(spec, name, { ...noAddress, tail });
+    const defaultPort = tls ? 443 : 80;
+    return { word: '', port: kind === 'http' ? defaultPort : undefined, tail };
   }
   return { word: name, port: undefined, tail };
 }

@@ -13,26 +13,26 @@ export interface TranslatedChecks {
    * True if a check could not be translated, because it runs on the service's host or probes
    * another host.
    */
-  readonly lost: boolean;
+  readonly isPartial: boolean;
 }
 
 export function translateChecks(
   raw: readonly RawValue[],
   address: CheckedAddress,
 ): TranslatedChecks {
-  const known = raw.filter(isRawMap).map(normalizeKeys);
-  const ttls = durations(known, 'ttl');
-  const after = durations(known, 'deregistercriticalserviceafter');
-  const checks = known.flatMap((check) => translateCheck(check, address));
+  const maps = raw.filter(isRawMap).map(normalizeKeys);
+  const ttls = durations(maps, 'ttl');
+  const deregisterMs = durations(maps, 'deregistercriticalserviceafter');
+  const checks = maps.flatMap((check) => translateCheck(check, address));
   return {
     fields: {
       ...(checks.length === 0 ? {} : { checks }),
       ...(ttls.length === 0 ? {} : { ttl_ms: Math.min(...ttls) }),
-      ...(after.length === 0 || checks.length === 0
+      ...(deregisterMs.length === 0 || checks.length === 0
         ? {}
-        : { deregister_after_ms: Math.min(...after) }),
+        : { deregister_after_ms: Math.min(...deregisterMs) }),
     },
-    lost: checks.length + ttls.length < raw.length,
+    isPartial: checks.length + ttls.length < raw.length,
   };
 }
 

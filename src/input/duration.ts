@@ -31,9 +31,9 @@ export function parseDuration(text: string): number | undefined {
   const plain = compact.toLowerCase();
   const parts = [...plain.matchAll(/(\d+(?:\.\d+)?)([a-z]+)/gy)];
   if (parts.length === 0 || parts.map(([part]) => part).join('') !== plain) return undefined;
-  const sum = parts.reduce((before, [, number, unit = '']) => {
+  const sum = parts.reduce((total, [, number, unit = '']) => {
     const [, unitMs = Number.NaN] = UNITS.find(([names]) => names.test(unit)) ?? [];
-    return before + Number(number) * unitMs;
+    return total + Number(number) * unitMs;
   }, 0);
   // Remove floating-point error: 0.07 s is slightly more than 70 ms.
   const ms = Math.round(sum * 1000) / 1000;

@@ -12,7 +12,7 @@ export function foreignFormatError(document: RawValue): string | undefined {
   const services = servicesIn(document).map(translateService);
   if (services.length === 0) return undefined;
   const instances = services.map(({ instance }) => instance);
-  const rest = services.some(({ lost }) => lost)
+  const rest = services.some(({ isPartial }) => isPartial)
     ? '; replace its other checks with heartbeats (--keep)'
     : '';
   const text = JSON.stringify(instances.length === 1 ? instances[0] : instances);
@@ -28,13 +28,16 @@ function servicesIn(document: RawMap): readonly RawMap[] {
   return isApiFormat && host === undefined && serviceName === undefined ? [document] : [];
 }
 
-function translateService(service: RawMap): { readonly instance: object; readonly lost: boolean } {
+function translateService(service: RawMap): {
+  readonly instance: object;
+  readonly isPartial: boolean;
+} {
   const { name, id, address, port, tags, meta, weights, check, checks } = lowerKeys(service);
   const endpoint = {
     host: typeof address === 'string' ? address : 'HOST',
     port: typeof port === 'string' && /^\d+$/.test(port) ? Number(port) : 0,
   };
-  const { fields, lost } = translateChecks([check ?? [], checks ?? []].flat(), endpoint);
+  const { fields, isPartial } = translateChecks([check ?? [], checks ?? []].flat(), endpoint);
   const weight = isRawMap(weights) ? lowerKeys(weights)['passing'] : undefined;
   const instance = {
     service_name: name ?? 'NAME',
@@ -46,7 +49,7 @@ function translateService(service: RawMap): { readonly instance: object; readonl
     ...(weight === undefined ? {} : { weight: Number(weight) }),
     ...fields,
   };
-  return { instance, lost };
+  return { instance, isPartial };
 }
 
 const lowerKeys = (map: RawMap): Readonly<Record<string, RawValue | undefined>> =>

@@ -167,7 +167,7 @@ function isMisplaced(key: string, instances: readonly RawValue[]): boolean {
   if (field === undefined) return false;
   const hasField = (item: RawValue): boolean =>
     isRawMap(item) &&
-    Object.keys(item).some((own) => resolveField(INSTANCE, protoName(own)) === field);
+    Object.keys(item).some((itemKey) => resolveField(INSTANCE, protoName(itemKey)) === field);
   return !instances.every(hasField);
 }
 

@@ -7,20 +7,20 @@ import { isRawMap, parseRawJson, type RawValue } from './raw-value.ts';
 /** Text that is parsed in one step: an instance, or everything around the list. */
 export const MAX_VALUE_CHARACTERS = 128 * 1024;
 const SCAN_STEP_CHARACTERS = 32 * 1024;
-/** Characters that cost about as much to parse as a record costs to visit. */
+/** Characters per unit of time slice cost (one unit is about one record visit). */
 const CHARACTERS_PER_COST = 32;
 const LIST_KEY = /"instances"\s*:\s*\[/y;
 
 /**
- * Parses `[…]` or `{"instances": […]}` with the result of `parseRawJson`. Throws
+ * Parses `[…]` or `{"instances": […]}` like `parseRawJson`. Throws
  * DefinitionError past a limit, and an Error of one line for invalid JSON.
  */
 export function* parseJsonList(text: string, maxElements: number): Steps<RawValue> {
   const bounds = yield* findElements(text, maxElements);
   const [open = text.length - 1] = bounds;
   const close = bounds.at(-1) ?? text.length;
-  const outside = text.slice(0, open + 1) + text.slice(close);
-  checkSize('', outside);
+  const envelope = text.slice(0, open + 1) + text.slice(close);
+  checkSize('', envelope);
   const elements: RawValue[] = [];
   for (let index = 0; index + 1 < bounds.length; index++) {
     const start = (bounds[index] ?? 0) + 1;
@@ -30,7 +30,7 @@ export function* parseJsonList(text: string, maxElements: number): Steps<RawValu
     elements.push(parseRawJson(element, (position) => start + position));
     yield Math.ceil(element.length / CHARACTERS_PER_COST);
   }
-  const document = parseRawJson(outside, (at) => (at > open ? at + close - open - 1 : at));
+  const document = parseRawJson(envelope, (at) => (at > open ? at + close - open - 1 : at));
   if (bounds.length === 0) return document;
   if (!isRawMap(document)) return elements;
   return Object.assign(document, { instances: elements });

@@ -37,11 +37,11 @@ export function matchFields(
     const name = resolveField(spec, normalized);
     if (name === undefined) throw new DefinitionError(pathTo(key), unknownKey(spec, normalized));
     if (name === `${normalized}_ms`) checkUnit(pathTo(key), value);
-    const former = fields.get(name);
-    if (former !== undefined) {
+    const duplicate = fields.get(name);
+    if (duplicate !== undefined) {
       throw new DefinitionError(
         pathTo(key),
-        `sets ${name} again, which ${former.key} already sets`,
+        `sets ${name} again, which ${duplicate.key} already sets`,
       );
     }
     if (value !== null) fields.set(name, { key, value });

@@ -19,12 +19,12 @@ export const isRawMap = (value: RawValue | undefined): value is RawMap =>
 
 const MAX_CHARACTERS = 8 * 1024 * 1024;
 
-const asWritten = (text: string): string => text;
+const keepText = (text: string): string => text;
 
 /** Tagged scalars such as `!!int 5` also stay text. */
 const plainTags = ['int', 'float', 'bool'].map((name) => ({
   tag: `tag:yaml.org,2002:${name}`,
-  resolve: asWritten,
+  resolve: keepText,
 }));
 
 /**
@@ -47,7 +47,7 @@ export function parseRawDocuments(text: string): readonly RawValue[] {
 function jsonDocument(text: string): readonly RawValue[] | undefined {
   if (!/^\s*[[{]/.test(text)) return undefined;
   try {
-    return [toRaw(parseJson(text, null, asWritten))];
+    return [toRaw(parseJson(text, null, keepText))];
   } catch {
     return undefined;
   }
@@ -60,7 +60,7 @@ function jsonDocument(text: string): readonly RawValue[] | undefined {
  */
 export function parseRawJson(text: string, positionOf = (at: number): number => at): RawValue {
   try {
-    return toRaw(parseJson(text, null, asWritten));
+    return toRaw(parseJson(text, null, keepText));
   } catch (cause) {
     if (cause instanceof RangeError) throw new Error('is nested too deeply', { cause });
     const message = messageOf(cause)

@@ -21,17 +21,17 @@ export function* nearestWordInSteps(
 ): Steps<string | undefined> {
   const wanted = word.toLowerCase();
   let nearest: string | undefined;
-  let fewest = Math.min(MAX_EDITS + 1, Math.ceil(word.length / 2));
+  let minEdits = Math.min(MAX_EDITS + 1, Math.ceil(word.length / 2));
   let scanned = 0;
   for (const candidate of known) {
-    if (fewest === 0 || ++scanned > MAX_SCANNED) break;
+    if (minEdits === 0 || ++scanned > MAX_SCANNED) break;
     // The set may change during the yield. Missing a word is harmless for a hint.
     if (scanned % STEP_WORDS === 0) yield STEP_WORDS;
-    if (Math.abs(candidate.length - word.length) >= fewest) continue;
+    if (Math.abs(candidate.length - word.length) >= minEdits) continue;
     const edits = editDistance(wanted, candidate.toLowerCase());
-    if (edits >= fewest) continue;
+    if (edits >= minEdits) continue;
     nearest = candidate;
-    fewest = edits;
+    minEdits = edits;
   }
   return nearest;
 }

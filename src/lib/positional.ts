@@ -40,8 +40,10 @@ export function unpack(bytes: Uint8Array): unknown {
     // Pass a new view, because msgpackr attaches a DataView to its input.
     return unpackr.unpack(bytes.subarray(0));
   } catch (cause) {
-    const shape = cause instanceof MsgpackShapeError;
-    throw new MalformedArrayError(shape ? cause.message : 'bytes are not msgpack', { cause });
+    const isShapeError = cause instanceof MsgpackShapeError;
+    throw new MalformedArrayError(isShapeError ? cause.message : 'bytes are not msgpack', {
+      cause,
+    });
   }
 }
 
@@ -66,8 +68,8 @@ export function asList(value: unknown, what: string): Fields {
 
 export function unknownKind(fields: Fields, what: string): MalformedArrayError {
   const [kind] = fields;
-  const named = typeof kind === 'number' ? String(kind) : `of type ${typeof kind}`;
-  return new MalformedArrayError(`${what}: unknown kind ${named}`);
+  const kindText = typeof kind === 'number' ? String(kind) : `of type ${typeof kind}`;
+  return new MalformedArrayError(`${what}: unknown kind ${kindText}`);
 }
 
 export function textAt(fields: Fields, position: number, what: string): string {

@@ -5,8 +5,8 @@
 export interface Random {
   /** A uniform number in [0, 1). */
   next(): number;
-  /** A uniform integer in [from, below). */
-  integer(from: number, below: number): number;
+  /** A uniform integer in [from, to). */
+  integer(from: number, to: number): number;
 }
 
 /** sfc32 seeded from one 32-bit integer. */
@@ -27,6 +27,6 @@ export function seededRandom(seed: number): Random {
   for (let warmUp = 0; warmUp < 12; warmUp++) draw();
   return {
     next: draw,
-    integer: (from, below) => from + Math.floor(draw() * (below - from)),
+    integer: (from, to) => from + Math.floor(draw() * (to - from)),
   };
 }

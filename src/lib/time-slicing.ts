@@ -9,9 +9,9 @@ export type Steps<T> = Generator<number, T, void>;
 
 /**
  * A queue with its own order, such as the watchers that have something to send. It works until
- * `isOver` returns true, at least one step, and returns whether it has more to do.
+ * `shouldYield` returns true, at least one step, and returns whether it has more to do.
  */
-export type SlicedTask = (isOver: () => boolean) => boolean;
+export type SlicedTask = (shouldYield: () => boolean) => boolean;
 
 interface SliceClock {
   now(): number;
@@ -116,12 +116,12 @@ export class Slicer {
     }
   }
 
-  readonly #runJobs: SlicedTask = (isOver) => {
+  readonly #runJobs: SlicedTask = (shouldYield) => {
     do {
       const job = this.#jobs.shift();
       if (job === undefined) return false;
       if (this.#step(job)) this.#jobs.splice(MAX_ACTIVE_JOBS - 1, 0, job);
-    } while (this.#spentCost < SLICE_COST && !isOver());
+    } while (this.#spentCost < SLICE_COST && !shouldYield());
     return this.#jobs.length > 0;
   };
 }

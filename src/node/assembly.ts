@@ -27,7 +27,7 @@ import { Members } from './members/members.ts';
 import { MembershipMarker } from './members/membership-marker.ts';
 import { Reachability } from './members/reachability.ts';
 import { Readmission } from './members/readmission.ts';
-import { MembershipView } from './runtime/roster.ts';
+import { MembershipView } from './runtime/membership.ts';
 import { PeerDispatcher } from './loop/peer-dispatcher.ts';
 import { PeerOutbox } from './peers/peer-outbox.ts';
 import { Peers } from './peers/peers.ts';
@@ -119,23 +119,23 @@ function upcalls(node: () => NodeParts): Upcalls {
 /** The Raft handle, the peers, and the paths into and out of the log. */
 function withConsensus(environment: Environment, up: Upcalls) {
   const core = new RaftHandle({ ...environment, loop: up.loop });
-  const roster = new MembershipView(environment.self, environment.logStore.image);
-  const below = { ...environment, core, roster };
-  const marker = new MembershipMarker(below);
-  const peers = new Peers(below);
-  const outbox = new PeerOutbox({ ...below, streams: up.streams });
-  const grantEvents = new GrantEvents(below);
-  const registryTime = new RegistryTime(below);
+  const membership = new MembershipView(environment.self, environment.logStore.image);
+  const base = { ...environment, core, membership };
+  const marker = new MembershipMarker(base);
+  const peers = new Peers(base);
+  const outbox = new PeerOutbox({ ...base, streams: up.streams });
+  const grantEvents = new GrantEvents(base);
+  const registryTime = new RegistryTime(base);
   const applier = new Applier(
-    { ...below, grantEvents, loop: up.loop, hashes: up.hashes },
-    appliedPointOf(below.stateStore.image),
+    { ...base, grantEvents, loop: up.loop, hashes: up.hashes },
+    appliedPointOf(base.stateStore.image),
   );
-  const proposals = new Proposals({ ...below, registryTime, writes: up.writes });
-  const rounds = new QuorumRounds(below);
-  const health = new Health({ ...below, rounds, reads: up.reads });
-  const reads = new Reads({ ...below, rounds, health, problems: up.problems });
+  const proposals = new Proposals({ ...base, registryTime, writes: up.writes });
+  const rounds = new QuorumRounds(base);
+  const health = new Health({ ...base, rounds, reads: up.reads });
+  const reads = new Reads({ ...base, rounds, health, problems: up.problems });
   return {
-    ...below,
+    ...base,
     marker,
     peers,
     outbox,
@@ -150,73 +150,73 @@ function withConsensus(environment: Environment, up: Upcalls) {
 }
 
 /** Leases, watches, drains, health checks, and what the leader maintains in the background. */
-function withServices(below: ReturnType<typeof withConsensus>) {
-  const leases = new Leases(below);
-  const router = new HeartbeatRouter({ ...below, leases });
-  const holders = new StateHolders(below, below.logStore.image.lastIndex > 0);
-  const hub = new Hub({ ...below, holders }, below.limits);
-  const pendingWatchers = new PendingWatchers({ ...below, holders, hub });
+function withServices(base: ReturnType<typeof withConsensus>) {
+  const leases = new Leases(base);
+  const router = new HeartbeatRouter({ ...base, leases });
+  const holders = new StateHolders(base, base.logStore.image.lastIndex > 0);
+  const hub = new Hub({ ...base, holders }, base.limits);
+  const pendingWatchers = new PendingWatchers({ ...base, holders, hub });
   return {
-    ...below,
+    ...base,
     leases,
     router,
     holders,
     hub,
     pendingWatchers,
-    barrier: new Barrier({ ...below, holders, hub, pendingWatchers }),
-    checks: new Checks(below),
-    allocations: new AddressAllocator(below),
-    reachability: new Reachability(below),
-    readmission: new Readmission(below),
-    levels: new CommandLevels(below),
-    lastHour: new LastHour({ ...below, hub }),
+    barrier: new Barrier({ ...base, holders, hub, pendingWatchers }),
+    checks: new Checks(base),
+    allocations: new AddressAllocator(base),
+    reachability: new Reachability(base),
+    readmission: new Readmission(base),
+    levels: new CommandLevels(base),
+    lastHour: new LastHour({ ...base, hub }),
   };
 }
 
 /** The state store, snapshots, log compaction, scrubbing and disk space. */
-function withStorage(below: ReturnType<typeof withServices>, up: Upcalls) {
-  const policy = { ...defaultRetention, ...below.options.retention };
-  const flusher = new StateFlusher(below);
-  const snapshotSource = new SnapshotSource(below, policy);
-  const snapshotPull = new SnapshotPull(below);
-  const reserve = new DiskReserve({ ...below, flusher });
+function withStorage(base: ReturnType<typeof withServices>, up: Upcalls) {
+  const policy = { ...defaultRetention, ...base.options.retention };
+  const flusher = new StateFlusher(base);
+  const snapshotSource = new SnapshotSource(base, policy);
+  const snapshotPull = new SnapshotPull(base);
+  const reserve = new DiskReserve({ ...base, flusher });
   return {
-    ...below,
+    ...base,
     flusher,
     snapshotSource,
     snapshotPull,
     reserve,
-    history: new History({ ...below, flusher }),
-    snapshotInstaller: new SnapshotInstaller({ ...below, flusher, snapshotPull, loop: up.loop }),
-    retention: new LogRetention({ ...below, snapshotSource }, policy),
-    stateScrub: new StateScrub(below),
-    memoryScrub: new MemoryScrub(below),
-    hashes: new HashReports(below),
-    backups: new Backups({ ...below, flusher }, policy),
-    diskReports: new DiskSpaceReports({ ...below, reserve }),
-    disk: new DiskUse(below),
+    history: new History({ ...base, flusher }),
+    snapshotInstaller: new SnapshotInstaller({ ...base, flusher, snapshotPull, loop: up.loop }),
+    retention: new LogRetention({ ...base, snapshotSource }, policy),
+    stateScrub: new StateScrub(base),
+    memoryScrub: new MemoryScrub(base),
+    hashes: new HashReports(base),
+    backups: new Backups({ ...base, flusher }, policy),
+    diskReports: new DiskSpaceReports({ ...base, reserve }),
+    disk: new DiskUse(base),
   };
 }
 
 /** Writes, membership changes, and the routing of peer frames. */
-function withRequests(below: ReturnType<typeof withStorage>, up: Upcalls) {
-  const problems = new Problems(below);
-  const writes = new Writes({ ...below, problems });
-  const members = new Members({ ...below, problems, dispatcher: up.dispatcher });
-  const dispatcher = new PeerDispatcher({ ...below, writes, members, streams: up.streams });
-  const streams = new Streams({ ...below, writes, members, dispatcher });
-  return { ...below, problems, writes, members, dispatcher, streams };
+function withRequests(base: ReturnType<typeof withStorage>, up: Upcalls) {
+  const problems = new Problems(base);
+  const writes = new Writes({ ...base, problems });
+  const members = new Members({ ...base, problems, dispatcher: up.dispatcher });
+  const dispatcher = new PeerDispatcher({ ...base, writes, members, streams: up.streams });
+  const streams = new Streams({ ...base, writes, members, dispatcher });
+  return { ...base, problems, writes, members, dispatcher, streams };
 }
 
 /** The loop that drives all other layers. */
-function withLoop(below: ReturnType<typeof withRequests>, up: Upcalls) {
-  const components = new Components(below, componentOrder(below));
-  const ticker = new Ticker({ ...below, loop: up.loop });
-  const driven = { ...below, components, ticker };
-  const idleSleep = new IdleSleep(driven);
-  const leadership = new LeadershipTracker(driven);
-  const loop = new RaftLoop({ ...driven, idleSleep, leadership, supervisor: up.supervisor });
-  return { ...driven, loop, supervisor: new Supervisor({ ...driven, loop }) };
+function withLoop(base: ReturnType<typeof withRequests>, up: Upcalls) {
+  const components = new Components(base, componentOrder(base));
+  const ticker = new Ticker({ ...base, loop: up.loop });
+  const loopParts = { ...base, components, ticker };
+  const idleSleep = new IdleSleep(loopParts);
+  const leadership = new LeadershipTracker(loopParts);
+  const loop = new RaftLoop({ ...loopParts, idleSleep, leadership, supervisor: up.supervisor });
+  return { ...loopParts, loop, supervisor: new Supervisor({ ...loopParts, loop }) };
 }
 
 /** The one list of components. Ticks and leader changes run in this order, `stop` in reverse. */

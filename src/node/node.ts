@@ -21,7 +21,7 @@ import type {
   NodeOptions,
   NodeStatus,
   ReadOptions,
-  ReadPermit,
+  ReadBarrierResult,
   RegistryNode,
   Writer,
 } from '../ports/registry-node.ts';
@@ -81,13 +81,13 @@ class Node implements RegistryNode {
     });
   }
 
-  async read(options: ReadOptions): Promise<ReadPermit> {
+  async read(options: ReadOptions): Promise<ReadBarrierResult> {
     throwIfStopping(this.#parts);
     return this.#parts.reads.read(options);
   }
 
-  history(query: JournalQuery, below: number, max: number): Promise<HistoryPage> {
-    return this.#parts.history.read(query, below, max);
+  history(query: JournalQuery, beforePosition: number, max: number): Promise<HistoryPage> {
+    return this.#parts.history.read(query, beforePosition, max);
   }
 
   pinFromJournal(at: Revision, scope: PinScope): Promise<PinnedRevision> {

@@ -2,7 +2,7 @@
 // verify the header, the record count and the hash, and reject a level that they do not know. So
 // such a backup states no level in its header, and carries it in a marker record instead. The
 // marker also keeps these releases from restoring content that they would misread.
-import { imageHasher, requireKnownLevel, type StoredRecord } from '../registry/index.ts';
+import { stateHasher, requireKnownLevel, type StoredRecord } from '../registry/index.ts';
 import { type ChunkContent, SnapshotFormatError, type StreamHeader } from './snapshot-stream.ts';
 
 /** Release 0.2.0 can restore backups up to this level, so they are written unchanged. */
@@ -59,7 +59,7 @@ export class LevelMarker {
 
 /** The change in the state hash, which is additive, caused by moving the level into the marker. */
 function hashShift({ meta: { revision, registryTimeMs } }: StreamHeader, level: number): string {
-  const hasher = imageHasher();
+  const hasher = stateHasher();
   const before = hasher.hash({ revision, registryTimeMs, level });
   hasher.add(markerOf(level));
   return addLanes(hasher.hash({ revision, registryTimeMs }), before, -1);

@@ -21,10 +21,10 @@ const HEAD_BYTES = 9;
 /** Larger than any valid block: a chunk is at most 1 MiB plus one size-limited record. */
 const MAX_BLOCK_BYTES = 8 << 20;
 
-type BlockKind = 'preface' | 'part' | 'last';
-const KINDS: readonly BlockKind[] = ['preface', 'part', 'last'];
+type BlockKind = 'fileInfo' | 'part' | 'last';
+const KINDS: readonly BlockKind[] = ['fileInfo', 'part', 'last'];
 
-export interface BackupPreface {
+export interface BackupFileInfo {
   /** Unix milliseconds, from the clock of the node that made the backup. */
   readonly savedAtMs: number;
   readonly nodeId: string;
@@ -32,7 +32,7 @@ export interface BackupPreface {
 }
 
 export type BackupPart =
-  | { readonly kind: 'preface'; readonly preface: BackupPreface }
+  | { readonly kind: 'fileInfo'; readonly fileInfo: BackupFileInfo }
   | { readonly kind: 'header'; readonly header: StreamHeader }
   | { readonly kind: 'records'; readonly records: readonly StoredRecord[] }
   /** `total` is the expected number of records. */
@@ -43,9 +43,9 @@ export class BackupEncoder {
   readonly #marker = new LevelMarker();
   #crc = 0;
 
-  preface({ savedAtMs, nodeId, softwareVersion }: BackupPreface): Uint8Array {
+  fileInfo({ savedAtMs, nodeId, softwareVersion }: BackupFileInfo): Uint8Array {
     const text = JSON.stringify({ format: BACKUP_FORMAT, savedAtMs, nodeId, softwareVersion });
-    return Buffer.concat([MAGIC, this.#block('preface', Buffer.from(text))]);
+    return Buffer.concat([MAGIC, this.#block('fileInfo', Buffer.from(text))]);
   }
 
   /** Encodes the next snapshot chunk. */
@@ -82,17 +82,17 @@ export async function* decodeBackup(
   read: (count: number) => Promise<Buffer>,
 ): AsyncGenerator<BackupPart, void, undefined> {
   const magic = await read(MAGIC.length);
-  if (!magic.equals(MAGIC)) throw new SnapshotFormatError('it has no backup header');
+  if (!magic.equals(MAGIC)) throw new SnapshotFormatError('the file has no backup header');
   const marker = new LevelMarker();
   let previous = 0;
   for (let at = 0; ; at++) {
     const { kind, payload, crc } = await readBlock(read, previous);
     previous = crc;
-    if ((kind === 'preface') !== (at === 0)) {
-      throw new SnapshotFormatError('its blocks are not in order');
+    if ((kind === 'fileInfo') !== (at === 0)) {
+      throw new SnapshotFormatError('the blocks are out of order');
     }
-    if (kind === 'preface') {
-      yield { kind, preface: prefaceFrom(payload) };
+    if (kind === 'fileInfo') {
+      yield { kind, fileInfo: fileInfoFrom(payload) };
       continue;
     }
     const last = kind === 'last';
@@ -102,7 +102,7 @@ export async function* decodeBackup(
     if (header !== undefined) yield { kind: 'header', header };
     yield { kind: 'records', records };
     if (total === undefined) continue;
-    if ((await read(1)).length > 0) throw new SnapshotFormatError('bytes follow its last block');
+    if ((await read(1)).length > 0) throw new SnapshotFormatError('data after the last block');
     yield { kind: 'end', total };
     return;
   }
@@ -113,7 +113,7 @@ async function readBlock(
   previous: number,
 ): Promise<{ readonly kind: BlockKind; readonly payload: Buffer; readonly crc: number }> {
   const head = await read(HEAD_BYTES);
-  if (head.length < HEAD_BYTES) throw new SnapshotFormatError('it is truncated');
+  if (head.length < HEAD_BYTES) throw new SnapshotFormatError('the file is truncated');
   const length = head.readUInt32BE(0);
   const crc = head.readUInt32BE(4);
   const kind = KINDS[head[8] ?? KINDS.length];
@@ -121,7 +121,7 @@ async function readBlock(
     throw new SnapshotFormatError(`a block of ${length} bytes, limit ${MAX_BLOCK_BYTES}`);
   }
   const payload = await read(length);
-  if (payload.length < length) throw new SnapshotFormatError('it is truncated');
+  if (payload.length < length) throw new SnapshotFormatError('the file is truncated');
   if (checksumOf(Buffer.concat([head, payload]), previous) !== crc) {
     throw new SnapshotFormatError('a block does not match its checksum');
   }
@@ -129,10 +129,10 @@ async function readBlock(
   return { kind, payload, crc };
 }
 
-function prefaceFrom(payload: Buffer): BackupPreface {
+function fileInfoFrom(payload: Buffer): BackupFileInfo {
   const { format, savedAtMs, nodeId, softwareVersion } = parseHeaderJson(payload.toString('utf8'));
   if (typeof format !== 'number') {
-    throw new SnapshotFormatError('its first block has no format version');
+    throw new SnapshotFormatError('the first block has no format version');
   }
   if (format !== BACKUP_FORMAT) {
     throw new UnknownFormatError(
@@ -146,6 +146,6 @@ function prefaceFrom(payload: Buffer): BackupPreface {
     Number.isFinite(savedAtMs) &&
     typeof nodeId === 'string' &&
     typeof softwareVersion === 'string';
-  if (!wellFormed) throw new SnapshotFormatError('its first block has invalid metadata');
+  if (!wellFormed) throw new SnapshotFormatError('the first block has invalid metadata');
   return { savedAtMs, nodeId, softwareVersion };
 }

@@ -171,7 +171,7 @@ function tryUnpack(bytes: Uint8Array): unknown {
  * Returns the voters and learners of a configuration for the Raft core on node `self`. Raft
  * identifies nodes by id only, so a former incarnation of this node in an old configuration is
  * given an unused id. Otherwise this node could become leader with votes that were not its own
- * (G14).
+ * (guarantee G14).
  */
 export function membershipOf(
   payload: Uint8Array,

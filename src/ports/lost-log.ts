@@ -1,6 +1,6 @@
 // Derives the new identity of a data directory that has lost its log (docs/adr/0018). Pure, so that
 // on-disk storage and the simulator share it.
-import { type LostLog, MAX_LOST } from './peer-protocol.ts';
+import { type LostLog, MAX_LOG_LOSSES } from './peer-protocol.ts';
 
 /** The identity before the log was lost. */
 export interface FormerIdentity {
@@ -28,22 +28,22 @@ export function planLogLoss(
   incarnation: string,
 ): LogLossPlan {
   const { replaces } = former;
-  const before = former.clusterUuid === '' ? replaces : undefined;
-  const clusterUuid = before?.clusterUuid ?? former.clusterUuid;
+  const prior = former.clusterUuid === '' ? replaces : undefined;
+  const clusterUuid = prior?.clusterUuid ?? former.clusterUuid;
   if (clusterUuid === '') {
     return {
       kind: 'final',
       reason: 'this node has not joined a cluster yet: start it with an empty data directory',
     };
   }
-  const incarnations = [former.incarnation, ...(before?.incarnations ?? [])];
-  if (incarnations.length > MAX_LOST) {
-    const times = `its log was lost ${MAX_LOST} times before it could rejoin`;
-    return { kind: 'final', reason: `${times}: replace the disk` };
+  const incarnations = [former.incarnation, ...(prior?.incarnations ?? [])];
+  if (incarnations.length > MAX_LOG_LOSSES) {
+    const problem = `this node lost its log ${MAX_LOG_LOSSES} times before it could rejoin`;
+    return { kind: 'final', reason: `${problem}: replace the disk` };
   }
-  const known = new Map([...(before?.members ?? []), ...members].map((one) => [one.nodeId, one]));
+  const known = new Map([...(prior?.members ?? []), ...members].map((one) => [one.nodeId, one]));
   if (known.size === 0) {
-    return { kind: 'final', reason: 'no other member is known that could readmit it' };
+    return { kind: 'final', reason: 'no other member is known that could readmit this node' };
   }
   return {
     kind: 'lost',

@@ -1,6 +1,6 @@
 // Node metrics for monitoring. Components keep plain counters, which are collected on request.
 import type { ErrorCode } from '../lib/registry-error.ts';
-import type { CheckTarget, VirtualDirectory } from '../registry/index.ts';
+import type { CheckTarget, VirtualAddressTable } from '../registry/index.ts';
 
 /** A histogram of durations since the process started. */
 export interface DurationHistogram {
@@ -94,7 +94,7 @@ export interface NodeMetrics {
     readonly entries: number;
   };
   /** Usage of the virtual address range, and the services still without an address. */
-  readonly virtual: Pick<VirtualDirectory, 'taken' | 'capacity' | 'waiting'>;
+  readonly virtual: Pick<VirtualAddressTable, 'taken' | 'capacity' | 'waiting'>;
   /** 0 unless this node is the leader. */
   readonly leases: number;
   readonly watches: {

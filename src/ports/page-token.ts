@@ -67,7 +67,7 @@ export function decodePageToken(text: string, scope: PaginationScope, parts: 1 |
     throw invalidArgument('page_token', 'was made for another list');
   }
   if (bytes.toString('hex', CLUSTER_AT, CLUSTER_AT + CLUSTER_BYTES) !== scope.clusterUuid) {
-    throw new RegistryError('failedPrecondition', 'page_token: of another cluster; start again');
+    throw new RegistryError('failedPrecondition', 'page_token: from another cluster; start over');
   }
   const position = positionOf(bytes.toString('utf8', POSITION_AT, end));
   if (position.length !== parts) throw malformed();

@@ -17,7 +17,7 @@ export const PROTOCOL_VERSION = 1;
 /** Highest frame number in this protocol version (transport/frame-wire.ts). */
 export const NEWEST_FRAME = 21;
 
-/** A member is a node id plus an incarnation, so a wiped data directory is not a member (G14). */
+/** A node id plus an incarnation, so a wiped data directory is not a member (guarantee G14). */
 export interface MemberIdentity {
   readonly nodeId: NodeId;
   /** 32 random hex digits, generated when the data directory is created. */
@@ -62,11 +62,11 @@ export interface PendingRejoin {
 /**
  * Maximum consecutive log losses without regaining a vote. Beyond it, the disk counts as faulty.
  */
-export const MAX_LOST = 8;
+export const MAX_LOG_LOSSES = 8;
 
 /** What a data directory with a new incarnation records about its former ones. */
 export interface LostLog {
-  /** Newest first, 1 to MAX_LOST. Any of them may have been a member; none is used again. */
+  /** Newest first, 1 to MAX_LOG_LOSSES. Any may have been a member; none is used again. */
   readonly incarnations: readonly string[];
   /** The cluster that the earliest of them belonged to. */
   readonly clusterUuid: string;
@@ -138,9 +138,9 @@ export interface WriteRequest {
   readonly requestId: string;
   readonly fingerprint: string;
   readonly actor: string;
-  /** CommandHeader.from; sent only if the cluster's command level supports it. */
+  /** The client's address; sent only if the cluster's command level supports it. */
   readonly from: string;
-  /** CommandHeader.grant; absent if there is none, as always without access control. */
+  /** Number of the client's grant; absent if there is none, as always without access control. */
   readonly grant?: Revision | undefined;
 }
 export interface WriteResponse {
@@ -226,7 +226,7 @@ export interface AuthResponse {
   readonly authentication: Authentication | undefined;
 }
 
-/** Every node sends its state hash to all peers at each multiple of 1024 entries (G12). */
+/** Every node sends its state hash to all peers every 1024 entries (guarantee G12). */
 interface StateHashReport {
   readonly kind: 'stateHash';
   readonly index: LogIndex;

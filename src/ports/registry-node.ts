@@ -129,7 +129,7 @@ export type RaftLimits = Pick<
   | 'maxCachedBytes'
   | 'maxPromotionLag'
   | 'diskPatienceTicks'
-  | 'calmTicks'
+  | 'minIdleTicks'
   | 'quiesceTicks'
 >;
 
@@ -178,9 +178,9 @@ export interface WriteOptions extends CallOptions {
    */
   readonly fingerprint?: string | undefined;
   readonly actor: string;
-  /** CommandHeader.from */
+  /** The client's address; '' if unknown. */
   readonly from: string;
-  /** CommandHeader.grant; absent: none. */
+  /** The number of the client's grant, if it has one. */
   readonly grant?: Revision | undefined;
 }
 
@@ -195,8 +195,8 @@ export interface ReadOptions extends CallOptions {
   /** For bounded reads. The default is already applied (0 became 1000). */
   readonly maxStalenessMs: number;
 }
-/** Permission to read the catalog synchronously, in the current event loop iteration. */
-export interface ReadPermit {
+/** The read barrier has passed: read the catalog synchronously, in this event loop iteration. */
+export interface ReadBarrierResult {
   /**
    * Upper bound on staleness; 0 for linearizable reads. Capped at 2^32 - 1, which also means
    * unknown.
@@ -303,7 +303,7 @@ export interface DrainBarrier {
    * shutdown, resolves with the number that still can. Never rejects.
    */
   wait(
-    departure: DrainTarget,
+    target: DrainTarget,
     options: { readonly untilMs: number; readonly signal?: AbortSignal },
   ): Promise<number>;
 }
@@ -323,15 +323,15 @@ export interface Writer {
  * with `outcomeUnknown`.
  */
 export interface RegistryNode {
-  /** Acknowledged only after a quorum round that began after the call (G7). */
+  /** Acknowledged only after a quorum round that began after the call (guarantee G7). */
   heartbeat(beats: readonly Beat[], options: CallOptions): Promise<HeartbeatResult>;
   /** Resolves when the catalog can be read at the requested consistency. */
-  read(options: ReadOptions): Promise<ReadPermit>;
+  read(options: ReadOptions): Promise<ReadBarrierResult>;
   /**
-   * Returns up to `max` journal changes before position `below` (Infinity for the latest). Rejects
+   * Returns up to `max` journal changes before `beforePosition` (Infinity for the latest). Rejects
    * with resourceExhausted if there are too many concurrent queries, or with behind.
    */
-  history(query: JournalQuery, below: number, max: number): Promise<HistoryPage>;
+  history(query: JournalQuery, beforePosition: number, max: number): Promise<HistoryPage>;
   /**
    * Like `WatchHub.pin`, for a revision that only the journal still covers. Rejects with
    * resourceExhausted if too much has changed since, or with behind.

@@ -191,7 +191,7 @@ function headerFrom(text: string, levelled: boolean): StreamHeader {
   };
 }
 
-/** Parses the JSON of a snapshot header or backup preface. Throws SnapshotFormatError. */
+/** Parses the JSON of a snapshot header or backup fileInfo. Throws SnapshotFormatError. */
 export function parseHeaderJson(text: string): Readonly<Record<string, unknown>> {
   let value: unknown;
   try {

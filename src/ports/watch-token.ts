@@ -92,7 +92,7 @@ export function decodeResumeToken(text: string, expectedDigest: Uint8Array): Res
 export function versionError(field: string, found: number, known: number): Error {
   return invalidArgument(
     field,
-    `is of version ${found}, this node reads version ${known}: begin without a token, or ask a node of the version that made it`,
+    `is of version ${found}, this node reads version ${known}: start without a token, or use a node of the version that issued it`,
   );
 }
 

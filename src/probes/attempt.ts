@@ -17,7 +17,7 @@ export class Attempt {
   readonly #clock: Clock;
   readonly #timeoutMs: number;
   readonly #dueMs: number;
-  readonly #cancel: () => void;
+  readonly #cancelTimer: () => void;
   readonly #outcome: Deferred<ProbeOutcome> = deferred();
   #exchange: Exchange | undefined;
   #isReached = false;
@@ -28,7 +28,7 @@ export class Attempt {
     this.#timeoutMs = timeoutMs;
     this.#dueMs = startMs + timeoutMs;
     const leftMs = Math.max(0, Math.ceil(this.#dueMs - clock.now()));
-    this.#cancel = clock.after(leftMs, () => this.#timeOut());
+    this.#cancelTimer = clock.after(leftMs, () => this.#timeOut());
   }
 
   get outcome(): Promise<ProbeOutcome> {
@@ -78,7 +78,7 @@ export class Attempt {
   #end(outcome: ProbeOutcome): void {
     if (this.#isDone) return;
     this.#isDone = true;
-    this.#cancel();
+    this.#cancelTimer();
     this.#exchange?.finish(Math.max(0, Math.round(this.#dueMs - this.#clock.now())));
     this.#outcome.resolve(outcome);
   }

@@ -95,8 +95,8 @@ export class Connection {
     });
   }
 
-  /** Leaves the connection open for at most `withinMs`, and then calls `close`. */
-  finish(withinMs: number, close = (): void => this.close()): void {
+  /** Leaves the connection open for at most `graceMs`, and then calls `close`. */
+  finish(graceMs: number, close = (): void => this.close()): void {
     const { socket } = this;
     if (socket.destroyed) return;
     if (!this.#isEstablished) {
@@ -110,9 +110,9 @@ export class Connection {
     socket.on('data', () => {
       if (socket.bytesRead > MAX_READ_BYTES) socket.destroy();
     });
-    if (withinMs === 0) close();
-    else this.#after(withinMs, close);
-    this.#after(withinMs + lingerMs, () => socket.destroy());
+    if (graceMs === 0) close();
+    else this.#after(graceMs, close);
+    this.#after(graceMs + lingerMs, () => socket.destroy());
   }
 
   /**

@@ -85,13 +85,13 @@ export function classifyError(error: unknown): Failure {
   if (alert !== undefined) return { message: alert, isLocalFault: false, isReachable: true };
   const code = mostSpecificCode(codesOf(error));
   return {
-    message: MESSAGES[code] ?? messageOfFamily(code),
+    message: MESSAGES[code] ?? fallbackMessage(code),
     isLocalFault: LOCAL_FAULTS.has(code),
     isReachable: REACHABLE_CODES.has(code),
   };
 }
 
-function messageOfFamily(code: string): string {
+function fallbackMessage(code: string): string {
   if (code.startsWith('HPE_')) return 'no HTTP answer';
   if (code.endsWith('NO_APPLICATION_PROTOCOL')) return ALPN_MISMATCH;
   if (code.startsWith('ERR_SSL') || code.startsWith('ERR_TLS')) return 'no TLS answer';

@@ -35,7 +35,7 @@ export function createProber(options: ProberOptions): Prober {
   const { clock, userAgent } = options;
   const hosts = new HostAddresses(clock, options.lookup);
   const connector = new Connector(clock);
-  const denial = createTargetRules(options.checkTargets);
+  const denyReason = createTargetRules(options.checkTargets);
   return {
     async probe(probe) {
       const startMs = clock.now();
@@ -51,9 +51,9 @@ export function createProber(options: ProberOptions): Prober {
     const loopback = probe.loopback && options.isLocal;
     const attempt = new Attempt(clock, timeoutMs, startMs);
     const connect = (addresses: readonly string[]): void => {
-      const usable = addresses.filter((address) => denial(address, loopback) === undefined);
+      const usable = addresses.filter((address) => denyReason(address, loopback) === undefined);
       const [first = ''] = addresses;
-      if (usable.length === 0) attempt.reject(denial(first, loopback) ?? 'name not found');
+      if (usable.length === 0) attempt.reject(denyReason(first, loopback) ?? 'name not found');
       else attempt.begin((leftMs) => exchange(probe, usable.slice(0, MAX_ADDRESSES), leftMs, http));
     };
     if (isIP(host) !== 0) connect([host]);

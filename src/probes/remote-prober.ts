@@ -14,12 +14,12 @@ export interface ProbeThread {
 export interface RemoteProberOptions {
   readonly clock: Pick<Clock, 'defer'>;
   readonly start: () => ProbeThread;
-  readonly ended: (error: Error | undefined) => void;
+  readonly onExit: (error: Error | undefined) => void;
 }
 
 const NO_RESULT: ProbeOutcome = { result: 'unknown', output: '', reached: false };
 
-export function createRemoteProber({ clock, start, ended }: RemoteProberOptions): Prober {
+export function createRemoteProber({ clock, start, onExit }: RemoteProberOptions): Prober {
   const waiting = new Map<number, (outcome: ProbeOutcome) => void>();
   let thread: ProbeThread | undefined;
   let lastId = 0;
@@ -37,7 +37,7 @@ export function createRemoteProber({ clock, start, ended }: RemoteProberOptions)
       thread = undefined;
       for (const settle of waiting.values()) settle(NO_RESULT);
       waiting.clear();
-      ended(error);
+      onExit(error);
     });
     return opened;
   };

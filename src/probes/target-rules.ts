@@ -61,11 +61,11 @@ export function createTargetRules(ranges?: readonly AddressRange[]): TargetRules
     ]),
   );
   return (address, loopback) => {
-    const special = RESERVED.find(({ contains }) => contains(address));
+    const reserved = RESERVED.find(({ contains }) => contains(address));
     if (isListed?.(address) === false) return `${address} is not in check_targets`;
-    if (special === undefined || allowed.get(special)?.(address) === true) return undefined;
-    if (special === LOOPBACK && loopback && ranges === undefined) return undefined;
-    return `${address} is ${special.label}, not opened by check_targets`;
+    if (reserved === undefined || allowed.get(reserved)?.(address) === true) return undefined;
+    if (reserved === LOOPBACK && loopback && ranges === undefined) return undefined;
+    return `${address} is ${reserved.label}, not opened by check_targets`;
   };
 }
 

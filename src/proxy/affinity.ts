@@ -2,7 +2,7 @@
 import { randomBytes } from 'node:crypto';
 import { hostname } from 'node:os';
 import type { Socket } from 'node:net';
-import type { Caller } from '../client/index.ts';
+import type { ServiceCaller } from '../client/index.ts';
 import { type Fields, isToken } from './http-fields.ts';
 
 export type Affinity =
@@ -35,7 +35,7 @@ export function parseAffinity(text: string): Affinity | undefined {
   return kind === 'header' ? { kind, name } : undefined;
 }
 
-/** The client option that makes `Caller.keyOf` read the header or cookie. */
+/** The client option that makes `ServiceCaller.keyOf` read the header or cookie. */
 export function affinityOption(
   affinity: Affinity | undefined,
 ): { affinity: { header: string } | { cookie: string } } | undefined {
@@ -58,7 +58,7 @@ export function sourceKey(address: string): string {
 
 export function sessionOf(
   affinity: Affinity | undefined,
-  caller: Caller,
+  caller: ServiceCaller,
   address: string,
   fields: Fields,
 ): Session {

@@ -28,7 +28,7 @@ export class Connections {
       return false;
     }
     this.#open.add(socket);
-    socket.once('close', () => this.#closed(socket));
+    socket.once('close', () => this.#onClose(socket));
     return true;
   }
 
@@ -46,7 +46,7 @@ export class Connections {
     return remaining;
   }
 
-  #closed(socket: Socket): void {
+  #onClose(socket: Socket): void {
     this.#open.delete(socket);
     // Hysteresis, so that `full` is not reported for every connection near the limit.
     if (this.#open.size < this.#limit / 2) this.#isFull = false;

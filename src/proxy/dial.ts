@@ -1,7 +1,7 @@
 // Connects to an instance. Nothing has been sent yet, so an instance that refuses the connection
 // or does not accept it in time is skipped without the client noticing.
 import type { Socket } from 'node:net';
-import type { Caller, Picked } from '../client/index.ts';
+import type { ServiceCaller, Picked } from '../client/index.ts';
 import { errorCode, toError } from '../lib/errors.ts';
 import type { ListenAddress } from './events.ts';
 import { loopError } from './own-addresses.ts';
@@ -21,9 +21,13 @@ export const KEEP_ALIVE = { keepAlive: true, keepAliveInitialDelay: 60_000 } as 
 const LOCAL_ERRORS = new Set(['EMFILE', 'ENFILE', 'EADDRNOTAVAIL', 'ENOBUFS', 'ENOMEM']);
 
 /** Rejects with a NoInstanceError if no instance gets traffic, otherwise with the last error. */
-export async function dial(caller: Caller, connectMs: number, key?: string): Promise<DialResult> {
-  const tries = caller.tries(MAX_OTHER_INSTANCES, key);
-  let picked = tries.note(await caller.first(undefined, key));
+export async function dial(
+  caller: ServiceCaller,
+  connectMs: number,
+  key?: string,
+): Promise<DialResult> {
+  const attempts = caller.tries(MAX_OTHER_INSTANCES, key);
+  let picked = attempts.note(await caller.first(undefined, key));
   for (;;) {
     const options = { allowHalfOpen: true, noDelay: true, ...KEEP_ALIVE };
     const socket = new UpstreamSocket(options);
@@ -33,7 +37,7 @@ export async function dial(caller: Caller, connectMs: number, key?: string): Pro
       return { socket, picked };
     }
     reportConnectError(picked, failure);
-    const next = tries.another(false);
+    const next = attempts.another(false);
     if (next === undefined) throw failure;
     picked = next;
   }

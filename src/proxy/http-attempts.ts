@@ -1,5 +1,5 @@
 // The attempts of one request: picks an instance, obtains a connection, and retries where allowed.
-import type { Caller, Picked } from '../client/index.ts';
+import type { ServiceCaller, Picked } from '../client/index.ts';
 import type { Affinity } from './affinity.ts';
 import { connectTo, MAX_OTHER_INSTANCES, reportConnectError } from './dial.ts';
 import type { Pool } from './http-pool.ts';
@@ -24,7 +24,7 @@ export class Attempts {
   readonly #parts: AttemptsParts;
   readonly #isRetryable: boolean;
   readonly #notify: () => void;
-  readonly #tries: ReturnType<Caller['tries']>;
+  readonly #attempts: ReturnType<ServiceCaller['tries']>;
   #connecting: Upstream | undefined;
   #isCancelled = false;
 
@@ -39,25 +39,25 @@ export class Attempts {
     this.#isRetryable = isRetryable;
     this.#notify = notify;
     const { caller } = parts.route;
-    this.#tries = caller.tries(MAX_OTHER_INSTANCES, key);
+    this.#attempts = caller.tries(MAX_OTHER_INSTANCES, key);
     const picked = caller.picker.pick(undefined, key);
-    if (picked === undefined) this.#await(this.#waitForInstance(caller, key));
-    else this.#begin(this.#tries.note(picked));
+    if (picked === undefined) this.#notifyAfter(this.#waitForInstance(caller, key));
+    else this.#begin(this.#attempts.note(picked));
   }
 
   /** Retries on a new connection to the same instance, which is not counted as having failed. */
   reconnect(): void {
     this.release(false);
     this.#parts.route.repeated += 1;
-    if (this.picked !== undefined) this.#await(this.#connect(this.picked));
+    if (this.picked !== undefined) this.#notifyAfter(this.#connect(this.picked));
   }
 
   /** Retries on another instance. Returns false if there is none or the retry budget is spent. */
   retry(): boolean {
-    const next = this.#tries.another(true);
+    const next = this.#attempts.another(true);
     if (next === undefined) return false;
     this.release(false);
-    this.#moveTo(next);
+    this.#failOver(next);
     return true;
   }
 
@@ -85,13 +85,13 @@ export class Attempts {
     this.picked = undefined;
   }
 
-  async #waitForInstance(caller: Caller, key: string | undefined): Promise<void> {
+  async #waitForInstance(caller: ServiceCaller, key: string | undefined): Promise<void> {
     const picked = await caller.first(undefined, key);
     if (this.#isCancelled) picked.cancel();
-    else this.#begin(this.#tries.note(picked));
+    else this.#begin(this.#attempts.note(picked));
   }
 
-  #moveTo(next: Picked): void {
+  #failOver(next: Picked): void {
     this.finish();
     this.#parts.route.repeated += 1;
     this.#begin(next);
@@ -100,7 +100,7 @@ export class Attempts {
   #begin(picked: Picked): void {
     this.picked = picked;
     const pooled = this.#parts.pool.take(picked.instance, this.#isRetryable);
-    if (pooled === undefined) this.#await(this.#connect(picked));
+    if (pooled === undefined) this.#notifyAfter(this.#connect(picked));
     else this.#use(pooled);
   }
 
@@ -112,9 +112,9 @@ export class Attempts {
     if (this.#isCancelled) return upstream.destroy();
     if (failure === undefined) return this.#use(upstream);
     reportConnectError(picked, failure);
-    const next = this.#tries.another(false);
+    const next = this.#attempts.another(false);
     if (next === undefined) throw failure;
-    this.#moveTo(next);
+    this.#failOver(next);
   }
 
   #use(upstream: Upstream): void {
@@ -122,7 +122,7 @@ export class Attempts {
     upstream.onActivity = this.#notify;
   }
 
-  #await(step: Promise<void>): void {
+  #notifyAfter(step: Promise<void>): void {
     step.then(this.#notify, (error: unknown) => {
       this.failure = { error };
       this.#notify();

@@ -53,7 +53,7 @@ export class Exchange {
   #requestWriter: MessageWriter | undefined;
   #responseWriter: MessageWriter | undefined;
   #hasInterim = false;
-  #isContinued = false;
+  #sentContinue = false;
   #keepAlive = false;
   #allowsReuse = false;
   /** The socket whose pending writes the exchange is waiting for. */
@@ -123,7 +123,7 @@ export class Exchange {
   /** The client is still waiting for 100 (Continue), so it may never send the body. */
   get #isBodyWithheld(): boolean {
     const { isComplete, bodyBytes } = this.#request;
-    return this.#head.expectsContinue && !isComplete && !this.#isContinued && bodyBytes === 0;
+    return this.#head.expectsContinue && !isComplete && !this.#sentContinue && bodyBytes === 0;
   }
 
   get #mayKeepAlive(): boolean {
@@ -201,7 +201,7 @@ export class Exchange {
     const { socket } = this.#client;
     if (status < 200 && !isUpgrade) {
       this.#hasInterim = true;
-      this.#isContinued ||= status === 100;
+      this.#sentContinue ||= status === 100;
       if (request.version === '1.1') socket.write(head.text, 'latin1');
       return;
     }

@@ -82,7 +82,7 @@ export class Pool {
 
   #entryOf(instance: ListenAddress): Entry | undefined {
     if (this.#isClosed) return undefined;
-    this.#removeDeparted();
+    this.#removeStale();
     const address = this.#addresses.get(instance);
     if (address === undefined) return undefined;
     let entry = this.#entries.get(address);
@@ -93,7 +93,7 @@ export class Pool {
     return entry;
   }
 
-  #removeDeparted(): void {
+  #removeStale(): void {
     const instances = this.#instances();
     if (instances === this.#known) return;
     this.#known = instances;
@@ -110,7 +110,7 @@ export class Pool {
   }
 
   #sweep(): void {
-    if (!this.#isClosed) this.#removeDeparted();
+    if (!this.#isClosed) this.#removeStale();
     const oldestMs = this.#now() - MAX_IDLE_MS;
     let remaining = 0;
     for (const { idle } of this.#entries.values()) {

@@ -17,8 +17,8 @@ export interface ListenerParts {
   readonly runtime: ClientRuntime;
   readonly emit: EmitEvent;
   /** Called once the listener accepts connections. */
-  readonly opened: () => void;
-  readonly closed: () => void;
+  readonly onOpen: () => void;
+  readonly onClose: () => void;
 }
 
 export class Listener {
@@ -41,15 +41,15 @@ export class Listener {
   close(): void {
     if (this.#closed.signal.aborted) return;
     this.#closed.abort();
-    const { route, at, emit, closed } = this.#parts;
-    closed();
+    const { route, at, emit, onClose } = this.#parts;
+    onClose();
     if (this.#server === undefined) return;
     this.#server.close();
     emit({ kind: 'closed', route: route.name, at });
   }
 
   async #run(onAttempt: () => void): Promise<void> {
-    const { route, at, create, runtime, emit, opened } = this.#parts;
+    const { route, at, create, runtime, emit, onOpen } = this.#parts;
     const { signal } = this.#closed;
     let isReported = false;
     while (!signal.aborted) {
@@ -62,7 +62,7 @@ export class Listener {
         // Accept errors such as EMFILE are transient, so the server keeps listening.
         server.on('error', (error) => route.recordFailure(error));
         emit({ kind: 'listening', route: route.name, at: { host: at.host, port } });
-        opened();
+        onOpen();
         return onAttempt();
       } catch (error) {
         if (!isReported) emit({ kind: 'not-listening', route: route.name, at, error });

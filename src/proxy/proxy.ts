@@ -57,20 +57,20 @@ export class Proxy {
   open(name: RouteName, at: ListenAddress): Listener {
     const { client, runtime, policy, zone, affinity, emit } = this.#options;
     const { namespace, service, port } = name;
-    const wanted = {
+    const lbOptions = {
       namespace,
       policy,
       ...(zone && { zone }),
       ...(port && { port }),
       ...affinityOption(affinity),
     };
-    const route = new Route(name, () => client.caller(service, wanted), emit);
+    const route = new Route(name, () => client.caller(service, lbOptions), emit);
     // Start the watch now, so that the instances are known if the registry becomes unavailable.
     if (this.#listeners.size < MAX_WATCHED) route.caller.explain();
     const create = (): Server => this.#serverFor(route);
-    const closed = (): void => void this.#listeners.delete(listener);
-    const opened = (): void => this.#opened.resolve();
-    const listener = new Listener({ route, at, create, runtime, emit, opened, closed });
+    const onClose = (): void => void this.#listeners.delete(listener);
+    const onOpen = (): void => this.#opened.resolve();
+    const listener = new Listener({ route, at, create, runtime, emit, onOpen, onClose });
     this.#listeners.add(listener);
     return listener;
   }

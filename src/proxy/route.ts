@@ -1,12 +1,12 @@
 // One proxied service: its load balancer, failure state and counters.
-import type { Caller } from '../client/index.ts';
+import type { ServiceCaller } from '../client/index.ts';
 import type { RouteName, EmitEvent } from './events.ts';
 
 export class Route {
   readonly name: RouteName;
   readonly #emit: EmitEvent;
-  readonly #createCaller: () => Caller;
-  #caller: Caller | undefined;
+  readonly #createCaller: () => ServiceCaller;
+  #caller: ServiceCaller | undefined;
   #isFailing = false;
   /** Client connections accepted since the proxy started. */
   connections = 0;
@@ -17,14 +17,14 @@ export class Route {
   /** Retries after a failed attempt. HTTP mode only. */
   repeated = 0;
 
-  constructor(name: RouteName, createCaller: () => Caller, emit: EmitEvent) {
+  constructor(name: RouteName, createCaller: () => ServiceCaller, emit: EmitEvent) {
     this.name = name;
     this.#createCaller = createCaller;
     this.#emit = emit;
   }
 
   /** The first access starts the watch of the service. */
-  get caller(): Caller {
+  get caller(): ServiceCaller {
     this.#caller ??= this.#createCaller();
     return this.#caller;
   }

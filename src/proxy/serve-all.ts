@@ -45,6 +45,6 @@ export async function serveAll(
     },
   });
   // Stop waiting for the first list when the tracker stops.
-  const following = tracker.follow(signal).then(() => firstList.resolve());
-  await Promise.all([following, firstList.promise.then(ready)]);
+  const tracking = tracker.run(signal).then(() => firstList.resolve());
+  await Promise.all([tracking, firstList.promise.then(ready)]);
 }

@@ -52,8 +52,8 @@ export class ServiceTracker {
    * unavailable or rejects requests, for example after the token expires. Rejects with a
    * ClientError if the registry rejects a request before the first list.
    */
-  async follow(signal: AbortSignal): Promise<void> {
-    await Promise.all([this.#watchLoop(signal), this.#list(signal)]);
+  async run(signal: AbortSignal): Promise<void> {
+    await Promise.all([this.#watchLoop(signal), this.#listLoop(signal)]);
   }
 
   async #watchLoop(signal: AbortSignal): Promise<void> {
@@ -100,7 +100,7 @@ export class ServiceTracker {
     return ports === undefined || Object.keys(instance.ports).some((name) => !ports.has(name));
   }
 
-  async #list(signal: AbortSignal): Promise<void> {
+  async #listLoop(signal: AbortSignal): Promise<void> {
     const { runtime, services, onList } = this.#parts;
     while (!signal.aborted) {
       this.#changeSignal = new AbortController();

@@ -54,9 +54,9 @@ export function truncateHistory(history: ConfigHistory, after: LogIndex): Config
 
 /** Returns the history after the log is compacted to `index`. */
 export function compactHistory(history: ConfigHistory, index: LogIndex): ConfigHistory {
-  const below = history.filter(({ configuration }) => configuration.index <= index);
-  const above = history.filter(({ configuration }) => configuration.index > index);
-  return [below.at(-1) ?? history[0], ...above];
+  const compacted = history.filter(({ configuration }) => configuration.index <= index);
+  const retained = history.filter(({ configuration }) => configuration.index > index);
+  return [compacted.at(-1) ?? history[0], ...retained];
 }
 
 export function latestConfig(history: ConfigHistory): DecodedConfig {

@@ -18,7 +18,7 @@ export interface RaftConfig {
    * The cluster counts as idle once the leader has seen only heartbeat traffic for this long, with
    * every heartbeat answered promptly. Default 300 (3 s).
    */
-  readonly calmTicks: number;
+  readonly minIdleTicks: number;
   /**
    * Heartbeat interval of an idle cluster (quiescence). Followers delay their election timeout by
    * the same amount. Default 50 (500 ms); 0 disables quiescence.
@@ -58,7 +58,7 @@ export interface RaftConfig {
 export const raftDefaults = {
   heartbeatTicks: 5,
   electionTicks: 30,
-  calmTicks: 300,
+  minIdleTicks: 300,
   quiesceTicks: 50,
   maxAppendBytes: 1 << 20,
   maxInflightMessages: 256,
@@ -80,7 +80,7 @@ export function validateRaftConfig(config: RaftConfig): RaftConfig {
     'quiesceTicks must be a non-negative integer',
   );
   for (const limit of [
-    config.calmTicks,
+    config.minIdleTicks,
     config.maxAppendBytes,
     config.maxInflightMessages,
     config.maxInflightBytes,

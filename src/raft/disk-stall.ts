@@ -17,7 +17,7 @@ export function tickDisk(state: RaftState): void {
   if (role.kind === 'leader' && !outstanding.some(lagging)) return;
   state.diskStalled = true;
   if (role.kind !== 'leader') return;
-  becomeFollower(state, state.term, undefined, 'its disk has stopped persisting');
+  becomeFollower(state, state.term, undefined, 'disk writes have stalled');
 }
 
 function isLate({ ticks, config }: RaftState, { startTick }: PendingBatch): boolean {

@@ -49,7 +49,7 @@ function startElection(state: RaftState, failoverTicks: number, transfer: boolea
   state.elections += 1;
   // Use a full timeout even during fast failover, because the responses wait for disk writes.
   const timer = { ...randomTimer(state), failoverTicks };
-  const reason = transfer ? 'the leader hands over to it' : 'a majority would vote for it';
+  const reason = transfer ? 'leadership transfer' : 'won the pre-vote';
   const role: Candidate = { kind: 'candidate', ballot: new Map(), timer, retries: 0 };
   enterRole(state, role, reason);
   requestVotes(state, role, transfer);
@@ -236,14 +236,14 @@ export function tickElection(state: RaftState): void {
  * knows that the entry is committed (dissertation 4.2.2, figure 4.6).
  */
 function campaignBlocker(state: RaftState): string | undefined {
-  if (isStateMissing(state)) return 'its state is missing';
-  if (state.diskStalled) return 'its disk has stopped persisting';
+  if (isStateMissing(state)) return 'this node needs a snapshot';
+  if (state.diskStalled) return 'disk writes have stalled';
   const committed = state.history.findLast(
     ({ configuration }) => configuration.index <= state.commitIndex,
   );
   const { id } = state;
-  const votes = isVoter(state, id) || committed?.membership.voters.includes(id);
-  return votes ? undefined : 'it is no voter';
+  const mayRun = isVoter(state, id) || committed?.membership.voters.includes(id);
+  return mayRun ? undefined : 'this node is not a voter';
 }
 
 /** Handles an election timeout on a node that cannot campaign. It still forgets its leader. */

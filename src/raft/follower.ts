@@ -136,7 +136,7 @@ export function handleHeartbeat(state: RaftState, from: NodeId, request: Heartbe
   // leaderCommit never exceeds what this node has acknowledged to this leader.
   if (leaderCommit > lastIndex) {
     throw new LostWritesError(
-      `this node has acknowledged entry ${leaderCommit} to ${from}, and its log ends at entry ${lastIndex}: its disk has forgotten what it had written`,
+      `this node has acknowledged entry ${leaderCommit} to ${from}, and its log ends at entry ${lastIndex}: the disk lost acknowledged writes`,
     );
   }
   if (leaderCommit > state.commitIndex) commitTo(state, leaderCommit);

@@ -20,6 +20,6 @@ export function sleepTicks(state: RaftState): number {
 }
 
 function isFollowerIdle(state: RaftState, { leader }: Follower): boolean {
-  const waits = state.forwarded.waiting.size > 0 || state.installing !== undefined;
-  return leader !== undefined && !waits && !isStateMissing(state);
+  const isWaiting = state.forwarded.waiting.size > 0 || state.installing !== undefined;
+  return leader !== undefined && !isWaiting && !isStateMissing(state);
 }

@@ -62,7 +62,7 @@ export type Input =
   /** The stream to this peer broke, so messages in flight may be lost. The peer may be alive. */
   | { readonly kind: 'peerUnreachable'; readonly peer: NodeId }
   /** This peer opened a new stream, so its messages on the previous one may be lost. */
-  | { readonly kind: 'answersLost'; readonly peer: NodeId }
+  | { readonly kind: 'responsesLost'; readonly peer: NodeId }
   /**
    * The stream broke and a reconnect was refused or got no response for two heartbeat intervals.
    * The peer's process is considered dead.

@@ -57,8 +57,8 @@ export function checkInvariants(state: RaftState, before: PreviousState): void {
   );
   if (role.kind === 'leader') checkLeader(state, role);
   else assert(role.kind !== 'candidate' || state.votedFor === state.id, 'a candidate has voted');
-  const beforeNewest = state.history.at(-2)?.configuration.index ?? 0;
-  assert(beforeNewest <= state.commitIndex, 'at most one change of membership is not committed');
+  const previousIndex = state.history.at(-2)?.configuration.index ?? 0;
+  assert(previousIndex <= state.commitIndex, 'at most one membership change is uncommitted');
   if (before.history !== state.history) checkMembership(state);
   before.history = state.history;
   before.term = state.term;
@@ -86,8 +86,8 @@ function checkSnapshot(state: RaftState): void {
 function checkMembership(state: RaftState): void {
   const { history, members, log } = state;
   const { membership, configuration } = members;
-  const both = membership.voters.filter((voter) => membership.learners.includes(voter));
-  assert(both.length === 0, 'voters and learners are disjoint');
+  const overlap = membership.voters.filter((voter) => membership.learners.includes(voter));
+  assert(overlap.length === 0, 'voters and learners are disjoint');
   assert(members === history.at(-1), 'the newest configuration is the one in effect');
   assert(
     history[0].configuration.index <= log.compactedIndex,

@@ -37,7 +37,7 @@ export function becomeLeader(state: RaftState): void {
     uncommittedBytes: bytesAfter(state.log, state.commitIndex),
   };
   state.elections = 0;
-  enterRole(state, leader, 'a majority voted for it');
+  enterRole(state, leader, 'won the election');
   appendAsLeader(state, leader, 'noop', EMPTY_PAYLOAD);
 }
 
@@ -93,7 +93,7 @@ function ackTicksLeft({ config }: RaftState, leader: Leader): number | undefined
 function nextQuiescenceTicks({ config, members }: RaftState, leader: Leader): number {
   const { fastBeatTicks, idleTicks, transfer, reads } = leader;
   const isBusy = transfer !== undefined || reads.pending > 0 || isReplicating(leader);
-  if (isBusy || fastBeatTicks > 0 || idleTicks < config.calmTicks) return 0;
+  if (isBusy || fastBeatTicks > 0 || idleTicks < config.minIdleTicks) return 0;
   const isLonger = config.quiesceTicks > 2 * config.heartbeatTicks;
   return isLonger && members.membership.canQuiesce === true ? config.quiesceTicks : 0;
 }
@@ -134,7 +134,7 @@ export function recordAck(state: RaftState, leader: Leader, progress: Progress):
 
 const FAST_ACK_TICKS = 2;
 
-const fastBeatPeriod = ({ config }: RaftState): number => config.calmTicks;
+const fastBeatPeriod = ({ config }: RaftState): number => config.minIdleTicks;
 
 function tickFlow(state: RaftState, flow: Progress['flow'], inFlight: boolean): void {
   switch (flow.kind) {
@@ -153,7 +153,7 @@ function tickFlow(state: RaftState, flow: Progress['flow'], inFlight: boolean): 
 /** Ends the CheckQuorum window and steps down unless a quorum responded in it. */
 function checkQuorum(state: RaftState, leader: Leader): boolean {
   if (!hasQuorum(state, leader)) {
-    becomeFollower(state, state.term, undefined, 'no majority answered within an election timeout');
+    becomeFollower(state, state.term, undefined, 'no quorum responded within an election timeout');
     return false;
   }
   startWindow(leader);
@@ -190,8 +190,8 @@ export function markActive(state: RaftState, leader: Leader, progress: Progress)
   const { activeSinceGap } = leader;
   if (activeSinceGap === undefined || !progress.voter) return;
   activeSinceGap.add(progress.peer);
-  const own = isVoter(state, state.id) ? 1 : 0;
-  if (own + activeSinceGap.size >= quorum(state)) leader.activeSinceGap = undefined;
+  const selfCount = isVoter(state, state.id) ? 1 : 0;
+  if (selfCount + activeSinceGap.size >= quorum(state)) leader.activeSinceGap = undefined;
 }
 
 /**

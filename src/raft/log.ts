@@ -234,15 +234,15 @@ function evictTo(log: RaftLog, upTo: LogIndex, maxCachedBytes: number): void {
 
 /** Advances the compaction point to `index`, which must be in the log. */
 export function advanceCompactionPoint(log: RaftLog, index: LogIndex): void {
-  const atIndex = termAt(log, index);
-  assert(index > log.compactedIndex && atIndex !== undefined, 'compaction is within the log');
+  const entryTerm = termAt(log, index);
+  assert(index > log.compactedIndex && entryTerm !== undefined, 'compaction is within the log');
   while (log.runs.length > 1 && (log.runs[1]?.firstIndex ?? 0) <= index + 1) log.runs.shift();
   const run = log.runs[0];
   if (index === log.lastIndex) log.runs.length = 0;
   else if (run && run.firstIndex <= index)
     log.runs[0] = { ...run, firstIndex: logIndex(index + 1) };
   log.compactedIndex = index;
-  log.compactedTerm = atIndex;
+  log.compactedTerm = entryTerm;
   // Every entry has a nonzero size, so a limit of 0 evicts everything up to `index`.
   evictTo(log, index, 0);
   // Compacted entries that were never submitted no longer need to be persisted.
@@ -253,13 +253,13 @@ export function advanceCompactionPoint(log: RaftLog, index: LogIndex): void {
  * Discards the whole log and restarts it after `index`, an entry that it does not contain. The disk
  * remains valid only up to `validTo`.
  */
-export function dropLog(log: RaftLog, index: LogIndex, atIndex: Term, validTo: LogIndex): void {
+export function dropLog(log: RaftLog, index: LogIndex, entryTerm: Term, validTo: LogIndex): void {
   log.cached = [];
   log.head = 0;
   log.cachedBytes = 0;
   log.runs.length = 0;
   log.compactedIndex = index;
-  log.compactedTerm = atIndex;
+  log.compactedTerm = entryTerm;
   log.firstCached = logIndex(index + 1);
   log.lastIndex = index;
   log.submittedIndex = index;

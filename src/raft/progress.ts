@@ -109,7 +109,7 @@ export function becomeProbing(progress: Progress, nextIndex: LogIndex): void {
  * Starts a new replication session, so that responses still in flight are ignored. matchIndex and
  * ackedRound are kept because they cannot be revoked within a term; the flow state is reset. A
  * learner's matchIndex is reset too, because it may have restarted with an empty data directory
- * before it learned of its membership (G14).
+ * before it learned of its membership (guarantee G14).
  */
 export function renewSession(progress: Progress, session: Session): void {
   progress.session = session;

@@ -113,7 +113,7 @@ function step(state: RaftState, input: Input): void {
         sendFetched(state, state.role, input.ticket, input.entries);
       }
       return undefined;
-    case 'answersLost':
+    case 'responsesLost':
       return onResponsesLost(state, input.peer);
     case 'peerUnreachable':
       return handleStreamLoss(state, input.peer);

@@ -48,7 +48,7 @@ export function handleReadIndexRequest(
 ): void {
   const { context } = request;
   const role = state.role;
-  if (role.kind === 'leader' && role.committedInTerm && isMajority(state, from)) {
+  if (role.kind === 'leader' && role.committedInTerm && formsQuorum(state, from)) {
     return respondToRead(state, from, context, state.commitIndex);
   }
   const queued =
@@ -61,7 +61,7 @@ export function handleReadIndexRequest(
  * node. If the two form a quorum, no other leader was elected before the request was sent, so every
  * write acknowledged by then is committed here.
  */
-function isMajority(state: RaftState, requester: NodeId): boolean {
+function formsQuorum(state: RaftState, requester: NodeId): boolean {
   const { voters } = state.members.membership;
   const agreeing = [state.id, requester].filter((id) => isVoter(state, id));
   return agreeing.length >= quorumSize(voters.length);

@@ -69,8 +69,8 @@ export function receive(state: RaftState, from: NodeId, message: Message): void 
 function adoptTerm(state: RaftState, from: NodeId, message: Message): boolean {
   if (message.kind === 'preVoteResponse' && message.voteGranted) return true;
   if (message.kind === 'requestVote' && isDisruptive(state, message)) return false;
-  const leads = LEADER_MESSAGES.has(message.kind);
-  const leader = leads ? from : undefined;
+  const fromLeader = LEADER_MESSAGES.has(message.kind);
+  const leader = fromLeader ? from : undefined;
   becomeFollower(state, message.term, leader, `${message.kind} of a higher term from ${from}`);
   return true;
 }

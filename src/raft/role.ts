@@ -21,7 +21,7 @@ export function enterRole(state: RaftState, role: RoleState, reason: string): vo
   state.role = role;
   const { term, outbox } = state;
   if (before.kind === 'leader' && before.transfer !== undefined) {
-    outbox.events.push({ kind: 'transferEnded', reason: 'this node leads no longer' });
+    outbox.events.push({ kind: 'transferEnded', reason: 'this node is no longer the leader' });
   }
   if (role.kind !== before.kind) {
     if (before.kind === 'leader') outbox.events.push({ kind: 'steppedDown', term, reason });

@@ -62,7 +62,7 @@ export function acceptSnapshot(state: RaftState, snapshot: SnapshotReceived): vo
   }
   assert(term <= state.term, 'snapshot term <= current term');
   if (state.role.kind !== 'follower') {
-    becomeFollower(state, state.term, undefined, 'a snapshot takes the place of its log');
+    becomeFollower(state, state.term, undefined, 'installing a snapshot');
   }
   resetToSnapshot(state, index, term, configuration);
   if (index > state.commitIndex) commitTo(state, index);

@@ -116,7 +116,7 @@ interface LeaderReads {
 interface Transfer {
   readonly target: NodeId;
   /** The leader is no longer a voter and steps down whether or not the transfer succeeds. */
-  leaves: boolean;
+  stepsDown: boolean;
   /** The target has caught up and was sent TimeoutNow. */
   sent: boolean;
   elapsedTicks: number;

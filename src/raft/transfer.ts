@@ -24,7 +24,7 @@ export function startTransfer(state: RaftState, leader: Leader, target: NodeId |
 export function stepDownIfRemoved(state: RaftState, leader: Leader): void {
   if (isVoter(state, state.id) || state.members.configuration.index > state.commitIndex) return;
   if (leader.transfer !== undefined) {
-    leader.transfer.leaves = true;
+    leader.transfer.stepsDown = true;
     if (leader.transfer.sent) stepDown(state);
     return;
   }
@@ -43,9 +43,9 @@ function beginTransfer(
   state: RaftState,
   leader: Leader,
   { peer }: Progress,
-  leaves: boolean,
+  stepsDown: boolean,
 ): void {
-  leader.transfer = { target: peer, leaves, sent: false, elapsedTicks: 0 };
+  leader.transfer = { target: peer, stepsDown, sent: false, elapsedTicks: 0 };
   state.outbox.events.push({ kind: 'transferStarted', target: peer });
   advanceTransfer(state, leader);
 }
@@ -58,7 +58,7 @@ export function advanceTransfer(state: RaftState, leader: Leader): void {
   if (progress?.matchIndex !== state.log.lastIndex) return;
   transfer.sent = true;
   sendNow(state.outbox, transfer.target, { kind: 'timeoutNow', term: state.term });
-  if (transfer.leaves) stepDown(state);
+  if (transfer.stepsDown) stepDown(state);
 }
 
 export function tickTransfer(state: RaftState, leader: Leader): void {
@@ -66,7 +66,7 @@ export function tickTransfer(state: RaftState, leader: Leader): void {
   if (!transfer) return;
   transfer.elapsedTicks += 1;
   if (transfer.elapsedTicks < state.config.electionTicks) return;
-  if (transfer.leaves) {
+  if (transfer.stepsDown) {
     stepDown(state);
     return;
   }
@@ -76,5 +76,5 @@ export function tickTransfer(state: RaftState, leader: Leader): void {
 }
 
 function stepDown(state: RaftState): void {
-  becomeFollower(state, state.term, undefined, 'it is no longer a voter');
+  becomeFollower(state, state.term, undefined, 'no longer a voter');
 }

@@ -7,7 +7,7 @@ import type { LogIndex, NodeId, Term } from '../lib/ids.ts';
  * - `command`: input for the state machine.
  * - `membership`: a new configuration, effective when appended (dissertation 4.1).
  *
- * `RaftConfig.membershipOf` decodes the payloads of `bootstrap` and `membership` entries.
+ * `RaftConfig.decodeMembership` decodes the payloads of `bootstrap` and `membership` entries.
  */
 export type EntryKind = 'bootstrap' | 'noop' | 'command' | 'membership';
 

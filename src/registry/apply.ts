@@ -230,9 +230,9 @@ function register(
 ): Change {
   const before = entry?.record;
   const namespace = state.catalog.namespaces.get(item.namespace);
-  const hasOwn = before?.maintenance ?? hasOverride(state, item.namespace, item.instanceId);
-  const isInherited = before === undefined && !hasOwn && inheritsMaintenance(state, item);
-  const maintenance = hasOwn || isInherited;
+  const hadMaintenance = before?.maintenance ?? hasOverride(state, item.namespace, item.instanceId);
+  const isInherited = before === undefined && !hadMaintenance && inheritsMaintenance(state, item);
+  const maintenance = hadMaintenance || isInherited;
   dropOverride(state, item.namespace, item.instanceId);
   const { lifecycle } = item;
   const health = healthOfRegistration(before, item, state.registryTimeMs);
@@ -255,7 +255,7 @@ function register(
   return putRecord(state, entry, record, item.body, { reason, actor: header.actor });
 }
 
-/** Ending maintenance ends it for the whole address, or the next restart would inherit it again. */
+/** Ending maintenance ends it for the whole address, or a restarted instance would inherit it. */
 function setStatuses(
   state: RegistryState,
   header: CommandHeader,
@@ -321,7 +321,7 @@ function setHealth(
   return updateRecord(state, changed, { reason, actor: header.actor });
 }
 
-/** The reason for a change made by the cluster itself; '' for a verdict that keeps the status. */
+/** The reason for a change made by the cluster itself; '' if the status is unchanged. */
 function changeReason(before: InstanceRecord, after: InstanceRecord): string {
   if (hasMissedTtl(before) !== hasMissedTtl(after)) return hasMissedTtl(after) ? 'silent' : 'heard';
   if (before.status === after.status) return '';

@@ -1,5 +1,5 @@
 // The in-memory catalogue. Instances are indexed by (namespace, id). Each service has one sorted
-// list per status, so a lookup by service and status reads only matching instances (S1).
+// list per status, so a lookup by service and status reads only matching instances.
 import { defined } from '../lib/assert.ts';
 import { type Revision, revision } from '../lib/ids.ts';
 import { tagsOf } from './codec/body-scan.ts';
@@ -110,7 +110,7 @@ export function removeInstance(catalog: Catalog, entry: InstanceEntry): void {
   const { record } = entry;
   const namespace = defined(
     catalog.namespaces.get(record.namespace),
-    'an instance in the catalogue has its namespace there',
+    'the namespace of a registered instance must exist',
   );
   namespace.instances.delete(record.instanceId);
   catalog.instanceCount -= 1;
@@ -133,7 +133,7 @@ export function replaceInstance(
 ): ServiceEntry {
   const namespace = defined(
     catalog.namespaces.get(record.namespace),
-    'an instance in the catalogue has its namespace there',
+    'the namespace of a registered instance must exist',
   );
   unindexMaintenance(catalog, entry);
   indexMaintenance(catalog, entry, record);
@@ -196,7 +196,7 @@ function addToService(namespace: NamespaceEntry, entry: InstanceEntry): ServiceE
 function removeFromService(namespace: NamespaceEntry, entry: InstanceEntry): void {
   const service = defined(
     namespace.services.get(entry.record.serviceName),
-    'an instance in the catalogue has its service there',
+    'the service of a registered instance must exist',
   );
   service.total -= 1;
   removeFromList(service, entry);
@@ -219,7 +219,7 @@ function addToList(service: ServiceEntry, entry: InstanceEntry): void {
 function removeFromList(service: ServiceEntry, entry: InstanceEntry): void {
   const list = defined(
     service.byStatus.get(entry.record.status),
-    'an instance in a service is in the list of its status',
+    'the status list of a registered instance must exist',
   );
   remove(list, entry.record.instanceId);
 }

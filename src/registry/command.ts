@@ -35,12 +35,12 @@ export interface CommandHeader {
   readonly actor: string;
   /**
    * The client's address as seen by the receiving listener. '' if unknown, or if the cluster itself
-   * issued the command. Level 5.
+   * issued the command. Since level 5.
    */
   readonly from: string;
   /**
    * Number of the client's grant. Absent if it presented none, or if the cluster itself issued the
-   * command. Level 6.
+   * command. Since level 6.
    */
   readonly grant?: Revision | undefined;
   /**
@@ -61,9 +61,9 @@ export interface RegisterItem {
   readonly instanceId: string;
   readonly lifecycle: Lifecycle;
   readonly ttlMs: number;
-  /** Names of the checks in the body. Absent if there are none. Level 3. */
+  /** Names of the checks in the body. Absent if there are none. Since level 3. */
   readonly checks?: readonly string[];
-  /** A check in the body has fields that nodes below level 9 would skip. Level 9. */
+  /** A check in the body has fields that nodes below level 9 would skip. Since level 9. */
   readonly extendedChecks?: true;
   /** Canonical encoding of the InstanceBody. */
   readonly body: Uint8Array;
@@ -73,7 +73,7 @@ export interface Register {
   readonly item: RegisterItem;
   /** If not 0, register only if this generation is current. */
   readonly ifGeneration: Revision;
-  /** Register only if the id is free or already has this exact registration. Level 2. */
+  /** Register only if the id is free or already has this exact registration. Since level 2. */
   readonly ifAbsent?: true;
 }
 /** Atomic. The API layer validates that there are 1 to 1000 items with distinct ids. */
@@ -112,15 +112,15 @@ export interface Expire {
   readonly items: readonly RegistrationRef[];
   /**
    * Absent: the TTL expired. `checks_failed`: a check has failed for too long; instances whose
-   * checks have since recovered are skipped. Level 3.
+   * checks have since recovered are skipped. Since level 3.
    */
   readonly reason?: 'checks_failed';
 }
 /**
  * Results of active checks. Items are ignored if the instance has no such check, or if the status
- * and output are unchanged. Level 3.
+ * and output are unchanged. Since level 3.
  */
-export interface Verdict {
+export interface RecordChecks {
   readonly kind: 'verdict';
   readonly items: readonly CheckResultItem[];
 }
@@ -130,9 +130,9 @@ export interface CheckResultItem extends RegistrationRef, RecordedResult {
 }
 /**
  * Takes instances that missed their TTL out of rotation, and restores those that resumed
- * heartbeats. Proposed by the leader only. Level 3.
+ * heartbeats. Proposed by the leader only. Since level 3.
  */
-export interface Silence {
+export interface MarkMissedTtl {
   readonly kind: 'silence';
   readonly items: readonly MissedTtlItem[];
 }
@@ -142,13 +142,13 @@ export interface MissedTtlItem extends RegistrationRef {
 }
 /**
  * Sets the virtual address range and assigns addresses to waiting services. Its timestamp also
- * frees the addresses of removed services. Proposed by the leader only. Level 4.
+ * frees the addresses of removed services. Proposed by the leader only. Since level 4.
  */
 export interface Allocate {
   readonly kind: 'allocate';
   readonly range: Ipv4Range;
 }
-/** Creates a grant for clients that present `proof`. Level 6. */
+/** Creates a grant for clients that present `proof`. Since level 6. */
 export interface MakeGrant {
   readonly kind: 'makeGrant';
   readonly name: string;
@@ -165,7 +165,7 @@ export interface MakeGrant {
    */
   readonly purpose: 'make' | 'first' | 'again';
 }
-/** Level 6. */
+/** Since level 6. */
 export interface ChangeGrant {
   readonly kind: 'changeGrant';
   readonly name: string;
@@ -174,7 +174,7 @@ export interface ChangeGrant {
   /** Undefined means unchanged. */
   readonly endsAtMs: number | undefined;
 }
-/** Level 6. */
+/** Since level 6. */
 export interface RevokeGrant {
   readonly kind: 'revokeGrant';
   readonly name: string;
@@ -185,8 +185,8 @@ export type CommandBody =
   | Deregister
   | SetStatus
   | Expire
-  | Verdict
-  | Silence
+  | RecordChecks
+  | MarkMissedTtl
   | Allocate
   | MakeGrant
   | ChangeGrant
@@ -234,7 +234,7 @@ export type ApplyResult =
        */
       readonly replaced?: Replaced;
     }
-  /** `ifAbsent` failed: another registration has the id. Level 2. */
+  /** `ifAbsent` failed: another registration has the id. Since level 2. */
   | { readonly kind: 'taken'; readonly revision: Revision; readonly holder: Holder }
   | { readonly kind: 'deregistered'; readonly revision: Revision; readonly existed: boolean }
   | { readonly kind: 'statusSet'; readonly revision: Revision }

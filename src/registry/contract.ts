@@ -33,11 +33,11 @@ export interface ServiceSummary {
   /** Revision of the last change that touched this service. */
   readonly revision: Revision;
   /** Undefined if no address was free, or the cluster does not allocate them yet. */
-  readonly virtual: VirtualEntry | undefined;
+  readonly virtualAddress: VirtualAddress | undefined;
 }
 
 /** A service's virtual address, which stays stable as its instances change. */
-export interface VirtualEntry {
+export interface VirtualAddress {
   readonly namespace: string;
   readonly serviceName: string;
   /** For example 127.64.3.7. */
@@ -52,13 +52,13 @@ export interface VirtualEntry {
  * The virtual addresses of services, including services whose last instance was removed less than a
  * day ago. Consistent with the catalogue within one event loop iteration.
  */
-export interface VirtualDirectory {
+export interface VirtualAddressTable {
   /** Returns undefined if the service is unknown or no address was free. */
-  of(namespace: string, serviceName: string): VirtualEntry | undefined;
+  of(namespace: string, serviceName: string): VirtualAddress | undefined;
   /** Whether any service of the namespace has an address, with or without instances. */
   hasAnyIn(namespace: string): boolean;
   /** Reverse lookup by IPv4 address. */
-  at(address: string): VirtualEntry | undefined;
+  at(address: string): VirtualAddress | undefined;
   /**
    * Process-local counter for cache invalidation. Increases whenever an entry is added, changed or
    * removed.
@@ -82,12 +82,12 @@ export interface GrantChangeQuery {
   /** Unix time; 0 matches all. */
   readonly sinceMs: number;
   /** Exclusive upper bound on the revision. */
-  readonly below: number;
+  readonly beforeRevision: number;
   readonly limit: number;
 }
 
 /** Read access to the grants. Consistent with the catalogue within one event loop iteration. */
-export interface GrantDirectory {
+export interface GrantTable {
   /** Whether access control is enabled, which it is once the bootstrap grant has been created. */
   readonly enabled: boolean;
   /** Process-local change counter. */
@@ -168,15 +168,15 @@ export interface JournalBlock {
  * The in-memory index of the journal, consistent within one event loop iteration. Each change has a
  * position; higher positions are newer.
  */
-export interface JournalDirectory {
+export interface JournalIndex {
   /**
-   * Returns up to `limit` candidate positions less than `below`, newest first. The index holds only
+   * Returns up to `limit` candidate positions < `beforePos`, newest first. The index has only
    * hashes, so the caller must read each change to confirm the match. `isVisible` lets the caller skip
    * positions by information that the index lacks.
    */
   find(
     query: JournalQuery,
-    below: number,
+    beforePos: number,
     limit: number,
     isVisible?: (position: number) => boolean,
   ): readonly number[];

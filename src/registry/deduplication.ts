@@ -1,4 +1,4 @@
-// The deduplication table (G4). Every retry of a request_id gets the first result, within a window
+// Deduplication table (guarantee G4). A retried request_id gets the first result, within a window
 // bounded by registry time and entry count. Eviction runs inside apply, oldest first, so it is
 // identical on all nodes.
 import { assert } from '../lib/assert.ts';

@@ -13,15 +13,15 @@ import type {
   RegisterItem,
   RegistryLimits,
   SetStatus,
-  Silence,
-  Verdict,
+  MarkMissedTtl,
+  RecordChecks,
 } from './command.ts';
 import {
   type HealthChanges,
   hasMissedTtl,
-  verdictChanges,
+  checkResultChanges,
   resolveRef,
-  silenceChanges,
+  missedTtlChanges,
 } from './health.ts';
 import { holderOf } from './holder.ts';
 import { hasOverride } from './overrides.ts';
@@ -148,7 +148,7 @@ function checkDeregister(state: RegistryState, body: Deregister): ApplyResult | 
   return isFenced(record, body.generation) ? staleGeneration(state, record) : undefined;
 }
 
-/** Whether the command names a generation other than the current one (G10). 0 matches any. */
+/** Whether the command names a stale generation (guarantee G10). 0 matches any. */
 function isFenced(record: InstanceRecord, generation: Revision): boolean {
   return generation !== 0 && record.generation !== generation;
 }
@@ -192,6 +192,9 @@ export function recordsToExpire(
   return [...records];
 }
 
-export function healthChanges(state: RegistryState, body: Verdict | Silence): HealthChanges {
-  return body.kind === 'verdict' ? verdictChanges(state, body) : silenceChanges(state, body);
+export function healthChanges(
+  state: RegistryState,
+  body: RecordChecks | MarkMissedTtl,
+): HealthChanges {
+  return body.kind === 'verdict' ? checkResultChanges(state, body) : missedTtlChanges(state, body);
 }

@@ -6,8 +6,8 @@ import { findInstance } from './catalog.ts';
 import type {
   RegisterItem,
   RegistrationRef,
-  Silence,
-  Verdict,
+  MarkMissedTtl,
+  RecordChecks,
   CheckResultItem,
 } from './command.ts';
 import type { RegistryState } from './registry-state.ts';
@@ -58,7 +58,7 @@ export function resolveRef(state: RegistryState, ref: RegistrationRef): Instance
 /** The records that change, each with its new health. */
 export type HealthChanges = ReadonlyMap<InstanceRecord, Health | undefined>;
 
-export function silenceChanges(state: RegistryState, { items }: Silence): HealthChanges {
+export function missedTtlChanges(state: RegistryState, { items }: MarkMissedTtl): HealthChanges {
   const last = new Map<InstanceRecord, number | undefined>();
   for (const item of items) {
     const record = resolveRef(state, item);
@@ -76,20 +76,20 @@ export function silenceChanges(state: RegistryState, { items }: Silence): Health
   return changes;
 }
 
-export function verdictChanges(state: RegistryState, { items }: Verdict): HealthChanges {
+export function checkResultChanges(state: RegistryState, { items }: RecordChecks): HealthChanges {
   const changes = new Map<InstanceRecord, Health>();
   for (const item of items) {
     const record = resolveRef(state, item);
     const health = record && (changes.get(record) ?? record.health);
     if (record === undefined || health === undefined) continue;
-    const next = applyVerdict(health, item, state.registryTimeMs);
+    const next = applyCheckResult(health, item, state.registryTimeMs);
     if (next !== health) changes.set(record, next);
   }
   return changes;
 }
 
 /** Returns the same object if the check does not exist or its result is unchanged. */
-function applyVerdict(health: Health, item: CheckResultItem, registryTimeMs: number): Health {
+function applyCheckResult(health: Health, item: CheckResultItem, registryTimeMs: number): Health {
   const { check, status, output, checkedAtMs, nodeId } = item;
   const known = health.checks.find(({ name }) => name === check);
   if (known === undefined) return health;

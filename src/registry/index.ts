@@ -58,12 +58,12 @@ export {
   matches,
   type Selector,
 } from './selector.ts';
-export { isInScope, PastOverlay, type PinnedRevision, type PinScope } from './pinned-revision.ts';
+export { isInScope, UndoOverlay, type PinnedRevision, type PinScope } from './pinned-revision.ts';
 export {
   type Hash64,
   hashRecord,
-  imageHasher,
-  type ImageHasher,
+  stateHasher,
+  type StateHasher,
   type MetaWithoutHash,
 } from './state-hash.ts';
 export { redact, REDACTED, redactPath, secretScope } from './access/redaction.ts';

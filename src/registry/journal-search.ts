@@ -1,6 +1,6 @@
 // Searches the in-memory index of the journal. It holds hashes, which can collide, so callers must
 // read each change to confirm a match.
-import type { JournalDirectory, JournalQuery } from './contract.ts';
+import type { JournalIndex, JournalQuery } from './contract.ts';
 import { BLOCK_CHANGES, findBlock, oldestRevisionOf, type Journal, oldestMs } from './journal.ts';
 import { instanceHash, NAMESPACE_UNIT, serviceHash } from './codec/journal-codec.ts';
 import type { RegistryState } from './registry-state.ts';
@@ -8,11 +8,9 @@ import type { View } from './access/view.ts';
 
 const positionOf = (block: number, at: number): number => block * BLOCK_CHANGES + at;
 
-export const journalDirectory = (
-  state: Pick<RegistryState, 'journal' | 'tracker'>,
-): JournalDirectory => ({
-  find: (query, below, limit, isVisible) =>
-    findChanges(state.journal, query, { below, limit, isVisible }),
+export const journalIndex = (state: Pick<RegistryState, 'journal' | 'tracker'>): JournalIndex => ({
+  find: (query, beforePos, limit, isVisible) =>
+    findChanges(state.journal, query, { beforePos, limit, isVisible }),
   next: (positions) => nextChanges(state.journal, positions),
   block: (position) => findBlock(state, Math.floor(position / BLOCK_CHANGES)),
   hasMoves: () =>
@@ -43,7 +41,7 @@ interface BlockIndex {
 const openIndex = ({ number, open }: Journal): BlockIndex => ({ number, ...open });
 
 interface Bounds {
-  readonly below: number;
+  readonly beforePos: number;
   readonly limit: number;
   readonly isVisible: ((position: number) => boolean) | undefined;
 }
@@ -52,15 +50,15 @@ interface Bounds {
 function findChanges(
   journal: Journal,
   query: JournalQuery,
-  { below, limit, isVisible = () => true }: Bounds,
+  { beforePos, limit, isVisible = () => true }: Bounds,
 ): readonly number[] {
   const matches = queryFilter(query);
   const found: number[] = [];
   const search = ({ number, newestMs, instances, services }: BlockIndex): void => {
-    if (newestMs < query.sinceMs || positionOf(number, 0) >= below) return;
+    if (newestMs < query.sinceMs || positionOf(number, 0) >= beforePos) return;
     for (let at = instances.length - 1; at >= 0 && found.length < limit; at--) {
       const position = positionOf(number, at);
-      const isMatch = position < below && matches(instances[at] ?? 0, services[at] ?? 0);
+      const isMatch = position < beforePos && matches(instances[at] ?? 0, services[at] ?? 0);
       if (isMatch && isVisible(position)) found.push(position);
     }
   };

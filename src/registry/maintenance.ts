@@ -16,7 +16,7 @@ const MAX_RESTORED = 100;
 export const trackedAddress = ({ level }: RegistryState, record: InstanceRecord): string =>
   level < ADDRESS_LEVEL ? '' : maintenanceAddress(record, record.encoded);
 
-/** Whether a new instance succeeds one that is in maintenance, or was when it left. */
+/** Whether a new instance replaces one that is in maintenance, or was when it was removed. */
 export function inheritsMaintenance(state: RegistryState, item: RegisterItem): boolean {
   const { inMaintenance } = state.catalog;
   // Fast path: this runs for every registration, and most clusters have nothing in maintenance.

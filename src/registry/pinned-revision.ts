@@ -11,9 +11,9 @@ import type { Change, ChangeGroup, InstanceRecord } from './types.ts';
 export interface PinnedRevision {
   /**
    * Returns the overlay that leads from the present back to the revision, or undefined if nothing
-   * has changed. It is valid until the next yield. Throws `behind` if the revision was lost.
+   * has changed. It is valid until the next yield. Throws `behind` if the revision is gone.
    */
-  sync(): Steps<PastOverlay | undefined>;
+  sync(): Steps<UndoOverlay | undefined>;
 }
 
 /** The part of the catalogue that will be read at a pinned revision. */
@@ -30,7 +30,7 @@ export interface PinScope {
 type InstanceName = Pick<InstanceRecord, 'namespace' | 'instanceId'>;
 
 /** A service that has changed since the pinned revision. */
-export interface PastService {
+export interface OverlayService {
   readonly name: string;
   /** The old records of the instances that have changed since the pinned revision. */
   readonly records: SortedList<InstanceRecord>;
@@ -40,12 +40,12 @@ export interface PastService {
   readonly revision: Revision | undefined;
 }
 
-interface PastNamespace {
+interface OverlayNamespace {
   readonly name: string;
   /** For each changed instance, its record at the revision and its latest one. */
   readonly instances: Map<string, { readonly before: Change['before']; after: Change['after'] }>;
-  readonly services: Map<string, PastService>;
-  readonly sortedServices: SortedList<PastService>;
+  readonly services: Map<string, OverlayService>;
+  readonly sortedServices: SortedList<OverlayService>;
 }
 
 const nameOf = ({ name }: { readonly name: string }): string => name;
@@ -62,9 +62,9 @@ export function isInScope(
   );
 }
 
-export class PastOverlay {
-  readonly namespaces = new Map<string, PastNamespace>();
-  readonly sortedNamespaces = sortedList<PastNamespace>(nameOf);
+export class UndoOverlay {
+  readonly namespaces = new Map<string, OverlayNamespace>();
+  readonly sortedNamespaces = sortedList<OverlayNamespace>(nameOf);
   #size = 0;
 
   /** Number of instances that have changed since the revision. */
@@ -101,10 +101,10 @@ export class PastOverlay {
     adjustCounts(oldService, before, 1);
   }
 
-  #namespace(name: string): PastNamespace {
+  #namespace(name: string): OverlayNamespace {
     const known = this.namespaces.get(name);
     if (known !== undefined) return known;
-    const sortedServices = sortedList<PastService>(nameOf);
+    const sortedServices = sortedList<OverlayService>(nameOf);
     const namespace = { name, instances: new Map(), services: new Map(), sortedServices };
     this.namespaces.set(name, namespace);
     insert(this.sortedNamespaces, namespace);
@@ -114,10 +114,10 @@ export class PastOverlay {
 
 /** The first change that touches a service supplies its old revision. */
 function ensureService(
-  namespace: PastNamespace,
+  namespace: OverlayNamespace,
   { serviceName: name }: InstanceRecord,
   revision: Revision | undefined,
-): PastService {
+): OverlayService {
   const known = namespace.services.get(name);
   if (known !== undefined) return known;
   const delta = { total: 0, healthy: 0, tags: new Map<string, number>() };
@@ -127,7 +127,7 @@ function ensureService(
   return service;
 }
 
-function adjustCounts({ delta }: PastService, record: InstanceRecord, difference: 1 | -1): void {
+function adjustCounts({ delta }: OverlayService, record: InstanceRecord, difference: 1 | -1): void {
   delta.total += difference;
   if (record.status === 'healthy') delta.healthy += difference;
   addTags(delta.tags, record, difference);
@@ -135,7 +135,7 @@ function adjustCounts({ delta }: PastService, record: InstanceRecord, difference
 
 /** For a query that runs without yielding. `groups`: all later revisions, oldest first. */
 export function pinFromChanges(groups: readonly ChangeGroup[] = []): PinnedRevision {
-  const past = groups.length === 0 ? undefined : new PastOverlay();
-  for (const { changes } of groups) for (const change of changes) past?.add(change);
-  return { sync: () => singleStep(() => past) };
+  const overlay = groups.length === 0 ? undefined : new UndoOverlay();
+  for (const { changes } of groups) for (const change of changes) overlay?.add(change);
+  return { sync: () => singleStep(() => overlay) };
 }

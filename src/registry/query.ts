@@ -3,14 +3,14 @@
 // and remembers a key, never a cursor, because the catalogue may change between steps.
 import { type Revision, revision } from '../lib/ids.ts';
 import type { Steps } from '../lib/time-slicing.ts';
-import type { PastOverlay, PinnedRevision } from './pinned-revision.ts';
+import type { UndoOverlay, PinnedRevision } from './pinned-revision.ts';
 import { compareBytewise } from './byte-order.ts';
 import { addTags, countByStatus } from './catalog.ts';
 import type { ListPosition, Page, PageLimit, ServicePosition, ServiceSummary } from './contract.ts';
 import type { RegistryState } from './registry-state.ts';
 import { matchesAttributes, type Selector, STATUSES, statusesOf } from './selector.ts';
 import type { InstanceRecord, Status } from './types.ts';
-import { findVirtual } from './virtual-directory.ts';
+import { findVirtualAddress } from './virtual-address-table.ts';
 import { recordCursor, type Scope, type ServiceView, serviceViews } from './traversal.ts';
 
 type State = Pick<RegistryState, 'catalog' | 'addresses'>;
@@ -52,15 +52,15 @@ function* search(
 /** Returns the result of the search, or the position after which it continues. */
 function searchStep(
   { catalog }: State,
-  past: PastOverlay | undefined,
+  overlay: UndoOverlay | undefined,
   { selector, statuses, isLast }: Search,
   after: ListPosition | undefined,
 ): ListPosition | boolean {
   let visited = 0;
-  for (const view of serviceViews(catalog, selector, after, past)) {
+  for (const view of serviceViews(catalog, selector, after, overlay)) {
     const { namespace, name: serviceName } = view;
     const isFirst = namespace === after?.namespace && serviceName === after.serviceName;
-    const next = recordCursor(view, statuses, isFirst ? after.instanceId : undefined, past);
+    const next = recordCursor(view, statuses, isFirst ? after.instanceId : undefined, overlay);
     for (let record = next(); record !== undefined; record = next()) {
       if (matchesAttributes(selector, record) && isLast(record)) return true;
       if (++visited >= STEP) return record;
@@ -108,19 +108,19 @@ export function* listServices(
 ): Steps<ServicePage> {
   const services: ServiceSummary[] = [];
   for (let last = after; ; ) {
-    const past = yield* pinned.sync();
+    const overlay = yield* pinned.sync();
     let cost = 0;
-    for (const view of serviceViews(state.catalog, scope, last, past)) {
+    for (const view of serviceViews(state.catalog, scope, last, overlay)) {
       const { namespace, name: serviceName } = view;
       if (namespace === last?.namespace && serviceName === last.serviceName) continue;
       if (instanceCount(view) > 0) {
         if (services.length >= limit) return { services, more: true };
         cost += countTags(view);
         if (cost >= STEP) break;
-        const summary = summaryOf(view, past);
+        const summary = summaryOf(view, overlay);
         services.push({
           ...summary,
-          virtual: findVirtual(state.addresses, namespace, serviceName),
+          virtualAddress: findVirtualAddress(state.addresses, namespace, serviceName),
         });
         cost += summary.tags.length + (view.past === undefined ? 0 : summary.total);
       }
@@ -156,8 +156,8 @@ const instanceCount = ({ entry, past }: ServiceView): number =>
 
 function summaryOf(
   view: ServiceView,
-  past: PastOverlay | undefined,
-): Omit<ServiceSummary, 'virtual'> {
+  overlay: UndoOverlay | undefined,
+): Omit<ServiceSummary, 'virtualAddress'> {
   const { namespace, name: serviceName, entry } = view;
   const healthy = entry === undefined ? 0 : countByStatus(entry, 'healthy');
   return {
@@ -169,7 +169,7 @@ function summaryOf(
     revision:
       view.past === undefined
         ? (entry?.revision ?? NONE)
-        : (view.past.revision ?? latestRevision(view, past)),
+        : (view.past.revision ?? latestRevision(view, overlay)),
   };
 }
 
@@ -187,8 +187,8 @@ function tagsOf({ entry, past }: ServiceView): string[] {
  * Fallback if the changes carry no service revision: the highest revision among the instances at
  * the pinned revision. Earlier removals are not reflected.
  */
-function latestRevision(view: ServiceView, past: PastOverlay | undefined): Revision {
-  const next = recordCursor(view, STATUSES, undefined, past);
+function latestRevision(view: ServiceView, overlay: UndoOverlay | undefined): Revision {
+  const next = recordCursor(view, STATUSES, undefined, overlay);
   let latest = NONE;
   for (let record = next(); record !== undefined; record = next()) {
     if (record.revision > latest) latest = record.revision;

@@ -19,7 +19,7 @@ export interface RecordTracker {
   sum: Hash64;
   /**
    * Accumulates every detected corruption and stays in the state hash for the life of the process.
-   * The node may have served the corrupt bytes, even if the record has since been replaced (G12).
+   * The node may have served the corrupt bytes before the record was replaced (guarantee G12).
    */
   corruption: Hash64;
 }

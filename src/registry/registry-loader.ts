@@ -24,7 +24,7 @@ import type { RegistryMeta, StoredRecord } from './types.ts';
 import { addressesLoader, emptyAddresses } from './virtual-addresses.ts';
 
 interface RemovalRecord {
-  readonly text: string;
+  readonly rawKey: string;
   readonly key: RecordKey;
   readonly value: Uint8Array;
 }
@@ -65,31 +65,31 @@ export function createRegistryLoader(): RegistryLoader {
   const removals: RemovalRecord[] = [];
   let finished = false;
 
-  const loadRecord = ({ key: text, value }: StoredRecord): void => {
+  const loadRecord = ({ key: rawKey, value }: StoredRecord): void => {
     assert(value !== undefined, 'an image must not contain deletions');
-    const key = parseKey(text);
-    if (key.type === 'i') loadInstanceRecord(state, text, key, value, intern);
-    else if (key.type === 'd') dedup.add(text, value);
-    else if (key.type === 'o') overrides.add(text, instanceKey(key.scope, key.name), value);
-    else if (key.type === 'v') addresses.add(text, value);
-    else if (key.type === 'j') journal.add(text, value);
-    else if (text === RANGE_KEY) addresses.addRange(value);
-    else if (key.type === 'a') loadAccessRecord(state, text, key.name, value);
+    const key = parseKey(rawKey);
+    if (key.type === 'i') loadInstanceRecord(state, rawKey, key, value, intern);
+    else if (key.type === 'd') dedup.add(rawKey, value);
+    else if (key.type === 'o') overrides.add(rawKey, instanceKey(key.scope, key.name), value);
+    else if (key.type === 'v') addresses.add(rawKey, value);
+    else if (key.type === 'j') journal.add(rawKey, value);
+    else if (rawKey === RANGE_KEY) addresses.addRange(value);
+    else if (key.type === 'a') loadAccessRecord(state, rawKey, key.name, value);
     else if (key.type === 's') {
-      if (!loadRemoval(state, text, key, value)) removals.push({ text, key, value });
-    } else assert(false, `unknown record key ${text}`);
+      if (!loadRemoval(state, rawKey, key, value)) removals.push({ rawKey, key, value });
+    } else assert(false, `unknown record key ${rawKey}`);
   };
 
   return {
     add(records) {
-      assert(!finished, 'a finished loader takes no more records');
+      assert(!finished, 'add() must not be called after finish()');
       for (const record of records) loadRecord(record);
     },
     finish(meta: RegistryMeta) {
-      assert(!finished, 'a loader finishes once');
+      assert(!finished, 'finish() must be called only once');
       finished = true;
-      for (const { text, key, value } of removals) {
-        const known = loadRemoval(state, text, key, value);
+      for (const { rawKey, key, value } of removals) {
+        const known = loadRemoval(state, rawKey, key, value);
         assert(known, 'a removal record requires a service with instances');
       }
       dedup.link();
@@ -117,7 +117,7 @@ export function takeLoadedState(loaded: LoadedRegistry): RegistryState {
 
 function loadInstanceRecord(
   state: RegistryState,
-  text: string,
+  rawKey: string,
   key: RecordKey,
   value: Uint8Array,
   intern: (name: string) => string,
@@ -126,7 +126,7 @@ function loadInstanceRecord(
   stored.set(value);
   const record = loadInstance(key, stored, intern);
   // Hash the bytes that the record retains. A duplicate key shows up as a hash mismatch.
-  const { hashA, hashB } = trackStored(state.tracker, text, stored);
+  const { hashA, hashB } = trackStored(state.tracker, rawKey, stored);
   const service = addInstance(state.catalog, { record, hashA, hashB });
   if (service.revision < record.revision) service.revision = record.revision;
 }
@@ -134,7 +134,7 @@ function loadInstanceRecord(
 /** Returns false if no instance of the service has been loaded. */
 function loadRemoval(
   state: RegistryState,
-  text: string,
+  rawKey: string,
   key: RecordKey,
   value: Uint8Array,
 ): boolean {
@@ -142,7 +142,7 @@ function loadRemoval(
   if (service === undefined) return false;
   assert(service.lastRemoval === undefined, 'a service record must occur only once');
   const at = loadService(value);
-  service.lastRemoval = { ...trackStored(state.tracker, text, value), revision: at };
+  service.lastRemoval = { ...trackStored(state.tracker, rawKey, value), revision: at };
   if (service.revision < at) service.revision = at;
   return true;
 }

@@ -8,8 +8,8 @@ import { findInstance, findService } from './catalog.ts';
 import type { ApplyResult, CommandBody, RegisterItem, RegistryLimits } from './command.ts';
 import type {
   WriteIdentity,
-  GrantDirectory,
-  JournalDirectory,
+  GrantTable,
+  JournalIndex,
   ListPosition,
   LoadedRegistry,
   Names,
@@ -17,14 +17,14 @@ import type {
   PageLimit,
   RegistryImage,
   ServicePosition,
-  VirtualDirectory,
+  VirtualAddressTable,
 } from './contract.ts';
-import { grantDirectory } from './access/grants.ts';
+import { grantTable } from './access/grants.ts';
 import { namesIn, visibleNames } from './names.ts';
 import { listInstances, listServices, onlyUnhealthy, type ServicePage } from './query.ts';
 import { type PinnedRevision, pinFromChanges } from './pinned-revision.ts';
 import { markOpenBlockDirty } from './journal.ts';
-import { journalDirectory } from './journal-search.ts';
+import { journalIndex } from './journal-search.ts';
 import { takeDirtyRecords } from './record-tracker.ts';
 import { createRegistryLoader, emptyState, takeLoadedState } from './registry-loader.ts';
 import { currentHash, type RegistryState, metaWithoutHash } from './registry-state.ts';
@@ -33,7 +33,7 @@ import { scrubber } from './scrub.ts';
 import type { Selector } from './selector.ts';
 import type { ChangeGroup, InstanceRecord, RegistryMeta, StoredRecord } from './types.ts';
 import type { View } from './access/view.ts';
-import { virtualDirectory } from './virtual-directory.ts';
+import { virtualAddressTable } from './virtual-address-table.ts';
 import { noopResult, findRecord, isUnchanged } from './dry-run.ts';
 
 /** Incremental queries of one revision, for catalogues of any size. */
@@ -106,9 +106,9 @@ export interface Registry extends StateMachine {
   ): ServicePage;
   /** Incremental versions of the three queries above. The catalogue may change between steps. */
   at(pinned: PinnedRevision): SteppedQueries;
-  readonly virtual: VirtualDirectory;
-  readonly grants: GrantDirectory;
-  readonly journal: JournalDirectory;
+  readonly virtualIps: VirtualAddressTable;
+  readonly grants: GrantTable;
+  readonly journal: JournalIndex;
   /**
    * Rehashes the next `count` records and returns how many were corrupt. Differences are folded
    * into the state hash, so nodes compare what is really in memory. Corruption stays visible in the
@@ -171,7 +171,7 @@ export function createRegistry(limits: RegistryLimits, image?: RegistryImage): R
     get: (namespace, instanceId) => findInstance(state.catalog, namespace, instanceId)?.record,
     names: (view) =>
       view === undefined ? namesIn(state.catalog) : visibleNames(state.catalog, view),
-    journal: journalDirectory(state),
+    journal: journalIndex(state),
     records: () => allRecords(state),
     list: (selector, after, limit, undo) =>
       runSteps(at(pinFromChanges(undo)).list(selector, after, limit)),
@@ -179,8 +179,8 @@ export function createRegistry(limits: RegistryLimits, image?: RegistryImage): R
     services: (namespace, after, limit, undo, view) =>
       runSteps(at(pinFromChanges(undo)).services(namespace, after, limit, view)),
     at,
-    virtual: virtualDirectory(state),
-    grants: grantDirectory(state),
+    virtualIps: virtualAddressTable(state),
+    grants: grantTable(state),
     scrub: (count) => scrub.scrub(count),
     get scrubPasses() {
       return scrub.passes;

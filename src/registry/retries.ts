@@ -1,4 +1,4 @@
-// Results of retried writes (G4). A request_id is applied once, regardless of which client retries
+// Retried writes (guarantee G4). A request_id is applied once, regardless of which client retries
 // it or with which token. A result never reveals a change that the client may not see.
 import type { Revision } from '../lib/ids.ts';
 import { ALL_SERVICES } from './access/access-rule.ts';

@@ -1,5 +1,5 @@
 // The memory scrubber. It rehashes all replicated records a few at a time, so that memory
-// corruption shows up in the state hash that nodes compare (G12).
+// corruption shows up in the state hash that nodes compare (guarantee G12).
 import { grantRecords } from './access/grants.ts';
 import { instanceKey, serviceKey, storeService } from './codec/record-codec.ts';
 import { type RecordHash, verifyRecord } from './record-tracker.ts';

@@ -1,4 +1,4 @@
-// The state hash that nodes compare (G12). It is a sum over all replicated records, so it is
+// The state hash that nodes compare (guarantee G12): a sum over all replicated records, so it is
 // order-independent and updates in constant time. The 64 bits are held as two 32-bit lanes, which
 // V8 keeps as small integers.
 import { assert } from '../lib/assert.ts';
@@ -109,14 +109,14 @@ export function stateHash(
 }
 
 /** Recomputes RegistryMeta.hash from a stream of stored or snapshot records, in any order. */
-export interface ImageHasher {
+export interface StateHasher {
   /** The record must not be a deletion. */
   add(record: StoredRecord): void;
   /** The hash of the records added so far. */
   hash(stamp: MetaWithoutHash): string;
 }
 
-export function imageHasher(): ImageHasher {
+export function stateHasher(): StateHasher {
   let a = 0;
   let b = 0;
   return {

@@ -1,6 +1,6 @@
 // Sorted iteration over services and their instances, at the current or an older revision.
 import { prefixOf, coversName, type NamePattern } from './access/access-rule.ts';
-import type { PastOverlay, PastService } from './pinned-revision.ts';
+import type { UndoOverlay, OverlayService } from './pinned-revision.ts';
 import { type Catalog, findService, type InstanceEntry, type ServiceEntry } from './catalog.ts';
 import type { ServicePosition } from './contract.ts';
 import { type Cursor, cursorFrom, type SortedList } from './sorted-list.ts';
@@ -14,7 +14,7 @@ export interface ServiceView {
   /** Undefined if the service has no instances now. */
   readonly entry: ServiceEntry | undefined;
   /** Undefined if the service has not changed since the older revision. */
-  readonly past: PastService | undefined;
+  readonly past: OverlayService | undefined;
 }
 
 interface Named {
@@ -39,13 +39,18 @@ export function* serviceViews(
   catalog: Catalog,
   scope: Scope,
   from: ServicePosition | undefined,
-  past: PastOverlay | undefined,
+  overlay: UndoOverlay | undefined,
 ): Generator<ServiceView> {
-  for (const namespace of namespacesInScope(catalog, scope, from, past)) {
+  for (const namespace of namespacesInScope(catalog, scope, from, overlay)) {
     const fromName = from?.namespace === namespace ? from.serviceName : undefined;
-    for (const name of servicesInScope(catalog, namespace, scope, fromName, past)) {
+    for (const name of servicesInScope(catalog, namespace, scope, fromName, overlay)) {
       const entry = findService(catalog, namespace, name);
-      yield { namespace, name, entry, past: past?.namespaces.get(namespace)?.services.get(name) };
+      yield {
+        namespace,
+        name,
+        entry,
+        past: overlay?.namespaces.get(namespace)?.services.get(name),
+      };
     }
   }
 }
@@ -54,13 +59,13 @@ export function namespacesInScope(
   catalog: Catalog,
   scope: Scope,
   from: ServicePosition | undefined,
-  past: PastOverlay | undefined,
+  overlay: UndoOverlay | undefined,
 ): Iterable<string> {
   const first = from?.namespace;
   const { view } = scope;
   if (scope.namespace === '*') {
     const all = (at: string | undefined): Iterable<string> =>
-      sortedUnion(catalog.sortedNamespaces, past?.sortedNamespaces, at);
+      sortedUnion(catalog.sortedNamespaces, overlay?.sortedNamespaces, at);
     return view === undefined ? all(first) : matchingNames(visibleNamespaces(view), first, all);
   }
   return first === undefined || scope.namespace >= first ? [scope.namespace] : [];
@@ -71,7 +76,7 @@ function servicesInScope(
   namespace: string,
   scope: Scope,
   from: string | undefined,
-  past: PastOverlay | undefined,
+  overlay: UndoOverlay | undefined,
 ): Iterable<string> {
   const { services, view } = scope;
   if (services.length > 0) {
@@ -80,7 +85,7 @@ function servicesInScope(
   }
   const present = catalog.namespaces.get(namespace)?.sortedServices;
   const all = (at: string | undefined): Iterable<string> =>
-    sortedUnion(present, past?.namespaces.get(namespace)?.sortedServices, at);
+    sortedUnion(present, overlay?.namespaces.get(namespace)?.sortedServices, at);
   return view === undefined
     ? all(from)
     : matchingNames(visibleServices(view, namespace), from, all);
@@ -112,13 +117,16 @@ function* sortedUnion<T extends Named, U extends Named>(
 ): Generator<string> {
   const nextLeft = left && cursorFrom(left, from, false);
   const nextRight = right && cursorFrom(right, from, false);
-  let one = nextLeft?.()?.name;
-  let other = nextRight?.()?.name;
+  let leftName = nextLeft?.()?.name;
+  let rightName = nextRight?.()?.name;
   for (;;) {
-    const name = one === undefined || (other !== undefined && other < one) ? other : one;
+    const name =
+      leftName === undefined || (rightName !== undefined && rightName < leftName)
+        ? rightName
+        : leftName;
     if (name === undefined) return;
-    if (one === name) one = nextLeft?.()?.name;
-    if (other === name) other = nextRight?.()?.name;
+    if (leftName === name) leftName = nextLeft?.()?.name;
+    if (rightName === name) rightName = nextRight?.()?.name;
     yield name;
   }
 }
@@ -128,16 +136,18 @@ export function recordCursor(
   view: ServiceView,
   statuses: readonly Status[],
   afterId: string | undefined,
-  past: PastOverlay | undefined,
+  overlay: UndoOverlay | undefined,
 ): Cursor<InstanceRecord> {
   const sources: Cursor<InstanceRecord>[] = [];
   for (const status of statuses) {
     const list = view.entry?.byStatus.get(status);
     if (list === undefined || list.size === 0) continue;
     const cursor = cursorFrom(list, afterId, true);
-    sources.push(view.past === undefined ? currentRecords(cursor) : unchangedRecords(cursor, past));
+    sources.push(
+      view.past === undefined ? currentRecords(cursor) : unchangedRecords(cursor, overlay),
+    );
   }
-  if (view.past !== undefined) sources.push(pastRecords(view.past, statuses, afterId));
+  if (view.past !== undefined) sources.push(oldRecords(view.past, statuses, afterId));
   const [only] = sources;
   return sources.length === 1 && only !== undefined ? only : mergedById(sources);
 }
@@ -148,17 +158,18 @@ function currentRecords(cursor: Cursor<InstanceEntry>): Cursor<InstanceRecord> {
 
 function unchangedRecords(
   cursor: Cursor<InstanceEntry>,
-  past: PastOverlay | undefined,
+  overlay: UndoOverlay | undefined,
 ): Cursor<InstanceRecord> {
   return () => {
     let record = cursor()?.record;
-    while (record !== undefined && past?.changeOf(record) !== undefined) record = cursor()?.record;
+    while (record !== undefined && overlay?.changeOf(record) !== undefined)
+      record = cursor()?.record;
     return record;
   };
 }
 
-function pastRecords(
-  past: PastService,
+function oldRecords(
+  past: OverlayService,
   statuses: readonly Status[],
   afterId: string | undefined,
 ): Cursor<InstanceRecord> {

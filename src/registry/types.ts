@@ -124,7 +124,7 @@ export interface InstanceRecord {
   readonly status: Status;
   /** 0 means no TTL. */
   readonly ttlMs: number;
-  /** The revision that created this registration. Serves as its fencing token (G10). */
+  /** The revision that created this registration. Serves as its fencing token (guarantee G10). */
   readonly generation: Revision;
   /** Revision of the last change. */
   readonly revision: Revision;
@@ -191,6 +191,6 @@ export interface RegistryMeta {
    * that predate levels.
    */
   readonly level?: number;
-  /** 16 hex digits, order-independent over all records plus revision and registry time (G12). */
+  /** 16 hex digits over all records (in any order), revision and registry time (guarantee G12). */
   readonly hash: string;
 }

@@ -143,7 +143,7 @@ function onRemoved(state: AddressState, record: InstanceRecord, at: Revision): v
   if (alloc === undefined) {
     if (isWaiting(addresses, key)) remove(addresses.waiting, key);
   } else if (!addresses.vacant.has(alloc)) {
-    updateAllocation(state, alloc, { leftMs: registryTimeMs, leftAt: at });
+    updateAllocation(state, alloc, { emptyMs: registryTimeMs, emptyAt: at });
     addresses.vacant.add(alloc);
   }
 }
@@ -157,7 +157,7 @@ function onRegistered(state: AddressState, record: InstanceRecord): void {
     insert(addresses.waiting, key);
     return;
   }
-  if (addresses.vacant.delete(alloc)) updateAllocation(state, alloc, { leftMs: 0, leftAt: NEVER });
+  if (addresses.vacant.delete(alloc)) updateAllocation(state, alloc, { emptyMs: 0, emptyAt: NONE });
   // Most instances have no named ports.
   if (!hasNamedPorts(record)) return;
   const { ports } = alloc.service;
@@ -165,7 +165,7 @@ function onRegistered(state: AddressState, record: InstanceRecord): void {
   if (all.size > ports.size) updateAllocation(state, alloc, { ports: all });
 }
 
-const NEVER = revision(0);
+const NONE = revision(0);
 
 /** Adds new named ports. A known name keeps its first port number. */
 function withPorts(
@@ -188,7 +188,7 @@ function assignAddress(state: AddressState, key: string, instances: readonly Por
   const [first] = instances;
   if (address === undefined || first === undefined) return false;
   const ports = instances.reduce(withPorts, new Map<string, number>());
-  const service = { address, port: first.port, ports, leftMs: 0, leftAt: NEVER };
+  const service = { address, port: first.port, ports, emptyMs: 0, emptyAt: NONE };
   const hash = addRecord(tracker, key, storeVirtualService(service));
   addAllocation(addresses, { key, service, ...hash });
   return true;
@@ -250,10 +250,10 @@ function updateAllocation(
  */
 export function freeAddresses({ addresses, tracker, registryTimeMs }: AddressState): void {
   let freed = 0;
-  let last = NEVER;
+  let last = NONE;
   for (const alloc of addresses.vacant) {
-    const { address, leftMs, leftAt } = alloc.service;
-    if (registryTimeMs - leftMs < RETENTION_MS || (freed >= FREED_PER_COMMAND && leftAt !== last))
+    const { address, emptyMs, emptyAt } = alloc.service;
+    if (registryTimeMs - emptyMs < RETENTION_MS || (freed >= FREED_PER_COMMAND && emptyAt !== last))
       return;
     deleteRecord(tracker, alloc.key, alloc, storeVirtualService(alloc.service));
     addresses.vacant.delete(alloc);
@@ -263,7 +263,7 @@ export function freeAddresses({ addresses, tracker, registryTimeMs }: AddressSta
     if (isInRange(addresses, address)) addresses.taken -= 1;
     addresses.changes += 1;
     freed += 1;
-    last = leftAt;
+    last = emptyAt;
   }
 }
 
@@ -284,7 +284,7 @@ export function mayAllocate(
   if (!isSameRange(addresses.range?.value, range)) return true;
   if (waiting.size > 0 && taken < capacityOf(range)) return true;
   const [oldest] = emptied;
-  return oldest !== undefined && nowMs - oldest.service.leftMs >= RETENTION_MS;
+  return oldest !== undefined && nowMs - oldest.service.emptyMs >= RETENTION_MS;
 }
 
 const isSameRange = (one: Ipv4Range | undefined, other: Ipv4Range): boolean =>
@@ -376,9 +376,9 @@ export function addressesLoader(addresses: VirtualAddresses, tracker: RecordTrac
     },
     link(state: AddressState): void {
       const emptied = [...addresses.byService.values()].filter(
-        ({ service }) => service.leftAt !== 0,
+        ({ service }) => service.emptyAt !== 0,
       );
-      emptied.sort((one, other) => one.service.leftAt - other.service.leftAt);
+      emptied.sort((one, other) => one.service.emptyAt - other.service.emptyAt);
       for (const alloc of emptied) addresses.vacant.add(alloc);
       countTaken(addresses);
       queueServices(state);

@@ -12,18 +12,14 @@ interface ListenSpec {
   readonly address: Address;
   readonly name: string;
   /** The port is also needed for UDP. */
-  readonly datagrams?: true | undefined;
+  readonly udp?: true | undefined;
 }
 
 /** Resolves to the address, with port 0 replaced by a free port. Throws ConfigError. */
-export async function checkListen(
-  address: Address,
-  name: string,
-  datagrams?: true,
-): Promise<Address> {
-  const held = await bind({ address, name, datagrams });
-  await held.release();
-  return held.address;
+export async function checkListen(address: Address, name: string, udp?: true): Promise<Address> {
+  const bound = await bind({ address, name, udp });
+  await bound.release();
+  return bound.address;
 }
 
 /**
@@ -33,18 +29,18 @@ export async function checkListen(
 export async function checkListeners(
   listeners: readonly (ListenSpec | undefined)[],
 ): Promise<readonly (Address | undefined)[]> {
-  const held: Binding[] = [];
+  const bindings: Binding[] = [];
   const found: (Address | undefined)[] = [];
   try {
     for (const listener of listeners) {
-      const conflict = held.find(({ address }) => address.port === listener?.address.port);
+      const conflict = bindings.find(({ address }) => address.port === listener?.address.port);
       const binding = listener === undefined ? undefined : await bind(listener, conflict?.name);
-      if (binding !== undefined) held.push(binding);
+      if (binding !== undefined) bindings.push(binding);
       found.push(binding?.address);
     }
     return found;
   } finally {
-    for (const one of held) await one.release();
+    for (const one of bindings) await one.release();
   }
 }
 
@@ -58,14 +54,14 @@ interface Binding {
 const MAX_ATTEMPTS = 20;
 
 async function bind(spec: ListenSpec, conflict = ''): Promise<Binding> {
-  const { address, name, datagrams } = spec;
+  const { address, name, udp } = spec;
   for (let attempt = 1; ; attempt++) {
-    const held = await bindTcp(spec, conflict);
+    const bound = await bindTcp(spec, conflict);
     try {
-      if (datagrams) await tryUdp(held.address);
-      return held;
+      if (udp) await tryUdp(bound.address);
+      return bound;
     } catch (error) {
-      await held.release();
+      await bound.release();
       if (address.port === 0 && attempt < MAX_ATTEMPTS) continue;
       throw new ConfigError(`${name}: ${formatAddress(address)} ${listenProblem(error)} for UDP`);
     }
@@ -83,8 +79,8 @@ function tryUdp({ host, port }: Address): Promise<void> {
 async function bindTcp({ address, name }: ListenSpec, conflict: string): Promise<Binding> {
   try {
     const listener = await listenAtHost(address, () => createServer((socket) => socket.destroy()));
-    const held = { host: address.host, port: listener.port };
-    return { address: held, name, release: () => listener.close() };
+    const bound = { host: address.host, port: listener.port };
+    return { address: bound, name, release: () => listener.close() };
   } catch (error) {
     const taken = errorCode(error) === 'EADDRINUSE' && conflict !== '';
     const reason = taken ? `is in use by ${conflict}` : listenProblem(error);

@@ -38,7 +38,7 @@ export async function resolveEndpoints(config: NodeConfig): Promise<Endpoints> {
   const addresses = await checkListeners(
     rows.map(([name, row]) => {
       const address = row.listen(config);
-      return address && { address, name: `--listen-${name}`, datagrams: row.udp };
+      return address && { address, name: `--listen-${name}`, udp: row.udp };
     }),
   );
   const enabled = rows.flatMap(([name, row], index) => {

@@ -57,23 +57,25 @@ export function warnOfPlaintextListeners(
 ): void {
   if (tls !== undefined && tlsMode === 'required') return;
   const { peer } = endpoints;
-  const open = exposedEndpoints(endpoints);
-  const forClients = open.filter((one) => one !== peer).map(({ listen }) => formatAddress(listen));
+  const exposed = exposedEndpoints(endpoints);
+  const forClients = exposed
+    .filter((one) => one !== peer)
+    .map(({ listen }) => formatAddress(listen));
   const risks = [
     ...(forClients.length === 0
       ? []
       : [`traffic to ${forClients.join(', ')} can be read and modified`]),
-    ...(open.includes(peer)
+    ...(exposed.includes(peer)
       ? [`any host that reaches ${formatAddress(peer.listen)} can impersonate a node`]
       : []),
   ];
   if (risks.length === 0) return;
-  const [since, remedy] =
+  const [condition, remedy] =
     tls === undefined
       ? ['without TLS', 'configure certificates (docs/operations/tls.md)']
       : ['while TLS is optional', 'set --tls-mode required once all clients use TLS'];
   log.warn(
     { event: 'open_without_tls' },
-    `${since}, ${risks.join(', and ')}: ${remedy}, or restrict access to trusted hosts`,
+    `${condition}, ${risks.join(', and ')}: ${remedy}, or restrict access to trusted hosts`,
   );
 }

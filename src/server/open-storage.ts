@@ -3,7 +3,7 @@
 import { type NodeConfig, requireInitialMembers } from '../config/load-config.ts';
 import { nodeId as toNodeId } from '../lib/ids.ts';
 import type { LogStore, StateStore } from '../ports/ports.ts';
-import { createRegistryLoader, imageHasher } from '../registry/index.ts';
+import { createRegistryLoader, stateHasher } from '../registry/index.ts';
 import {
   type DataDir,
   isEmptyOrAbsent,
@@ -82,12 +82,12 @@ async function openStores(
     const reason = `the log is missing or empty, but this node has joined cluster ${config.clusterId}`;
     throw new DamagedLogError(walPath, 0, reason);
   }
-  const lost = await lostLogReason(config.dataDir, identity);
-  if (lost !== undefined) throw new DamagedLogError(walPath, 0, lost);
+  const lostReason = await lostLogReason(config.dataDir, identity);
+  if (lostReason !== undefined) throw new DamagedLogError(walPath, 0, lostReason);
   const logStore = await openWal(walPath, { owner, formed, log });
   const stateIsMissing = await isEmptyOrAbsent(statePath);
   const stateStore = await openStateStore(statePath, {
-    imageHasher,
+    stateHasher,
     createLoader: createRegistryLoader,
     owner,
     compactedIndex: logStore.image.compacted.index,
@@ -112,7 +112,7 @@ async function openStores(
   if (appliedIndex <= lastIndex) return { logStore, stateStore };
   await Promise.all([logStore.close(), stateStore.close()]);
   // A state batch is written only after all its entries are in the log.
-  const reason = `the log ends at entry ${lastIndex}, and the state holds everything up to entry ${appliedIndex}`;
+  const reason = `the log ends at entry ${lastIndex}, but the state is applied up to entry ${appliedIndex}`;
   throw new DamagedLogError(walPath, 0, `${reason}: it has lost acknowledged entries`);
 }
 

@@ -35,11 +35,11 @@ import { openStorage, type Storage } from './open-storage.ts';
 import type { CheckThreadData } from './check-thread.ts';
 import { reload } from './reload.ts';
 import { startThread } from './start-thread.ts';
-import { fatalCode, createFatalHandler, exitCodeOf, exitOnUncaught } from './process-end.ts';
+import { fatalCode, createFatalHandler, exitCodeOf, exitOnUncaught } from './fatal-handler.ts';
 import { shrinkYoungGenerationWhenIdle } from './young-generation.ts';
 
 /** Range of the 32-bit seeds for this process's random generators. */
-const SEEDS = 2 ** 32;
+const SEED_RANGE = 2 ** 32;
 /** LevelDB and file I/O share libuv's thread pool, and its default of 4 threads is too small. */
 const MIN_POOL_THREADS = 8;
 /** Fraction of --shutdown-ms reserved for closing the stores after calls have ended. */
@@ -75,17 +75,18 @@ export async function runServer(
   const logger = await createLogger({ level: config.logLevel, format, descriptor: 1 });
   const { log } = logger;
   const writeMarker = async (reason: string, cause: unknown): Promise<void> => {
-    const lost = cause instanceof LostWritesError ? await readIdentity(config.dataDir) : undefined;
+    const identity =
+      cause instanceof LostWritesError ? await readIdentity(config.dataDir) : undefined;
     const unixTimeMs = systemClock.unixNow();
     await writeFailureMarker(config.dataDir, {
       reason,
       unixTimeMs,
-      lostIncarnation: lost?.incarnation,
+      lostIncarnation: identity?.incarnation,
     });
   };
-  const end = createFatalHandler(logger, writeMarker);
+  const onFatal = createFatalHandler(logger, writeMarker);
   const fatal: Fatal = (code, reason, cause) =>
-    end(fatalCode(code, cause, config.repair), reason, cause);
+    onFatal(fatalCode(code, cause, config.repair), reason, cause);
   exitOnUncaught(fatal);
   for (const warning of [...warnings, ...poolWarning(context)]) log.warn(warning);
 
@@ -158,7 +159,7 @@ async function startNode(
     log: componentLogger(log, 'transport'),
     clock: systemClock,
     heartbeatMs,
-    random: seededRandom(randomInt(SEEDS)),
+    random: seededRandom(randomInt(SEED_RANGE)),
     tls,
   });
   const version = softwareVersion();
@@ -192,12 +193,12 @@ async function startNode(
     prober: createRemoteProber({
       clock: systemClock,
       start: () => startThread('check-thread.js', threadData),
-      ended: (error) => log.warn({ event: 'check_thread_ended', detail: messageOf(error) }),
+      onExit: (error) => log.warn({ event: 'check_thread_ended', detail: messageOf(error) }),
     }),
     clock: systemClock,
     log: componentLogger(log, 'node'),
     fatal,
-    seed: randomInt(SEEDS),
+    seed: randomInt(SEED_RANGE),
     heartbeatMs,
     electionMs,
     limits,

@@ -1,7 +1,7 @@
 // Starts a worker thread of the node.
 import { join } from 'node:path';
 import { type Transferable, Worker } from 'node:worker_threads';
-import { programFolder } from '../lib/program-folder.ts';
+import { bundleDirectory } from '../lib/bundle-directory.ts';
 
 export interface Thread<Out, In> {
   postMessage(message: Out, transfer?: readonly Transferable[]): void;
@@ -12,7 +12,7 @@ export interface Thread<Out, In> {
 
 /** `file` is the name of an entry point that rolldown.config.ts builds into dist/cli/server. */
 export function startThread<Out, In>(file: string, workerData: unknown): Thread<Out, In> {
-  const worker = new Worker(join(programFolder(), 'server', file), { workerData });
+  const worker = new Worker(join(bundleDirectory(), 'server', file), { workerData });
   // The node stops its threads, and they must not keep the process alive.
   worker.unref();
   return {

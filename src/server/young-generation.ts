@@ -22,10 +22,10 @@ export function youngGenerationBytes(): number {
  * V8 exposes `gc` to contexts created while the flag is set. Each context stays in memory until a
  * full collection, so call this only once.
  */
-function exposedCollector(): (how: { readonly type: 'minor' }) => void {
+function exposeGc(): (how: { readonly type: 'minor' }) => void {
   setFlagsFromString('--expose-gc');
   try {
-    return runInNewContext('gc') as ReturnType<typeof exposedCollector>;
+    return runInNewContext('gc') as ReturnType<typeof exposeGc>;
   } finally {
     setFlagsFromString('--no-expose-gc');
   }
@@ -34,13 +34,13 @@ function exposedCollector(): (how: { readonly type: 'minor' }) => void {
 /** Checks periodically until the returned function is called. The timer keeps the process alive. */
 export function shrinkYoungGenerationWhenIdle(everyMs = POLL_INTERVAL_MS): () => void {
   let before = performance.eventLoopUtilization();
-  let collect: ReturnType<typeof exposedCollector> | undefined;
+  let collect: ReturnType<typeof exposeGc> | undefined;
   const timer = setInterval(() => {
     const now = performance.eventLoopUtilization();
     const { utilization } = performance.eventLoopUtilization(now, before);
     before = now;
     if (utilization >= IDLE_UTILIZATION || youngGenerationBytes() <= IDLE_YOUNG_BYTES) return;
-    collect ??= exposedCollector();
+    collect ??= exposeGc();
     // A minor collection copies live objects, as the next one would. V8 shrinks the space after a
     // few seconds of low allocation.
     collect({ type: 'minor' });

@@ -7,18 +7,18 @@ export const checksumOf = (fields: object): string =>
   crc32(JSON.stringify(fields)).toString(16).padStart(8, '0');
 
 /** Encodes a JSON array with its checksum as the last item. */
-export const encodeChecked = (fields: readonly unknown[]): Uint8Array =>
+export const encodeWithCrc = (fields: readonly unknown[]): Uint8Array =>
   Buffer.from(JSON.stringify([...fields, checksumOf(fields)]));
 
 /** Returns the fields without the checksum, or undefined if they are corrupt. */
-export function decodeChecked(bytes: Uint8Array): readonly unknown[] | undefined {
-  let read: unknown;
+export function decodeWithCrc(bytes: Uint8Array): readonly unknown[] | undefined {
+  let parsed: unknown;
   try {
-    read = JSON.parse(Buffer.from(bytes).toString('utf8'));
+    parsed = JSON.parse(Buffer.from(bytes).toString('utf8'));
   } catch {
     return undefined;
   }
-  if (!Array.isArray(read)) return undefined;
-  const fields: readonly unknown[] = read.slice(0, -1);
-  return Buffer.compare(encodeChecked(fields), bytes) === 0 ? fields : undefined;
+  if (!Array.isArray(parsed)) return undefined;
+  const fields: readonly unknown[] = parsed.slice(0, -1);
+  return Buffer.compare(encodeWithCrc(fields), bytes) === 0 ? fields : undefined;
 }

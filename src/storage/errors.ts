@@ -32,8 +32,8 @@ function messageWithCauses(error: unknown): string {
 
 /** A resource or permission error. Neither the disk nor the data is at fault. */
 interface ResourceError {
-  /** `limit`: a resource is temporarily exhausted. `rights`: permission denied. */
-  readonly kind: 'limit' | 'rights';
+  /** `limit`: a resource is temporarily exhausted. `permission`: access is denied. */
+  readonly kind: 'limit' | 'permission';
   /** Advice for the operator, without a trailing period. */
   readonly remedy: string;
 }
@@ -64,14 +64,14 @@ const RESOURCE_ERRORS: readonly (ResourceError & {
   {
     code: 'EACCES',
     pattern: /Permission denied/,
-    kind: 'rights',
+    kind: 'permission',
     remedy:
       "Make this process's user the owner of the files (`chown -R`), or start it as their owner",
   },
   {
     code: 'EPERM',
     pattern: /Operation not permitted/,
-    kind: 'rights',
+    kind: 'permission',
     remedy: 'Check the owner and attributes (`lsattr`) of the file',
   },
 ];

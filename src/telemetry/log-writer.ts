@@ -16,7 +16,7 @@ export interface LogWriterOptions {
   /** Open for writing; never closed here. */
   readonly descriptor: number;
   /** Buffer limit for a slow reader. Further lines are dropped. */
-  readonly maxWaitingBytes: number;
+  readonly maxBufferBytes: number;
   /** Called with the number of dropped lines once the buffer has drained. */
   readonly onDropped: (lines: number) => void;
 }
@@ -24,8 +24,8 @@ export interface LogWriterOptions {
 /** A pino destination that writes whole lines in order. */
 export class LogWriter {
   readonly #options: LogWriterOptions;
-  #waiting: Buffer[] = [];
-  #waitingBytes = 0;
+  #buffered: Buffer[] = [];
+  #bufferedBytes = 0;
   #dropped = 0;
   /** A write is in flight on the thread pool. Node.js finishes it before the process exits. */
   #writing = false;
@@ -38,12 +38,12 @@ export class LogWriter {
   write(line: string): void {
     if (this.#disabled) return;
     const bytes = Buffer.from(line);
-    if (this.#waitingBytes + bytes.length > this.#options.maxWaitingBytes) {
+    if (this.#bufferedBytes + bytes.length > this.#options.maxBufferBytes) {
       this.#dropped++;
       return;
     }
-    this.#waiting.push(bytes);
-    this.#waitingBytes += bytes.length;
+    this.#buffered.push(bytes);
+    this.#bufferedBytes += bytes.length;
     if (!this.#writing) this.#writeNext();
   }
 
@@ -53,7 +53,7 @@ export class LogWriter {
    */
   flush(): void {
     const retryUntil = performance.now() + FLUSH_TIMEOUT_MS;
-    while (this.#waiting.length > 0) {
+    while (this.#buffered.length > 0) {
       const chunk = this.#takeChunk();
       try {
         this.#requeue(chunk.subarray(writeSync(this.#options.descriptor, chunk)));
@@ -86,7 +86,7 @@ export class LogWriter {
 
   #onWritten(): void {
     this.#writing = false;
-    if (this.#waiting.length > 0) this.#writeNext();
+    if (this.#buffered.length > 0) this.#writeNext();
     else if (this.#dropped > 0) {
       const lines = this.#dropped;
       this.#dropped = 0;
@@ -98,26 +98,26 @@ export class LogWriter {
   #takeChunk(): Buffer {
     let bytes = 0;
     let count = 0;
-    for (const line of this.#waiting) {
+    for (const line of this.#buffered) {
       if (count > 0 && bytes + line.length > CHUNK_BYTES) break;
       bytes += line.length;
       count++;
     }
-    this.#waitingBytes -= bytes;
-    return Buffer.concat(this.#waiting.splice(0, count), bytes);
+    this.#bufferedBytes -= bytes;
+    return Buffer.concat(this.#buffered.splice(0, count), bytes);
   }
 
   #requeue(rest: Buffer): void {
     if (rest.length === 0 || this.#disabled) return;
-    this.#waiting.unshift(rest);
-    this.#waitingBytes += rest.length;
+    this.#buffered.unshift(rest);
+    this.#bufferedBytes += rest.length;
   }
 
   /** Discards all further output. There is nowhere to report the failure. */
   #disable(): void {
     this.#disabled = true;
-    this.#waiting = [];
-    this.#waitingBytes = 0;
+    this.#buffered = [];
+    this.#bufferedBytes = 0;
   }
 }
 

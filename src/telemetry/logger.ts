@@ -37,7 +37,7 @@ export async function createLogger({
 }: LoggerOptions): Promise<ProcessLogger> {
   const writer = new LogWriter({
     descriptor,
-    maxWaitingBytes: MAX_BUFFERED_BYTES,
+    maxBufferBytes: MAX_BUFFERED_BYTES,
     onDropped: (lines) => log.warn({ event: 'log_lines_dropped', lines }),
   });
   const stream = format === 'pretty' ? await prettyPrint(writer) : writer;

@@ -34,13 +34,13 @@ export type ThrottledLog = (
 
 export function createThrottledLog(log: Logger, clock: Clock): ThrottledLog {
   const lastLogged = new Map<string, { atMs: number; suppressed: number }>();
-  const minutes = new Map<string, RateWindow>();
+  const windows = new Map<string, RateWindow>();
   const windowFor = (event: string): RateWindow => {
-    const before = minutes.get(event);
-    if (before !== undefined && clock.now() - before.sinceMs < INTERVAL_MS) return before;
-    const minute = { sinceMs: clock.now(), lines: 0, others: before?.others ?? 0 };
-    minutes.set(event, minute);
-    return minute;
+    const previous = windows.get(event);
+    if (previous !== undefined && clock.now() - previous.sinceMs < INTERVAL_MS) return previous;
+    const window = { sinceMs: clock.now(), lines: 0, others: previous?.others ?? 0 };
+    windows.set(event, window);
+    return window;
   };
   return (event, peer, fields) => {
     const key = `${event} ${peer} ${fields.reason ?? ''}`;
@@ -49,19 +49,19 @@ export function createThrottledLog(log: Logger, clock: Clock): ThrottledLog {
       last.suppressed += 1;
       return;
     }
-    const minute = windowFor(event);
-    if (minute.lines >= MAX_LINES) {
-      minute.others += 1;
+    const window = windowFor(event);
+    if (window.lines >= MAX_LINES) {
+      window.others += 1;
       return;
     }
-    minute.lines += 1;
-    const { others } = minute;
-    minute.others = 0;
+    window.lines += 1;
+    const { others } = window;
+    window.others = 0;
     lastLogged.delete(key);
     const [oldest] = lastLogged.keys();
     if (lastLogged.size >= MAX_KEYS && oldest !== undefined) lastLogged.delete(oldest);
     lastLogged.set(key, { atMs: clock.now(), suppressed: 0 });
-    const more = others === 0 ? {} : { others };
-    log.warn({ peer, ...fields, suppressed: last?.suppressed ?? 0, ...more }, event);
+    const extra = others === 0 ? {} : { others };
+    log.warn({ peer, ...fields, suppressed: last?.suppressed ?? 0, ...extra }, event);
   };
 }

@@ -37,7 +37,7 @@ export function checkFrameFromFields(kind: CheckFrame['kind'], fields: Fields): 
       asFields(fields, 3, kind);
       return {
         kind,
-        canProbe: flagAt(fields, 1, `${kind}.able`),
+        canProbe: flagAt(fields, 1, `${kind}.canProbe`),
         reportedMs: uintAt(fields, 2, `${kind}.reportedMs`),
       };
     case 'checkAssignment': {

@@ -29,7 +29,7 @@ export interface PeerTransportLimits {
   readonly dialTimeoutMs: number;
   /**
    * Reconnect backoff: the first retry is immediate, then the jittered delay doubles from the
-   * minimum to the maximum. No delay follows a TCP connect timeout, which was a wait already.
+   * minimum to the maximum. No delay follows a TCP connect timeout, which is itself a delay.
    * Default 50 ms and 1 s.
    */
   readonly minRedialDelayMs: number;
@@ -46,7 +46,7 @@ export interface PeerTransportLimits {
    */
   readonly silenceMs: number;
   /**
-   * Keepalive for bulk and inbound streams, which also close with the main stream of their link.
+   * Keepalive for bulk and inbound streams, which also close with the urgent stream of their link.
    * Longer, because a ping can queue behind bulk data. Default 30 s each.
    */
   readonly bulkPingIntervalMs: number;

@@ -23,8 +23,8 @@ export class LinkStreams {
     this.#urgent.pingNow();
   }
 
-  isSilentFor(ms: number): boolean {
-    return this.#urgent.isSilentFor(ms);
+  isPingOverdue(ms: number): boolean {
+    return this.#urgent.isPingOverdue(ms);
   }
 
   /** Resolves once the peer has read all queued messages or has disconnected. */

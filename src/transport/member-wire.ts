@@ -10,7 +10,7 @@ import {
   textAt,
 } from '../lib/positional.ts';
 import {
-  MAX_LOST,
+  MAX_LOG_LOSSES,
   type Member,
   type MemberChange,
   type MemberIdentity,
@@ -84,8 +84,8 @@ export function memberChangeFromFields(fields: Fields): MemberChange {
 /** Reads a list of lost incarnations. */
 export function incarnationsAt(fields: Fields, position: number, label: string): readonly string[] {
   const lost = asList(fields[position], label);
-  if (lost.length > MAX_LOST) {
-    throw new MalformedArrayError(`${label}: ${lost.length}, limit ${MAX_LOST}`);
+  if (lost.length > MAX_LOG_LOSSES) {
+    throw new MalformedArrayError(`${label}: ${lost.length}, limit ${MAX_LOG_LOSSES}`);
   }
   return lost.map((_, at) => textAt(lost, at, label));
 }

@@ -95,7 +95,7 @@ export class OutboundStream {
   }
 
   /** True if a ping has been outstanding for longer than `ms`. */
-  isSilentFor(ms: number): boolean {
+  isPingOverdue(ms: number): boolean {
     return !this.#connection.hasReceived && this.#options.clock.now() - this.#pingSentMs > ms;
   }
 

@@ -103,7 +103,7 @@ export class PeerLink {
     if (state.kind === 'connected') {
       // The response may be unread, so process pending I/O first.
       this.#context.clock.defer(() => {
-        if (this.#state !== state || !state.streams.isSilentFor(this.#goneAfterMs)) return;
+        if (this.#state !== state || !state.streams.isPingOverdue(this.#goneAfterMs)) return;
         this.#onEnd(status.UNAVAILABLE, 'no response after the peer reconnected', false);
       });
       return;
@@ -212,7 +212,7 @@ export class PeerLink {
       }
       state.cancel();
       if (payload.kind === 'refusal') {
-        this.#onRejected(state.stream, payload.refusal, 'the peer refused this node');
+        this.#onRejected(state.stream, payload.refusal, 'rejected by the peer');
         return;
       }
       this.#onHello(state, payload.hello, payload.link === state.link);
@@ -228,13 +228,13 @@ export class PeerLink {
     const { clock, handlers, warn } = this.#context;
     const rejection = checkTarget(hello, this.#peer, this.#context.self) ?? handlers.admit(hello);
     if (rejection !== undefined) {
-      this.#onRejected(stream, rejection, 'this node refused the peer');
+      this.#onRejected(stream, rejection, 'rejected the peer');
       return;
     }
     this.#failures = 0;
     this.#handshakeMs = clock.now() - sinceMs;
     if (plaintextReason !== undefined) {
-      warn('speaks without TLS to a peer', this.#peer, { reason: plaintextReason });
+      warn('dialed a peer without TLS', this.#peer, { reason: plaintextReason });
     }
     const streams = new LinkStreams(stream, supportsBulk ? this.#openBulk(dialling) : undefined);
     this.#state = { kind: 'connected', streams, sinceMs: clock.now() };
@@ -287,7 +287,7 @@ export class PeerLink {
       }
       warn('cannot reach peer', this.#peer, { code, details: reason, address: this.address });
       this.#failures += 1;
-      // Skip the backoff after a TCP connect timeout: it was a wait already and adds no load.
+      // Skip the backoff after a TCP connect timeout: the timeout has already delayed the retry.
       this.#redialLater(isTimedOut ? 0 : this.#failures);
       if (!reportedGone) handlers.onUnreachable(this.#peer, 'failed');
     }
@@ -326,7 +326,7 @@ export function checkTarget(
   if (dialled !== undefined && hello.nodeId !== dialled) {
     return {
       reason: 'wrongTarget',
-      message: `The address of ${dialled} leads to ${hello.nodeId}: correct the address of ${dialled}.`,
+      message: `The address of ${dialled} reaches ${hello.nodeId}: correct the address of ${dialled}.`,
     };
   }
   if (hello.target !== self) {

@@ -83,14 +83,14 @@ export class PeerServer {
         [EXCHANGE_PATH, { requests: 'many', begin: (call: Call) => this.#onStream(call) }],
       ]),
       clock,
-      // Raft messages must not share their budget with clients.
+      // Raft messages must not share a time slice budget with clients.
       slicer: new Slicer(clock),
       limits: {
         streams: 1,
         messageIn: limits.maxMessageBytes + MESSAGE_SLACK_BYTES,
         messageOut: limits.maxMessageBytes,
         // No limit is needed: there are few peers, with one call each.
-        unread: Number.POSITIVE_INFINITY,
+        bufferedBytes: Number.POSITIVE_INFINITY,
         headerBytes: HEADER_BYTES,
         windowBytes: limits.receiveWindowBytes,
         floodLimits: FLOOD_LIMITS,
@@ -187,7 +187,7 @@ export class PeerServer {
       this.#pending.delete(oldest);
     }
     const cancelDeadline = clock.after(limits.helloTimeoutMs, () => {
-      warn('no hello in time', remoteHost(key), { limitMs: limits.helloTimeoutMs });
+      warn('hello timed out', remoteHost(key), { limitMs: limits.helloTimeoutMs });
       this.#close(key);
     });
     this.#pending.add(key);
@@ -254,7 +254,7 @@ export class PeerServer {
     if (inbound?.bulk === call) inbound.bulk = undefined;
     if (inbound?.call !== call) return;
     this.#inbound.delete(peer);
-    if (inbound.bulk !== undefined) end(inbound.bulk, status.ABORTED, 'its link ended');
+    if (inbound.bulk !== undefined) end(inbound.bulk, status.ABORTED, 'the urgent stream ended');
   }
 
   /** Handles the first message of a stream. Returns the peer's node id if it is admitted. */
@@ -265,7 +265,8 @@ export class PeerServer {
     }
     const [payload, ...more] = decodeMessage(message);
     if (more.length === 0 && payload?.kind === 'hello') return this.#admit(call, key, payload);
-    if (more.length === 0 && payload?.kind === 'bulk') return this.#join(call, key, payload.bulk);
+    if (more.length === 0 && payload?.kind === 'bulk')
+      return this.#admitBulk(call, key, payload.bulk);
     throw new WireError('the first message must be a hello');
   }
 
@@ -273,11 +274,11 @@ export class PeerServer {
    * Admits a bulk stream only if it belongs to the peer's current link, since it may have been
    * delayed for a long time.
    */
-  #join(call: Call, key: string, { nodeId, link }: BulkHello): NodeId | undefined {
+  #admitBulk(call: Call, key: string, { nodeId, link }: BulkHello): NodeId | undefined {
     if (!this.#verifyPeer(call, key, nodeId)) return undefined;
     const inbound = this.#inbound.get(nodeId);
     if (inbound?.link !== link || inbound.bulk !== undefined) {
-      end(call, status.FAILED_PRECONDITION, 'its link has ended');
+      end(call, status.FAILED_PRECONDITION, 'the urgent stream has ended');
       return undefined;
     }
     this.#clearPending(key);
@@ -295,7 +296,7 @@ export class PeerServer {
     const { handlers, self, warn } = this.#context;
     const rejection = checkTarget(hello, undefined, self) ?? handlers.admit(hello);
     if (rejection !== undefined) {
-      warn('refused a peer', hello.nodeId, { ...rejection, address: remoteHost(key) });
+      warn('rejected a peer', hello.nodeId, { ...rejection, address: remoteHost(key) });
       call.write(encodeRejection(rejection));
       call.finish();
       return undefined;
@@ -327,7 +328,7 @@ export class PeerServer {
     const problem = subjectProblem({ subjectAltName }, expected);
     if (problem === undefined) return true;
     const message = `its certificate ${problem}`;
-    warn('refused a peer', name, { reason: 'certificate', message, address: remoteHost(key) });
+    warn('rejected a peer', name, { reason: 'certificate', message, address: remoteHost(key) });
     end(call, status.UNAUTHENTICATED, '');
     return false;
   }

@@ -82,7 +82,7 @@ const authenticationToArray = ({ enabled, grant }: Authentication): Fields =>
 
 function authenticationFromArray(value: unknown): Authentication {
   const fields = asList(value, 'authentication');
-  const enabled = flagAt(fields, 0, 'authentication.closed');
+  const enabled = flagAt(fields, 0, 'authentication.enabled');
   if (fields.length === 1) return { enabled, grant: undefined };
   asFields(fields, 3, 'authentication');
   const name = textAt(fields, 1, 'authentication.name');

@@ -24,7 +24,7 @@ afterAll(async () => {
 /** One client per node. */
 const clientsOf = (token: string): readonly RegistryClient[] =>
   cluster.endpoints.map((endpoint) => {
-    const source = new TokenSource({ spelling: 'test', from: token }, Date.now);
+    const source = new TokenSource({ sourceName: 'test', from: token }, Date.now);
     const runtime = systemRuntime;
     const client = new RegistryClient({ endpoints: [endpoint], runtime, token: source });
     open.push(client);

@@ -29,19 +29,19 @@ const names = (table: string): readonly string[] =>
   [...table.matchAll(/^(anyone|bootstrap|payment\S*) /gm)].map(([, name = '']) => name);
 
 test('docs/operations/access.md: enable access control, rotate tokens and replace a lost one', async () => {
-  expect(names(await run('switch it on'))).toEqual(['anyone', 'bootstrap', 'payment']);
+  expect(names(await run('enable access control'))).toEqual(['anyone', 'bootstrap', 'payment']);
 
   // Anonymous clients are unaffected until their access is revoked.
   const register = 'rollcall register --service payment --host 127.0.0.1 --port 1 --id p1';
   await shell(register);
-  await run('close the door', 'admin.token');
+  await run('revoke anonymous access', 'admin.token');
   await expect(shell(register)).rejects.toThrow(/no token was sent/);
   await shell(register, 'payment.token');
   await expect(shell('rollcall token list', 'payment.token').then(names)).resolves.toEqual([
     'payment',
   ]);
 
-  await run('exchange a token', 'admin.token');
+  await run('rotate a token', 'admin.token');
   await shell(register, 'payment.token');
   expect(names(await shell('rollcall token list', 'admin.token'))).toEqual([
     'bootstrap',
@@ -54,7 +54,7 @@ test('docs/operations/access.md: enable access control, rotate tokens and replac
     'bootstrap',
     'payment-2',
   ]);
-  const [all = '', filtered = ''] = (await run('see who changed them', 'new-admin.token')).split(
+  const [all = '', filtered = ''] = (await run('read the audit log', 'new-admin.token')).split(
     /^(?=TIME )/m,
   );
   expect(all).toMatch(/ 127\.0\.0\.1 +bootstrap +recreated, allows all:\*$/m);

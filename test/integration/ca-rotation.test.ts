@@ -44,7 +44,7 @@ function distribute(from: string, to: string): void {
 const directory = tempDirForAll('authority');
 beforeAll(async () => {
   mkdirSync(hostOf('operator'));
-  await run('secure', 'once', 'operator');
+  await run('tls', 'create certificates', 'operator');
   distribute('certs', 'certs');
   setClientCert(join(hostOf('payment'), 'certs'), 'payment');
   cluster = await ProcessCluster.start({
@@ -59,12 +59,12 @@ afterAll(async () => {
   setClientCert(undefined);
 });
 
-const file = (from: string) => ({ spelling: '--tls', from });
+const file = (from: string) => ({ sourceName: '--tls', from });
 
 function clientWith(folder: string, onChanged?: () => void): RegistryClient {
   const [ca = '', cert = '', key = ''] = pathsOf(folder, 'payment');
-  const own = { cert: file(cert), key: file(key) };
-  const tls = new TlsFiles({ ca: file(ca), own }, onChanged && { onChanged });
+  const keyPair = { cert: file(cert), key: file(key) };
+  const tls = new TlsFiles({ ca: file(ca), keyPair }, onChanged && { onChanged });
   return new RegistryClient({ endpoints: cluster.endpoints, runtime: systemRuntime, tls });
 }
 
@@ -141,14 +141,14 @@ class TestClient {
 }
 
 test('docs/operations/tls.md: rotating the CA node by node, and back, cuts off only old certificates', async () => {
-  await run('authority', 'once', 'operator');
+  await run('rotation', 'create certificates', 'operator');
   const caller = new TestClient();
   let changes = 0;
   const before = new Map<ProcessNode, number>();
   /** Runs one documented step on all hosts and waits until all have reloaded their files. */
   const onEachHost = async (part: string, names: readonly string[]): Promise<void> => {
     for (const node of cluster.nodes) before.set(node, reloadCount(node));
-    await Promise.all(names.map((name) => run('authority', part, name)));
+    await Promise.all(names.map((name) => run('rotation', part, name)));
     if (names.includes('payment')) changes += 1;
     const isReloaded = (): boolean =>
       caller.changes >= changes &&
@@ -168,12 +168,12 @@ test('docs/operations/tls.md: rotating the CA node by node, and back, cuts off o
     ['certs', 'next'],
   ] as const) {
     distribute(from, 'next');
-    await onEachHost('on each host', HOSTS);
-    await onEachHost('on each host, then', ['n1']);
+    await onEachHost('trust both CAs', HOSTS);
+    await onEachHost('replace certificates', ['n1']);
     // Nodes with certificates from either CA trust each other.
     await restart(defined(cluster.nodes[0], 'n1'));
-    await onEachHost('on each host, then', ['n2', 'n3', 'payment']);
-    await onEachHost('on each host, at last', HOSTS);
+    await onEachHost('replace certificates', ['n2', 'n3', 'payment']);
+    await onEachHost('trust only the new CA', HOSTS);
     for (const node of cluster.nodes) await restart(node);
     await callAll(join(hostOf('operator'), from));
     await expect(callAll(join(hostOf('operator'), previous))).rejects.toThrow();

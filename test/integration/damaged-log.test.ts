@@ -175,7 +175,7 @@ test('a follower whose disk lost acknowledged writes exits, quarantines its log 
     explain: () => cluster?.logTails() ?? '',
   });
   expect(node.exitCode).toBe(10);
-  expect(readFileSync(node.logFile, 'utf8')).toContain('its disk has forgotten');
+  expect(readFileSync(node.logFile, 'utf8')).toContain('the disk lost');
   node.start();
   await untilVoter(node);
   expect(identityOf(node).incarnation).not.toBe(before.incarnation);

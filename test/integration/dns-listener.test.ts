@@ -61,7 +61,7 @@ const hasDig = spawnSync('dig', ['-v']).status === 0;
 test.skipIf(!hasDig)(
   `the manual’s commands for dig${hasDig ? '' : ' - skipped: there is no dig here'}`,
   async () => {
-    const commands = commandsOf('dns', 'ask');
+    const commands = commandsOf('dns', 'query');
     const [, port = ''] = dnsAddress.split(':');
     const output = await runCommands(commands.replaceAll('7453', port), [], { timeoutMs: 30_000 });
     expect(output).toMatch(/IN\s+A\s+10\.0\.0\.1/);
@@ -93,7 +93,7 @@ test('a UDP port that is in use is rejected with the name of its flag', async ()
   const wanted = {
     address: { host: '127.0.0.1', port },
     name: '--listen-dns',
-    datagrams: true,
+    udp: true,
   } as const;
   await expect(checkListeners([wanted])).rejects.toThrow(
     `--listen-dns: 127.0.0.1:${port} is already in use for UDP`,

@@ -65,9 +65,9 @@ test('the only copy of a corrupt state is kept and reported, and a backup replac
     code: 11,
     stdout: expect.stringContaining('kept in state.doubted'),
   });
-  await runStep('doubted', 'on the host of n1, while it is stopped');
+  await runStep('corruption', 'on the host of n1, while it is stopped');
   await runStep('restore', 'on the host of n1');
-  const server = commands('restore', 'on the host of n1, the server');
+  const server = commands('restore', 'start n1');
   const restored = nodeOf(server, target, join(cluster.directory, 'restored.log'), {});
   cluster.adopt(restored);
   restored.start();

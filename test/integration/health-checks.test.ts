@@ -143,14 +143,14 @@ test('the checks of a killed node move to the others and return when it restarts
 
 test('the documented commands register an instance with a check, show its result and explain it', async () => {
   const port = await httpInstance((_, response) => response.end());
-  const original = commandsOf('checks', 'register one');
+  const original = commandsOf('checks', 'register with a check');
   const documented = '--host 127.0.0.1 --port 8080';
   expect(original.split('127.0.0.1')).toHaveLength(2);
   expect(original).toContain(documented);
   const commands = original.replace(documented, `--host 127.0.0.1 --port ${port}`);
   expect(await runCommands(commands, cluster.endpoints)).toMatch(/^check +http: /m);
   await until('payment-1', 'HEALTHY');
-  const why = commandsOf('checks', 'ask why');
+  const why = commandsOf('checks', 'explain a failure');
   const [ofOne, ofAll] = (await runCommands(why, cluster.endpoints)).split('\n');
   expect(ofOne).toMatch(/^payment-1 gets traffic: it is healthy\. Its check \/healthz has passed/);
   expect(ofAll).toMatch(/^\d+ registered/);

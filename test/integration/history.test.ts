@@ -44,8 +44,8 @@ test('the documented commands show who removed an instance, across restarts and 
     rollcall token create --name ci --allow 'read:*' > /dev/null
     rollcall token revoke ci
   `);
-  const who = commandsOf('history', 'ask who');
-  const read = commandsOf('history', 'read it');
+  const who = commandsOf('history', 'explain a removal');
+  const read = commandsOf('history', 'list changes');
   const removed =
     /^payment-1 was deregistered from 127\.0\.0\.1 .* ago \(.* UTC\): "scaled in"\.$/m;
   expect(await run(who)).toMatch(removed);
@@ -70,7 +70,7 @@ test('the documented commands show who removed an instance, across restarts and 
     expect(await tokenHistoryOf(node)).toEqual(changes);
   }
   // The history is no longer in memory.
-  const past = await run(commandsOf('history', 'see what was'));
+  const past = await run(commandsOf('history', 'read at a past revision'));
   expect(past).toMatch(/^payment +payment-1 +10\.0\.0\.9:8081 +healthy /m);
 
   const target = await allocateAddresses(cluster.directory, 'r1');

@@ -48,7 +48,7 @@ describe.skipIf(!hasCurl)(`the manual’s commands for curl${skipNote}`, () => {
     expect(await run('http', 'heartbeat')).toContain('"failures":[]');
     expect((await run('http', 'list')).match(/"instance_id":"payment-1"/g)).toHaveLength(2);
     expect(await run('http', 'watch')).toMatch(/^event: reset\nid: .+\ndata: .*"payment-1"/m);
-    expect(await run('http', 'leave')).toContain('"existed":true');
+    expect(await run('http', 'deregister')).toContain('"existed":true');
   });
 
   test('README.md: a stopped service leaves the rotation with a reason', async () => {
@@ -56,10 +56,10 @@ describe.skipIf(!hasCurl)(`the manual’s commands for curl${skipNote}`, () => {
     const untilOutput = (output: string): string =>
       `until command curl -sS ${url} | grep -q '"output":"${output}"'; do :; done`;
     const result = await runInOneShell([
-      commandsOf('walk', 'start a service'),
+      commandsOf('quickstart', 'start a service'),
       untilOutput('200'),
       // Wait for the state that a user would see a few seconds later.
-      commandsOf('walk', 'end it').replace('\n', `\n${untilOutput('connection refused')}\n`),
+      commandsOf('quickstart', 'kill').replace('\n', `\n${untilOutput('connection refused')}\n`),
     ]);
     expect(result).toMatch(
       /"status":"unhealthy".*"status":"unhealthy","output":"connection refused"/,

@@ -56,12 +56,12 @@ beforeEach(async () => {
   }));
   nodes = hosts.map((host) => {
     mkdirSync(join(directory, host.id));
-    const commands = forHost(commandsOf('first', 'on each host, the server'), host.id);
+    const commands = forHost(commandsOf('setup', 'start each server'), host.id);
     const log = join(directory, `${host.id}.log`);
     return nodeOf(localize(commands, hosts, host), host, log, {});
   });
   for (const node of nodes) node.start();
-  await onHost(0, 'first', 'from anywhere');
+  await onHost(0, 'setup', 'wait until ready');
 });
 
 afterEach(() => Promise.all(nodes.map((node) => node.kill('SIGKILL'))));
@@ -77,14 +77,14 @@ const listedBy = async (node: ProcessNode): Promise<readonly string[]> =>
 
 describe('the documented runbooks', () => {
   test('first, restart: three servers form a cluster; after each restart the command waits until the node has caught up (G1)', async () => {
-    const formed = await onHost(0, 'first', 'from anywhere');
+    const formed = await onHost(0, 'setup', 'wait until ready');
     expect(formed.match(/^n[123] .*(?:leader|follower)/gm)).toHaveLength(3);
     for (const [position, node] of nodes.entries()) {
       await node.kill('SIGTERM');
       expect(node.exitCode).toBe(0);
       await register(`while-${node.id}-is-away`);
       node.start();
-      const table = await asFirst(position, 'restart', 'after each node');
+      const table = await asFirst(position, 'restart', 'wait for the node');
       expect(table).toMatch(new RegExp(`^${node.id} +127`, 'm'));
       expect(await listedBy(node)).toContain(`while-${node.id}-is-away`);
     }
@@ -114,7 +114,7 @@ describe('the documented runbooks', () => {
     expect(output).toMatch(/payment +one /);
     await expect(register('two')).rejects.toThrow(/no_quorum|refused/);
     at(nodes, 2).start();
-    await onHost(0, 'first', 'from anywhere');
+    await onHost(0, 'setup', 'wait until ready');
     await register('two');
     expect(await listedBy(survivor)).toEqual(['one', 'two']);
   });
@@ -127,7 +127,7 @@ describe('the documented runbooks', () => {
       expect(existsSync(`${node.dataDir}.lost`)).toBe(true);
       node.start();
     }
-    await onHost(0, 'first', 'from anywhere');
+    await onHost(0, 'setup', 'wait until ready');
     expect(await listedBy(at(nodes, 0))).toEqual([]);
     await register('two');
   });
@@ -135,16 +135,16 @@ describe('the documented runbooks', () => {
   test('services: an instance is kept registered, taken out of rotation and deregistered', async () => {
     const endpoints = hosts.map(({ clientAddress }) => clientAddress);
     const ending = new AbortController();
-    const kept = runCommands(commandsOf('services', 'keep one'), endpoints, ending);
+    const kept = runCommands(commandsOf('services', 'register with --keep'), endpoints, ending);
     try {
       await pollUntil(async () => (await listedBy(at(nodes, 0))).includes('payment-1'), {
         what: 'payment-1 to be registered',
         timeoutMs: 20_000,
       });
-      await runCommands(commandsOf('services', 'take one out'), endpoints);
+      await runCommands(commandsOf('services', 'enable maintenance'), endpoints);
       const output = await runCommands('rollcall instances payment', endpoints);
       expect(output).toMatch(/payment-1 +10\.0\.0\.9:8080 +unhealthy \(maintenance\)/);
-      const left = await runCommands(commandsOf('services', 'drain one'), endpoints);
+      const left = await runCommands(commandsOf('services', 'drain an instance'), endpoints);
       expect(left).toMatch(/^deregistered payment-1, .*; all watchers have stopped using it$/m);
     } finally {
       ending.abort();
@@ -157,7 +157,7 @@ describe('the documented runbooks', () => {
     const [port = 0] = await freePorts(1);
     const server = join(directory, 'server.cjs');
     writeFileSync(server, `require('http').createServer(() => process.exit()).listen(${port})`);
-    const commands = commandsOf('services', 'run one')
+    const commands = commandsOf('services', 'run a program')
       .replace('8080', String(port))
       .replace('server.js', server);
     const running = runCommands(commands, endpoints);

@@ -6,7 +6,7 @@ import { drawCampaignPlan, drawPlan } from './plan/plan.ts';
 import { runPlan } from './run-plan.ts';
 
 /** Excludes the parameters that were added after the hash was pinned. */
-const newerKeys = ['calmTicks', 'applyMs', 'maxUnappliedBytes'];
+const newerKeys = ['minIdleTicks', 'applyMs', 'maxUnappliedBytes'];
 const omitNewer = (key: string, value: unknown): unknown =>
   newerKeys.includes(key) ? undefined : value;
 

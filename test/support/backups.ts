@@ -35,7 +35,7 @@ const record = bootstrapRecord('rollcall', [
 export async function* backupParts(content: BackupContent): AsyncGenerator<Uint8Array> {
   const { records, meta, total = records.length, savedAtMs = 1_800_000_000_000 } = content;
   const encoder = new BackupEncoder();
-  yield encoder.preface({ savedAtMs, nodeId: 'n1', softwareVersion: '1.2.3' });
+  yield encoder.fileInfo({ savedAtMs, nodeId: 'n1', softwareVersion: '1.2.3' });
   const header = {
     clusterId: 'rollcall',
     clusterUuid: record.clusterUuid,

@@ -78,10 +78,10 @@ export class Certificates implements Disposable {
 
   /** TLS files with the certificate of `name`, or without a certificate. */
   files(name?: string, events?: TlsEvents): TlsFiles {
-    const file = (path: string) => ({ spelling: '--tls', from: this.path(path) });
-    const own =
+    const file = (path: string) => ({ sourceName: '--tls', from: this.path(path) });
+    const keyPair =
       name === undefined ? undefined : { cert: file(`${name}.crt`), key: file(`${name}.key`) };
-    return new TlsFiles({ ca: file('ca.crt'), own }, events, 10);
+    return new TlsFiles({ ca: file('ca.crt'), keyPair }, events, 10);
   }
 
   /** Issues a certificate for these hosts and returns the server flags that use it. */

@@ -12,7 +12,7 @@ import {
   decodeCommand,
   encodeCommand,
   fingerprintOf,
-  imageHasher,
+  stateHasher,
   registryDefaults,
 } from '../../src/registry/index.ts';
 import { type DataDir, openDataDir } from '../../src/storage/data-dir/data-dir.ts';
@@ -156,7 +156,7 @@ async function flush(
       registry.apply(decodeCommand(entry.payload));
   }
   const owner = dataDir.identity.incarnation;
-  const store = await openStateStore(dataDir.statePath, { imageHasher, owner });
+  const store = await openStateStore(dataDir.statePath, { stateHasher, owner });
   const payload = encodeClusterRecord(recordFor(dataDir));
   await store.write({
     records: registry.takeDirty(),

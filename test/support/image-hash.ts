@@ -1,9 +1,9 @@
 // Computes the state hash of a complete set of records.
-import { imageHasher, type StoredRecord } from '../../src/registry/index.ts';
+import { stateHasher, type StoredRecord } from '../../src/registry/index.ts';
 import type { MetaWithoutHash } from '../../src/registry/state-hash.ts';
 
 export function hashOfImage(records: Iterable<StoredRecord>, stamp: MetaWithoutHash): string {
-  const hasher = imageHasher();
+  const hasher = stateHasher();
   for (const record of records) hasher.add(record);
   return hasher.hash(stamp);
 }

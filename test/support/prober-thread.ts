@@ -19,7 +19,7 @@ export class ProberThread {
     this.prober = createRemoteProber({
       clock: systemClock,
       start: () => this.#start(delegate),
-      ended: (error) => this.ends.push(error),
+      onExit: (error) => this.ends.push(error),
     });
   }
 

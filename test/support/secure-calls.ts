@@ -35,10 +35,10 @@ export function getHttps(
   path = '/healthz',
   method = 'GET',
 ): Promise<string> {
-  const { ca, own } = tls.content;
+  const { ca, keyPair } = tls.content;
   return new Promise((resolve) => {
     const outgoing = request(
-      { host: '127.0.0.1', port, path, method, ca, ...own, agent: false },
+      { host: '127.0.0.1', port, path, method, ca, ...keyPair, agent: false },
       (response) => {
         response.resume();
         response.on('end', () => resolve(String(response.statusCode)));

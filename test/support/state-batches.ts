@@ -2,10 +2,10 @@
 import { createHash } from 'node:crypto';
 import { logIndex, revision, term } from '../../src/lib/ids.ts';
 import type { SnapshotHeader, StateBatch } from '../../src/ports/ports.ts';
-import type { ImageHasher, MetaWithoutHash, StoredRecord } from '../../src/registry/index.ts';
+import type { StateHasher, MetaWithoutHash, StoredRecord } from '../../src/registry/index.ts';
 
 /** Sum of a digest per record, as the registry's own hash is: 16 hex digits. */
-export const testHasher = (): ImageHasher => {
+export const testHasher = (): StateHasher => {
   let sum = 0n;
   return {
     add: ({ key, value }) => {

@@ -33,7 +33,7 @@ export async function startTokenFixture(): Promise<TokenFixture> {
   const anonymous = clientOf();
   const { token: from } = await anonymous.access.bootstrap({ request_id: 'first' });
   anonymous.close();
-  const admin = clientOf(new TokenSource({ spelling: 'token', from }, () => 0));
+  const admin = clientOf(new TokenSource({ sourceName: 'token', from }, () => 0));
   const file = join(directory, 'token');
   return {
     address: fixture.address,

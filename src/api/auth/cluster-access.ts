@@ -1,6 +1,6 @@
 // Authorization of cluster-wide operations. With access control off, membership changes are
 // accepted from the node's own host, or from any host with --allow-remote-admin. With it on, they
-// require the operate permission on everything. An announced node may always join.
+// require the operate permission on everything. A node that was added beforehand may always join.
 import { revision } from '../../lib/ids.ts';
 import type { Member, MemberChange } from '../../ports/peer-protocol.ts';
 import { allowsAllOf } from '../../registry/index.ts';
@@ -22,23 +22,23 @@ const LINEARIZABLE = {
 } as const;
 
 /** Authorizes a membership change. Rejects with AccessError. */
-export async function authorizeChange(
+export async function authorizeMemberChange(
   context: CallContext,
   caller: Caller,
   change: MemberChange,
 ): Promise<void> {
   const { node } = context;
   const isSelfJoin = change.kind === 'add' && change.member.incarnation !== '';
-  if (isSelfJoin && isAnnounced(change.member, node.status().members)) return;
+  if (isSelfJoin && isPreAdded(change.member, node.status().members)) return;
   await node.read({ ...LINEARIZABLE, ...caller.deadlineOnly });
   const { enabled } = node.registry.grants;
   if (enabled && !isSelfJoin) return checkOperator(principalOf(context, caller));
   if (!enabled && isAdminHost(context, caller)) return;
   if (isSelfJoin) {
-    const announce = 'run rollcall member add NAME PEER_ADDRESS CLIENT_ADDRESS first';
+    const hint = 'run rollcall member add NAME PEER_ADDRESS CLIENT_ADDRESS first';
     throw new AccessError(
       'permission_denied',
-      `no member with this name and these addresses has been added: ${enabled ? announce : `on the host of a member ${announce}, or start the members with --allow-remote-admin`}`,
+      `no member with this name and these addresses has been added: ${enabled ? hint : `on the host of a member ${hint}, or start the members with --allow-remote-admin`}`,
     );
   }
   throw new AccessError(
@@ -87,10 +87,10 @@ export const isAdminHost = ({ allowRemoteAdmin }: CallContext, caller: Caller): 
   allowRemoteAdmin || isThisHost(caller.peer());
 
 /**
- * True if an operator announced the node with these addresses, and the member is either not yet
+ * True if an operator has added the node with these addresses, and the member is either not yet
  * bound to a data directory or bound to this one (a retried join).
  */
-function isAnnounced(joining: Member, members: readonly Member[]): boolean {
+function isPreAdded(joining: Member, members: readonly Member[]): boolean {
   const known = members.find((member) => member.nodeId === joining.nodeId);
   if (known === undefined) return false;
   const { incarnation, peerAddress, clientAddress } = known;

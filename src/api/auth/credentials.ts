@@ -6,7 +6,7 @@ import { tokensIn } from '../../lib/token-text.ts';
 export type PresentedToken =
   | { readonly kind: 'none' }
   /** The header is not a well-formed token. */
-  | { readonly kind: 'unreadable'; readonly problem: string }
+  | { readonly kind: 'malformed'; readonly problem: string }
   | { readonly kind: 'token'; readonly digest: string };
 
 /** Makes a leaked token recognizable. */
@@ -54,8 +54,8 @@ function readToken(authorization: string): PresentedToken {
   const [, scheme = 'bearer', token = ''] = /^(?:(\S+)\s+)?(\S+)$/.exec(text) ?? [];
   if (scheme.toLowerCase() !== 'bearer' || !token.startsWith(TOKEN_PREFIX)) {
     const problem = `is not a Rollcall token: use Bearer ${TOKEN_PREFIX}…`;
-    return { kind: 'unreadable', problem };
+    return { kind: 'malformed', problem };
   }
   const problem = `is not a complete token: expected ${TOKEN_PREFIX} followed by 43 characters`;
-  return { kind: 'unreadable', problem };
+  return { kind: 'malformed', problem };
 }

@@ -8,16 +8,16 @@ import { networkInterfaces } from 'node:os';
  * node bound only to such an address cannot be reached over loopback. `peer` is in grpc-js's
  * `address:port` format, with no brackets around IPv6. IPv4-mapped addresses count as IPv4.
  */
-export function isThisHost(peer: string, own: readonly string[] = ownAddresses()): boolean {
+export function isThisHost(peer: string, hostIps: readonly string[] = localIps()): boolean {
   const address = peer.replace(/:\d+$/, '');
   const family = familyOf(address);
   if (family === undefined) return false;
   const local = new BlockList();
   local.addSubnet('127.0.0.0', 8, 'ipv4');
   local.addAddress('::1', 'ipv6');
-  for (const one of own) {
-    const ownFamily = familyOf(one);
-    if (ownFamily !== undefined) local.addAddress(one, ownFamily);
+  for (const ip of hostIps) {
+    const ipFamily = familyOf(ip);
+    if (ipFamily !== undefined) local.addAddress(ip, ipFamily);
   }
   return local.check(address, family);
 }
@@ -30,5 +30,5 @@ function familyOf(address: string): 'ipv4' | 'ipv6' | undefined {
   return version === 4 ? 'ipv4' : 'ipv6';
 }
 
-const ownAddresses = (): readonly string[] =>
+const localIps = (): readonly string[] =>
   Object.values(networkInterfaces()).flatMap((all) => all?.map(({ address }) => address) ?? []);

@@ -1,4 +1,4 @@
-// Authentication and read authorization, shared by all APIs. Like a read permit, a result is valid
+// Authentication and read authorization, shared by all APIs. A result is valid
 // only in the event loop iteration that produced it. Writes are authorized by the state machine
 // (registry/access/authorize.ts).
 import type { ReadOptions, WriteOptions } from '../../ports/registry-node.ts';
@@ -47,7 +47,7 @@ function toPrincipal(
   // With access control off, credentials only name the client and never cause a rejection.
   if (!enabled) return { name: grant?.name ?? caller.origin().actor, grant: undefined };
   const { token } = caller.credentials;
-  if (token.kind === 'unreadable') {
+  if (token.kind === 'malformed') {
     throw new AccessError('unauthenticated', `authorization: ${token.problem}`);
   }
   if (grant === undefined) throw unauthenticatedError(caller);
@@ -75,9 +75,9 @@ function unauthenticatedError(caller: Caller): AccessError {
   );
 }
 
-const NONE = revision(0);
+const ZERO = revision(0);
 
-export interface ReadPermit {
+export interface AuthorizedRead {
   readonly ageMs: number;
   readonly principal: Principal;
 }
@@ -87,7 +87,7 @@ export async function authorizeRead(
   context: CallContext,
   options: ReadOptions,
   caller: Caller,
-): Promise<ReadPermit> {
+): Promise<AuthorizedRead> {
   const { ageMs } = await context.node.read(options);
   try {
     return { ageMs, principal: principalOf(context, caller) };
@@ -130,7 +130,7 @@ async function queryLeader(context: CallContext, caller: Caller): Promise<Princi
   if (auth !== undefined) return toPrincipal(context, caller, auth);
   // This node is the leader, or the leader's version does not support the request. Fall back to a
   // linearizable read.
-  const options = { consistency: 'linearizable', minRevision: NONE, maxStalenessMs: 0 } as const;
+  const options = { consistency: 'linearizable', minRevision: ZERO, maxStalenessMs: 0 } as const;
   return (await authorizeRead(context, { ...options, ...caller.deadlineOnly }, caller)).principal;
 }
 
@@ -174,8 +174,8 @@ interface WriteIdentity extends Pick<WriteOptions, 'requestId' | 'fingerprint'> 
   readonly command: CommandBody;
 }
 
-/** True if the principal has a grant that `before` did not have. */
-export const hasNewGrant = ({ grant }: Principal, before: Principal): boolean =>
-  grant !== undefined && grant.number !== before.grant?.number;
+/** True if the principal has a grant that `previous` did not have. */
+export const hasNewGrant = ({ grant }: Principal, previous: Principal): boolean =>
+  grant !== undefined && grant.number !== previous.grant?.number;
 
 export const viewOf = ({ grant }: Principal): View | undefined => grant?.view;

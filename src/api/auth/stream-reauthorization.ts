@@ -44,15 +44,15 @@ export function whileAuthenticated(
   return stop;
 }
 
-/** `isNew`: the client's grant may not have been replicated to this node yet. */
+/** `isNewGrant`: the client's grant may not have been replicated to this node yet. */
 function subscribe(
   context: CallContext,
   caller: Caller,
   listener: ReauthorizationListener,
-  isNew: boolean,
+  isNewGrant: boolean,
 ) {
   const { node, clock } = context;
-  let mayBeNew = isNew;
+  let mayLag = isNewGrant;
   let isStopped = false;
   let cancelTimer = noop;
   const stop = (): void => {
@@ -78,11 +78,11 @@ function subscribe(
       if (!(error instanceof AccessError)) throw error;
       // A client that this node has already authenticated is rejected at once. For any other, ask
       // the leader.
-      if (mayBeNew) resolvePrincipal(context, caller).then(accept, reject);
+      if (mayLag) resolvePrincipal(context, caller).then(accept, reject);
       else reject(error);
       return;
     }
-    mayBeNew &&= principal.grant === undefined;
+    mayLag &&= principal.grant === undefined;
     accept(principal);
   };
   const armExpiry = ({ grant }: Principal): void => {

@@ -1,7 +1,7 @@
 // An instance as DNS records describe it. Names and addresses are in wire format, as latin1
 // strings, which take less memory than buffers and can be compared.
 import { createHash } from 'node:crypto';
-import type { EndpointFields, VirtualEntry } from '../../registry/index.ts';
+import type { EndpointFields, VirtualAddress } from '../../registry/index.ts';
 import { addressBytes } from './address-bytes.ts';
 import { wireLabels } from './wire.ts';
 import type { Zone } from './zone.ts';
@@ -31,7 +31,7 @@ export function endpointOf(instance: EndpointFields, domain: string): Endpoint {
   return { id, healthy, label, target, address, port, ports, weight };
 }
 
-export function virtualEndpoint(entry: VirtualEntry, zone: Zone): Endpoint {
+export function virtualEndpoint(entry: VirtualAddress, zone: Zone): Endpoint {
   const { namespace, serviceName, port, ports } = entry;
   const target = zone.virtualName(namespace, serviceName);
   const address = wireAddress(entry.address);

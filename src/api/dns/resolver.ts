@@ -15,7 +15,7 @@ import type { Reply } from './reply.ts';
 import type { CacheEntry, ServiceCache } from './service-cache.ts';
 import type { Lookup } from './thread-messages.ts';
 import { RCODE, HEADER_BYTES, RR_TYPE } from './wire.ts';
-import { reverseZoneBytes, type ParsedName, VIRTUAL, type Zone } from './zone.ts';
+import { reverseZoneBytes, type ParsedName, VIRTUAL_LABEL, type Zone } from './zone.ts';
 
 /** The query has to wait for the node. */
 export interface Pending {
@@ -34,7 +34,7 @@ type ReverseName = Extract<ParsedName, { readonly kind: 'address' }>;
 type ServiceName = Extract<ParsedName, { readonly namespace: string }>;
 
 interface CachedName {
-  readonly subject: ServiceName;
+  readonly qname: ServiceName;
   readonly lookup: Lookup;
   /** The stamp of the cache entry that `byType` was built from. */
   stamp: number | undefined;
@@ -64,9 +64,8 @@ export class Resolver {
     if (scope === 'denied') return 'refused';
     const { name, type } = query;
     // A restricted client must not learn from the timing whether others have queried a name.
-    const subject =
-      (scope ? undefined : this.#names.get(name))?.subject ?? this.#zone.parseName(name);
-    switch (subject.kind) {
+    const qname = (scope ? undefined : this.#names.get(name))?.qname ?? this.#zone.parseName(name);
+    switch (qname.kind) {
       case 'outside':
         return 'refused';
       case 'unknown':
@@ -78,13 +77,13 @@ export class Resolver {
       case 'server':
         return toReply(type, addressRecords(type, [{ address: localAddressOf(query) }]));
       case 'address':
-        return this.#reverseReply(subject, query, nowMs, scope);
+        return this.#reverseReply(qname, query, nowMs, scope);
       case 'parent':
       case 'service':
       case 'port':
       case 'instance':
         return (
-          (scope && hiddenReply(subject, scope)) ?? this.#serviceReply(subject, query, nowMs, scope)
+          (scope && hiddenReply(qname, scope)) ?? this.#serviceReply(qname, query, nowMs, scope)
         );
     }
   }
@@ -97,21 +96,21 @@ export class Resolver {
   }
 
   #serviceReply(
-    subject: ServiceName,
+    qname: ServiceName,
     { name, type }: Query,
     nowMs: number,
     view: View | undefined,
   ): Reply | Pending {
-    const cached = this.#names.get(name) ?? newCacheEntry(subject);
+    const cached = this.#names.get(name) ?? newCacheEntry(qname);
     const entry = this.#services.find(cached.lookup.key, nowMs);
     if (entry === undefined) return { lookup: cached.lookup };
-    if (view && entry.endpoints.size === 0 && isAboveHiddenNames(subject, view)) return NODATA;
+    if (view && entry.endpoints.size === 0 && hasHiddenChildren(qname, view)) return NODATA;
     if (entry.stamp !== cached.stamp) {
       cached.stamp = entry.stamp;
       cached.byType.clear();
     }
     const start = HEADER_BYTES + name.length + TYPE_AND_CLASS_BYTES;
-    const reply = cached.byType.get(type) ?? toReply(type, answerOf(subject, entry, type, start));
+    const reply = cached.byType.get(type) ?? toReply(type, answerOf(qname, entry, type, start));
     if (reply === NXDOMAIN) {
       this.#names.delete(name);
     } else if (CACHED_TYPES.has(type)) {
@@ -157,34 +156,34 @@ const localAddressOf = ({ localAddress }: Query): string =>
   wireAddress(localAddress.replace(/^::ffff:(?=\d+\.)/i, '').split('%')[0] ?? '');
 
 /** The reply that does not depend on the registry's content; undefined if the name is visible. */
-function hiddenReply(subject: ServiceName, view: View): Reply | undefined {
-  const { namespace, service } = subject;
+function hiddenReply(qname: ServiceName, view: View): Reply | undefined {
+  const { namespace, service } = qname;
   const isVisible =
     service === undefined ? canSeeAllIn(view, namespace) : canSee(view, namespace, service);
   if (isVisible) return undefined;
-  return isAboveHiddenNames(subject, view) ? NODATA : NXDOMAIN;
+  return hasHiddenChildren(qname, view) ? NODATA : NXDOMAIN;
 }
 
 /**
  * Whether the name is a namespace, or its `virtual` label, of which the client sees only a part. It
  * always exists: NXDOMAIN would deny the visible names below it (RFC 8020), or reveal hidden ones.
  */
-function isAboveHiddenNames(subject: ServiceName, view: View): boolean {
-  const { namespace, service } = subject;
-  const isVirtualLabel = subject.kind === 'service' && !subject.virtual && service === VIRTUAL;
+function hasHiddenChildren(qname: ServiceName, view: View): boolean {
+  const { namespace, service } = qname;
+  const isVirtualLabel = qname.kind === 'service' && !qname.isVirtual && service === VIRTUAL_LABEL;
   if (service !== undefined && !isVirtualLabel) return false;
   return canSeeAnyIn(view, namespace) && !canSeeAllIn(view, namespace);
 }
 
-function newCacheEntry(subject: ServiceName): CachedName {
-  return { subject, lookup: lookupOf(subject), stamp: undefined, byType: new Map() };
+function newCacheEntry(qname: ServiceName): CachedName {
+  return { qname, lookup: lookupOf(qname), stamp: undefined, byType: new Map() };
 }
 
 /** Zone has validated the labels, so they contain no spaces. */
-function lookupOf(subject: ServiceName): Lookup {
-  const { namespace, service } = subject;
+function lookupOf(qname: ServiceName): Lookup {
+  const { namespace, service } = qname;
   if (service === undefined) return { kind: 'namespace', key: `namespace ${namespace}`, namespace };
-  const kind = 'virtual' in subject && subject.virtual ? 'virtual' : 'service';
+  const kind = 'isVirtual' in qname && qname.isVirtual ? 'virtual' : 'service';
   return { kind, key: `${kind} ${namespace} ${service}`, namespace, service };
 }
 
@@ -197,27 +196,27 @@ function toReply(type: number, answer: Answer | undefined): Reply {
 
 /** Returns undefined if the name does not exist. `start` is the offset of the answer section. */
 function answerOf(
-  subject: ServiceName,
+  qname: ServiceName,
   { exists, endpoints }: CacheEntry,
   type: number,
   start: number,
 ): Answer | undefined {
   if (!exists) return undefined;
   const isAddressType = type === RR_TYPE.a || type === RR_TYPE.aaaa;
-  switch (subject.kind) {
+  switch (qname.kind) {
     case 'parent':
       // Without instances, only a namespace has names below it.
-      return subject.service === undefined || endpoints.size > 0 ? NO_RECORDS : undefined;
+      return qname.service === undefined || endpoints.size > 0 ? NO_RECORDS : undefined;
     case 'service':
       if (type === RR_TYPE.srv) return srvRecords(start, endpoints.healthy, undefined);
       return isAddressType ? addressRecords(type, endpoints.healthy) : NO_RECORDS;
     case 'port': {
-      const { port } = subject;
+      const { port } = qname;
       if (port === undefined ? endpoints.size === 0 : !endpoints.hasPort(port)) return undefined;
       return type === RR_TYPE.srv ? srvRecords(start, endpoints.healthy, port) : NO_RECORDS;
     }
     case 'instance': {
-      const endpoint = endpoints.withLabel(subject.label);
+      const endpoint = endpoints.withLabel(qname.label);
       if (endpoint === undefined || endpoint.address === '') return undefined;
       return isAddressType && endpoint.healthy ? addressRecords(type, [endpoint]) : NO_RECORDS;
     }

@@ -59,7 +59,7 @@ class DnsServer implements DnsListener {
   #thread: DnsThread | undefined;
   #ended: Promise<void> = Promise.resolve();
   #cancelRestart: () => void = () => undefined;
-  #cancelAccess: () => void = () => undefined;
+  #cancelExpiry: () => void = () => undefined;
   /** The access state last sent to the thread. */
   #sentGrants: Pick<RegistryNode['registry']['grants'], 'enabled' | 'networks'> | undefined;
   #stopping = false;
@@ -90,7 +90,7 @@ class DnsServer implements DnsListener {
   async stop(): Promise<void> {
     this.#stopping = true;
     for (const unsubscribe of this.#unsubscribes) unsubscribe();
-    this.#cancelAccess();
+    this.#cancelExpiry();
     this.#cancelRestart();
     this.#thread?.postMessage({ kind: 'stop' }, []);
     await this.#ended;
@@ -169,10 +169,10 @@ class DnsServer implements DnsListener {
       [],
     );
     const ends = networks.map(({ endsAtMs }) => endsAtMs).filter((endsAtMs) => endsAtMs > unixMs);
-    this.#cancelAccess();
+    this.#cancelExpiry();
     if (ends.length === 0) return;
     const nextMs = Math.min(Math.min(...ends) - unixMs, MAX_TIMER_MS);
-    this.#cancelAccess = clock.after(nextMs, () => this.#sendAccess());
+    this.#cancelExpiry = clock.after(nextMs, () => this.#sendAccess());
   }
 
   #sendHealth(): void {

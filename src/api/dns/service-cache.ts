@@ -1,7 +1,7 @@
 // The thread's copy of the services that were queried. Updates are applied in small slices, round
 // robin, so that a large service does not delay the queries for other names.
 import type { Clock } from '../../ports/ports.ts';
-import { decodeEndpoint, type VirtualEntry } from '../../registry/index.ts';
+import { decodeEndpoint, type VirtualAddress } from '../../registry/index.ts';
 import { endpointOf, virtualEndpoint } from './endpoint.ts';
 import { EndpointSet } from './endpoint-set.ts';
 import { TTL_SECONDS } from './records.ts';
@@ -18,7 +18,7 @@ import type { Zone } from './zone.ts';
 /** The cached state of one lookup. */
 export interface CacheEntry extends Pick<LookupResult, 'exists' | 'zoneOctets'> {
   readonly endpoints: EndpointSet;
-  readonly virtual?: VirtualEntry | undefined;
+  readonly virtual?: VirtualAddress | undefined;
   /** Unique for each state of each entry; undefined while an update is partly applied. */
   stamp: number | undefined;
   /** The version to release when this state is replaced. */
@@ -42,8 +42,8 @@ const RESULT_TTL_MS = 50;
 /** Queries that wait for the node. Further ones are dropped, and their clients retry. */
 const MAX_WAITING = 10_000;
 const MAX_WAITING_PER_KEY = 2000;
-/** A step updates one instance or answers one waiting query. Each key gets this many in turn. */
-const STEPS_PER_ITERATION = 16;
+/** A step updates one instance or answers one waiting query. Each key gets this many per round. */
+const STEPS_PER_ROUND = 16;
 /** A slice ends after this time, or this many rounds. Far shorter than the Slicer's slices. */
 const SLICE_MS = 0.25;
 const ROUNDS_PER_SLICE = 16;
@@ -62,7 +62,7 @@ export class ServiceCache {
   /** Lookups for which nothing has arrived yet. */
   readonly #requested = new Set<string>();
   readonly #waiting = new Map<string, (() => void)[]>();
-  /** Separate queues that take turns, so that a flood of new names delays no change. */
+  /** Served round-robin, so that a flood of new names does not delay changes. */
   readonly #changes: JobQueue = new Map();
   readonly #loads: JobQueue = new Map();
   readonly #results: JobQueue = new Map();
@@ -230,7 +230,7 @@ function runNextKey(queue: JobQueue): void {
   const [first] = queue;
   if (first === undefined) return;
   const [key, jobs] = first;
-  for (let step = 0; step < STEPS_PER_ITERATION && jobs.length > 0; step++) {
+  for (let step = 0; step < STEPS_PER_ROUND && jobs.length > 0; step++) {
     if (jobs[0]?.next().done) jobs.shift();
   }
   queue.delete(key);

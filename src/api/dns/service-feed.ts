@@ -6,7 +6,7 @@ import type { RegistryNode } from '../../ports/registry-node.ts';
 import type { DrainHold, Subscription } from '../../ports/watch-hub.ts';
 import { selectAll, type InstanceRecord, type ListPosition } from '../../registry/index.ts';
 import type { Lookup, LookupResult, Release, ToThread, Update } from './thread-messages.ts';
-import { VIRTUAL } from './zone.ts';
+import { VIRTUAL_LABEL } from './zone.ts';
 
 interface Context {
   readonly node: Pick<RegistryNode, 'registry' | 'watches' | 'slicer'>;
@@ -27,7 +27,7 @@ interface Replica {
   versions: number;
 }
 
-/** The amount that may still go into a message. */
+/** The remaining capacity of a message. */
 interface Budget {
   count: number;
   bytes: number;
@@ -55,7 +55,7 @@ export class ServiceFeed {
   readonly #changed = new Set<Replica>();
   /** Copies being sent, in round-robin order. */
   readonly #sending = new Set<Replica>();
-  /** Drains wait for each version that the thread may answer from. */
+  /** By version: a drain waits until the thread stops serving that version. */
   readonly #holds = new Map<number, { hold: DrainHold; copy: Replica }>();
   #lookups: Lookup[] = [];
   #updates: Update[] = [];
@@ -229,10 +229,10 @@ function lookupResult(registry: Registry, lookup: Lookup): Result {
       return { exists: hasNames(registry, lookup.namespace) };
     case 'service':
       // The names of virtual addresses are below that of a service called virtual.
-      return { exists: lookup.service === VIRTUAL && hasNames(registry, lookup.namespace) };
+      return { exists: lookup.service === VIRTUAL_LABEL && hasNames(registry, lookup.namespace) };
     case 'virtual': {
       const { namespace, service } = lookup;
-      const virtual = registry.virtual.of(namespace, service);
+      const virtual = registry.virtualIps.of(namespace, service);
       return { exists: virtual !== undefined || registry.countOf(namespace, service) > 0, virtual };
     }
     case 'address':
@@ -242,15 +242,15 @@ function lookupResult(registry: Registry, lookup: Lookup): Result {
 
 /** A virtual address outlives the last instance, so its ancestor names still exist (RFC 8020). */
 function hasNames(registry: Registry, namespace: string): boolean {
-  if (registry.virtual.hasAnyIn(namespace)) return true;
+  if (registry.virtualIps.hasAnyIn(namespace)) return true;
   return registry.names(undefined).services(namespace)[Symbol.iterator]().next().done !== true;
 }
 
 /** Reverse zones end at an octet: 127.64.0.0/12 is 64.127.in-addr.arpa and 15 more. */
-function addressResult({ virtual: directory }: Registry, octets: readonly number[]): Result {
+function addressResult({ virtualIps: table }: Registry, octets: readonly number[]): Result {
   const address = Array.from({ length: OCTETS }, (_, index) => octets[index] ?? 0).join('.');
-  const virtual = octets.length === OCTETS ? directory.at(address) : undefined;
-  const { range } = directory;
+  const virtual = octets.length === OCTETS ? table.at(address) : undefined;
+  const { range } = table;
   const zoneOctets = Math.ceil((range?.bits ?? 0) / 8);
   const exists =
     range !== undefined && octets.length >= zoneOctets && isWithin(range, ipv4Number(address) ?? 0);

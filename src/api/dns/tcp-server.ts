@@ -34,7 +34,7 @@ export class TcpListener {
     });
     server.maxConnections = this.#context.maxConnections;
     server.on('drop', (dropped) => {
-      this.#context.notice('dns_connections_full', dropped?.remoteAddress ?? '');
+      this.#context.warn('dns_connections_full', dropped?.remoteAddress ?? '');
     });
     return server;
   }

@@ -1,6 +1,6 @@
 // Messages between the DNS thread and the node. The thread looks up a service once and then
 // receives the instances that change.
-import type { VirtualEntry } from '../../registry/index.ts';
+import type { VirtualAddress } from '../../registry/index.ts';
 import type { DnsAccess } from './client-access.ts';
 
 /** What the thread needs from the registry. `key` identifies it and is never parsed. */
@@ -58,7 +58,7 @@ export interface LookupResult {
   readonly key: string;
   /** Whether the name or any name below it exists; for an address, whether it is in the range. */
   readonly exists: boolean;
-  readonly virtual?: VirtualEntry | undefined;
+  readonly virtual?: VirtualAddress | undefined;
   /** For an address: how many of its octets name the reverse zone. */
   readonly zoneOctets?: number;
 }

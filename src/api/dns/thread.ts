@@ -1,4 +1,4 @@
-// The DNS thread. It owns the sockets, so that no number of queries delays the node's event loop.
+// The DNS thread. It owns the sockets, so that query load cannot delay the node's event loop.
 import type { Server } from 'node:net';
 import type { MessagePort } from 'node:worker_threads';
 import { retryEphemeral } from '../../lib/ephemeral-port.ts';
@@ -35,7 +35,7 @@ interface ThreadEnvironment {
   readonly listen: Listen;
 }
 
-const NOTICE_INTERVAL_MS = 60_000;
+const WARN_INTERVAL_MS = 60_000;
 
 /** Handles messages from the node until it receives `stop`. */
 export function serveDns(data: ThreadData, { port, clock, listen }: ThreadEnvironment): void {
@@ -43,18 +43,18 @@ export function serveDns(data: ThreadData, { port, clock, listen }: ThreadEnviro
   const zone = new Zone(data.zone);
   const counters = new DnsCounters(data.counters);
   const mutedUntil = new Map<WarningEvent, number>();
-  const notice = (event: WarningEvent, detail: string): void => {
+  const warn = (event: WarningEvent, detail: string): void => {
     if (clock.now() < (mutedUntil.get(event) ?? 0)) return;
-    mutedUntil.set(event, clock.now() + NOTICE_INTERVAL_MS);
+    mutedUntil.set(event, clock.now() + WARN_INTERVAL_MS);
     send({ kind: 'notice', event, detail });
   };
   const services = new ServiceCache({ clock, zone, send });
   const clients = new DnsClients();
-  const onPartial = (name: string): void => notice('dns_answer_cut', name);
+  const onPartial = (name: string): void => warn('dns_answer_cut', name);
   const responder = new Responder({ clock, zone, services, clients, counters, onPartial });
   const rateLimit = new ResponseRateLimiter();
   const listeners = new Listeners(
-    { clock, responder, services, counters, rateLimit, notice, maxConnections: data.connections },
+    { clock, responder, services, counters, rateLimit, warn, maxConnections: data.connections },
     listen,
   );
 

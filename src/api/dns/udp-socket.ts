@@ -16,7 +16,7 @@ export interface ListenerContext {
   /** Concurrent TCP connections, for each address. */
   readonly maxConnections: number;
   /** Logs an event, at most once a minute. */
-  readonly notice: (event: 'dns_rate_limited' | 'dns_connections_full', detail: string) => void;
+  readonly warn: (event: 'dns_rate_limited' | 'dns_connections_full', detail: string) => void;
 }
 
 export interface UdpSocket {
@@ -43,7 +43,7 @@ export const isWildcard = (address: string): boolean => address === '0.0.0.0' ||
 
 /** Rejects if the address cannot be bound. */
 export async function openUdpSocket(
-  { clock, responder, services, counters, rateLimit, notice }: ListenerContext,
+  { clock, responder, services, counters, rateLimit, warn }: ListenerContext,
   { address, port, reuseAddr = false, onQuery }: UdpOptions,
 ): Promise<UdpSocket> {
   const socket = await bind(address, port, reuseAddr);
@@ -72,7 +72,7 @@ export async function openUdpSocket(
       onQuery?.(message, sender);
     } else {
       counters.countLimited();
-      notice('dns_rate_limited', sender.address);
+      warn('dns_rate_limited', sender.address);
     }
     if (action !== 'drop') respond(message, sender, action === 'truncate');
   });

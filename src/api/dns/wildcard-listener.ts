@@ -20,7 +20,7 @@ const MAX_INTERFACE_ADDRESSES = 256;
 /** The limit for addresses that no interface lists. The oldest is evicted. */
 const MAX_LEARNED_ADDRESSES = 64;
 /** If a stray query's destination is unknown, it is answered from up to this many new addresses. */
-const MAX_GUESSES = 4;
+const MAX_CANDIDATES = 4;
 
 export class WildcardListener {
   readonly #context: ListenerContext;
@@ -77,8 +77,8 @@ export class WildcardListener {
     if (this.#isClosed) return;
     for (const [index, { message, sender }] of strays.entries()) {
       const destination = destinations[index];
-      const guesses = added.filter((address) => isIPv4(address) === isIPv4(sender.address));
-      for (const address of destination ? [destination] : guesses.slice(0, MAX_GUESSES)) {
+      const candidates = added.filter((address) => isIPv4(address) === isIPv4(sender.address));
+      for (const address of destination ? [destination] : candidates.slice(0, MAX_CANDIDATES)) {
         this.#sockets.get(address)?.respond(message, sender);
       }
     }

@@ -4,7 +4,7 @@ import { LABEL } from '../../lib/label.ts';
 import { wireLabels } from './wire.ts';
 
 /** The label above the virtual addresses of a namespace. */
-export const VIRTUAL = 'virtual';
+export const VIRTUAL_LABEL = 'virtual';
 
 /** Service names are under `svc.<zone>`, instance names under `addr.<zone>`. */
 const SERVICES = 'svc';
@@ -20,13 +20,13 @@ interface ServiceName {
 
 export type ParsedName =
   /** All instances of a service, or its virtual address. */
-  | (ServiceName & { readonly kind: 'service'; readonly virtual: boolean })
+  | (ServiceName & { readonly kind: 'service'; readonly isVirtual: boolean })
   /**
    * The instances with this named port. An undefined port selects the main port of all instances.
    */
   | (ServiceName & {
       readonly kind: 'port';
-      readonly virtual: boolean;
+      readonly isVirtual: boolean;
       readonly port: string | undefined;
     })
   | (ServiceName & { readonly kind: 'instance'; readonly label: string })
@@ -72,11 +72,11 @@ export class Zone {
     const all = labelsOf(name);
     const labels = labelsBelow(all, this.#labels);
     if (labels === undefined) return parseReverseName(all);
-    const [tree, ...below] = labels;
-    if (tree === undefined) return { kind: 'zone' };
-    if (tree === SERVER && below.length === 0) return { kind: 'server' };
-    if (tree === SERVICES) return validateName(parseServiceName(below));
-    return tree === INSTANCES ? validateName(parseInstanceName(below)) : { kind: 'unknown' };
+    const [subzone, ...rest] = labels;
+    if (subzone === undefined) return { kind: 'zone' };
+    if (subzone === SERVER && rest.length === 0) return { kind: 'server' };
+    if (subzone === SERVICES) return validateName(parseServiceName(rest));
+    return subzone === INSTANCES ? validateName(parseInstanceName(rest)) : { kind: 'unknown' };
   }
 
   /** The parent domain of a service's instance names. */
@@ -85,7 +85,7 @@ export class Zone {
   }
 
   virtualName(namespace: string, service: string): string {
-    return wireLabels([service, VIRTUAL, namespace, SERVICES]) + this.name;
+    return wireLabels([service, VIRTUAL_LABEL, namespace, SERVICES]) + this.name;
   }
 }
 
@@ -100,23 +100,23 @@ function labelsBelow(labels: readonly string[], domain: readonly string[]): stri
  * A label may contain any byte, such as `/`, `*` or a dot. Only valid names get past this check, so
  * that the name that is authorized is the name that is looked up.
  */
-function validateName(subject: ParsedName): ParsedName {
-  if (!('namespace' in subject)) return subject;
-  const { namespace, service } = subject;
+function validateName(parsed: ParsedName): ParsedName {
+  if (!('namespace' in parsed)) return parsed;
+  const { namespace, service } = parsed;
   const isValid = LABEL.test(namespace) && (service === undefined || LABEL.test(service));
-  return isValid ? subject : { kind: 'unknown' };
+  return isValid ? parsed : { kind: 'unknown' };
 }
 
-function parseServiceName([namespace, first, ...below]: readonly string[]): ParsedName {
+function parseServiceName([namespace, first, ...rest]: readonly string[]): ParsedName {
   if (namespace === undefined) return { kind: 'subzone' };
   if (first === undefined) return { kind: 'parent', namespace };
   // Port labels of a service called virtual begin with an underscore; service names cannot.
-  const virtual = first === VIRTUAL && below[0] !== undefined && !below[0].startsWith('_');
-  const [service = '', protocol, port, ...others] = virtual ? below : [first, ...below];
-  if (protocol === undefined) return { kind: 'service', namespace, service, virtual };
+  const isVirtual = first === VIRTUAL_LABEL && rest[0] !== undefined && !rest[0].startsWith('_');
+  const [service = '', protocol, port, ...others] = isVirtual ? rest : [first, ...rest];
+  if (protocol === undefined) return { kind: 'service', namespace, service, isVirtual };
   if (protocol !== '_tcp' || others.length > 0) return { kind: 'unknown' };
   if (port !== undefined && !port.startsWith('_')) return { kind: 'unknown' };
-  return { kind: 'port', namespace, service, virtual, port: port?.slice(1) };
+  return { kind: 'port', namespace, service, isVirtual, port: port?.slice(1) };
 }
 
 function parseInstanceName([namespace, service, label, ...others]: readonly string[]): ParsedName {

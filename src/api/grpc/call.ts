@@ -90,15 +90,15 @@ export function callerOf(call: Call, clock: Clock): Caller {
   // Destructured because an object that starts with a spread and then adds fields gets a new V8
   // hidden class on every call.
   const { origin, credentials } = identityOf(call);
-  let longWait: ReturnType<Caller['cancellable']> | undefined;
+  let withSignal: ReturnType<Caller['cancellable']> | undefined;
   return {
     origin,
     credentials,
     deadlineOnly,
     peer: () => call.connection.peer,
     cancellable() {
-      longWait ??= { signal: cancelSignalOf(call), ...deadlineOnly };
-      return longWait;
+      withSignal ??= { signal: cancelSignalOf(call), ...deadlineOnly };
+      return withSignal;
     },
   };
 }

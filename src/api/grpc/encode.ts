@@ -107,13 +107,13 @@ export function encodeItems(items: readonly Uint8Array[]): Buffer {
 }
 
 /** Encodes a page from pre-encoded items. */
-export function encodePage(items: Buffer, frame: PageMeta): Buffer {
+export function encodePage(items: Buffer, meta: PageMeta): Buffer {
   const head = start();
-  putLong(head, 1, frame.revision);
+  putLong(head, 1, meta.revision);
   const tail = start();
-  putNumber(tail, 3, frame.ageMs);
-  putText(tail, 4, frame.nextPageToken);
-  putFlag(tail, 5, frame.allUnhealthy);
+  putNumber(tail, 3, meta.ageMs);
+  putText(tail, 4, meta.nextPageToken);
+  putFlag(tail, 5, meta.allUnhealthy);
   return Buffer.concat([head.finish(), items, tail.finish()]);
 }
 
@@ -128,9 +128,9 @@ export function encodeServiceSummary(summary: ServiceSummary, maxBytes: number):
   putNumber(writer, 3, summary.healthy);
   putNumber(writer, 4, summary.total);
   putLong(writer, 6, summary.revision);
-  putText(writer, 7, summary.virtual?.address ?? '');
-  putNumber(writer, 8, summary.virtual?.port ?? 0);
-  for (const [name, port] of summary.virtual?.ports ?? []) {
+  putText(writer, 7, summary.virtualAddress?.address ?? '');
+  putNumber(writer, 8, summary.virtualAddress?.port ?? 0);
+  for (const [name, port] of summary.virtualAddress?.ports ?? []) {
     putMessage(writer, 9, (entry) => {
       putText(entry, 1, name);
       putNumber(entry, 2, port);

@@ -74,9 +74,9 @@ function heartbeatStream(context: HandlerContext, streams: OpenStreams): Method 
         call.whenFlushed(resumeReading);
       } else if (!isFull()) call.resume();
     };
-    const respond = async (bytes: Buffer, before: Promise<void>): Promise<void> => {
+    const respond = async (bytes: Buffer, previous: Promise<void>): Promise<void> => {
       const outcome = await settle(handleHeartbeat(context, bytes, caller));
-      await before;
+      await previous;
       pending -= 1;
       pendingBytes -= bytes.length;
       if (ended) return;

@@ -154,16 +154,16 @@ function fieldShape(field: protobuf.Field, message: string): FieldShape {
     : protobuf.util.camelCase(label);
   const value = valueTypeOf(field, path);
   const numbers = resolvedType instanceof protobuf.Enum ? resolvedType.values : undefined;
-  const one = { ...singular(id, name, label, value), numbers };
-  if (field.type === 'ReadOptions') return { ...one, absent: defaultRead };
-  if (!field.repeated && !field.map) return one;
+  const single = { ...singular(id, name, label, value), numbers };
+  if (field.type === 'ReadOptions') return { ...single, absent: defaultRead };
+  if (!field.repeated && !field.map) return single;
   const limit = defined(LIMITS[path], `no entry in LIMITS for ${path}`);
   if (field.map) {
     const entry = messageShape([singular(1, 'key', '', 'text'), singular(2, 'value', '', value)]);
-    return { ...one, value: entry, cardinality: 'map', limit, slack: SLACK, absent: NO_MAP };
+    return { ...single, value: entry, cardinality: 'map', limit, slack: SLACK, absent: NO_MAP };
   }
   const slack = typeof value === 'object' ? 1 : SLACK;
-  return { ...one, cardinality: 'list', limit, slack, absent: NO_LIST };
+  return { ...single, cardinality: 'list', limit, slack, absent: NO_LIST };
 }
 
 function valueTypeOf(field: protobuf.Field, path: string): FieldShape['value'] {

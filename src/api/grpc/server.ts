@@ -109,7 +109,7 @@ const serverOptionsOf = (
     messageIn: MESSAGE_LIMIT_FACTOR * limits.messageInBytes,
     // A last resort: responses are split at messageOutBytes, but a single item may be larger.
     messageOut: MESSAGE_LIMIT_FACTOR * limits.messageOutBytes,
-    unread: MAX_UNREAD_BYTES,
+    bufferedBytes: MAX_UNREAD_BYTES,
     streams: limits.streamsPerConnection,
     headerBytes: HEADER_BYTES,
     windowBytes: WINDOW_BYTES,

@@ -135,14 +135,14 @@ class WatchStream {
     this.#call.fail(failure);
   }
 
-  #close(how?: 'broken'): void {
-    const before = this.#state;
-    if (before.kind === 'closed') return;
+  #close(cause?: 'broken'): void {
+    const previous = this.#state;
+    if (previous.kind === 'closed') return;
     this.#state = { kind: 'closed' };
     this.#cancelTimer();
     this.#release();
     this.#services.streams.remove(this.#fail);
     this.#controller.abort();
-    if (before.kind === 'open') before.cursor.close(how);
+    if (previous.kind === 'open') previous.cursor.close(cause);
   }
 }

@@ -34,7 +34,7 @@ export async function explain(
     caller,
   );
   const view = viewOf(principal);
-  const evidence: ExplainSources = {
+  const sources: ExplainSources = {
     registry: node.registry,
     view,
     nowMs: clock.unixNow(),
@@ -48,9 +48,9 @@ export async function explain(
         throw error;
       }
     },
-    heartbeatMs: (space, id) => node.lastHeartbeat(space, id, caller.deadlineOnly),
+    heartbeatMs: (ns, id) => node.lastHeartbeat(ns, id, caller.deadlineOnly),
   };
   return instanceId === ''
-    ? explainService(evidence, namespace, serviceName)
-    : explainInstance(evidence, namespace, instanceId);
+    ? explainService(sources, namespace, serviceName)
+    : explainInstance(sources, namespace, instanceId);
 }

@@ -33,9 +33,9 @@ export async function grantHistory(
     clusterUuid: node.status().clusterUuid,
     selectorDigest: digestOf(JSON.stringify(['grant history', name])),
   };
-  const below =
+  const beforeRevision =
     pageToken === '' ? Infinity : Number(decodePageToken(pageToken, tokenScope, 1).position[0]);
-  const changes = grants.changes({ name, sinceMs, below, limit: pageSize + 1 });
+  const changes = grants.changes({ name, sinceMs, beforeRevision, limit: pageSize + 1 });
   const page = changes.slice(0, pageSize);
   const fitting = countFitting(page.map(bytesOf), limits.messageOutBytes);
   const last = page[fitting - 1];

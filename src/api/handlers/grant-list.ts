@@ -27,9 +27,9 @@ export async function listGrants(
   const [after = ''] = pageToken === '' ? [] : decodePageToken(pageToken, tokenScope, 1).position;
   const read = { ...staleRead(), consistency: 'linearizable', ...caller.deadlineOnly } as const;
   const { principal } = await authorizeRead(context, read, caller);
-  const { grants: directory, revision } = node.registry;
+  const { grants: table, revision } = node.registry;
   const own = principal.grant;
-  const visible = mayOperate(principal) ? directory.all() : own === undefined ? [] : [own];
+  const visible = mayOperate(principal) ? table.all() : own === undefined ? [] : [own];
   // Names are ASCII, so string comparison matches the list order.
   const remaining = visible.filter(({ name }) => name > after);
   const page = remaining.slice(0, limit);
@@ -37,7 +37,7 @@ export async function listGrants(
   const last = grants.at(-1);
   const hasMore = last !== undefined && grants.length < remaining.length;
   return {
-    closed: directory.enabled,
+    closed: table.enabled,
     grants: grants.map(grantMessage),
     nextPageToken: hasMore ? encodePageToken(tokenScope, { revision, position: [last.name] }) : '',
     caller: own?.name ?? '',

@@ -148,9 +148,9 @@ async function create(
   // which would let another proof replace the first.
   const command = { kind: 'makeGrant', proof, ...fields, requestId: '' } as const;
   // Values that are generated or computed per attempt are excluded from the fingerprint.
-  const constant = { purpose: 'make', endsAtMs: rawExpiry(request) } as const;
+  const fixed = { purpose: 'make', endsAtMs: rawExpiry(request) } as const;
   const isRandom = request.proof === undefined && secret === '';
-  const stable = { ...command, ...constant, proof: isRandom ? tokenProof('') : proof };
+  const stable = { ...command, ...fixed, proof: isRandom ? tokenProof('') : proof };
   const call = { requestId, fingerprint: fingerprintOf(stable) };
   const { revision, grant } = await submitGrant(context, command, call, caller);
   const stored = grant.proof;
@@ -190,7 +190,7 @@ async function submitGrant(
   await waitForMembers(context, revision);
   const grant = node.registry.grants.byName(command.name);
   if (grant === undefined)
-    throw new RegistryError('notFound', `${command.name}: has since been revoked`);
+    throw new RegistryError('notFound', `${command.name}: this grant has since been revoked`);
   return { revision, grant };
 }
 

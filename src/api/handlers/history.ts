@@ -45,9 +45,9 @@ export async function history(
       JSON.stringify(['history', namespace, serviceName, instanceId, view?.key ?? '']),
     ),
   };
-  const below =
+  const beforePosition =
     pageToken === '' ? Infinity : Number(decodePageToken(pageToken, tokenScope, 1).position[0]);
-  const { changes: stored, more } = await node.history(query, below, pageSize);
+  const { changes: stored, more } = await node.history(query, beforePosition, pageSize);
   const scope = secretScope(principal.grant);
   const changes = await node.slicer.run(
     mapInSteps(stored, (change) => {

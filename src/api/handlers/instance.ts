@@ -15,11 +15,11 @@ import type { MessageOf } from '../../schema/messages.ts';
 import type { CallContext, Caller } from './caller.ts';
 import { authorizeRead, viewOf } from '../auth/principal.ts';
 import { readOptions } from './lists.ts';
-import { pinRevision } from './past-state.ts';
+import { pinRevision } from './pin-revision.ts';
 import type { InputOf } from '../validation/request-types.ts';
 import { parseRead, parseTarget } from '../validation/request.ts';
 
-/** Every API has an `explain` call. */
+/** The message suggests `explain`, which every API offers. */
 export const noSuchInstance = (): RegistryError =>
   new RegistryError('notFound', 'no such instance: use explain to see what happened to it');
 

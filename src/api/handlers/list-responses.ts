@@ -12,11 +12,11 @@ export type PageMeta = Omit<Page<never>, 'items'>;
  * The wire format of a list. Use one object per format, since responses are cached by its identity.
  */
 export interface ListFormat {
-  encodePage(items: Buffer, frame: PageMeta): Buffer;
+  encodePage(items: Buffer, meta: PageMeta): Buffer;
 }
 
 interface ListResponse {
-  readonly frame: PageMeta;
+  readonly meta: PageMeta;
   readonly bytes: Buffer;
 }
 
@@ -66,12 +66,12 @@ export class ListResponses {
       // A request that was queued ahead of this one may have built the same list.
       const cached = cacheKey === undefined ? undefined : this.#cache.get(cacheKey, revision);
       if (cached !== undefined) return respond(cached, revision, ageMs, format);
-      const { items, ...frame } = yield* read();
+      const { items, ...meta } = yield* read();
       const encoded = yield* encodeItems(items);
-      if (cacheKey === undefined || frame.nextPageToken !== '') {
-        return { frame, bytes: format.encodePage(encoded, frame) };
+      if (cacheKey === undefined || meta.nextPageToken !== '') {
+        return { meta, bytes: format.encodePage(encoded, meta) };
       }
-      page = { items: encoded, allUnhealthy: frame.allUnhealthy };
+      page = { items: encoded, allUnhealthy: meta.allUnhealthy };
       return respond(page, revision, ageMs, format);
     } finally {
       finish?.(page);
@@ -92,10 +92,10 @@ function respond(
   const { response, items, allUnhealthy } = page;
   const isSame =
     response?.format === format &&
-    response.frame.revision === revision &&
-    response.frame.ageMs === ageMs;
+    response.meta.revision === revision &&
+    response.meta.ageMs === ageMs;
   if (isSame) return response;
-  const frame = { revision, ageMs, nextPageToken: '', allUnhealthy };
-  page.response = { format, frame, bytes: format.encodePage(items, frame) };
+  const meta = { revision, ageMs, nextPageToken: '', allUnhealthy };
+  page.response = { format, meta, bytes: format.encodePage(items, meta) };
   return page.response;
 }

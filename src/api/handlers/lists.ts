@@ -24,7 +24,7 @@ import {
 } from '../../registry/index.ts';
 import type { CallContext, Caller } from './caller.ts';
 import { authorizeRead } from '../auth/principal.ts';
-import { pinRevision } from './past-state.ts';
+import { pinRevision } from './pin-revision.ts';
 import { defaultSelector, type InputOf, type ReadInput } from '../validation/request-types.ts';
 import {
   type ParsedRead,
@@ -38,9 +38,9 @@ import {
 /** The age_ms of a page whose revision is no longer current. */
 const UNKNOWN_AGE_MS = 4_294_967_295;
 /** Size allowance for a page's revision, age, token and flag. */
-const PAGE_FRAME_BYTES = 2048;
+const PAGE_META_BYTES = 2048;
 /** Size of one item's tag and length prefix. */
-const ITEM_FRAME_BYTES = 5;
+const ITEM_PREFIX_BYTES = 5;
 
 export interface Page<T> {
   readonly revision: Revision;
@@ -156,27 +156,27 @@ async function open<T>(
     const listing = query.listing(principal.grant);
     const { cacheKey, scope } = listing;
     const { revision } = node.registry;
-    const first = (): Steps<Page<T>> =>
+    const readFirst = (): Steps<Page<T>> =>
       pageAt(context, query, listing, { revision, ageMs }, pinned);
     const pinned = defined(node.watches.pin(revision, scope), 'current revision must be pinnable');
-    return { cacheKey, scope, revision, ageMs, read: first };
+    return { cacheKey, scope, revision, ageMs, read: readFirst };
   }
   // All pages use the first page's revision, whichever node serves them.
-  const point =
+  const cursor =
     pageToken === ''
       ? { revision: atRevision }
       : decodePageToken(pageToken, tokenScopeOf(context, query), query.positionParts);
   const field = pageToken === '' ? 'at_revision' : 'page_token';
-  const parsed = pageToken === '' ? parseRead(read) : staleRead(point.revision);
+  const parsed = pageToken === '' ? parseRead(read) : staleRead(cursor.revision);
   const { namespace, services } = query.listing(undefined).scope;
-  const { revision } = point;
+  const { revision } = cursor;
   const target = { at: revision, field, scope: { namespace, services } } as const;
-  const past = await pinRevision(context, readOptions(parsed, caller), caller, target);
-  const listing = query.listing(past.principal.grant);
-  const ageMs = revision === node.registry.revision ? past.ageMs : UNKNOWN_AGE_MS;
-  const next = (): Steps<Page<T>> =>
-    pageAt(context, query, listing, { ...point, ageMs }, past.pinned);
-  return { cacheKey: undefined, scope: listing.scope, revision, ageMs, read: next };
+  const pinnedRead = await pinRevision(context, readOptions(parsed, caller), caller, target);
+  const listing = query.listing(pinnedRead.principal.grant);
+  const ageMs = revision === node.registry.revision ? pinnedRead.ageMs : UNKNOWN_AGE_MS;
+  const readNext = (): Steps<Page<T>> =>
+    pageAt(context, query, listing, { ...cursor, ageMs }, pinnedRead.pinned);
+  return { cacheKey: undefined, scope: listing.scope, revision, ageMs, read: readNext };
 }
 
 function* pageAt<T>(
@@ -245,7 +245,7 @@ function serviceListing(
   return {
     // A virtual address may be assigned after its service appears, without changing the revision.
     get cacheKey() {
-      return `services ${pageSize} ${namespace} ${registry.virtual.version} ${view?.key ?? ''}`;
+      return `services ${pageSize} ${namespace} ${registry.virtualIps.version} ${view?.key ?? ''}`;
     },
     scope: { namespace, services: [], view },
     *slice(after, pinned) {
@@ -273,4 +273,4 @@ export function countFitting(sizes: readonly number[], maxBytes: number): number
 
 /** Bytes available for item content in a page. */
 const pageCapacity = ({ limits }: CallContext, pageSize: number): number =>
-  limits.messageOutBytes - PAGE_FRAME_BYTES - ITEM_FRAME_BYTES * pageSize;
+  limits.messageOutBytes - PAGE_META_BYTES - ITEM_PREFIX_BYTES * pageSize;

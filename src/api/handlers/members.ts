@@ -1,9 +1,9 @@
 // Handlers for membership changes and leadership transfer.
 import type { MemberChange } from '../../ports/peer-protocol.ts';
 import type { MessageOf } from '../../schema/messages.ts';
-import { authorizeChange } from '../auth/cluster-access.ts';
+import { authorizeMemberChange } from '../auth/cluster-access.ts';
 import type { CallContext, Caller } from './caller.ts';
-import { memberMessage, type StatusContext, statusFor, type VisibleStatus } from './overview.ts';
+import { memberMessage, type StatusContext, statusFor, type VisibleStatus } from './node-status.ts';
 import type { InputOf } from '../validation/request-types.ts';
 import { parseAddMember, parseMemberId } from '../validation/cluster.ts';
 
@@ -39,9 +39,9 @@ export async function transferLeadership(
   caller: Caller,
 ): Promise<VisibleStatus> {
   const nodeId = input.nodeId === '' ? '' : parseMemberId(input.nodeId);
-  const { leaderId: before } = context.node.status();
+  const { leaderId: oldLeader } = context.node.status();
   await change(context, { kind: 'transfer', nodeId }, caller);
-  if (nodeId !== before) await waitForLeader(context, before);
+  if (nodeId !== oldLeader) await waitForLeader(context, oldLeader);
   return statusFor(context, caller);
 }
 
@@ -50,7 +50,7 @@ async function change(
   request: MemberChange,
   caller: Caller,
 ): Promise<MessageOf<'MembersResponse'>> {
-  await authorizeChange(context, caller, request);
+  await authorizeMemberChange(context, caller, request);
   const members = await context.node.changeMembers(request, caller.cancellable());
   return { members: members.map(memberMessage) };
 }
@@ -62,11 +62,11 @@ async function change(
 const LEADER_WAIT_MS = 1000;
 
 /**
- * Resolves once this node knows a leader other than `before`, or after one second. A node that
+ * Resolves once this node knows a leader other than `oldLeader`, or after one second. A node that
  * forwarded the request learns of the new leader slightly later than the old leader does.
  */
-function waitForLeader({ node, clock }: CallContext, before: string): Promise<void> {
-  const hasNewLeader = (): boolean => !['', before].includes(node.status().leaderId);
+function waitForLeader({ node, clock }: CallContext, oldLeader: string): Promise<void> {
+  const hasNewLeader = (): boolean => !['', oldLeader].includes(node.status().leaderId);
   if (hasNewLeader()) return Promise.resolve();
   return new Promise((resolve) => {
     const end = (): void => {

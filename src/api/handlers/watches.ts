@@ -57,9 +57,9 @@ export async function openWatch(
   });
   cursor.acknowledge(...acknowledgement);
   const unsubscribe = reauthorizeStream(context, caller, {
-    onChanged(now) {
-      cursor.setFormat(formatFor(now));
-      cursor.setView(viewOf(now));
+    onChanged(current) {
+      cursor.setFormat(formatFor(current));
+      cursor.setView(viewOf(current));
     },
     onLost(error) {
       cursor.close('broken');
@@ -69,12 +69,12 @@ export async function openWatch(
   return {
     drained: () => cursor.drained(),
     acknowledge: (revision, inUse) => cursor.acknowledge(revision, inUse),
-    setView: (other) => cursor.setView(other),
+    setView: (newView) => cursor.setView(newView),
     setFormat: (format) => cursor.setFormat(format),
     stopAcking: () => cursor.stopAcking(),
-    close(how) {
+    close(cause) {
       unsubscribe();
-      cursor.close(how);
+      cursor.close(cause);
     },
   };
 }

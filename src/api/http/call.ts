@@ -214,15 +214,15 @@ function callerOf(
   extraTimeoutMs: number,
 ): Caller {
   const deadlineOnly = { deadline: context.clock.now() + timeoutMs + extraTimeoutMs };
-  let longWait: ReturnType<Caller['cancellable']> | undefined;
+  let withSignal: ReturnType<Caller['cancellable']> | undefined;
   return {
     origin: () => clientOriginOf(request.socket),
     credentials: new Credentials(() => tokenOf(request)),
     deadlineOnly,
     peer: () => `${request.socket.remoteAddress ?? ''}:${request.socket.remotePort ?? 0}`,
     cancellable() {
-      longWait ??= { ...deadlineOnly, signal: disconnectSignal(response) };
-      return longWait;
+      withSignal ??= { ...deadlineOnly, signal: disconnectSignal(response) };
+      return withSignal;
     },
   };
 }

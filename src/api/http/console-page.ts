@@ -23,11 +23,11 @@ const TEXT = `Rollcall, a service registry. Open this address in a browser for t
   /v1/cluster                     node and cluster status
   /openapi.json                   OpenAPI description of all paths`;
 
-export function consolePages(context: HandlerContext): readonly Route[] {
-  let reading: Promise<ConsoleFiles> | undefined;
+export function consoleRoutes(context: HandlerContext): readonly Route[] {
+  let filesPromise: Promise<ConsoleFiles> | undefined;
   const fileOf = async (name: string): Promise<ConsoleFile | undefined> => {
-    reading ??= readConsoleFiles();
-    return (await reading).get(name);
+    filesPromise ??= readConsoleFiles();
+    return (await filesPromise).get(name);
   };
   return [
     route({

@@ -109,9 +109,9 @@ export const encodeServiceSummary = (summary: ServiceSummary): string =>
     total: summary.total,
     tags: summary.tags,
     revision: String(summary.revision),
-    virtual_address: summary.virtual?.address ?? '',
-    virtual_port: summary.virtual?.port ?? 0,
-    virtual_ports: Object.fromEntries(summary.virtual?.ports ?? []),
+    virtual_address: summary.virtualAddress?.address ?? '',
+    virtual_port: summary.virtualAddress?.port ?? 0,
+    virtual_ports: Object.fromEntries(summary.virtualAddress?.ports ?? []),
   });
 
 /** Wraps already encoded items in a page of `instances` or `services`. */

@@ -4,7 +4,7 @@ import { isServing } from '../handlers/health.ts';
 import { type HandlerContext, type Route, route } from './call.ts';
 import { objectSchema } from './schema.ts';
 
-export const healthPages = (context: HandlerContext): readonly Route[] => [
+export const healthRoutes = (context: HandlerContext): readonly Route[] => [
   route({
     method: 'GET',
     path: '/healthz',

@@ -22,7 +22,7 @@ export const INSTANCE_SCHEMA = {
 
 const REQUIRED = ['instance_id', ...Object.keys(REQUIRED_FIELDS)];
 
-export const oneInstance: Schema<InstanceDefinition> = customSchema(
+export const instanceBody: Schema<InstanceDefinition> = customSchema(
   (raw) => {
     const found = rawInstances(raw);
     const [first] = found;
@@ -38,14 +38,14 @@ export const oneInstance: Schema<InstanceDefinition> = customSchema(
   'An instance.',
 );
 
-/** The elements are read incrementally by `batchInstance`. */
-export const manyInstances: Schema<readonly RawValue[]> = customSchema(
+/** The elements are read incrementally by `readBatchItem`. */
+export const batchBody: Schema<readonly RawValue[]> = customSchema(
   rawInstances,
   { type: 'array', items: { ...INSTANCE_SCHEMA, required: REQUIRED } },
   'Instances, as a list or as {"instances": […]}.',
 );
 
-export function batchInstance(element: RawValue, index: number): InstanceDefinition {
+export function readBatchItem(element: RawValue, index: number): InstanceDefinition {
   const path = `instances[${index}]`;
   return requireId(readInstance(path, element), `${path}.`);
 }

@@ -20,10 +20,10 @@ const encodeServices = listEncoder(encodeServiceSummary);
 const bytesOf = (summary: ServiceSummary): number => encodeServiceSummary(summary).length;
 
 const INSTANCES: ListFormat = {
-  encodePage: (items, frame) => encodePage('instances', items, frame),
+  encodePage: (items, meta) => encodePage('instances', items, meta),
 };
 const SERVICES: ListFormat = {
-  encodePage: (items, frame) => encodePage('services', items, frame),
+  encodePage: (items, meta) => encodePage('services', items, meta),
 };
 const BARE: ListFormat = {
   encodePage: (items) => Buffer.concat([Buffer.from('['), items, Buffer.from(']\n')]),
@@ -43,12 +43,12 @@ export function listRoutes(context: HandlerContext): readonly Route[] {
         const selector = selectorInput(path['service_name'] ?? '', query);
         const input = { selector, read: readInput(query), ...pageInput(query) };
         const list = await openInstances(context, input, caller);
-        const { frame, bytes } = await responses.encode(
+        const { meta, bytes } = await responses.encode(
           list,
           encodeInstances,
           call.bareLists ? BARE : INSTANCES,
         );
-        return call.bareLists ? bareResponse(call, bytes, frame) : { body: bytes };
+        return call.bareLists ? bareResponse(call, bytes, meta) : { body: bytes };
       },
     }),
     route({

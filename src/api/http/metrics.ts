@@ -234,7 +234,7 @@ const DURATIONS: readonly (readonly [
 ];
 
 /** The maximum delay of a timer. */
-const NEVER_MS = 2 ** 31 - 1;
+const MAX_TIMER_MS = 2 ** 31 - 1;
 
 /** The outcome label, which matches the error reason that clients see. */
 const outcomeLabel = (outcome: 'applied' | ErrorCode): string =>
@@ -300,7 +300,7 @@ export function createMetrics({
     prefix: 'rollcall_',
     // Effectively disables the library's event loop monitor, which wakes an idle process 100 times
     // a second. The node's own timers measure the same delay.
-    eventLoopMonitoringPrecision: NEVER_MS,
+    eventLoopMonitoringPrecision: MAX_TIMER_MS,
   });
   for (const name of registry.getMetricsAsArray().map((metric) => metric.name)) {
     if (name.startsWith('rollcall_nodejs_eventloop_lag')) registry.removeSingleMetric(name);

@@ -26,7 +26,7 @@ const FAILURE = {
 };
 
 /** The document is generated on the first request. */
-export function openApiPage(routes: readonly Route[], version: string): Route {
+export function openApiRoute(routes: readonly Route[], version: string): Route {
   let document: string | undefined;
   return route({
     method: 'GET',
@@ -90,7 +90,7 @@ function operation(
     parameters: [...inPath, ...inQuery, ...headersOf(method, streams)],
     ...(body === undefined ? {} : { requestBody: requestBodyOf(body, schemas) }),
     responses: {
-      200: { description: 'Done.', content: { [content]: { schema: response } } },
+      200: { description: 'Success.', content: { [content]: { schema: response } } },
       default: {
         description: 'The request failed, or its outcome is unknown.',
         content: { 'application/json': { schema: reference('Failure') } },

@@ -7,7 +7,7 @@ import { mapInSteps } from '../../lib/time-slicing.ts';
 import { decodeInstance, type InstanceRecord } from '../../registry/index.ts';
 import type { Caller } from '../handlers/caller.ts';
 import { openInstances } from '../handlers/lists.ts';
-import { authorizeStats } from '../handlers/overview.ts';
+import { authorizeStats } from '../handlers/node-status.ts';
 import { defaultRead, defaultSelector } from '../validation/request-types.ts';
 import { readName } from '../../input/fields.ts';
 import { type HandlerContext, type Route, route } from './call.ts';
@@ -50,7 +50,7 @@ export const prometheusRoutes = (context: HandlerContext): readonly Route[] => [
   }),
 ];
 
-export function metricsPage(context: HandlerContext): Route {
+export function metricsRoute(context: HandlerContext): Route {
   const metrics = createMetrics(context);
   return route({
     method: 'GET',

@@ -11,7 +11,7 @@ import { checkCount } from '../validation/text.ts';
 import { bind, type Bindings } from './binding.ts';
 import type { HandlerContext, RouteResponse } from './call.ts';
 import { withNamespace, STATUS_NAMES } from './decode.ts';
-import { batchInstance, manyInstances, oneInstance } from './instance-body.ts';
+import { readBatchItem, batchBody, instanceBody } from './instance-body.ts';
 import {
   DRAIN,
   GENERATION,
@@ -93,7 +93,7 @@ export const registryBindings: Bindings = {
   Register: (invoke) =>
     bind({
       query: objectSchema(REGISTER),
-      body: oneInstance,
+      body: instanceBody,
       async handle(call) {
         const { query, body } = call;
         const instance = withNamespace(body, query.namespace);
@@ -103,12 +103,12 @@ export const registryBindings: Bindings = {
   RegisterBatch: (invoke, { limits, node }) =>
     bind({
       query: objectSchema(NAMESPACE),
-      body: manyInstances,
+      body: batchBody,
       bodyBytes: MIB,
       async handle(call) {
         const { query, body } = call;
         checkCount('instances', body.length, 'instances', limits.batchInstances);
-        const definitions = await node.slicer.run(mapInSteps(body, batchInstance));
+        const definitions = await node.slicer.run(mapInSteps(body, readBatchItem));
         const instances = await node.slicer.run(
           mapInSteps(definitions, (one) => withNamespace(one, query.namespace)),
         );

@@ -32,7 +32,7 @@ export interface RoutingOptions extends HttpApiOptions {
   readonly ignoreContentType: boolean;
   readonly routes: readonly Route[];
   /** Mounted only at the root. Their handlers do any authentication themselves. */
-  readonly pages: readonly Route[];
+  readonly rootRoutes: readonly Route[];
 }
 
 export async function createRouting(options: RoutingOptions): Promise<RequestListener> {
@@ -83,7 +83,7 @@ export async function createRouting(options: RoutingOptions): Promise<RequestLis
 const NO_ROUTE = 'not_found: no such path: see /openapi.json';
 
 function mount(app: FastifyInstance, options: RoutingOptions): void {
-  const { prefixes, routes, pages } = options;
+  const { prefixes, routes, rootRoutes } = options;
   const methods = new Map<string, string[]>();
   const add = (url: string, route: Route, bareLists: boolean): void => {
     const hasHead = route.method === 'GET' && route.streams !== true;
@@ -101,7 +101,7 @@ function mount(app: FastifyInstance, options: RoutingOptions): void {
   for (const route of routes) {
     for (const { path, bareLists } of prefixes) add(`${path}${route.path}`, route, bareLists);
   }
-  for (const page of pages) add(page.path, { ...page, isPublic: true }, false);
+  for (const page of rootRoutes) add(page.path, { ...page, isPublic: true }, false);
   for (const url of methods.keys()) {
     // A URL can match both a parameter and a literal route: /tokens/:name and /tokens/history.
     const known = [...methods].flatMap(([path, allowed]) =>

@@ -18,7 +18,7 @@ export type Parsed<M extends FieldSpecs> = {
 export type Schema<T> = z.ZodType<T>;
 
 /**
- * A schema for an object with only these fields, in any accepted spelling. `aliases` maps
+ * A schema for an object with only these fields, under any accepted name. `aliases` maps
  * alternative names to field names.
  */
 export function objectSchema<const M extends FieldSpecs>(

@@ -7,14 +7,14 @@ import {
 } from '../../net/listener/listener.ts';
 import { OpenStreams } from '../handlers/open-streams.ts';
 import { type HandlerContext, headerOf } from './call.ts';
-import { consolePages } from './console-page.ts';
-import { healthPages } from './health-service.ts';
+import { consoleRoutes } from './console-page.ts';
+import { healthRoutes } from './health-service.ts';
 import { heartbeatRoutes } from './heartbeat-service.ts';
 import type { HostRules } from './hosts.ts';
-import { hourRoute } from './hour.ts';
+import { hourStatsRoute } from './hour-stats.ts';
 import { listRoutes } from './list-service.ts';
-import { openApiPage } from './openapi.ts';
-import { metricsPage, prometheusRoutes } from './prometheus-service.ts';
+import { openApiRoute } from './openapi.ts';
+import { metricsRoute, prometheusRoutes } from './prometheus-service.ts';
 import { readBody } from './read-body.ts';
 import { createRouting } from './routing.ts';
 import { toHttpFailure, malformedRequestResponse } from './status.ts';
@@ -35,7 +35,7 @@ export async function createHttpServer(options: HttpListenerOptions): Promise<Li
     ...heartbeatRoutes(options),
     ...listRoutes(options),
     ...watchRoutes(options, streams),
-    hourRoute(options),
+    hourStatsRoute(options),
     ...prometheusRoutes(options),
   ];
   const onRequest = await createRouting({
@@ -56,11 +56,11 @@ export async function createHttpServer(options: HttpListenerOptions): Promise<Li
     tokenOf: (request) => headerOf(request, 'authorization'),
     timeoutMs: 10_000,
     routes,
-    pages: [
-      ...consolePages(options),
-      openApiPage(routes, options.version),
-      metricsPage(options),
-      ...healthPages(options),
+    rootRoutes: [
+      ...consoleRoutes(options),
+      openApiRoute(routes, options.version),
+      metricsRoute(options),
+      ...healthRoutes(options),
     ],
   });
   return createListener(

@@ -44,7 +44,7 @@ function createInvoker(context: HandlerContext, call: UnaryCall): Invoke<unknown
   };
 }
 
-/** Work of one step bypasses the slicer, so that it does not queue behind long requests. */
+/** Single-step work bypasses the slicer, so that it does not queue behind long requests. */
 function run<T>(slicer: Slicer, steps: Steps<T>): T | Promise<T> {
   const first = steps.next();
   return first.done === true ? first.value : slicer.run(steps);
@@ -70,6 +70,6 @@ function parametersOf({ name, type, repeated, map, comment }: protobuf.Field): F
   if (name === 'namespace') return NAMESPACE;
   if (type === 'ReadOptions') return READ_OPTIONS;
   const read = repeated || map ? undefined : READERS[type];
-  const problem = `the field ${name} fits a query parameter, or its call has an HTTP binding`;
+  const problem = `field ${name} cannot be a query parameter: its call needs an HTTP binding`;
   return { [name]: [defined(read, problem), comment?.replaceAll('\n', ' ') ?? ''] };
 }

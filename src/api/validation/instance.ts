@@ -129,8 +129,8 @@ function parseWeight(field: string, weight: number, limits: ApiLimits): number {
 }
 
 /** For an instance with health checks, 0 means no TTL. */
-function parseTtl(field: string, ttlMs: number, limits: ApiLimits, isChecked: boolean): number {
-  if (ttlMs === 0 && isChecked) return 0;
+function parseTtl(field: string, ttlMs: number, limits: ApiLimits, hasChecks: boolean): number {
+  if (ttlMs === 0 && hasChecks) return 0;
   if (ttlMs === 0) return defaultTtlMs(limits);
   if (ttlMs < limits.ttlMinMs)
     throw invalidArgument(field, `${ttlMs} ms is too short`, limits.ttlMinMs);

@@ -124,21 +124,21 @@ async function issueLeaf(name: string, flags: IssueFlags, context: CliContext): 
     throw new CommandFailed(`${found} already exists: use --replace to overwrite it`, EXIT.failed);
   }
   const isRenewal = found !== undefined && flags.client === undefined && flags.host === undefined;
-  const before = isRenewal ? previousSubject(paths.certificate) : undefined;
-  if (isRenewal && before === undefined) {
+  const previous = isRenewal ? previousSubject(paths.certificate) : undefined;
+  if (isRenewal && previous === undefined) {
     throw new CommandFailed(
       `cannot read the subject of ${paths.certificate}: use --replace with --host or --client`,
       EXIT.failed,
     );
   }
-  const kind = before?.kind ?? (flags.client === true ? 'client' : 'node');
-  const cluster = clusterFor(flags, issuer, before?.cluster);
+  const kind = previous?.kind ?? (flags.client === true ? 'client' : 'node');
+  const cluster = clusterFor(flags, issuer, previous?.cluster);
   const cert = await createLeafFiles(
     {
       directory,
       issuer,
       subject: { cluster, kind, name },
-      hosts: before?.hosts ?? (kind === 'client' ? [] : nodeHosts(name, hosts)),
+      hosts: previous?.hosts ?? (kind === 'client' ? [] : nodeHosts(name, hosts)),
       days: flags.days,
       replace: flags.replace === true,
     },
@@ -170,12 +170,12 @@ function checkedCluster({ clusterId }: Flags): string | undefined {
 function clusterFor(
   flags: Flags,
   { certificate }: CertificateAuthority,
-  before: string | undefined,
+  previous: string | undefined,
 ): string {
   const given = checkedCluster(flags);
   const caCluster = clusterOf(certificate);
   if (caCluster === undefined || given === undefined || given === caCluster) {
-    return given ?? before ?? caCluster ?? DEFAULT_CLUSTER;
+    return given ?? previous ?? caCluster ?? DEFAULT_CLUSTER;
   }
   throw new ConfigError(
     `--cluster-id: this CA belongs to cluster ${caCluster}: create a CA for ${given} in another directory (--dir)`,

@@ -23,7 +23,7 @@ export function addCheckData(program: Command, context: CliContext): void {
         '11 corrupt, 14 in use or written by a newer version.',
     )
     .requiredOption('--data-dir <dir>', 'data directory to verify (required)')
-    .option('--json', 'print the findings as JSON')
+    .option('--json', 'print the results as JSON')
     .action((flags: Flags) => check(flags, context));
 }
 

@@ -16,21 +16,21 @@ const SHELLS = { bash: bashScript, zsh: zshScript, fish: fishScript } as const;
 
 export function addCompletion(program: Command, context: CliContext): void {
   const shells = Object.keys(SHELLS);
-  const known = new Argument('<shell>', 'shell').choices(shells).argParser(choiceArg(shells));
+  const shellArg = new Argument('<shell>', 'shell').choices(shells).argParser(choiceArg(shells));
   program
     .command('completion')
     .summary('print a shell completion script')
     .description('Print a shell completion script. Example: source <(rollcall completion bash)')
-    .addArgument(known)
+    .addArgument(shellArg)
     .action((shell: keyof typeof SHELLS) => {
       const commands = program.commands.map(
         (command): CommandSpec => ({
           name: command.name(),
           summary: command.summary(),
           flags: [...new Set([command, ...command.commands].flatMap(flagsOf)), '--help'],
-          subcommands: command.commands.map((inner) => ({
-            name: inner.name(),
-            summary: inner.summary(),
+          subcommands: command.commands.map((sub) => ({
+            name: sub.name(),
+            summary: sub.summary(),
           })),
         }),
       );
@@ -87,8 +87,8 @@ function fishScript(commands: readonly CommandSpec[]): string {
     .flatMap(({ name, summary, flags, subcommands }) => [
       `complete -c rollcall -n __fish_use_subcommand -a ${name} -d '${summary}'`,
       ...subcommands.map(
-        (inner) =>
-          `complete -c rollcall -n '__fish_seen_subcommand_from ${name}' -a ${inner.name} -d '${inner.summary}'`,
+        (sub) =>
+          `complete -c rollcall -n '__fish_seen_subcommand_from ${name}' -a ${sub.name} -d '${sub.summary}'`,
       ),
       ...flags.map(
         (flag) =>

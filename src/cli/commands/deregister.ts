@@ -64,8 +64,8 @@ function reregisterWarning(id: string, flags: ClientFlags, context: CliContext):
   const cluster =
     endpoints === undefined ? '' : ` --endpoints ${endpointsOf(flags, context).join(',')}`;
   const where = namespace === '' ? '' : ` --namespace ${namespace}`;
-  const instead = `${context.command} maintenance on ${id}${where}${cluster}`;
+  const alternative = `${context.command} maintenance on ${id}${where}${cluster}`;
   return printable(
-    `If the instance is still running, it re-registers ${id} within seconds. To keep it out of rotation, run: ${instead}`,
+    `If the instance is still running, it re-registers ${id} within seconds. To keep it out of rotation, run: ${alternative}`,
   );
 }

@@ -4,7 +4,7 @@ import { integerArg } from '../options/client-options.ts';
 import { type CliContext, CommandFailed } from '../context.ts';
 import { runDev } from '../dev/run-dev.ts';
 import { sharedFields } from '../dev/shared-settings.ts';
-import { explicitFlags } from '../options/given-flags.ts';
+import { explicitFlags } from '../options/explicit-flags.ts';
 
 interface DevFlags {
   readonly nodes: number;

@@ -191,7 +191,7 @@ const formatPairs = (map: Readonly<Record<string, string | number>>): string =>
     .map(([key, value]) => `${key}=${value}`)
     .join(' ');
 
-const failureText = (ms: number): string => (ms === 0 ? '' : `${ms} ms of a failing check`);
+const removalText = (ms: number): string => (ms === 0 ? '' : `${ms} ms of failed checks`);
 
 function instanceDetails(
   instance: Instance__Output,
@@ -213,7 +213,7 @@ function instanceDetails(
     ['metadata', formatPairs(instance.metadata)],
     ...checks.map((result) => ['check', checkText(result)] as const),
     ['ttl', instance.ttl_ms === 0 ? 'none (health checks only)' : `${instance.ttl_ms} ms`],
-    ['removed after', failureText(instance.deregister_after_ms)],
+    ['removed after', removalText(instance.deregister_after_ms)],
     ['generation', instance.generation],
     ['revision', instance.revision],
     ['registered', isoTime(instance.registered_at_ms)],

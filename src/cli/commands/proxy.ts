@@ -2,7 +2,7 @@
 import { isIP } from 'node:net';
 import { type Command, InvalidArgumentError, Option } from 'commander';
 import {
-  createLink,
+  createRegistryApi,
   validNamespace,
   type PolicyName,
   policyNames,
@@ -125,7 +125,10 @@ async function run(flags: ProxyFlags, context: CliContext): Promise<void> {
   }
   const affinity = affinityOf(flags);
   const addresses = await listenAddressesOf(flags);
-  const [addr] = await bindable(flags.metrics === undefined ? [] : [flags.metrics], '--metrics');
+  const [addr] = await checkBindable(
+    flags.metrics === undefined ? [] : [flags.metrics],
+    '--metrics',
+  );
   context.ignoreClosedOutput();
   const stop = context.interruption();
   const log = proxyLog(context, json);
@@ -137,7 +140,11 @@ async function run(flags: ProxyFlags, context: CliContext): Promise<void> {
     'read',
     async (registry) => {
       setReloadTarget(registry);
-      const client = new Rollcall({ link: createLink(registry), namespace: 'default', logger });
+      const client = new Rollcall({
+        api: createRegistryApi(registry),
+        namespace: 'default',
+        logger,
+      });
       try {
         const { runtime } = context;
         const http = flags.http === true;
@@ -186,13 +193,13 @@ async function run(flags: ProxyFlags, context: CliContext): Promise<void> {
 }
 
 function clientLogger(log: ProxyLog, stop: AbortSignal): Record<Level, (line: string) => void> {
-  const from =
+  const atLevel =
     (level: Level) =>
     (line: string): void => {
       // Do not log the disconnect from the registry during shutdown.
       if (!stop.aborted) log.write(level, 'registry', line.replace(/^rollcall: /, ''));
     };
-  return { info: from('info'), warn: from('warn') };
+  return { info: atLevel('info'), warn: atLevel('warn') };
 }
 
 /** Returns a warning for each service or named port that is not registered yet. */
@@ -224,10 +231,10 @@ async function listenAddressesOf({
     const example = `--service ${first} --listen 127.0.0.1:8000`;
     throw new ConfigError(`--listen: one is needed for each --service, as in ${example}`);
   }
-  return bindable(listen, '--listen');
+  return checkBindable(listen, '--listen');
 }
 
-async function bindable(texts: readonly string[], name: string): Promise<readonly Address[]> {
+async function checkBindable(texts: readonly string[], name: string): Promise<readonly Address[]> {
   const listeners = texts.map((text) => ({ address: addressFrom(text, name), name }));
   return (await checkListeners(listeners)).flatMap((address) => address ?? []);
 }

@@ -128,7 +128,7 @@ function resultLines(recovered: Completed, dataDir: string): readonly string[] {
   const kept =
     recovered.archiveDir === ''
       ? []
-      : [`The former data is kept in ${dataDir}/${recovered.archiveDir}.`];
+      : [`The old data is kept in ${dataDir}/${recovered.archiveDir}.`];
   const next =
     'Start it as before; start the other nodes with empty data directories and --join, and promote them.';
   if (recovered.kind === 'completed') {

@@ -111,9 +111,9 @@ function describeResult(
  * heartbeat.
  */
 function replacedWarnings({ response, replaced }: RegisterResult): readonly string[] {
-  const lines = replaced.slice(0, MAX_LISTED).map((former) => {
-    const { instance_id: id, service_name: service } = former;
-    return `${printable(id)} was in use by ${printable(service)} at ${printable(formatAddress(former))}, which has been replaced; use --if-absent to prevent this`;
+  const lines = replaced.slice(0, MAX_LISTED).map((previous) => {
+    const { instance_id: id, service_name: service } = previous;
+    return `${printable(id)} was in use by ${printable(service)} at ${printable(formatAddress(previous))}, which has been replaced; use --if-absent to prevent this`;
   });
   const all = 'replaced_count' in response ? response.replaced_count : replaced.length;
   return all > lines.length ? [...lines, `${all - lines.length} more were replaced`] : lines;

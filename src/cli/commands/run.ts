@@ -16,7 +16,7 @@ import {
   readInstances,
   type DefinitionFlags,
 } from '../options/instance-options.ts';
-import { Service } from '../run/service.ts';
+import { ServiceLifecycle } from '../run/service.ts';
 import { Supervisor } from '../run/supervisor.ts';
 
 const EXAMPLE = 'rollcall run --service payment --port 8080 -- node server.js';
@@ -123,7 +123,7 @@ async function run(args: readonly string[], flags: RunFlags, context: CliContext
     const instances = async (): Promise<readonly InstanceSpec[]> =>
       (file ?? host) ? initial : instancesFor(await advertisedHost('::', client));
     const ifAbsent = flags.ifAbsent === true;
-    const service = new Service({ client, instances, ifAbsent, context, log });
+    const service = new ServiceLifecycle({ client, instances, ifAbsent, context, log });
     const { drainMs, minDrain: minDrainMs, stopSignal, killAfter: killAfterMs } = flags;
     const options = { drainMs, minDrainMs, stopSignal, killAfterMs };
     return new Supervisor(service, options, context, log).run(args);

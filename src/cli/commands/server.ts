@@ -3,7 +3,7 @@ import type { Command } from 'commander';
 import { loadConfig, type LoadedConfig } from '../../config/load-config.ts';
 import { type Field, fields } from '../../config/schema.ts';
 import { type CliContext, CommandFailed } from '../context.ts';
-import { explicitFlags } from '../options/given-flags.ts';
+import { explicitFlags } from '../options/explicit-flags.ts';
 import { loadCode } from '../load-code.ts';
 
 /** Boolean flags, whose value is optional and defaults to true. All other flags require a value. */
@@ -63,8 +63,8 @@ function describeField({ defaultText, notes }: Field): string {
     range,
     defaultText === undefined || defaultText === '' ? undefined : `default: ${defaultText}`,
   ];
-  const known = details.filter((fact) => fact !== undefined);
-  return known.length === 0 ? notes.why : `${notes.why} (${known.join('; ')})`;
+  const present = details.filter((detail) => detail !== undefined);
+  return present.length === 0 ? notes.help : `${notes.help} (${present.join('; ')})`;
 }
 
 function choicesText({ unit, range }: Field['notes']): string | undefined {

@@ -98,41 +98,41 @@ async function saveSnapshot(file: string, flags: ClientFlags, context: CliContex
   // Imported lazily: no other client command needs the storage code.
   const { identifyFile, writeBackup } = await import('../../storage/offline/backup-file.ts');
   const signal = context.interruption();
-  const former = await identifyFile(path);
+  const existing = await identifyFile(path);
   const summary = await withClient(flags, context, 'read', (client) =>
     runOffline(() => writeBackup(path, takeBackup(client, signal), context.randomHex(4))),
   );
   if (flags.json === true) {
-    const output = { file: path, ...summaryJson(summary), replaced: former.kind !== 'nothing' };
+    const output = { file: path, ...summaryJson(summary), replaced: existing.kind !== 'nothing' };
     context.print(JSON.stringify(output));
     return;
   }
   const message = `${path}: ${describeBackup(summary)}; written and verified`;
-  context.print(printable(message + replacedNote(former)));
+  context.print(printable(message + replacedNote(existing)));
 }
 
-function replacedNote(former: ExistingFile): string {
-  if (former.kind === 'nothing') return '';
-  if (former.kind === 'other') return '. It replaced a file that was not a backup';
-  const { header, preface } = former;
-  const at = new Date(preface.savedAtMs).toISOString();
+function replacedNote(existing: ExistingFile): string {
+  if (existing.kind === 'nothing') return '';
+  if (existing.kind === 'other') return '. It replaced a file that was not a backup';
+  const { header, fileInfo } = existing;
+  const at = new Date(fileInfo.savedAtMs).toISOString();
   return `. It replaced the backup of cluster ${header.clusterId} at revision ${header.meta.revision}, saved at ${at}`;
 }
 
-function describeBackup({ preface, header, records, bytes }: BackupSummary): string {
+function describeBackup({ fileInfo, header, records, bytes }: BackupSummary): string {
   const { clusterId, index, meta } = header;
-  const at = new Date(preface.savedAtMs).toISOString();
-  return `cluster ${clusterId} at revision ${meta.revision}, entry ${index}, ${plural(records, 'record')}, ${formatBytes(bytes)}, from ${preface.nodeId} at ${at}`;
+  const at = new Date(fileInfo.savedAtMs).toISOString();
+  return `cluster ${clusterId} at revision ${meta.revision}, entry ${index}, ${plural(records, 'record')}, ${formatBytes(bytes)}, from ${fileInfo.nodeId} at ${at}`;
 }
 
 /** Follows the API's JSON conventions: snake_case, 64-bit integers as strings. */
-function summaryJson({ preface, header, records, bytes }: BackupSummary): object {
+function summaryJson({ fileInfo, header, records, bytes }: BackupSummary): object {
   return {
     cluster_id: header.clusterId,
     cluster_uuid: header.clusterUuid,
-    node_id: preface.nodeId,
-    saved_at_ms: String(preface.savedAtMs),
-    version: preface.softwareVersion,
+    node_id: fileInfo.nodeId,
+    saved_at_ms: String(fileInfo.savedAtMs),
+    version: fileInfo.softwareVersion,
     index: String(header.index),
     revision: String(header.meta.revision),
     state_hash: header.meta.hash,

@@ -22,7 +22,7 @@ import {
 } from '../options/client-options.ts';
 import { type CliContext, CommandFailed } from '../context.ts';
 import { EXIT } from '../../lib/exit-codes.ts';
-import { shellGlobError } from '../options/expanded-asterisk.ts';
+import { shellGlobError } from '../options/shell-glob.ts';
 import { jsonLine } from '../output/json-output.ts';
 import { formatTable } from '../output/table.ts';
 import { printable } from '../../lib/printable.ts';
@@ -270,11 +270,11 @@ const timeText = (unixMs: string): string => (unixMs === '0' ? '-' : utcMinute(N
 
 function expiryFields({ expires }: PermissionFlags, context: CliContext): object {
   if (expires === undefined) return {};
-  const term = parseExpiry(expires, context.runtime.unixNow());
-  if (typeof term === 'string') {
-    throw new ConfigError(`--expires: "${unquote(expires)}" ${term}`);
+  const lifetime = parseExpiry(expires, context.runtime.unixNow());
+  if (typeof lifetime === 'string') {
+    throw new ConfigError(`--expires: "${unquote(expires)}" ${lifetime}`);
   }
-  return { expires_in_ms: term.expiresInMs, expires_at_ms: term.expiresAtMs };
+  return { expires_in_ms: lifetime.expiresInMs, expires_at_ms: lifetime.expiresAtMs };
 }
 
 async function changeGrant(
@@ -312,9 +312,9 @@ async function listGrants(flags: ClientFlags, context: CliContext): Promise<void
 }
 
 function expiryNote(grant: Grant__Output, nowMs: number): string {
-  const term = { madeAtMs: Number(grant.created_at_ms), endsAtMs: Number(grant.expires_at_ms) };
-  if (term.endsAtMs !== 0 && term.endsAtMs <= nowMs) return ', expired';
-  return expiresSoon(term, nowMs) ? `, in ${durationText(term.endsAtMs - nowMs)}` : '';
+  const lifetime = { madeAtMs: Number(grant.created_at_ms), endsAtMs: Number(grant.expires_at_ms) };
+  if (lifetime.endsAtMs !== 0 && lifetime.endsAtMs <= nowMs) return ', expired';
+  return expiresSoon(lifetime, nowMs) ? `, in ${durationText(lifetime.endsAtMs - nowMs)}` : '';
 }
 
 const grantTable = (grants: readonly Grant__Output[], nowMs: number): string =>
@@ -331,7 +331,7 @@ const grantTable = (grants: readonly Grant__Output[], nowMs: number): string =>
   );
 
 /** True if the grant has `operate:*`, which includes creating and revoking tokens. */
-const mayOperate = ({ allow }: Grant__Output): boolean =>
+const isAdmin = ({ allow }: Grant__Output): boolean =>
   parseRules('allow', allow).some(
     ({ rights, namespace, service }) =>
       rights.includes('operate') && namespace === '*' && service === '*',
@@ -346,7 +346,7 @@ function warnIfNoAdminLeft(
   const nowMs = context.runtime.unixNow();
   const isValid = ({ expires_at_ms: expiry }: Grant__Output): boolean =>
     expiry === '0' || Number(expiry) > nowMs;
-  const operators = before.filter((grant) => mayOperate(grant) && isValid(grant));
+  const operators = before.filter((grant) => isAdmin(grant) && isValid(grant));
   if (operators.length === 0 || operators.some(({ name }) => !revoked.includes(name))) return;
   context.warn(
     `no remaining grant can create tokens: run ${context.command} token bootstrap --data-dir DIR on a node's host to create a new admin token`,

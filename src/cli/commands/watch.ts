@@ -50,8 +50,8 @@ async function follow(
   let isFirst = token === '';
   // Report an outage once, not on every retry.
   const outage = new Outage({
-    began: (reason) => context.warn(`the registry is unavailable, retrying: ${reason}`),
-    over: () => context.warn('the registry is available again'),
+    onStart: (reason) => context.warn(`the registry is unavailable, retrying: ${reason}`),
+    onEnd: () => context.warn('the registry is available again'),
   });
   let [hasFailedOver, rejection] = [false, ''];
   await withClient(flags, context, 'read', async (client) => {
@@ -64,7 +64,7 @@ async function follow(
       resumeToken: token,
       signal,
       onReconnect: (reason, endpoint, allFailed) => {
-        if (allFailed) outage.began(outage, reason);
+        if (allFailed) outage.markDown(outage, reason);
         else if (!hasFailedOver) context.warn(`${reason}; resuming on ${endpoint}`);
         hasFailedOver = true;
       },
@@ -75,7 +75,7 @@ async function follow(
     });
     for await (const message of messages) {
       token = message.resume_token;
-      outage.over(outage);
+      outage.markUp(outage);
       if (rejection !== '') context.warn('the watch has resumed');
       [hasFailedOver, rejection] = [false, ''];
       if (flags.json === true) context.print(jsonLine(message));

@@ -85,10 +85,10 @@ export function withTlsFlags(plan: PlannedNode, { ca, nodes }: DevCertificates):
   return { ...plan, arguments: [...plan.arguments, ...files] };
 }
 
-const file = (from: string): TlsFile => ({ spelling: '--data-dir', from });
+const file = (from: string): TlsFile => ({ sourceName: '--data-dir', from });
 
 export function tlsPathsOf({ ca, client }: DevCertificates): TlsPaths {
-  return { ca: file(ca), own: { cert: file(client.certificate), key: file(client.key) } };
+  return { ca: file(ca), keyPair: { cert: file(client.certificate), key: file(client.key) } };
 }
 
 /** A shell `export` line that configures TLS for client commands. */

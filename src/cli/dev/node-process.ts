@@ -11,7 +11,7 @@ import type { PlannedNode } from './plan.ts';
 interface NodeProcessEvents {
   onReady(pid: number): void;
   /** The process exited unexpectedly. `restartMs` is undefined if it will not be restarted. */
-  onDied(end: string, exitCode: number | undefined, restartMs: number | undefined): void;
+  onDied(cause: string, exitCode: number | undefined, restartMs: number | undefined): void;
   /** Called for each line of output. */
   onLine?(line: string): void;
 }
@@ -89,9 +89,9 @@ export class NodeProcess {
     });
     child.once('error', (error) => this.#onExit(error.message, undefined, startedAt));
     child.once('exit', (code, signal) => {
-      const end =
+      const cause =
         code === null ? `killed by ${signal}` : `exit code ${code}, ${describeExit(code)}`;
-      this.#onExit(end, code ?? undefined, startedAt);
+      this.#onExit(cause, code ?? undefined, startedAt);
     });
   }
 
@@ -111,9 +111,9 @@ export class NodeProcess {
       });
     });
     child.kill('SIGTERM');
-    const killer = setTimeout(() => child.kill('SIGKILL'), graceMs);
+    const killTimer = setTimeout(() => child.kill('SIGKILL'), graceMs);
     const code = await ended;
-    clearTimeout(killer);
+    clearTimeout(killTimer);
     return code;
   }
 
@@ -122,13 +122,13 @@ export class NodeProcess {
     this.#child?.kill('SIGKILL');
   }
 
-  #onExit(end: string, exitCode: number | undefined, startedAt: number): void {
+  #onExit(cause: string, exitCode: number | undefined, startedAt: number): void {
     if (this.#child === undefined) return;
     this.#child = undefined;
-    this.#handleDeath(end, exitCode, startedAt);
+    this.#handleDeath(cause, exitCode, startedAt);
   }
 
-  #handleDeath(end: string, exitCode: number | undefined, startedAt: number): void {
+  #handleDeath(cause: string, exitCode: number | undefined, startedAt: number): void {
     if (this.#stopping) return;
     if (performance.now() - startedAt > BACKOFF_RESET_MS) this.#restartMs = FIRST_RESTART_MS;
     const restartMs = this.#restartMs;
@@ -137,6 +137,6 @@ export class NodeProcess {
       this.#restart = setTimeout(() => this.start(), restartMs);
       this.#restartMs = Math.min(2 * restartMs, MAX_RESTART_MS);
     }
-    this.#options.events.onDied(end, exitCode, staysDown ? undefined : restartMs);
+    this.#options.events.onDied(cause, exitCode, staysDown ? undefined : restartMs);
   }
 }

@@ -9,7 +9,7 @@ import { messageOf } from '../../lib/errors.ts';
 import type { CliContext } from '../context.ts';
 import { EXIT } from '../../lib/exit-codes.ts';
 import { checkListen } from '../../server/listen-check.ts';
-import { programFolder } from '../../lib/program-folder.ts';
+import { bundleDirectory } from '../../lib/bundle-directory.ts';
 import { waitUntilWritable } from '../writable.ts';
 import { openTls } from '../../config/open-tls.ts';
 import {
@@ -53,7 +53,7 @@ export async function runDev(options: DevOptions, context: CliContext): Promise<
   }
   checkSharedSettings(options.settings, context);
   const planned = planNodes(nodes, basePort, dataDir);
-  rejectOtherSize(dataDir, nodes);
+  checkClusterSize(dataDir, nodes);
   for (const plan of planned) await checkPorts(plan);
   for (const plan of planned) makeDirectory(plan.dataDir);
   const names = planned.map(({ name }) => name);
@@ -98,7 +98,7 @@ function hangupSignal(context: CliContext): AbortSignal {
 const isLogFile = (name: string): boolean => name.startsWith('node.log');
 
 /** Fails early if the data belongs to a cluster of another size, which would never form. */
-function rejectOtherSize(directory: string, nodes: number): void {
+function checkClusterSize(directory: string, nodes: number): void {
   let found: readonly string[] = [];
   try {
     // A directory with only log files was never initialized as a node.
@@ -127,9 +127,9 @@ async function checkPorts(plan: PlannedNode): Promise<void> {
   const { clientAddress, peerAddress, httpAddress, dnsAddress } = plan;
   for (const text of [clientAddress, peerAddress, httpAddress, dnsAddress]) {
     const address = parseAddress(text);
-    const datagrams = text === dnsAddress || undefined;
+    const udp = text === dnsAddress || undefined;
     if (address === undefined) continue;
-    await checkListen(address, `--base-port, node ${plan.name}`, datagrams);
+    await checkListen(address, `--base-port, node ${plan.name}`, udp);
   }
 }
 
@@ -214,12 +214,12 @@ class DevCluster {
     };
     // A second Ctrl-C exits immediately, which must not leave orphaned nodes.
     process.once('exit', killAll);
-    const ends = await Promise.all(this.#nodes.map((node) => node.stop(STOP_GRACE_MS)));
+    const exits = await Promise.all(this.#nodes.map((node) => node.stop(STOP_GRACE_MS)));
     process.removeListener('exit', killAll);
-    ends.forEach((end, position) => {
-      if (end === EXIT.done) return;
+    exits.forEach((exit, position) => {
+      if (exit === EXIT.done) return;
       const name = this.#nodes[position]?.plan.name ?? '';
-      const how = end === 'killed' ? 'had to be killed' : `stopped with exit code ${end}`;
+      const how = exit === 'killed' ? 'had to be killed' : `stopped with exit code ${exit}`;
       this.#context.warn(`${name} ${how}`);
     });
     this.#context.print('All nodes have stopped.');
@@ -227,7 +227,7 @@ class DevCluster {
 
   #createNode(plan: PlannedNode, environment: NodeJS.ProcessEnv, options: DevOptions): NodeProcess {
     const logFile = join(plan.dataDir, 'node.log');
-    const main = join(programFolder(), 'main.js');
+    const main = join(bundleDirectory(), 'main.js');
     const context = this.#context;
     const settings = [...options.settings].map(([flag, value]) => `--${flag}=${value}`);
     const node: NodeProcess = new NodeProcess({
@@ -242,12 +242,12 @@ class DevCluster {
           );
           this.#markStarted(plan);
         },
-        onDied: (end, exitCode, restartMs) => {
+        onDied: (exit, exitCode, restartMs) => {
           const next =
             restartMs === undefined
               ? `not restarting, see ${logFile}`
               : `restarting in ${restartMs / 1000} s`;
-          context.warn(`${plan.name} died (${end}); ${next}`);
+          context.warn(`${plan.name} died (${exit}); ${next}`);
           this.#markStarted(plan);
           if (restartMs === undefined) this.#onNodeDown(node, exitCode ?? EXIT.failed);
         },

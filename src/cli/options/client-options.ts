@@ -157,14 +157,14 @@ export function collect(text: string, previous: readonly string[] = []): readonl
 
 export function endpointsOf(flags: ClientFlags, context: CliContext): readonly string[] {
   const inVariable = unquote(context.environment['ROLLCALL_ENDPOINTS'] ?? '');
-  const [spelling, text] =
+  const [sourceName, text] =
     flags.endpoints !== undefined
       ? ['--endpoints', unquote(flags.endpoints)]
       : ['ROLLCALL_ENDPOINTS', inVariable || DEFAULT_ENDPOINTS];
   const parts = text.replace(/,\s*$/, '').split(',');
-  const endpoints = parts.map((part) => parseEndpoint(spelling, part.trim()));
+  const endpoints = parts.map((part) => parseEndpoint(sourceName, part.trim()));
   if (endpoints.length > MAX_ENDPOINTS) {
-    throw new ConfigError(`${spelling}: ${endpoints.length} addresses, limit ${MAX_ENDPOINTS}`);
+    throw new ConfigError(`${sourceName}: ${endpoints.length} addresses, limit ${MAX_ENDPOINTS}`);
   }
   return [...new Set(endpoints)];
 }
@@ -180,14 +180,14 @@ function loadTls(
 ): TlsFiles | undefined {
   const file = (word: string, flag: string | undefined) =>
     flag === undefined
-      ? { spelling: `ROLLCALL_TLS_${word}`, from: environment[`ROLLCALL_TLS_${word}`] }
-      : { spelling: `--tls-${word.toLowerCase()}`, from: flag };
+      ? { sourceName: `ROLLCALL_TLS_${word}`, from: environment[`ROLLCALL_TLS_${word}`] }
+      : { sourceName: `--tls-${word.toLowerCase()}`, from: flag };
   const parsed = tlsPaths({
     ca: file('CA', flags.tlsCa),
     cert: file('CERT', flags.tlsCert),
     key: file('KEY', flags.tlsKey),
   });
-  if (parsed.kind === 'refused') throw new ConfigError(parsed.problem);
+  if (parsed.kind === 'invalid') throw new ConfigError(parsed.problem);
   return parsed.paths && openTls(parsed.paths, events);
 }
 
@@ -205,16 +205,16 @@ function loadToken(
   ];
   const isGiven = ([spelling, text = '']: (typeof given)[number]): boolean =>
     unquote(text) !== '' || (spelling === '--token-file' && tokenFile !== undefined);
-  const [spelling = '', from] = given.find(isGiven) ?? [];
+  const [sourceName = '', from] = given.find(isGiven) ?? [];
   if (from === undefined) return undefined;
-  if (spelling === '--token-file' && isLiteralToken(from)) {
+  if (sourceName === '--token-file' && isLiteralToken(from)) {
     throw new ConfigError(
       '--token-file: expects a file, because other users on this host can see command ' +
         'arguments: use ROLLCALL_TOKEN to pass the token itself',
     );
   }
   try {
-    return new TokenSource({ spelling, from }, () => runtime.now());
+    return new TokenSource({ sourceName, from }, () => runtime.now());
   } catch (error) {
     throw new ConfigError(messageOf(error));
   }
@@ -232,15 +232,17 @@ function shouldUseProxy({ environment }: CliContext): boolean {
  * Returns the address in canonical form. Throws ConfigError, naming the flag or variable, if it
  * cannot be dialed.
  */
-export function parseEndpoint(spelling: string, text: string): string {
+export function parseEndpoint(sourceName: string, text: string): string {
   const address = parseAddress(text);
   if (address === undefined)
-    throw new ConfigError(`${spelling}: "${text}" ${addressProblem(text)}`);
+    throw new ConfigError(`${sourceName}: "${text}" ${addressProblem(text)}`);
   if (address.port !== 0) return formatAddress(address);
-  throw new ConfigError(`${spelling}: "${text}" has port 0: use the port that the node listens on`);
+  throw new ConfigError(
+    `${sourceName}: "${text}" has port 0: use the port that the node listens on`,
+  );
 }
 
-/** Reports something that needs action soon. `category` is a machine-readable category. */
+/** Reports something that needs action soon. `category` is machine-readable. */
 export type Warn = (line: string, category: 'grant-ends' | 'certificate') => void;
 
 /**
@@ -267,12 +269,12 @@ export async function withClient<T>(
     token: flags.anonymous === true ? undefined : loadToken(flags, context),
   });
   // Check concurrently whether the client's grant expires soon, and warn if so.
-  const warned = client.hasCredentials
+  const expiryCheck = client.hasCredentials
     ? watchGrantExpiry(client, ({ sentence }) => warn(sentence, 'grant-ends'))
     : undefined;
   try {
     const result = await work(client);
-    await warned;
+    await expiryCheck;
     return result;
   } catch (error) {
     throw error instanceof ClientError ? commandFailure(error, kind, flags) : error;
@@ -286,9 +288,9 @@ function commandFailure(
   kind: 'read' | 'write',
   { file, name }: ClientFlags,
 ): CommandFailed {
-  const typed = withFlagName(error.message, file);
+  const flagged = withFlagName(error.message, file);
   const message =
-    name === undefined ? typed : typed.replace(/^(?:already_exists: )?name: /, '--name: ');
+    name === undefined ? flagged : flagged.replace(/^(?:already_exists: )?name: /, '--name: ');
   // A value rejected by the server is a usage error, like one rejected locally.
   if (error.status === 'INVALID_ARGUMENT') return new CommandFailed(message, EXIT.usage);
   const unknown = kind === 'write' && error.fate === 'unknown';

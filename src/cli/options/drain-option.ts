@@ -26,15 +26,15 @@ export function callWithDrain<Result extends { readonly watchers_pending: number
   return awaitDrain(client, drainMs, (drain, context) => call({ drain }, context));
 }
 
-/** Appends the drain result, if any, to the message `done`. */
+/** Appends the drain result, if any, to the message `summary`. */
 export function withDrainResult(
-  done: string,
+  summary: string,
   { drainMs }: DrainFlags,
   { watchers_pending: pending }: { readonly watchers_pending: number },
 ): string {
-  if (drainMs === undefined) return done;
+  if (drainMs === undefined) return summary;
   const waited = pending === 0 ? '' : `after ${drainMs} ms `;
-  return `${done}; ${waited}${pendingText(pending)}`;
+  return `${summary}; ${waited}${pendingText(pending)}`;
 }
 
 /** `pending` is undefined if the count is unknown. */

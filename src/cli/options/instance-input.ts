@@ -195,12 +195,12 @@ function inNamespace(
   instance: InstanceDefinition,
 ): InstanceDefinition {
   if (namespace === undefined || namespace === '') return instance;
-  const own = instance.namespace ?? '';
-  if (own === '') return { ...instance, namespace };
-  if (own === namespace) return instance;
+  const declared = instance.namespace ?? '';
+  if (declared === '') return { ...instance, namespace };
+  if (declared === namespace) return instance;
   const name = instance.instance_id ?? instance.service_name;
   throw new ConfigError(
-    `--namespace: ${namespace} conflicts with ${path}, which sets ${own} for ${name}: remove one of them`,
+    `--namespace: ${namespace} conflicts with ${path}, which sets ${declared} for ${name}: remove one of them`,
   );
 }
 

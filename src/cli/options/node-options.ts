@@ -29,8 +29,8 @@ export function addNodeOptions(command: Command): Command {
   command.option('--config <file>', 'server configuration file, YAML or JSON');
   for (const { key, flag, notes, defaultText } of fields) {
     if (!KEYS.includes(key)) continue;
-    const why = defaultText === undefined ? notes.why : `${notes.why} (default: ${defaultText})`;
-    command.option(`${flag} <${notes.placeholder.toLowerCase()}>`, why);
+    const help = defaultText === undefined ? notes.help : `${notes.help} (default: ${defaultText})`;
+    command.option(`${flag} <${notes.placeholder.toLowerCase()}>`, help);
   }
   return command;
 }

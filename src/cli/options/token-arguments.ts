@@ -6,7 +6,7 @@ import { hasToken, TOKEN_AS_NAME } from '../../lib/token-text.ts';
 /** These options carry credentials for the checked service, or report their own error. */
 const EXEMPT = /^--(?:check|check-header|token-file)$/;
 
-/** Throws ConfigError if an argument contains a token. The program of `run` is not inspected. */
+/** Throws ConfigError if an argument contains a token. Arguments after `run --` are exempt. */
 export function rejectTokenArguments(args: readonly string[]): void {
   const end = args[0] === 'run' && args.includes('--') ? args.indexOf('--') : args.length;
   for (const [at, arg] of args.slice(0, end).entries()) {

@@ -60,13 +60,13 @@ export async function explainEmptyList(client: RegistryClient, query: ListQuery)
   const elsewhere = all.find((one) => service === undefined || one.service_name === service);
   const hint = elsewhere === undefined ? '' : `, but one in namespace ${elsewhere.namespace}`;
   const at = String(read.at_revision ?? '0');
-  const [is, then] = at === '0' ? ['is', ''] : ['was', ` at revision ${at}`];
-  const begin = `There ${is} no service`;
-  if (service === undefined) return hint && `${begin} in namespace ${scope}${hint}${then}.`;
+  const [verb, suffix] = at === '0' ? ['is', ''] : ['was', ` at revision ${at}`];
+  const prefix = `There ${verb} no service`;
+  if (service === undefined) return hint && `${prefix} in namespace ${scope}${hint}${suffix}.`;
   const where = scope === '*' ? '' : ` in namespace ${scope}`;
   const match = hint === '' ? suggestedName(service, names) : undefined;
   const suggestion = match === undefined ? '' : ` Did you mean ${match}?`;
-  return `${begin} ${service}${where}${hint}${then}.${suggestion}`;
+  return `${prefix} ${service}${where}${hint}${suffix}.${suggestion}`;
 }
 
 /**
@@ -79,8 +79,8 @@ function explainFilters(
   const known = [...new Set(found.flatMap((one) => one.tags))];
   const unknown = tags.filter((tag) => !known.includes(tag));
   if (unknown.length > 0) {
-    const have = known.length === 0 ? 'no tags' : `the tags ${known.join(', ')}`;
-    return `No instance of ${service} has the tag ${unknown.join(' or ')}. They have ${have}.`;
+    const tagList = known.length === 0 ? 'no tags' : `the tags ${known.join(', ')}`;
+    return `No instance of ${service} has the tag ${unknown.join(' or ')}. They have ${tagList}.`;
   }
   const inZone = zone === '' ? '' : ` in zone ${zone}`;
   const all = tags.length === 0 ? '' : ` with the tags ${tags.join(', ')}`;

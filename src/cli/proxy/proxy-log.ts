@@ -33,7 +33,7 @@ export function proxyLog(context: CliContext, json: boolean): ProxyLog {
     }
     const { route } = event;
     const name = nameOf(route);
-    if (kind === 'served-again') return write('info', kind, `${name} is served again`, route);
+    if (kind === 'served-again') return write('info', kind, `${name} is available again`, route);
     if (kind === 'failing') {
       return write('warn', kind, `${name} cannot be served: ${messageOf(event.error)}`, route);
     }

@@ -20,7 +20,7 @@ import { startWatchdog } from './watchdog.ts';
 
 /** Shell exit codes for a program that is missing or not executable. */
 const NOT_FOUND = 127;
-const NOT_STARTED = 126;
+const NOT_EXECUTABLE = 126;
 const CONNECT_MS = 1000;
 
 export const processHost: ProgramHost = {
@@ -80,10 +80,10 @@ function spawnError(file: string, { code, message }: NodeJS.ErrnoException): Com
   const isMissing =
     code === 'ENOENT' || (code === 'EACCES' && !file.includes('/') && !isInPath(file));
   if (code === 'EACCES' && !isMissing) {
-    return new CommandFailed(`${file}: is not executable`, NOT_STARTED);
+    return new CommandFailed(`${file}: is not executable`, NOT_EXECUTABLE);
   }
   if (!isMissing) {
-    return new CommandFailed(`${file}: cannot be started: ${message}`, NOT_STARTED);
+    return new CommandFailed(`${file}: cannot be started: ${message}`, NOT_EXECUTABLE);
   }
   const advice = /\s/.test(file)
     ? ': pass its arguments separately, or put sh -c before the quoted command'

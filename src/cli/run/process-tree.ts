@@ -96,7 +96,7 @@ export class ProcessTree {
     return sendSignal(target.pid, isIgnored ? 'SIGTERM' : signal) !== 'EPERM';
   }
 
-  /** Takes care of the descendants of a process that will not stop them itself. */
+  /** Signals the descendants of a process that will not forward the signal. */
   #passThrough(parent: ProcessEntry, signal: NodeJS.Signals, all: readonly ProcessEntry[]): void {
     const children = all.filter(({ parentPid }) => parentPid === parent.pid);
     if (TERMINAL_SIGNALS.has(signal) && isShell(parent)) {

@@ -46,7 +46,7 @@ const RETRY_MS = 1000;
 /** Deregistration timeout, sufficient for a healthy registry. */
 const DEREGISTER_TIMEOUT_MS = 2000;
 
-export class Service {
+export class ServiceLifecycle {
   readonly #options: ServiceOptions;
   readonly #registrar: Registrar;
   readonly #stop = new AbortController();

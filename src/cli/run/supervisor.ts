@@ -3,7 +3,7 @@
 import type { ClientError } from '../../client/index.ts';
 import type { CliContext } from '../context.ts';
 import { type HandledSignal, isStopSignal, type RunningProgram } from './program-host.ts';
-import type { Service } from './service.ts';
+import type { ServiceLifecycle } from './service.ts';
 
 export interface StopOptions {
   readonly drainMs: number;
@@ -20,7 +20,7 @@ const REPEAT_WINDOW_MS = 500;
 const DEFAULT_KILL_MS = 10_000;
 
 export class Supervisor {
-  readonly #service: Service;
+  readonly #service: ServiceLifecycle;
   readonly #options: StopOptions;
   readonly #context: CliContext;
   readonly #log: (line: string) => void;
@@ -32,7 +32,7 @@ export class Supervisor {
   #signalAtMs: number | undefined;
 
   constructor(
-    service: Service,
+    service: ServiceLifecycle,
     options: StopOptions,
     context: CliContext,
     log: (line: string) => void,

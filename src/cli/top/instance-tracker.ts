@@ -55,14 +55,14 @@ export class InstanceTracker {
       if (kind === 'REMOVE' && before?.service_name !== instance.service_name) continue;
       if (kind === 'REMOVE') this.instances.delete(key);
       else this.instances.set(key, instance);
-      const was = before === undefined ? 'new' : stateOf(before);
-      const is = kind === 'REMOVE' ? 'gone' : stateOf(instance);
+      const from = before === undefined ? 'new' : stateOf(before);
+      const to = kind === 'REMOVE' ? 'gone' : stateOf(instance);
       const why = reason === '' ? '' : ` (${reason})`;
       const name = `${instance.service_name}/${instance.instance_id}`;
       events.unshift({
         atMs: nowMs,
         name,
-        what: was === is ? `${is}${why}` : `${was} > ${is}${why}`,
+        what: from === to ? `${to}${why}` : `${from} > ${to}${why}`,
       });
     }
     if (this.#isComplete) this.events = [...events, ...this.events].slice(0, MAX_EVENTS);

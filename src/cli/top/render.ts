@@ -9,7 +9,7 @@ import { type InstanceTracker, type ServiceRow, STATES, stateOf } from './instan
 const SORTS = ['name', 'trouble', 'size'] as const;
 
 export interface TopState {
-  readonly shows: 'services' | 'instances';
+  readonly mode: 'services' | 'instances';
   readonly sort: (typeof SORTS)[number];
   readonly filter: string;
   readonly isTyping: boolean;
@@ -18,7 +18,7 @@ export interface TopState {
 }
 
 export const INITIAL_STATE: TopState = {
-  shows: 'services',
+  mode: 'services',
   sort: 'name',
   filter: '',
   isTyping: false,
@@ -48,7 +48,7 @@ export function applyKey(
       return { ...state, sort: SORTS[(SORTS.indexOf(state.sort) + 1) % SORTS.length] ?? 'name' };
     case 'i':
     case 'tab':
-      return { ...state, shows: state.shows === 'services' ? 'instances' : 'services', from: 0 };
+      return { ...state, mode: state.mode === 'services' ? 'instances' : 'services', from: 0 };
   }
   if (text === '/') return { ...state, isTyping: true };
   return moved === undefined ? state : { ...state, from: Math.max(0, state.from + moved) };
@@ -84,7 +84,7 @@ export function renderFrame(
   const { columns, hasColour, source, isLive } = frame;
   const paint = (style: Parameters<typeof styleText>[0], text: string): string =>
     hasColour ? styleText(style, text, { validateStream: false }) : text;
-  const cut = (line: string): string => truncateLine(line, columns);
+  const clip = (line: string): string => truncateLine(line, columns);
   const found = [...tracker.instances.values()].filter((one) => matches(one, state.filter));
   const table = buildTable(tracker, found, state);
   const page = pageSize(frame);
@@ -97,29 +97,30 @@ export function renderFrame(
     (name) => `${found.filter((one) => stateOf(one) === name).length} ${name}`,
   );
   const filter = state.isTyping || state.filter !== '' ? `  filter: ${state.filter}` : '';
-  const last = tracker.events.slice(0, EVENT_ROWS).map(({ atMs, name, what }) => {
+  const eventLines = tracker.events.slice(0, EVENT_ROWS).map(({ atMs, name, what }) => {
     const time = new Date(atMs).toLocaleTimeString('en', { hour12: false });
-    return cut(`${time}  ${name}  ${what}`);
+    return clip(`${time}  ${name}  ${what}`);
   });
   const blank = Array<string>(Math.max(0, page - rows.length)).fill('');
   return [
-    paint(isLive ? 'bold' : ['bold', 'red'], cut(`rollcall top  ${source}`)),
-    cut(`${table.count}: ${counts.join(', ')}${filter}${state.isTyping ? '_' : ''}`),
-    paint('inverse', cut(headings.padEnd(columns))),
+    paint(isLive ? 'bold' : ['bold', 'red'], clip(`rollcall top  ${source}`)),
+    clip(`${table.count}: ${counts.join(', ')}${filter}${state.isTyping ? '_' : ''}`),
+    paint('inverse', clip(headings.padEnd(columns))),
     ...rows.map((row, position) =>
-      table.rows[from + position]?.isOk === false ? paint('red', cut(row)) : cut(row),
+      table.rows[from + position]?.isOk === false ? paint('red', clip(row)) : clip(row),
     ),
     ...blank,
-    ...(frame.rows >= 20 ? ['', ...last, ...Array<string>(EVENT_ROWS - last.length).fill('')] : []),
+    ...(frame.rows >= 20
+      ? ['', ...eventLines, ...Array<string>(EVENT_ROWS - eventLines.length).fill('')]
+      : []),
     paint(
       'dim',
-      cut(`q quit  / filter  s sort (${state.sort})  i ${otherView(state)}  arrows move`),
+      clip(`q quit  / filter  s sort (${state.sort})  i ${otherView(state)}  arrows move`),
     ),
   ];
 }
 
-const otherView = ({ shows }: TopState): string =>
-  shows === 'services' ? 'instances' : 'services';
+const otherView = ({ mode }: TopState): string => (mode === 'services' ? 'instances' : 'services');
 
 interface Table {
   readonly count: string;
@@ -136,9 +137,9 @@ const severity = (one: Instance__Output): number => STATES.indexOf(stateOf(one))
 function buildTable(
   tracker: InstanceTracker,
   found: readonly Instance__Output[],
-  { shows, sort }: TopState,
+  { mode, sort }: TopState,
 ): Table {
-  if (shows === 'services') {
+  if (mode === 'services') {
     const services = tracker.services(found).toSorted(COMPARATORS[sort]);
     const rows = services.map((one) => ({ cells: serviceCells(one), isOk: one.unhealthy === 0 }));
     return { count: plural(services.length, 'service'), headings: SERVICE_HEADINGS, rows };

@@ -16,11 +16,11 @@ export interface AttemptsParts {
 
 const MAX_RETRIES = 2;
 /** The instance is shutting down, or a gateway cannot reach it. */
-const UNAVAILABLE = new Set([502, 503, 504]);
+const UNAVAILABLE_STATUSES = new Set([502, 503, 504]);
 const IDEMPOTENT_METHODS = new Set(['GET', 'HEAD', 'OPTIONS', 'PUT', 'DELETE']);
 
 /** True if the status suggests retrying on another instance. */
-export const isUnavailable = (status: number): boolean => UNAVAILABLE.has(status);
+export const isUnavailable = (status: number): boolean => UNAVAILABLE_STATUSES.has(status);
 
 /** True if the request is idempotent. `hasKey`: it has an Idempotency-Key header. */
 export const isRetryable = (method: string, hasKey: boolean): boolean =>
@@ -33,7 +33,7 @@ export class Attempts {
 
   constructor(parts: AttemptsParts) {
     this.#parts = parts;
-    parts.budget.requested();
+    parts.budget.recordRequest();
   }
 
   /** Records an attempt and returns `picked`. */

@@ -25,7 +25,7 @@ export interface CallerParts {
 const FIRST_RESPONSE_MS = 5000;
 
 /** Low-level access to the load balancer of one service. Returned by `Rollcall.caller`. */
-export class Caller {
+export class ServiceCaller {
   readonly #parts: CallerParts;
   #picker: Picker | undefined;
   readonly #budget: RetryBudget;
@@ -45,7 +45,7 @@ export class Caller {
     return this.#parts.view.explain(this.#picker?.remarks);
   }
 
-  /** Healthy instances that this client excludes. */
+  /** Why this client excludes instances that the registry lists as healthy. */
   get ownReasons(): readonly Reason[] {
     return [...this.#parts.view.leftOut, ...(this.#picker?.leftOut ?? [])].map(exclusionReason);
   }
@@ -73,7 +73,7 @@ export class Caller {
     throw new NoInstanceError(this.#parts.view.name, this.explain());
   }
 
-  /** Like `pick`, but waits for the registry's first response. */
+  /** Like `pick`, but first waits for the registry's first response. */
   async first(signal?: AbortSignal, key?: string): Promise<Picked> {
     const picked = this.picker.pick(undefined, key);
     if (picked !== undefined) return picked;
@@ -107,7 +107,7 @@ export class Caller {
     const parts = {
       name: view.name,
       protocol,
-      tries: this.tries(undefined, key),
+      attempts: this.tries(undefined, key),
       now: () => runtime.now(),
       first: (signal: AbortSignal | undefined) => this.first(signal, key),
     };

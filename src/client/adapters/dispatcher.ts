@@ -13,7 +13,7 @@ export interface Dispatcher {
   dispatch(request: DispatchRequest, handler: FetchHandler): boolean;
 }
 
-/** Every copy of undici keeps the global dispatcher under these, one for each handler API. */
+/** Every copy of undici keeps the global dispatcher under these keys, one per handler API. */
 const LEGACY_GLOBAL = Symbol.for('undici.globalDispatcher.1');
 const CURRENT_GLOBAL = Symbol.for('undici.globalDispatcher.2');
 
@@ -39,8 +39,8 @@ const instanceDispatchers = new WeakMap<Dispatcher, Dispatcher>();
  */
 export function instanceDispatcher(handler: FetchHandler): Dispatcher {
   const global = globalDispatcher(handler);
-  const known = instanceDispatchers.get(global);
-  if (known !== undefined) return known;
+  const cached = instanceDispatchers.get(global);
+  if (cached !== undefined) return cached;
   const Agent = global.constructor as new (options: object) => Dispatcher;
   const chosen = isDefaultAgent(global) ? new Agent({ keepAliveTimeout: IDLE_TIMEOUT_MS }) : global;
   instanceDispatchers.set(global, chosen);

@@ -9,7 +9,7 @@ import {
   instanceDispatcher,
   honouringNoProxy,
 } from './dispatcher.ts';
-import { isTimeout } from './deadline.ts';
+import { isTimeout } from './is-timeout.ts';
 import { type FetchHandler, observeHandler } from './fetch-handler.ts';
 
 type Headers = Readonly<Record<string, string>>;
@@ -62,7 +62,7 @@ export class Exchange implements Dispatcher {
   #send(request: Request, handler: FetchHandler): boolean {
     const { protocol, service, headers, dispatcher } = this.#parts;
     const { instance } = this.#picked;
-    const toInstance = {
+    const routed = {
       ...request,
       origin: `${protocol}://${formatAddress(instance)}`,
       // Virtual hosts and certificates use the service name.
@@ -70,24 +70,21 @@ export class Exchange implements Dispatcher {
       headers: { ...missingHeaders(request.headers, headers), ...request.headers, host: service },
     };
     return honouringNoProxy(dispatcher, `${protocol}://${service}`, () =>
-      (dispatcher ?? instanceDispatcher(handler)).dispatch(
-        toInstance,
-        this.#observe(request, handler),
-      ),
+      (dispatcher ?? instanceDispatcher(handler)).dispatch(routed, this.#observe(request, handler)),
     );
   }
 
   #observe(request: Request, handler: FetchHandler): FetchHandler {
     const picked = this.#picked;
     return observeHandler(handler, {
-      sent: () => {
+      onSent: () => {
         this.wasSent = true;
       },
-      head: (status) => {
+      onStatus: (status) => {
         if (status >= 200) this.#onResponse(picked, status);
       },
-      end: () => picked[Symbol.dispose](),
-      failed: (error) => {
+      onEnd: () => picked[Symbol.dispose](),
+      onFailure: (error) => {
         this.#onError(picked, error);
         return !this.wasSent && this.#retry(request, handler);
       },

@@ -4,7 +4,7 @@ import type { Instance } from '../discovery/instance.ts';
 
 export interface Exclusion {
   readonly instance: Instance;
-  /** Follows "no traffic from here: ". */
+  /** Completes the sentence "<id> gets no traffic from this client: ". */
   readonly why: string;
 }
 

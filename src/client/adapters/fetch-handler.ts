@@ -30,11 +30,11 @@ export type FetchHandler = LegacyHandler | ControllerHandler;
 
 /** Notified before fetch's own handler. */
 export interface Observer {
-  sent(): void;
-  head(status: number): void;
-  end(): void;
+  onSent(): void;
+  onStatus(status: number): void;
+  onEnd(): void;
   /** Returns true if the request is being retried, which hides the error from fetch. */
-  failed(error: unknown): boolean;
+  onFailure(error: unknown): boolean;
 }
 
 export const isControllerHandler = (handler: FetchHandler): handler is ControllerHandler =>
@@ -73,7 +73,7 @@ class LegacyWrapper implements LegacyHandler {
   }
 
   onConnect(abort: unknown, context: unknown): unknown {
-    this.#observer.sent();
+    this.#observer.onSent();
     return this.#handler.onConnect(abort, context);
   }
 
@@ -83,7 +83,7 @@ class LegacyWrapper implements LegacyHandler {
 
   onHeaders(status: number, headers: unknown, resume: unknown, statusText: string): unknown {
     this.#headers = headers;
-    this.#observer.head(status);
+    this.#observer.onStatus(status);
     return this.#handler.onHeaders(status, headers, resume, statusText);
   }
 
@@ -93,13 +93,13 @@ class LegacyWrapper implements LegacyHandler {
   }
 
   onComplete(trailers: unknown): unknown {
-    this.#observer.end();
+    this.#observer.onEnd();
     return this.#handler.onComplete(trailers);
   }
 
   onError(error: unknown): unknown {
     if (isComplete(error, this.#headers, this.#bodyBytes)) return this.onComplete([]);
-    return this.#observer.failed(error) ? undefined : this.#handler.onError(error);
+    return this.#observer.onFailure(error) ? undefined : this.#handler.onError(error);
   }
 }
 
@@ -115,7 +115,7 @@ class ControllerWrapper implements ControllerHandler {
   }
 
   onRequestStart(controller: unknown, context: unknown): unknown {
-    this.#observer.sent();
+    this.#observer.onSent();
     return this.#handler.onRequestStart(controller, context);
   }
 
@@ -130,7 +130,7 @@ class ControllerWrapper implements ControllerHandler {
     statusText: string,
   ): unknown {
     this.#headers = headers;
-    this.#observer.head(status);
+    this.#observer.onStatus(status);
     return this.#handler.onResponseStart(controller, status, headers, statusText);
   }
 
@@ -140,14 +140,14 @@ class ControllerWrapper implements ControllerHandler {
   }
 
   onResponseEnd(controller: unknown, trailers: unknown): unknown {
-    this.#observer.end();
+    this.#observer.onEnd();
     return this.#handler.onResponseEnd(controller, trailers);
   }
 
   onResponseError(controller: unknown, error: unknown): unknown {
     if (isComplete(error, this.#headers, this.#bodyBytes))
       return this.onResponseEnd(controller, {});
-    return this.#observer.failed(error)
+    return this.#observer.onFailure(error)
       ? undefined
       : this.#handler.onResponseError(controller, error);
   }

@@ -1,5 +1,5 @@
 // Finds the application's copy of grpc-js. A package manager may give the SDK another copy, and a
-// channel accepts only the credentials of its own.
+// channel accepts only credentials created by the same copy.
 import { createRequire } from 'node:module';
 import { Channel, ChannelCredentials, Metadata } from '@grpc/grpc-js';
 

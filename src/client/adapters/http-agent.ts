@@ -4,8 +4,8 @@ import { errorMonitor } from 'node:events';
 import { Agent, type AgentOptions, ClientRequest, type IncomingMessage } from 'node:http';
 import type { Socket } from 'node:net';
 import type { Picked } from '../balancer/picked.ts';
-import type { Caller } from './caller.ts';
-import { isTimeout } from './deadline.ts';
+import type { ServiceCaller } from './caller.ts';
+import { isTimeout } from './is-timeout.ts';
 import { IDLE_TIMEOUT_MS } from './idle-timeout.ts';
 
 interface Target {
@@ -39,7 +39,7 @@ export const AGENT_OPTIONS: Readonly<Record<string, true>> = Object.fromEntries(
 
 export interface ServiceAgentOptions extends AgentOptions {
   /** The load balancer of the service with this name; undefined for an ordinary host. */
-  readonly callerFor: (host: string) => Caller | undefined;
+  readonly callerFor: (host: string) => ServiceCaller | undefined;
 }
 
 /** An `http.Agent` that load-balances requests by service name. See `Rollcall.httpAgent`. */
@@ -86,7 +86,7 @@ export class ServiceAgent extends Agent {
 }
 
 /** A request emits no event when it is destroyed before it has a socket. */
-async function pickUnlessDestroyed(request: ClientRequest, caller: Caller): Promise<Picked> {
+async function pickUnlessDestroyed(request: ClientRequest, caller: ServiceCaller): Promise<Picked> {
   const stop = new AbortController();
   request.destroy = (error) => {
     stop.abort();

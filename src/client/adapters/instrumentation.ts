@@ -92,14 +92,14 @@ async function withSpan(
   { asked }: CallProgress,
   send: Send,
 ): Promise<Response> {
-  const isInner = undiciChannel.hasSubscribers;
+  const hasHttpSpan = undiciChannel.hasSubscribers;
   const span = trace.getTracer('rollcall-client').startSpan(`${method} ${service}`, {
-    kind: isInner ? SpanKind.INTERNAL : SpanKind.CLIENT,
+    kind: hasHttpSpan ? SpanKind.INTERNAL : SpanKind.CLIENT,
     attributes: { 'http.request.method': method, 'server.address': service },
   });
   const spanContext = trace.setSpan(context.active(), span);
   const headers: Record<string, string> = {};
-  if (!isInner) propagation.inject(spanContext, headers);
+  if (!hasHttpSpan) propagation.inject(spanContext, headers);
   const failed = (type: string, message?: string): void => {
     span.setAttribute('error.type', type);
     span.setStatus({ code: SpanStatusCode.ERROR, ...(message === undefined ? {} : { message }) });

@@ -28,7 +28,7 @@ export class PendingCall implements ChannelCall {
   readonly #queuedOperations: ((call: ChannelCall) => void)[] = [];
   #listener: Listener | undefined;
   /** The status, if the call ended before it started. */
-  #end: StatusObject | undefined;
+  #finalStatus: StatusObject | undefined;
   readonly #waiting = new AbortController();
   readonly #timer: NodeJS.Timeout | undefined;
 
@@ -44,21 +44,21 @@ export class PendingCall implements ChannelCall {
       closed.removeEventListener('abort', close);
       release?.();
     };
-    const leftMs = Number(deadline) - Date.now();
-    if (leftMs <= MAX_TIMER_MS) {
+    const remainingMs = Number(deadline) - Date.now();
+    if (remainingMs <= MAX_TIMER_MS) {
       const expire = (): void => this.#endWith(status.DEADLINE_EXCEEDED, 'Deadline exceeded');
-      this.#timer = setTimeout(expire, leftMs).unref();
+      this.#timer = setTimeout(expire, remainingMs).unref();
     }
   }
 
   start(...[metadata, listener]: Parameters<ChannelCall['start']>): void {
     this.#listener = listener;
-    if (this.#end !== undefined) return this.#emitStatus(this.#end);
+    if (this.#finalStatus !== undefined) return this.#emitStatus(this.#finalStatus);
     this.#runOrQueue((call) => call.start(metadata, listener));
     const { pick, begin } = this.#parts;
     pick(this.#waiting.signal, metadata)
       .then((picked) => {
-        if (this.#end === undefined) this.#attach(begin(picked));
+        if (this.#finalStatus === undefined) this.#attach(begin(picked));
         else picked.cancel();
       })
       .catch((error: unknown) => this.#endWith(status.UNAVAILABLE, (error as Error).message));
@@ -109,11 +109,11 @@ export class PendingCall implements ChannelCall {
   }
 
   #endWith(code: status, details: string): void {
-    if (this.#end !== undefined || this.#call !== undefined) return;
+    if (this.#finalStatus !== undefined || this.#call !== undefined) return;
     this.#stopWaiting();
-    this.#end = { code, details, metadata: this.#parts.trailers };
+    this.#finalStatus = { code, details, metadata: this.#parts.trailers };
     this.#waiting.abort();
-    this.#emitStatus(this.#end);
+    this.#emitStatus(this.#finalStatus);
   }
 
   #stopWaiting(): void {

@@ -9,21 +9,21 @@ const SECOND_MS = 1000;
 
 export class RetryBudget {
   #tokens = REFILL_PER_SECOND;
-  #asOfMs: number;
+  #refilledAtMs: number;
 
   constructor(nowMs: number) {
-    this.#asOfMs = nowMs;
+    this.#refilledAtMs = nowMs;
   }
 
-  requested(): void {
+  recordRequest(): void {
     this.#tokens = Math.min(MAX_TOKENS, this.#tokens + RETRY_RATIO);
   }
 
   /** Consumes one retry. Returns false if the budget is exhausted. */
   take(nowMs: number): boolean {
-    const refill = ((nowMs - this.#asOfMs) * REFILL_PER_SECOND) / SECOND_MS;
+    const refill = ((nowMs - this.#refilledAtMs) * REFILL_PER_SECOND) / SECOND_MS;
     this.#tokens = Math.max(this.#tokens, Math.min(REFILL_PER_SECOND, this.#tokens + refill));
-    this.#asOfMs = nowMs;
+    this.#refilledAtMs = nowMs;
     if (this.#tokens < 1) return false;
     this.#tokens -= 1;
     return true;

@@ -13,7 +13,7 @@ import { formatAddress } from '../../lib/address.ts';
 import { keyOf } from '../balancer/endpoint.ts';
 import type { Picked } from '../balancer/picked.ts';
 import type { Instance } from '../discovery/instance.ts';
-import type { Caller } from './caller.ts';
+import type { ServiceCaller } from './caller.ts';
 import { type GrpcCopy, grpcCopyOf } from './grpc-copy.ts';
 import { type ChannelCall, PendingCall } from './pending-call.ts';
 
@@ -25,7 +25,7 @@ export interface ServiceChannelParts {
   readonly service: string;
   readonly credentials: ChannelCredentials;
   readonly options: ChannelOptions;
-  readonly caller: Caller;
+  readonly caller: ServiceCaller;
   /** Keeps the process alive until the returned function is called. */
   readonly hold: () => (() => void) | undefined;
 }
@@ -47,7 +47,7 @@ interface ConnectivityScan {
 }
 
 /** Statuses that indicate a faulty instance rather than a bad request. */
-const FAILURES = new Set<number>([
+const FAILURE_CODES = new Set<number>([
   status.UNKNOWN,
   status.DEADLINE_EXCEEDED,
   status.RESOURCE_EXHAUSTED,
@@ -67,7 +67,7 @@ export class ServiceChannel implements ChannelInterface {
   constructor(parts: ServiceChannelParts) {
     this.#parts = parts;
     this.#grpc = grpcCopyOf(parts.credentials);
-    // Every pending call listens for it.
+    // Every pending call listens to this signal.
     setMaxListeners(0, this.#closed.signal);
   }
 
@@ -83,7 +83,7 @@ export class ServiceChannel implements ChannelInterface {
           signal,
           caller.keyOf((name) => metadata.get(name).join('; ')),
         ),
-      begin: (late) => this.#callTo(late, args),
+      begin: (picked) => this.#callTo(picked, args),
       trailers: new this.#grpc.Metadata(),
       deadline: args[1],
       closed: this.#closed.signal,
@@ -169,10 +169,10 @@ export class ServiceChannel implements ChannelInterface {
    */
   async #firstReady(signal: AbortSignal, key: string | undefined): Promise<Picked> {
     for (;;) {
-      const any = await this.#parts.caller.first(signal, key);
+      const fallback = await this.#parts.caller.first(signal, key);
       const { ready, connecting } = this.#scan(key);
-      if (ready === undefined && connecting.length === 0) return any;
-      any.cancel();
+      if (ready === undefined && connecting.length === 0) return fallback;
+      fallback.cancel();
       if (ready !== undefined) return ready;
       await Promise.race(connecting.map(stateChange));
       signal.throwIfAborted();
@@ -243,6 +243,6 @@ const UNREACHABLE = Object.assign(new Error('no connection'), { code: 'ECONNREFU
 
 function reportStatus(picked: Picked, { code }: StatusObject): void {
   if (code === status.CANCELLED) picked.cancel();
-  else if (FAILURES.has(code)) picked.fail();
+  else if (FAILURE_CODES.has(code)) picked.fail();
   picked[Symbol.dispose]();
 }

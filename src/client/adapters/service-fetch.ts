@@ -8,7 +8,7 @@ import { type CallProgress, instrumentCall } from './instrumentation.ts';
 export interface FetchParts {
   readonly name: string;
   readonly protocol: 'http' | 'https';
-  readonly tries: Attempts;
+  readonly attempts: Attempts;
   readonly now: () => number;
   /** Waits for the registry's first response. Throws if no instance is available. */
   first(signal: AbortSignal | undefined): Promise<Picked>;
@@ -46,14 +46,14 @@ async function send(
     progress.asked.push(picked.instance);
     return picked;
   };
-  const another = (wasSent: boolean): Picked | undefined => {
-    const next = signal?.aborted === true ? undefined : parts.tries.another(wasSent);
+  const pickNext = (wasSent: boolean): Picked | undefined => {
+    const next = signal?.aborted === true ? undefined : parts.attempts.another(wasSent);
     return next && record(next);
   };
-  const pickAnother = (): Picked | undefined => another(false);
-  const redirected = (previous: Picked): Picked | undefined => parts.tries.followUp(previous);
+  const pickAnother = (): Picked | undefined => pickNext(false);
+  const redirected = (previous: Picked): Picked | undefined => parts.attempts.followUp(previous);
   const given = init.dispatcher as Dispatcher | undefined;
-  let picked = record(parts.tries.note(await parts.first(signal)));
+  let picked = record(parts.attempts.note(await parts.first(signal)));
   for (;;) {
     const { headers } = progress;
     const exchange = new Exchange(picked, {
@@ -69,7 +69,7 @@ async function send(
     const dispatcher = exchange as object as NonNullable<RequestInit['dispatcher']>;
     try {
       const response = await fetch(target, { ...init, dispatcher });
-      const next = mayRetry && isUnavailable(response.status) ? another(true) : undefined;
+      const next = mayRetry && isUnavailable(response.status) ? pickNext(true) : undefined;
       if (next === undefined) return response;
       await response.body?.cancel();
       picked = next;
@@ -77,7 +77,7 @@ async function send(
       // fetch rejects some requests before dispatching them.
       if (!exchange.isDispatched) picked.cancel();
       const next =
-        mayRetry && exchange.wasSent && !exchange.hasResponse ? another(true) : undefined;
+        mayRetry && exchange.wasSent && !exchange.hasResponse ? pickNext(true) : undefined;
       if (next === undefined) throw error;
       picked = next;
     }

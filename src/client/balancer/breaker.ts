@@ -8,7 +8,7 @@ const FIRST_PAUSE_MS = 10_000;
 const MAX_PAUSE_MS = 300_000;
 
 export class Breaker {
-  /** Undefined while it is closed. */
+  /** Undefined while the breaker is closed. */
   #openedAtMs: number | undefined;
   #pauseMs = 0;
   /** When the half-open probe began. */
@@ -21,7 +21,7 @@ export class Breaker {
     return this.#openedAtMs !== undefined;
   }
 
-  admits(nowMs: number): boolean {
+  allowsRequest(nowMs: number): boolean {
     if (this.#openedAtMs === undefined) return true;
     // One probe at a time, but a probe that never ends must not block the next.
     return nowMs >= (this.#probedAtMs ?? this.#openedAtMs) + this.#pauseMs;
@@ -35,7 +35,7 @@ export class Breaker {
 
   /** Records the start of a request. Returns true if it is the half-open probe. */
   begin(nowMs: number): boolean {
-    if (this.#openedAtMs === undefined || !this.admits(nowMs)) return false;
+    if (this.#openedAtMs === undefined || !this.allowsRequest(nowMs)) return false;
     this.#probedAtMs = nowMs;
     return true;
   }
@@ -49,14 +49,14 @@ export class Breaker {
    * Any successful request that started after the breaker opened closes it, even a last-resort
    * request that was not a probe.
    */
-  succeeded(startedAtMs: number, nowMs: number): void {
+  recordSuccess(startedAtMs: number, nowMs: number): void {
     this.#failuresInARow = 0;
     this.#outcomes?.add(true, nowMs);
     if (this.#openedAtMs !== undefined && startedAtMs > this.#openedAtMs) this.#close();
   }
 
   /** Records a failure. Returns true if the threshold for opening is reached. */
-  failed(nowMs: number): boolean {
+  recordFailure(nowMs: number): boolean {
     this.#failuresInARow += 1;
     this.#outcomes ??= new OutcomeWindow(nowMs);
     this.#outcomes.add(false, nowMs);

@@ -20,10 +20,10 @@ export class Endpoint {
   /** Hash of host and port, for session affinity. */
   readonly addressHash: number;
   readonly latency = new Latency();
-  /** Requests that it is owed by its weight; negative if it has had more than its share. */
+  /** Requests owed to this instance by weight; negative if it has had more than its share. */
   credit = 0;
   breaker = new Breaker();
-  readonly #sinceMs: number;
+  readonly #addedAtMs: number;
   /** The number of requests waiting for the start of a response. */
   #waiting = 0;
   /** Since when waiting requests have seen no response. */
@@ -34,7 +34,7 @@ export class Endpoint {
   constructor(instance: Instance, sinceMs: number) {
     this.instance = instance;
     this.addressHash = hashText(`${instance.host} ${instance.port}`);
-    this.#sinceMs = sinceMs;
+    this.#addedAtMs = sinceMs;
   }
 
   /** Updates the record. A new generation is a new process, so it gets a new breaker. */
@@ -54,7 +54,7 @@ export class Endpoint {
     this.#stalledSinceMs = respondedAtMs ?? this.#stalledSinceMs;
   }
 
-  failed(nowMs: number): void {
+  recordFailure(nowMs: number): void {
     this.#failedAtMs = nowMs;
   }
 
@@ -78,7 +78,7 @@ export class Endpoint {
 
   /** The slow start factor, up to 1. */
   slowStartFactor(nowMs: number): number {
-    const ageMs = nowMs - this.#sinceMs;
+    const ageMs = nowMs - this.#addedAtMs;
     return ageMs >= RAMP_MS ? 1 : Math.max(INITIAL_WEIGHT_FRACTION, ageMs / RAMP_MS);
   }
 }

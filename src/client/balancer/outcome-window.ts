@@ -6,27 +6,27 @@ const SECOND_MS = 1000;
 const MIN_SAMPLES = 10;
 
 export class OutcomeWindow {
-  readonly #good = new Uint32Array(SECONDS);
-  readonly #bad = new Uint32Array(SECONDS);
+  readonly #successes = new Uint32Array(SECONDS);
+  readonly #failures = new Uint32Array(SECONDS);
   #second: number;
 
   constructor(nowMs: number) {
     this.#second = Math.floor(nowMs / SECOND_MS);
   }
 
-  add(isGood: boolean, nowMs: number): void {
+  add(isSuccess: boolean, nowMs: number): void {
     this.#advance(nowMs);
     const at = this.#second % SECONDS;
-    const counts = isGood ? this.#good : this.#bad;
+    const counts = isSuccess ? this.#successes : this.#failures;
     counts[at] = (counts[at] ?? 0) + 1;
   }
 
   /** The success rate from 0 to 1; 1 if there are too few samples. */
   successRate(nowMs: number): number {
     this.#advance(nowMs);
-    const good = sum(this.#good);
-    const all = good + sum(this.#bad);
-    return all < MIN_SAMPLES ? 1 : good / all;
+    const successes = sum(this.#successes);
+    const all = successes + sum(this.#failures);
+    return all < MIN_SAMPLES ? 1 : successes / all;
   }
 
   #advance(nowMs: number): void {
@@ -34,8 +34,8 @@ export class OutcomeWindow {
     const elapsed = Math.min(second - this.#second, SECONDS);
     for (let back = 0; back < elapsed; back += 1) {
       const at = (second - back) % SECONDS;
-      this.#good[at] = 0;
-      this.#bad[at] = 0;
+      this.#successes[at] = 0;
+      this.#failures[at] = 0;
     }
     this.#second = second;
   }

@@ -97,7 +97,7 @@ export class Picked implements Disposable {
 
   #succeed(nowMs: number): void {
     this.#stopWaiting(nowMs);
-    this.#breaker.succeeded(this.#startedAtMs, nowMs);
+    this.#breaker.recordSuccess(this.#startedAtMs, nowMs);
   }
 
   #stopWaiting(respondedAtMs?: number): void {

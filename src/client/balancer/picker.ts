@@ -31,15 +31,15 @@ export class Picker {
   #endpoints = new Map<string, Endpoint>();
   /** Releases the drain hold of an endpoint; see `#updateHold`. */
   readonly #holds = new Map<Endpoint, () => void>();
-  #zoned: ZoneTables;
+  #tables: ZoneTables;
 
   constructor(parts: PickerParts) {
     this.#parts = parts;
     this.#localPolicy = createPolicy(parts.policy);
     this.#remotePolicy = createPolicy(parts.policy);
-    this.#zoned = this.#applyList(parts.view.instances);
-    parts.view.follow((instances) => {
-      this.#zoned = this.#applyList(instances);
+    this.#tables = this.#applyList(parts.view.instances);
+    parts.view.subscribe((instances) => {
+      this.#tables = this.#applyList(instances);
     });
   }
 
@@ -65,7 +65,7 @@ export class Picker {
     return this.#parts.view.instances;
   }
 
-  /** For explain(). */
+  /** Notes on open circuit breakers, which explain() appends to its summary. */
   get remarks(): readonly string[] {
     const open = this.#openBreakers;
     return open === 0 ? [] : [`${open} open ${open === 1 ? 'breaker' : 'breakers'} in this client`];
@@ -89,10 +89,10 @@ export class Picker {
     },
     failed: (endpoint: Endpoint, { refused, wasProbe }: Failure): void => {
       const nowMs = this.#parts.runtime.now();
-      endpoint.failed(nowMs);
-      if (endpoint.instance.probation) this.#parts.view.failed(endpoint.instance);
+      endpoint.recordFailure(nowMs);
+      if (endpoint.instance.probation) this.#parts.view.reportFailure(endpoint.instance);
       const { breaker } = endpoint;
-      const isOverThreshold = breaker.failed(nowMs);
+      const isOverThreshold = breaker.recordFailure(nowMs);
       // A refused connection always opens the breaker. Other failures eject at most half of the
       // instances, since a shared dependency may be at fault.
       const opens = breaker.isOpen ? wasProbe : refused || (isOverThreshold && this.#canEject);
@@ -115,11 +115,11 @@ export class Picker {
     tried: ReadonlySet<string> | undefined,
     key: string | undefined,
   ): Endpoint | undefined {
-    const { local, localShare, remote, all } = this.#zoned;
+    const { local, localShare, remote, all } = this.#tables;
     const random = this.#random;
     const isUntried = ({ instance }: Endpoint): boolean =>
       tried === undefined || !tried.has(keyOf(instance));
-    const isUsable = (one: Endpoint): boolean => one.breaker.admits(nowMs) && isUntried(one);
+    const isUsable = (one: Endpoint): boolean => one.breaker.allowsRequest(nowMs) && isUntried(one);
     if (key !== undefined) {
       return (
         endpointFor(key, all.endpoints, isUsable) ?? endpointFor(key, all.endpoints, isUntried)

@@ -1,4 +1,4 @@
-// Load-balancing policies. Each gives equally fast instances the shares that their weights state.
+// Load-balancing policies. Each gives equally fast instances traffic in proportion to weight.
 import type { Endpoint } from './endpoint.ts';
 import type { WeightTable } from './weight-table.ts';
 
@@ -41,11 +41,11 @@ function random(table: WeightTable, ctx: PickContext): Endpoint | undefined {
   return mayUse ? endpoint : undefined;
 }
 
-/** Bounds the requests that an instance makes up for after it was passed over. */
+/** Caps the credit: the extra requests that an instance gets later for having been skipped. */
 const MAX_CREDIT = 256;
-/** An instance is passed over if it is worse than another by this factor. */
+/** An instance is skipped if it is worse than another by this factor. */
 const TOLERANCE = 2;
-/** One in so many requests goes to an instance that has just turned out to be slow. */
+/** One in this many requests probes an instance that was just found to be slow. */
 const PROBE_ONE_IN = 16;
 const MAX_DRAWS = 3;
 
@@ -103,7 +103,7 @@ function isWorse(one: Endpoint, other: Endpoint, { nowMs, random: draw }: PickCo
   const { fastestMs, averageMs = 0 } = one.latency;
   const weightRatio = one.weight / other.weight;
   const loadRatio = (one.inFlight + 1) / (other.inFlight + 1);
-  // Counts the other's queue in time, so that load does not push requests to a slow instance.
+  // Weights the other queue by latency, so that load does not push requests to a slow instance.
   const otherSlowdown = Math.max(1, timeMs(other, nowMs) / (averageMs || Number.POSITIVE_INFINITY));
   if (one.inFlight > 1 && loadRatio > TOLERANCE * weightRatio * otherSlowdown) return true;
   // More weight means a longer queue, which explains that much more latency.

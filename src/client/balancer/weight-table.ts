@@ -11,7 +11,7 @@ export class WeightTable {
   /** The cumulative weights. */
   readonly #ends: Float64Array;
   /** With equal weights, no binary search is needed. */
-  readonly #isEven: boolean;
+  readonly #isUniform: boolean;
 
   constructor(shares: readonly WeightedEndpoint[]) {
     // Zero-weight endpoints are excluded unless all weights are zero.
@@ -25,7 +25,7 @@ export class WeightTable {
       this.#ends[at] = end;
     }
     const [first = 0] = this.#ends;
-    this.#isEven = included.every(({ weight }) => !hasWeights || weight === first);
+    this.#isUniform = included.every(({ weight }) => !hasWeights || weight === first);
   }
 
   get size(): number {
@@ -39,7 +39,7 @@ export class WeightTable {
 
   indexAt(position: number): number {
     const { size } = this;
-    if (this.#isEven) return Math.min(Math.floor(position * size), size - 1);
+    if (this.#isUniform) return Math.min(Math.floor(position * size), size - 1);
     const offset = position * (this.#ends[size - 1] ?? 0);
     let low = 0;
     let high = size - 1;

@@ -25,19 +25,19 @@ export function splitByZone(
   }
   const total = [...weights.values()].reduce((sum, weight) => sum + weight, 0);
   if (ownZone === undefined || total === 0) return { local: all, localShare: 1, remote: all, all };
-  const needed = total / new Set([...weights.keys(), ownZone]).size;
+  const fairShare = total / new Set([...weights.keys(), ownZone]).size;
   const isLocal = ({ endpoint }: WeightedEndpoint): boolean => endpoint.instance.zone === ownZone;
-  const spare = ({ endpoint, weight }: WeightedEndpoint): WeightedEndpoint => {
+  const spareCapacity = ({ endpoint, weight }: WeightedEndpoint): WeightedEndpoint => {
     const zoneWeight = weights.get(endpoint.instance.zone) ?? 0;
     return {
       endpoint,
-      weight: zoneWeight <= needed ? 0 : (weight * (zoneWeight - needed)) / zoneWeight,
+      weight: zoneWeight <= fairShare ? 0 : (weight * (zoneWeight - fairShare)) / zoneWeight,
     };
   };
   return {
     local: new WeightTable(shares.filter(isLocal)),
-    localShare: Math.min(1, (weights.get(ownZone) ?? 0) / needed),
-    remote: new WeightTable(shares.filter((share) => !isLocal(share)).map(spare)),
+    localShare: Math.min(1, (weights.get(ownZone) ?? 0) / fairShare),
+    remote: new WeightTable(shares.filter((share) => !isLocal(share)).map(spareCapacity)),
     all,
   };
 }

@@ -19,7 +19,7 @@ export class Acknowledger {
   }
 
   /** Records that the watcher has applied the message with this revision. */
-  applied(revision: string): void {
+  markApplied(revision: string): void {
     this.#revision = revision;
   }
 

@@ -5,8 +5,8 @@ import { ClientError, isServiceError } from './client-error.ts';
 import type { RegistryClient } from './registry-client.ts';
 
 /** A node reports a missing quorum within 2 s; the rest allows for disk I/O. */
-const FIRST_PART_MS = 15_000;
-const NEXT_PART_MS = 30_000;
+const FIRST_CHUNK_MS = 15_000;
+const NEXT_CHUNK_MS = 30_000;
 
 /** Yields the backup's bytes. Throws ClientError if all endpoints fail or the stream breaks. */
 export async function* takeBackup(
@@ -17,9 +17,9 @@ export async function* takeBackup(
   for (const endpoint of client.endpoints) {
     let hasStarted = false;
     try {
-      for await (const part of streamFrom(client, endpoint, signal)) {
+      for await (const chunk of streamFrom(client, endpoint, signal)) {
         hasStarted = true;
-        yield part;
+        yield chunk;
       }
       return;
     } catch (error) {
@@ -41,10 +41,10 @@ async function* streamFrom(
   const call = client.clusterStub(endpoint).saveSnapshot({});
   const cancel = (): void => call.cancel();
   signal.addEventListener('abort', cancel, { once: true });
-  const parts = (call as AsyncIterable<SnapshotChunk__Output>)[Symbol.asyncIterator]();
+  const chunks = (call as AsyncIterable<SnapshotChunk__Output>)[Symbol.asyncIterator]();
   try {
-    for (let timeoutMs = FIRST_PART_MS; ; timeoutMs = NEXT_PART_MS) {
-      const { value, done } = await withTimeout(client, endpoint, parts.next(), timeoutMs);
+    for (let timeoutMs = FIRST_CHUNK_MS; ; timeoutMs = NEXT_CHUNK_MS) {
+      const { value, done } = await withTimeout(client, endpoint, chunks.next(), timeoutMs);
       if (done === true) return;
       yield value.data;
     }
@@ -53,7 +53,7 @@ async function* streamFrom(
   } finally {
     signal.removeEventListener('abort', cancel);
     call.cancel();
-    await parts.return?.().catch(() => undefined);
+    await chunks.return?.().catch(() => undefined);
   }
 }
 

@@ -4,7 +4,7 @@
 import type { HealthCheck } from '../../schema/gen/rollcall/v1/HealthCheck.ts';
 import type { Instance } from '../../schema/gen/rollcall/v1/Instance.ts';
 import { ClientError } from './client-error.ts';
-import type { RegistryCalls } from './link.ts';
+import type { RegistryCalls } from './registry-api.ts';
 
 const REQUIRED_LEVEL = 9;
 const FIELDS = ['expected_statuses', 'body_contains', 'tls_verify', 'tls_ca', 'tls_server_name'];
@@ -17,7 +17,7 @@ const newerFieldsOf = ({ http, grpc }: HealthCheck): readonly string[] =>
     .filter(([name, value]) => FIELDS.includes(name) && Boolean(value))
     .map(([name]) => name);
 
-/** Rejects unless every node knows all check fields of these instances. A level never falls. */
+/** Rejects unless every node knows all check fields of these instances. The level only rises. */
 export async function requireCheckSupport(
   client: RegistryCalls,
   instances: readonly Instance[],

@@ -2,7 +2,7 @@
 // retry can help. Follows the API's error table.
 import { type ServiceError, status } from '@grpc/grpc-js';
 import { decodeStatusDetails, STATUS_DETAILS_KEY } from '../../schema/status-details.ts';
-import { type OwnProblem, explainTlsError } from '../../net/tls/failure.ts';
+import { type LocalCert, explainTlsError } from '../../net/tls/failure.ts';
 
 /**
  * The outcome of a failed call.
@@ -80,23 +80,23 @@ export const isServiceError = (error: unknown): error is ServiceError =>
 const NEVER_SENT = /^(No connection established|Name resolution failed)/;
 
 /** Matches a TLS port's response to a plaintext call. */
-const isWithoutTls = ({ code, details }: ServiceError): boolean =>
+const isTlsRequired = ({ code, details }: ServiceError): boolean =>
   code === status.FAILED_PRECONDITION && details.startsWith('this port speaks TLS');
 
 /** `ownCert` supplies problems with the client's own certificate, for TLS error messages. */
 export function clientErrorFrom(
   error: ServiceError,
   endpoint: string,
-  ownCert?: OwnProblem,
+  ownCert?: LocalCert,
 ): ClientError {
-  const needsTls = isWithoutTls(error);
+  const needsTls = isTlsRequired(error);
   const unreachable =
     needsTls || (error.code === status.UNAVAILABLE && NEVER_SENT.test(error.details));
-  const applied = error.code === status.UNAVAILABLE && !NOT_APPLIED.test(error.details);
+  const maybeApplied = error.code === status.UNAVAILABLE && !NOT_APPLIED.test(error.details);
   const fate = unreachable
     ? 'retry'
     : (OUTCOMES[error.code] ??
-      (error.code === status.UNAVAILABLE && !applied ? 'retry' : 'unknown'));
+      (error.code === status.UNAVAILABLE && !maybeApplied ? 'retry' : 'unknown'));
   return new ClientError(describe(error, endpoint, unreachable, ownCert), {
     fate,
     status: needsTls ? 'UNAVAILABLE' : (status[error.code] ?? String(error.code)),
@@ -121,7 +121,7 @@ function describe(
   error: ServiceError,
   endpoint: string,
   unreachable: boolean,
-  ownCert: OwnProblem | undefined,
+  ownCert: LocalCert | undefined,
 ): string {
   if (unreachable) {
     const tlsMessage = explainTlsError(error.details, endpoint, ownCert);

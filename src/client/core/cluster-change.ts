@@ -15,7 +15,7 @@ export interface ChangeOptions
 }
 
 /** A healthy node responds to Status within milliseconds; a stuck one must not get the change. */
-const STATUS_MS = 1000;
+const STATUS_TIMEOUT_MS = 1000;
 
 /**
  * Tries the responsive nodes until one accepts the change. PERMISSION_DENIED also fails over,
@@ -62,7 +62,7 @@ const asRetry = (error: ClientError): ClientError =>
 async function responsiveEndpoints(options: ChangeOptions): Promise<readonly string[]> {
   const { endpoints, timeoutMs, status } = options;
   if (endpoints.length === 1) return endpoints;
-  const limitMs = Math.min(STATUS_MS, timeoutMs);
+  const limitMs = Math.min(STATUS_TIMEOUT_MS, timeoutMs);
   const results = await Promise.allSettled(endpoints.map((endpoint) => status(endpoint, limitMs)));
   const rank = (position: number): number => {
     const result = results[position];

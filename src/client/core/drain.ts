@@ -3,7 +3,7 @@
 import type { DeregisterRequest } from '../../schema/gen/rollcall/v1/DeregisterRequest.ts';
 import type { Drain } from '../../schema/gen/rollcall/v1/Drain.ts';
 import { ClientError } from './client-error.ts';
-import type { RegistryCalls } from './link.ts';
+import type { RegistryCalls } from './registry-api.ts';
 import type { InstanceSpec } from '../registration/registration.ts';
 import type { CallContext, RegistryClient } from './registry-client.ts';
 
@@ -17,7 +17,7 @@ const WRITE_TIMEOUT_MS = 3000;
 const MIN_DRAIN_MS = 1000;
 const PAUSE_MS = 100;
 /** The lowest `drain_max_ms` that a node can have. */
-const ALWAYS_ACCEPTED_MS = 15_000;
+const SAFE_DRAIN_MS = 15_000;
 
 /**
  * Resolves with a response whose `watchers_pending` counts the watchers that may still use the
@@ -77,9 +77,9 @@ export async function pendingWatchers(
       return await client.deregister({ ...request, drain }, context);
     } catch (error) {
       const isRejected = error instanceof ClientError && error.status === 'INVALID_ARGUMENT';
-      if (!isRejected || (drain.timeout_ms ?? 0) <= ALWAYS_ACCEPTED_MS) throw error;
-      // Longer than the node allows for one call: wait in several.
-      return client.deregister({ ...request, drain: { timeout_ms: ALWAYS_ACCEPTED_MS } }, context);
+      if (!isRejected || (drain.timeout_ms ?? 0) <= SAFE_DRAIN_MS) throw error;
+      // Longer than the node allows for one call: split the wait over several calls.
+      return client.deregister({ ...request, drain: { timeout_ms: SAFE_DRAIN_MS } }, context);
     }
   };
   try {

@@ -34,9 +34,9 @@ function expiringSoon(grants: readonly Grant__Output[], nowMs: number): readonly
     .map((grant) => {
       const { name, proof } = grant;
       const validity = validityOf(grant);
-      const what = proof === 'TOKEN' ? 'the token' : 'the grant';
+      const subject = proof === 'TOKEN' ? 'the token' : 'the grant';
       const remedy = `extend it with rollcall token change ${name} --expires 90d`;
-      const sentence = `${what} ${name} ${expiryText(validity, nowMs)}: ${remedy}`;
+      const sentence = `${subject} ${name} ${expiryText(validity, nowMs)}: ${remedy}`;
       return { name, endsAtMs: validity.endsAtMs, sentence };
     })
     .toSorted((one, other) => one.endsAtMs - other.endsAtMs);

@@ -21,20 +21,20 @@ export function checkOptions<T extends object>(given: T, known: Known<T>): void 
     if (suggestion === undefined || Object.hasOwn(given, suggestion)) continue;
     throw new TypeError(`${name}: unknown option: did you mean ${suggestion}?`);
   }
-  warnOfUnknownOptions(given, known);
+  warnUnknownOptions(given, known);
 }
 
 /** Only warns: applications may pass a settings object that has further fields. */
-export function warnOfUnknownOptions<T extends object>(given: T, known: Known<T>): void {
+export function warnUnknownOptions<T extends object>(given: T, known: Known<T>): void {
   for (const [name, value] of Object.entries(given)) {
     if (value === undefined || Object.hasOwn(known, name)) continue;
     const names = Object.keys(known).join(', ');
-    warnOfIgnored(`unknown option "${printable(name)}" is ignored; valid options are ${names}`);
+    warnIgnoredOption(`unknown option "${printable(name)}" is ignored; valid options are ${names}`);
   }
 }
 
 /** Emits a process warning about an option that has no effect, once for each message. */
-export function warnOfIgnored(message: string): void {
+export function warnIgnoredOption(message: string): void {
   if (warned.has(message) || warned.size >= MAX_WARNINGS) return;
   warned.add(message);
   process.emitWarning(`rollcall: ${message}`, { code: 'ROLLCALL_IGNORED_OPTION' });

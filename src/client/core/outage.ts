@@ -2,9 +2,9 @@
 // certificate error during an outage is also reported, because waiting will not fix it.
 import type { ClientError } from './client-error.ts';
 
-export interface OutageReport {
-  readonly began: (reason: string) => void;
-  readonly over: () => void;
+export interface OutageListener {
+  readonly onStart: (reason: string) => void;
+  readonly onEnd: () => void;
 }
 
 /** Certificate errors need an operator. */
@@ -20,24 +20,24 @@ export function actionableProblem({
 }
 
 export class Outage {
-  readonly #report: OutageReport;
+  readonly #listener: OutageListener;
   /** The components that cannot reach the registry. */
   readonly #affected = new Set<object>();
   #isCertError = false;
 
-  constructor(report: OutageReport) {
-    this.#report = report;
+  constructor(report: OutageListener) {
+    this.#listener = report;
   }
 
-  began(component: object, reason: string): void {
+  markDown(component: object, reason: string): void {
     const isFirst = this.#affected.size === 0;
     const isCertError = CERTIFICATE_ERROR.test(reason);
     this.#affected.add(component);
-    if (isFirst || (isCertError && !this.#isCertError)) this.#report.began(reason);
+    if (isFirst || (isCertError && !this.#isCertError)) this.#listener.onStart(reason);
     this.#isCertError = isCertError || (this.#isCertError && !isFirst);
   }
 
-  over(component: object): void {
-    if (this.#affected.delete(component) && this.#affected.size === 0) this.#report.over();
+  markUp(component: object): void {
+    if (this.#affected.delete(component) && this.#affected.size === 0) this.#listener.onEnd();
   }
 }

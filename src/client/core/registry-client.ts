@@ -48,7 +48,7 @@ export interface CallContext {
   /** Cancels the call at once, leaving its outcome unknown. */
   readonly signal?: AbortSignal;
   /** Stops retries but lets the current attempt finish, so that its outcome is known. */
-  readonly last?: AbortSignal;
+  readonly stopRetries?: AbortSignal;
   /** The timeout including retries, in milliseconds. Default: the client's. */
   readonly timeoutMs?: number;
   /** The timeout of one attempt, in milliseconds. Default: 3000. */
@@ -213,7 +213,7 @@ export class RegistryClient {
 
   /** True if the client has credentials: a token or a client certificate. */
   get hasCredentials(): boolean {
-    return this.#token !== undefined || this.#tls?.content.own !== undefined;
+    return this.#token !== undefined || this.#tls?.content.keyPair !== undefined;
   }
 
   /** The token that a call would send now. */
@@ -281,7 +281,7 @@ export class RegistryClient {
           first: this.#preferred,
           timeoutMs: context.timeoutMs ?? this.timeoutMs,
           runtime: this.runtime,
-          signal: context.last ?? context.signal,
+          signal: context.stopRetries ?? context.signal,
           ...(context.attemptMs === undefined ? {} : { attemptMs: context.attemptMs }),
         },
         (endpoint, limitMs) =>

@@ -5,7 +5,7 @@ import type { ClientRuntime } from './runtime.ts';
 import { mergeErrors } from './merge-errors.ts';
 
 /** A node reports a missing quorum within 2 s, so one that takes longer than this is stuck. */
-const ATTEMPT_MS = 3000;
+const ATTEMPT_TIMEOUT_MS = 3000;
 /** The shorter timeout that applies when all endpoints are unreachable. */
 const UNREACHABLE_MS = 2000;
 const FIRST_DELAY_MS = 25;
@@ -32,7 +32,7 @@ export interface RetryOptions {
   readonly repeatable?: boolean;
 }
 
-export interface Attempted<T> {
+export interface FailoverResult<T> {
   readonly value: T;
   /** The index of the endpoint that responded. */
   readonly endpointIndex: number;
@@ -46,8 +46,8 @@ export interface Attempted<T> {
 export async function withFailover<T>(
   options: RetryOptions,
   attempt: (endpoint: string, timeoutMs: number) => Promise<T>,
-): Promise<Attempted<T>> {
-  const { endpoints, runtime, signal, attemptMs = ATTEMPT_MS, repeatable = true } = options;
+): Promise<FailoverResult<T>> {
+  const { endpoints, runtime, signal, attemptMs = ATTEMPT_TIMEOUT_MS, repeatable = true } = options;
   const startedAt = runtime.now();
   const failures = new Map<string, ClientError>();
   let reachedAt: number | undefined;

@@ -6,7 +6,7 @@ import { tokensIn } from '../../lib/token-text.ts';
 
 /** A token source, with the name of the flag, variable or option that set it. */
 export interface TokenLocation {
-  readonly spelling: string;
+  readonly sourceName: string;
   /** A path, or the token itself. */
   readonly from: string;
 }
@@ -49,11 +49,11 @@ export class TokenSource {
 
   /** Advice to show when the token is rejected. */
   get remedy(): string {
-    const { spelling, from } = this.#location;
+    const { sourceName, from } = this.#location;
     if (this.#readProblem !== undefined) return this.#readProblem;
     return this.isFile
       ? `write a new token to ${redactedPath(from)}`
-      : `restart with a new token in ${spelling}`;
+      : `restart with a new token in ${sourceName}`;
   }
 
   get current(): string {
@@ -76,32 +76,32 @@ export class TokenSource {
 }
 
 /** Extracts the token, ignoring surrounding text such as a BOM, quotes or a newline. */
-function readToken({ spelling, from }: TokenLocation): string {
+function readToken({ sourceName, from }: TokenLocation): string {
   if (from.trim() === '')
-    throw new Error(`${spelling} is empty: set it to the path of a token file`);
+    throw new Error(`${sourceName} is empty: set it to the path of a token file`);
   const isToken = isLiteralToken(from);
-  const title = isToken ? spelling : `${spelling}: ${redactedPath(from)}`;
-  const text = isToken ? from : readText(title, from);
+  const label = isToken ? sourceName : `${sourceName}: ${redactedPath(from)}`;
+  const text = isToken ? from : readText(label, from);
   const [token, ...others] = new Set(tokensIn(text));
-  if (text.trim() === '') throw new Error(`${title} is empty: it must contain the token`);
+  if (text.trim() === '') throw new Error(`${label} is empty: it must contain the token`);
   if (token === undefined) {
     throw new Error(
-      `${title} does not contain a complete token: expected rct_ followed by 43 characters`,
+      `${label} does not contain a complete token: expected rct_ followed by 43 characters`,
     );
   }
   if (others.length === 0) return token;
-  throw new Error(`${title} contains ${others.length + 1} tokens: keep only one`);
+  throw new Error(`${label} contains ${others.length + 1} tokens: keep only one`);
 }
 
 const redactedPath = (from: string): string =>
   unquote(from).replaceAll(MAYBE_SECRET, (word) => `${word.slice(0, 4)}…`);
 
-function readText(title: string, path: string): string {
+function readText(label: string, path: string): string {
   try {
     // Tokens are ASCII, so dropping NUL bytes also decodes UTF-16.
     return readFileSync(cleanPath(path), 'latin1').replaceAll('\0', '');
   } catch (cause) {
     const problem = fileErrorText(cause) ?? String(cause);
-    throw new Error(`${title} cannot be read: ${problem}`, { cause });
+    throw new Error(`${label} cannot be read: ${problem}`, { cause });
   }
 }

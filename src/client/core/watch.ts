@@ -31,10 +31,10 @@ export interface WatchOptions {
    */
   readonly onRefused?: (reason: string) => void;
   /**
-   * Called with the error and the next endpoint when a stream ends. `everywhere` is true if all
+   * Called with the error and the next endpoint when a stream ends. `allFailed` is true if all
    * endpoints have failed since the last message.
    */
-  readonly onReconnect?: (reason: string, endpoint: string, everywhere: boolean) => void;
+  readonly onReconnect?: (reason: string, endpoint: string, allFailed: boolean) => void;
 }
 
 /** Nodes send progress at least every 5 s; three missed messages end the stream. */
@@ -145,7 +145,7 @@ async function* streamOnce(
       yield message;
       isApplying = false;
       if (!acknowledges) continue;
-      if (needsAck(message)) acknowledger.applied(message.revision);
+      if (needsAck(message)) acknowledger.markApplied(message.revision);
       acknowledge();
     }
     throw new ClientError(`${endpoint} ended the stream`, { fate: 'retry', status: 'OK' });

@@ -1,7 +1,7 @@
 // The ordered, resumable change stream of a service, on a dedicated watch.
 import type { Change__Output } from '../../schema/gen/rollcall/v1/Change.ts';
 import type { WatchResponse__Output } from '../../schema/gen/rollcall/v1/WatchResponse.ts';
-import type { RegistryApi } from '../core/link.ts';
+import type { RegistryApi } from '../core/registry-api.ts';
 import { type Instance, instanceFrom } from './instance.ts';
 
 interface ChangePosition {
@@ -53,7 +53,7 @@ export interface ServiceSelector {
  * invalid or belongs to another service.
  */
 export async function* streamChanges(
-  link: RegistryApi,
+  api: RegistryApi,
   { namespace, name, tags }: ServiceSelector,
   { from = '', signal }: ChangesOptions,
   closed: AbortSignal,
@@ -66,7 +66,7 @@ export async function* streamChanges(
     one.addEventListener('abort', end, { once: true });
   }
   const selector = { namespace, services: [name], tags: [...tags] };
-  const watched = {
+  const watchOptions = {
     selector,
     resumeToken: from,
     retryForever: true,
@@ -74,19 +74,19 @@ export async function* streamChanges(
     // The service's shared watch already reports rejections.
     onRefused: () => undefined,
   };
-  let parts: Change__Output[] = [];
-  let before = from;
-  const release = link.runtime.hold?.();
+  let chunks: Change__Output[] = [];
+  let prevToken = from;
+  const release = api.runtime.hold?.();
   try {
-    for await (const message of link.watch(watched)) {
-      if (message.reset) parts = [];
-      const isSnapshot = message.reset || parts.length > 0;
-      if (isSnapshot) parts.push(...message.changes);
+    for await (const message of api.watch(watchOptions)) {
+      if (message.reset) chunks = [];
+      const isSnapshot = message.reset || chunks.length > 0;
+      if (isSnapshot) chunks.push(...message.changes);
       if (message.more) continue;
-      if (isSnapshot) yield toReset(message, parts);
-      else yield* singleChanges(message, before);
-      parts = [];
-      before = message.resume_token;
+      if (isSnapshot) yield toReset(message, chunks);
+      else yield* singleChanges(message, prevToken);
+      chunks = [];
+      prevToken = message.resume_token;
     }
   } finally {
     for (const one of signals) one.removeEventListener('abort', end);
@@ -97,23 +97,26 @@ export async function* streamChanges(
 
 const toReset = (
   { revision, resume_token: token }: WatchResponse__Output,
-  parts: readonly Change__Output[],
+  chunks: readonly Change__Output[],
 ): ServiceChange => ({
   kind: 'reset',
-  instances: parts.flatMap(({ instance }) => (instance === null ? [] : [instanceFrom(instance)])),
+  instances: chunks.flatMap(({ instance }) => (instance === null ? [] : [instanceFrom(instance)])),
   revision,
   token,
 });
 
-function* singleChanges(message: WatchResponse__Output, before: string): Generator<ServiceChange> {
+function* singleChanges(
+  message: WatchResponse__Output,
+  prevToken: string,
+): Generator<ServiceChange> {
   const { revision, resume_token: last, changes } = message;
   for (const [position, { kind, instance: record, reason, actor }] of changes.entries()) {
     if (record === null) continue;
-    const token = position === changes.length - 1 ? last : before;
+    const token = position === changes.length - 1 ? last : prevToken;
     const common = { revision, token, reason, actor };
     const { namespace, service, id, ...rest } = instanceFrom(record);
-    const named = { namespace, service, id };
-    if (kind === 'REMOVE') yield { kind: 'remove', instance: named, ...common };
-    else if (kind === 'PUT') yield { kind: 'put', instance: { ...named, ...rest }, ...common };
+    const identity = { namespace, service, id };
+    if (kind === 'REMOVE') yield { kind: 'remove', instance: identity, ...common };
+    else if (kind === 'PUT') yield { kind: 'put', instance: { ...identity, ...rest }, ...common };
   }
 }

@@ -1,6 +1,6 @@
 // The registry's explanation of why instances do or do not receive traffic.
 import type { ExplainRequest } from '../../schema/gen/rollcall/v1/ExplainRequest.ts';
-import type { RegistryApi } from '../core/link.ts';
+import type { RegistryApi } from '../core/registry-api.ts';
 import { checkOptions } from '../core/option-names.ts';
 import { readOnce, READ_OPTIONS, type AskOptions } from './read-once.ts';
 import { STATUSES, type Status } from './instance.ts';
@@ -32,14 +32,14 @@ export interface Reason {
 }
 
 export async function fetchExplanation(
-  link: RegistryApi,
+  api: RegistryApi,
   closed: AbortSignal,
   subject: Pick<ExplainRequest, 'namespace' | 'instance_id' | 'service_name'>,
   options: AskOptions,
 ): Promise<Explanation> {
   checkOptions(options, READ_OPTIONS);
-  const { revision, summary, reasons } = await readOnce(link, closed, options, (read, context) =>
-    link.explain({ ...subject, read }, context),
+  const { revision, summary, reasons } = await readOnce(api, closed, options, (read, context) =>
+    api.explain({ ...subject, read }, context),
   );
   return {
     revision,

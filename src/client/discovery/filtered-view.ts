@@ -19,8 +19,8 @@ export class FilteredView implements ServiceView {
   readonly #filter: Filter;
   readonly #runtime: ClientRuntime;
   /** Keeps the identity of remapped instances stable. */
-  readonly #atPort = new WeakMap<Instance, Instance>();
-  readonly #followers = new Set<ListListener>();
+  readonly #remapped = new WeakMap<Instance, Instance>();
+  readonly #listeners = new Set<ListListener>();
   #instances: readonly Instance[] = [];
 
   constructor(service: WatchedService, filter: Filter, runtime: ClientRuntime) {
@@ -61,17 +61,17 @@ export class FilteredView implements ServiceView {
     }
   }
 
-  follow(follower: ListListener): () => void {
-    this.#followers.add(follower);
-    return () => this.#followers.delete(follower);
+  subscribe(listener: ListListener): () => void {
+    this.#listeners.add(listener);
+    return () => this.#listeners.delete(listener);
   }
 
   hold(instanceId: string): () => void {
     return this.#service.holds.add(instanceId);
   }
 
-  failed(instance: Instance): void {
-    this.#service.failed(instance);
+  reportFailure(instance: Instance): void {
+    this.#service.reportFailure(instance);
   }
 
   explain(remarks: readonly string[] = []): string {
@@ -81,7 +81,7 @@ export class FilteredView implements ServiceView {
     const all = [...this.#service.records];
     const matching = all.filter(({ instance }) => this.#matches(instance));
     const counts = countEach([
-      ...matching.map(({ absence }) => absence),
+      ...matching.map(({ exclusion }) => exclusion),
       ...this.#instances.map(({ probation }) => (probation ? 'on probation' : undefined)),
     ]);
     const allRemarks = [...remarks];
@@ -145,8 +145,8 @@ export class FilteredView implements ServiceView {
   #withPort(instance: Instance): Instance {
     const port = instance.ports[this.#filter.port ?? ''];
     if (this.#filter.port === undefined || port === undefined) return instance;
-    const known = this.#atPort.get(instance) ?? { ...instance, port };
-    this.#atPort.set(instance, known);
+    const known = this.#remapped.get(instance) ?? { ...instance, port };
+    this.#remapped.set(instance, known);
     return known;
   }
 
@@ -156,7 +156,7 @@ export class FilteredView implements ServiceView {
       if (instance.status === 'healthy' && this.#matches(instance)) healthy.push(instance);
     }
     const chosen =
-      healthy.length > 0 ? healthy : this.#service.lost.filter((one) => this.#matches(one));
+      healthy.length > 0 ? healthy : this.#service.onProbation.filter((one) => this.#matches(one));
     return chosen.map((one) => this.#withPort(one));
   }
 
@@ -165,6 +165,6 @@ export class FilteredView implements ServiceView {
     const next = this.#choose();
     if (next.length === before.length && next.every((one, at) => one === before[at])) return;
     this.#instances = next;
-    for (const follower of this.#followers) follower(next);
+    for (const listener of this.#listeners) listener(next);
   }
 }

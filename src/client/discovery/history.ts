@@ -1,6 +1,6 @@
 // Reads the registry's journal, the audit log of instance changes.
 import type { HistoryEntry__Output } from '../../schema/gen/rollcall/v1/HistoryEntry.ts';
-import type { RegistryApi } from '../core/link.ts';
+import type { RegistryApi } from '../core/registry-api.ts';
 import { validNamespace, validService } from '../core/names.ts';
 import { checkOptions } from '../core/option-names.ts';
 import { readOnce, READ_OPTIONS, type AskOptions } from './read-once.ts';
@@ -52,7 +52,7 @@ const MAX_PAGE_SIZE = 1000;
 
 /** Returns the changes, newest first. */
 export async function fetchHistory(
-  link: RegistryApi,
+  api: RegistryApi,
   closed: AbortSignal,
   defaultNamespace: string,
   options: HistoryOptions,
@@ -72,8 +72,8 @@ export async function fetchHistory(
   let token = '';
   do {
     const page = { page_size: Math.min(MAX_PAGE_SIZE, limit - changes.length), page_token: token };
-    const response = await readOnce(link, closed, options, (read, context) =>
-      link.history({ ...filter, ...page, read }, context),
+    const response = await readOnce(api, closed, options, (read, context) =>
+      api.history({ ...filter, ...page, read }, context),
     );
     changes.push(...response.entries.flatMap(changeFrom));
     token = response.next_page_token;

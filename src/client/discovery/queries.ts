@@ -1,7 +1,7 @@
 // One-shot reads of services and instances, at the current or a past revision.
 import type { ServiceSummary__Output } from '../../schema/gen/rollcall/v1/ServiceSummary.ts';
 import { ClientError } from '../core/client-error.ts';
-import type { RegistryApi } from '../core/link.ts';
+import type { RegistryApi } from '../core/registry-api.ts';
 import { validNamespace, validService } from '../core/names.ts';
 import { parseInteger } from '../core/number-field.ts';
 import { checkOptions } from '../core/option-names.ts';
@@ -51,7 +51,7 @@ export interface ServiceSummary {
 
 /** The client state that a read needs. */
 export interface QueryContext {
-  readonly link: RegistryApi;
+  readonly api: RegistryApi;
   readonly closed: AbortSignal;
   /** The client's default namespace. */
   readonly defaultNamespace: string;
@@ -61,23 +61,23 @@ const INSTANCE_OPTIONS = { ...READ_OPTIONS, namespace: true, atRevision: true } 
 const INSTANCES_OPTIONS = { ...INSTANCE_OPTIONS, tags: true } as const;
 
 export async function fetchServices(
-  { link, closed, defaultNamespace }: QueryContext,
+  { api, closed, defaultNamespace }: QueryContext,
   options: ServicesOptions,
 ): Promise<readonly ServiceSummary[]> {
   checkOptions(options, INSTANCE_OPTIONS);
   const namespace = namespaceOrAll(options.namespace ?? defaultNamespace);
   const at = revisionOf(options);
   const { pages } = await fetchAllPages((page_token) =>
-    readOnce(link, closed, options, async (read, context) => {
+    readOnce(api, closed, options, async (read, context) => {
       const request = { namespace, read: { ...read, at_revision: at }, page_token };
-      return checkRevision(at, await link.listServices(request, context));
+      return checkRevision(at, await api.listServices(request, context));
     }),
   );
   return pages.flatMap(({ services }) => services.map(summaryFrom));
 }
 
 export async function fetchInstances(
-  { link, closed, defaultNamespace }: QueryContext,
+  { api, closed, defaultNamespace }: QueryContext,
   service: string,
   options: InstancesOptions,
 ): Promise<readonly Instance[]> {
@@ -87,9 +87,9 @@ export async function fetchInstances(
   const selector = { namespace: namespaceOrAll(namespace), services, tags: [...tags] };
   const at = revisionOf(options);
   const { pages } = await fetchAllPages((page_token) =>
-    readOnce(link, closed, options, async (read, context) => {
+    readOnce(api, closed, options, async (read, context) => {
       const request = { selector, read: { ...read, at_revision: at }, page_token };
-      return checkRevision(at, await link.listInstances(request, context));
+      return checkRevision(at, await api.listInstances(request, context));
     }),
   );
   return pages.flatMap(({ instances }) => instances.map(instanceFrom));
@@ -97,7 +97,7 @@ export async function fetchInstances(
 
 /** Resolves with undefined if the instance is not registered at the requested revision. */
 export async function fetchInstance(
-  { link, closed, defaultNamespace }: QueryContext,
+  { api, closed, defaultNamespace }: QueryContext,
   id: string,
   options: InstanceOptions,
 ): Promise<Instance | undefined> {
@@ -105,9 +105,9 @@ export async function fetchInstance(
   const namespace = validNamespace(options.namespace ?? defaultNamespace);
   const at = revisionOf(options);
   try {
-    const { instance } = await readOnce(link, closed, options, async (read, context) => {
+    const { instance } = await readOnce(api, closed, options, async (read, context) => {
       const request = { namespace, instance_id: id, read: { ...read, at_revision: at } };
-      return checkRevision(at, await link.getInstance(request, context));
+      return checkRevision(at, await api.getInstance(request, context));
     });
     return instance === null ? undefined : instanceFrom(instance);
   } catch (error) {

@@ -1,6 +1,6 @@
 // One-shot reads from a node. Unlike cached reads, they fail while the registry is unavailable.
 import type { ReadOptions } from '../../schema/gen/rollcall/v1/ReadOptions.ts';
-import type { RegistryApi } from '../core/link.ts';
+import type { RegistryApi } from '../core/registry-api.ts';
 import type { CallContext } from '../core/registry-client.ts';
 
 export interface AskOptions {

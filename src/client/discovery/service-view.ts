@@ -24,7 +24,7 @@ export interface ReadyOptions {
 
 /**
  * Called synchronously with each new list. Once it returns, the change is acknowledged: the
- * follower must start nothing new with an instance that left, and `hold` those still in use.
+ * listener must send no new requests to a removed instance, and `hold` those still in use.
  */
 export type ListListener = (instances: readonly Instance[]) => void;
 
@@ -40,14 +40,14 @@ export interface ServiceView {
    */
   ready(options?: ReadyOptions): Promise<void>;
   /** Subscribes to changes. Returns a function that unsubscribes. */
-  follow(follower: ListListener): () => void;
+  subscribe(listener: ListListener): () => void;
   /** Keeps drains of this instance pending until the returned function is called. */
   hold(instanceId: string): () => void;
   /**
    * Reports a failed request. An instance on probation is dropped from the list; avoiding any other
    * instance is up to the caller.
    */
-  failed(instance: Instance): void;
+  reportFailure(instance: Instance): void;
   /**
    * Summarizes the instances and why some receive no traffic, in one line. Appends `remarks`, such
    * as `1 open breaker in this client`.

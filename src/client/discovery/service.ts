@@ -1,10 +1,10 @@
 // The application's handle on a service: discovery, load balancing and change streams.
-import type { Caller } from '../adapters/caller.ts';
+import type { ServiceCaller } from '../adapters/caller.ts';
 import type { Affinity } from '../balancer/affinity.ts';
 import type { Picked } from '../balancer/picked.ts';
 import type { PolicyName } from '../balancer/policies.ts';
-import type { RegistryApi } from '../core/link.ts';
-import { warnOfUnknownOptions } from '../core/option-names.ts';
+import type { RegistryApi } from '../core/registry-api.ts';
+import { warnUnknownOptions } from '../core/option-names.ts';
 import { streamChanges, type ChangesOptions, type ServiceChange } from './changes.ts';
 import type { AskOptions } from './read-once.ts';
 import { type Explanation, fetchExplanation } from './explanation.ts';
@@ -44,8 +44,8 @@ export interface PickOptions {
 
 export interface ServiceParts {
   readonly view: ServiceView;
-  readonly caller: Caller;
-  readonly link: RegistryApi;
+  readonly caller: ServiceCaller;
+  readonly api: RegistryApi;
   readonly tags: readonly string[];
   readonly closed: AbortSignal;
 }
@@ -79,7 +79,7 @@ export class Service {
    * with a ClientError if the registry rejects the watch.
    */
   ready(options: ReadyOptions = {}): Promise<void> {
-    warnOfUnknownOptions(options, { min: true, signal: true });
+    warnUnknownOptions(options, { min: true, signal: true });
     return this.#parts.view.ready(options);
   }
 
@@ -94,12 +94,12 @@ export class Service {
    * responds.
    */
   async explainInstances(options: AskOptions = {}): Promise<Explanation> {
-    const { link, view, caller, closed } = this.#parts;
+    const { api, view, caller, closed } = this.#parts;
     const subject = { namespace: view.namespace, service_name: view.name };
-    const result = await fetchExplanation(link, closed, subject, options);
+    const result = await fetchExplanation(api, closed, subject, options);
     const ids = new Set(result.reasons.map(({ id }) => id));
-    const own = caller.ownReasons.filter(({ id }) => !ids.has(id));
-    return { ...result, reasons: [...result.reasons, ...own] };
+    const excluded = caller.ownReasons.filter(({ id }) => !ids.has(id));
+    return { ...result, reasons: [...result.reasons, ...excluded] };
   }
 
   /**
@@ -107,7 +107,7 @@ export class Service {
    * `it.fail(error)` if the request fails. Throws NoInstanceError if no instance is available.
    */
   pick(options: PickOptions = {}): Picked {
-    warnOfUnknownOptions(options, { key: true });
+    warnUnknownOptions(options, { key: true });
     const { caller } = this.#parts;
     const { key = caller.keyOf(() => undefined) } = options;
     if (key !== undefined && typeof key !== 'string') throw new TypeError('key: must be a string');
@@ -127,9 +127,9 @@ export class Service {
    * `from` is invalid or belongs to another service.
    */
   changes(options: ChangesOptions = {}): AsyncGenerator<ServiceChange, void, undefined> {
-    warnOfUnknownOptions(options, { from: true, signal: true });
-    const { link, view, tags, closed } = this.#parts;
+    warnUnknownOptions(options, { from: true, signal: true });
+    const { api, view, tags, closed } = this.#parts;
     const { namespace, name } = view;
-    return streamChanges(link, { namespace, name, tags }, options, closed);
+    return streamChanges(api, { namespace, name, tags }, options, closed);
   }
 }

@@ -6,7 +6,7 @@ import type { WatchResponse__Output } from '../../schema/gen/rollcall/v1/WatchRe
 import type { InstancesInUse } from '../core/acknowledger.ts';
 import { ClientError } from '../core/client-error.ts';
 import type { EmitEvent } from '../core/events.ts';
-import type { RegistryApi } from '../core/link.ts';
+import type { RegistryApi } from '../core/registry-api.ts';
 import type { Outage } from '../core/outage.ts';
 import { combineHolds } from './drain-holds.ts';
 import { type FetchChecks, type Feed, WatchedService } from './watched-service.ts';
@@ -25,7 +25,7 @@ interface Stream extends Feed {
   /** True after the first snapshot. */
   isSynced: boolean;
   /** The chunks of an incomplete snapshot. */
-  parts: Change__Output[];
+  chunks: Change__Output[];
 }
 
 /** The limit of one selector. */
@@ -45,7 +45,7 @@ const AUTH_BACKOFF_MS = 5000;
 const LOOKUP_TIMEOUT_MS = 2000;
 
 export class WatchStreams {
-  readonly #link: RegistryApi;
+  readonly #api: RegistryApi;
   readonly #outage: Outage;
   readonly #emit: EmitEvent;
   readonly #closed = new AbortController();
@@ -54,8 +54,8 @@ export class WatchStreams {
   #requested: WatchedService[] = [];
   #isMergeScheduled = false;
 
-  constructor(link: RegistryApi, outage: Outage, emit: EmitEvent) {
-    this.#link = link;
+  constructor(api: RegistryApi, outage: Outage, emit: EmitEvent) {
+    this.#api = api;
     this.#outage = outage;
     this.#emit = emit;
   }
@@ -64,12 +64,12 @@ export class WatchStreams {
     const key = `${namespace}/${name}`;
     const known = this.#services.get(key);
     if (known !== undefined) return known;
-    const { runtime } = this.#link;
+    const { runtime } = this.#api;
     const closed = this.#closed.signal;
     const fetchChecks = this.#fetchChecks;
     const service = new WatchedService({ namespace, name, runtime, closed, fetchChecks });
     this.#services.set(key, service);
-    const state = this.#link.known?.(name);
+    const state = this.#api.staticState?.(name);
     if (state !== undefined) {
       service.feed = {
         live: true,
@@ -94,7 +94,7 @@ export class WatchStreams {
   readonly #fetchChecks: FetchChecks = async ({ namespace, revision }, instanceId) => {
     const read = { consistency: 'STALE', min_revision: Math.max(0, revision) } as const;
     const request = { namespace, instance_id: instanceId, read };
-    const { checks } = await this.#link.getInstance(request, { timeoutMs: LOOKUP_TIMEOUT_MS });
+    const { checks } = await this.#api.getInstance(request, { timeoutMs: LOOKUP_TIMEOUT_MS });
     return checks;
   };
 
@@ -115,7 +115,7 @@ export class WatchStreams {
     const stop = new AbortController();
     const initial = { live: false, lastMessageMs: 0, isSynced: false, isReplaced: false };
     const inUse = combineHolds(services.map(({ holds }) => holds));
-    const stream: Stream = { ...initial, namespace, services, replaces, inUse, stop, parts: [] };
+    const stream: Stream = { ...initial, namespace, services, replaces, inUse, stop, chunks: [] };
     if (this.#closed.signal.aborted) return;
     this.#streams.add(stream);
     void this.#run(stream);
@@ -123,14 +123,14 @@ export class WatchStreams {
 
   #end(stream: Stream): void {
     this.#streams.delete(stream);
-    this.#outage.over(stream);
+    this.#outage.markUp(stream);
     stream.stop.abort();
   }
 
   async #run(stream: Stream): Promise<void> {
     const { namespace, services, stop } = stream;
     try {
-      const messages = this.#link.watch({
+      const messages = this.#api.watch({
         selector: { namespace, services: services.map(({ name }) => name) },
         resumeToken: '',
         acknowledges: true,
@@ -139,10 +139,10 @@ export class WatchStreams {
         signal: stop.signal,
         onReconnect: (reason, _endpoint, allFailed) => {
           markOffline(stream);
-          if (allFailed) this.#outage.began(stream, reason);
+          if (allFailed) this.#outage.markDown(stream, reason);
         },
       });
-      // Requesting the next message acknowledges this one, which all followers have applied.
+      // Requesting the next message acknowledges this one, which all listeners have applied.
       for await (const message of messages) this.#receive(stream, message);
     } catch (error) {
       if (!(error instanceof ClientError)) throw error;
@@ -151,16 +151,16 @@ export class WatchStreams {
   }
 
   #receive(stream: Stream, message: WatchResponse__Output): void {
-    stream.lastMessageMs = this.#link.runtime.now();
-    this.#outage.over(stream);
-    if (message.reset) stream.parts = [];
+    stream.lastMessageMs = this.#api.runtime.now();
+    this.#outage.markUp(stream);
+    if (message.reset) stream.chunks = [];
     if (message.more) {
-      stream.parts.push(...message.changes);
+      stream.chunks.push(...message.changes);
       return;
     }
-    const isSnapshot = message.reset || stream.parts.length > 0;
-    const changes = isSnapshot ? [...stream.parts, ...message.changes] : message.changes;
-    stream.parts = [];
+    const isSnapshot = message.reset || stream.chunks.length > 0;
+    const changes = isSnapshot ? [...stream.chunks, ...message.changes] : message.changes;
+    stream.chunks = [];
     const isFirst = !stream.isSynced;
     stream.isSynced = true;
     stream.live = true;
@@ -183,11 +183,11 @@ export class WatchStreams {
     }
     for (const service of stream.services) {
       // While two streams cover a service, one may lag behind the other.
-      const isOld = revision < service.revision && state?.isFirst !== false;
+      const isStale = revision < service.revision && state?.isFirst !== false;
       const own = byName.get(service.name) ?? [];
       service.feed = stream;
       service.markOnline();
-      if (isOld) continue;
+      if (isStale) continue;
       if (service.rejection !== undefined)
         this.#emit({ kind: 'told-again', service: service.name });
       if (state !== undefined) service.applySnapshot(revision, own);
@@ -217,7 +217,7 @@ export class WatchStreams {
 
   async #mergeLater(): Promise<void> {
     this.#isMergeScheduled = true;
-    await this.#link.runtime.sleep(MERGE_AFTER_MS, this.#closed.signal);
+    await this.#api.runtime.sleep(MERGE_AFTER_MS, this.#closed.signal);
     this.#isMergeScheduled = false;
     for (const namespace of new Set([...this.#streams].map((stream) => stream.namespace))) {
       this.#merge(namespace);
@@ -272,7 +272,7 @@ export class WatchStreams {
     only.reject(error);
     const isAuthError = error.status === 'UNAUTHENTICATED';
     const pauseMs = isAuthError ? AUTH_BACKOFF_MS : REJECTED_BACKOFF_MS;
-    await this.#link.runtime.sleep(pauseMs, this.#closed.signal);
+    await this.#api.runtime.sleep(pauseMs, this.#closed.signal);
     this.#open([only]);
   }
 }

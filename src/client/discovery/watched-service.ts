@@ -19,7 +19,7 @@ export interface Feed {
 export interface CachedRecord {
   readonly instance: Instance;
   /** A short reason why the instance receives no traffic; undefined if it does. */
-  readonly absence: string | undefined;
+  readonly exclusion: string | undefined;
 }
 
 /** An instance that the registry considers failed, but that may still work. */
@@ -93,10 +93,10 @@ export class WatchedService {
   }
 
   /**
-   * Instances lost in the last 30 s that have not failed a request since. Time without a connected
+   * Instances marked failed in the last 30 s with no request error since. Time without a connected
    * watch does not count.
    */
-  get lost(): readonly Instance[] {
+  get onProbation(): readonly Instance[] {
     const nowMs = this.#offlineAtMs ?? this.#runtime.now();
     return [...this.#probations.values()]
       .filter((one) => one.untilMs > nowMs)
@@ -156,7 +156,7 @@ export class WatchedService {
   }
 
   /** Drops an instance on probation after a failed request. */
-  failed({ id, probation }: Instance): void {
+  reportFailure({ id, probation }: Instance): void {
     if (probation && this.#probations.delete(id)) this.#notifyListeners();
   }
 
@@ -166,14 +166,14 @@ export class WatchedService {
     const instance = isUnchanged ? before.instance : instanceFrom(record);
     const { id, status } = instance;
     const silent = reason === 'silent';
-    const absence =
-      isUnchanged && reason === NO_REASON ? before.absence : exclusionText(record, { silent });
-    this.#records.set(id, { instance, absence });
+    const exclusion =
+      isUnchanged && reason === NO_REASON ? before.exclusion : exclusionText(record, { silent });
+    this.#records.set(id, { instance, exclusion });
     const isFailing = status === 'unhealthy' && !record.maintenance && !silent;
     if (!isUnchanged && isFailing && record.checks.length > 0)
       void this.#loadCheckOutput(instance, record);
-    const isLost = status === 'unhealthy' && !record.maintenance;
-    if (!isLost) this.#probations.delete(id);
+    const hasFailed = status === 'unhealthy' && !record.maintenance;
+    if (!hasFailed) this.#probations.delete(id);
     else if (before?.instance.status === 'healthy') this.#startProbation(before.instance);
   }
 
@@ -184,7 +184,7 @@ export class WatchedService {
     try {
       const found = await this.#fetchChecks(this, instance.id);
       if (this.#records.get(instance.id)?.instance !== instance) return;
-      this.#records.set(instance.id, { instance, absence: exclusionText(record, { found }) });
+      this.#records.set(instance.id, { instance, exclusion: exclusionText(record, { found }) });
     } catch (error) {
       // Best effort: the output only adds detail to a message.
       if (!(error instanceof ClientError)) throw error;
@@ -196,8 +196,8 @@ export class WatchedService {
   #remove(id: string, reason: string): void {
     const before = this.#records.get(id);
     this.#records.delete(id);
-    const isLost = INVOLUNTARY.has(reason);
-    if (!isLost) this.#probations.delete(id);
+    const hasFailed = INVOLUNTARY.has(reason);
+    if (!hasFailed) this.#probations.delete(id);
     else if (before?.instance.status === 'healthy') this.#startProbation(before.instance);
   }
 

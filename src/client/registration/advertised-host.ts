@@ -5,9 +5,9 @@ import { lookup } from 'node:dns/promises';
 import { isWildcard, splitAddress } from '../../lib/address.ts';
 import { isLoopback } from '../../lib/address-range.ts';
 import { ClientError } from '../core/client-error.ts';
-import type { RegistryCalls } from '../core/link.ts';
+import type { RegistryCalls } from '../core/registry-api.ts';
 
-const STATUS_MS = 1000;
+const STATUS_TIMEOUT_MS = 1000;
 
 interface Route {
   /** The registry's address. */
@@ -41,9 +41,9 @@ export async function advertisedHost(bound: string, calls: RegistryCalls): Promi
 }
 
 async function firstRoute(addresses: readonly string[]): Promise<Route> {
-  const tried = await Promise.allSettled(addresses.map(routeTo));
-  for (const one of tried) if (one.status === 'fulfilled') return one.value;
-  const [first] = tried;
+  const results = await Promise.allSettled(addresses.map(routeTo));
+  for (const one of results) if (one.status === 'fulfilled') return one.value;
+  const [first] = results;
   const cause: unknown = first?.status === 'rejected' ? first.reason : undefined;
   const why = cause instanceof Error ? cause.message : 'no endpoint';
   const parts = { fate: 'retry', status: 'UNAVAILABLE', unreachable: true, cause } as const;
@@ -53,7 +53,7 @@ async function firstRoute(addresses: readonly string[]): Promise<Route> {
 /** Finds a remote member, since a loopback endpoint may be one node of a larger cluster. */
 async function remoteMemberRoute(calls: RegistryCalls): Promise<Route | undefined> {
   const results = await Promise.allSettled(
-    calls.endpoints.map((endpoint) => calls.status(endpoint, STATUS_MS)),
+    calls.endpoints.map((endpoint) => calls.status(endpoint, STATUS_TIMEOUT_MS)),
   );
   const statuses = results.flatMap((one) => (one.status === 'fulfilled' ? [one.value] : []));
   if (statuses.length === 0) {

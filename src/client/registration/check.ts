@@ -1,9 +1,9 @@
-// Health checks as an application states them, converted to rollcall.v1.HealthCheck.
+// Health checks as an application defines them, converted to rollcall.v1.HealthCheck.
 import type { GrpcCheck } from '../../schema/gen/rollcall/v1/GrpcCheck.ts';
 import type { HealthCheck } from '../../schema/gen/rollcall/v1/HealthCheck.ts';
 import type { HttpCheck } from '../../schema/gen/rollcall/v1/HttpCheck.ts';
 import { parseInteger } from '../core/number-field.ts';
-import { warnOfIgnored, warnOfUnknownOptions } from '../core/option-names.ts';
+import { warnIgnoredOption, warnUnknownOptions } from '../core/option-names.ts';
 
 /** A health check that the registry's nodes run. Set one of `http`, `tcp` and `grpc`. */
 export interface Check {
@@ -83,7 +83,7 @@ const MAX_UINT32 = 2 ** 32 - 1;
 /** Throws a TypeError that names the field. The registry validates the values. */
 export function toCheckProto(given: string | Check, target: Target): HealthCheck {
   const check = typeof given === 'string' ? parseCheck(given, target) : given;
-  warnOfUnknownOptions(check, CHECK_OPTIONS);
+  warnUnknownOptions(check, CHECK_OPTIONS);
   const kind = kindOf(check);
   const numberOf = (field: keyof Check, max = MAX_UINT32): number =>
     parseInteger(`check.${field}`, check[field] ?? 0, 0, max);
@@ -108,10 +108,10 @@ function kindOf(check: Check): (typeof KINDS)[number] {
   const [kind, other] = KINDS.filter(isSet);
   if (kind === undefined) throw new TypeError('check: must set http, tcp or grpc');
   if (other !== undefined) {
-    warnOfIgnored(`check.${other} is ignored if check.${kind} is set: pass an array of checks`);
+    warnIgnoredOption(`check.${other} is ignored if check.${kind} is set: pass an array of checks`);
   }
   for (const field of NOT_APPLICABLE[kind].filter(isSet)) {
-    warnOfIgnored(`check.${field} is ignored: it does not apply to a ${kind} check`);
+    warnIgnoredOption(`check.${field} is ignored: it does not apply to a ${kind} check`);
   }
   return kind;
 }
@@ -175,7 +175,7 @@ function parseCheck(text: string, target: Target): Check {
   const [, scheme = '', host, digits, rest = ''] =
     /^(https?|tcp|grpcs?)(?:$|:(?:\/\/(\[.*?\]|[^:/]+):?)?(\d+(?=\/|$))?(.*)$)/i.exec(plain) ?? [];
   if (host !== undefined && ![...LOOPBACK, target.host, `[${target.host}]`].includes(host)) {
-    throw new TypeError(`check: checks go to the instance's host, ${target.host}: omit ${host}`);
+    throw new TypeError(`check: must target the instance's host, ${target.host}: omit ${host}`);
   }
   const protocol = scheme.toLowerCase();
   const tls = protocol.endsWith('s') ? { tls: true } : {};

@@ -33,7 +33,7 @@ export class Connections {
   readonly #streams = new Set<ServerHttp2Stream>();
   /** Sockets that were open when the drain began. Later ones serve one request each. */
   #persistent = new Set<Socket>();
-  #drains = 0;
+  #activeDrains = 0;
   #awaitsWatchers = (): boolean => false;
   #sweeper: NodeJS.Timeout | undefined;
   #drainStartMs = 0;
@@ -86,7 +86,7 @@ export class Connections {
    */
   drain(awaitsWatchers: () => boolean): () => void {
     this.#awaitsWatchers = awaitsWatchers;
-    if (this.#drains++ === 0) {
+    if (this.#activeDrains++ === 0) {
       this.#drainStartMs = processRuntime.now();
       this.#quietAtMs = this.#drainStartMs + QUIET_MS;
       this.#persistent = new Set(this.#sockets.keys());
@@ -100,7 +100,7 @@ export class Connections {
       this.#sweeper = setInterval(sweep, SWEEP_INTERVAL_MS).unref();
     }
     return () => {
-      if (--this.#drains === 0) clearInterval(this.#sweeper);
+      if (--this.#activeDrains === 0) clearInterval(this.#sweeper);
     };
   }
 
@@ -147,7 +147,7 @@ export class Connections {
     // A connection may be older than the registration.
     const isPersistent = this.#persistent.has(socket) || !this.#sockets.has(socket);
     const responses = this.#track(socket).add(response);
-    if (this.#drains > 0) {
+    if (this.#activeDrains > 0) {
       response.shouldKeepAlive = false;
       const nowMs = processRuntime.now();
       if (isPersistent && nowMs < this.#drainStartMs + MAX_POSTPONE_MS) {
@@ -157,7 +157,7 @@ export class Connections {
     response.on('close', () => {
       responses.delete(response);
       // Its headers were sent before the drain, so the client may reuse the connection now.
-      if (this.#drains > 0 && response.shouldKeepAlive) {
+      if (this.#activeDrains > 0 && response.shouldKeepAlive) {
         this.#quietAtMs = processRuntime.now() + QUIET_MS;
       }
     });
@@ -169,7 +169,7 @@ export class Connections {
     session.on('stream', (stream) => {
       this.#streams.add(stream);
       stream.once('close', () => this.#streams.delete(stream));
-      if (this.#drains > 0) session.close();
+      if (this.#activeDrains > 0) session.close();
     });
   };
 }

@@ -48,8 +48,8 @@ export interface DefinitionInput {
   readonly server?: object;
 }
 
-const TTL_MS = 30_000;
-const ID_BYTES = 128;
+const DEFAULT_TTL_MS = 30_000;
+const MAX_ID_BYTES = 128;
 /** The uint32 maximum; the registry's own limits are lower. */
 const MAX_UINT32 = 2 ** 32 - 1;
 
@@ -58,10 +58,10 @@ export function buildInstance(input: DefinitionInput, random: string): InstanceS
   const { namespace, service, definition, bound } = input;
   const { host = bound.host } = definition;
   const port = parsePort('port', definition.port ?? bound.port);
-  const end = `-${port}-${random}`;
-  const start = `${validService(service)}-${host}`.slice(0, ID_BYTES - end.length);
+  const idSuffix = `-${port}-${random}`;
+  const idPrefix = `${validService(service)}-${host}`.slice(0, MAX_ID_BYTES - idSuffix.length);
   const { check = [], status, metadata = {}, tags = [], version = '' } = definition;
-  const { region = '', zone = '', weight = 0, ports = {}, ttlMs = TTL_MS } = definition;
+  const { region = '', zone = '', weight = 0, ports = {}, ttlMs = DEFAULT_TTL_MS } = definition;
   if (definition.weight === 0) {
     process.emitWarning(`rollcall: weight: ${ZERO_WEIGHT_WARNING}`, {
       code: 'ROLLCALL_ZERO_WEIGHT',
@@ -73,7 +73,7 @@ export function buildInstance(input: DefinitionInput, random: string): InstanceS
   return {
     namespace,
     service_name: service,
-    instance_id: definition.id ?? `${start}${end}`,
+    instance_id: definition.id ?? `${idPrefix}${idSuffix}`,
     host,
     port,
     version,

@@ -1,13 +1,13 @@
 // The application's handle on one of its registrations.
 import type { ClientRuntime } from '../core/runtime.ts';
-import type { ActiveInstance, OwnInstances } from './own-instances.ts';
+import type { ActiveInstance, ActiveInstances } from './active-instances.ts';
 import type { LeaveOptions, Left, Shutdown } from './shutdown.ts';
 
 export type { LeaveOptions, Left } from './shutdown.ts';
 
 export interface OwnInstanceParts {
-  readonly own: OwnInstances;
-  readonly held: ActiveInstance;
+  readonly instances: ActiveInstances;
+  readonly active: ActiveInstance;
   readonly runtime: ClientRuntime;
   readonly shutdown: Shutdown;
 }
@@ -26,7 +26,7 @@ export class OwnInstance {
   readonly #parts: OwnInstanceParts;
 
   constructor(parts: OwnInstanceParts) {
-    const { instance, taken } = parts.held;
+    const { instance, taken } = parts.active;
     this.id = instance.instance_id;
     this.service = instance.service_name ?? '';
     this.host = instance.host ?? '';
@@ -40,7 +40,7 @@ export class OwnInstance {
    * string.
    */
   get generation(): string {
-    return this.#parts.own.generationOf(this.#parts.held);
+    return this.#parts.instances.generationOf(this.#parts.active);
   }
 
   /**
@@ -53,7 +53,7 @@ export class OwnInstance {
     status: keyof typeof LIFECYCLES,
     { signal }: { readonly signal?: AbortSignal } = {},
   ): Promise<void> {
-    const { own, held, runtime } = this.#parts;
+    const { instances, active, runtime } = this.#parts;
     const lifecycle = LIFECYCLES[status];
     if (lifecycle === undefined) {
       throw new TypeError(`status: invalid value "${status}": use starting, healthy or draining`);
@@ -62,7 +62,7 @@ export class OwnInstance {
     const stop = AbortSignal.any(signals);
     const release = runtime.hold?.();
     try {
-      await own.setLifecycle(held, lifecycle, stop);
+      await instances.setLifecycle(active, lifecycle, stop);
     } finally {
       release?.();
     }

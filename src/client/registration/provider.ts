@@ -2,7 +2,7 @@
 import type { Server } from 'node:net';
 import { ClientError } from '../core/client-error.ts';
 import type { EmitEvent } from '../core/events.ts';
-import type { RegistryApi } from '../core/link.ts';
+import type { RegistryApi } from '../core/registry-api.ts';
 import { validNamespace, validService } from '../core/names.ts';
 import { checkOptions } from '../core/option-names.ts';
 import type { Outage } from '../core/outage.ts';
@@ -10,7 +10,7 @@ import { randomHex } from '../core/process.ts';
 import { advertisedHost } from './advertised-host.ts';
 import { type Definition, buildInstance } from './definition.ts';
 import { OwnInstance } from './own-instance.ts';
-import { type ActiveInstance, OwnInstances } from './own-instances.ts';
+import { type ActiveInstance, ActiveInstances } from './active-instances.ts';
 import { untilListening, type OtherServer } from './server-address.ts';
 import { Shutdown, type ShutdownOptions, TIMEOUT_OPTIONS, parseTimeouts } from './shutdown.ts';
 import { shutDownOnSignal } from './signals.ts';
@@ -32,7 +32,7 @@ export interface RegisterOptions extends Definition, ShutdownOptions {
 }
 
 export interface ProviderParts {
-  readonly link: RegistryApi;
+  readonly api: RegistryApi;
   /** The default namespace of registrations. */
   readonly namespace: string;
   readonly outage: Outage;
@@ -64,20 +64,20 @@ const REGISTER_OPTIONS = {
 } as const;
 
 export class Provider {
-  readonly #link: RegistryApi;
+  readonly #api: RegistryApi;
   readonly #namespace: string;
   readonly #outage: Outage;
   readonly #emit: EmitEvent;
   readonly #closed: AbortSignal;
-  readonly #own: OwnInstances;
+  readonly #instances: ActiveInstances;
 
-  constructor({ link, namespace, outage, emit, closed }: ProviderParts) {
-    this.#link = link;
+  constructor({ api, namespace, outage, emit, closed }: ProviderParts) {
+    this.#api = api;
     this.#namespace = namespace;
     this.#outage = outage;
     this.#emit = emit;
     this.#closed = closed;
-    this.#own = new OwnInstances(link, outage, emit, () => randomHex(16));
+    this.#instances = new ActiveInstances(api, outage, emit, () => randomHex(16));
   }
 
   /** Registers `server` once it listens. See `Rollcall.register`. */
@@ -95,8 +95,8 @@ export class Provider {
     }
     const timeouts = parseTimeouts(options);
     const cancelled = AbortSignal.any([this.#closed, ...(signal === undefined ? [] : [signal])]);
-    const { runtime } = this.#link;
-    const [own, emit] = [this.#own, this.#emit];
+    const { runtime } = this.#api;
+    const [instances, emit] = [this.#instances, this.#emit];
     const release = runtime.hold?.();
     let shutdown: Shutdown | undefined;
     try {
@@ -114,15 +114,15 @@ export class Provider {
         const group = definition.id === undefined ? undefined : workerGroup(instance, emit);
         return { instance, taken: new AbortController(), group };
       };
-      let held = instanceAt(bound.host);
+      let active = instanceAt(bound.host);
       // A shutdown may begin while the registry is still being waited for.
       const stopping = new AbortController();
       const stop = AbortSignal.any([cancelled, stopping.signal]);
       const register = async (): Promise<boolean> => {
         const host = definition.host ?? (await this.#resolveHost(bound.host, stop));
         if (host === undefined) return false;
-        held = instanceAt(host);
-        return own.register(held, stop);
+        active = instanceAt(host);
+        return instances.register(active, stop);
       };
       const registering = register();
       shutdown = new Shutdown({
@@ -131,10 +131,12 @@ export class Provider {
         timeouts,
         runtime,
         emit,
-        id: () => held.instance.instance_id,
+        id: () => active.instance.instance_id,
         async deregister(...args) {
           stopping.abort();
-          return (await registering.catch(() => false)) ? own.leave(held, ...args) : undefined;
+          return (await registering.catch(() => false))
+            ? instances.leave(active, ...args)
+            : undefined;
         },
       });
       if (signals) shutdown.onFinished(shutDownOnSignal(shutdown));
@@ -143,7 +145,7 @@ export class Provider {
         // A rejection would crash the application in the middle of its shutdown.
         await shutdown.handedOver;
       }
-      return new OwnInstance({ own, held, runtime, shutdown });
+      return new OwnInstance({ instances, active, runtime, shutdown });
     } catch (error) {
       shutdown?.finish();
       throw error;
@@ -154,20 +156,20 @@ export class Provider {
 
   /** Deregisters all remaining instances. Their servers stay open. */
   close(): Promise<void> {
-    return this.#own.close();
+    return this.#instances.close();
   }
 
   /** Returns the host to advertise; undefined if stopped first. */
   async #resolveHost(bound: string, stop: AbortSignal): Promise<string | undefined> {
     while (!stop.aborted) {
       try {
-        const host = await advertisedHost(bound, this.#link);
-        this.#outage.over(this);
+        const host = await advertisedHost(bound, this.#api);
+        this.#outage.markUp(this);
         return host;
       } catch (error) {
         if (!(error instanceof ClientError) || error.fate === 'final') throw error;
-        this.#outage.began(this, error.message);
-        await this.#link.runtime.sleep(RETRY_MS, stop);
+        this.#outage.markDown(this, error.message);
+        await this.#api.runtime.sleep(RETRY_MS, stop);
       }
     }
     return undefined;

@@ -13,7 +13,7 @@ import {
   type InstanceSpec,
   withLifecycle,
 } from './registration.ts';
-import type { RegistryCalls } from '../core/link.ts';
+import type { RegistryCalls } from '../core/registry-api.ts';
 import { runBounded } from '../core/bounded-concurrency.ts';
 import { actionableProblem } from '../core/outage.ts';
 import type { CallContext } from '../core/registry-client.ts';
@@ -64,7 +64,7 @@ export interface RegistrarOptions {
 }
 
 /** `stopped`: the signal was aborted. `taken`: other processes have taken over all ids. */
-export type KeepOutcome = 'stopped' | 'taken';
+export type RenewOutcome = 'stopped' | 'taken';
 
 /** A failed heartbeat is retried early, so that an outage uses as little of the TTL as possible. */
 const RETRY_MS = 1000;
@@ -111,7 +111,7 @@ export class Registrar {
     const requestId = this.#newRequestId();
     while (!stop.aborted) {
       try {
-        const options = { last: stop, ifAbsent: this.#ifAbsent };
+        const options = { stopRetries: stop, ifAbsent: this.#ifAbsent };
         const result = await register(this.#client, instances, requestId, options);
         this.#track(instances, result);
         // After an outage, the response may be a deduplicated one for an instance that has expired.
@@ -129,14 +129,14 @@ export class Registrar {
   }
 
   /** Renews until stopped, then deregisters. Rejects with a ClientError if that fails. */
-  async keep(stop: AbortSignal): Promise<KeepOutcome> {
+  async renewThenLeave(stop: AbortSignal): Promise<RenewOutcome> {
     const outcome = await this.renew(stop);
     if (outcome === 'stopped') await this.leave();
     return outcome;
   }
 
   /** Renews until stopped, without deregistering. */
-  async renew(stop: AbortSignal): Promise<KeepOutcome> {
+  async renew(stop: AbortSignal): Promise<RenewOutcome> {
     const { runtime } = this.#client;
     while (this.#renewableKeys().length > 0 && !stop.aborted) {
       const pauseMs = this.#dueAtMs - runtime.now();
@@ -153,7 +153,7 @@ export class Registrar {
     return this.#entries.size === 0 && !stop.aborted ? 'taken' : 'stopped';
   }
 
-  /** Deregisters owned instances, then drains. Rejects with a ClientError if the former fails. */
+  /** Deregisters owned instances, then drains. Rejects if a deregistration fails. */
   async leave(options: LeaveOptions = {}): Promise<void> {
     const { drainMs, only, signal } = options;
     const leaving = [...this.#entries.entries()].filter(
@@ -161,8 +161,8 @@ export class Registrar {
     );
     for (const [key] of leaving) this.#paused.add(key);
     const removals: Deregistration[] = [];
-    const failure = await runBounded(leaving, CONCURRENCY, async ([, held]) => {
-      const removal = await this.#deregister(held, options);
+    const failure = await runBounded(leaving, CONCURRENCY, async ([, entry]) => {
+      const removal = await this.#deregister(entry, options);
       if (removal !== undefined) removals.push(removal);
     });
     options.onDeregistered?.();
@@ -198,21 +198,22 @@ export class Registrar {
     const key = keyOf(instance);
     const { namespace = '', instance_id } = instance;
     const status = lifecycle === 'SERVING' ? 'HEALTHY' : lifecycle;
-    const keep = (revision: number): void => {
-      const held = this.#entries.get(key);
-      if (held !== undefined) this.#entries.set(key, { ...held, seen: { lifecycle, revision } });
+    const setSeen = (revision: number): void => {
+      const entry = this.#entries.get(key);
+      if (entry !== undefined)
+        this.#entries.set(key, { ...entry, lastSeen: { lifecycle, revision } });
     };
     // Until the write is applied, no record read from the registry may override it.
-    keep(Number.POSITIVE_INFINITY);
+    setSeen(Number.POSITIVE_INFINITY);
     const requestId = this.#newRequestId();
     for (; !stop.aborted; await this.#client.runtime.sleep(RETRY_MS, stop)) {
       const generation = this.#entries.get(key)?.generation;
       if (generation === undefined) return;
-      const named = { namespace, instance_id, generation };
+      const identity = { namespace, instance_id, generation };
       try {
-        const request = { ...named, status, request_id: `${requestId}-${generation}` } as const;
+        const request = { ...identity, status, request_id: `${requestId}-${generation}` } as const;
         const { revision } = await this.#client.setStatus(request, { signal: stop });
-        return keep(Number(revision));
+        return setSeen(Number(revision));
       } catch (error) {
         if (!(error instanceof ClientError)) throw error;
         // The instance is missing or has another generation; the next heartbeat handles that.
@@ -230,7 +231,7 @@ export class Registrar {
     return Math.min(...[...this.#entries.values()].map((one) => one.intervalMs));
   }
 
-  /** Returns false if the round should be retried early, which a final rejection is not. */
+  /** Returns false to retry the round early, as after any error but a final rejection. */
   async #heartbeatRound(stop: AbortSignal): Promise<boolean> {
     try {
       const revision = await this.#renew(stop);
@@ -255,9 +256,9 @@ export class Registrar {
   /** Returns the revision of the node that responded. */
   async #renew(stop: AbortSignal): Promise<string> {
     const beats = this.#renewableKeys().flatMap((key) => {
-      const held = this.#entries.get(key);
-      if (held === undefined) return [];
-      const { instance, generation } = held;
+      const entry = this.#entries.get(key);
+      if (entry === undefined) return [];
+      const { instance, generation } = entry;
       return [
         { namespace: instance.namespace ?? '', instance_id: instance.instance_id, generation },
       ];
@@ -266,10 +267,10 @@ export class Registrar {
     const result = await this.#client.heartbeat({ beats }, { signal: stop, attemptMs });
     const lost: Registration[] = [];
     for (const failure of result.failures) {
-      const held = this.#entries.get(keyOf(failure));
-      if (held === undefined || this.#paused.has(keyOf(failure))) continue;
-      if (failure.reason !== 'FENCED') lost.push(held);
-      else if (!held.unsure || !(await this.#adopt(held))) this.#onTakenOver(held);
+      const entry = this.#entries.get(keyOf(failure));
+      if (entry === undefined || this.#paused.has(keyOf(failure))) continue;
+      if (failure.reason !== 'FENCED') lost.push(entry);
+      else if (!entry.isUncertain || !(await this.#adopt(entry))) this.#onTakenOver(entry);
     }
     if (lost.length > 0) await this.#registerAgain(lost, stop);
     return result.revision;
@@ -283,7 +284,7 @@ export class Registrar {
   async #registerAgain(lost: readonly Registration[], stop: AbortSignal): Promise<void> {
     const instances = await withLastLifecycle(this.#client, lost, stop);
     try {
-      const options = { last: stop, ifAbsent: this.#ifAbsent };
+      const options = { stopRetries: stop, ifAbsent: this.#ifAbsent };
       const result = await register(this.#client, instances, this.#newRequestId(), options);
       this.#track(instances, result);
       instances.forEach((instance, position) => {
@@ -293,7 +294,8 @@ export class Registrar {
     } catch (error) {
       if (!(error instanceof ClientError)) throw error;
       if (error.fate === 'unknown') this.#markUncertain(instances);
-      if (error.status === 'ALREADY_EXISTS') return lost.forEach((held) => this.#onTakenOver(held));
+      if (error.status === 'ALREADY_EXISTS')
+        return lost.forEach((entry) => this.#onTakenOver(entry));
       // Retry individually, so that one rejected instance does not block the others.
       if (error.fate !== 'final' || lost.length === 1) throw error;
       const failure = await runBounded(lost, SIGNAL_CONCURRENCY, (one) =>
@@ -307,8 +309,8 @@ export class Registrar {
     instances.forEach((instance, position) => {
       const generation = result.generations[position] ?? '0';
       const { intervalMs } = result;
-      const held = { instance, generation, intervalMs, seen: undefined, unsure: false };
-      this.#entries.set(keyOf(instance), held);
+      const entry = { instance, generation, intervalMs, lastSeen: undefined, isUncertain: false };
+      this.#entries.set(keyOf(instance), entry);
       this.#paused.delete(keyOf(instance));
     });
     this.#dueAtMs = Math.min(this.#dueAtMs, this.#client.runtime.now() + result.intervalMs);
@@ -316,19 +318,24 @@ export class Registrar {
 
   #markUncertain(instances: readonly InstanceSpec[]): void {
     for (const instance of instances) {
-      const held = this.#entries.get(keyOf(instance));
-      if (held === undefined) this.#paused.add(keyOf(instance));
-      const first = { instance, generation: '0', intervalMs: RETRY_MS, seen: undefined };
-      this.#entries.set(keyOf(instance), { ...(held ?? first), unsure: true });
+      const entry = this.#entries.get(keyOf(instance));
+      if (entry === undefined) this.#paused.add(keyOf(instance));
+      const first = { instance, generation: '0', intervalMs: RETRY_MS, lastSeen: undefined };
+      this.#entries.set(keyOf(instance), { ...(entry ?? first), isUncertain: true });
     }
   }
 
   /** Adopts the current generation if this process registered it. */
-  async #adopt(held: Registration, context?: CallContext): Promise<boolean> {
-    const current = await fetchRecord(this.#client, held, { consistency: 'LINEARIZABLE' }, context);
-    if (current === undefined || !isOwnRecord(held, current)) return false;
+  async #adopt(entry: Registration, context?: CallContext): Promise<boolean> {
+    const current = await fetchRecord(
+      this.#client,
+      entry,
+      { consistency: 'LINEARIZABLE' },
+      context,
+    );
+    if (current === undefined || !isOwnRecord(entry, current)) return false;
     const { generation } = current;
-    this.#entries.set(keyOf(held.instance), { ...held, generation, unsure: false });
+    this.#entries.set(keyOf(entry.instance), { ...entry, generation, isUncertain: false });
     return true;
   }
 
@@ -347,35 +354,35 @@ export class Registrar {
     while (this.#staleKeys.length > 0 && !stop.aborted) {
       const timeoutMs = untilMs - runtime.now();
       if (timeoutMs <= 0) return;
-      const part = this.#staleKeys.slice(0, SIGNAL_CONCURRENCY);
-      const failure = await runBounded(part, part.length, async (key) => {
-        const held = this.#entries.get(key);
-        if (held === undefined) return;
-        const current = await fetchRecord(this.#client, held, read, { signal: stop, timeoutMs });
-        if (current !== undefined) this.#entries.set(key, withLifecycle(held, current));
+      const batch = this.#staleKeys.slice(0, SIGNAL_CONCURRENCY);
+      const failure = await runBounded(batch, batch.length, async (key) => {
+        const entry = this.#entries.get(key);
+        if (entry === undefined) return;
+        const current = await fetchRecord(this.#client, entry, read, { signal: stop, timeoutMs });
+        if (current !== undefined) this.#entries.set(key, withLifecycle(entry, current));
       });
       if (failure !== undefined) return;
-      this.#staleKeys = this.#staleKeys.slice(part.length);
+      this.#staleKeys = this.#staleKeys.slice(batch.length);
     }
   }
 
   /** Returns undefined if another process owns the id. */
   async #deregister(
-    held: Registration,
+    entry: Registration,
     options: LeaveOptions,
   ): Promise<Deregistration | undefined> {
-    const { instance } = held;
+    const { instance } = entry;
     const key = keyOf(instance);
     const { reason = '', signal, timeoutMs = this.#client.timeoutMs } = options;
     const context = { timeoutMs, ...childSignal(signal) };
-    if (held.unsure && !(await this.#adopt(held, context))) {
+    if (entry.isUncertain && !(await this.#adopt(entry, context))) {
       this.#entries.delete(key);
       return undefined;
     }
     const { namespace = '', instance_id } = instance;
-    const generation = this.#entries.get(key)?.generation ?? held.generation;
-    const named = { namespace, instance_id, generation, reason };
-    const request = { ...named, request_id: this.#newRequestId() };
+    const generation = this.#entries.get(key)?.generation ?? entry.generation;
+    const identity = { namespace, instance_id, generation, reason };
+    const request = { ...identity, request_id: this.#newRequestId() };
     try {
       const { existed } = await this.#client.deregister(request, context);
       this.#entries.delete(key);
@@ -384,7 +391,7 @@ export class Registrar {
       // FAILED_PRECONDITION can only mean a stale generation.
       const taken = error instanceof ClientError && error.status === 'FAILED_PRECONDITION';
       if (!taken) throw error;
-      this.#onTakenOver(held);
+      this.#onTakenOver(entry);
       return undefined;
     }
   }

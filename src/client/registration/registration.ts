@@ -11,7 +11,7 @@ import type { RegisterResponse__Output } from '../../schema/gen/rollcall/v1/Regi
 import { requireCheckSupport } from '../core/check-support.ts';
 import { ClientError } from '../core/client-error.ts';
 import { runBounded } from '../core/bounded-concurrency.ts';
-import type { RegistryCalls } from '../core/link.ts';
+import type { RegistryCalls } from '../core/registry-api.ts';
 import type { CallContext } from '../core/registry-client.ts';
 
 /** An instance record with a client-chosen id. */
@@ -37,11 +37,11 @@ export interface Registration {
   readonly generation: string;
   readonly intervalMs: number;
   /** The last observed lifecycle and its revision; undefined if still as registered. */
-  readonly seen: { readonly lifecycle: Lifecycle; readonly revision: number } | undefined;
+  readonly lastSeen: { readonly lifecycle: Lifecycle; readonly revision: number } | undefined;
   /**
    * A call with an unknown outcome may have re-registered it, so a newer generation may be ours.
    */
-  readonly unsure: boolean;
+  readonly isUncertain: boolean;
 }
 
 export interface RegisterOptions extends CallContext {
@@ -52,20 +52,20 @@ export interface RegisterOptions extends CallContext {
 }
 
 /** Long enough for a healthy node. */
-const STATUS_MS = 1000;
+const STATUS_TIMEOUT_MS = 1000;
 
 /** A node that predates command levels ignores `if_absent` and would silently overwrite. */
 async function rejectOlderNodes(client: RegistryCalls): Promise<void> {
   const results = await Promise.allSettled(
-    client.endpoints.map((endpoint) => client.status(endpoint, STATUS_MS)),
+    client.endpoints.map((endpoint) => client.status(endpoint, STATUS_TIMEOUT_MS)),
   );
-  const behind = results
+  const outdated = results
     .flatMap((result) => (result.status === 'fulfilled' ? [result.value] : []))
     .filter(({ command_level: level }) => level === 0)
     .map(({ node_id: id }) => id);
-  if (behind.length === 0) return;
+  if (outdated.length === 0) return;
   throw new ClientError(
-    `unimplemented: if_absent: ${behind.join(', ')} would overwrite an existing instance with this id: upgrade first`,
+    `unimplemented: if_absent: ${outdated.join(', ')} would overwrite an existing instance with this id: upgrade first`,
     { fate: 'final', status: 'UNIMPLEMENTED' },
   );
 }
@@ -139,15 +139,15 @@ export async function withLastLifecycle(
     if (timeoutMs <= 0) return;
     const { namespace = '', instance_id } = registration.instance;
     const request = { namespace, instance_id, page_size: 1 };
-    // A signal of its own: Node warns when more than 10 calls listen to one.
+    // A separate signal per call: Node warns when more than 10 calls listen to one.
     const signal = AbortSignal.any([stop]);
     const { entries } = await client.history(request, { timeoutMs, signal });
     const removed = entries[0]?.change?.instance;
     if (removed) updated.set(registration, withLifecycle(registration, removed));
   });
   return lost.map((registration) => {
-    const { instance, seen } = updated.get(registration) ?? registration;
-    return seen === undefined ? instance : { ...instance, lifecycle: seen.lifecycle };
+    const { instance, lastSeen } = updated.get(registration) ?? registration;
+    return lastSeen === undefined ? instance : { ...instance, lifecycle: lastSeen.lifecycle };
   });
 }
 
@@ -161,7 +161,7 @@ export const isOwnRecord = ({ instance }: Registration, current: Instance__Outpu
 export function withLifecycle(registration: Registration, current: Instance__Output): Registration {
   const { generation, lifecycle } = current;
   const revision = Number(current.revision);
-  const known = registration.seen?.revision ?? 0;
+  const known = registration.lastSeen?.revision ?? 0;
   if (generation !== registration.generation || revision <= known) return registration;
-  return { ...registration, seen: { lifecycle, revision } };
+  return { ...registration, lastSeen: { lifecycle, revision } };
 }

@@ -32,7 +32,7 @@ export async function untilListening(server: Server | OtherServer): Promise<Boun
   }
   if (!server.listening) {
     await new Promise<void>((resolve, reject) => {
-      const closed = (): void => reject(new Error('the server closed before it listened'));
+      const closed = (): void => reject(new Error('the server closed before it started listening'));
       server.once('error', reject).once('close', closed);
       server.once('listening', () => {
         server.off('error', reject).off('close', closed);

@@ -4,7 +4,7 @@ import type { Server } from 'node:net';
 import { deferred } from '../../lib/deferred.ts';
 import { messageOf } from '../../lib/errors.ts';
 import type { ClientEvent, EmitEvent } from '../core/events.ts';
-import { warnOfUnknownOptions } from '../core/option-names.ts';
+import { warnUnknownOptions } from '../core/option-names.ts';
 import { finishesWithin, processRuntime } from '../core/process.ts';
 import type { ClientRuntime } from '../core/runtime.ts';
 import { isServer, type OtherServer } from './server-address.ts';
@@ -87,15 +87,15 @@ const now = (): number => processRuntime.now();
 
 export class Shutdown implements SignalParticipant, ServerRegistration {
   readonly #parts: ShutdownParts;
-  readonly #tracked: TrackedServer;
+  readonly #server: TrackedServer;
   readonly #deregistered = deferred<void>();
   readonly #handedOver = deferred<void>();
   readonly #finishListeners: (() => void)[] = [];
   #timeouts: ShutdownOptions;
   #awaitsWatchers = true;
   #drainStartMs = 0;
-  #drained: Promise<number | undefined> | undefined;
-  #left: Promise<Left> | undefined;
+  #drainResult: Promise<number | undefined> | undefined;
+  #leaveResult: Promise<Left> | undefined;
   #stopDraining: (() => void) | undefined;
   #isFinished = false;
   /** Resolves on the server's 'close' event, once `server.close()` has been called. */
@@ -104,7 +104,7 @@ export class Shutdown implements SignalParticipant, ServerRegistration {
   constructor(parts: ShutdownParts) {
     this.#parts = parts;
     this.#timeouts = parts.timeouts;
-    this.#tracked = TrackedServer.attach(parts.server, this);
+    this.#server = TrackedServer.attach(parts.server, this);
   }
 
   get graceMs(): number {
@@ -118,24 +118,24 @@ export class Shutdown implements SignalParticipant, ServerRegistration {
 
   /** Deregisters, and waits for watchers and for `minDrainMs`. Runs once. */
   drain(reason = '', drainMs = this.#drainMs): Promise<number | undefined> {
-    this.#drained ??= this.#drain(reason, drainMs);
-    return this.#drained;
+    this.#drainResult ??= this.#drain(reason, drainMs);
+    return this.#drainResult;
   }
 
   /** Drains, and closes the server unless it has other registrations. Runs once. */
   leave(options: LeaveOptions = {}): Promise<Left> {
-    warnOfUnknownOptions(options, { ...TIMEOUT_OPTIONS, reason: true });
+    warnUnknownOptions(options, { ...TIMEOUT_OPTIONS, reason: true });
     const timeouts = parseTimeouts(options);
-    if (this.#left === undefined) {
+    if (this.#leaveResult === undefined) {
       this.#timeouts = { ...this.#timeouts, ...timeouts };
-      this.#left = this.#leave(options.reason);
+      this.#leaveResult = this.#leave(options.reason);
     }
-    return this.#left;
+    return this.#leaveResult;
   }
 
   /** Waits, within the drain timeout, until application code can close the server safely. */
   async settle(): Promise<void> {
-    const { connections } = this.#tracked;
+    const { connections } = this.#server;
     if (connections === undefined) return;
     // A worker receives its share of new connections until it closes.
     const rounds = cluster.isWorker ? 1 : MAX_SETTLE_ROUNDS;
@@ -147,10 +147,10 @@ export class Shutdown implements SignalParticipant, ServerRegistration {
     await this.#waitUntil(() => connections.isQuiet && !connections.isFlushing);
   }
 
-  /** Leaves the server to the application's handlers; it no longer keeps the process alive. */
+  /** Hands the server to the application's handlers; it no longer keeps the process alive. */
   handOver(): void {
     const { server, id } = this.#parts;
-    const requests = this.#tracked.connections?.requests.length ?? 0;
+    const requests = this.#server.connections?.requests.length ?? 0;
     if (requests > 0 && this.#drainMs > 0 && now() >= this.#drainDeadlineMs) {
       this.report({ kind: 'drain-timeout', id: id(), requests });
     }
@@ -158,22 +158,22 @@ export class Shutdown implements SignalParticipant, ServerRegistration {
     this.#handedOver.resolve();
   }
 
-  /** The SDK can neither see whether a foreign server was closed nor unref it: it closes it. */
+  /** Closes a server that is not a `net.Server`: the SDK can neither observe nor unref it. */
   async afterHandlers(): Promise<void> {
     if (!isServer(this.#parts.server)) await this.close();
   }
 
-  /** Leaves, and reports a failure instead of rejecting. */
+  /** Runs `leave`, and reports a failure instead of rejecting. */
   async close(): Promise<void> {
     await this.leave().catch((error: unknown) => this.#reportFailure(error));
   }
 
   /** Closes the server, unless the application has closed it and so has run its own cleanup. */
   async closeIfOpen(): Promise<void> {
-    if (this.#serverClosed === undefined || this.#left !== undefined) await this.close();
+    if (this.#serverClosed === undefined || this.#leaveResult !== undefined) await this.close();
   }
 
-  /** Aborts what is still open, though no request before the drain timeout. */
+  /** Aborts open connections, once their requests have ended or the drain has timed out. */
   async abort(): Promise<void> {
     await this.#waitUntil(() => !this.#hasRequests);
     if (isServer(this.#parts.server) && (await this.#abortConnections()) > 0) {
@@ -187,13 +187,13 @@ export class Shutdown implements SignalParticipant, ServerRegistration {
 
   onServerClosing(): Promise<void> {
     const { server } = this.#parts;
-    if (this.#left === undefined) this.#handedOver.resolve();
+    if (this.#leaveResult === undefined) this.#handedOver.resolve();
     if (this.#serverClosed === undefined && isServer(server)) {
       this.#serverClosed = new Promise((resolve) => server.once('close', resolve));
       const drained = this.drain('its server closed', Math.min(this.#drainMs, CLOSED_DRAIN_MS));
       void Promise.allSettled([drained, this.#serverClosed]).then(() => {
         // The `close` option may have cleanup to do on a later signal or `leave`.
-        if (this.#left === undefined && this.#parts.close === undefined) this.finish();
+        if (this.#leaveResult === undefined && this.#parts.close === undefined) this.finish();
       });
     }
     return this.#deregistered.promise;
@@ -208,7 +208,7 @@ export class Shutdown implements SignalParticipant, ServerRegistration {
     this.#isFinished = true;
     this.#stopDraining?.();
     this.#stopDraining = undefined;
-    this.#tracked.detach(this);
+    this.#server.detach(this);
     for (const listener of this.#finishListeners.splice(0)) listener();
   }
 
@@ -220,9 +220,9 @@ export class Shutdown implements SignalParticipant, ServerRegistration {
     return this.#drainStartMs + this.#drainMs;
   }
 
-  /** Invisible requests are assumed to exist only if the application has set `drainMs`. */
+  /** Requests that cannot be observed are assumed to exist only if `drainMs` is set. */
   get #hasRequests(): boolean {
-    const { connections } = this.#tracked;
+    const { connections } = this.#server;
     if (connections?.isHttp === true) return connections.requests.length > 0;
     return this.#timeouts.drainMs !== undefined;
   }
@@ -255,14 +255,14 @@ export class Shutdown implements SignalParticipant, ServerRegistration {
     const { server } = this.#parts;
     if (!isServer(server)) await server.drain?.();
     else if (!this.#isFinished)
-      this.#stopDraining = this.#tracked.connections?.drain(() => this.#awaitsWatchers);
+      this.#stopDraining = this.#server.connections?.drain(() => this.#awaitsWatchers);
   }
 
   async #leave(reason: string | undefined): Promise<Left> {
     const release = this.#parts.runtime.hold?.();
     try {
       const pending = await this.drain(reason);
-      const aborted = this.#tracked.release(this) ? await this.#closeServer() : 0;
+      const aborted = this.#server.release(this) ? await this.#closeServer() : 0;
       return aborted === 0 ? { pending } : { pending, aborted };
     } finally {
       this.finish();
@@ -272,7 +272,7 @@ export class Shutdown implements SignalParticipant, ServerRegistration {
 
   /** Returns the number of aborted requests. */
   async #closeServer(): Promise<number> {
-    const { connections } = this.#tracked;
+    const { connections } = this.#server;
     const { server, close } = this.#parts;
     if (close !== undefined) await this.settle();
     else if (connections !== undefined) {
@@ -308,7 +308,7 @@ export class Shutdown implements SignalParticipant, ServerRegistration {
   }
 
   async #abortConnections(): Promise<number> {
-    const requests = await this.#tracked.connections?.abort();
+    const requests = await this.#server.connections?.abort();
     if (requests !== 0) this.report({ kind: 'aborted', id: this.#parts.id(), requests });
     return requests ?? 1;
   }

@@ -66,7 +66,7 @@ export class SignalGate {
     });
   }
 
-  /** Replaces all listeners, keeping their order. The SDK's own keeps the signal caught. */
+  /** Replaces all listeners, keeping their order. The SDK's listener keeps the signal caught. */
   #replace(replacement: (listener: SignalListener) => SignalListener): void {
     const listeners = this.#listeners;
     this.#isReplacing = true;

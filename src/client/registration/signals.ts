@@ -67,7 +67,7 @@ class ProcessShutdown {
     }
   }
 
-  async #each(step: (participant: SignalParticipant) => Promise<unknown>): Promise<void> {
+  async #runAll(step: (participant: SignalParticipant) => Promise<unknown>): Promise<void> {
     await Promise.allSettled([...this.#participants].map(step));
   }
 
@@ -79,9 +79,9 @@ class ProcessShutdown {
   async #shutDown(signal: Signal, gate: SignalGate, args: readonly unknown[]): Promise<void> {
     const release = processRuntime.hold?.();
     const repeatWindow = processRuntime.sleep(REPEAT_WINDOW_MS);
-    const isDrained = await this.#completes(this.#each((one) => one.drain()));
+    const isDrained = await this.#completes(this.#runAll((one) => one.drain()));
     if (!gate.hasHandlers) {
-      if (isDrained && (await this.#completes(this.#each((one) => one.close())))) return exit();
+      if (isDrained && (await this.#completes(this.#runAll((one) => one.close())))) return exit();
       this.#openGates();
       process.kill(process.pid, signal);
       // The first process of a container ignores signals that it does not handle.
@@ -89,7 +89,7 @@ class ProcessShutdown {
     }
     // The handlers get the process without the SDK's listeners, so that they can re-raise the
     // signal. A repeat of the first signal must therefore have passed.
-    await this.#completes(repeatWindow.then(() => this.#each((one) => one.settle())));
+    await this.#completes(repeatWindow.then(() => this.#runAll((one) => one.settle())));
     for (const participant of this.#participants) participant.handOver();
     // In a callback, so that an error in a handler stays an uncaught exception.
     setImmediate(() => {
@@ -107,18 +107,18 @@ class ProcessShutdown {
     // A rejection stays unhandled, as it would without the SDK.
     void Promise.all(results).finally(() => {
       isHandlerRunning = false;
-      void this.#each((one) => one.afterHandlers());
+      void this.#runAll((one) => one.afterHandlers());
     });
     const closeServers = async (): Promise<void> => {
       // A handler that is still running may be in the middle of the same `close`.
-      if (!isHandlerRunning) await this.#each((one) => one.closeIfOpen());
+      if (!isHandlerRunning) await this.#runAll((one) => one.closeIfOpen());
     };
     process.once('beforeExit', () => void closeServers());
     await processRuntime.sleep(graceMs);
     processRuntime.hold?.();
     participants[0]?.report({ kind: 'forced-exit', graceMs });
     await closeServers();
-    await this.#each((one) => one.abort());
+    await this.#runAll((one) => one.abort());
     exit();
   }
 }

@@ -25,7 +25,7 @@ export class WorkerGroup {
     socket.on('error', () => undefined).end(GREETING, () => socket.destroy());
   });
   #address: AddressInfo | undefined;
-  #left: Promise<boolean> | undefined;
+  #leaveResult: Promise<boolean> | undefined;
 
   constructor(instance: InstanceSpec, emit: EmitEvent) {
     this.#instance = instance;
@@ -59,8 +59,8 @@ export class WorkerGroup {
 
   /** Leaves the group. Resolves with true if another worker is still in it. */
   leave(): Promise<boolean> {
-    this.#left ??= this.#leave();
-    return this.#left;
+    this.#leaveResult ??= this.#leave();
+    return this.#leaveResult;
   }
 
   async #leave(): Promise<boolean> {

@@ -101,10 +101,10 @@ export function history(
 ): HistoryResponse__Output {
   const { namespace, instance_id: instanceId = '', service_name: serviceName = '' } = request;
   const sinceMs = Number(request.since_ms ?? 0);
-  const below = request.page_token ? Number(request.page_token) : Infinity;
+  const beforePosition = request.page_token ? Number(request.page_token) : Infinity;
   const found = journal
     .find({ namespace: namespace || 'default', instanceId, serviceName })
-    .filter(({ position, atMs }) => position < below && atMs >= sinceMs);
+    .filter(({ position, atMs }) => position < beforePosition && atMs >= sinceMs);
   const page = found.slice(0, request.page_size || DEFAULT_PAGE);
   return {
     revision: String(registry.revision),

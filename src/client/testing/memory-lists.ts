@@ -36,14 +36,14 @@ export function listServices(
   const { revision, undo } = viewAt(memory, read);
   const { count } = NO_LIMIT;
   const found = memory.registry.services(namespace || 'default', undefined, count, undo);
-  const services = found.services.map(({ virtual, serviceName, tags, ...summary }) => ({
+  const services = found.services.map(({ virtualAddress, serviceName, tags, ...summary }) => ({
     ...summary,
     service_name: serviceName,
     tags: [...tags],
     revision: String(summary.revision),
-    virtual_address: virtual?.address ?? '',
-    virtual_port: virtual?.port ?? 0,
-    virtual_ports: Object.fromEntries(virtual?.ports ?? []),
+    virtual_address: virtualAddress?.address ?? '',
+    virtual_port: virtualAddress?.port ?? 0,
+    virtual_ports: Object.fromEntries(virtualAddress?.ports ?? []),
   }));
   return { revision, services, age_ms: 0, next_page_token: '' };
 }
@@ -69,7 +69,7 @@ function viewAt(memory: MemoryRegistry, read?: ReadOptions | null): RevisionView
   if (at > registry.revision) throw futureRevisionError(at, revision);
   return at === 0
     ? { revision, undo: undefined }
-    : { revision: String(at), undo: memory.changesAbove(at) };
+    : { revision: String(at), undo: memory.changesAfter(at) };
 }
 
 const recordsOf = (

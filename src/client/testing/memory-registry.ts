@@ -81,7 +81,7 @@ export class MemoryRegistry {
   }
 
   /** The changes after a revision, oldest first. */
-  changesAbove(at: number): readonly ChangeGroup[] {
+  changesAfter(at: number): readonly ChangeGroup[] {
     return this.#groups.filter((group) => group.revision > at);
   }
 
@@ -104,8 +104,8 @@ export class MemoryRegistry {
     const checks = record?.health?.checks ?? [];
     if (record === undefined || checks.length === 0) return;
     const { generation } = record;
-    const named = { namespace, instanceId, generation };
-    const items = checks.map(({ name }) => ({ ...named, check: name, ...found }));
+    const identity = { namespace, instanceId, generation };
+    const items = checks.map(({ name }) => ({ ...identity, check: name, ...found }));
     this.write({ kind: 'verdict', items });
   }
 
@@ -121,11 +121,11 @@ export class MemoryRegistry {
   }
 
   /**
-   * Waits up to `withinMs`, and returns the number of watchers that have not acknowledged the
+   * Waits up to `timeoutMs`, and returns the number of watchers that have not acknowledged the
    * revision `change`.
    */
-  async awaitDrain(instanceId: string, change: number, withinMs: number): Promise<number> {
-    const untilMs = this.clock.now() + withinMs;
+  async awaitDrain(instanceId: string, change: number, timeoutMs: number): Promise<number> {
+    const untilMs = this.clock.now() + timeoutMs;
     const holds = ({ acknowledges, acknowledged, inUse }: Watcher): boolean =>
       acknowledges && (acknowledged < change || inUse?.ids().includes(instanceId) === true);
     const pending = (): number => [...this.#watchers].filter(holds).length;
@@ -274,7 +274,7 @@ export function expectResult<Kind extends 'registered' | 'deregistered' | 'statu
 ): Extract<ApplyResult, { readonly kind: Kind }> {
   if (result.kind === kind) return result as Extract<ApplyResult, { readonly kind: Kind }>;
   const status = STATUS_OF[result.kind as Rejected] ?? 'INTERNAL';
-  throw new ClientError(`refused: ${result.kind}`, { fate: 'final', status });
+  throw new ClientError(`rejected: ${result.kind}`, { fate: 'final', status });
 }
 
 export const generationFrom = (text: string | number | { toString(): string } = 0): Revision =>

@@ -18,7 +18,7 @@ import type { Selector as StatedSelector } from '../../schema/gen/rollcall/v1/Se
 import { ClientError } from '../core/client-error.ts';
 import type { InstanceSpec } from '../registration/registration.ts';
 
-/** GetInstanceResponse.instance. */
+/** The protobuf tag of GetInstanceResponse.instance. */
 const INSTANCE_KEY = (2 << 3) | 2;
 
 export function toProto(record: InstanceRecord): Instance__Output {

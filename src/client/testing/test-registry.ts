@@ -4,7 +4,7 @@ import type { Logger } from '../core/events.ts';
 import type { Definition } from '../registration/definition.ts';
 import { buildInstance } from '../registration/definition.ts';
 import { Rollcall } from '../rollcall.ts';
-import { memoryLink } from './memory-link.ts';
+import { memoryApi } from './memory-api.ts';
 import { expectResult, generationFrom, MemoryRegistry } from './memory-registry.ts';
 import { toRegisterItem, toProto } from './record-conversion.ts';
 import { ManualClock } from './manual-clock.ts';
@@ -55,7 +55,7 @@ export function testRegistry(): TestRegistry {
   let counter = 0;
   return {
     client: ({ namespace = 'default', logger } = {}) =>
-      new Rollcall({ link: memoryLink(memory), namespace, logger }),
+      new Rollcall({ api: memoryApi(memory), namespace, logger }),
     put(service, { namespace = 'default', ttlMs = 0, ...rest }) {
       const { host, port } = rest;
       const definition = { ...rest, ttlMs };
@@ -70,8 +70,8 @@ export function testRegistry(): TestRegistry {
       return spec.instance_id;
     },
     remove(instanceId, { namespace = 'default', reason = '' } = {}) {
-      const named = { namespace, instanceId, generation: generationFrom(), reason };
-      expectResult(memory.write({ kind: 'deregister', ...named }), 'deregistered');
+      const identity = { namespace, instanceId, generation: generationFrom(), reason };
+      expectResult(memory.write({ kind: 'deregister', ...identity }), 'deregistered');
     },
     fail: (id, output = '503', namespace = 'default') =>
       memory.setCheckResult(namespace, id, output),

@@ -19,13 +19,13 @@ export type Liveness =
   /** Paused because the tab is hidden. */
   | { readonly kind: 'paused'; readonly sinceMs: number }
   /** The node responded with 401 or 403. */
-  | { readonly kind: 'refused'; readonly problem: string };
+  | { readonly kind: 'unauthorized'; readonly problem: string };
 
 export interface StreamOptions {
   readonly nodes: NodeEndpoints;
   readonly token: () => string;
   readonly onMessage: (message: WatchMessage) => void;
-  readonly changed: (liveness: Liveness) => void;
+  readonly onState: (liveness: Liveness) => void;
 }
 
 /** Timeout for the first data. Even a node without a quorum responds within 2 s. */
@@ -55,7 +55,7 @@ export class LiveStream {
   start(): void {
     document.addEventListener('visibilitychange', () => this.#onVisibilityChange());
     addEventListener('online', () => this.restart());
-    void this.#follow();
+    void this.#run();
   }
 
   /** Reconnects immediately, skipping any backoff. */
@@ -85,20 +85,20 @@ export class LiveStream {
     }
   }
 
-  async #follow(): Promise<never> {
-    const { nodes, changed } = this.#options;
+  async #run(): Promise<never> {
+    const { nodes, onState } = this.#options;
     for (;;) {
       this.#stop = new AbortController();
       const { signal } = this.#stop;
       if (!this.#isActive) {
-        changed({ kind: 'paused', sinceMs: this.#lastMessageMs });
+        onState({ kind: 'paused', sinceMs: this.#lastMessageMs });
         await pause(Number.POSITIVE_INFINITY, signal);
         continue;
       }
       const problem = await this.#stream(signal).catch((error: unknown) => error);
       if (signal.aborted) continue;
       if (problem instanceof ApiError && [401, 403].includes(problem.status)) {
-        changed({ kind: 'refused', problem: problem.message });
+        onState({ kind: 'unauthorized', problem: problem.message });
         await pause(Number.POSITIVE_INFINITY, signal);
         continue;
       }
@@ -108,7 +108,7 @@ export class LiveStream {
       this.#failures++;
       nodes.failOver();
       const allFailed = this.#failures >= nodes.all.length;
-      changed({ kind: 'disconnected', sinceMs: this.#lastMessageMs, problem: reason, allFailed });
+      onState({ kind: 'disconnected', sinceMs: this.#lastMessageMs, problem: reason, allFailed });
       if (this.#failures % nodes.all.length > 0) continue;
       const round = this.#failures / nodes.all.length - 1;
       await pause(BACKOFF_MS[Math.min(round, BACKOFF_MS.length - 1)] ?? 0, signal);
@@ -116,7 +116,7 @@ export class LiveStream {
   }
 
   async #stream(stop: AbortSignal): Promise<void> {
-    const { nodes, token, onMessage, changed } = this.#options;
+    const { nodes, token, onMessage, onState } = this.#options;
     const idle = new AbortController();
     let timer = setTimeout(() => idle.abort(), FIRST_BYTE_MS);
     const onChunk = (): void => {
@@ -143,7 +143,7 @@ export class LiveStream {
         this.#resumeToken = message.resume_token;
         this.#lastMessageMs = Date.now();
         this.#failures = 0;
-        changed({ kind: 'live' });
+        onState({ kind: 'live' });
       }
     } catch (error) {
       if (idle.signal.aborted) throw new ApiError(0, 'the node stopped responding');

@@ -9,13 +9,13 @@ export interface NodeEndpoint {
 }
 
 export class NodeEndpoints {
-  readonly #home: string;
+  readonly #pageUrl: string;
   /** The current endpoint is first. */
   #all: readonly [NodeEndpoint, ...NodeEndpoint[]];
 
-  constructor(home: string) {
-    this.#home = home;
-    this.#all = [{ nodeId: '', url: home }];
+  constructor(pageUrl: string) {
+    this.#pageUrl = pageUrl;
+    this.#all = [{ nodeId: '', url: pageUrl }];
   }
 
   get current(): NodeEndpoint {
@@ -26,7 +26,7 @@ export class NodeEndpoints {
     return this.#all;
   }
 
-  of(nodeId: string): NodeEndpoint | undefined {
+  byId(nodeId: string): NodeEndpoint | undefined {
     return this.#all.find((endpoint) => endpoint.nodeId === nodeId);
   }
 
@@ -43,11 +43,11 @@ export class NodeEndpoints {
     const others = members
       .filter((member) => member.node_id !== nodeId)
       .flatMap(({ node_id, http_address: address }): readonly NodeEndpoint[] => {
-        const known = this.of(node_id);
+        const known = this.byId(node_id);
         // Keep the known URL if the address is '' (the node cannot reach that member), or for the
         // page's origin, whose host name may differ from the advertised one.
-        if (known !== undefined && (address === '' || known.url === this.#home)) return [known];
-        const { protocol } = new URL(this.#home);
+        if (known !== undefined && (address === '' || known.url === this.#pageUrl)) return [known];
+        const { protocol } = new URL(this.#pageUrl);
         return address === '' ? [] : [{ nodeId: node_id, url: `${protocol}//${address}/` }];
       });
     // Reordering is safe: order matters only during failover, when no status arrives.

@@ -7,7 +7,7 @@ import { type Call, request, ApiError } from './request.ts';
 import { type Liveness, LiveStream } from './live-stream.ts';
 import { NodeEndpoints } from './node-endpoints.ts';
 
-const STATUS_MS = 5000;
+const STATUS_POLL_MS = 5000;
 const TOKEN_KEY = 'rollcall-token';
 
 export class Session {
@@ -33,7 +33,7 @@ export class Session {
       this.catalogue.apply(message, Date.now());
       this.#notify();
     },
-    changed: (liveness) => {
+    onState: (liveness) => {
       const wasLive = this.liveness.kind === 'live';
       this.liveness = liveness;
       if (wasLive && liveness.kind === 'live') return;
@@ -47,7 +47,7 @@ export class Session {
     this.#refresh();
     setInterval(() => {
       if (document.visibilityState === 'visible') void this.#pollStatus();
-    }, STATUS_MS);
+    }, STATUS_POLL_MS);
   }
 
   get hasToken(): boolean {
@@ -81,7 +81,7 @@ export class Session {
    * Sends a write. If a node fails, retries on the next with the same idempotency key, so the write
    * is applied only once.
    */
-  async change<T>(path: string, options: Omit<Call, 'token' | 'key'>): Promise<T> {
+  async write<T>(path: string, options: Omit<Call, 'token' | 'key'>): Promise<T> {
     const key = `console-${Array.from(crypto.getRandomValues(new Uint32Array(4)), (part) => part.toString(36)).join('')}`;
     let failure = new ApiError(0, 'no node can be reached');
     for (const node of this.nodes.all) {

@@ -30,7 +30,7 @@ export function actionsFor(instance: Instance, service: Service | undefined): re
       { method: 'PUT', body: { ...body, generation, reason }, timeoutMs: TIMEOUT_MS },
     ] as const;
   const remaining = remainingText(instance, service);
-  const maintain: Action = maintenance
+  const toggleMaintenance: Action = maintenance
     ? {
         name: 'End maintenance',
         permission: 'operate',
@@ -71,7 +71,7 @@ export function actionsFor(instance: Instance, service: Service | undefined): re
       { method: 'DELETE', timeoutMs: TIMEOUT_MS },
     ],
   };
-  return [maintain, ...(status === 'draining' ? [] : [drain]), deregister];
+  return [toggleMaintenance, ...(status === 'draining' ? [] : [drain]), deregister];
 }
 
 /** Describes how many healthy instances remain without this one. */

@@ -1,6 +1,6 @@
 // The console's copy of the registry, updated from the watch stream. A removed instance stays for a
 // while, marked as gone with its reason, so that rows do not vanish while being read.
-import { type DisplayStatus, displayStatus } from './condition.ts';
+import { type DisplayStatus, displayStatus } from './display-status.ts';
 import type { Instance, WatchMessage } from './messages.ts';
 
 export interface Entry {
@@ -39,12 +39,12 @@ export interface CatalogueEvent {
   readonly actor: string;
 }
 
-const GONE_MS = 60_000;
+const KEEP_REMOVED_MS = 60_000;
 const MAX_EVENTS = 200;
 /** Natural sort order: payment-2 before payment-10. */
 const { compare } = new Intl.Collator('en', { numeric: true });
 
-const noCounts = (): Counts => ({
+const zeroCounts = (): Counts => ({
   healthy: 0,
   starting: 0,
   draining: 0,
@@ -58,7 +58,7 @@ export const totalOf = (counts: Counts): number =>
   Object.values(counts).reduce((sum, count) => sum + count, 0);
 
 export class Catalogue {
-  readonly counts = noCounts();
+  readonly counts = zeroCounts();
   /** Newest first. */
   readonly events: CatalogueEvent[] = [];
   #services = new Map<string, Service>();
@@ -128,13 +128,13 @@ export class Catalogue {
     return this.#serviceByKey.get(key)?.entries.get(key);
   }
 
-  /** Drops instances that were removed at least GONE_MS ago. Returns true if there were any. */
+  /** Drops instances that were removed at least KEEP_REMOVED_MS ago. True if there were any. */
   sweep(nowMs: number): boolean {
     let found = false;
     for (const service of this.#services.values()) {
       if (service.entries.size === totalOf(service.counts)) continue;
       for (const { key, gone, changedAtMs } of service.entries.values()) {
-        if (gone === undefined || nowMs - changedAtMs < GONE_MS) continue;
+        if (gone === undefined || nowMs - changedAtMs < KEEP_REMOVED_MS) continue;
         this.#drop(service, key);
         found = true;
       }
@@ -142,7 +142,7 @@ export class Catalogue {
     return found;
   }
 
-  #put(key: string, instance: Instance, why: Cause, nowMs: number): void {
+  #put(key: string, instance: Instance, cause: Cause, nowMs: number): void {
     const previous = this.#serviceByKey.get(key);
     const before = previous?.entries.get(key);
     const service = this.#serviceOf(instance);
@@ -160,10 +160,10 @@ export class Catalogue {
     this.#count(service, instance, 1);
     this.#sortedEntries.delete(service);
     const last = before?.gone === undefined ? before?.instance : undefined;
-    if (isLive) this.#addEvent({ atMs: nowMs, instance, before: last, isGone: false, ...why });
+    if (isLive) this.#addEvent({ atMs: nowMs, instance, before: last, isGone: false, ...cause });
   }
 
-  #remove(key: string, from: string | undefined, why: Cause, nowMs: number): void {
+  #remove(key: string, from: string | undefined, cause: Cause, nowMs: number): void {
     const service = this.#serviceByKey.get(key);
     const before = service?.entries.get(key);
     if (service === undefined || before === undefined || before.gone !== undefined) return;
@@ -171,10 +171,10 @@ export class Catalogue {
     if (from !== undefined && from !== service.name) return;
     const { instance } = before;
     this.#count(service, instance, -1);
-    service.entries.set(key, { ...before, changedAtMs: nowMs, gone: { reason: why.reason } });
+    service.entries.set(key, { ...before, changedAtMs: nowMs, gone: { reason: cause.reason } });
     service.changedAtMs = nowMs;
     this.#sortedEntries.delete(service);
-    this.#addEvent({ atMs: nowMs, instance, before: instance, isGone: true, ...why });
+    this.#addEvent({ atMs: nowMs, instance, before: instance, isGone: true, ...cause });
   }
 
   #drop(service: Service, key: string): void {
@@ -190,7 +190,7 @@ export class Catalogue {
     const key = keyOf(namespace, name);
     let service = this.#services.get(key);
     if (service === undefined) {
-      service = { key, namespace, name, entries: new Map(), counts: noCounts(), changedAtMs: 0 };
+      service = { key, namespace, name, entries: new Map(), counts: zeroCounts(), changedAtMs: 0 };
       this.#services.set(key, service);
       this.#sortedServices = undefined;
     }
@@ -198,14 +198,14 @@ export class Catalogue {
   }
 
   #count({ counts }: Service, instance: Instance, by: number): void {
-    const condition = displayStatus(instance);
-    counts[condition] += by;
-    this.counts[condition] += by;
+    const status = displayStatus(instance);
+    counts[status] += by;
+    this.counts[status] += by;
   }
 
-  #addEvent(events: Omit<CatalogueEvent, 'id'>): void {
+  #addEvent(event: Omit<CatalogueEvent, 'id'>): void {
     this.#eventCount++;
-    this.events.unshift({ id: this.#eventCount, ...events });
+    this.events.unshift({ id: this.#eventCount, ...event });
     this.events.length = Math.min(this.events.length, MAX_EVENTS);
   }
 }

@@ -15,7 +15,7 @@ export function formatDuration(ms: number): string {
 
 const pad2 = (value: number): string => String(value).padStart(2, '0');
 
-const clockOf = (at: Date): string =>
+const timeOfDay = (at: Date): string =>
   `${pad2(at.getHours())}:${pad2(at.getMinutes())}:${pad2(at.getSeconds())}`;
 const dayOf = (at: Date): string =>
   `${at.getFullYear()}-${pad2(at.getMonth() + 1)}-${pad2(at.getDate())}`;
@@ -23,15 +23,15 @@ const dayOf = (at: Date): string =>
 /** Formats the time of day, with the date unless it is today. */
 export function formatTime(atMs: number, nowMs: number): string {
   const at = new Date(atMs);
-  return dayOf(at) === dayOf(new Date(nowMs)) ? clockOf(at) : `${dayOf(at)} ${clockOf(at)}`;
+  return dayOf(at) === dayOf(new Date(nowMs)) ? timeOfDay(at) : `${dayOf(at)} ${timeOfDay(at)}`;
 }
 
 /** Formats a timestamp with milliseconds and the UTC offset. */
 export function formatExactTime(atMs: number): string {
   const at = new Date(atMs);
   const minutes = -at.getTimezoneOffset();
-  const difference = `${minutes < 0 ? '-' : '+'}${pad2(Math.floor(Math.abs(minutes) / 60))}:${pad2(Math.abs(minutes) % 60)}`;
-  return `${dayOf(at)} ${clockOf(at)}.${String(at.getMilliseconds()).padStart(3, '0')} ${difference}`;
+  const utcOffset = `${minutes < 0 ? '-' : '+'}${pad2(Math.floor(Math.abs(minutes) / 60))}:${pad2(Math.abs(minutes) % 60)}`;
+  return `${dayOf(at)} ${timeOfDay(at)}.${String(at.getMilliseconds()).padStart(3, '0')} ${utcOffset}`;
 }
 
 export const pluralize = (count: number, one: string, many = `${one}s`): string =>

@@ -51,7 +51,7 @@ interface CheckResult {
   readonly node_id: string;
 }
 
-export interface FoundInstance {
+export interface InstanceResponse {
   readonly instance: Instance;
   readonly checks: readonly CheckResult[];
 }

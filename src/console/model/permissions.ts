@@ -37,10 +37,10 @@ export const can = (
 ): boolean =>
   rules === undefined ||
   rules.some((rule) => {
-    const [rights = '', scope = ''] = rule.split(':');
-    const [inNamespace = '', ofService = '*'] = scope.split('/');
-    const has = rights.split(',').some((one) => one === permission || one === 'all');
-    return has && matches(inNamespace, namespace) && matches(ofService, service);
+    const [granted = '', scope = ''] = rule.split(':');
+    const [namespaceGlob = '', serviceGlob = '*'] = scope.split('/');
+    const has = granted.split(',').some((one) => one === permission || one === 'all');
+    return has && matches(namespaceGlob, namespace) && matches(serviceGlob, service);
   });
 
 const matches = (pattern: string, name: string): boolean =>

@@ -1,5 +1,5 @@
 // Hash-based routing, which gives every view a shareable URL.
-import { type DisplayStatus, STATUSES } from './condition.ts';
+import { type DisplayStatus, STATUSES } from './display-status.ts';
 
 export type Route =
   | { readonly view: 'services'; readonly text: string; readonly status: DisplayStatus | undefined }
@@ -12,13 +12,13 @@ export type Route =
   | { readonly view: 'instance'; readonly namespace: string; readonly id: string }
   | { readonly view: 'history' | 'cluster' };
 
-const DEFAULT = 'default';
+const DEFAULT_NAMESPACE = 'default';
 
 export function readRoute(fragment: string): Route {
   const [path = '', query = ''] = fragment.replace(/^#?\/?/, '').split('?');
   const [first = '', second] = path.split('/').map(safeDecode);
   const params = new URLSearchParams(query);
-  const namespace = params.get('namespace') ?? DEFAULT;
+  const namespace = params.get('namespace') ?? DEFAULT_NAMESPACE;
   const status = STATUSES.find((one) => one === params.get('status'));
   if (first === 'services' && second) return { view: 'service', namespace, name: second, status };
   if (first === 'instances' && second) return { view: 'instance', namespace, id: second };
@@ -40,13 +40,13 @@ export function writeRoute(route: Route): string {
   }
 }
 
-function queryOf(what: {
+function queryOf(fields: {
   readonly q?: string;
   readonly status?: DisplayStatus | undefined;
   readonly namespace?: string;
 }): string {
-  const { q = '', status = '', namespace = DEFAULT } = what;
-  const pairs = { q, status, namespace: namespace === DEFAULT ? '' : namespace };
+  const { q = '', status = '', namespace = DEFAULT_NAMESPACE } = fields;
+  const pairs = { q, status, namespace: namespace === DEFAULT_NAMESPACE ? '' : namespace };
   const text = String(new URLSearchParams(Object.entries(pairs).filter(([, value]) => value)));
   return text && `?${text}`;
 }

@@ -1,7 +1,7 @@
 // Search over the catalogue. A service that matches by name is listed alone. Other services are
 // listed with their matching instances.
 import type { Catalogue, Entry, Service } from './catalogue.ts';
-import { type DisplayStatus, displayStatus } from './condition.ts';
+import { type DisplayStatus, displayStatus } from './display-status.ts';
 
 export interface SearchQuery {
   /** Search terms. All must match, in any order. */

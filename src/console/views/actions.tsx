@@ -63,7 +63,7 @@ function ConfirmDialog({ session, action, id, onEnd }: ConfirmDialogProps): VNod
     setProblem('');
     try {
       const [path, options] = action.request(reason.current?.value.trim() ?? '');
-      const response = await session.change<{ readonly watchers_pending?: number }>(path, options);
+      const response = await session.write<{ readonly watchers_pending?: number }>(path, options);
       const pending = response.watchers_pending ?? 0;
       onEnd(
         pending === 0

@@ -1,25 +1,25 @@
 // Small shared components: status badges, timestamps and counts.
 import type { VNode } from 'preact';
 import type { Entry, Service } from '../model/catalogue.ts';
-import { type DisplayStatus, STATUSES, displayStatus, LABELS } from '../model/condition.ts';
+import { type DisplayStatus, STATUSES, displayStatus, LABELS } from '../model/display-status.ts';
 import type { Instance } from '../model/messages.ts';
 import { formatExactTime, formatDuration, formatTime } from '../model/format.ts';
 
 export function StatusBadge({ entry: { instance, gone } }: { readonly entry: Entry }): VNode {
   if (gone !== undefined)
-    return <Badge tone="gone">{`gone ${reasonLabel(gone.reason)}`.trim()}</Badge>;
+    return <Badge variant="gone">{`gone ${reasonLabel(gone.reason)}`.trim()}</Badge>;
   const condition = displayStatus(instance);
-  return <Badge tone={condition}>{LABELS[condition]}</Badge>;
+  return <Badge variant={condition}>{LABELS[condition]}</Badge>;
 }
 
 export const Badge = ({
-  tone,
+  variant,
   children,
 }: {
-  readonly tone: DisplayStatus | 'gone';
+  readonly variant: DisplayStatus | 'gone';
   readonly children: string;
 }): VNode => (
-  <span class={`mark ${tone}`}>
+  <span class={`mark ${variant}`}>
     <i />
     {children}
   </span>
@@ -38,7 +38,7 @@ export const reasonLabel = (reason: string): string => REASONS[reason] ?? reason
 /** `ms` is Unix time in milliseconds, as in the API. */
 export function Timestamp({ ms }: { readonly ms: number | string }): VNode {
   const atMs = Number(ms);
-  if (atMs === 0) return <span class="quiet">unknown</span>;
+  if (atMs === 0) return <span class="muted">unknown</span>;
   return (
     <time dateTime={new Date(atMs).toISOString()} title={formatExactTime(atMs)}>
       {formatTime(atMs, Date.now())}
@@ -48,7 +48,7 @@ export function Timestamp({ ms }: { readonly ms: number | string }): VNode {
 
 export function Ago({ ms }: { readonly ms: number | string }): VNode {
   const atMs = Number(ms);
-  if (atMs === 0) return <span class="quiet">unknown</span>;
+  if (atMs === 0) return <span class="muted">unknown</span>;
   return (
     <time dateTime={new Date(atMs).toISOString()} title={formatExactTime(atMs)}>
       {`${formatDuration(Date.now() - atMs)} ago`}
@@ -66,7 +66,7 @@ export function HealthBar({ service: { counts } }: { readonly service: Service }
           <i key={status} class={status} style={{ flexGrow: counts[status] }} />
         ))}
       </span>
-      {present.length === 0 ? <span class="quiet">gone</span> : undefined}
+      {present.length === 0 ? <span class="muted">gone</span> : undefined}
       {present.map((status) => (
         <span key={status} class={`count ${status}`}>
           {`${counts[status].toLocaleString('en')} ${LABELS[status]}`}
@@ -94,10 +94,10 @@ export function countBy(
 }
 
 /** Formats the values for a table cell, or only their number if there are more than two. */
-export const breakdownText = (spread: Breakdown, many: string): string =>
-  spread.length > 2
-    ? `${spread.length} ${many}`
-    : spread
+export const breakdownText = (breakdown: Breakdown, plural: string): string =>
+  breakdown.length > 2
+    ? `${breakdown.length} ${plural}`
+    : breakdown
         .map(([value]) => value)
         .toSorted()
         .join(', ');

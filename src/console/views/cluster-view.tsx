@@ -7,7 +7,7 @@ import {
   type NodeMetrics,
   type LeaderPeriod,
   leaderPeriodsOf,
-} from '../model/hour.ts';
+} from '../model/cluster-metrics.ts';
 import type { NodeStatus } from '../model/messages.ts';
 import { pluralize, formatDuration, formatBytes } from '../model/format.ts';
 import { Timestamp } from './badges.tsx';
@@ -19,7 +19,7 @@ interface NodeState {
   readonly address: string;
   /** Undefined if the browser cannot reach the node. */
   readonly status: NodeStatus | undefined;
-  readonly hour: NodeMetrics | undefined;
+  readonly metrics: NodeMetrics | undefined;
 }
 
 export function ClusterView({ session }: { readonly session: Session }): VNode {
@@ -31,14 +31,14 @@ export function ClusterView({ session }: { readonly session: Session }): VNode {
       isActive = false;
     };
   }, [session, session.pollCount]);
-  const hours = useMemo(() => nodes.flatMap(({ hour }) => hour ?? []), [nodes]);
+  const perNode = useMemo(() => nodes.flatMap(({ metrics }) => metrics ?? []), [nodes]);
   const problems = nodes.flatMap(({ nodeId, status }) =>
     (status?.problems ?? []).map((problem) => `${nodeId}: ${problem}`),
   );
   return (
     <section class="page">
       <h1>Cluster {session.status?.cluster_id}</h1>
-      {nodes.length === 0 ? <p class="quiet">Loading</p> : undefined}
+      {nodes.length === 0 ? <p class="muted">Loading</p> : undefined}
       {problems.length === 0 ? (
         <p>{healthSummary(nodes)}</p>
       ) : (
@@ -49,8 +49,8 @@ export function ClusterView({ session }: { readonly session: Session }): VNode {
         </ul>
       )}
       <Nodes nodes={nodes} />
-      <Leaders periods={leaderPeriodsOf(hours, Date.now())} />
-      <Plots hours={hours} />
+      <Leaders periods={leaderPeriodsOf(perNode, Date.now())} />
+      <Plots hours={perNode} />
     </section>
   );
 }
@@ -70,13 +70,13 @@ function healthSummary(nodes: readonly NodeState[]): string {
 async function pollAllNodes(session: Session): Promise<readonly NodeState[]> {
   return Promise.all(
     (session.status?.members ?? []).map(async ({ node_id: nodeId, client_address: address }) => {
-      const node = session.nodes.of(nodeId);
-      if (node === undefined) return { nodeId, address, status: undefined, hour: undefined };
-      const [status, hour] = await Promise.all([
+      const node = session.nodes.byId(nodeId);
+      if (node === undefined) return { nodeId, address, status: undefined, metrics: undefined };
+      const [status, metrics] = await Promise.all([
         session.get<NodeStatus>('cluster', node).catch(() => undefined),
         session.get<NodeMetrics>('cluster/hour', node).catch(() => undefined),
       ]);
-      return { nodeId, address, status, hour };
+      return { nodeId, address, status, metrics };
     }),
   );
 }
@@ -93,7 +93,7 @@ function Nodes({ nodes }: { readonly nodes: readonly NodeState[] }): VNode | und
               'Node',
               'Address',
               'Role',
-              'Behind',
+              'Lag',
               'Log',
               'State',
               'Free disk',
@@ -127,12 +127,12 @@ function Nodes({ nodes }: { readonly nodes: readonly NodeState[] }): VNode | und
 }
 
 function Node({ status, last }: { readonly status: NodeStatus; readonly last: number }): VNode {
-  const behind = last - Number(status.applied_index);
+  const lag = last - Number(status.applied_index);
   const free = Number(status.disk_free_bytes);
   return (
     <>
       <td>{status.role === 'leader' ? <b class="accent">leader</b> : status.role}</td>
-      <td>{behind <= 0 ? 'nothing' : pluralize(behind, 'entry', 'entries')}</td>
+      <td>{lag <= 0 ? 'none' : pluralize(lag, 'entry', 'entries')}</td>
       <td>{formatBytes(Number(status.log_bytes))}</td>
       <td>{formatBytes(Number(status.state_bytes))}</td>
       <td>{free === 0 ? 'unknown' : formatBytes(free)}</td>
@@ -166,7 +166,7 @@ function Leaders({ periods }: { readonly periods: readonly LeaderPeriod[] }): VN
           .map(({ nodeId, fromMs, toMs, term }) => (
             <li key={fromMs}>
               <Timestamp ms={fromMs} /> {nodeId === '' ? 'no known leader' : `${nodeId} was leader`}
-              <span class="quiet">{` for ${formatDuration(toMs - fromMs)}, term ${term}`}</span>
+              <span class="muted">{` for ${formatDuration(toMs - fromMs)}, term ${term}`}</span>
             </li>
           ))}
       </ol>
@@ -184,23 +184,28 @@ const lineOf = (
   lineStyle,
 });
 
-function Plots({ hours }: { readonly hours: readonly NodeMetrics[] }): VNode | undefined {
-  const hour = useMemo(() => mergeMetrics(hours), [hours]);
-  if (hour === undefined) return undefined;
-  const { times } = hour;
+function Plots({ hours: perNode }: { readonly hours: readonly NodeMetrics[] }): VNode | undefined {
+  const metrics = useMemo(() => mergeMetrics(perNode), [perNode]);
+  if (metrics === undefined) return undefined;
+  const { times } = metrics;
   const registrations = [
-    lineOf('registered', hour.registrations),
-    lineOf('removed', hour.removals, 'quiet'),
+    lineOf('registered', metrics.registrations),
+    lineOf('removed', metrics.removals, 'muted'),
   ];
   const commits = [
-    lineOf('average', hour.commitMs),
-    lineOf('slowest', hour.slowestCommitMs, 'quiet'),
+    lineOf('average', metrics.commitMs),
+    lineOf('slowest', metrics.slowestCommitMs, 'muted'),
   ];
   return (
     <div class="plots">
       <Plot name="Registrations" unit="" times={times} lines={registrations} />
-      <Plot name="Heartbeats" unit="" times={times} lines={[lineOf('in 10 s', hour.heartbeats)]} />
-      <Plot name="Watches" unit="" times={times} lines={[lineOf('open', hour.watches)]} />
+      <Plot
+        name="Heartbeats"
+        unit=""
+        times={times}
+        lines={[lineOf('per 10 s', metrics.heartbeats)]}
+      />
+      <Plot name="Watches" unit="" times={times} lines={[lineOf('open', metrics.watches)]} />
       <Plot name="Commit latency" unit=" ms" times={times} lines={commits} />
     </div>
   );

@@ -1,19 +1,19 @@
 // A list of changes from the stream or the journal, newest first.
 import type { VNode } from 'preact';
 import type { CatalogueEvent } from '../model/catalogue.ts';
-import { type DisplayStatus, displayStatus, LABELS } from '../model/condition.ts';
+import { type DisplayStatus, displayStatus, LABELS } from '../model/display-status.ts';
 import type { HistoryEntry, Instance } from '../model/messages.ts';
 import { Link, toInstance, toService } from './link.tsx';
 import { Badge, Timestamp, reasonLabel } from './badges.tsx';
 
-export interface Item {
+export interface ChangeItem {
   readonly key: string;
   readonly atMs: number;
   readonly instance: Instance;
-  readonly tone: DisplayStatus | 'gone';
+  readonly variant: DisplayStatus | 'gone';
   readonly what: string;
   /** The reason, actor and source address, where known. */
-  readonly why: readonly string[];
+  readonly details: readonly string[];
 }
 
 const stateOf = (instance: Instance): string => LABELS[displayStatus(instance)];
@@ -27,7 +27,7 @@ export function itemOfEvent({
   isGone,
   reason,
   actor,
-}: CatalogueEvent): Item {
+}: CatalogueEvent): ChangeItem {
   const [was, is] = [before && stateOf(before), stateOf(instance)];
   const isNew = instance.generation === instance.revision;
   const changed = was === undefined || was === is ? `changed, ${is}` : `${was} → ${is}`;
@@ -35,44 +35,44 @@ export function itemOfEvent({
     key: `event ${id}`,
     atMs,
     instance,
-    tone: isGone ? 'gone' : displayStatus(instance),
+    variant: isGone ? 'gone' : displayStatus(instance),
     what: isGone ? 'gone' : isNew ? `registered, ${is}` : changed,
-    why: nonEmpty(reasonLabel(reason), actor && `by ${actor}`),
+    details: nonEmpty(reasonLabel(reason), actor && `by ${actor}`),
   };
 }
 
-export function itemOfEntry(entry: HistoryEntry): Item {
+export function itemOfEntry(entry: HistoryEntry): ChangeItem {
   const { revision, at_ms, actor, from, reason, change, what } = entry;
   const { instance, kind } = change;
   return {
     key: `${revision} ${instance.namespace} ${instance.instance_id}`,
     atMs: Number(at_ms),
     instance,
-    tone: kind === 'remove' ? 'gone' : displayStatus(instance),
+    variant: kind === 'remove' ? 'gone' : displayStatus(instance),
     what: what ?? (kind === 'remove' ? 'gone' : stateOf(instance)),
-    why: nonEmpty(reasonLabel(reason), actor && `by ${actor}`, from && `from ${from}`),
+    details: nonEmpty(reasonLabel(reason), actor && `by ${actor}`, from && `from ${from}`),
   };
 }
 
-interface ItemsProps {
-  readonly items: readonly Item[];
+interface ChangeListProps {
+  readonly items: readonly ChangeItem[];
   /** Text shown for an empty list. */
   readonly emptyText: string;
   /** All items concern one instance, so its name is omitted. */
-  readonly isOne?: boolean;
+  readonly hideName?: boolean;
 }
 
-export function Items({ items, emptyText, isOne = false }: ItemsProps): VNode {
-  if (items.length === 0) return <p class="quiet">{emptyText}</p>;
+export function ChangeList({ items, emptyText, hideName = false }: ChangeListProps): VNode {
+  if (items.length === 0) return <p class="muted">{emptyText}</p>;
   return (
     <ol class="events">
-      {items.map(({ key, atMs, instance, tone, what, why }) => (
+      {items.map(({ key, atMs, instance, variant, what, details }) => (
         <li key={key}>
           <Timestamp ms={atMs} />
-          {isOne ? undefined : <InstanceLink instance={instance} />}
-          <Badge tone={tone}>{what}</Badge>
-          <span class="quiet">
-            {why.map((part, at) => [at === 0 ? '' : ', ', <span key={part}>{part}</span>])}
+          {hideName ? undefined : <InstanceLink instance={instance} />}
+          <Badge variant={variant}>{what}</Badge>
+          <span class="muted">
+            {details.map((part, at) => [at === 0 ? '' : ', ', <span key={part}>{part}</span>])}
           </span>
         </li>
       ))}
@@ -81,9 +81,9 @@ export function Items({ items, emptyText, isOne = false }: ItemsProps): VNode {
 }
 
 const InstanceLink = ({ instance }: { readonly instance: Instance }): VNode => (
-  <span class="who">
+  <span class="subject">
     <Link to={toInstance(instance)}>{instance.instance_id}</Link>
-    <span class="quiet">
+    <span class="muted">
       {' of '}
       <Link to={toService(instance.namespace, instance.service_name)}>{instance.service_name}</Link>
     </span>

@@ -2,8 +2,8 @@
 import type { ComponentChildren, VNode } from 'preact';
 import type { Session } from '../link/session.ts';
 import { addressOf, type Entry } from '../model/catalogue.ts';
-import { LABELS } from '../model/condition.ts';
-import type { Explanation, FoundInstance, Instance } from '../model/messages.ts';
+import { LABELS } from '../model/display-status.ts';
+import type { Explanation, InstanceResponse, Instance } from '../model/messages.ts';
 import type { Route } from '../model/route.ts';
 import { formatDuration } from '../model/format.ts';
 import { Actions } from './actions.tsx';
@@ -21,12 +21,12 @@ export function InstanceView({ session, route: { namespace, id } }: InstanceView
   const entry = session.catalogue.instance(namespace, id);
   const target = `${encodeURIComponent(id)}?namespace=${encodeURIComponent(namespace)}`;
   const refreshKey = `${entry?.changedAtMs} ${session.pollCount}`;
-  const found = useResponse<FoundInstance>(session, `instances/${target}`, refreshKey);
+  const found = useResponse<InstanceResponse>(session, `instances/${target}`, refreshKey);
   const explained = useResponse<Explanation>(session, `explain/${target}`, refreshKey);
   const exists = entry !== undefined && entry.gone === undefined;
   return (
-    <div class="beside whole">
-      <section class="filling scrolled">
+    <div class="split detail">
+      <section class="fill scrolled">
         <div class="title">
           <p class="path">
             <Link to={HOME}>Services</Link> /{' '}
@@ -60,7 +60,7 @@ export function InstanceView({ session, route: { namespace, id } }: InstanceView
       </section>
       <aside>
         <h2>History</h2>
-        <HistoryList session={session} about={{ namespace, instance_id: id }} />
+        <HistoryList session={session} scope={{ namespace, instance_id: id }} />
       </aside>
     </div>
   );
@@ -126,7 +126,7 @@ const Facts = ({ entry: { instance }, found }: FactsProps): VNode => (
   </>
 );
 
-function Checks({ found }: { readonly found: FoundInstance | undefined }): VNode | undefined {
+function Checks({ found }: { readonly found: InstanceResponse | undefined }): VNode | undefined {
   if (found === undefined || found.checks.length === 0) return undefined;
   return (
     <table class="plain">
@@ -144,7 +144,7 @@ function Checks({ found }: { readonly found: FoundInstance | undefined }): VNode
           <tr key={name}>
             <td>{name}</td>
             <td>
-              <Badge tone={status}>{LABELS[status]}</Badge> {output}
+              <Badge variant={status}>{LABELS[status]}</Badge> {output}
             </td>
             <td>
               <Timestamp ms={since_ms} />

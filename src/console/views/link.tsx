@@ -30,6 +30,6 @@ export const toInstance = ({ namespace, instance_id: id }: Instance): Route => (
 
 /** Renders nothing for the default namespace. */
 export const Namespace = ({ name }: { readonly name: string }): VNode | undefined =>
-  name === 'default' ? undefined : <span class="quiet"> in {name}</span>;
+  name === 'default' ? undefined : <span class="muted"> in {name}</span>;
 
 export const HOME: Route = { view: 'services', text: '', status: undefined };

@@ -8,20 +8,20 @@ export function Liveness({ session }: { readonly session: Session }): VNode {
   const node = nodes.current.nodeId;
   switch (liveness.kind) {
     case 'connecting':
-      return <Indicator tone="waiting">connecting</Indicator>;
+      return <Indicator variant="waiting">connecting</Indicator>;
     case 'live':
       if (status?.leader_id === '')
-        return <Indicator tone="lost">no leader: writes are unavailable</Indicator>;
-      return <Indicator tone="live">{node === '' ? 'live' : `live from ${node}`}</Indicator>;
+        return <Indicator variant="lost">no leader: writes are unavailable</Indicator>;
+      return <Indicator variant="live">{node === '' ? 'live' : `live from ${node}`}</Indicator>;
     case 'paused':
-      return <Indicator tone="waiting">paused</Indicator>;
-    case 'refused':
-      return <Indicator tone="waiting">not signed in</Indicator>;
+      return <Indicator variant="waiting">paused</Indicator>;
+    case 'unauthorized':
+      return <Indicator variant="waiting">not signed in</Indicator>;
     case 'disconnected':
       if (!liveness.allFailed)
-        return <Indicator tone="waiting">{`reconnecting to ${node}`}</Indicator>;
+        return <Indicator variant="waiting">{`reconnecting to ${node}`}</Indicator>;
       return (
-        <Indicator tone="lost">
+        <Indicator variant="lost">
           not live
           {liveness.sinceMs === 0 ? undefined : (
             <>
@@ -35,12 +35,12 @@ export function Liveness({ session }: { readonly session: Session }): VNode {
 }
 
 interface IndicatorProps {
-  readonly tone: 'live' | 'waiting' | 'lost';
+  readonly variant: 'live' | 'waiting' | 'lost';
   readonly children: ComponentChildren;
 }
 
-const Indicator = ({ tone, children }: IndicatorProps): VNode => (
-  <span class={`liveness ${tone}`} role="status">
+const Indicator = ({ variant, children }: IndicatorProps): VNode => (
+  <span class={`liveness ${variant}`} role="status">
     <i />
     <span>{children}</span>
   </span>
@@ -51,7 +51,7 @@ export function UnavailableNotice({ session }: { readonly session: Session }): V
   const { liveness, nodes } = session;
   if (liveness.kind !== 'disconnected' || !liveness.allFailed) return undefined;
   return (
-    <p class="away" role="alert">
+    <p class="outage" role="alert">
       No node is responding ({liveness.problem}), so this page may be out of date. Retrying:{' '}
       {nodes.all.map(({ nodeId, url }, position) => (
         <span key={url}>

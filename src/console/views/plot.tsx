@@ -8,7 +8,7 @@ import { drawPlot, type LineStyle, PLOT_HEIGHT, plotData } from './plotter.ts';
 export interface Line {
   readonly name: string;
   readonly lineStyle: LineStyle;
-  /** null marks a step without data. */
+  /** null marks a missing data point. */
   readonly values: readonly (number | null)[];
 }
 
@@ -26,14 +26,14 @@ export function Plot({ name, unit, times, lines }: PlotProps): VNode {
   const box = usePlotter({ times, lines }, onHover);
   const at = hovered ?? times.length - 1;
   const atMs = (times[at] ?? 0) * 1000;
-  const shown = (value: number | null = null): string =>
+  const formatValue = (value: number | null = null): string =>
     value === null ? '–' : `${shortCount(value)}${unit}`;
   return (
     <figure class="plot">
       <figcaption>
         <b>{name}</b>
         {lines.map(({ name: line, lineStyle, values }) => (
-          <span key={line} class={lineStyle}>{`${line} ${shown(values[at])}`}</span>
+          <span key={line} class={lineStyle}>{`${line} ${formatValue(values[at])}`}</span>
         ))}
         {hovered === undefined ? undefined : (
           <time title={formatExactTime(atMs)}>{formatTime(atMs, Date.now())}</time>
@@ -46,7 +46,7 @@ export function Plot({ name, unit, times, lines }: PlotProps): VNode {
 
 function usePlotter(
   { times, lines }: Pick<PlotProps, 'times' | 'lines'>,
-  onHover: (step: number | undefined) => void,
+  onHover: (index: number | undefined) => void,
 ) {
   const box = useRef<HTMLDivElement>(null);
   const plotter = useRef<Plotter | undefined>(undefined);

@@ -4,7 +4,7 @@ import { shortCount } from '../model/format.ts';
 
 export const PLOT_HEIGHT = 96;
 
-export type LineStyle = 'accent' | 'quiet';
+export type LineStyle = 'accent' | 'muted';
 /** Headroom above the maximum value, which is labelled on the axis. */
 const HEADROOM = 1.15;
 
@@ -15,21 +15,21 @@ export const plotData = (
   lines: readonly (readonly (number | null)[])[],
 ): Data => [[...times], ...lines.map((line) => [...line])];
 
-/** Calls `onHover` with the step under the pointer. uPlot is loaded lazily for the first chart. */
+/** Calls `onHover` with the index of the data point under the pointer. Loads uPlot lazily. */
 export async function drawPlot(
   element: HTMLElement,
-  tones: readonly LineStyle[],
+  lineStyles: readonly LineStyle[],
   data: Data,
-  onHover: (step: number | undefined) => void,
+  onHover: (index: number | undefined) => void,
 ): Promise<Plotter> {
   const { default: UPlot } = await import('uplot');
   const style = getComputedStyle(element);
-  const colours = { accent: style.color, quiet: style.outlineColor };
-  const series = tones.map(
-    (tone): Series => ({
-      stroke: colours[tone],
+  const colours = { accent: style.color, muted: style.outlineColor };
+  const series = lineStyles.map(
+    (lineStyle): Series => ({
+      stroke: colours[lineStyle],
       width: 1.5,
-      points: { show: true, size: 3, fill: colours[tone] },
+      points: { show: true, size: 3, fill: colours[lineStyle] },
     }),
   );
   const options: Options = {
@@ -42,7 +42,7 @@ export async function drawPlot(
       { show: false },
       {
         size: 36,
-        stroke: colours.quiet,
+        stroke: colours.muted,
         grid: { stroke: style.borderTopColor, width: 1 },
         ticks: { show: false },
         splits: (_plot, _axis, _min, max) => [0, max / HEADROOM],

@@ -11,7 +11,7 @@ import { HistoryList } from './history.tsx';
 import { HOME, Link, Namespace, toInstance } from './link.tsx';
 import { Timestamp, type Breakdown, countBy, StatusBadge } from './badges.tsx';
 import { replaceRoute } from './replace-route.ts';
-import { Rows } from './rows.tsx';
+import { VirtualTable } from './virtual-table.tsx';
 import { useResponse } from './use-response.ts';
 
 interface ServiceViewProps {
@@ -34,8 +34,8 @@ export function ServiceView({ session, route }: ServiceViewProps): VNode {
     [version, service, status],
   );
   return (
-    <div class="beside whole">
-      <section class="filling">
+    <div class="split detail">
+      <section class="fill">
         <div class="title">
           <p class="path">
             <Link to={HOME}>Services</Link> /
@@ -44,7 +44,7 @@ export function ServiceView({ session, route }: ServiceViewProps): VNode {
             {name}
             <Namespace name={namespace} />
           </h1>
-          <p class="quiet">{explained.value?.summary}</p>
+          <p class="muted">{explained.value?.summary}</p>
         </div>
         {service === undefined ? (
           <NoInstances session={session} />
@@ -54,11 +54,11 @@ export function ServiceView({ session, route }: ServiceViewProps): VNode {
             <div class="toolbar">
               <Filter
                 counts={service.counts}
-                chosen={status}
-                onChoice={(next) => replaceRoute({ ...route, status: next })}
+                selected={status}
+                onSelect={(next) => replaceRoute({ ...route, status: next })}
               />
             </div>
-            <Rows
+            <VirtualTable
               name="instances"
               label={`Instances of ${name}`}
               headings={['Instance', 'State', 'Address', 'Version', 'Zone', 'Registered']}
@@ -69,13 +69,13 @@ export function ServiceView({ session, route }: ServiceViewProps): VNode {
               classOf={({ gone }) => (gone === undefined ? '' : 'gone')}
             >
               {(entry) => <Cells entry={entry} reason={reasons.get(entry.instance.instance_id)} />}
-            </Rows>
+            </VirtualTable>
           </>
         )}
       </section>
       <aside>
         <h2>History</h2>
-        <HistoryList session={session} about={{ namespace, service_name: name }} />
+        <HistoryList session={session} scope={{ namespace, service_name: name }} />
       </aside>
     </div>
   );
@@ -102,7 +102,7 @@ const Cells = ({ entry, reason }: CellsProps): VNode => {
       <td title={reason}>
         <StatusBadge entry={entry} />
         {gone === undefined && instance.status !== 'healthy' && reason !== undefined ? (
-          <span class="quiet"> {withoutName(reason)}</span>
+          <span class="muted"> {withoutName(reason)}</span>
         ) : undefined}
       </td>
       <td>{addressOf(instance)}</td>
@@ -119,23 +119,23 @@ const Cells = ({ entry, reason }: CellsProps): VNode => {
 const withoutName = (reason: string): string => reason.replace(/^\S+ gets no traffic: /, '');
 
 const Breakdowns = ({ service }: { readonly service: Service }): VNode => (
-  <dl class="spreads">
-    <BreakdownBar name="Versions" spread={countBy(service, ({ version }) => [version])} />
-    <BreakdownBar name="Zones" spread={countBy(service, ({ zone }) => [zone])} />
+  <dl class="breakdowns">
+    <BreakdownBar name="Versions" breakdown={countBy(service, ({ version }) => [version])} />
+    <BreakdownBar name="Zones" breakdown={countBy(service, ({ zone }) => [zone])} />
   </dl>
 );
 
 interface BreakdownProps {
   readonly name: string;
-  readonly spread: Breakdown;
+  readonly breakdown: Breakdown;
 }
 
-function BreakdownBar({ name, spread }: BreakdownProps): VNode | undefined {
-  if (spread.length === 0) return undefined;
+function BreakdownBar({ name, breakdown }: BreakdownProps): VNode | undefined {
+  if (breakdown.length === 0) return undefined;
   return (
     <div>
       <dt>{name}</dt>
-      {spread.map(([value, count]) => (
+      {breakdown.map(([value, count]) => (
         <dd key={value} style={{ flexGrow: count }}>
           <b>{value}</b> {count}
         </dd>

@@ -7,11 +7,11 @@ import type { Route } from '../model/route.ts';
 import { findRows, type Row } from '../model/search.ts';
 import { pluralize } from '../model/format.ts';
 import { Filter } from './filter.tsx';
-import { Recent } from './history.tsx';
+import { RecentChanges } from './history.tsx';
 import { Link, Namespace, toInstance, toService } from './link.tsx';
 import { HealthBar, countBy, breakdownText, StatusBadge } from './badges.tsx';
 import { replaceRoute } from './replace-route.ts';
-import { Rows } from './rows.tsx';
+import { VirtualTable } from './virtual-table.tsx';
 
 interface ServicesViewProps {
   readonly session: Session;
@@ -24,18 +24,18 @@ export function ServicesView({ session, route }: ServicesViewProps): VNode {
   const rows = useMemo(() => findRows(catalogue, { text, status }), [version, text, status]);
   if (catalogue.isLoaded && catalogue.services().length === 0) return <EmptyState />;
   return (
-    <div class="beside">
-      <section class="filling">
-        <h1 class="unseen">Services</h1>
+    <div class="split">
+      <section class="fill">
+        <h1 class="sr-only">Services</h1>
         <div class="toolbar">
           <Search text={text} onText={(next) => replaceRoute({ ...route, text: next })} />
           <Filter
             counts={catalogue.counts}
-            chosen={status}
-            onChoice={(next) => replaceRoute({ ...route, status: next })}
+            selected={status}
+            onSelect={(next) => replaceRoute({ ...route, status: next })}
           />
         </div>
-        <Rows
+        <VirtualTable
           name="services"
           label="Services"
           headings={['Service', 'Instances', 'Version', 'Zone', 'Tags']}
@@ -46,14 +46,14 @@ export function ServicesView({ session, route }: ServicesViewProps): VNode {
           classOf={classOf}
         >
           {cellsOf}
-        </Rows>
+        </VirtualTable>
         <p class="foot" role="status">
           {footerText(session, rows, text !== '' || status !== undefined)}
         </p>
       </section>
       <aside>
         <h2>Recent changes</h2>
-        <Recent session={session} />
+        <RecentChanges session={session} />
       </aside>
     </div>
   );
@@ -72,7 +72,7 @@ function footerText({ catalogue }: Session, rows: readonly Row[], isFiltered: bo
 }
 
 const classOf = (row: Row): string =>
-  row.kind === 'service' ? '' : row.entry.gone === undefined ? 'below' : 'below gone';
+  row.kind === 'service' ? '' : row.entry.gone === undefined ? 'nested' : 'nested gone';
 
 function cellsOf(row: Row): VNode {
   if (row.kind === 'instance') {
@@ -84,7 +84,7 @@ function cellsOf(row: Row): VNode {
           <Link to={toInstance(instance)}>{instance.instance_id}</Link>
         </td>
         <td>
-          <StatusBadge entry={entry} /> <span class="quiet">{addressOf(instance)}</span>
+          <StatusBadge entry={entry} /> <span class="muted">{addressOf(instance)}</span>
         </td>
         <td>{instance.version}</td>
         <td>{instance.zone}</td>

@@ -43,7 +43,7 @@ export function SignIn({ session, problem, onEnd }: SignInProps): VNode {
           required
         />
       </label>
-      <p class="quiet">
+      <p class="muted">
         The token is stored until this tab is closed, and is sent only to the cluster's nodes.
       </p>
       <button type="submit" class="main">

@@ -10,12 +10,12 @@ interface FetchState<T> {
   readonly problem: ApiError | undefined;
 }
 
-const NOTHING = { value: undefined, problem: undefined };
+const EMPTY = { value: undefined, problem: undefined };
 const PAUSE_MS = 1000;
 
 /** Refetches whenever `refreshKey` changes. */
 export function useResponse<T>(session: Session, path: string, refreshKey: unknown): FetchState<T> {
-  const [state, update] = useState<FetchState<T> & { readonly path: string }>({ path, ...NOTHING });
+  const [state, update] = useState<FetchState<T> & { readonly path: string }>({ path, ...EMPTY });
   const sentAtMs = useRef(0);
   const url = session.nodes.current.url;
   useEffect(() => {
@@ -36,9 +36,9 @@ export function useResponse<T>(session: Session, path: string, refreshKey: unkno
       clearTimeout(timer);
     };
   }, [session, path, url, refreshKey]);
-  return state.path === path ? state : NOTHING;
+  return state.path === path ? state : EMPTY;
 }
 
 /** True if the node does not implement the endpoint. */
-export const isMissing = (problem: ApiError | undefined): boolean =>
+export const isUnsupported = (problem: ApiError | undefined): boolean =>
   problem !== undefined && [404, 501].includes(problem.status);

@@ -26,7 +26,7 @@ import {
   MessageReader,
 } from './message-reader.ts';
 import { status } from './status.ts';
-import { type BufferOwner, bufferLimitFailure, type UnreadRequests } from './unread-requests.ts';
+import { type BufferOwner, bufferLimitFailure, type RequestBuffers } from './unread-requests.ts';
 import type { WorkQueue } from './work-queue.ts';
 
 interface CallParts {
@@ -37,7 +37,7 @@ interface CallParts {
   readonly connection: Connection;
   readonly clock: Clock;
   readonly limits: CallLimits;
-  readonly unread: UnreadRequests;
+  readonly buffers: RequestBuffers;
   readonly work: WorkQueue;
 }
 
@@ -64,9 +64,9 @@ export class BuiltinCall implements Call, StreamEvents, BufferOwner {
   #backlog: ByteQueue | undefined;
   /** A framed message that waits for the half-close, or to be decompressed. */
   #pending: Buffer | undefined;
-  /** This call's share of `unread`. */
+  /** This call's share of `buffers`. */
   #countedBytes = 0;
-  /** The client has half-closed, and the handler does not know yet. */
+  /** The client has half-closed, and the handler has not been notified yet. */
   #isEndPending = false;
 
   constructor(parts: CallParts) {
@@ -169,7 +169,7 @@ export class BuiltinCall implements Call, StreamEvents, BufferOwner {
   }
 
   evict(): void {
-    this.#abort(bufferLimitFailure(this.#parts.unread.byteLimit));
+    this.#abort(bufferLimitFailure(this.#parts.buffers.byteLimit));
   }
 
   onEnd(): void {
@@ -200,7 +200,7 @@ export class BuiltinCall implements Call, StreamEvents, BufferOwner {
     return this.#isPaused || this.#isQueued;
   }
 
-  /** Takes the next step with what has been received, unless the call is blocked. */
+  /** Processes the next piece of received input, unless the call is blocked. */
   #advance(): void {
     if (this.hasEnded || this.#isBlocked) return;
     if (this.#pending !== undefined && this.#parts.method.requests === 'many') {
@@ -275,7 +275,7 @@ export class BuiltinCall implements Call, StreamEvents, BufferOwner {
     const before = this.#countedBytes;
     const waiting = (this.#pending?.length ?? 0) + (this.#backlog?.length ?? 0);
     this.#countedBytes = this.#reader.partialCapacity + waiting;
-    return this.#parts.unread.update(this, this.#countedBytes, before);
+    return this.#parts.buffers.update(this, this.#countedBytes, before);
   }
 
   /** Returns false if the header is invalid and the call was rejected. */

@@ -36,8 +36,8 @@ const identity = (message: Buffer): Buffer => message;
 const noop = (): void => undefined;
 
 /** The same remote address and port can be connected to two local addresses. */
-const keyOf = (ends: Parameters<typeof peerAddressOf>[0] & { localAddress?: string | undefined }) =>
-  `${peerAddressOf(ends)} ${ends.localAddress}`;
+const keyOf = (info: Parameters<typeof peerAddressOf>[0] & { localAddress?: string | undefined }) =>
+  `${peerAddressOf(info)} ${info.localAddress}`;
 
 class GrpcJsServer implements SocketServer {
   readonly #options: GrpcServerOptions;
@@ -70,7 +70,7 @@ class GrpcJsServer implements SocketServer {
     const { clock, http1Response } = this.#options;
     const connection = new GrpcJsConnection(socket, clock);
     const key = keyOf(socket);
-    if (this.#connections.size === 0) this.#poll = setInterval(() => this.#limitUnread(), POLL_MS);
+    if (this.#connections.size === 0) this.#poll = setInterval(() => this.#limitBuffers(), POLL_MS);
     this.#connections.set(key, connection);
     socket.once('close', () => {
       if (this.#connections.get(key) === connection) this.#connections.delete(key);
@@ -102,8 +102,8 @@ class GrpcJsServer implements SocketServer {
   };
 
   /** Closes the connections that buffer the most until the rest is within the limit. */
-  #limitUnread(): void {
-    const maxBytes = this.#options.limits.unread;
+  #limitBuffers(): void {
+    const maxBytes = this.#options.limits.bufferedBytes;
     const large: { readonly connection: GrpcJsConnection; readonly bytes: number }[] = [];
     let total = 0;
     for (const connection of this.#connections.values()) {

@@ -31,13 +31,13 @@ const GRPC_HEADERS = [
 export const requestHeaders = (
   path: string,
   authority: string,
-  more: readonly IndexableField[] = [],
+  extraFields: readonly IndexableField[] = [],
 ): readonly HeaderField[] => [
   ...POST,
   indexableField(':path', path),
   indexableField(':authority', authority),
   ...GRPC_HEADERS,
-  ...more,
+  ...extraFields,
 ];
 
 export class OutgoingCall implements StreamEvents {

@@ -10,7 +10,7 @@ import { ConnectionMonitor } from './connection-monitor.ts';
 import { excerpt } from './message-reader.ts';
 import type { GrpcServerOptions, SocketServer } from './stack.ts';
 import { status } from './status.ts';
-import { UnreadRequests } from './unread-requests.ts';
+import { RequestBuffers } from './unread-requests.ts';
 import { WorkQueue } from './work-queue.ts';
 
 /** After the server's FIN, a client that is silent for this long has stopped reading. */
@@ -19,14 +19,14 @@ const LINGER_MS = 5000;
 export class GrpcServer implements SocketServer {
   readonly #options: GrpcServerOptions;
   readonly #monitor: ConnectionMonitor;
-  readonly #unread: UnreadRequests;
+  readonly #buffers: RequestBuffers;
   readonly #work: WorkQueue;
 
   constructor(options: GrpcServerOptions) {
     this.#options = options;
     const { clock, limits } = options;
     this.#monitor = new ConnectionMonitor(options);
-    this.#unread = new UnreadRequests(limits.unread, () => clock.now());
+    this.#buffers = new RequestBuffers(limits.bufferedBytes, () => clock.now());
     this.#work = new WorkQueue(options.slicer);
   }
 
@@ -73,8 +73,18 @@ export class GrpcServer implements SocketServer {
       stream.writeHeaders(failureFields({ code: status.UNIMPLEMENTED, details }, false), true);
       return;
     }
-    const [unread, work] = [this.#unread, this.#work];
-    const parts = { path, method, stream, fields, connection, clock, limits, unread, work };
+    const [buffers, work] = [this.#buffers, this.#work];
+    const parts = {
+      path,
+      method,
+      stream,
+      fields,
+      connection,
+      clock,
+      limits,
+      buffers,
+      work,
+    };
     const call = new BuiltinCall(parts);
     stream.events = call;
     call.begin();

@@ -8,7 +8,7 @@ import type { Slicer } from '../../lib/time-slicing.ts';
 
 interface GrpcServerLimits extends CallLimits, ServerLimits {
   /** Bytes of incomplete or unread requests, of all calls together. */
-  readonly unread: number;
+  readonly bufferedBytes: number;
 }
 
 export interface GrpcServerOptions extends MonitorOptions {

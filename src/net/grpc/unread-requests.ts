@@ -18,12 +18,12 @@ export interface BufferOwner {
   evict(): void;
 }
 
-export class UnreadRequests {
+export class RequestBuffers {
   readonly byteLimit: number;
   readonly #now: () => number;
   #bytes = 0;
-  /** Calls above SMALL_BYTES with the time of their last activity, least recent first. */
-  readonly #large = new Map<BufferOwner, number>();
+  /** Calls above SMALL_REQUEST_BYTES with their last activity time, least recent first. */
+  readonly #largeOwners = new Map<BufferOwner, number>();
 
   /** `now`: monotonic milliseconds. */
   constructor(byteLimit: number, now: () => number) {
@@ -34,15 +34,15 @@ export class UnreadRequests {
   /** Updates a call's usage from `before` to `bytes`. Returns false if there is no capacity. */
   update(owner: BufferOwner, bytes: number, before: number): boolean {
     this.#bytes += bytes - before;
-    if (before > SMALL_REQUEST_BYTES) this.#large.delete(owner);
+    if (before > SMALL_REQUEST_BYTES) this.#largeOwners.delete(owner);
     if (bytes <= SMALL_REQUEST_BYTES) return true;
-    this.#large.set(owner, this.#now());
+    this.#largeOwners.set(owner, this.#now());
     return this.#bytes <= this.byteLimit || this.#freeCapacity();
   }
 
   #freeCapacity(): boolean {
     const cutoffMs = this.#now() - STALL_MS;
-    for (const [owner, activeAtMs] of this.#large) {
+    for (const [owner, activeAtMs] of this.#largeOwners) {
       if (activeAtMs > cutoffMs) break;
       owner.evict();
       if (this.#bytes <= this.byteLimit) return true;

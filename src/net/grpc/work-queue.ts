@@ -16,11 +16,11 @@ export class WorkQueue {
     this.#slicer.schedule(this.#run);
   }
 
-  readonly #run: SlicedTask = (isOver) => {
+  readonly #run: SlicedTask = (isSliceOver) => {
     for (const job of this.#jobs) {
       this.#jobs.delete(job);
       job();
-      if (isOver()) break;
+      if (isSliceOver()) break;
     }
     return this.#jobs.size > 0;
   };

@@ -27,7 +27,7 @@ export class ClientConnection extends Connection {
     const stream = new Stream(this.#nextId, this.sender.streamWindow, this);
     stream.events = events;
     this.#nextId += 2;
-    this.open.set(stream.id, stream);
+    this.openStreams.set(stream.id, stream);
     stream.writeHeaders(fields);
     return stream;
   }
@@ -47,23 +47,23 @@ export class ClientConnection extends Connection {
     this.close(stream, false);
   }
 
-  protected override wasOpen(id: number): boolean {
+  protected override wasOpened(id: number): boolean {
     return id % 2 === 1 && id < this.#nextId;
   }
 
-  protected override onClosedStream(): void {}
+  protected override onLateFrame(): void {}
 
   /** The stream stays half-closed (local) until the response ends. */
   protected override onLocalEnd(): void {}
 
   protected override onGoAway(lastStreamId: number): void {
     this.receivedGoAway = true;
-    for (const stream of this.open.values()) {
+    for (const stream of this.openStreams.values()) {
       if (stream.id > lastStreamId) this.close(stream, true);
     }
   }
 
-  protected override onClosed(): void {}
+  protected override onStreamClosed(): void {}
 }
 
 const EMPTY_BUFFER = Buffer.alloc(0);

@@ -53,9 +53,9 @@ const STREAMS_PER_TOKEN = 10;
 
 export abstract class Connection implements StreamTransport {
   protected readonly sender: Sender;
-  protected readonly open = new Map<number, Stream>();
+  protected readonly openStreams = new Map<number, Stream>();
   /** The highest stream identifier that the peer has opened. */
-  protected lastId = 0;
+  protected lastPeerId = 0;
   /**
    * The highest stream that was reset or ignored. Frames for it or earlier ones may be in flight.
    */
@@ -99,17 +99,17 @@ export abstract class Connection implements StreamTransport {
   /** Handles a field block. `stream` is undefined if the stream is idle or closed. */
   protected abstract onHeaders(block: HeaderBlock, stream: Stream | undefined): void;
   /** Whether the stream has left the idle state (RFC 9113, 5.1). */
-  protected abstract wasOpen(id: number): boolean;
+  protected abstract wasOpened(id: number): boolean;
   /** DATA or HEADERS arrived for a stream that is closed. */
-  protected abstract onClosedStream(id: number): void;
+  protected abstract onLateFrame(id: number): void;
   /** END_STREAM was sent on the stream. */
   protected abstract onLocalEnd(stream: Stream): void;
   protected abstract onGoAway(lastStreamId: number): void;
   /** A stream has closed. */
-  protected abstract onClosed(): void;
+  protected abstract onStreamClosed(): void;
 
   get streams(): number {
-    return this.open.size;
+    return this.openStreams.size;
   }
 
   /** Sends a keepalive PING, unless the initial SETTINGS frame has not been sent yet. */
@@ -151,7 +151,7 @@ export abstract class Connection implements StreamTransport {
   /** Handles a connection error: sends GOAWAY and closes (RFC 9113, 5.4.1). */
   protected fail({ code, message }: ConnectionError): void {
     this.sendPreface();
-    this.sender.goAway(this.lastId, code, message);
+    this.sender.goAway(this.lastPeerId, code, message);
     this.flushAndEnd();
   }
 
@@ -166,9 +166,9 @@ export abstract class Connection implements StreamTransport {
     if (stream.isClosed) return;
     stream.finish();
     this.sender.forget(stream);
-    this.open.delete(stream.id);
+    this.openStreams.delete(stream.id);
     if (isAborted) stream.events.onAbort();
-    if (!this.isClosed) this.onClosed();
+    if (!this.isClosed) this.onStreamClosed();
   }
 
   /** Charges the token bucket for a frame that does no useful work (RFC 9113, 10.5). */
@@ -182,9 +182,9 @@ export abstract class Connection implements StreamTransport {
    * streams does not count.
    */
   protected assertPeerIsReading(): void {
-    const isRead = this.sender.unsentBytes <= MAX_UNREAD_BYTES;
+    const isReading = this.sender.unsentBytes <= MAX_UNREAD_BYTES;
     assertProtocol(
-      isRead,
+      isReading,
       ERROR_CODE.enhanceYourCalm,
       'too many unread PING and SETTINGS acknowledgments',
     );
@@ -228,7 +228,7 @@ export abstract class Connection implements StreamTransport {
   #end(): void {
     if (this.isClosed) return;
     this.isClosed = true;
-    for (const stream of this.open.values()) this.close(stream, true);
+    for (const stream of this.openStreams.values()) this.close(stream, true);
   }
 
   #onFrame(bytes: Buffer, at: number, length: number): void {
@@ -283,13 +283,13 @@ export abstract class Connection implements StreamTransport {
   }
 
   #deliverHeaders(block: HeaderBlock | undefined): void {
-    if (block !== undefined) this.onHeaders(block, this.open.get(block.stream));
+    if (block !== undefined) this.onHeaders(block, this.openStreams.get(block.stream));
   }
 
   #onData(id: number, flags: number, payload: Buffer): void {
-    const stream = this.open.get(id);
+    const stream = this.openStreams.get(id);
     assertProtocol(
-      stream !== undefined || this.wasOpen(id),
+      stream !== undefined || this.wasOpened(id),
       ERROR_CODE.protocol,
       'DATA on an idle stream',
     );
@@ -301,7 +301,7 @@ export abstract class Connection implements StreamTransport {
     const endStream = (flags & FLAG.endStream) !== 0;
     if (payload.length === 0 && !endStream) this.spendTokens();
     const body = (flags & FLAG.padded) === 0 ? payload : withoutPadding(payload);
-    if (stream === undefined) return this.onClosedStream(id);
+    if (stream === undefined) return this.onLateFrame(id);
     if (stream.remoteEnded) return this.resetOnError(stream, ERROR_CODE.streamClosed);
     if (stream.declaredLength !== undefined) {
       stream.declaredLength -= body.length;
@@ -315,10 +315,10 @@ export abstract class Connection implements StreamTransport {
 
   #onRstStream(id: number, payload: Buffer): void {
     assertProtocol(payload.length === 4, ERROR_CODE.frameSize, 'RST_STREAM must be 4 bytes long');
-    assertProtocol(this.wasOpen(id), ERROR_CODE.protocol, 'RST_STREAM on an idle stream');
+    assertProtocol(this.wasOpened(id), ERROR_CODE.protocol, 'RST_STREAM on an idle stream');
     this.lastResetId = Math.max(this.lastResetId, id);
     this.spendTokens();
-    const stream = this.open.get(id);
+    const stream = this.openStreams.get(id);
     if (stream !== undefined) this.close(stream, true);
   }
 
@@ -342,8 +342,8 @@ export abstract class Connection implements StreamTransport {
     const increment = window - this.sender.streamWindow;
     this.sender.streamWindow = window;
     if (increment === 0) return;
-    this.spendTokens(Math.floor(this.open.size / STREAMS_PER_TOKEN));
-    for (const stream of this.open.values()) this.sender.adjustWindow(stream, increment);
+    this.spendTokens(Math.floor(this.openStreams.size / STREAMS_PER_TOKEN));
+    for (const stream of this.openStreams.values()) this.sender.adjustWindow(stream, increment);
   }
 
   #onPing(id: number, flags: number, payload: Buffer): void {
@@ -367,9 +367,9 @@ export abstract class Connection implements StreamTransport {
       assertProtocol(increment > 0, ERROR_CODE.protocol, 'WINDOW_UPDATE increment must not be 0');
       return this.sender.adjustWindow(undefined, increment);
     }
-    const stream = this.open.get(id);
+    const stream = this.openStreams.get(id);
     assertProtocol(
-      stream !== undefined || this.wasOpen(id),
+      stream !== undefined || this.wasOpened(id),
       ERROR_CODE.protocol,
       'WINDOW_UPDATE on an idle stream',
     );

@@ -7,12 +7,12 @@ import { FIELD_OVERHEAD_BYTES, type HeaderField, STATIC_TABLE } from './header-f
  */
 export interface IndexableField extends HeaderField {
   /** Its index in the static table, if any. */
-  readonly number: number | undefined;
+  readonly staticIndex: number | undefined;
 }
 
 export function indexableField(name: string, value: string): IndexableField {
   const at = STATIC_TABLE.findIndex((known) => known.name === name && known.value === value);
-  return { name, value, number: at < 0 ? undefined : at + 1 };
+  return { name, value, staticIndex: at < 0 ? undefined : at + 1 };
 }
 
 /** The size of the peer's dynamic table, unless SETTINGS_HEADER_TABLE_SIZE lowers it. */
@@ -54,8 +54,8 @@ export class HpackEncoder {
   }
 
   #write(field: HeaderField | IndexableField): void {
-    const isIndexable = 'number' in field;
-    const index = isIndexable ? (field.number ?? this.#tableIndexOf(field)) : undefined;
+    const isIndexable = 'staticIndex' in field;
+    const index = isIndexable ? (field.staticIndex ?? this.#tableIndexOf(field)) : undefined;
     if (index !== undefined) {
       ensureCapacity(FIELD_OVERHEAD_BYTES);
       writeInteger(index, 0x80, 0x7f);
@@ -71,10 +71,10 @@ export class HpackEncoder {
   }
 
   #tableIndexOf(field: HeaderField): number | undefined {
-    const before = this.#dynamicTable.get(field);
-    return before === undefined
+    const position = this.#dynamicTable.get(field);
+    return position === undefined
       ? undefined
-      : STATIC_TABLE.length + this.#dynamicTable.size - before;
+      : STATIC_TABLE.length + this.#dynamicTable.size - position;
   }
 
   /** Adds the field to the dynamic table if it fits. Entries are never evicted to make space. */
@@ -105,9 +105,9 @@ function writeStringLiteral(text: string): void {
   length += bytes.write(text, length, 'latin1');
 }
 
-function ensureCapacity(more: number): void {
-  if (bytes.length - length >= more) return;
-  const larger = Buffer.allocUnsafeSlow(2 * (length + more));
+function ensureCapacity(needed: number): void {
+  if (bytes.length - length >= needed) return;
+  const larger = Buffer.allocUnsafeSlow(2 * (length + needed));
   larger.set(bytes.subarray(0, length));
   bytes = larger;
 }

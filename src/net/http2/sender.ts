@@ -36,7 +36,7 @@ export class Sender {
   /** The peer's SETTINGS_INITIAL_WINDOW_SIZE. */
   streamWindow = INITIAL_WINDOW_SIZE;
   /** Streams blocked only by the connection window or by socket backpressure. */
-  readonly #waiting = new Set<Stream>();
+  readonly #blocked = new Set<Stream>();
   #flushed: Stream[] = [];
   #isScheduled = false;
   /** DATA was sent since the connection last cleared this. */
@@ -46,7 +46,7 @@ export class Sender {
   constructor(socket: Writable, onLocalEnd: (stream: Stream) => void) {
     this.#socket = socket;
     this.#onLocalEnd = onLocalEnd;
-    socket.on('drain', () => this.#resumeWaiting());
+    socket.on('drain', () => this.#resumeBlocked());
   }
 
   /** Sends unframed bytes. */
@@ -102,14 +102,14 @@ export class Sender {
   }
 
   forget(stream: Stream): void {
-    this.#waiting.delete(stream);
+    this.#blocked.delete(stream);
   }
 
   /** Adjusts the send window of a stream, or of the connection if `stream` is undefined. */
   adjustWindow(stream: Stream | undefined, bytes: number): void {
     if (stream === undefined) {
       this.#window = increasedWindow(this.#window, bytes);
-      this.#resumeWaiting();
+      this.#resumeBlocked();
     } else {
       stream.window = increasedWindow(stream.window, bytes);
       this.body(stream);
@@ -125,7 +125,7 @@ export class Sender {
   flush(): void {
     this.#isScheduled = false;
     this.#writer.flush(this.#socket);
-    this.#resumeWaiting();
+    this.#resumeBlocked();
     const flushed = this.#flushed;
     if (flushed.length === 0) return;
     this.#flushed = [];
@@ -141,7 +141,7 @@ export class Sender {
     if (stream.pendingBytes === 0 || stream.window <= 0) return false;
     const available = Math.min(stream.window, this.#window, DEFAULT_MAX_FRAME_SIZE);
     if (available <= 0 || this.unsentBytes >= MAX_UNSENT_BYTES) {
-      this.#waiting.add(stream);
+      this.#blocked.add(stream);
       return false;
     }
     const part = stream.dequeue(available);
@@ -171,14 +171,14 @@ export class Sender {
   }
 
   /** Sends one DATA frame per waiting stream, round-robin, until the connection blocks again. */
-  #resumeWaiting(): void {
-    for (const stream of this.#waiting) {
-      this.#waiting.delete(stream);
+  #resumeBlocked(): void {
+    for (const stream of this.#blocked) {
+      this.#blocked.delete(stream);
       if (!this.#sendPart(stream)) {
-        if (this.#waiting.has(stream)) return;
+        if (this.#blocked.has(stream)) return;
         continue;
       }
-      if (stream.pendingBytes > 0) this.#waiting.add(stream);
+      if (stream.pendingBytes > 0) this.#blocked.add(stream);
       else this.#finish(stream);
     }
   }

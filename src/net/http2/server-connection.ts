@@ -12,7 +12,7 @@ import {
 import { Connection, type ConnectionLimits, type ConnectionOptions } from './connection.ts';
 import type { HeaderBlock } from './header-blocks.ts';
 import type { HeaderField } from './header-field.ts';
-import { areTrailers, contentLength, isRequest } from './request-head.ts';
+import { areValidTrailers, contentLength, isValidRequest } from './request-headers.ts';
 import type { Setting } from './settings.ts';
 import { Stream } from './stream.ts';
 
@@ -53,19 +53,19 @@ export class ServerConnection extends Connection {
     if (this.#isClosing || this.isClosed) return;
     this.#isClosing = true;
     this.sendPreface();
-    this.sender.goAway(this.lastId, ERROR_CODE.noError, '');
-    this.onClosed();
+    this.sender.goAway(this.lastPeerId, ERROR_CODE.noError, '');
+    this.onStreamClosed();
   }
 
-  protected override onHeaders(block: HeaderBlock, open: Stream | undefined): void {
+  protected override onHeaders(block: HeaderBlock, existing: Stream | undefined): void {
     const { stream: id, fields, endStream } = block;
-    if (open !== undefined) {
+    if (existing !== undefined) {
       // Trailers, which are validated and dropped.
       const isValid =
-        endStream && !block.isSelfDependent && fields !== undefined && areTrailers(fields);
-      if (open.remoteEnded) this.resetOnError(open, ERROR_CODE.streamClosed);
-      else if (!isValid) this.resetOnError(open, ERROR_CODE.protocol);
-      else this.onRemoteEnd(open);
+        endStream && !block.isSelfDependent && fields !== undefined && areValidTrailers(fields);
+      if (existing.remoteEnded) this.resetOnError(existing, ERROR_CODE.streamClosed);
+      else if (!isValid) this.resetOnError(existing, ERROR_CODE.protocol);
+      else this.onRemoteEnd(existing);
       return;
     }
     if (id % 2 === 0)
@@ -73,12 +73,12 @@ export class ServerConnection extends Connection {
         ERROR_CODE.protocol,
         'client-initiated stream identifiers must be odd',
       );
-    if (this.wasOpen(id)) {
-      this.onClosedStream(id);
+    if (this.wasOpened(id)) {
+      this.onLateFrame(id);
       return this.spendTokens();
     }
     this.assertPeerIsReading();
-    this.lastId = id;
+    this.lastPeerId = id;
     // GOAWAY already tells the client that this stream was not processed and can be retried.
     if (this.#isClosing) {
       this.lastResetId = id;
@@ -89,12 +89,16 @@ export class ServerConnection extends Connection {
     if (this.streams >= limits.streams) return this.resetOnError(stream, ERROR_CODE.refusedStream);
     const length = contentLength(fields ?? []);
     const isLengthWrong = Number.isNaN(length) || (endStream && (length ?? 0) > 0);
-    if (isLengthWrong || block.isSelfDependent || (fields !== undefined && !isRequest(fields))) {
+    if (
+      isLengthWrong ||
+      block.isSelfDependent ||
+      (fields !== undefined && !isValidRequest(fields))
+    ) {
       return this.resetOnError(stream, ERROR_CODE.protocol);
     }
     stream.declaredLength = length;
     this.wasUsed = true;
-    this.open.set(id, stream);
+    this.openStreams.set(id, stream);
     // Set before the handler can respond.
     stream.remoteEnded = endStream;
     onStream(stream, fields);
@@ -109,11 +113,11 @@ export class ServerConnection extends Connection {
     this.flushAndEnd();
   }
 
-  protected override wasOpen(id: number): boolean {
-    return id % 2 === 1 && id <= this.lastId;
+  protected override wasOpened(id: number): boolean {
+    return id % 2 === 1 && id <= this.lastPeerId;
   }
 
-  protected override onClosedStream(id: number): void {
+  protected override onLateFrame(id: number): void {
     if (id <= this.lastResetId) return;
     throw new ConnectionError(ERROR_CODE.streamClosed, `frame on closed stream ${id}`);
   }
@@ -132,7 +136,7 @@ export class ServerConnection extends Connection {
     this.spendTokens();
   }
 
-  protected override onClosed(): void {
+  protected override onStreamClosed(): void {
     if (this.#isClosing && this.streams === 0) this.flushAndEnd();
   }
 }

@@ -54,7 +54,7 @@ export function createAcceptor(server: Server, rules: AcceptorRules): TlsAccepto
     const parent = Reflect.get(socket, '_parent') as object | null | undefined;
     if (reason !== undefined) rules.onRejected(addresses.get(parent ?? socket) ?? '', reason);
   });
-  const secure = server.listeners('connection') as OnConnection[];
+  const tlsHandlers = server.listeners('connection') as OnConnection[];
   server.removeAllListeners('connection');
   const open = new Set<Socket>();
   const idle = new Set<Socket>();
@@ -81,7 +81,7 @@ export function createAcceptor(server: Server, rules: AcceptorRules): TlsAccepto
       }
       socket.unshift(first);
       if (first[0] !== HANDSHAKE) rules.onPlaintext(socket);
-      else for (const listener of secure) listener.call(server, socket);
+      else for (const listener of tlsHandlers) listener.call(server, socket);
     });
   });
   return { closeIdle: () => destroyAll(idle), closeAll: () => destroyAll(open) };

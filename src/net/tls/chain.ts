@@ -5,15 +5,15 @@ import { certificatesIn } from './pem.ts';
 /** In PEM format. */
 interface ChainPem {
   readonly ca: string;
-  readonly own: { readonly cert: string } | undefined;
+  readonly keyPair: { readonly cert: string } | undefined;
 }
 
 /**
  * Returns why peers that trust the same CA would reject the local certificate, phrased to follow
  * "the certificate", or undefined.
  */
-export function chainProblem({ ca, own }: ChainPem): string | undefined {
-  const [certificate, ...intermediates] = own === undefined ? [] : certificatesIn(own.cert);
+export function chainProblem({ ca, keyPair }: ChainPem): string | undefined {
+  const [certificate, ...intermediates] = keyPair === undefined ? [] : certificatesIn(keyPair.cert);
   if (certificate === undefined || chainsTo(certificatesIn(ca), certificate, intermediates))
     return undefined;
   let last = certificate;

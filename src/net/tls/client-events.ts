@@ -5,8 +5,8 @@ import type { TlsEvents } from './tls-files.ts';
 
 /** Each message is one sentence without a final period. */
 export const clientEvents = (warn: (message: string) => void): TlsEvents => ({
-  onExpiring(until) {
-    const [endsAtMs, nowMs] = [Date.parse(until), Date.now()];
+  onExpiring(notAfter) {
+    const [endsAtMs, nowMs] = [Date.parse(notAfter), Date.now()];
     const expiry =
       endsAtMs > nowMs
         ? expiryText({ madeAtMs: 0, endsAtMs }, nowMs)

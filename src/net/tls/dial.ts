@@ -38,12 +38,12 @@ export function connectSecurely(
   host: string,
   port: number,
 ): TLSSocket {
-  const { ca, own } = files.content;
+  const { ca, keyPair } = files.content;
   const socket = connect({
     host,
     port,
     ca,
-    ...own,
+    ...keyPair,
     ALPNProtocols: ['h2'],
     checkServerIdentity: identityCheck(host, expected),
     // SNI does not allow IP addresses (RFC 6066, section 3).

@@ -36,8 +36,8 @@ export class ExpiryWatch {
   }
 
   #expiryOf(leaf: DetailedPeerCertificate, isResumed: boolean): number {
-    const own = Date.parse(leaf.valid_to);
-    if (isResumed) return this.#issuerExpiry.get(leaf.fingerprint256) ?? own;
+    const leafMs = Date.parse(leaf.valid_to);
+    if (isResumed) return this.#issuerExpiry.get(leaf.fingerprint256) ?? leafMs;
     const chain = new Set([leaf]);
     // A Set iterates over what is added meanwhile, and a root is its own issuer.
     for (const { issuerCertificate } of chain as Set<Partial<DetailedPeerCertificate>>) {
@@ -45,8 +45,8 @@ export class ExpiryWatch {
     }
     // An issuer that has expired already is not on the path that the handshake just verified.
     const ends = [...chain].map((one) => Date.parse(one.valid_to)).filter((ms) => ms > Date.now());
-    const earliest = Math.min(own, ...ends);
-    if (earliest < own) this.#issuerExpiry.set(leaf.fingerprint256, earliest);
+    const earliest = Math.min(leafMs, ...ends);
+    if (earliest < leafMs) this.#issuerExpiry.set(leaf.fingerprint256, earliest);
     else this.#issuerExpiry.delete(leaf.fingerprint256);
     return earliest;
   }

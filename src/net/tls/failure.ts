@@ -1,7 +1,7 @@
 // Translates TLS errors of OpenSSL and Node, as passed on by grpc-js, into actionable messages.
 import type { TlsFiles } from './tls-files.ts';
 
-export type OwnProblem = Pick<TlsFiles, 'ownProblem'>;
+export type LocalCert = Pick<TlsFiles, 'certProblem'>;
 
 /** The only symptom when a peer rejects the client certificate after the TLS handshake. */
 export const CLOSED_BEFORE_DATA = 'the connection was closed before any data arrived';
@@ -19,7 +19,7 @@ const FAILURES: readonly KnownFailure[] = [
   [
     // Extracts our own message from the text that grpc-js appends.
     /its certificate ((?:is|does) .+?)(?= \(\d{4}-|\. Resolution note|$)/,
-    (endpoint, defect) => `the certificate of ${endpoint} ${defect}`,
+    (endpoint, certError) => `the certificate of ${endpoint} ${certError}`,
   ],
   [/^this port (speaks TLS: .+)/, (endpoint, advice) => `${endpoint} ${advice}`],
   [
@@ -66,13 +66,13 @@ export const explainPeerError = (details: string, address: string): string | und
     : explainTlsError(details, address);
 
 /**
- * Explains a TLS error, or returns undefined for other errors. `caller` supplies any known problem
+ * Explains a TLS error, or returns undefined for other errors. `localCert` supplies any known problem
  * with the client's own certificate.
  */
 export function explainTlsError(
   details: string,
   endpoint: string,
-  caller?: OwnProblem,
+  localCert?: LocalCert,
 ): string | undefined {
   const rejected = (problem: string): string =>
     `${endpoint} rejected the client certificate, which ${problem}`;
@@ -80,9 +80,9 @@ export function explainTlsError(
     const found = pattern.exec(details);
     if (found === null) continue;
     const message = explain(endpoint, found[1] ?? '');
-    const problem = cause === 'clientCertificate' ? caller?.ownProblem : undefined;
+    const problem = cause === 'clientCertificate' ? localCert?.certProblem : undefined;
     return problem === undefined ? message : rejected(problem);
   }
-  const defect = CONNECTION_RESET.test(details) ? caller?.ownProblem : undefined;
-  return defect && rejected(defect);
+  const certError = CONNECTION_RESET.test(details) ? localCert?.certProblem : undefined;
+  return certError && rejected(certError);
 }

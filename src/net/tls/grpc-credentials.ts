@@ -21,10 +21,14 @@ export function secureChannel(
 ): SecureChannel {
   const host = address.replace(/:\d+$/, '').replace(/^\[(.*)\]$/, '$1');
   const provider = providerOf(files);
-  const own = files.content.own === undefined ? null : provider;
+  const keyPair = files.content.keyPair === undefined ? null : provider;
   const verify = { checkServerIdentity: identityCheck(host, expected) };
   return {
-    credentials: experimental.createCertificateProviderChannelCredentials(provider, own, verify),
+    credentials: experimental.createCertificateProviderChannelCredentials(
+      provider,
+      keyPair,
+      verify,
+    ),
     // SNI does not allow IP addresses, so send a placeholder name. The certificate is still
     // verified against the address.
     options: isIP(host) === 0 ? {} : { 'grpc.ssl_target_name_override': 'address.invalid' },
@@ -53,14 +57,14 @@ function providerOf(files: TlsFiles): Provider {
     addCaCertificateListener: (listener) => add(listener, ({ ca }) => listener(caUpdate(ca))),
     removeCaCertificateListener: remove,
     addIdentityCertificateListener: (listener) =>
-      add(listener, ({ own }) => listener(identity(own))),
+      add(listener, ({ keyPair }) => listener(identity(keyPair))),
     removeIdentityCertificateListener: remove,
   };
 }
 
 const caUpdate = (ca: string): CaUpdate => ({ caCertificate: Buffer.from(ca) });
 
-const identity = (own: TlsContent['own']): Identity =>
-  own === undefined
+const identity = (keyPair: TlsContent['keyPair']): Identity =>
+  keyPair === undefined
     ? null
-    : { certificate: Buffer.from(own.cert), privateKey: Buffer.from(own.key) };
+    : { certificate: Buffer.from(keyPair.cert), privateKey: Buffer.from(keyPair.key) };

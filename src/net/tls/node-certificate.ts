@@ -21,8 +21,8 @@ const PURPOSES = [
 
 /** Returns the problem, phrased to follow "the certificate", or undefined. */
 export function nodeCertProblem(content: TlsContent, node: NodeIdentity): string | undefined {
-  const { own } = content;
-  const [certificate] = own === undefined ? [] : certificatesIn(own.cert);
+  const { keyPair } = content;
+  const [certificate] = keyPair === undefined ? [] : certificatesIn(keyPair.cert);
   if (certificate === undefined) return 'has no certificate';
   const { cluster, name, host } = node;
   const mismatch = subjectProblem(certificate, { cluster, kind: 'node', name });

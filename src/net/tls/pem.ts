@@ -29,8 +29,8 @@ export function decodePem(bytes: Buffer): string {
 }
 
 /** Returns only the PEM blocks, normalized. Text without blocks is returned as is. */
-export function normalizePem(given: string): string {
-  const text = ENCODED.test(given) ? Buffer.from(given, 'base64').toString('latin1') : given;
+export function normalizePem(input: string): string {
+  const text = ENCODED.test(input) ? Buffer.from(input, 'base64').toString('latin1') : input;
   const blocks = [...text.matchAll(BLOCK)].map(([block, label, body = '']) => {
     // Legacy encrypted keys start with headers.
     if (body.includes(':')) return block;
@@ -84,10 +84,10 @@ export function sortChain(
   certificates: readonly X509Certificate[],
   key: KeyObject,
 ): readonly X509Certificate[] | undefined {
-  const own = certificates.find((one) => one.checkPrivateKey(key));
-  if (own === undefined) return undefined;
-  const chain = [own];
-  const others = new Set(certificates.filter((one) => one !== own));
+  const leaf = certificates.find((one) => one.checkPrivateKey(key));
+  if (leaf === undefined) return undefined;
+  const chain = [leaf];
+  const others = new Set(certificates.filter((one) => one !== leaf));
   for (const one of chain) {
     const issuer = [...others].find((other) => one.checkIssued(other));
     if (issuer === undefined) break;

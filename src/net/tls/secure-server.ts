@@ -15,6 +15,8 @@ export function createTlsServer(
 
 /** Keeps the server's certificate and CA in sync with the files until the server closes. */
 export function syncCertificate(server: Server, files: TlsFiles): void {
-  const unsubscribe = files.subscribe(({ ca, own }) => server.setSecureContext({ ca, ...own }));
+  const unsubscribe = files.subscribe(({ ca, keyPair }) =>
+    server.setSecureContext({ ca, ...keyPair }),
+  );
   server.once('close', unsubscribe);
 }

@@ -48,11 +48,11 @@ export function subjectProblem(
   const { cluster, kind, name = subject?.name } = expected;
   if (subject === undefined)
     return `does not contain a lower-case SPIFFE ID of the form spiffe://${cluster}/${kind}/NAME`;
-  const is = `is for ${subject.kind} ${subject.name}`;
+  const actual = `is for ${subject.kind} ${subject.name}`;
   if (subject.cluster !== cluster)
-    return `${is} in cluster ${subject.cluster}, not cluster ${cluster}`;
-  if (subject.kind !== kind) return `${is}, not for a ${kind}`;
-  return subject.name === name ? undefined : `${is}, not for ${name}`;
+    return `${actual} in cluster ${subject.cluster}, not cluster ${cluster}`;
+  if (subject.kind !== kind) return `${actual}, not for a ${kind}`;
+  return subject.name === name ? undefined : `${actual}, not for ${name}`;
 }
 
 /**

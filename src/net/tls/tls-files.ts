@@ -18,7 +18,7 @@ import {
 
 /** One of the files, with the flag, variable or option that names it. */
 export interface TlsFile {
-  readonly spelling: string;
+  readonly sourceName: string;
   /** A path, or inline PEM. */
   readonly from: string;
 }
@@ -26,13 +26,13 @@ export interface TlsFile {
 export interface TlsPaths {
   readonly ca: TlsFile;
   /** The local certificate and key. A client may have none. */
-  readonly own: { readonly cert: TlsFile; readonly key: TlsFile } | undefined;
+  readonly keyPair: { readonly cert: TlsFile; readonly key: TlsFile } | undefined;
 }
 
 /** In PEM format. The leaf certificate precedes its intermediates. */
 export interface TlsContent {
   readonly ca: string;
-  readonly own: { readonly cert: string; readonly key: string } | undefined;
+  readonly keyPair: { readonly cert: string; readonly key: string } | undefined;
 }
 
 export interface TlsEvents {
@@ -41,8 +41,8 @@ export interface TlsEvents {
    * certificate", or undefined.
    */
   verify?(content: TlsContent): string | undefined;
-  /** `until`: the expiry of the new certificate; undefined without a certificate. */
-  onChanged?(until: string | undefined): void;
+  /** `notAfter`: the expiry of the new certificate; undefined without a certificate. */
+  onChanged?(notAfter: string | undefined): void;
   /**
    * Called once per error, and only if it persists for two reloads, because a certificate and its
    * key are not replaced atomically. The reason names the file.
@@ -52,7 +52,7 @@ export interface TlsEvents {
    * Called daily during the last fifth of the certificate's validity period (at most two weeks),
    * and after it has expired.
    */
-  onExpiring?(until: string): void;
+  onExpiring?(notAfter: string): void;
 }
 
 type Listener = (content: TlsContent) => void;
@@ -80,13 +80,13 @@ export class TlsFiles {
     this.#paths = paths;
     this.#events = events;
     this.#rereadMs = rereadMs;
-    const { ca, own } = paths;
-    const read = {
+    const { ca, keyPair } = paths;
+    const raw = {
       ca: readSync(ca),
-      own: own && { cert: readSync(own.cert), key: readSync(own.key) },
+      keyPair: keyPair && { cert: readSync(keyPair.cert), key: readSync(keyPair.key) },
     };
-    this.#content = this.#verify(read);
-    this.#applied = JSON.stringify(read);
+    this.#content = this.#verify(raw);
+    this.#applied = JSON.stringify(raw);
   }
 
   get content(): TlsContent {
@@ -97,9 +97,9 @@ export class TlsFiles {
    * The locally detectable reason for nodes to reject this certificate, phrased to follow "the
    * certificate".
    */
-  get ownProblem(): string | undefined {
-    const { own } = this.#content;
-    const end = own && new X509Certificate(own.cert).validTo;
+  get certProblem(): string | undefined {
+    const { keyPair } = this.#content;
+    const end = keyPair && new X509Certificate(keyPair.cert).validTo;
     const isExpired = end !== undefined && Date.parse(end) < Date.now();
     return isExpired ? `expired ${end}` : chainProblem(this.#content);
   }
@@ -117,19 +117,19 @@ export class TlsFiles {
     };
   }
 
-  #verify(read: TlsContent): TlsContent {
-    const content = validateFiles(this.#paths, read);
+  #verify(raw: TlsContent): TlsContent {
+    const content = validateFiles(this.#paths, raw);
     const problem = this.#events.verify?.(content);
-    const { own, ca } = this.#paths;
-    if (problem !== undefined) throw new Error(`${fileLabel(own?.cert ?? ca)} ${problem}`);
+    const { keyPair, ca } = this.#paths;
+    if (problem !== undefined) throw new Error(`${fileLabel(keyPair?.cert ?? ca)} ${problem}`);
     return content;
   }
 
   #warnBeforeExpiry(): void {
-    const { own } = this.#content;
+    const { keyPair } = this.#content;
     const now = Date.now();
-    if (own === undefined || now < (this.#warnAtMs ?? 0)) return;
-    const { validFrom, validTo } = new X509Certificate(own.cert);
+    if (keyPair === undefined || now < (this.#warnAtMs ?? 0)) return;
+    const { validFrom, validTo } = new X509Certificate(keyPair.cert);
     const validity = { madeAtMs: Date.parse(validFrom), endsAtMs: Date.parse(validTo) };
     this.#warnAtMs ??= warnAtMs(validity);
     if (now < this.#warnAtMs) return;
@@ -140,25 +140,27 @@ export class TlsFiles {
   /** Reads the files now, as the timer does. Never rejects: errors go to `onRejected`. */
   async reload(): Promise<void> {
     this.#warnBeforeExpiry();
-    const { ca, own } = this.#paths;
+    const { ca, keyPair } = this.#paths;
     try {
       const [newCa, cert, key] = await Promise.all([
         readAsync(ca),
-        own && readAsync(own.cert),
-        own && readAsync(own.key),
+        keyPair && readAsync(keyPair.cert),
+        keyPair && readAsync(keyPair.key),
       ]);
-      const read = { ca: newCa, own: own && { cert: cert ?? '', key: key ?? '' } };
-      if (JSON.stringify(read) === this.#applied) {
+      const raw = { ca: newCa, keyPair: keyPair && { cert: cert ?? '', key: key ?? '' } };
+      if (JSON.stringify(raw) === this.#applied) {
         this.#error = NO_ERROR;
         return;
       }
-      const content = this.#verify(read);
+      const content = this.#verify(raw);
       this.#error = NO_ERROR;
       this.#content = content;
-      this.#applied = JSON.stringify(read);
+      this.#applied = JSON.stringify(raw);
       this.#warnAtMs = undefined;
       for (const listener of this.#listeners) listener(content);
-      this.#events.onChanged?.(content.own && new X509Certificate(content.own.cert).validTo);
+      this.#events.onChanged?.(
+        content.keyPair && new X509Certificate(content.keyPair.cert).validTo,
+      );
     } catch (error) {
       const reason = messageOf(error);
       const isRepeated = reason === this.#error.reason;
@@ -168,21 +170,23 @@ export class TlsFiles {
   }
 }
 
-function validateFiles({ ca, own }: TlsPaths, read: TlsContent): TlsContent {
-  const roots = withFileName(ca, () => certificatesIn(read.ca));
+function validateFiles({ ca, keyPair }: TlsPaths, raw: TlsContent): TlsContent {
+  const roots = withFileName(ca, () => certificatesIn(raw.ca));
   // An expired CA is harmless if another one is valid.
-  const isGood = roots.some((one) => validityProblem(one) === undefined);
-  if (!isGood) assertWithinValidity(ca, roots[0]);
-  if (own === undefined || read.own === undefined) return read;
-  const { cert, key } = read.own;
-  const certificates = withFileName(own.cert, () => certificatesIn(cert));
-  const privateKey = withFileName(own.key, () => parsePrivateKey(key));
+  const hasValidRoot = roots.some((one) => validityProblem(one) === undefined);
+  if (!hasValidRoot) assertWithinValidity(ca, roots[0]);
+  if (keyPair === undefined || raw.keyPair === undefined) return raw;
+  const { cert, key } = raw.keyPair;
+  const certificates = withFileName(keyPair.cert, () => certificatesIn(cert));
+  const privateKey = withFileName(keyPair.key, () => parsePrivateKey(key));
   const chain = sortChain(certificates, privateKey);
   if (chain === undefined) {
-    throw new Error(`${fileLabel(own.key)} is not the private key of ${fileLabel(own.cert)}`);
+    throw new Error(
+      `${fileLabel(keyPair.key)} is not the private key of ${fileLabel(keyPair.cert)}`,
+    );
   }
-  assertWithinValidity(own.cert, chain[0]);
-  return { ca: read.ca, own: { cert: chain.join(''), key } };
+  assertWithinValidity(keyPair.cert, chain[0]);
+  return { ca: raw.ca, keyPair: { cert: chain.join(''), key } };
 }
 
 function assertWithinValidity(file: TlsFile, certificate: X509Certificate | undefined): void {
@@ -232,5 +236,5 @@ function withFileName<T>(file: TlsFile, work: () => T): T {
   }
 }
 
-const fileLabel = ({ spelling, from }: TlsFile): string =>
-  isInlinePem(from) ? `${spelling}: this text` : `${spelling}: ${unquote(from)}`;
+const fileLabel = ({ sourceName, from }: TlsFile): string =>
+  isInlinePem(from) ? `${sourceName}: the value` : `${sourceName}: ${unquote(from)}`;

@@ -4,36 +4,36 @@ import type { TlsFile, TlsPaths } from './tls-files.ts';
 
 /** One setting and its value, if set. */
 interface PathSetting {
-  readonly spelling: string;
+  readonly sourceName: string;
   readonly from: string | undefined;
 }
 
 export type ConfiguredPaths =
   /** `paths` is undefined if TLS is off. */
   | { readonly kind: 'valid'; readonly paths: TlsPaths | undefined }
-  | { readonly kind: 'refused'; readonly problem: string };
+  | { readonly kind: 'invalid'; readonly problem: string };
 
-export function tlsPaths(given: {
+export function tlsPaths(settings: {
   readonly ca: PathSetting;
   readonly cert: PathSetting;
   readonly key: PathSetting;
 }): ConfiguredPaths {
-  const [ca, cert, key] = [given.ca, given.cert, given.key].map(fileOf);
-  const one = ca ?? cert ?? key;
-  if (one === undefined) return { kind: 'valid', paths: undefined };
-  if (ca === undefined) return missing(given.ca, one);
+  const [ca, cert, key] = [settings.ca, settings.cert, settings.key].map(fileOf);
+  const anyFile = ca ?? cert ?? key;
+  if (anyFile === undefined) return { kind: 'valid', paths: undefined };
+  if (ca === undefined) return missing(settings.ca, anyFile);
   if (cert === undefined && key === undefined) {
-    return { kind: 'valid', paths: { ca, own: undefined } };
+    return { kind: 'valid', paths: { ca, keyPair: undefined } };
   }
-  if (cert === undefined) return missing(given.cert, key ?? ca);
-  if (key === undefined) return missing(given.key, cert);
-  return { kind: 'valid', paths: { ca, own: { cert, key } } };
+  if (cert === undefined) return missing(settings.cert, key ?? ca);
+  if (key === undefined) return missing(settings.key, cert);
+  return { kind: 'valid', paths: { ca, keyPair: { cert, key } } };
 }
 
-const fileOf = ({ spelling, from }: PathSetting): TlsFile | undefined =>
-  from === undefined || unquote(from) === '' ? undefined : { spelling, from };
+const fileOf = ({ sourceName, from }: PathSetting): TlsFile | undefined =>
+  from === undefined || unquote(from) === '' ? undefined : { sourceName, from };
 
-const missing = ({ spelling }: PathSetting, other: TlsFile): ConfiguredPaths => ({
-  kind: 'refused',
-  problem: `${spelling}: required together with ${other.spelling}`,
+const missing = ({ sourceName }: PathSetting, other: TlsFile): ConfiguredPaths => ({
+  kind: 'invalid',
+  problem: `${sourceName}: required together with ${other.sourceName}`,
 });

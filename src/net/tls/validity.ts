@@ -17,8 +17,8 @@ const validityOf = ({ validFrom, validTo }: X509Certificate): Validity => ({
 
 const byExpiry = (a: Validity, b: Validity): number => a.endsAtMs - b.endsAtMs;
 
-export function certificateValidity({ ca, own }: TlsContent): CertificateValidity {
-  const chain = own === undefined ? [] : certificatesIn(own.cert);
+export function certificateValidity({ ca, keyPair }: TlsContent): CertificateValidity {
+  const chain = keyPair === undefined ? [] : certificatesIn(keyPair.cert);
   const [node, ...intermediates] = chain.map(validityOf);
   // The file may contain a renewed CA and its predecessor, with the same key.
   const roots = certificatesIn(ca)

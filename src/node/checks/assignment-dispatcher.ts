@@ -6,7 +6,7 @@ import { HeldAssignment } from './held-assignment.ts';
 import type { Assignment, AssignmentSpec } from './assignment.ts';
 import { AssignmentLeases } from './assignment-leases.ts';
 import type { Environment } from '../runtime/environment.ts';
-import type { MembershipView } from '../runtime/roster.ts';
+import type { MembershipView } from '../runtime/membership.ts';
 import type { PeerOutbox } from '../peers/peer-outbox.ts';
 import type { Peers } from '../peers/peers.ts';
 import type { RaftHandle } from '../runtime/raft-handle.ts';
@@ -15,12 +15,12 @@ interface Context extends Pick<Environment, 'self' | 'clock'> {
   readonly core: RaftHandle;
   readonly peers: Peers;
   readonly outbox: PeerOutbox;
-  readonly roster: MembershipView;
+  readonly membership: MembershipView;
 }
 
 /**
  * The frame type number of the report (docs/internals/protocol.md). A peer that supports it also
- * supports the next two.
+ * supports the `checkAssignment` and `checkResults` frames.
  */
 const CHECK_REPORT = 16;
 /** Short enough that a few reports can be lost before a lease expires. */
@@ -110,7 +110,7 @@ export class AssignmentDispatcher {
 
   /** Only voters run checks. Learners may be far from the instances, and are often temporary. */
   #isVoter(node: NodeId): boolean {
-    const members = this.#node.roster.record?.members ?? [];
+    const members = this.#node.membership.record?.members ?? [];
     return members.some(({ nodeId, learner }) => nodeId === node && !learner);
   }
 }

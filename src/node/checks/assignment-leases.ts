@@ -18,13 +18,13 @@ export class AssignmentLeases {
   readonly #reporters = new Map<NodeId, Reporter>();
   readonly #term: number;
   /** Until this time, members may still hold leases from the previous leader. */
-  readonly #fromMs: number;
+  readonly #notBeforeMs: number;
   #assignment: Assignment | undefined;
 
   /** Covers one leadership term, which begins at `nowMs`. */
   constructor(term: number, nowMs: number) {
     this.#term = term;
-    this.#fromMs = nowMs + ASSIGNMENT_LEASE_MS;
+    this.#notBeforeMs = nowMs + ASSIGNMENT_LEASE_MS;
   }
 
   /** Undefined until the first assignment. */
@@ -47,7 +47,7 @@ export class AssignmentLeases {
     for (const [member, { lastContactMs }] of this.#reporters) {
       if (nowMs >= lastContactMs + ASSIGNMENT_LEASE_MS) this.#reporters.delete(member);
     }
-    if (nowMs < this.#fromMs) return false;
+    if (nowMs < this.#notBeforeMs) return false;
     const all = [...this.#reporters].toSorted(([one], [other]) => (one < other ? -1 : 1));
     const capable = all.filter(([, reporter]) => reporter.canProbe);
     const allPartitioned = capable.length === 0;

@@ -1,4 +1,4 @@
-// Records check results (`verdict` commands). Members send results to the leader, which proposes
+// Records check results (`recorded` commands). Members send results to the leader, which proposes
 // those from each instance's current owner. A lost result is produced again by the probe a second
 // later.
 import type { NodeId } from '../../lib/ids.ts';
@@ -106,9 +106,9 @@ export class CheckResultQueue {
     const record = this.#node.registry.get(namespace, instanceId);
     const known = record?.health?.checks.find(({ name }) => name === check);
     if (record?.generation !== generation || known === undefined) return false;
-    const { result: verdict } = known;
-    if (verdict?.status !== result.status) return true;
-    return verdict.output !== result.output && verdict.sinceMs === result.sinceMs;
+    const { result: recorded } = known;
+    if (recorded?.status !== result.status) return true;
+    return recorded.output !== result.output && recorded.sinceMs === result.sinceMs;
   }
 
   #propose(): void {

@@ -96,9 +96,9 @@ export function resetCounts(task: CheckTask): void {
  */
 export function nextStatus(task: CheckTask): CheckStatus | undefined {
   const { successesToHealthy, failuresToUnhealthy } = task.check;
-  const known = recordedStatus(task);
-  if (task.successes >= successesToHealthy && known !== 'healthy') return 'healthy';
-  if (task.failures >= failuresToUnhealthy && known !== 'unhealthy') return 'unhealthy';
+  const recorded = recordedStatus(task);
+  if (task.successes >= successesToHealthy && recorded !== 'healthy') return 'healthy';
+  if (task.failures >= failuresToUnhealthy && recorded !== 'unhealthy') return 'unhealthy';
   return undefined;
 }
 
@@ -108,8 +108,8 @@ export function nextStatus(task: CheckTask): CheckStatus | undefined {
  */
 export function hasNewReason(task: CheckTask, nowMs: number): boolean {
   const { reason, check } = task;
-  const known = recordedResult(task);
-  if (known?.status !== 'unhealthy' || known.output === reason.output) return false;
+  const recorded = recordedResult(task);
+  if (recorded?.status !== 'unhealthy' || recorded.output === reason.output) return false;
   if (reason.repeats < check.failuresToUnhealthy) return false;
   // The earlier report may have been lost.
   if (reason.reported === reason.output) return true;
@@ -122,10 +122,10 @@ export function hasNewReason(task: CheckTask, nowMs: number): boolean {
 
 /** Computes `recoveryMs` for an instance with these checks. */
 export function recoveryTimeMs(checks: readonly HealthCheck[]): number {
-  const each = checks.map(
+  const timesMs = checks.map(
     ({ intervalMs, timeoutMs, successesToHealthy }) => intervalMs * successesToHealthy + timeoutMs,
   );
-  return Math.max(0, ...each) + REPORT_DELAY_MS;
+  return Math.max(0, ...timesMs) + REPORT_DELAY_MS;
 }
 
 export function probeInterval(task: CheckTask): number {

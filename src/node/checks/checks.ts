@@ -30,7 +30,7 @@ import type { Component } from '../runtime/component.ts';
 import type { Environment } from '../runtime/environment.ts';
 import type { Health } from '../runtime/health.ts';
 import type { Proposals } from '../requests/proposals.ts';
-import type { MembershipView } from '../runtime/roster.ts';
+import type { MembershipView } from '../runtime/membership.ts';
 import type { PeerOutbox } from '../peers/peer-outbox.ts';
 import type { Peers } from '../peers/peers.ts';
 import type { RaftHandle } from '../runtime/raft-handle.ts';
@@ -38,7 +38,7 @@ import type { RaftHandle } from '../runtime/raft-handle.ts';
 interface Context extends Pick<Environment, 'options' | 'clock' | 'log' | 'self' | 'registry'> {
   readonly core: RaftHandle;
   readonly proposals: Proposals;
-  readonly roster: MembershipView;
+  readonly membership: MembershipView;
   readonly peers: Peers;
   readonly outbox: PeerOutbox;
   readonly health: Health;
@@ -67,7 +67,7 @@ export class Checks implements Component {
   readonly #schedule: CheckSchedule<CheckTask>;
   readonly #dispatcher: AssignmentDispatcher;
   readonly #connectivity: Connectivity;
-  readonly #probing: ProbeRunner;
+  readonly #runner: ProbeRunner;
   readonly #results: CheckResultQueue;
   readonly #removals: Removals;
   /** By namespace and id. */
@@ -77,7 +77,7 @@ export class Checks implements Component {
   #isScanned = false;
   /** Counts added and removed instances. */
   #changes = 0;
-  #countCache = { assignment: undefined as Assignment | undefined, changes: 0, own: 0 };
+  #countCache = { assignment: undefined as Assignment | undefined, changes: 0, owned: 0 };
   /** The cached result of `areOnLoopback`. */
   #onLoopback = { value: false, untilMs: Number.NEGATIVE_INFINITY };
 
@@ -91,7 +91,7 @@ export class Checks implements Component {
     this.#connectivity = new Connectivity(node, schedule, probe, seededRandom(options.seed));
     this.#results = new CheckResultQueue(node, this.#dispatcher);
     this.#removals = new Removals(node);
-    this.#probing = new ProbeRunner(node, {
+    this.#runner = new ProbeRunner(node, {
       schedule,
       current: this.#dispatcher.current,
       connectivity: this.#connectivity,
@@ -104,12 +104,12 @@ export class Checks implements Component {
   }
 
   get counts(): CheckCounts {
-    return this.#probing.counts;
+    return this.#runner.counts;
   }
 
   /** The number of checks that are due and queued. */
   get overdue(): number {
-    return this.#probing.backlog(this.#node.clock.now()).count;
+    return this.#runner.backlog(this.#node.clock.now()).count;
   }
 
   /** The number of instances assigned to this node. Recounted only when it may have changed. */
@@ -118,22 +118,22 @@ export class Checks implements Component {
     const assignment = this.#dispatcher.current.at(clock.now());
     const changes = this.#changes;
     if (assignment !== this.#countCache.assignment || changes !== this.#countCache.changes) {
-      let own = 0;
+      let owned = 0;
       for (const { instance } of this.#entries.values()) {
-        if (assignment?.ownerOf(instance.hash) === self.nodeId) own++;
+        if (assignment?.ownerOf(instance.hash) === self.nodeId) owned++;
       }
-      this.#countCache = { assignment, changes, own };
+      this.#countCache = { assignment, changes, owned };
     }
-    return this.#countCache.own;
+    return this.#countCache.owned;
   }
 
   /** One sentence for each problem. */
   problems(): readonly string[] {
     const { clock } = this.#node;
-    const { count, ms } = this.#probing.backlog(clock.now());
+    const { count, ms } = this.#runner.backlog(clock.now());
     const problems: string[] = [];
     const allPartitioned = this.#dispatcher.current.at(clock.now())?.spec.allPartitioned === true;
-    if (this.#connectivity.isLost) problems.push(allPartitioned ? ALL_PARTITIONED : PARTITIONED);
+    if (this.#connectivity.isCutOff) problems.push(allPartitioned ? ALL_PARTITIONED : PARTITIONED);
     if (ms > BEHIND_MS) {
       problems.push(`this node is behind with its checks: ${plural(count, 'check')} overdue`);
     }
@@ -166,10 +166,10 @@ export class Checks implements Component {
 
   /** The time until the next check may be due on this node, capped at `maxMs`. */
   idleMs(nowMs: number, maxMs: number): number {
-    if (!this.#isScanned || this.#results.busy || this.#probing.backlog(nowMs).count > 0) return 0;
+    if (!this.#isScanned || this.#results.busy || this.#runner.backlog(nowMs).count > 0) return 0;
     // A node that runs checks must report again before its check assignment expires.
-    const toReportMs = this.#entries.size > 0 ? Math.min(maxMs, REPORT_MS) : maxMs;
-    return this.#schedule.idleMs(nowMs, toReportMs);
+    const capMs = this.#entries.size > 0 ? Math.min(maxMs, REPORT_MS) : maxMs;
+    return this.#schedule.idleMs(nowMs, capMs);
   }
 
   tick(nowMs: number): void {
@@ -179,10 +179,10 @@ export class Checks implements Component {
     const runsChecks = options.prober !== undefined && this.#entries.size > 0;
     this.#dispatcher.tick(
       nowMs,
-      runsChecks ? !this.#connectivity.isLost && !health.stopping : undefined,
+      runsChecks ? !this.#connectivity.isCutOff && !health.stopping : undefined,
     );
     this.#connectivity.tick(nowMs);
-    this.#probing.tick(nowMs);
+    this.#runner.tick(nowMs);
     this.#results.tick(nowMs);
     // Pause removals if no member reaches any instance, because the instances may be healthy.
     this.#removals.tick(nowMs, this.#dispatcher.current.at(nowMs)?.spec.allPartitioned === false);
@@ -252,7 +252,7 @@ export class Checks implements Component {
       failures: 0,
       reason: emptyReason(),
     }));
-    this.#probing.addTask(task);
+    this.#runner.addTask(task);
     return task;
   }
 
@@ -264,7 +264,7 @@ export class Checks implements Component {
     this.#removals.forget(entry.instance);
     for (const task of entry.tasks) {
       this.#schedule.remove(task);
-      this.#probing.removeTask(task);
+      this.#runner.removeTask(task);
     }
   }
 

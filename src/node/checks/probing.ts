@@ -114,10 +114,10 @@ export class ProbeRunner {
 
   #visit(task: CheckTask, nowMs: number): void {
     const { schedule } = this.#parts;
-    const everyMs = probeInterval(task);
-    if (schedule.next(task, task.dueMs, everyMs) > nowMs) return this.#arm(task);
+    const intervalMs = probeInterval(task);
+    if (schedule.next(task, task.dueMs, intervalMs) > nowMs) return this.#arm(task);
     // After a pause of this node, skip all missed runs but the last.
-    task.dueMs = schedule.next(task, nowMs - everyMs, everyMs);
+    task.dueMs = schedule.next(task, nowMs - intervalMs, intervalMs);
     this.#arm(task);
     const owner = this.#assignment?.ownerOf(task.instance.hash);
     if (owner === this.#node.self.nodeId) {
@@ -134,7 +134,7 @@ export class ProbeRunner {
    */
   #queueMissed(nowMs: number): void {
     this.#prune(nowMs);
-    for (const task of this.#skipped) if (this.#isMine(task)) this.#waiting.add(task);
+    for (const task of this.#skipped) if (this.#isOwned(task)) this.#waiting.add(task);
   }
 
   #prune(nowMs: number): void {
@@ -145,7 +145,7 @@ export class ProbeRunner {
     );
   }
 
-  #isMine({ instance }: CheckTask): boolean {
+  #isOwned({ instance }: CheckTask): boolean {
     return this.#assignment?.ownerOf(instance.hash) === this.#node.self.nodeId;
   }
 
@@ -158,7 +158,7 @@ export class ProbeRunner {
       // lagging.
       if (task.inFlight) continue;
       this.#waiting.delete(task);
-      if (assignment === undefined || !this.#isMine(task)) continue;
+      if (assignment === undefined || !this.#isOwned(task)) continue;
       started++;
       if (nowMs > task.dueMs + LATE_MS) this.#late++;
       void this.#probe(task, assignment);

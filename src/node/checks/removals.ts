@@ -26,7 +26,7 @@ const MAX_ITEMS = 1000;
 interface FailurePeriod {
   /** When the instance began to fail according to the log, in registry time. */
   readonly sinceMs: number;
-  /** When the countdown started, on the `#ranMs` clock. */
+  /** When the countdown started, on the `#activeMs` clock. */
   readonly fromMs: number;
 }
 
@@ -34,11 +34,11 @@ export class Removals {
   readonly #node: Context;
   readonly #failing = new Map<CheckedInstance, FailurePeriod>();
   /** The total time for which this node was running and instances were being probed. */
-  #ranMs = 0;
+  #activeMs = 0;
   #lastTickMs: number | undefined;
   /** When an assignment was last in effect. */
   #assignedMs = Number.NEGATIVE_INFINITY;
-  /** Since when instances could be probed, on the `#ranMs` clock. */
+  /** Since when instances could be probed, on the `#activeMs` clock. */
   #probedFromMs = 0;
   #nextMs = Number.NEGATIVE_INFINITY;
   /** The term of the proposal in flight, and the generations that it removes. */
@@ -56,8 +56,8 @@ export class Removals {
     if (deregisterAfterMs === 0 || sinceMs === undefined) return this.forget(instance);
     if (this.#failing.get(instance)?.sinceMs === sinceMs) return;
     // The log accounts for part of the failing time that this node did not observe.
-    const knownMs = this.#node.registry.registryTimeMs - sinceMs;
-    this.#failing.set(instance, { sinceMs, fromMs: this.#ranMs - knownMs });
+    const loggedMs = this.#node.registry.registryTimeMs - sinceMs;
+    this.#failing.set(instance, { sinceMs, fromMs: this.#activeMs - loggedMs });
   }
 
   /**
@@ -66,7 +66,7 @@ export class Removals {
    */
   renew(instance: CheckedInstance): boolean {
     const failing = this.#failing.get(instance);
-    if (failing !== undefined) this.#failing.set(instance, { ...failing, fromMs: this.#ranMs });
+    if (failing !== undefined) this.#failing.set(instance, { ...failing, fromMs: this.#activeMs });
     const inFlight =
       this.#proposedTerm !== undefined && this.#proposedTerm === this.#node.core.view?.term;
     return !inFlight || this.#removing.get(instance) !== instance.record.generation;
@@ -91,9 +91,9 @@ export class Removals {
     const elapsedMs = nowMs - (this.#lastTickMs ?? nowMs);
     this.#lastTickMs = nowMs;
     const isHandover = nowMs <= this.#assignedMs + HANDOVER_MS;
-    if (isHandover) this.#ranMs += Math.min(MAX_TICK_GAP_MS, elapsedMs);
+    if (isHandover) this.#activeMs += Math.min(MAX_TICK_GAP_MS, elapsedMs);
     if (!isAssigned) return;
-    if (!isHandover) this.#probedFromMs = this.#ranMs;
+    if (!isHandover) this.#probedFromMs = this.#activeMs;
     this.#assignedMs = nowMs;
   }
 
@@ -102,9 +102,9 @@ export class Removals {
     { fromMs }: FailurePeriod,
   ): boolean {
     // An instance in maintenance mode is expected to fail.
-    if (record.maintenance || this.#ranMs < fromMs + deregisterAfterMs) return false;
+    if (record.maintenance || this.#activeMs < fromMs + deregisterAfterMs) return false;
     // The instance may have recovered while no node could probe it.
-    return this.#ranMs >= this.#probedFromMs + Math.min(deregisterAfterMs, recoveryMs);
+    return this.#activeMs >= this.#probedFromMs + Math.min(deregisterAfterMs, recoveryMs);
   }
 
   /** An instance whose checks pass again by the time the entry is applied is not removed. */

@@ -57,10 +57,10 @@ export class CheckSchedule<Task extends Scheduled> {
     this.#free.push(slot);
   }
 
-  /** The first time after `afterMs` at which a check with the interval `everyMs` is due. */
-  next({ phaseHash }: Task, afterMs: number, everyMs: number): number {
-    const sincePhase = afterMs + this.#wallOffsetMs - (phaseHash % everyMs);
-    return afterMs + everyMs - (((sincePhase % everyMs) + everyMs) % everyMs);
+  /** The first time after `afterMs` at which a check with the interval `periodMs` is due. */
+  next({ phaseHash }: Task, afterMs: number, periodMs: number): number {
+    const sincePhase = afterMs + this.#wallOffsetMs - (phaseHash % periodMs);
+    return afterMs + periodMs - (((sincePhase % periodMs) + periodMs) % periodMs);
   }
 
   arm({ slot }: Task, atMs: number): void {

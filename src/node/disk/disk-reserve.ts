@@ -38,7 +38,7 @@ export class DiskReserve implements Component {
   }
 
   /** Whether free space is below the reserve, or a write failed for lack of space. */
-  get short(): boolean {
+  get isLow(): boolean {
     const { logStore, flusher } = this.#node;
     return this.#belowReserve || logStore.outOfSpace !== 'no' || flusher.outOfSpace;
   }
@@ -62,7 +62,7 @@ export class DiskReserve implements Component {
     if (this.#belowReserve) {
       const free = `${mebibytes(this.#freeBytes ?? 0)} MiB are free on this node's disk`;
       problems.push(
-        `${free}, less than ${RESERVE_SETTING} (${mebibytes(this.#reserveBytes)} MiB): make room`,
+        `${free}, less than ${RESERVE_SETTING} (${mebibytes(this.#reserveBytes)} MiB): free some disk space`,
       );
     }
     if (logStore.outOfSpace === 'appends') {
@@ -92,11 +92,11 @@ export class DiskReserve implements Component {
     this.#polling = false;
     this.#pollFailed = false;
     this.#freeBytes = bytes;
-    const below = bytes < (this.#belowReserve ? reserveBytes * RECOVERY_FACTOR : reserveBytes);
+    const isBelow = bytes < (this.#belowReserve ? reserveBytes * RECOVERY_FACTOR : reserveBytes);
     const fields = { free_bytes: bytes, reserve_bytes: reserveBytes };
-    if (below && !this.#belowReserve) log.warn({ event: 'disk_reserve_reached', ...fields });
-    if (!below && this.#belowReserve) log.info({ event: 'disk_space_back', ...fields });
-    this.#belowReserve = below;
+    if (isBelow && !this.#belowReserve) log.warn({ event: 'disk_reserve_reached', ...fields });
+    if (!isBelow && this.#belowReserve) log.info({ event: 'disk_space_back', ...fields });
+    this.#belowReserve = isBelow;
     if (bytes >= reserveBytes * RETRY_FRACTION) this.#resume();
   }
 

@@ -6,13 +6,13 @@ import type { CommandBody } from '../../registry/index.ts';
 import { RESERVE_SETTING, type DiskReserve } from './disk-reserve.ts';
 import type { Component } from '../runtime/component.ts';
 import type { Environment } from '../runtime/environment.ts';
-import type { MembershipView } from '../runtime/roster.ts';
+import type { MembershipView } from '../runtime/membership.ts';
 import type { PeerOutbox } from '../peers/peer-outbox.ts';
 import type { Peers } from '../peers/peers.ts';
 
 interface Context extends Pick<Environment, 'self'> {
   readonly reserve: DiskReserve;
-  readonly roster: MembershipView;
+  readonly membership: MembershipView;
   readonly peers: Peers;
   readonly outbox: PeerOutbox;
 }
@@ -31,7 +31,7 @@ export class DiskSpaceReports implements Component {
   /** Members whose latest report was a shortage. */
   readonly #lowOnSpace = new Set<NodeId>();
   #reportedMs = Number.NEGATIVE_INFINITY;
-  #reportedShort = false;
+  #reportedLow = false;
   /** The stream, identified by its hello, on which each peer was last sent a report. */
   readonly #reportedOn = new Map<NodeId, Hello>();
 
@@ -44,20 +44,20 @@ export class DiskSpaceReports implements Component {
     return this.#node.peers.supports(peer, DISK_REPORT);
   }
 
-  onReport(from: NodeId, short: boolean): void {
-    const known = this.#node.roster.record?.members.some(({ nodeId }) => nodeId === from) === true;
-    if (short && known) this.#lowOnSpace.add(from);
+  onReport(from: NodeId, isLow: boolean): void {
+    const known = this.#node.membership.record?.members.some((one) => one.nodeId === from) === true;
+    if (isLow && known) this.#lowOnSpace.add(from);
     else this.#lowOnSpace.delete(from);
   }
 
   tick(nowMs: number): void {
-    const { self, reserve, roster, outbox, peers } = this.#node;
-    const { short, freeBytes = 0 } = reserve;
-    const resendMs = short ? SHORTAGE_RESEND_MS : RESEND_MS;
-    const isDue = short !== this.#reportedShort || nowMs >= this.#reportedMs + resendMs;
+    const { self, reserve, membership, outbox, peers } = this.#node;
+    const { isLow, freeBytes = 0 } = reserve;
+    const resendMs = isLow ? SHORTAGE_RESEND_MS : RESEND_MS;
+    const isDue = isLow !== this.#reportedLow || nowMs >= this.#reportedMs + resendMs;
     if (isDue) this.#reportedMs = nowMs;
-    this.#reportedShort = short;
-    const members = roster.record?.members ?? [];
+    this.#reportedLow = isLow;
+    const members = membership.record?.members ?? [];
     for (const { nodeId } of members) {
       const hello = peers.helloOf(nodeId);
       if (nodeId === self.nodeId || hello === undefined || !this.supportedBy(nodeId)) continue;
@@ -65,7 +65,7 @@ export class DiskSpaceReports implements Component {
       // restarted.
       if (!isDue && this.#reportedOn.get(nodeId) === hello) continue;
       this.#reportedOn.set(nodeId, hello);
-      outbox.add(nodeId, { kind: 'diskReport', freeBytes, short });
+      outbox.add(nodeId, { kind: 'diskReport', freeBytes, short: isLow });
     }
     for (const peer of this.#lowOnSpace) {
       if (!members.some(({ nodeId }) => nodeId === peer)) this.#lowOnSpace.delete(peer);
@@ -78,24 +78,24 @@ export class DiskSpaceReports implements Component {
    * full, because a quorum would then depend on the full one.
    */
   shortage(): string | undefined {
-    const { self, reserve, roster, peers } = this.#node;
-    const voters = (roster.record?.members ?? []).filter(({ learner }) => !learner);
+    const { self, reserve, membership, peers } = this.#node;
+    const voters = (membership.record?.members ?? []).filter(({ learner }) => !learner);
     const full: NodeId[] = [];
     const unreachable: NodeId[] = [];
     for (const { nodeId } of voters) {
       const isSelf = nodeId === self.nodeId;
       if (!isSelf && !peers.isConnected(nodeId)) unreachable.push(nodeId);
-      else if (isSelf ? reserve.short : this.#reportsShort(nodeId)) full.push(nodeId);
+      else if (isSelf ? reserve.isLow : this.#reportsLow(nodeId)) full.push(nodeId);
     }
     const withSpace = voters.length - full.length - unreachable.length;
     if (full.length === 0 || withSpace > voters.length / 2) return undefined;
     const others =
-      unreachable.length === 0 ? '' : ` and ${joinNames(unreachable)} ${isOrAre(unreachable)} away`;
-    return `${RESERVE_SETTING}: no majority of the voters has as much disk space left as is held in reserve: ${joinNames(full)} ${full.length === 1 ? 'has' : 'have'} less${others}. Nothing was written; deregistrations and heartbeats are still accepted`;
+      unreachable.length === 0 ? '' : ` and ${joinNames(unreachable)} ${isOrAre(unreachable)} down`;
+    return `${RESERVE_SETTING}: no majority of the voters has this much free disk space: ${joinNames(full)} ${full.length === 1 ? 'has' : 'have'} less${others}. Nothing was written; deregistrations and heartbeats are still accepted`;
   }
 
   /** A report no longer counts once the peer is downgraded to a version that does not report. */
-  #reportsShort(peer: NodeId): boolean {
+  #reportsLow(peer: NodeId): boolean {
     return this.#lowOnSpace.has(peer) && this.supportedBy(peer);
   }
 }

@@ -10,14 +10,14 @@ import { buildHistory } from './instance-history.ts';
 import type { Component } from '../runtime/component.ts';
 import type { StateHolders } from '../watches/holders.ts';
 import type { Environment } from '../runtime/environment.ts';
-import type { MembershipView } from '../runtime/roster.ts';
+import type { MembershipView } from '../runtime/membership.ts';
 import type { PeerOutbox } from '../peers/peer-outbox.ts';
 import type { Peers } from '../peers/peers.ts';
 import type { Hub } from '../watches/watch-publisher.ts';
 
 interface Context extends Pick<Environment, 'clock' | 'self' | 'firstId' | 'registry'> {
   readonly hub: Hub;
-  readonly roster: MembershipView;
+  readonly membership: MembershipView;
   readonly peers: Peers;
   readonly outbox: PeerOutbox;
   readonly pendingWatchers: PendingWatchers;
@@ -67,7 +67,7 @@ export class Barrier implements DrainBarrier, Component {
       throw new RegistryError('unimplemented', message);
     }
     if (this.#waiting.size < MAX_WAITING) return;
-    throw new RegistryError('resourceExhausted', `drains of this node, limit ${MAX_WAITING}`, {
+    throw new RegistryError('resourceExhausted', `drains on this node, limit ${MAX_WAITING}`, {
       retryAfterMs: RETRY_AFTER_MS,
     });
   }
@@ -77,26 +77,26 @@ export class Barrier implements DrainBarrier, Component {
    * number that still may.
    */
   wait(
-    departure: DrainTarget,
+    target: DrainTarget,
     { untilMs, signal }: Parameters<DrainBarrier['wait']>[1],
   ): Promise<number> {
     return new Promise((resolve) => {
       const id = this.#nextId++;
-      const forget = (): void => this.#finish(drain);
+      const finish = (): void => this.#finish(drain);
       const drain: PendingDrain = {
         id,
-        departure: this.#scoped(departure),
+        departure: this.#scoped(target),
         untilMs,
         counts: new Map(),
         resendAtMs: 0,
         done(pending) {
-          signal?.removeEventListener('abort', forget);
+          signal?.removeEventListener('abort', finish);
           resolve(pending);
         },
       };
       this.#waiting.set(id, drain);
-      signal?.addEventListener('abort', forget, { once: true });
-      if (this.#stopped || signal?.aborted === true) return forget();
+      signal?.addEventListener('abort', finish, { once: true });
+      if (this.#stopped || signal?.aborted === true) return finish();
       this.#queryAll(drain);
     });
   }
@@ -105,17 +105,12 @@ export class Barrier implements DrainBarrier, Component {
    * A drain of an instance outside the principal's visible scope waits as long as one of a
    * nonexistent instance. No real id is empty.
    */
-  #scoped(departure: DrainTarget): DrainTarget {
-    const { namespace, instanceId, revision, view } = departure;
-    if (view === undefined) return departure;
+  #scoped(target: DrainTarget): DrainTarget {
+    const { namespace, instanceId, revision, view } = target;
+    if (view === undefined) return target;
     const { registry, hub } = this.#node;
-    const history = buildHistory(
-      departure,
-      revision,
-      hub.recent,
-      registry.get(namespace, instanceId),
-    );
-    return history.maySee(view) ? departure : { ...departure, instanceId: '' };
+    const history = buildHistory(target, revision, hub.recent, registry.get(namespace, instanceId));
+    return history.isVisibleIn(view) ? target : { ...target, instanceId: '' };
   }
 
   onResponse(from: NodeId, { id, pending }: Omit<DrainResponse, 'kind'>): void {
@@ -140,7 +135,7 @@ export class Barrier implements DrainBarrier, Component {
     }
   }
 
-  /** Completes every drain with its current count, so that its client can retry on another node. */
+  /** Completes every drain with its current count, so that the client can retry on another node. */
   stop(): void {
     this.#stopped = true;
     for (const drain of this.#waiting.values()) this.#finish(drain);
@@ -151,8 +146,8 @@ export class Barrier implements DrainBarrier, Component {
    * that were announced but never joined.
    */
   #members(): readonly NodeId[] {
-    const { roster, self } = this.#node;
-    const members = roster.record?.members ?? [self];
+    const { membership, self } = this.#node;
+    const members = membership.record?.members ?? [self];
     return members.filter(({ incarnation }) => incarnation !== '').map(({ nodeId }) => nodeId);
   }
 
@@ -165,9 +160,9 @@ export class Barrier implements DrainBarrier, Component {
   }
 
   /** A `forMs` of 0 cancels the request. */
-  #query({ id, departure }: PendingDrain, member: NodeId, forMs: number): void {
+  #query({ id, departure: target }: PendingDrain, member: NodeId, forMs: number): void {
     const { self, pendingWatchers, outbox } = this.#node;
-    const { namespace, instanceId, revision } = departure;
+    const { namespace, instanceId, revision } = target;
     const query: DrainQuery = { namespace, instanceId, revision, forMs };
     if (member !== self.nodeId) {
       return outbox.add(member, { kind: 'drainRequest', id, ...query });

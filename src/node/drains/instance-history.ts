@@ -76,13 +76,13 @@ export class InstanceHistory {
    */
   mayMatch({ namespace, services, view }: Selector): boolean {
     if (namespace !== '*' && namespace !== this.#namespace) return false;
-    if (!this.maySee(view)) return false;
+    if (!this.isVisibleIn(view)) return false;
     if (services.length === 0 || this.#services.size === 0) return true;
     return services.some((service) => this.#services.has(service));
   }
 
   /** Whether the instance was ever in a service visible in `view`, as far as is known. */
-  maySee(view: View | undefined): boolean {
+  isVisibleIn(view: View | undefined): boolean {
     if (this.#services.size === 0) return canSeeAnyIn(view, this.#namespace);
     return [...this.#services].some((service) => canSee(view, this.#namespace, service));
   }

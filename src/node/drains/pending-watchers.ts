@@ -28,7 +28,7 @@ interface PendingQuery {
   readonly untilMs: number;
   readonly report: (pending: number) => void;
   history: InstanceHistory | undefined;
-  /** The holders that were pending at their last check. Checked from the end. */
+  /** The watchers that were pending at their last check. Checked from the end. */
   pending: StateHolder[];
   /** The last count reported. */
   reported: number | undefined;
@@ -108,13 +108,13 @@ export class PendingWatchers implements Component {
     const before = request.pending.length;
     if (reported === undefined) {
       // The first report needs an exact count, so check every holder.
-      request.pending = request.pending.filter((holder) => this.#holds(request, holder));
+      request.pending = request.pending.filter((holder) => this.#isPending(request, holder));
       this.#report(request);
       return before;
     }
     // While one holder is pending, the others need no check.
     const { pending } = request;
-    while (pending.length > 0 && !this.#holds(request, pending.at(-1))) pending.pop();
+    while (pending.length > 0 && !this.#isPending(request, pending.at(-1))) pending.pop();
     if (pending.length === 0 && reported > 0) this.#report(request);
     return 1 + before - pending.length;
   }
@@ -122,16 +122,16 @@ export class PendingWatchers implements Component {
   /** Only a resumed watcher can hold a state older than what this node has applied. */
   joined(holder: StateHolder): void {
     for (const request of this.#requests.values()) {
-      if (!this.#holds(request, holder)) continue;
+      if (!this.#isPending(request, holder)) continue;
       this.#add(request, holder);
     }
   }
 
-  /** A holder that is not pending by its revision may have been dismissed already. */
-  inUseGrew(holder: StateHolder): void {
+  /** Re-adds a watcher that had stopped counting as pending but now uses the instance. */
+  onInUseAdded(holder: StateHolder): void {
     for (const request of this.#requests.values()) {
       if (!uses(request, holder) || isBehind(request, holder)) continue;
-      if (this.#holds(request, holder) && !request.pending.includes(holder))
+      if (this.#isPending(request, holder) && !request.pending.includes(holder))
         this.#add(request, holder);
     }
   }
@@ -154,7 +154,7 @@ export class PendingWatchers implements Component {
     return buildHistory(query, revision, hub.recent, registry.get(namespace, instanceId));
   }
 
-  #holds(request: PendingQuery, holder: StateHolder | undefined): boolean {
+  #isPending(request: PendingQuery, holder: StateHolder | undefined): boolean {
     if (holder === undefined) return false;
     return (
       (isBehind(request, holder) || uses(request, holder)) && this.#node.holders.isTracked(holder)

@@ -12,7 +12,7 @@ import {
   type JournalEntry,
   type JournalQuery,
   loadBlockEntries,
-  PastOverlay,
+  UndoOverlay,
   type PastChange,
   type PinnedRevision,
   type PinScope,
@@ -33,9 +33,9 @@ interface Context extends Pick<Environment, 'registry' | 'stateStore' | 'slicer'
 }
 
 /** The number of changes looked up together, each possibly in a different block. */
-const STEP = 64;
+const BATCH_SIZE = 64;
 /** The maximum size of the past instance versions held for one read. */
-const MAX_UNDONE_BYTES = 64 << 20;
+const MAX_OVERLAY_BYTES = 64 << 20;
 /** The limit on concurrent reads. Each holds at most a few megabytes. */
 const MAX_CONCURRENT = 16;
 const RETRY_MS = 100;
@@ -58,11 +58,11 @@ export class History {
   }
 
   /**
-   * Returns up to `max` changes before position `below`, newest first. Throws `resourceExhausted`,
+   * Returns up to `max` changes before `beforePosition`, newest first. Throws `resourceExhausted`,
    * or `behind` if a block has left memory but is not on disk.
    */
-  read(query: JournalQuery, below: number, max: number): Promise<HistoryPage> {
-    return this.#withReadLimit(() => this.#read(query, below, max));
+  read(query: JournalQuery, beforePosition: number, max: number): Promise<HistoryPage> {
+    return this.#withReadLimit(() => this.#read(query, beforePosition, max));
   }
 
   /** See RegistryNode.pinFromJournal. Later pages of a listing reuse the overlay of the first. */
@@ -83,24 +83,24 @@ export class History {
     }
   }
 
-  async #read(query: JournalQuery, below: number, max: number): Promise<HistoryPage> {
-    if (!maySeeAny(query)) return { changes: [], more: false };
+  async #read(query: JournalQuery, beforePosition: number, max: number): Promise<HistoryPage> {
+    if (!isAnyVisible(query)) return { changes: [], more: false };
     const isVisible = await this.#services.visibleTo(query.view);
     const found: FoundEntry[] = [];
     // Find one more than requested: `more` must not depend on changes that the client may not see.
-    for (let from = below; found.length <= max; ) {
+    for (let from = beforePosition; found.length <= max; ) {
       const positions = await this.#find(query, from, isVisible);
       const entries = await this.#load(positions);
       for (const position of positions) {
         const entry = entries.get(position);
         if (entry !== undefined && matchesQuery(entry, query)) found.push({ position, entry });
       }
-      if (positions.length < STEP) break;
+      if (positions.length < BATCH_SIZE) break;
       from = positions.at(-1) ?? 0;
     }
     const changes: PastChange[] = [];
-    for (let from = 0; from < Math.min(max, found.length); from += STEP) {
-      const batch = found.slice(from, Math.min(max, from + STEP));
+    for (let from = 0; from < Math.min(max, found.length); from += BATCH_SIZE) {
+      const batch = found.slice(from, Math.min(max, from + BATCH_SIZE));
       changes.push(...(await this.#addAfterState(batch, query.view)));
     }
     return { changes, more: found.length > max };
@@ -123,19 +123,19 @@ export class History {
       bytes += (entry.before?.length ?? 0) - (firstChanges.get(key)?.before?.length ?? 0);
       firstChanges.set(key, entry);
     };
-    for (let from = Infinity; maySeeAny(query); ) {
+    for (let from = Infinity; isAnyVisible(query); ) {
       const positions = await this.#find(query, from, isVisible);
       const entries = await this.#load(positions);
-      const above = positions.flatMap((position) => {
+      const newer = positions.flatMap((position) => {
         const entry = entries.get(position);
         return entry !== undefined && entry.revision > at ? [entry] : [];
       });
-      for (const entry of above) if (touchesScope(scope, entry)) addEntry(entry);
-      if (bytes > MAX_UNDONE_BYTES) {
-        const problem = `at_revision: bytes of instances that have changed since, limit ${MAX_UNDONE_BYTES}: ask for one service`;
+      for (const entry of newer) if (touchesScope(scope, entry)) addEntry(entry);
+      if (bytes > MAX_OVERLAY_BYTES) {
+        const problem = `at_revision: bytes of instances that have changed since, limit ${MAX_OVERLAY_BYTES}: query a single service`;
         throw new RegistryError('resourceExhausted', problem);
       }
-      if (positions.length < STEP || above.length < positions.length) break;
+      if (positions.length < BATCH_SIZE || newer.length < positions.length) break;
       from = positions.at(-1) ?? 0;
     }
     if ((registry.journal.oldestRevision ?? 0) > at) {
@@ -153,11 +153,11 @@ export class History {
   /** Runs in a time slice, because it may scan the index of the whole journal. */
   #find(
     query: JournalQuery,
-    below: number,
+    beforePosition: number,
     isVisible: ((position: number) => boolean) | undefined,
   ): Promise<readonly number[]> {
     const { registry, slicer } = this.#node;
-    return slicer.call(() => registry.journal.find(query, below, STEP, isVisible));
+    return slicer.call(() => registry.journal.find(query, beforePosition, BATCH_SIZE, isVisible));
   }
 
   /** Adds the instance's state after each change. */
@@ -173,23 +173,23 @@ export class History {
     // Runs atomically: if a change has no successor now, the registry holds its result now.
     const advance = (): readonly FoundEntry[] => {
       const next = registry.journal.next([...cursors.values()]);
-      const followed = unresolved.filter(({ position, entry }) => {
+      const superseded = unresolved.filter(({ position, entry }) => {
         if (next.has(cursors.get(position) ?? position)) return true;
         after.set(position, registry.get(entry.namespace, entry.instanceId));
         return false;
       });
       cursors = new Map(
-        followed.map(({ position }) => [
+        superseded.map(({ position }) => [
           position,
           next.get(cursors.get(position) ?? position) ?? 0,
         ]),
       );
-      return followed;
+      return superseded;
     };
     while (unresolved.length > 0) {
-      const followed = await slicer.call(advance);
+      const superseded = await slicer.call(advance);
       const entries = await this.#load([...cursors.values()]);
-      unresolved = followed.filter(({ position, entry }) => {
+      unresolved = superseded.filter(({ position, entry }) => {
         const successor = entries.get(cursors.get(position) ?? 0);
         // A rare hash collision with another instance: keep searching.
         if (successor === undefined || !isSame(successor, entry)) return true;
@@ -244,15 +244,15 @@ const keyOf = ({ namespace, instanceId }: Pick<InstanceRecord, 'namespace' | 'in
 function* buildOverlay(
   registry: Pick<Registry, 'get'>,
   firstChanges: ReadonlyMap<string, JournalEntry>,
-): Steps<PastOverlay> {
-  const past = new PastOverlay();
+): Steps<UndoOverlay> {
+  const overlay = new UndoOverlay();
   let added = 0;
   for (const entry of firstChanges.values()) {
     const after = registry.get(entry.namespace, entry.instanceId);
-    past.add({ before: instanceBefore(entry), after });
-    if (++added % STEP === 0) yield STEP;
+    overlay.add({ before: instanceBefore(entry), after });
+    if (++added % BATCH_SIZE === 0) yield BATCH_SIZE;
   }
-  return past;
+  return overlay;
 }
 
 /** Whether the instance was in the scope before the change or after it. */
@@ -263,7 +263,7 @@ function touchesScope(scope: PinScope, entry: JournalEntry): boolean {
 }
 
 /** A name that the client may not see is never searched for, to avoid a timing side channel. */
-function maySeeAny({ namespace, serviceName, view }: JournalQuery): boolean {
+function isAnyVisible({ namespace, serviceName, view }: JournalQuery): boolean {
   if (namespace === '*') return true;
   return serviceName === '' ? canSeeAnyIn(view, namespace) : canSee(view, namespace, serviceName);
 }

@@ -31,7 +31,7 @@ export class JournalServices {
   readonly #load: Load;
   /** The services of each full block, by the position of its first change. */
   readonly #blocks = new Map<number, readonly Services[]>();
-  readonly #known = new Map<string, Services>();
+  readonly #interned = new Map<string, Services>();
   /** The position at which the unscanned blocks begin. */
   #end = 0;
   #catchingUp: Promise<void> | undefined;
@@ -108,7 +108,7 @@ export class JournalServices {
       this.#blocks.delete(first);
     }
     if (this.#blocks.size > 0) return;
-    this.#known.clear();
+    this.#interned.clear();
     this.#end = 0;
   }
 
@@ -126,11 +126,11 @@ export class JournalServices {
     const { namespace, serviceName } = entry;
     const former = instanceBefore(entry)?.serviceName ?? '';
     const key = `${namespace}/${serviceName}/${former}`;
-    const known = this.#known.get(key);
+    const known = this.#interned.get(key);
     if (known !== undefined) return known;
     const names = [...new Set([serviceName, former])].filter((name) => name !== '');
     const services = { namespace, names };
-    this.#known.set(key, services);
+    this.#interned.set(key, services);
     return services;
   }
 }

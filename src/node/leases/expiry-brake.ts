@@ -1,4 +1,4 @@
-// The expiry brake (lease rule 6), like Eureka's self-preservation. When many instances miss their
+// Mass-expiry protection (lease rule 6), as in Eureka. When many instances miss their
 // heartbeats at once, a network failure is more likely than their death. All of them leave
 // rotation, but the excess is held for a while as "silent" and becomes healthy with its next
 // heartbeat. Each hold deadline is stored in the record, so a new leader continues where the last
@@ -26,7 +26,7 @@ const SERVICE_MIN = 4;
  * Held instances are removed at 1% of the cluster's instances per second, and at least one per
  * second.
  */
-const WHOLE_CLUSTER_MS = 100_000;
+const FULL_REMOVAL_MS = 100_000;
 const MAX_STEP_MS = 1000;
 /** The first command level that supports silent instances. */
 const SILENCE_LEVEL = 3;
@@ -50,10 +50,10 @@ export class ExpiryBrake {
   readonly #held = new Map<string, HeldService>();
   #heldCount = 0;
   /** The registry time at which the last held instance is due. */
-  #lastMs = 0;
+  #lastDueMs = 0;
   /** Counted since the brake engaged. */
   #removed = 0;
-  #returned = 0;
+  #recovered = 0;
   #nextLogMs = Number.POSITIVE_INFINITY;
 
   constructor(node: Context) {
@@ -71,9 +71,9 @@ export class ExpiryBrake {
       this.#expiries.add(keyOf(record), 1, this.#node.clock.now());
       return undefined;
     }
-    const stepMs = Math.min(MAX_STEP_MS, WHOLE_CLUSTER_MS / this.#size);
-    this.#lastMs = Math.max(this.#lastMs, registryTime.now()) + stepMs;
-    return Math.ceil(this.#lastMs);
+    const stepMs = Math.min(MAX_STEP_MS, FULL_REMOVAL_MS / this.#size);
+    this.#lastDueMs = Math.max(this.#lastDueMs, registryTime.now()) + stepMs;
+    return Math.ceil(this.#lastDueMs);
   }
 
   /**
@@ -98,7 +98,7 @@ export class ExpiryBrake {
     if (after !== undefined && hasMissedTtl(after)) this.#hold(after, 1);
     if (before === undefined || !hasMissedTtl(before)) return;
     if (after === undefined) this.#removed++;
-    else if (!hasMissedTtl(after)) this.#returned++;
+    else if (!hasMissedTtl(after)) this.#recovered++;
     this.#hold(before, -1);
   }
 
@@ -111,7 +111,7 @@ export class ExpiryBrake {
       count: this.#heldCount,
       services: services.slice(0, MAX_SERVICES_REPORTED).map((service) => ({ ...service })),
       moreServices: Math.max(0, services.length - MAX_SERVICES_REPORTED),
-      untilMs: Math.ceil(clock.unixNow() + Math.max(0, this.#lastMs - registryTime.now())),
+      untilMs: Math.ceil(clock.unixNow() + Math.max(0, this.#lastDueMs - registryTime.now())),
     };
   }
 
@@ -121,10 +121,10 @@ export class ExpiryBrake {
     const { log } = this.#node;
     const { held } = this;
     if (held === undefined) {
-      const [removed, returned] = [this.#removed, this.#returned];
+      const [removed, returned] = [this.#removed, this.#recovered];
       log.info({ event: 'expiry_brake_released', removed, returned });
       this.#removed = 0;
-      this.#returned = 0;
+      this.#recovered = 0;
       this.#nextLogMs = Number.POSITIVE_INFINITY;
       return;
     }
@@ -173,7 +173,7 @@ export class ExpiryBrake {
     this.#heldCount += difference;
     // Log at the next tick when the brake engages or releases.
     if (this.#heldCount === (difference === 1 ? 1 : 0)) this.#nextLogMs = Number.NEGATIVE_INFINITY;
-    this.#lastMs = Math.max(this.#lastMs, record.health?.removeAtMs ?? 0);
+    this.#lastDueMs = Math.max(this.#lastDueMs, record.health?.removeAtMs ?? 0);
   }
 }
 

@@ -25,7 +25,7 @@ interface LeaseAccess {
   readonly time: LeaseTime;
   readonly find: (namespace: string, instanceId: string) => number | undefined;
   /**
-   * Handles a heartbeat for a silent instance: proposes its return and calls `release` on the
+   * Handles a heartbeat for a silent instance: proposes its recovery and calls `release` on the
    * outcome.
    */
   readonly revive: (slot: number) => void;
@@ -47,7 +47,7 @@ const NONE: LeaseHandle = -1;
 /** Maximum batching interval between round starts. Small compared with the minimum TTL of 2 s. */
 const ROUND_GAP_MS = 100;
 /** Up to this many calls per second, rounds start without delay. */
-const FEW_CALLS = 20;
+const BATCHING_RATE = 20;
 
 /** The heartbeats of one leadership; `stop` ends it. */
 export class HeartbeatRounds {
@@ -65,7 +65,7 @@ export class HeartbeatRounds {
   #pendingBeats = 0;
   readonly #recentCalls = new RecentCounts(1000);
   /** When the last round began. */
-  #begunMs = Number.NEGATIVE_INFINITY;
+  #lastRoundMs = Number.NEGATIVE_INFINITY;
   #stopped = false;
 
   constructor(node: Context, { slots, time, find, revive }: LeaseAccess, limits: LeaseLimits) {
@@ -133,23 +133,23 @@ export class HeartbeatRounds {
   #scheduleRound(): void {
     const { clock } = this.#node;
     const begin = (): void => this.#beginRound();
-    const waitMs = this.#begunMs + this.#gapMs() - clock.now();
+    const waitMs = this.#lastRoundMs + this.#gapMs() - clock.now();
     // Always deferred, so that other calls of this iteration share the round.
     if (waitMs > 0) clock.after(waitMs, begin);
     else clock.defer(begin);
   }
 
-  /** Grows gradually above FEW_CALLS, so that one extra call does not incur the full delay. */
+  /** Grows gradually above BATCHING_RATE, so that one extra call does not incur the full delay. */
   #gapMs(): number {
-    const excess = this.#recentCalls.total(this.#node.clock.now()) - FEW_CALLS;
-    return ROUND_GAP_MS * Math.min(1, Math.max(0, excess / FEW_CALLS));
+    const excess = this.#recentCalls.total(this.#node.clock.now()) - BATCHING_RATE;
+    return ROUND_GAP_MS * Math.min(1, Math.max(0, excess / BATCHING_RATE));
   }
 
   #beginRound(): void {
     const calls = this.#arriving;
     this.#arriving = [];
     if (this.#stopped) return;
-    this.#begunMs = this.#node.clock.now();
+    this.#lastRoundMs = this.#node.clock.now();
     this.#node.rounds.confirmLeadership((confirmed) => {
       for (const call of calls) {
         if (confirmed) this.#settle(call);
@@ -231,8 +231,8 @@ export class HeartbeatRounds {
   }
 
   /**
-   * An acknowledged lease lasts a full TTL from the call's arrival (G7), even if it was created
-   * after that.
+   * An acknowledged lease lasts a full TTL from the call's arrival (guarantee G7), even if it was
+   * created after that.
    */
   #renew(slot: number, ttlMs: number, call: Call): void {
     const deadlineMs = call.arrivedMs + ttlMs;

@@ -98,7 +98,7 @@ export class HeartbeatRouter implements Component {
       return;
     }
     for (let from = 0; from < waiting.length; ) {
-      const calls = oneFrame(waiting, from);
+      const calls = callsForFrame(waiting, from);
       const id = this.#nextId++;
       const beats = calls.flatMap((call) => call.beats);
       if (!this.#send({ kind: 'heartbeatRelay', id, beats })) {
@@ -207,7 +207,7 @@ export class HeartbeatRouter implements Component {
 }
 
 /** The calls from position `from` on that fit into one frame; at least one. */
-function oneFrame(calls: readonly Call[], from: number): readonly Call[] {
+function callsForFrame(calls: readonly Call[], from: number): readonly Call[] {
   let to = from;
   let beats = 0;
   for (const call of calls.slice(from)) {
@@ -222,5 +222,5 @@ function failed(code: ErrorCode, message: string): HeartbeatOutcome {
   return { kind: 'failed', code, message };
 }
 
-const NO_QUORUM = failed('noQuorum', 'no leader answered in time; nothing was acknowledged');
+const NO_QUORUM = failed('noQuorum', 'no leader responded in time; nothing was acknowledged');
 const SHUTTING_DOWN = failed('shuttingDown', 'this node is stopping; nothing was acknowledged');

@@ -1,10 +1,10 @@
 // Turns overdue leases into log entries (lease rule 2): only after a quorum round that began after
 // the deadline, with at most 1000 leases per entry and a few entries in flight. A lease either
-// expires or is held as silent by the brake. Also proposes the return of silent instances. All
+// expires or is held as silent by the brake. Also proposes the recovery of silent instances. All
 // state is discarded when the leadership ends.
 import { assert } from '../../lib/assert.ts';
 import type { Revision } from '../../lib/ids.ts';
-import type { Expire, Silence, MissedTtlItem } from '../../registry/index.ts';
+import type { Expire, MarkMissedTtl, MissedTtlItem } from '../../registry/index.ts';
 import type { LeaseHandle, LeaseSlots } from './lease-slots.ts';
 import type { Environment } from '../runtime/environment.ts';
 import type { Applier } from '../state/applier.ts';
@@ -85,7 +85,7 @@ export class LeaseExpirer {
   revive(slot: number): void {
     this.#slots.setUndecided(slot, true);
     this.#revived.push(this.#slots.handle(slot));
-    // Deferred, so that all instances that return in this iteration share one entry.
+    // Deferred, so that all instances that recover in this iteration share one entry.
     if (this.#revived.length === 1) this.#node.clock.defer(() => this.#propose());
   }
 
@@ -170,7 +170,7 @@ export class LeaseExpirer {
     // A pause detected since the round began may have moved the deadline into the future.
     const slot = this.#overdue(handle, Math.min(roundBeganMs, this.#leadership.time.now()));
     if (slot === undefined || !this.#slots.undecided(slot)) return slot;
-    // The instance's return is being proposed. Check it again after the outcome.
+    // The instance's recovery is being proposed. Check it again after the outcome.
     this.#suspects.push(handle);
     return undefined;
   }
@@ -200,7 +200,7 @@ export class LeaseExpirer {
     return { namespace, instanceId, generation };
   }
 
-  #proposeEntry(body: Expire | Silence, slots: readonly number[]): void {
+  #proposeEntry(body: Expire | MarkMissedTtl, slots: readonly number[]): void {
     if (slots.length === 0) return;
     const proposed = slots.map((slot): ProposedLease => {
       this.#slots.setUndecided(slot, true);
@@ -224,7 +224,7 @@ export class LeaseExpirer {
     this.#entriesInFlight--;
     for (const { handle, generation } of proposed) {
       const slot = this.#slots.resolve(handle);
-      // Removed, or re-registered meanwhile and therefore skipped by the entry (G10).
+      // Removed, or re-registered meanwhile and therefore skipped by the entry (guarantee G10).
       if (slot === undefined || this.#slots.record(slot).generation !== generation) continue;
       assert(
         !(isApplied && isExpiry),
@@ -233,7 +233,7 @@ export class LeaseExpirer {
       this.#slots.setUndecided(slot, false);
       if (isApplied) continue;
       if (isExpiry) this.#leadership.brake.undoExpiry(this.#slots.record(slot));
-      // A lease that was renewed returns to the wheel from there.
+      // If the lease was renewed meanwhile, the next check re-arms it.
       this.#suspects.push(handle);
     }
     this.#leadership.rounds.release();

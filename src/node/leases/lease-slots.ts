@@ -48,12 +48,12 @@ export class LeaseSlots {
 
   /** Adds a lease, or replaces the record of an existing one. Returns the slot. */
   put(record: InstanceRecord): number {
-    let ofNamespace = this.#slots.get(record.namespace);
-    if (ofNamespace === undefined) {
-      ofNamespace = new Map();
-      this.#slots.set(record.namespace, ofNamespace);
+    let byId = this.#slots.get(record.namespace);
+    if (byId === undefined) {
+      byId = new Map();
+      this.#slots.set(record.namespace, byId);
     }
-    const existing = ofNamespace.get(record.instanceId);
+    const existing = byId.get(record.instanceId);
     if (existing !== undefined) {
       this.#records[existing] = record;
       return existing;
@@ -61,16 +61,16 @@ export class LeaseSlots {
     const slot = this.#free.pop() ?? this.#records.length;
     if (slot >= this.#capacity) this.#grow();
     this.#records[slot] = record;
-    ofNamespace.set(record.instanceId, slot);
+    byId.set(record.instanceId, slot);
     this.#size++;
     return slot;
   }
 
   remove(slot: number): void {
     const { namespace, instanceId } = this.record(slot);
-    const ofNamespace = this.#slots.get(namespace);
-    ofNamespace?.delete(instanceId);
-    if (ofNamespace?.size === 0) this.#slots.delete(namespace);
+    const byId = this.#slots.get(namespace);
+    byId?.delete(instanceId);
+    if (byId?.size === 0) this.#slots.delete(namespace);
     this.#records[slot] = undefined;
     this.#reuses[slot] = ((this.#reuses[slot] ?? 0) + 1) % REUSE_SPAN;
     this.#undecided[slot] = 0;
@@ -112,7 +112,7 @@ export class LeaseSlots {
   }
 
   /**
-   * True while a proposal to expire this lease, mark it silent or mark it as returned is pending.
+   * True while a proposal to expire this lease, mark it silent or mark it as recovered is pending.
    */
   undecided(slot: number): boolean {
     return this.#undecided[slot] === 1;

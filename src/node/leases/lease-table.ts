@@ -174,7 +174,7 @@ export class Leases {
   /**
    * Advances the wheel. Call within `idleMs`, after pending input has been read (rule 5). `nowMs`
    * is the monotonic time up to which all pauses have been reported. A later time would advance the
-   * wheel across a pause, and nothing would expire until lease time caught up (G8).
+   * wheel across a pause, and nothing would expire until lease time caught up (guarantee G8).
    */
   tick(nowMs: number): void {
     const nowLeaseMs = this.#time.reportedUpTo(nowMs);

@@ -64,14 +64,14 @@ export class LeaseTime {
 
   /**
    * When a paused process resumes, input is handled before the pause is reported. A long pause is
-   * excluded here already, or deadlines would end up too late by its length (G8). Time spent
-   * reading the backlog is not a pause: the last heartbeat read gets as long a lease as the first
-   * (G7).
+   * excluded here already, or deadlines would end up too late by its length (guarantee G8). Time
+   * spent reading the backlog is not a pause: the last heartbeat read gets as long a lease as the
+   * first (guarantee G7).
    */
   now(): number {
     const nowMs = this.#node.clock.now();
-    const unseenMs = nowMs - Math.max(this.#awakeMs, Math.min(this.#sleepUntilMs, nowMs));
-    if (unseenMs > PAUSE_THRESHOLD_MS) this.#unreportedMs += unseenMs - AWAKE_MS;
+    const gapMs = nowMs - Math.max(this.#awakeMs, Math.min(this.#sleepUntilMs, nowMs));
+    if (gapMs > PAUSE_THRESHOLD_MS) this.#unreportedMs += gapMs - AWAKE_MS;
     this.#awakeMs = nowMs;
     return nowMs - this.#unreportedMs - this.#pausedMs;
   }

@@ -4,7 +4,7 @@ import { assert } from '../../lib/assert.ts';
 import { JoinRequest } from './join-request.ts';
 import type { NodeOptions } from '../../ports/registry-node.ts';
 import { RejoinRequest } from './rejoin-request.ts';
-import type { MembershipView } from '../runtime/roster.ts';
+import type { MembershipView } from '../runtime/membership.ts';
 import type { Environment } from '../runtime/environment.ts';
 import type { Members } from '../members/members.ts';
 import type { Peers } from '../peers/peers.ts';
@@ -24,8 +24,8 @@ export function logMismatch(
   assert(record !== undefined, 'a non-empty log has a cluster record');
   const hasSameId = record.members.some(({ nodeId }) => nodeId === self.nodeId);
   // A joining or rejoining node first replicates entries that name its previous incarnation.
-  const other = hasSameId && selfStatus === 'outside' && (join ?? replaces) === undefined;
-  if (record.clusterId === clusterId && !other) return undefined;
+  const isOtherNode = hasSameId && selfStatus === 'outside' && (join ?? replaces) === undefined;
+  if (record.clusterId === clusterId && !isOtherNode) return undefined;
   const members = record.members.map((member) => member.nodeId).join(', ');
   return `the data directory belongs to another node or cluster (cluster "${record.clusterId}", members ${members}): check --node-id, --cluster-id and --data-dir`;
 }

@@ -30,10 +30,9 @@ export class JoinRequest {
 
   /** Describes what the join is waiting for. */
   get problem(): string {
-    if (this.#added)
-      return 'this node was added as a learner and waits for the leader to send it the log';
-    const message = 'this node asks the cluster to add it as a learner';
-    return this.#failure === '' ? message : `${message}, and was refused: ${this.#failure}`;
+    if (this.#added) return "this node was added as a learner and is waiting for the leader's log";
+    const message = 'this node is requesting to join the cluster as a learner';
+    return this.#failure === '' ? message : `${message}, and was rejected: ${this.#failure}`;
   }
 
   request(): void {

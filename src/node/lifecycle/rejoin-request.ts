@@ -24,7 +24,7 @@ const TIMEOUT_MS = 30_000;
 
 export class RejoinRequest {
   readonly #node: Context;
-  readonly #lost: LostLog;
+  readonly #lostLog: LostLog;
   #accepted = false;
   #failure = '';
   #attempts = 0;
@@ -35,22 +35,22 @@ export class RejoinRequest {
 
   constructor(node: Context, lost: LostLog) {
     this.#node = node;
-    this.#lost = lost;
+    this.#lostLog = lost;
     this.#reachedMs = node.clock.now();
     node.peers.rejoining(lost);
   }
 
   /** Describes what was found on disk and what the rejoin is waiting for. */
   get problem(): string {
-    const prefix = `${this.#lost.found}: this node has no vote and serves nothing, and`;
+    const prefix = `${this.#lostLog.found}: this node is not voting or serving requests, and`;
     if (this.#accepted) {
-      return `${prefix} waits for the leader to send it the log; it regains its former role once it has caught up`;
+      return `${prefix} is waiting for the leader to send it the log; it regains its former role once it has caught up`;
     }
     const connected = this.#node.peers.connectedPeers;
     if (connected.length === 0) {
-      return `${prefix} looks for a member to readmit it: ${this.#whyNoMember()}`;
+      return `${prefix} is looking for a member to readmit it: ${this.#whyNoMember()}`;
     }
-    const message = `${prefix} asks ${connected.join(', ')} to readmit it`;
+    const message = `${prefix} is requesting readmission from ${connected.join(', ')}`;
     return this.#failure === '' ? message : `${message}: ${this.#failure}`;
   }
 
@@ -78,7 +78,7 @@ export class RejoinRequest {
   /** Sends the request through one member. The callback runs on its response or on the timeout. */
   #sendVia(via: NodeId): void {
     const { self, members, clock } = this.#node;
-    const change = { kind: 'replace', lost: this.#lost.incarnations, member: self } as const;
+    const change = { kind: 'replace', lost: this.#lostLog.incarnations, member: self } as const;
     const deadlineMs = clock.now() + REQUEST_TIMEOUT_MS;
     members.submit(change, { origin: 'caller', deadlineMs, via }, (outcome) => {
       this.#responded = true;
@@ -100,33 +100,33 @@ export class RejoinRequest {
     this.#accepted = false;
     const { code, message } = outcome;
     const isLeaderless = code === 'notLeader' || code === 'noQuorum' || code === 'outcomeUnknown';
-    const failure = isLeaderless ? NO_LEADER : `refused by ${via}: ${message}`;
+    const failure = isLeaderless ? NO_LEADER : `rejected by ${via}: ${message}`;
     if (failure !== this.#failure) log.warn({ event: 'return_refused', peer: via, code, message });
     this.#failure = failure;
   }
 
   #whyNoMember(): string {
-    const names = this.#lost.members.map(({ nodeId }) => nodeId).join(', ');
+    const names = this.#lostLog.members.map(({ nodeId }) => nodeId).join(', ');
     const [rejection] = this.#node.peers.incarnationErrors;
     if (rejection !== undefined) {
-      return `they do not support the request (${rejection}). If they run an older version, upgrade them. ${this.#epochAdvice()}`;
+      return `the members do not support the request (${rejection}). If they run an older version, upgrade them. ${this.#epochAdvice()}`;
     }
     const [problem] = this.#node.peers.problems();
-    const end = `after ${TIMEOUT_MS / 1000} s it exits with code 11`;
-    if (problem === undefined) return `it knows ${names}, but none is reachable; ${end}`;
-    return `it knows ${names}, but none accepts it: ${problem}. ${this.#epochAdvice()}; ${end}`;
+    const note = `after ${TIMEOUT_MS / 1000} s this node exits with code 11`;
+    if (problem === undefined) return `of the known members (${names}), none is reachable; ${note}`;
+    return `of the known members (${names}), none admits this node: ${problem}. ${this.#epochAdvice()}; ${note}`;
   }
 
   /**
    * A rejecting peer names only its own cluster, so this adds the one that this node belonged to.
    */
   #epochAdvice(): string {
-    const { clusterUuid } = this.#lost;
-    return `It was a member of the cluster with the uuid ${shortId(clusterUuid)}. If a member reports another uuid, there are two clusters: ${NEW_EPOCH_ADVICE}`;
+    const { clusterUuid } = this.#lostLog;
+    return `This node was a member of the cluster with the uuid ${shortId(clusterUuid)}. If a member reports another uuid, there are two clusters: ${NEW_EPOCH_ADVICE}`;
   }
 
   #abandon(): void {
-    const names = this.#lost.members.map(({ nodeId }) => nodeId).join(', ');
+    const names = this.#lostLog.members.map(({ nodeId }) => nodeId).join(', ');
     const [rejection] = this.#node.peers.problems();
     this.stop();
     const detail =
@@ -135,10 +135,9 @@ export class RejoinRequest {
         : ` Last rejection: ${rejection}. ${this.#epochAdvice()}. Otherwise:`;
     this.#node.fatal(
       EXIT.damagedData,
-      `${this.#lost.found}, and for ${TIMEOUT_MS / 1000} s no member of the cluster was available to readmit this node (it knows ${names}).${detail} Start it again once a majority of them is available; if they are lost, see docs/operations/recovery.md`,
+      `${this.#lostLog.found}, and for ${TIMEOUT_MS / 1000} s no member of the cluster was available to readmit this node (known members: ${names}).${detail} Start it again once a majority of them is available; if they are lost, see docs/operations/recovery.md`,
     );
   }
 }
 
-const NO_LEADER =
-  'it waits for a leader, and a majority of the voters, to remove the lost incarnation';
+const NO_LEADER = 'the cluster needs a leader and a quorum to remove the lost incarnation';

@@ -47,16 +47,16 @@ export async function shutDown(
 ): Promise<void> {
   const { clock, log, health, barrier, hub, reads, router, writes, members } = node;
   const { transport, snapshotPull, flusher, stateStore, logStore } = node;
-  const byMs = clock.now() + graceMs;
+  const untilMs = clock.now() + graceMs;
   health.markStopping();
   barrier.stop();
   hub.endAll(shuttingDown());
   reads.failAll('shuttingDown', STOPPING);
   router.stop();
-  await transferLeadership(node, byMs);
+  await transferLeadership(node, untilMs);
   writes.tracker.rejectWaiting(REJECTION);
   members.tracker.abandonAll(REJECTION);
-  await inFlightDone(node, byMs);
+  await awaitInFlight(node, untilMs);
   supervisor.halt();
   // Stop the transport first: a refused connection lets the peers start an election immediately.
   await transport.stop();
@@ -75,21 +75,21 @@ export async function shutDown(
 function transferLeadership(node: Context, endMs: number): Promise<void> {
   const { core, clock, options } = node;
   const { electionMs, heartbeatMs } = options;
-  if (core.view?.role !== 'leader' || successor(node) === undefined) return Promise.resolve();
-  const byMs = Math.min(endMs, clock.now() + 2 * electionMs);
+  if (core.view?.role !== 'leader' || pickSuccessor(node) === undefined) return Promise.resolve();
+  const untilMs = Math.min(endMs, clock.now() + 2 * electionMs);
   let requestedMs = Number.NEGATIVE_INFINITY;
-  let leadsSinceMs = Number.POSITIVE_INFINITY;
+  let successorAtMs = Number.POSITIVE_INFINITY;
   return new Promise((resolve) => {
     const poll = (): void => {
       const inTransfer = core.view?.transferTarget !== undefined;
       const now = clock.now();
-      leadsSinceMs = hasSuccessor(node) ? Math.min(leadsSinceMs, now) : Number.POSITIVE_INFINITY;
+      successorAtMs = hasSuccessor(node) ? Math.min(successorAtMs, now) : Number.POSITIVE_INFINITY;
       // Stay one extra heartbeat interval, so that the writes that waited for the new leader commit
       // while this node's disk still counts and no stream is broken.
-      if (now >= leadsSinceMs + heartbeatMs || now >= byMs) return resolve();
+      if (now >= successorAtMs + heartbeatMs || now >= untilMs) return resolve();
       if (core.view?.role === 'leader' && !inTransfer && now >= requestedMs + RESEND_MS) {
         requestedMs = now;
-        core.push({ kind: 'transferLeadership', target: successor(node) });
+        core.push({ kind: 'transferLeadership', target: pickSuccessor(node) });
       }
       clock.after(POLL_INTERVAL_MS, poll);
     };
@@ -109,7 +109,7 @@ function hasSuccessor({ core, applier }: Context): boolean {
 }
 
 /** The most up-to-date active voter that supports leadership transfer. */
-function successor({ core, peers }: Context): NodeId | undefined {
+function pickSuccessor({ core, peers }: Context): NodeId | undefined {
   const candidates = core
     .peers()
     .filter((one) => !one.learner && one.active && peers.canTakeOver(one.peer));
@@ -117,13 +117,13 @@ function successor({ core, peers }: Context): NodeId | undefined {
 }
 
 /** Resolves once no write is awaiting its outcome, or at the deadline. */
-function inFlightDone({ clock, writes, lifecycle }: Context, byMs: number): Promise<void> {
+function awaitInFlight({ clock, writes, lifecycle }: Context, untilMs: number): Promise<void> {
   return new Promise((resolve) => {
     const poll = (): void => {
       const done =
         writes.tracker.clientCount + writes.tracker.forwardedCount === 0 ||
         lifecycle.phase !== 'running';
-      if (done || clock.now() >= byMs) resolve();
+      if (done || clock.now() >= untilMs) resolve();
       else clock.after(POLL_INTERVAL_MS, poll);
     };
     poll();

@@ -18,7 +18,7 @@ import type { Environment } from '../runtime/environment.ts';
 import type { Applier } from '../state/applier.ts';
 import type { Ticker } from '../loop/ticker.ts';
 import type { Members } from '../members/members.ts';
-import type { MembershipView } from '../runtime/roster.ts';
+import type { MembershipView } from '../runtime/membership.ts';
 import type { Peers } from '../peers/peers.ts';
 import type { Streams } from '../loop/streams.ts';
 import type { RaftLoop } from '../loop/raft-loop.ts';
@@ -39,7 +39,7 @@ interface Context
     | 'lifecycle'
     | 'fatal'
   > {
-  readonly roster: MembershipView;
+  readonly membership: MembershipView;
   readonly marker: MembershipMarker;
   readonly peers: Peers;
   readonly applier: Applier;
@@ -64,14 +64,14 @@ export class Supervisor {
    * accepts peer connections.
    */
   async start(): Promise<void> {
-    const { options, ticker, logStore, stateStore, transport, roster, streams, lifecycle, fatal } =
+    const { options, ticker, stateStore, transport, membership, streams, lifecycle, fatal } =
       this.#node;
-    const { image } = logStore;
+    const { image } = this.#node.logStore;
     const empty = image.lastIndex === 0;
-    const mismatch = empty ? undefined : logMismatch(options, roster);
+    const mismatch = empty ? undefined : logMismatch(options, membership);
     if (mismatch !== undefined) return fatal(EXIT.dataDirRefused, mismatch);
     if (empty && stateStore.image.appliedIndex > 0) return fatal(EXIT.damagedData, LOST_LOG);
-    if (roster.selfStatus !== 'member') lifecycle.joinAttempt = createJoinMode(this.#node);
+    if (membership.selfStatus !== 'member') lifecycle.joinAttempt = createJoinMode(this.#node);
     if (empty && lifecycle.joinAttempt === undefined) {
       lifecycle.phase = 'forming';
       lifecycle.firstBoot = new FirstBoot({ ...this.#node, supervisor: this });
@@ -86,12 +86,12 @@ export class Supervisor {
 
   /** Called once the first cluster record is durable on this node. */
   onFormed(record: ClusterRecord, image: LogImage): void {
-    const { marker, roster, log, peers, transport, lifecycle } = this.#node;
+    const { marker, membership, log, peers, transport, lifecycle } = this.#node;
     if (lifecycle.ended) return;
     marker.markWritten();
     const configuration = { index: logIndex(1), payload: encodeClusterRecord(record) };
-    roster.setLatest(configuration);
-    roster.setApplied(configuration);
+    membership.setLatest(configuration);
+    membership.setApplied(configuration);
     log.info({ event: 'cluster_formed', cluster_uuid: record.clusterUuid });
     for (const { nodeId } of peers.others(undefined)) {
       transport.send(nodeId, [formedFrame(record)]);
@@ -104,9 +104,9 @@ export class Supervisor {
    * neither committed nor durable yet.
    */
   onConfiguration(configuration: Configuration): void {
-    const { roster, log, streams, lifecycle } = this.#node;
-    if (!roster.setLatest(configuration)) return;
-    const { record, index, selfStatus } = roster;
+    const { membership, log, streams, lifecycle } = this.#node;
+    if (!membership.setLatest(configuration)) return;
+    const { record, index, selfStatus } = membership;
     log.info({
       event: 'members',
       configuration_index: index,

@@ -76,13 +76,13 @@ export class PeerDispatcher implements Component {
    */
   readonly #sessions = new Map<NodeId, number>();
   readonly #heartbeats: PeerRequests<number>;
-  readonly #auths: PeerRequests<Authentication>;
+  readonly #authRequests: PeerRequests<Authentication>;
   readonly #applied: PeerRequests<true>;
 
   constructor(node: Context) {
     this.#node = node;
     this.#heartbeats = new PeerRequests(node.firstId);
-    this.#auths = new PeerRequests(node.firstId);
+    this.#authRequests = new PeerRequests(node.firstId);
     this.#applied = new PeerRequests(node.firstId + APPLIED_ID_OFFSET);
   }
 
@@ -121,7 +121,7 @@ export class PeerDispatcher implements Component {
   ): Promise<Authentication | undefined> {
     const { peers, outbox } = this.#node;
     if (!peers.supports(leader, AUTH_REQUEST)) return undefined;
-    return this.#auths.request(leader, this.#deadline(deadlineMs), (id) =>
+    return this.#authRequests.request(leader, this.#deadline(deadlineMs), (id) =>
       outbox.add(leader, { kind: 'authRequest', id, credentials }),
     );
   }
@@ -147,24 +147,24 @@ export class PeerDispatcher implements Component {
    */
   responsesLost(peer: NodeId): void {
     this.#heartbeats.failAllTo(peer);
-    this.#auths.failAllTo(peer);
+    this.#authRequests.failAllTo(peer);
     this.#applied.failAllTo(peer);
   }
 
   /** Resolves a request that could not be sent with undefined. */
   notSent({ kind, id }: LastHeartbeatRequest | AuthRequest): void {
-    const requests = kind === 'authRequest' ? this.#auths : this.#heartbeats;
+    const requests = kind === 'authRequest' ? this.#authRequests : this.#heartbeats;
     requests.resolve(id, undefined);
   }
 
   /** Whether a request is waiting for its response or timeout. */
   get busy(): boolean {
-    return this.#heartbeats.busy || this.#auths.busy;
+    return this.#heartbeats.busy || this.#authRequests.busy;
   }
 
   tick(nowMs: number): void {
     this.#heartbeats.tick(nowMs);
-    this.#auths.tick(nowMs);
+    this.#authRequests.tick(nowMs);
     this.#applied.tick(nowMs);
   }
 
@@ -202,9 +202,9 @@ export class PeerDispatcher implements Component {
       case 'authRequest':
         return this.#serveAuth(from, frame);
       case 'authResponse':
-        return this.#auths.resolve(frame.id, frame.authentication);
+        return this.#authRequests.resolve(frame.id, frame.authentication);
       // These frames can mark a node as diverged, stop writes or take instances out of rotation, so
-      // they are ignored from another incarnation under a member's id (G12, G14).
+      // they are ignored from another incarnation under a member's id (guarantees G12, G14).
       case 'stateHash':
         if (!peers.isFromMember(from)) return;
         return hashes.onReport(from, frame.index, frame.hash);
@@ -241,7 +241,7 @@ export class PeerDispatcher implements Component {
   }
 
   /**
-   * Raft messages are accepted only from a member in the incarnation that the cluster knows (G14).
+   * Raft messages are accepted only from a member's current incarnation (guarantee G14).
    * See `Peers.trusted`.
    */
   #isTrusted(peer: NodeId): boolean {
@@ -255,7 +255,7 @@ export class PeerDispatcher implements Component {
 
   /**
    * Returns a function that replies only if the stream has not broken since, because a restarted
-   * peer numbers its requests afresh.
+   * peer restarts its request ids.
    */
   #reply(to: NodeId): (frame: PeerFrame) => void {
     const session = this.#session(to);

@@ -14,7 +14,7 @@ export function buildRaftConfig({
   const electionTicks = Math.max(3 * heartbeatTicks, Math.round(electionMs / TICK_MS));
   return {
     ...raftDefaults,
-    calmTicks: 10 * electionTicks,
+    minIdleTicks: 10 * electionTicks,
     ...raftLimits,
     id: self.nodeId,
     decodeMembership: (payload) => membershipOf(payload, self),

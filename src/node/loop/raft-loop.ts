@@ -26,7 +26,7 @@ import type { RegistryTime } from '../runtime/registry-time.ts';
 import type { QuorumRounds } from '../runtime/rounds.ts';
 import type { Writes } from './writes.ts';
 import type { MembershipMarker } from '../members/membership-marker.ts';
-import type { MembershipView } from '../runtime/roster.ts';
+import type { MembershipView } from '../runtime/membership.ts';
 import type { PeerOutbox } from '../peers/peer-outbox.ts';
 import type { Peers } from '../peers/peers.ts';
 import type { Streams } from './streams.ts';
@@ -41,7 +41,7 @@ interface Context
     'clock' | 'log' | 'logStore' | 'counters' | 'lifecycle' | 'fatal' | 'crash'
   > {
   readonly core: RaftHandle;
-  readonly roster: MembershipView;
+  readonly membership: MembershipView;
   readonly marker: MembershipMarker;
   readonly peers: Peers;
   readonly outbox: PeerOutbox;
@@ -123,7 +123,7 @@ export class RaftLoop {
 
   /**
    * Requests go only to the configured incarnation: the response of another data directory with
-   * the same node id must not count as the member's (docs/internals/invariants.md, G14).
+   * the same node id must not count as the member's (guarantee G14).
    */
   send({ to, message }: Envelope): void {
     if (isRequest(message) && !this.#node.peers.isCurrentMember(to)) return;
@@ -264,7 +264,7 @@ export class RaftLoop {
 
   /** Admits exactly the members of the applied configuration. */
   #syncMembers(): void {
-    const { roster, applier, streams } = this.#node;
-    if (roster.setApplied(applier.point.configuration)) streams.connect();
+    const { membership, applier, streams } = this.#node;
+    if (membership.setApplied(applier.point.configuration)) streams.connect();
   }
 }

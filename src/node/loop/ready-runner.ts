@@ -1,6 +1,6 @@
 // Executes a Ready in its documented order: start the disk write, then send the messages that do
 // not depend on it. Messages that do are sent only once that batch and all earlier ones are durable
-// and the data directory has recorded its membership (G14).
+// and the data directory has recorded its membership (guarantee G14).
 import { assert } from '../../lib/assert.ts';
 import { EXIT } from '../../lib/exit-codes.ts';
 import type {

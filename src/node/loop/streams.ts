@@ -10,7 +10,7 @@ import type { Environment } from '../runtime/environment.ts';
 import type { HeartbeatRouter } from '../leases/heartbeat-router.ts';
 import type { Writes } from './writes.ts';
 import type { Members } from '../members/members.ts';
-import type { MembershipView } from '../runtime/roster.ts';
+import type { MembershipView } from '../runtime/membership.ts';
 import type { PeerDispatcher } from './peer-dispatcher.ts';
 import type { PeerOutbox } from '../peers/peer-outbox.ts';
 import type { Peers } from '../peers/peers.ts';
@@ -22,7 +22,7 @@ interface Context
   readonly core: RaftHandle;
   readonly writes: Writes;
   readonly router: HeartbeatRouter;
-  readonly roster: MembershipView;
+  readonly membership: MembershipView;
   readonly members: Members;
   readonly peers: Peers;
   readonly dispatcher: PeerDispatcher;
@@ -107,8 +107,8 @@ export class Streams implements Component {
   }
 
   onFormation(from: NodeId, frame: FormationFrame): void {
-    const { roster, lifecycle } = this.#node;
-    if (roster.record === undefined) lifecycle.firstBoot?.onFrame(from, frame);
+    const { membership, lifecycle } = this.#node;
+    if (membership.record === undefined) lifecycle.firstBoot?.onFrame(from, frame);
     else if (!frame.formed) this.#sendFirstRecord(from);
   }
 
@@ -128,7 +128,7 @@ export class Streams implements Component {
       entriesLost ||= frame.message.kind === 'appendEntries';
       readLost ||= frame.message.kind === 'readIndexRequest';
     }
-    if (readLost) core.push({ kind: 'answersLost', peer: to });
+    if (readLost) core.push({ kind: 'responsesLost', peer: to });
     // If the queue is full but the stream is intact, the core must restart from the peer's match
     // index. Its probe would hit the same full queue, so notify it at most once per heartbeat
     // interval. It probes again on each heartbeat response.
@@ -155,7 +155,7 @@ export class Streams implements Component {
       snapshotPull.linkChanged(hello.nodeId);
     }
     this.#connectSoon();
-    this.#bind(hello);
+    this.#bindAnnounced(hello);
     return undefined;
   }
 
@@ -163,9 +163,9 @@ export class Streams implements Component {
    * When an empty node connects under an announced id, the leader binds that member to its
    * incarnation.
    */
-  #bind(hello: Hello): void {
-    const { roster, members, core } = this.#node;
-    const announced = roster.record?.members.find(({ nodeId }) => nodeId === hello.nodeId);
+  #bindAnnounced(hello: Hello): void {
+    const { membership, members, core } = this.#node;
+    const announced = membership.record?.members.find(({ nodeId }) => nodeId === hello.nodeId);
     if (announced?.incarnation !== '' || !core.leading) return;
     const { nodeId, incarnation, peerAddress, clientAddress } = hello;
     const member = { nodeId, incarnation, peerAddress, clientAddress, learner: true };
@@ -185,7 +185,7 @@ export class Streams implements Component {
 
   #responsesLost(peer: NodeId): void {
     const { writes, members, dispatcher, router, core } = this.#node;
-    core.push({ kind: 'answersLost', peer });
+    core.push({ kind: 'responsesLost', peer });
     dispatcher.responsesLost(peer);
     writes.tracker.peerBroken(peer);
     members.tracker.peerBroken(peer);
@@ -196,12 +196,12 @@ export class Streams implements Component {
 
   #onConnected(hello: Hello): void {
     const { nodeId } = hello;
-    const { log, peers, outbox, roster, router, snapshotPull, core, lifecycle } = this.#node;
+    const { log, peers, outbox, membership, router, snapshotPull, core, lifecycle } = this.#node;
     log.info({ event: 'peer_connected', peer: nodeId });
     peers.connected(hello);
     for (const frame of this.#unsent.get(nodeId) ?? []) outbox.add(nodeId, frame);
     this.#unsent.delete(nodeId);
-    if (roster.record === undefined) lifecycle.firstBoot?.connected(hello);
+    if (membership.record === undefined) lifecycle.firstBoot?.connected(hello);
     else if (hello.clusterUuid === '') this.#sendFirstRecord(nodeId);
     if (core.leader === nodeId) router.flush();
     snapshotPull.linkChanged(nodeId);
@@ -221,7 +221,7 @@ export class Streams implements Component {
 
   /** Sends the bootstrap record to a peer that has not written it yet. */
   #sendFirstRecord(peer: NodeId): void {
-    const { first } = this.#node.roster;
+    const { first } = this.#node.membership;
     if (first === undefined) return;
     this.#node.transport.send(peer, [formedFrame(first)]);
   }

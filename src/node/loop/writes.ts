@@ -186,10 +186,10 @@ export class Writes implements Writer, Component {
     const { body, requestId, grant } = write.call;
     // A registration counts as a heartbeat on arrival, but is acknowledged only after a quorum
     // round or through the log.
-    const alive = this.#renew(body, grant);
+    const isRenewed = this.#renew(body, grant);
     const { registry, rounds } = this.#node;
     const isUnchanged = registry.resultIfUnchanged(body, grant) !== undefined;
-    const shortcut = requestId === '' && alive && isUnchanged;
+    const shortcut = requestId === '' && isRenewed && isUnchanged;
     if (!shortcut) return this.#propose(write);
     this.tracker.handleLocally(write);
     rounds.joinAfterLog((outcome) => this.#afterRound(write, outcome));
@@ -221,7 +221,7 @@ export class Writes implements Writer, Component {
   /**
    * Handles a write that must not be appended because disk space is low. A retry of a completed
    * write is answered from the deduplication table: reporting that nothing was written would be
-   * false (G3, G4), and appending every retry would use up the space reserved for votes.
+   * false (guarantees G3, G4), and appending every retry would use the space reserved for votes.
    */
   #onDiskFull(write: Write, shortage: string): void {
     const { body, requestId, fingerprint, grant } = write.call;
@@ -247,7 +247,7 @@ export class Writes implements Writer, Component {
   /**
    * Renews the registrations in `body`. Returns false if the expiry or removal of any of them is
    * already in the log; the others are still renewed. A registration that is rejected or differs
-   * from the stored one does not count as a heartbeat for it (G10).
+   * from the stored one does not count as a heartbeat for it (guarantee G10).
    */
   #renew(body: CommandBody, grant: Revision | undefined): boolean {
     const { registry, leases, checks } = this.#node;
@@ -256,12 +256,12 @@ export class Writes implements Writer, Component {
       // Fast path: most instances are new and have nothing to renew.
       if (!registry.isRegistered(item)) return all;
       const result = registry.resultIfUnchanged({ kind: 'register', item, ifGeneration }, grant);
-      // The return of an instance that missed its heartbeats has to be written; until then it must
-      // not be found overdue.
+      // The recovery of an instance that missed its TTL has to be written; until then it must
+      // not be expired.
       if (result !== undefined && result.kind !== 'registered') return all;
       const { namespace, instanceId } = item;
-      const stays = checks.renew(namespace, instanceId);
-      return leases.renew(namespace, instanceId) && stays && all;
+      const isKept = checks.renew(namespace, instanceId);
+      return leases.renew(namespace, instanceId) && isKept && all;
     }, true);
   }
 }

@@ -26,18 +26,18 @@ const RECONNECT_MS = 1500;
 
 /**
  * Resolves with `target`, or if that is '' with the first voter to catch up. Also resolves for a
- * target that stays unreachable or cannot be asked, and once `isWanted` turns false.
+ * target that stays unreachable or does not support the probe, and once `isNeeded` turns false.
  */
 export async function caughtUpTarget(
   node: Context,
   target: NodeId | '',
-  isWanted: () => boolean,
+  isNeeded: () => boolean,
 ): Promise<NodeId | ''> {
   let isDone = false;
   const voters = node.core.peers().filter(({ learner, active }) => !learner && active);
   const candidates = target === '' ? voters.map(({ peer }) => peer) : [target];
   const attempts = candidates.map(async (peer) => {
-    if (await catchesUp(node, peer, () => !isDone && isWanted())) return peer;
+    if (await catchesUp(node, peer, () => !isDone && isNeeded())) return peer;
     throw new Error(`${peer} did not catch up`);
   });
   const first = await Promise.any(attempts).catch(() => target);
@@ -49,13 +49,13 @@ export async function caughtUpTarget(
  * Writes continue, so the peer catches up in rounds (dissertation, 4.2.1). The duration of a round
  * bounds the backlog that builds up during it.
  */
-async function catchesUp(node: Context, peer: NodeId, isWanted: () => boolean): Promise<boolean> {
+async function catchesUp(node: Context, peer: NodeId, isNeeded: () => boolean): Promise<boolean> {
   const { clock, options, registry, peers, dispatcher } = node;
   const untilMs = clock.now() + RECONNECT_MS;
-  while (!peers.isConnected(peer) && isWanted() && clock.now() < untilMs) {
+  while (!peers.isConnected(peer) && isNeeded() && clock.now() < untilMs) {
     await new Promise<void>((resolve) => void clock.after(options.heartbeatMs, resolve));
   }
-  for (let round = 1; isWanted() && dispatcher.canAwaitApplied(peer); round++) {
+  for (let round = 1; isNeeded() && dispatcher.canAwaitApplied(peer); round++) {
     const { revision } = registry;
     const startMs = clock.now();
     if (!(await dispatcher.awaitApplied(peer, revision))) continue;

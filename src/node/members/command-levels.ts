@@ -14,12 +14,12 @@ import type { ClusterRecord, MemberIdentity } from '../../ports/peer-protocol.ts
 import type { Component } from '../runtime/component.ts';
 import type { Environment } from '../runtime/environment.ts';
 import type { Proposals } from '../requests/proposals.ts';
-import type { MembershipView } from '../runtime/roster.ts';
+import type { MembershipView } from '../runtime/membership.ts';
 import type { Peers } from '../peers/peers.ts';
 import type { RaftHandle } from '../runtime/raft-handle.ts';
 
 interface Context extends Pick<Environment, 'self' | 'registry' | 'log' | 'options'> {
-  readonly roster: MembershipView;
+  readonly membership: MembershipView;
   readonly peers: Peers;
   readonly core: RaftHandle;
   readonly proposals: Proposals;
@@ -40,14 +40,14 @@ export class CommandLevels implements Component {
   }
 
   /** The operator wants to keep a downgrade to the previous version possible. */
-  get #held(): boolean {
+  get #isPinned(): boolean {
     return this.#node.options.holdCommandLevel === true;
   }
 
   tick(nowMs: number): void {
-    if (nowMs < this.#nextMs || this.#held || !this.#node.core.leading) return;
+    if (nowMs < this.#nextMs || this.#isPinned || !this.#node.core.leading) return;
     this.#nextMs = nowMs + INTERVAL_MS;
-    const record = this.#node.roster.record;
+    const record = this.#node.membership.record;
     const view = this.#node.core.view;
     if (record === undefined || view === undefined) return;
     if (view.configurationIndex > view.commitIndex) return;
@@ -60,7 +60,7 @@ export class CommandLevels implements Component {
    * about to be.
    */
   blockers(level = NEWEST_LEVEL): readonly string[] {
-    const record = this.#node.roster.record;
+    const record = this.#node.membership.record;
     if (record === undefined || clusterLevel(record) >= level) return [];
     const reasons = otherMembers(record, this.#node.self).flatMap((member) => {
       const { nodeId } = member;
@@ -68,7 +68,7 @@ export class CommandLevels implements Component {
       if (supported === undefined) return [`${nodeId} is unreachable or has not joined yet`];
       return supported < level ? [outdatedText(nodeId, supported)] : [];
     });
-    return this.#held ? [...reasons, HELD] : reasons;
+    return this.#isPinned ? [...reasons, LEVEL_PINNED] : reasons;
   }
 
   /**
@@ -109,14 +109,14 @@ export class CommandLevels implements Component {
   }
 }
 
-const HELD = 'hold_command_level is set on this node';
+const LEVEL_PINNED = 'hold_command_level is set on this node';
 
 const outdatedText = (nodeId: NodeId, supported: number): string =>
   `${nodeId} runs a version that reads commands up to level ${supported}`;
 
 function rejection(level: number, reasons: readonly string[]): string {
   if (reasons.length === 0) return '';
-  return `this needs commands of level ${level}, which not every member is known to read: ${reasons.join('; ')}`;
+  return `this request needs commands of level ${level}, which not every member is known to support: ${reasons.join('; ')}`;
 }
 
 /** The other members, including those being readmitted, which must still be able to rejoin. */

@@ -36,12 +36,12 @@ export interface FormationOptions {
 export function createFormation(options: FormationOptions): Formation {
   const { self, clusterId } = options;
   const others = options.listed.filter((peer) => peer !== self.nodeId).toSorted();
-  const reached = new Map<NodeId, Hello>();
+  const hellos = new Map<NodeId, Hello>();
   const received = new Map<NodeId, FormationFrame>();
 
-  const members = (): readonly MemberIdentity[] => [self, ...reached.values()];
+  const members = (): readonly MemberIdentity[] => [self, ...hellos.values()];
   const emptyCount = (): number =>
-    [...reached.values()].filter((hello) => hello.clusterUuid === '').length;
+    [...hellos.values()].filter((hello) => hello.clusterUuid === '').length;
   const proposal = (): ClusterRecord | undefined =>
     emptyCount() === others.length ? bootstrapRecord(clusterId, members()) : undefined;
 
@@ -49,21 +49,21 @@ export function createFormation(options: FormationOptions): Formation {
     for (const frame of received.values()) {
       if (!frame.formed) continue;
       const record = bootstrapRecord(clusterId, frame.known);
-      const own = record.members.find((member) => member.nodeId === self.nodeId);
+      const local = record.members.find((member) => member.nodeId === self.nodeId);
       const isValid = record.clusterUuid === frame.proposedUuid;
-      if (isValid && own?.incarnation === self.incarnation) return record;
+      if (isValid && local?.incarnation === self.incarnation) return record;
     }
     return undefined;
   };
 
   return {
     connected(hello) {
-      if (reached.get(hello.nodeId)?.incarnation !== hello.incarnation)
+      if (hellos.get(hello.nodeId)?.incarnation !== hello.incarnation)
         received.delete(hello.nodeId);
-      reached.set(hello.nodeId, hello);
+      hellos.set(hello.nodeId, hello);
     },
     disconnected(peer) {
-      reached.delete(peer);
+      hellos.delete(peer);
     },
     onFrame(from, frame) {
       if (others.includes(from)) received.set(from, frame);
@@ -75,26 +75,26 @@ export function createFormation(options: FormationOptions): Formation {
       formed: false,
     }),
     record() {
-      const elsewhere = formedElsewhere();
-      if (elsewhere !== undefined) return elsewhere;
-      const own = proposal();
-      if (own === undefined) return undefined;
-      const agreed = others.every((peer) => received.get(peer)?.proposedUuid === own.clusterUuid);
-      return agreed ? own : undefined;
+      const adopted = formedElsewhere();
+      if (adopted !== undefined) return adopted;
+      const draft = proposal();
+      if (draft === undefined) return undefined;
+      const agreed = others.every((peer) => received.get(peer)?.proposedUuid === draft.clusterUuid);
+      return agreed ? draft : undefined;
     },
     problem() {
-      const old = others.filter((peer) => (reached.get(peer)?.clusterUuid ?? '') !== '');
-      if (old.length > 0) {
-        const belong = old.length === 1 ? 'belongs' : 'belong';
-        return `the cluster has not formed here: ${joinNames(old)} already ${belong} to one. To add this node to that cluster, start it with --join`;
+      const clustered = others.filter((peer) => (hellos.get(peer)?.clusterUuid ?? '') !== '');
+      if (clustered.length > 0) {
+        const belong = clustered.length === 1 ? 'belongs' : 'belong';
+        return `the cluster has not formed here: ${joinNames(clustered)} already ${belong} to one. To add this node to that cluster, start it with --join`;
       }
-      const missing = others.filter((peer) => !reached.has(peer));
+      const missing = others.filter((peer) => !hellos.has(peer));
       if (missing.length > 0) {
         return `the cluster has not formed: waiting for ${joinNames(missing)} to be reached`;
       }
       const uuid = proposal()?.clusterUuid;
-      const silent = others.filter((peer) => received.get(peer)?.proposedUuid !== uuid);
-      return `the cluster has not formed: waiting for ${joinNames(silent)} to reach every member`;
+      const pending = others.filter((peer) => received.get(peer)?.proposedUuid !== uuid);
+      return `the cluster has not formed: waiting for ${joinNames(pending)} to reach every member`;
     },
   };
 }

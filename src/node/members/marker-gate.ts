@@ -1,6 +1,6 @@
-// Holds back log durability notifications while the membership marker is being written (G14). The
-// gate is open before the entry that makes this node a member, and permanently once the marker is
-// written.
+// Holds back log durability notifications until the membership marker is written (guarantee G14).
+// The gate is open before the entry that makes this node a member, and permanently once the marker
+// is written.
 import { defined } from '../../lib/assert.ts';
 import { EXIT } from '../../lib/exit-codes.ts';
 import type { PersistBatch } from '../../raft/index.ts';
@@ -19,7 +19,7 @@ export class MarkerGate {
   readonly #node: Context;
   readonly #runner: DurabilityListener;
   /** The sequence of the batch that makes this node a member, until the marker is written. */
-  #member: number | undefined;
+  #memberSequence: number | undefined;
   /** The newest batch that became durable while the gate was closed. It covers all earlier ones. */
   #waiting: PersistBatch | undefined;
   #stopped = false;
@@ -31,7 +31,7 @@ export class MarkerGate {
 
   /** A new configuration took effect. It becomes durable with batch `sequence`. */
   onConfiguration(sequence: number): void {
-    if (this.#node.marker.due) this.#member ??= sequence;
+    if (this.#node.marker.due) this.#memberSequence ??= sequence;
   }
 
   /**
@@ -39,7 +39,7 @@ export class MarkerGate {
    * now. Otherwise the runner is called back later with this batch or a newer one.
    */
   allows(batch: PersistBatch): boolean {
-    if (this.#member === undefined || batch.sequence < this.#member) return true;
+    if (this.#memberSequence === undefined || batch.sequence < this.#memberSequence) return true;
     const writing = this.#waiting !== undefined;
     this.#waiting = batch;
     if (!writing) this.#write();
@@ -64,7 +64,7 @@ export class MarkerGate {
   #onWritten(): void {
     if (this.#stopped) return;
     const newest = defined(this.#waiting, 'a durable batch is waiting for the membership marker');
-    this.#member = undefined;
+    this.#memberSequence = undefined;
     this.#waiting = undefined;
     this.#runner.onDurable(newest);
   }

@@ -63,8 +63,8 @@ function planNewMember(record: ClusterRecord, member: Member): MemberPlan {
     return rejectPlan('alreadyExists', idInUseMessage(readmission.member));
   }
   const others = othersIn(record, member.nodeId);
-  const taken = addressTaken(others, member);
-  if (taken !== undefined) return taken;
+  const conflict = addressConflict(others, member);
+  if (conflict !== undefined) return conflict;
   const names = new Set<string>(others.map(({ nodeId }) => nodeId));
   if (names.size >= MAX_MEMBERS) {
     return rejectPlan('failedPrecondition', `members of a cluster, limit ${MAX_MEMBERS}`);
@@ -78,7 +78,7 @@ function planNewMember(record: ClusterRecord, member: Member): MemberPlan {
 
 function planPromote(record: ClusterRecord, nodeId: string): MemberPlan {
   const member = record.members.find((known) => known.nodeId === nodeId);
-  if (member === undefined) return notAMember(nodeId);
+  if (member === undefined) return rejectNonMember(nodeId);
   if (!member.learner) return DONE;
   if (member.incarnation === '') {
     return rejectPlan(
@@ -95,10 +95,10 @@ function planRemove(record: ClusterRecord, nodeId: string): MemberPlan {
   if (member === undefined) {
     // Cancels a pending readmission.
     if (readmissionOf(record, nodeId) !== undefined) return { kind: 'propose', record: rest };
-    return notAMember(nodeId);
+    return rejectNonMember(nodeId);
   }
   const remaining = record.members.filter((known) => known !== member);
-  if (!remaining.some(({ learner }) => !learner)) return lastVoter(nodeId);
+  if (!remaining.some(({ learner }) => !learner)) return rejectLastVoter(nodeId);
   return { kind: 'propose', record: withMembers(rest, remaining) };
 }
 
@@ -120,9 +120,9 @@ function planReplace(
     if (!lost.includes(existing.incarnation))
       return rejectPlan('alreadyExists', idInUseMessage(existing));
     const remaining = record.members.filter((known) => known !== existing);
-    if (!remaining.some(({ learner }) => !learner)) return lastVoter(nodeId);
-    const taken = addressTaken(othersIn(record, nodeId), member);
-    if (taken !== undefined) return taken;
+    if (!remaining.some(({ learner }) => !learner)) return rejectLastVoter(nodeId);
+    const conflict = addressConflict(othersIn(record, nodeId), member);
+    if (conflict !== undefined) return conflict;
     const voter = !existing.learner || readmission?.voter === true;
     const next = { member, lost: existing.incarnation, voter };
     return { kind: 'propose', record: withMembers(withReadmission(record, next), remaining) };
@@ -152,7 +152,7 @@ function othersIn({ members, replacing = [] }: ClusterRecord, nodeId: string) {
   return all.filter((one) => one.nodeId !== nodeId);
 }
 
-function addressTaken(
+function addressConflict(
   others: readonly MemberIdentity[],
   { peerAddress }: MemberIdentity,
 ): MemberPlan | undefined {
@@ -182,12 +182,12 @@ function withReadmission(record: ClusterRecord, next: PendingRejoin): ClusterRec
 const idInUseMessage = ({ nodeId, incarnation }: MemberIdentity): string =>
   `${nodeId} is a member already, with another data directory (incarnation ${incarnation.slice(0, 8)}): remove it first, or choose another name`;
 
-function lastVoter(nodeId: string): MemberPlan {
+function rejectLastVoter(nodeId: string): MemberPlan {
   const message = `${nodeId} is the only voter: promote another one first`;
   return rejectPlan('failedPrecondition', message);
 }
 
-function notAMember(nodeId: string): MemberPlan {
+function rejectNonMember(nodeId: string): MemberPlan {
   return rejectPlan('notFound', `${nodeId} is not a member of the cluster`);
 }
 

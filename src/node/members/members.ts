@@ -24,7 +24,7 @@ import type { Component, LeaderChange } from '../runtime/component.ts';
 import { STOPPED, type QuorumDiagnosis } from '../runtime/request-error.ts';
 import type { Environment } from '../runtime/environment.ts';
 import type { Proposals } from '../requests/proposals.ts';
-import type { MembershipView } from '../runtime/roster.ts';
+import type { MembershipView } from '../runtime/membership.ts';
 import type { PeerOutbox } from '../peers/peer-outbox.ts';
 import type { Peers } from '../peers/peers.ts';
 import type { RaftHandle } from '../runtime/raft-handle.ts';
@@ -43,7 +43,7 @@ interface MemberCall extends TrackedCall<Done> {
 interface Context
   extends Pick<Environment, 'clock' | 'self' | 'options' | 'registry' | 'quorumMs' | 'firstId'> {
   readonly dispatcher: AppliedProbe;
-  readonly roster: MembershipView;
+  readonly membership: MembershipView;
   readonly peers: Peers;
   readonly core: RaftHandle;
   readonly proposals: Proposals;
@@ -156,7 +156,7 @@ export class Members implements Component {
   #handleAsLeader(request: Change): void {
     const { change } = request.call;
     if (change.kind === 'transfer') return this.#transfer(request, change.nodeId);
-    const { record } = this.#node.roster;
+    const { record } = this.#node.membership;
     if (record === undefined) return this.#wait(request, undefined);
     const plan = planChange(record, change);
     switch (plan.kind) {
@@ -254,11 +254,11 @@ export class Members implements Component {
   }
 
   #transfer(request: Change, target: NodeId | ''): void {
-    const { self, roster, core } = this.#node;
+    const { self, membership, core } = this.#node;
     if (target === self.nodeId) {
       return this.#isCommitted() ? this.#succeed(request) : this.#wait(request, CHANGE_PENDING);
     }
-    const member = roster.record?.members.find(({ nodeId }) => nodeId === target);
+    const member = membership.record?.members.find(({ nodeId }) => nodeId === target);
     if (target !== '' && member === undefined) {
       return this.#reject(request, failed('notFound', `${target} is not a member of the cluster`));
     }
@@ -285,10 +285,10 @@ export class Members implements Component {
       `${name} in time: ${self.nodeId} remains the leader`,
     );
     this.tracker.handleLocally(request, clock.now() + CATCH_UP_MS);
-    const isWanted = (): boolean =>
+    const isNeeded = (): boolean =>
       this.tracker.has(request) && request.stage === 'handling' && call.attempt === attempt;
-    const successor = await caughtUpTarget(this.#node, target, isWanted);
-    if (!isWanted()) return;
+    const successor = await caughtUpTarget(this.#node, target, isNeeded);
+    if (!isNeeded()) return;
     request.rejection = undefined;
     this.tracker.handleLocally(request, clock.now() + quorumMs);
     call.transferAtMs = clock.now();

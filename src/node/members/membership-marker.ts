@@ -1,16 +1,16 @@
-// Records once in the data directory that the log makes this incarnation a member (G14). Until this
+// Records in the data directory that this incarnation is a member (guarantee G14). Until this
 // marker is durable, the data directory may start over under the same incarnation, so the node must
 // not send anything in its role as a member.
 import type { LogIndex } from '../../lib/ids.ts';
 import type { Environment } from '../runtime/environment.ts';
-import type { MembershipView } from '../runtime/roster.ts';
+import type { MembershipView } from '../runtime/membership.ts';
 
 /** The fatal error when the marker cannot be written. */
 export const MARKER_WRITE_FAILED =
   'the cluster membership could not be recorded in the data directory';
 
 interface Context extends Pick<Environment, 'options'> {
-  readonly roster: MembershipView;
+  readonly membership: MembershipView;
 }
 
 export class MembershipMarker {
@@ -23,7 +23,7 @@ export class MembershipMarker {
 
   /** Whether the configuration in effect names this incarnation and the marker is unwritten. */
   get due(): boolean {
-    const { record, selfStatus } = this.#node.roster;
+    const { record, selfStatus } = this.#node.membership;
     return this.#state !== 'written' && record !== undefined && selfStatus !== 'outside';
   }
 
@@ -38,7 +38,7 @@ export class MembershipMarker {
    * before anything else starts.
    */
   async writeAtStart(lastIndex: LogIndex): Promise<void> {
-    if (this.due && this.#node.roster.index <= lastIndex) await this.write();
+    if (this.due && this.#node.membership.index <= lastIndex) await this.write();
   }
 
   /**
@@ -46,7 +46,7 @@ export class MembershipMarker {
    * member whose log lacks that entry.
    */
   async write(): Promise<void> {
-    const { record } = this.#node.roster;
+    const { record } = this.#node.membership;
     if (record === undefined || this.#state === 'written') return;
     this.#state = 'writing';
     await this.#node.options.markFormed(record.clusterUuid);

@@ -3,12 +3,12 @@ import { plural } from '../../lib/plural.ts';
 import type { NodeId } from '../../lib/ids.ts';
 import type { PeerView } from '../../raft/index.ts';
 import type { Component } from '../runtime/component.ts';
-import type { MembershipView } from '../runtime/roster.ts';
+import type { MembershipView } from '../runtime/membership.ts';
 import type { RaftHandle } from '../runtime/raft-handle.ts';
 
 interface Context {
   readonly core: RaftHandle;
-  readonly roster: MembershipView;
+  readonly membership: MembershipView;
 }
 
 /** Longer than a restart usually takes, so that a rolling restart reports nothing. */
@@ -17,7 +17,7 @@ const UNREACHABLE_MS = 5000;
 export class Reachability implements Component {
   readonly #node: Context;
   /** Since when each peer has not responded to this leader, in monotonic time. */
-  readonly #silentSinceMs = new Map<NodeId, number>();
+  readonly #inactiveSinceMs = new Map<NodeId, number>();
   #nowMs = 0;
 
   constructor(node: Context) {
@@ -26,12 +26,12 @@ export class Reachability implements Component {
 
   tick(nowMs: number): void {
     this.#nowMs = nowMs;
-    const silent = this.#node.core.peers().filter((one) => this.#isSilent(one));
-    for (const peer of this.#silentSinceMs.keys()) {
-      if (!silent.some((one) => one.peer === peer)) this.#silentSinceMs.delete(peer);
+    const inactive = this.#node.core.peers().filter((one) => this.#isInactive(one));
+    for (const peer of this.#inactiveSinceMs.keys()) {
+      if (!inactive.some((one) => one.peer === peer)) this.#inactiveSinceMs.delete(peer);
     }
-    for (const { peer } of silent) {
-      if (!this.#silentSinceMs.has(peer)) this.#silentSinceMs.set(peer, nowMs);
+    for (const { peer } of inactive) {
+      if (!this.#inactiveSinceMs.has(peer)) this.#inactiveSinceMs.set(peer, nowMs);
     }
   }
 
@@ -40,8 +40,8 @@ export class Reachability implements Component {
     const { view, leading } = this.#node.core;
     if (view === undefined || !leading) return undefined;
     const voters = view.membership.voters.length;
-    const lost = this.#unreachable().filter(({ learner }) => !learner).length;
-    return Math.max(0, voters - lost - (Math.floor(voters / 2) + 1));
+    const down = this.#unreachable().filter(({ learner }) => !learner).length;
+    return Math.max(0, voters - down - (Math.floor(voters / 2) + 1));
   }
 
   /** One sentence for each unreachable member. Empty unless this node leads. */
@@ -59,13 +59,13 @@ export class Reachability implements Component {
   }
 
   /** An announced member that has never started does not count as unreachable. */
-  #isSilent({ peer, active }: PeerView): boolean {
-    return !active && this.#node.roster.member(peer, '') === undefined;
+  #isInactive({ peer, active }: PeerView): boolean {
+    return !active && this.#node.membership.member(peer, '') === undefined;
   }
 
   #unreachable(): readonly PeerView[] {
     return this.#node.core.peers().filter(({ peer, active }) => {
-      const sinceMs = this.#silentSinceMs.get(peer) ?? this.#nowMs;
+      const sinceMs = this.#inactiveSinceMs.get(peer) ?? this.#nowMs;
       return !active && this.#nowMs - sinceMs >= UNREACHABLE_MS;
     });
   }

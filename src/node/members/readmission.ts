@@ -7,11 +7,11 @@ import type { PendingRejoin } from '../../ports/peer-protocol.ts';
 import type { Component } from '../runtime/component.ts';
 import type { Environment } from '../runtime/environment.ts';
 import type { Proposals } from '../requests/proposals.ts';
-import type { MembershipView } from '../runtime/roster.ts';
+import type { MembershipView } from '../runtime/membership.ts';
 import type { RaftHandle } from '../runtime/raft-handle.ts';
 
 interface Context extends Pick<Environment, 'self' | 'log' | 'options'> {
-  readonly roster: MembershipView;
+  readonly membership: MembershipView;
   readonly core: RaftHandle;
   readonly proposals: Proposals;
 }
@@ -37,47 +37,47 @@ export class Readmission implements Component {
     this.#reportRestored();
     if (nowMs < this.#nextMs || !this.#node.core.leading) return;
     this.#nextMs = nowMs + RETRY_MS;
-    const pending = this.#node.roster.record?.replacing ?? [];
+    const pending = this.#node.membership.record?.replacing ?? [];
     const view = this.#node.core.view;
-    const one = pending[this.#cursor++ % Math.max(1, pending.length)];
-    if (one === undefined || view === undefined) return;
-    if (view.configurationIndex <= view.commitIndex) this.#step(one, nowMs);
+    const rejoin = pending[this.#cursor++ % Math.max(1, pending.length)];
+    if (rejoin === undefined || view === undefined) return;
+    if (view.configurationIndex <= view.commitIndex) this.#step(rejoin, nowMs);
   }
 
   /** One sentence for each pending readmission. */
   problems(): readonly string[] {
-    const { roster, self } = this.#node;
-    return (roster.record?.replacing ?? []).map(({ member: { nodeId, incarnation }, voter }) => {
-      const what = nodeId === self.nodeId ? 'this node' : nodeId;
-      const isMember = roster.member(nodeId, incarnation) !== undefined;
-      if (!isMember) return `${what} lost its log and is about to be added as a learner again`;
-      return `${what} lost its log and ${voter ? 'gets its vote back' : 'is back'} once it has caught up`;
+    const { membership, self } = this.#node;
+    return (membership.record?.replacing ?? []).map(({ member, voter }) => {
+      const subject = member.nodeId === self.nodeId ? 'this node' : member.nodeId;
+      const isMember = membership.member(member.nodeId, member.incarnation) !== undefined;
+      if (!isMember) return `${subject} lost its log and is about to be added as a learner again`;
+      return `${subject} lost its log and ${voter ? 'will be promoted to voter' : 'will be readmitted'} once it has caught up`;
     });
   }
 
-  #step(one: PendingRejoin, nowMs: number): void {
-    const { roster, log, proposals } = this.#node;
-    const { record } = roster;
+  #step(rejoin: PendingRejoin, nowMs: number): void {
+    const { membership, log, proposals } = this.#node;
+    const { record } = membership;
     if (record === undefined) return;
-    const plan = planReadmission(record, one);
+    const plan = planReadmission(record, rejoin);
     if (plan.kind !== 'propose') return;
     this.#nextMs = nowMs + PROPOSAL_TIMEOUT_MS;
     proposals.proposeMembership(encodeMembership(plan.record), ({ kind }) => {
       this.#nextMs = nowMs + RETRY_MS;
       if (kind !== 'applied') return;
       const isPending = plan.record.replacing?.some(
-        ({ member }) => member.nodeId === one.member.nodeId,
+        ({ member }) => member.nodeId === rejoin.member.nodeId,
       );
       log.info({
         event: isPending === true ? 'return_begun' : 'returned',
-        member: one.member.nodeId,
+        member: rejoin.member.nodeId,
       });
     });
   }
 
   #reportRestored(): void {
-    const { roster, self, options } = this.#node;
-    if (this.#restored || !roster.isFullMember(self)) return;
+    const { membership, self, options } = this.#node;
+    if (this.#restored || !membership.isFullMember(self)) return;
     this.#restored = true;
     options.restored?.();
   }

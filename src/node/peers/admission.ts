@@ -16,7 +16,7 @@ export interface AdmissionRules {
   /** The nodes of --initial-members, which are admitted before the cluster has formed. */
   readonly listed: readonly NodeId[];
   /**
-   * The configurations whose members count, newest first (roster.ts). Empty if this node knows of
+   * Configurations whose members count, newest first (membership.ts). Empty if this node knows of
    * no cluster yet.
    */
   readonly records: readonly ClusterRecord[];
@@ -54,7 +54,7 @@ export function checkAdmission(hello: Hello, rules: AdmissionRules): Rejection |
   if (hello.target !== self.nodeId || hello.nodeId === self.nodeId) {
     return {
       reason: 'wrongTarget',
-      message: `this is ${self.nodeId}, and ${hello.nodeId} looks for ${hello.target}: check the addresses in --initial-members`,
+      message: `this is ${self.nodeId}, and ${hello.nodeId} tried to reach ${hello.target}: check the addresses in --initial-members`,
     };
   }
   const level = Math.max(...records.map(clusterLevel));
@@ -89,11 +89,11 @@ function rejectOutdated(hello: Hello, level: number, { clusterId }: AdmissionRul
  */
 export function hasNewerLog(
   hello: Hello,
-  own: Pick<AdmissionRules, 'configurationIndex' | 'lastTerm'>,
+  local: Pick<AdmissionRules, 'configurationIndex' | 'lastTerm'>,
 ): boolean {
   if (hello.clusterUuid === '') return false;
-  if (hello.lastTerm !== own.lastTerm) return hello.lastTerm > own.lastTerm;
-  return hello.configurationIndex > own.configurationIndex;
+  if (hello.lastTerm !== local.lastTerm) return hello.lastTerm > local.lastTerm;
+  return hello.configurationIndex > local.configurationIndex;
 }
 
 /**
@@ -140,8 +140,8 @@ function joinerAdmission(
       message: `${hello.nodeId} belongs to a cluster with the uuid ${theirs}, and ${self.nodeId} is trying to rejoin the one with the uuid ${ours}: ${NEW_EPOCH_ADVICE}`,
     };
   }
-  const named = members.some((member) => isSameNode(member, hello));
-  const known = clusterUuid === '' ? named : hello.clusterUuid === clusterUuid;
+  const isListed = members.some((member) => isSameNode(member, hello));
+  const known = clusterUuid === '' ? isListed : hello.clusterUuid === clusterUuid;
   if (known && hello.clusterUuid !== '') return undefined;
   return {
     reason: 'notAMember',

@@ -22,11 +22,11 @@ import {
   type RejectionReason,
 } from '../../ports/peer-protocol.ts';
 import type { Environment } from '../runtime/environment.ts';
-import type { MembershipView } from '../runtime/roster.ts';
+import type { MembershipView } from '../runtime/membership.ts';
 import type { RaftHandle } from '../runtime/raft-handle.ts';
 
 interface Context extends Pick<Environment, 'options'> {
-  readonly roster: MembershipView;
+  readonly membership: MembershipView;
   readonly core: RaftHandle;
 }
 
@@ -65,16 +65,16 @@ export class Peers {
 
   hello(): Hello {
     const { self, clusterId, softwareVersion, replaces } = this.#node.options;
-    const { roster, core } = this.#node;
-    const lost = roster.selfStatus === 'member' ? undefined : replaces?.incarnations;
+    const { membership, core } = this.#node;
+    const lost = membership.selfStatus === 'member' ? undefined : replaces?.incarnations;
     return {
       ...self,
       protocolVersion: PROTOCOL_VERSION,
       clusterId,
-      clusterUuid: roster.record?.clusterUuid ?? '',
+      clusterUuid: membership.record?.clusterUuid ?? '',
       softwareVersion,
       target: self.nodeId,
-      configurationIndex: roster.index,
+      configurationIndex: membership.index,
       lastTerm: core.lastTerm,
       ...(lost === undefined ? {} : { replaces: lost }),
       newestFrame: NEWEST_FRAME,
@@ -98,12 +98,12 @@ export class Peers {
 
   /** The UUID of this node's cluster. On a joining node, '' until a member has been admitted. */
   get clusterUuid(): string {
-    return this.#node.roster.record?.clusterUuid ?? this.#joining?.clusterUuid ?? '';
+    return this.#node.membership.record?.clusterUuid ?? this.#joining?.clusterUuid ?? '';
   }
 
   admit(hello: Hello): Rejection | undefined {
     const { self, clusterId } = this.#node.options;
-    const { records, index } = this.#node.roster;
+    const { records, index } = this.#node.membership;
     const rejection = checkAdmission(hello, {
       self,
       clusterId,
@@ -174,17 +174,17 @@ export class Peers {
   }
 
   /**
-   * Whether the peer's Raft messages are accepted (G14). It must be a member in the incarnation
-   * that the cluster knows, a peer with a newer configuration than this node, or this node's
+   * Whether the peer's Raft messages are accepted (guarantee G14). It must be a member's current
+   * incarnation, a peer with a newer configuration than this node, or this node's
    * current leader, which keeps leading until its own removal is committed.
    */
   isTrusted(peer: NodeId, leader: NodeId | undefined): boolean {
     const hello = this.#admitted.get(peer);
     if (hello === undefined || this.#isOutdated(hello)) return false;
-    const { roster } = this.#node;
-    if (roster.member(peer, hello.incarnation) !== undefined) return true;
+    const { membership } = this.#node;
+    if (membership.member(peer, hello.incarnation) !== undefined) return true;
     if (this.#isAhead(hello)) return true;
-    return leader === peer && roster.wasLastMember(peer, hello.incarnation);
+    return leader === peer && membership.wasLastMember(peer, hello.incarnation);
   }
 
   /**
@@ -219,12 +219,12 @@ export class Peers {
    * support the current command level. Each is returned once.
    */
   takeDisqualified(leader: NodeId | undefined): readonly NodeId[] {
-    if (this.#node.roster.record === undefined) return [];
+    if (this.#node.membership.record === undefined) return [];
     const disqualified = [...this.#admitted.values()].filter(
       (hello) =>
         !this.isTrusted(hello.nodeId, leader) &&
         (this.#isOutdated(hello) ||
-          !(this.#isAnnounced(hello) || mayRejoin(hello, this.#node.roster.records))),
+          !(this.#isAnnounced(hello) || mayRejoin(hello, this.#node.membership.records))),
     );
     for (const { nodeId } of disqualified) this.#admitted.delete(nodeId);
     return disqualified.map(({ nodeId }) => nodeId);
@@ -244,7 +244,7 @@ export class Peers {
   others(
     leader: NodeId | undefined,
   ): readonly { readonly nodeId: NodeId; readonly address: string }[] {
-    const { options, roster } = this.#node;
+    const { options, membership } = this.#node;
     const configured = new Map(
       options.initialMembers.map((member) => [member.nodeId, member.peerAddress]),
     );
@@ -256,17 +256,17 @@ export class Peers {
       if (address !== '' && !found.has(nodeId)) found.set(nodeId, address);
     };
     for (const hello of this.#admitted.values()) {
-      const leads =
-        hello.nodeId === leader && roster.wasLastMember(hello.nodeId, hello.incarnation);
-      if (leads || this.#isAhead(hello)) add(hello);
+      const isLeader =
+        hello.nodeId === leader && membership.wasLastMember(hello.nodeId, hello.incarnation);
+      if (isLeader || this.#isAhead(hello)) add(hello);
     }
-    for (const { members, replacing = [] } of roster.records) {
+    for (const { members, replacing = [] } of membership.records) {
       for (const member of members) add(member);
       for (const { member } of replacing) add(member);
     }
-    if (roster.selfStatus !== 'member')
+    if (membership.selfStatus !== 'member')
       for (const member of this.#joining?.members ?? []) add(member);
-    if (roster.record === undefined && this.#joining === undefined) {
+    if (membership.record === undefined && this.#joining === undefined) {
       for (const member of options.initialMembers) add({ ...MEMBER_DEFAULTS, ...member });
     }
     found.delete(options.self.nodeId);
@@ -277,12 +277,12 @@ export class Peers {
    * The members of the configuration in effect, with their currently announced addresses if known.
    */
   members(): readonly Member[] {
-    const { options, roster } = this.#node;
+    const { options, membership } = this.#node;
     const listed = options.initialMembers.map((member) => ({ ...MEMBER_DEFAULTS, ...member }));
-    return (roster.record?.members ?? listed).map((member) => {
+    return (membership.record?.members ?? listed).map((member) => {
       const { self } = options;
       const seen = member.nodeId === self.nodeId ? self : this.#connected.get(member.nodeId);
-      const same = seen?.incarnation === member.incarnation || roster.record === undefined;
+      const same = seen?.incarnation === member.incarnation || membership.record === undefined;
       if (seen === undefined || !same) return this.#withLastAddress(member);
       const { nodeId, incarnation, peerAddress, clientAddress, httpAddress } = seen;
       const current = { nodeId, incarnation, peerAddress, clientAddress, learner: member.learner };
@@ -325,13 +325,13 @@ export class Peers {
 
   /** Whether this node was removed from its cluster and will receive no further updates. */
   get isSelfRemoved(): boolean {
-    return this.#node.roster.selfStatus === 'removed' || this.#isReportedRemoved;
+    return this.#node.membership.selfStatus === 'removed' || this.#isReportedRemoved;
   }
 
   /** Whether a majority of the other known voters report that this node was removed. */
   get #isReportedRemoved(): boolean {
     if (this.#rejections.size === 0) return false;
-    const voters = (this.#node.roster.record?.members ?? []).filter(({ learner }) => !learner);
+    const voters = (this.#node.membership.record?.members ?? []).filter(({ learner }) => !learner);
     const names = new Set<NodeId>(voters.map(({ nodeId }) => nodeId));
     names.delete(this.#node.options.self.nodeId);
     const reports = this.#recentRejections().filter(
@@ -347,7 +347,7 @@ export class Peers {
 
   #isMember(peer: NodeId, hello: Hello | undefined): boolean {
     if (hello === undefined || this.#isOutdated(hello)) return false;
-    return this.#node.roster.isLatestMember(peer, hello.incarnation);
+    return this.#node.membership.isLatestMember(peer, hello.incarnation);
   }
 
   /**
@@ -355,17 +355,17 @@ export class Peers {
    * must not receive commands that it cannot read.
    */
   #isOutdated(hello: Hello): boolean {
-    return this.#node.roster.records.some((record) => peerLevel(hello) < clusterLevel(record));
+    return this.#node.membership.records.some((record) => peerLevel(hello) < clusterLevel(record));
   }
 
   #isAhead(hello: Hello): boolean {
-    const { roster, core } = this.#node;
-    return hasNewerLog(hello, { configurationIndex: roster.index, lastTerm: core.lastTerm });
+    const { membership, core } = this.#node;
+    return hasNewerLog(hello, { configurationIndex: membership.index, lastTerm: core.lastTerm });
   }
 
   #isAnnounced({ nodeId, clusterUuid, replaces }: Hello): boolean {
     const isNew = clusterUuid === '' && replaces === undefined;
-    return isNew && this.#node.roster.member(nodeId, '') !== undefined;
+    return isNew && this.#node.membership.member(nodeId, '') !== undefined;
   }
 }
 

@@ -1,4 +1,4 @@
-// Classifies the Raft messages that are restricted to members (G14). A request for a vote or for
+// Classifies the members-only Raft messages (guarantee G14). A request for a vote or for
 // log replication is sent only to the incarnation in the configuration in effect, and only that
 // incarnation's response counts. Other messages are exchanged with any trusted peer, because a
 // lagging node must listen to members that it does not know yet.

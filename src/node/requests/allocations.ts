@@ -35,10 +35,10 @@ export class AddressAllocator implements Component {
   /** Set on the leader if services lack an address because the range is exhausted. */
   get problem(): string | undefined {
     const { core, registry } = this.#node;
-    const { range, taken, capacity, waiting } = registry.virtual;
+    const { range, taken, capacity, waiting } = registry.virtualIps;
     if (!core.leading || range === undefined || waiting === 0 || taken < capacity) return undefined;
-    const lacking = `${plural(waiting, 'service')} ${waiting === 1 ? 'has' : 'have'}`;
-    return `${lacking} no virtual address, because all ${capacity} of ${rangeText(range)} are taken: give all nodes a wider --virtual-cidr`;
+    const subject = `${plural(waiting, 'service')} ${waiting === 1 ? 'has' : 'have'}`;
+    return `${subject} no virtual address, because all ${capacity} of ${rangeText(range)} are taken: give all nodes a wider --virtual-cidr`;
   }
 
   tick(nowMs: number): void {
@@ -53,7 +53,7 @@ export class AddressAllocator implements Component {
     this.#warnIfFull();
     const body = { kind: 'allocate', range: this.#range } as const;
     if (registry.level < requiredLevel(body)) return;
-    if (!registry.virtual.mayAllocate(body.range, registryTime.now())) return;
+    if (!registry.virtualIps.mayAllocate(body.range, registryTime.now())) return;
     this.#nextMs = nowMs + PROPOSAL_TIMEOUT_MS;
     proposals.propose(body, () => {
       // Continue immediately: after a cluster upgrade many services wait, and each entry handles
@@ -67,7 +67,7 @@ export class AddressAllocator implements Component {
     const { problem } = this;
     const isFull = problem !== undefined;
     if (isFull && !this.#full) {
-      const { waiting: services, capacity: addresses } = this.#node.registry.virtual;
+      const { waiting: services, capacity: addresses } = this.#node.registry.virtualIps;
       this.#node.log.warn({
         event: 'virtual_addresses_used_up',
         services,

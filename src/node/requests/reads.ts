@@ -1,8 +1,8 @@
-// Issues read permits (docs/adr/0008): linearizable after a quorum round, bounded while the last
-// round is recent enough, stale immediately. A permit is valid only in the event loop iteration
-// that issued it.
+// The read barrier (docs/adr/0008): linearizable after a quorum round, bounded while the last
+// round is recent enough, stale immediately. Its result is valid only in the event loop iteration
+// that produced it.
 import { type ErrorCode, RegistryError } from '../../lib/registry-error.ts';
-import type { ReadOptions, ReadPermit } from '../../ports/registry-node.ts';
+import type { ReadOptions, ReadBarrierResult } from '../../ports/registry-node.ts';
 import { SuspendDetector } from '../runtime/suspend-detector.ts';
 import type { Component, LeaderChange } from '../runtime/component.ts';
 import { STOPPED, type QuorumDiagnosis } from '../runtime/request-error.ts';
@@ -25,7 +25,7 @@ interface PendingRead {
   retryAtMs: number;
   /** Set once a round has confirmed this particular read. */
   begunMs: number | undefined;
-  readonly resolve: (permit: ReadPermit) => void;
+  readonly resolve: (result: ReadBarrierResult) => void;
   readonly reject: (error: RegistryError) => void;
 }
 
@@ -57,12 +57,12 @@ export class Reads implements Component {
     this.#suspendDetector = new SuspendDetector(node.clock);
   }
 
-  /** A read is waiting for a permit, or background rounds are running. */
+  /** A read is waiting at the barrier, or background rounds are running. */
   get busy(): boolean {
     return this.#pending.size > 0 || this.#node.clock.now() < this.#renewUntilMs;
   }
 
-  read(options: ReadOptions): Promise<ReadPermit> {
+  read(options: ReadOptions): Promise<ReadBarrierResult> {
     if (this.#pending.size >= MAX_PENDING) {
       const message = `reads waiting on this node, limit ${MAX_PENDING}`;
       return Promise.reject(new RegistryError('resourceExhausted', message, { retryAfterMs: 100 }));
@@ -73,14 +73,14 @@ export class Reads implements Component {
       const cancel = (): void => this.#fail(read, 'noQuorum', 'the client canceled the request');
       const read: PendingRead = {
         options,
-        quorumByMs: this.#quorumBy(options),
+        quorumByMs: this.#quorumDeadline(options),
         revisionByMs: Math.min(deadline, now + REVISION_TIMEOUT_MS),
         stage: 'round',
         retryAtMs: 0,
         begunMs: undefined,
-        resolve(permit) {
+        resolve(result) {
           options.signal?.removeEventListener('abort', cancel);
-          resolve(permit);
+          resolve(result);
         },
         reject,
       };
@@ -93,7 +93,7 @@ export class Reads implements Component {
 
   /** Called after entries are applied. Resumes reads that are waiting for a revision. */
   applied(): void {
-    for (const read of this.#awaitingRevision) this.#permit(read);
+    for (const read of this.#awaitingRevision) this.#complete(read);
   }
 
   /** Retries waiting reads immediately once there is a new leader. */
@@ -147,9 +147,9 @@ export class Reads implements Component {
     if (consistency === 'bounded') this.#keepFresh(maxStalenessMs, now);
     if (consistency === 'stale') {
       if (ageMs > REFRESH_MS) this.refresh();
-      this.#permit(read);
+      this.#complete(read);
     } else if (consistency === 'bounded' && ageMs <= maxStalenessMs) {
-      this.#permit(read);
+      this.#complete(read);
     } else {
       this.#joinRound(read);
     }
@@ -184,7 +184,7 @@ export class Reads implements Component {
       if (!this.#pending.has(read)) return;
       if (outcome.kind === 'failed') return this.#retry(read);
       read.begunMs = outcome.begunMs;
-      this.#permit(read);
+      this.#complete(read);
     });
   }
 
@@ -194,8 +194,8 @@ export class Reads implements Component {
     this.#retrying.add(read);
   }
 
-  /** Issues the permit once minRevision is reached. */
-  #permit(read: PendingRead): void {
+  /** Completes the read once minRevision is reached. */
+  #complete(read: PendingRead): void {
     if (this.#node.registry.revision < read.options.minRevision) {
       read.stage = 'revision';
       this.#awaitingRevision.add(read);
@@ -204,7 +204,7 @@ export class Reads implements Component {
     // The state may have become too stale while waiting for the revision.
     if (read.stage === 'revision' && this.#isTooStale(read)) {
       this.#awaitingRevision.delete(read);
-      read.quorumByMs = this.#quorumBy(read.options);
+      read.quorumByMs = this.#quorumDeadline(read.options);
       return this.#joinRound(read);
     }
     this.#forget(read);
@@ -217,7 +217,7 @@ export class Reads implements Component {
   }
 
   /** The deadline for a quorum wait that starts now. */
-  #quorumBy({ deadline = Number.POSITIVE_INFINITY }: ReadOptions): number {
+  #quorumDeadline({ deadline = Number.POSITIVE_INFINITY }: ReadOptions): number {
     return Math.min(deadline, this.#node.clock.now() + this.#node.quorumMs);
   }
 

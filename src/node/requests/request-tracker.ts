@@ -1,6 +1,6 @@
 // Tracks requests to append to the log until they have an outcome: through the local log on the
 // leader, otherwise by forwarding. A request waits for a leader, is retried if nothing was written,
-// and eventually times out. Invariant (G3): it is reported as failed only if it definitely was
+// and eventually times out. Guarantee G3: it is reported as failed only if it definitely was
 // never appended or definitely was overwritten.
 import type { NodeId } from '../../lib/ids.ts';
 import type { ErrorCode } from '../../lib/registry-error.ts';
@@ -13,7 +13,7 @@ export interface TrackedCall<Success> {
   readonly origin: 'caller' | 'peer';
   /** Monotonic milliseconds; Infinity: none. */
   readonly deadlineMs: number;
-  /** The node to ask while no leader is known. Default: none. */
+  /** The node to forward to while no leader is known. Default: none. */
   readonly via?: NodeId | undefined;
   /** Called once. */
   readonly done: (outcome: Success | Failure) => void;
@@ -249,7 +249,7 @@ export class RequestTracker<Call extends TrackedCall<Success>, Success> {
     // A rejection of an earlier attempt says nothing about the current one.
     if (request?.stage !== 'forwarded' || request.forwardedTo !== from) return undefined;
     const isRetryable = code === 'notLeader' || code === 'shuttingDown';
-    // If the request named a node to ask (`via`), the caller chooses the next one.
+    // If the request named its target node (`via`), the caller chooses the next one.
     if (!isRetryable || request.call.via !== undefined) return request;
     // Rejected by a former leader: retry with the current leader immediately.
     const { leader } = this.#node.core;

@@ -11,9 +11,9 @@ export interface WriteCall extends TrackedCall<Applied> {
   readonly requestId: string;
   readonly fingerprint: string;
   readonly actor: string;
-  /** CommandHeader.from */
+  /** The client's address; '' if unknown. */
   readonly from: string;
-  /** CommandHeader.grant; absent: none. */
+  /** The number of the client's grant, if it has one. */
   readonly grant?: Revision | undefined;
   /**
    * Called once. `execute` uses it to respond to the client, `PeerDispatcher` to the peer.

@@ -2,12 +2,12 @@
 import type { Component } from './component.ts';
 import type { Environment } from './environment.ts';
 import type { QuorumRounds } from './rounds.ts';
-import type { MembershipView } from './roster.ts';
+import type { MembershipView } from './membership.ts';
 import type { RaftHandle } from './raft-handle.ts';
 
 interface Context extends Pick<Environment, 'clock'> {
   readonly core: RaftHandle;
-  readonly roster: MembershipView;
+  readonly membership: MembershipView;
   readonly rounds: QuorumRounds;
   readonly reads: { refresh(): void };
 }
@@ -33,8 +33,8 @@ export class Health implements Component {
    * stale reads.
    */
   get serving(): boolean {
-    const { core, roster } = this.#node;
-    return core.view?.awaitsSnapshot === false && roster.selfStatus !== 'outside';
+    const { core, membership } = this.#node;
+    return core.view?.awaitsSnapshot === false && membership.selfStatus !== 'outside';
   }
 
   get caughtUp(): boolean {

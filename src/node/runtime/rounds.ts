@@ -114,7 +114,7 @@ export class QuorumRounds implements Component {
   /** Called once everything up to `index` is applied locally. */
   applied(index: LogIndex): void {
     this.#appliedIndex = index;
-    if (this.#logWaiters.length > 0) this.#caughtUp(index);
+    if (this.#logWaiters.length > 0) this.#resumeLogWaiters(index);
     if (this.#unapplied.length === 0) return;
     const ready = this.#unapplied.filter((round) => round.index <= index);
     this.#unapplied = this.#unapplied.filter((round) => round.index > index);
@@ -145,7 +145,7 @@ export class QuorumRounds implements Component {
     return this.#freshMs;
   }
 
-  #caughtUp(applied: LogIndex): void {
+  #resumeLogWaiters(applied: LogIndex): void {
     const ready = this.#logWaiters.filter(({ index }) => index <= applied);
     this.#logWaiters = this.#logWaiters.filter(({ index }) => index > applied);
     for (const { resume } of ready) resume();

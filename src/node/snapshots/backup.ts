@@ -5,7 +5,7 @@ import { messageOf } from '../../lib/errors.ts';
 import { EXIT } from '../../lib/exit-codes.ts';
 import { revision } from '../../lib/ids.ts';
 import { RegistryError } from '../../lib/registry-error.ts';
-import { imageHasher } from '../../registry/index.ts';
+import { stateHasher } from '../../registry/index.ts';
 import { BackupEncoder } from '../../ports/backup-stream.ts';
 import type { StateSnapshot } from '../../ports/ports.ts';
 import type { CallOptions, RetentionLimits } from '../../ports/registry-node.ts';
@@ -89,12 +89,12 @@ export class Backups {
     const view = await this.#openView();
     const idle = new IdleGuard(this.#node, view, this.#limits.idleSnapshotMs, release);
     const encoder = new BackupEncoder();
-    const hasher = imageHasher();
+    const hasher = stateHasher();
     let total = 0;
     try {
       const savedAtMs = clock.unixNow();
       log.info({ event: 'backup_begun', index: view.header.index });
-      yield* idle.emit(encoder.preface({ savedAtMs, nodeId: self.nodeId, softwareVersion }));
+      yield* idle.emit(encoder.fileInfo({ savedAtMs, nodeId: self.nodeId, softwareVersion }));
       const cluster = { clusterId, clusterUuid: peers.clusterUuid };
       let header: StreamHeader | undefined = { ...cluster, ...view.header };
       for (let after = ''; ; ) {

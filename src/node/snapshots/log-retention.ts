@@ -78,10 +78,10 @@ export class LogRetention implements Component {
     const { logStore, core } = this.#node;
     const lastIndex = core.view?.lastIndex ?? 0;
     return this.#atRisk.map(({ peer, index }) => {
-      const lacks = `${peer} lacks ${lastIndex - index} entries of the log`;
-      const size = `which has grown to ${mebibytes(logStore.bytes)} MiB for it`;
-      const limit = `beyond ${mebibytes(this.#limits.logBytesForTransfer)} MiB ${peer} falls behind and needs a new snapshot`;
-      return `${lacks}, ${size}: ${limit}`;
+      const lag = `${peer} is ${lastIndex - index} entries behind`;
+      const size = `so the retained log has grown to ${mebibytes(logStore.bytes)} MiB`;
+      const limit = `beyond ${mebibytes(this.#limits.logBytesForTransfer)} MiB ${peer} will need a new snapshot`;
+      return `${lag}, ${size}: ${limit}`;
     });
   }
 
@@ -149,13 +149,13 @@ export class LogRetention implements Component {
 
   #warn(): void {
     const { logStore, log } = this.#node;
-    const near = logStore.bytes > this.#limits.logBytesForTransfer / 2;
-    const target = near ? this.#targetIndex() : 0;
+    const isNearLimit = logStore.bytes > this.#limits.logBytesForTransfer / 2;
+    const target = isNearLimit ? this.#targetIndex() : 0;
     const lagging = new Map<NodeId, RetainedPeer>();
-    for (const holder of near ? this.#retainedPeers() : []) {
-      const known = lagging.get(holder.peer);
-      const furthest = known === undefined || known.index < holder.index;
-      if (holder.index < target && furthest) lagging.set(holder.peer, holder);
+    for (const retained of isNearLimit ? this.#retainedPeers() : []) {
+      const known = lagging.get(retained.peer);
+      const furthest = known === undefined || known.index < retained.index;
+      if (retained.index < target && furthest) lagging.set(retained.peer, retained);
     }
     for (const { peer, index } of lagging.values()) {
       if (this.#atRisk.some((known) => known.peer === peer)) continue;

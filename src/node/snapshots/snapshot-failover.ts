@@ -8,7 +8,7 @@ import type { Peers } from '../peers/peers.ts';
 export const STALLED_MS = 10_000;
 const MIN_SWITCH_MS = 1000;
 const MAX_SWITCH_MS = 5000;
-const WAIT_PER_TRANSFER_MS = 5;
+const WAIT_FACTOR = 5;
 
 /**
  * How long a source may be unresponsive once another node leads. A paused source is
@@ -18,7 +18,7 @@ const WAIT_PER_TRANSFER_MS = 5;
  */
 export function switchTimeoutMs(transferredForMs: number, hasSwitched: boolean): number {
   if (hasSwitched) return STALLED_MS;
-  return Math.min(Math.max(MIN_SWITCH_MS, WAIT_PER_TRANSFER_MS * transferredForMs), MAX_SWITCH_MS);
+  return Math.min(Math.max(MIN_SWITCH_MS, WAIT_FACTOR * transferredForMs), MAX_SWITCH_MS);
 }
 
 /** The frame type number. Earlier versions do not support this frame. */

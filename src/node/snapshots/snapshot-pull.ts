@@ -60,7 +60,7 @@ interface Pull {
   progressMs: number;
   working: boolean;
   /** The source timed out or was disconnected, and the request was resent. */
-  silent: boolean;
+  wasStalled: boolean;
   /** The source's address refuses connections. */
   sourceGone: boolean;
 }
@@ -79,7 +79,7 @@ export class SnapshotPull implements Component {
   /** Pending work on the previous stage. The next stage starts after it. */
   #stageWork: Promise<void> = Promise.resolve();
   #notBeforeMs = Number.NEGATIVE_INFINITY;
-  #wantedMs = Number.NEGATIVE_INFINITY;
+  #neededMs = Number.NEGATIVE_INFINITY;
   #failure: string | undefined;
   /** Whether an unresponsive source was abandoned since the last snapshot was installed. */
   #hasSwitched = false;
@@ -97,15 +97,15 @@ export class SnapshotPull implements Component {
   onNeeded(from: NodeId): void {
     const now = this.#node.clock.now();
     const pull = this.#pull;
-    this.#wantedMs = now;
+    this.#neededMs = now;
     if (this.#stopped || now < this.#notBeforeMs) return;
     if (pull !== undefined) {
       const timeoutMs = switchTimeoutMs(pull.progressMs - pull.beganMs, this.#hasSwitched);
-      const isSilent = pull.sourceGone || now >= pull.progressMs + timeoutMs;
-      const isStuck = pull.phase === 'pulling' && isSilent && !pull.working;
+      const isUnresponsive = pull.sourceGone || now >= pull.progressMs + timeoutMs;
+      const isStuck = pull.phase === 'pulling' && isUnresponsive && !pull.working;
       if (pull.source === from || !isStuck) return;
       this.#hasSwitched ||= !pull.sourceGone && pull.bytes > 0;
-      this.#giveUp(pull, `${pull.source} is not responding`);
+      this.#abort(pull, `${pull.source} is not responding`);
     }
     this.#begin(from, now);
   }
@@ -151,7 +151,7 @@ export class SnapshotPull implements Component {
     if (nowMs >= pull.progressMs + STALLED_MS) {
       this.#fail(pull, `${pull.source} is not responding`);
     } else if (pull.window.tick(nowMs)) {
-      pull.silent = true;
+      pull.wasStalled = true;
     }
   }
 
@@ -160,7 +160,7 @@ export class SnapshotPull implements Component {
     const pull = this.#pull;
     if (pull?.source !== peer || pull.phase !== 'pulling') return;
     pull.sourceGone = false;
-    if (pull.window.linkChanged()) pull.silent = true;
+    if (pull.window.linkChanged()) pull.wasStalled = true;
   }
 
   /** The peer refuses connections. It may be back before another source is named. */
@@ -190,7 +190,7 @@ export class SnapshotPull implements Component {
     const pull = this.#pull;
     if (pull?.phase !== 'offered') return;
     this.#notBeforeMs = this.#node.clock.now() + BACKOFF_MS;
-    this.#giveUp(pull, 'the log has moved beyond it');
+    this.#abort(pull, 'the log has advanced past the snapshot');
   }
 
   /** The snapshot that the core accepted. */
@@ -219,7 +219,7 @@ export class SnapshotPull implements Component {
   get problem(): string | undefined {
     const pull = this.#pull;
     if (pull === undefined) {
-      const needed = this.#node.clock.now() < this.#wantedMs + NEEDED_MS;
+      const needed = this.#node.clock.now() < this.#neededMs + NEEDED_MS;
       return needed ? this.#failure : undefined;
     }
     if (pull.phase !== 'pulling') return 'a snapshot is being installed';
@@ -236,10 +236,10 @@ export class SnapshotPull implements Component {
 
   /** Logs a resumption after a broken link, lost message or slow source. No progress is lost. */
   #logResumed(pull: Pull, { chunk }: SnapshotChunk): void {
-    if (pull.silent && chunk > 0) {
+    if (pull.wasStalled && chunk > 0) {
       this.#node.log.info({ event: 'snapshot_pull_resumed', peer: pull.source, chunk });
     }
-    pull.silent = false;
+    pull.wasStalled = false;
   }
 
   #begin(source: NodeId, now: number): void {
@@ -258,7 +258,7 @@ export class SnapshotPull implements Component {
       bytes: 0,
       progressMs: now,
       working: false,
-      silent: false,
+      wasStalled: false,
       sourceGone: false,
     };
     this.#node.log.info({ event: 'snapshot_pull_begun', peer: source });
@@ -356,10 +356,10 @@ export class SnapshotPull implements Component {
   #fail(pull: Pull, reason: string, error?: unknown): void {
     this.#failure = `a snapshot could not be fetched: ${reason}; retrying`;
     this.#notBeforeMs = this.#node.clock.now() + BACKOFF_MS;
-    this.#giveUp(pull, reason, error);
+    this.#abort(pull, reason, error);
   }
 
-  #giveUp(pull: Pull, reason: string, error?: unknown): void {
+  #abort(pull: Pull, reason: string, error?: unknown): void {
     this.#pull = undefined;
     this.#node.log.warn({
       event: 'snapshot_pull_ended',
@@ -396,5 +396,5 @@ function failureReason(error: unknown): string {
     error instanceof SnapshotMismatch ||
     error instanceof InvariantError;
   if (known) return error.message;
-  return `it could not be staged: ${messageOf(error)}`;
+  return `staging failed: ${messageOf(error)}`;
 }

@@ -4,7 +4,7 @@
 // state is never sent.
 import { EXIT } from '../../lib/exit-codes.ts';
 import type { LogIndex, NodeId } from '../../lib/ids.ts';
-import { type ImageHasher, imageHasher, type StoredRecord } from '../../registry/index.ts';
+import { type StateHasher, stateHasher, type StoredRecord } from '../../registry/index.ts';
 import type { StateSnapshot } from '../../ports/ports.ts';
 import type { SnapshotChunk, SnapshotRequest } from '../../ports/peer-protocol.ts';
 import { checksumOf, encodeChunk } from '../../ports/snapshot-stream.ts';
@@ -34,7 +34,7 @@ interface Transfer {
   /** For each chunk, the key after which it begins and the number of records before it. */
   readonly starts: { readonly after: string; readonly records: number }[];
   /** Covers the first `hashed` chunks, each exactly once however often it is requested. */
-  readonly hasher: ImageHasher;
+  readonly hasher: StateHasher;
   hashed: number;
   readonly openedMs: number;
   usedMs: number;
@@ -242,7 +242,7 @@ export class SnapshotSource implements Component {
       id: `${this.#nextId++}`,
       view,
       starts: [{ after: '', records: 0 }],
-      hasher: imageHasher(),
+      hasher: stateHasher(),
       hashed: 0,
       openedMs: this.#node.clock.now(),
       usedMs: this.#node.clock.now(),

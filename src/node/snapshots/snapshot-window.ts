@@ -112,8 +112,8 @@ export class ChunkWindow {
   tick(nowMs: number): boolean {
     const missing = this.#firstMissing();
     if (missing === undefined) return false;
-    const quietSinceMs = Math.max(missing.slot.sentMs, this.#receivedMs);
-    if (nowMs < quietSinceMs + this.#timeoutMs) return false;
+    const idleSinceMs = Math.max(missing.slot.sentMs, this.#receivedMs);
+    if (nowMs < idleSinceMs + this.#timeoutMs) return false;
     this.#send(missing.chunk, missing.slot);
     this.#timeoutMs = Math.min(2 * this.#timeoutMs, MAX_TIMEOUT_MS);
     return true;

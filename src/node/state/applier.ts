@@ -91,7 +91,7 @@ export class Applier {
   #index: LogIndex;
   #term: Term;
   #configuration: Configuration;
-  #held = false;
+  #isSuspended = false;
   /** When the last slice ended, if it left a backlog. */
   #sliceEndedMs: number | undefined;
 
@@ -125,7 +125,7 @@ export class Applier {
    * content.
    */
   hold(): void {
-    this.#held = true;
+    this.#isSuspended = true;
     this.#queue.cancelRead();
   }
 
@@ -139,7 +139,7 @@ export class Applier {
     this.#term = point.term;
     this.#configuration = point.configuration;
     this.#queue.skipTo(point.index);
-    this.#held = false;
+    this.#isSuspended = false;
   }
 
   /** Queues committed entries, in order and without gaps, regardless of the memory limit. */
@@ -157,12 +157,12 @@ export class Applier {
 
   /** Called at the end of each loop iteration. */
   iterationEnded(): void {
-    if (!this.#held) this.#queue.refill();
+    if (!this.#isSuspended) this.#queue.refill();
   }
 
   /** Applies up to `count` entries. Returns true if more are ready to be applied. */
   run(count: number): boolean {
-    if (this.#held) return false;
+    if (this.#isSuspended) return false;
     for (let left = count; left > 0; left--) {
       const entry = this.#queue.take();
       if (entry === undefined) return false;
@@ -201,7 +201,7 @@ export class Applier {
     grantEvents.poll();
     if (applied?.group !== undefined) loop.publish(applied.group);
     loop.entryApplied(entry, command?.body, applied);
-    // All nodes compare their state hashes at these indexes (G12).
+    // All nodes compare their state hashes at these indexes (guarantee G12).
     if (entry.index % HASH_INTERVAL === 0) hashes.reportOwn(entry.index, registry.meta().hash);
   }
 }

@@ -1,12 +1,12 @@
-// Detects state divergence by comparing the hashes that all nodes report at the same indexes (G12).
+// Detects state divergence by comparing all nodes' hashes at the same indexes (guarantee G12).
 // A node that differs from an agreeing majority is wrong, whatever its role. Without such a
 // majority, the faulty node cannot be identified.
 import type { LogIndex, NodeId } from '../../lib/ids.ts';
 import type { Environment } from '../runtime/environment.ts';
-import type { MembershipView } from '../runtime/roster.ts';
+import type { MembershipView } from '../runtime/membership.ts';
 
 interface Context extends Pick<Environment, 'self'> {
-  readonly roster: MembershipView;
+  readonly membership: MembershipView;
   readonly applier: { readonly index: LogIndex };
 }
 
@@ -40,8 +40,8 @@ export class HashComparison {
   }
 
   report(from: NodeId, index: LogIndex, hash: string): ComparisonResult {
-    const { self, roster, applier } = this.#node;
-    const known = roster.record?.members.some(({ nodeId }) => nodeId === from) === true;
+    const { self, membership, applier } = this.#node;
+    const known = membership.record?.members.some(({ nodeId }) => nodeId === from) === true;
     if (!known && from !== self.nodeId) return NO_MISMATCH;
     if (index % HASH_INTERVAL !== 0 || index > applier.index + MAX_AHEAD * HASH_INTERVAL) {
       return NO_MISMATCH;
@@ -56,15 +56,15 @@ export class HashComparison {
   }
 
   #compare(index: LogIndex, hashes: ReadonlyMap<NodeId, string>): ComparisonResult {
-    const { self, roster } = this.#node;
-    const own = hashes.get(self.nodeId);
-    if (own === undefined) return NO_MISMATCH;
+    const { self, membership } = this.#node;
+    const ownHash = hashes.get(self.nodeId);
+    if (ownHash === undefined) return NO_MISMATCH;
     const byHash = new Map<string, NodeId[]>();
     for (const [node, hash] of hashes) {
-      if (hash !== own) byHash.set(hash, [...(byHash.get(hash) ?? []), node]);
+      if (hash !== ownHash) byHash.set(hash, [...(byHash.get(hash) ?? []), node]);
     }
     const voters = new Set<NodeId>(
-      (roster.record?.members ?? []).filter(({ learner }) => !learner).map(({ nodeId }) => nodeId),
+      (membership.record?.members ?? []).filter((one) => !one.learner).map(({ nodeId }) => nodeId),
     );
     for (const peers of byHash.values()) {
       const agreeing = peers.filter((peer) => voters.has(peer));

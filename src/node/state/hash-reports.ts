@@ -1,15 +1,15 @@
-// Broadcasts this node's state hashes, compares them with its peers' and acts on a mismatch (G12).
+// Broadcasts this node's state hashes and acts on a mismatch with its peers' (guarantee G12).
 import { EXIT } from '../../lib/exit-codes.ts';
 import type { LogIndex, NodeId } from '../../lib/ids.ts';
 import { HashComparison, type ComparisonResult } from './hash-comparison.ts';
 import type { Environment } from '../runtime/environment.ts';
 import type { Applier } from './applier.ts';
-import type { MembershipView } from '../runtime/roster.ts';
+import type { MembershipView } from '../runtime/membership.ts';
 import type { PeerOutbox } from '../peers/peer-outbox.ts';
 import type { RaftHandle } from '../runtime/raft-handle.ts';
 
 interface Context extends Pick<Environment, 'self' | 'log' | 'fatal'> {
-  readonly roster: MembershipView;
+  readonly membership: MembershipView;
   readonly applier: Applier;
   readonly core: RaftHandle;
   readonly outbox: PeerOutbox;
@@ -32,11 +32,11 @@ export class HashReports {
 
   /** Reports this node's own hash at a comparison index. */
   reportOwn(index: LogIndex, hash: string): void {
-    const { self, core, roster, outbox } = this.#node;
+    const { self, core, membership, outbox } = this.#node;
     this.#handle(this.#comparison.report(self.nodeId, index, hash));
     // Do not broadcast during log replay: the peers have already compared those indexes.
     if (!core.running) return;
-    for (const { nodeId } of roster.record?.members ?? []) {
+    for (const { nodeId } of membership.record?.members ?? []) {
       if (nodeId !== self.nodeId) outbox.add(nodeId, { kind: 'stateHash', index, hash });
     }
   }

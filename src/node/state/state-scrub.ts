@@ -2,7 +2,7 @@
 // while other copies exist, and not when this one is needed (docs/adr/0019). Requests are served
 // from memory, which has its own scrub.
 import { EXIT } from '../../lib/exit-codes.ts';
-import { type ImageHasher, imageHasher } from '../../registry/index.ts';
+import { type StateHasher, stateHasher } from '../../registry/index.ts';
 import { readFailureCode } from '../runtime/read-failure.ts';
 import type { SnapshotHeader, StateSnapshot } from '../../ports/ports.ts';
 import type { Component } from '../runtime/component.ts';
@@ -23,7 +23,7 @@ const RETRY_MS = 10_000;
 
 interface Pass {
   readonly view: StateSnapshot;
-  readonly hasher: ImageHasher;
+  readonly hasher: StateHasher;
   readonly beganMs: number;
   after: string;
 }
@@ -36,7 +36,7 @@ export const UNREADABLE = 'the state on disk cannot be read back';
  */
 export function findCorruption(
   { index, meta }: SnapshotHeader,
-  hasher: ImageHasher,
+  hasher: StateHasher,
   records: number,
 ): string | undefined {
   const hash = hasher.hash(meta);
@@ -121,7 +121,7 @@ export class StateScrub implements Component {
     try {
       const view = await stateStore.snapshot();
       this.#records = 0;
-      return { view, hasher: imageHasher(), beganMs: clock.now(), after: '' };
+      return { view, hasher: stateHasher(), beganMs: clock.now(), after: '' };
     } catch (error) {
       this.#nextMs = clock.now() + this.#retryMs;
       // The store reports a disk failure.

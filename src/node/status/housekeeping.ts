@@ -35,7 +35,7 @@ export function watchHousekeeping({ peers, hub, writes }: Context): Component {
       tickedMs = nowMs;
       hub.tick(nowMs);
       if (!peers.isSelfRemoved) return;
-      // No more entries will arrive: a watcher would wait forever (G6), a write until its timeout.
+      // No more entries will arrive, so watchers would hang (guarantee G6) and writes time out.
       hub.endAll(new RegistryError('shuttingDown', REMOVED));
       writes.tracker.rejectWaiting({ kind: 'failed', code: 'shuttingDown', message: REMOVED });
     },

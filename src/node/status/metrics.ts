@@ -42,7 +42,7 @@ export function nodeMetrics(node: Context): NodeMetrics {
       heartbeats: router.waiting + leases.waiting,
       entries: applier.waiting,
     },
-    virtual: registry.virtual,
+    virtual: registry.virtualIps,
     leases: leases.size,
     watches: hub.lag,
     failureTolerance: node.reachability.failureTolerance,

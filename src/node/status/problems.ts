@@ -32,7 +32,7 @@ interface Context extends Pick<Environment, 'options' | 'clock' | 'stateStore' |
 }
 
 export const REMOVED =
-  'this node was removed from its cluster and answers stale reads only: to return, start it with an empty data directory and --join';
+  'this node was removed from its cluster and serves only stale reads: to rejoin, start it with an empty data directory and --join';
 
 export class Problems {
   readonly #node: Context;
@@ -83,7 +83,7 @@ export class Problems {
     if (lifecycle.joinAttempt !== undefined) return lifecycle.joinAttempt.problem;
     if (peers.isSelfRemoved) return REMOVED;
     if (core.view?.awaitsSnapshot === true) {
-      return 'the state that precedes the log was lost: this node waits for a snapshot from the leader';
+      return 'the state up to the compaction point is missing: this node is waiting for a snapshot from the leader';
     }
     return undefined;
   }

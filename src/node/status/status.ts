@@ -6,7 +6,7 @@ import type { Health } from '../runtime/health.ts';
 import type { Leases } from '../leases/lease-table.ts';
 import type { Applier } from '../state/applier.ts';
 import type { CommandLevels } from '../members/command-levels.ts';
-import type { MembershipView } from '../runtime/roster.ts';
+import type { MembershipView } from '../runtime/membership.ts';
 import type { Peers } from '../peers/peers.ts';
 import type { Problems } from './problems.ts';
 import type { RaftHandle } from '../runtime/raft-handle.ts';
@@ -18,7 +18,7 @@ import type { Hub } from '../watches/watch-publisher.ts';
 interface Context extends Pick<Environment, 'options' | 'self' | 'logStore' | 'registry'> {
   readonly core: RaftHandle;
   readonly applier: Applier;
-  readonly roster: MembershipView;
+  readonly membership: MembershipView;
   readonly peers: Peers;
   readonly levels: CommandLevels;
   readonly leases: Leases;
@@ -32,14 +32,14 @@ interface Context extends Pick<Environment, 'options' | 'self' | 'logStore' | 'r
 }
 
 export function nodeStatus(node: Context): NodeStatus {
-  const { options, self, core, applier, registry, roster, peers, levels } = node;
+  const { options, self, core, applier, registry, membership, peers, levels } = node;
   const { leases, hub, checks, reserve, stateScrub, disk, health, problems } = node;
   const { view } = core;
   const { image } = node.logStore;
   const { revision, hash } = registry.meta();
   return {
     clusterId: options.clusterId,
-    clusterUuid: roster.record?.clusterUuid ?? '',
+    clusterUuid: membership.record?.clusterUuid ?? '',
     nodeId: self.nodeId,
     role: view?.role ?? 'follower',
     term: view?.term ?? image.hardState.term,

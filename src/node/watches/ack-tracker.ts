@@ -3,7 +3,7 @@
 // that long.
 
 /** Nothing has been sent yet. */
-const NOTHING = Number.POSITIVE_INFINITY;
+const NO_STATE = Number.POSITIVE_INFINITY;
 /**
  * The watcher holds a state with no revision here: from another cluster, or from an interrupted
  * reset.
@@ -12,7 +12,7 @@ export const UNKNOWN_STATE = -1;
 
 export class AckTracker {
   /** The oldest state that the watcher may still act on, among those up to the last one sent. */
-  #from: number;
+  #oldest: number;
   /**
    * The last revision sent, until the watcher acknowledges it or a later one; 0 if no
    * acknowledgement is outstanding.
@@ -24,8 +24,8 @@ export class AckTracker {
    * full state.
    */
   constructor(resumedFrom: number | undefined) {
-    this.#from = resumedFrom ?? NOTHING;
-    if (resumedFrom === UNKNOWN_STATE) this.#unacked = NOTHING;
+    this.#oldest = resumedFrom ?? NO_STATE;
+    if (resumedFrom === UNKNOWN_STATE) this.#unacked = NO_STATE;
   }
 
   /**
@@ -34,7 +34,7 @@ export class AckTracker {
    * watcher holds exactly that state.
    */
   since(sentUpTo: number): number {
-    return this.#unacked === 0 ? Math.max(this.#from, sentUpTo) : this.#from;
+    return this.#unacked === 0 ? Math.max(this.#oldest, sentUpTo) : this.#oldest;
   }
 
   /**
@@ -42,18 +42,18 @@ export class AckTracker {
    * of a state, because a partial state must not be acted on.
    */
   sent(sentUpTo: number, revision: number, complete: boolean): void {
-    this.#from = Math.min(this.since(sentUpTo), revision);
-    this.#unacked = complete ? revision : NOTHING;
+    this.#oldest = Math.min(this.since(sentUpTo), revision);
+    this.#unacked = complete ? revision : NO_STATE;
   }
 
   acknowledged(revision: number): void {
-    this.#from = Math.max(this.#from, revision);
+    this.#oldest = Math.max(this.#oldest, revision);
     if (revision >= this.#unacked) this.#unacked = 0;
   }
 
   /** The stream has ended, so the watcher receives no later changes from this node. */
   closed(sentUpTo: number): void {
-    this.#from = this.since(sentUpTo);
-    this.#unacked = NOTHING;
+    this.#oldest = this.since(sentUpTo);
+    this.#unacked = NO_STATE;
   }
 }

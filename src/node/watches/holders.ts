@@ -32,7 +32,7 @@ export interface HoldersListener {
   /** A holder was added. It may have resumed from an old state. */
   joined(holder: StateHolder): void;
   /** The holder has added to `inUse`. Called before its acknowledged revision advances. */
-  inUseGrew(holder: StateHolder): void;
+  onInUseAdded(holder: StateHolder): void;
   /** A change was applied or acknowledged, or a holder stopped counting. */
   changed(): void;
 }
@@ -63,8 +63,8 @@ export class StateHolders implements Component {
     this.#listener?.joined(holder);
   }
 
-  inUseGrew(holder: StateHolder): void {
-    this.#listener?.inUseGrew(holder);
+  onInUseAdded(holder: StateHolder): void {
+    this.#listener?.onInUseAdded(holder);
   }
 
   changed(): void {

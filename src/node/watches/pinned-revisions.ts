@@ -5,14 +5,14 @@ import { RegistryError } from '../../lib/registry-error.ts';
 import type { Steps } from '../../lib/time-slicing.ts';
 import {
   isInScope,
-  PastOverlay,
+  UndoOverlay,
   type PinnedRevision,
   type PinScope,
 } from '../../registry/index.ts';
 import type { WatchRing } from './watch-ring.ts';
 
 interface Overlay {
-  readonly past: PastOverlay;
+  readonly undo: UndoOverlay;
   /** The overlay covers the changes up to this revision. */
   upTo: Revision;
   usedAtMs: number;
@@ -54,21 +54,21 @@ export class PinnedRevisions {
   }
 
   /** Takes over an overlay that was built from the journal and covers the changes up to `upTo`. */
-  adopt(at: Revision, scope: PinScope, past: PastOverlay, upTo: Revision): PinnedRevision {
-    return this.#pinned(at, scope, this.#use(keyOf(at, scope), { past, upTo, usedAtMs: 0 }));
+  adopt(at: Revision, scope: PinScope, undo: UndoOverlay, upTo: Revision): PinnedRevision {
+    return this.#pinned(at, scope, this.#use(keyOf(at, scope), { undo, upTo, usedAtMs: 0 }));
   }
 
   /** Drops overlays that are idle or exceed the limits. The most recent one may have any size. */
   evict(): void {
     let instances = 0;
-    for (const { past } of this.#overlays.values()) instances += past.size;
+    for (const { undo } of this.#overlays.values()) instances += undo.size;
     const idleSinceMs = this.#clock.now() - MAX_IDLE_MS;
-    for (const [key, { past, usedAtMs }] of this.#overlays) {
+    for (const [key, { undo, usedAtMs }] of this.#overlays) {
       const { size } = this.#overlays;
       const isFull = size > MAX_OVERLAYS || (instances > MAX_INSTANCES && size > 1);
       if (!isFull && usedAtMs > idleSinceMs) return;
       this.#overlays.delete(key);
-      instances -= past.size;
+      instances -= undo.size;
     }
   }
 
@@ -80,7 +80,7 @@ export class PinnedRevisions {
       const key = keyOf(at, scope);
       overlay = this.#use(
         key,
-        this.#overlays.get(key) ?? { past: new PastOverlay(), upTo: at, usedAtMs: 0 },
+        this.#overlays.get(key) ?? { undo: new UndoOverlay(), upTo: at, usedAtMs: 0 },
       );
       return overlay;
     };
@@ -103,7 +103,7 @@ function* catchUp(
   ring: WatchRing,
   overlay: Overlay | undefined,
   scope: PinScope,
-): Steps<PastOverlay | undefined> {
+): Steps<UndoOverlay | undefined> {
   if (overlay === undefined) return undefined;
   for (let cost = 0; overlay.upTo < ring.last; ) {
     const group = ring.at(nextRevision(overlay.upTo));
@@ -113,7 +113,7 @@ function* catchUp(
     for (const change of group.changes) {
       const { before, after } = change;
       const inScope = (before && isInScope(scope, before)) || (after && isInScope(scope, after));
-      if (inScope === true) overlay.past.add(change);
+      if (inScope === true) overlay.undo.add(change);
     }
     overlay.upTo = group.revision;
     cost += group.changes.length;
@@ -121,5 +121,5 @@ function* catchUp(
     yield cost;
     cost = 0;
   }
-  return overlay.past;
+  return overlay.undo;
 }

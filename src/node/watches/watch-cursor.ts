@@ -1,6 +1,6 @@
 // One watcher: a cursor into the ring, with no queue of its own. It reads only as fast as its sink
 // accepts (backpressure). A lagging watcher gets merged messages, and one that has fallen out of
-// the ring gets a new full state (G5, G17).
+// the ring gets a new full state (guarantees G5, G17).
 import { nextRevision, type Revision, revision } from '../../lib/ids.ts';
 import type { RegistryError } from '../../lib/registry-error.ts';
 import type { Steps } from '../../lib/time-slicing.ts';
@@ -101,7 +101,7 @@ export class Watcher implements WatchCursor, StateHolder {
   #sentRevision: Revision = revision(0);
   readonly #acks: AckTracker;
   /** The previous selector, which the client may rely on until it acknowledges `until`. */
-  #former: { readonly selector: Selector; until: Revision | undefined } | undefined;
+  #oldSelector: { readonly selector: Selector; until: Revision | undefined } | undefined;
 
   constructor(options: WatcherOptions) {
     const { resumeAt, hasForeignState } = options;
@@ -120,7 +120,7 @@ export class Watcher implements WatchCursor, StateHolder {
   }
 
   get selector(): Selector {
-    return this.#former?.selector ?? this.#watcherGroup.selector;
+    return this.#oldSelector?.selector ?? this.#watcherGroup.selector;
   }
 
   get heldSince(): number {
@@ -157,12 +157,12 @@ export class Watcher implements WatchCursor, StateHolder {
     const { holders } = this.#source.node;
     const before = this.inUse;
     this.inUse = inUse.length === 0 ? undefined : new Set(inUse);
-    if (inUse.some((id) => before?.has(id) !== true)) holders.inUseGrew(this);
+    if (inUse.some((id) => before?.has(id) !== true)) holders.onInUseAdded(this);
     // Revision 0 acknowledges nothing.
     if (acknowledged > 0 && acknowledged <= this.#sentRevision) {
       this.#acks.acknowledged(acknowledged);
-      const { until } = this.#former ?? {};
-      if (until !== undefined && acknowledged >= until) this.#former = undefined;
+      const { until } = this.#oldSelector ?? {};
+      if (until !== undefined && acknowledged >= until) this.#oldSelector = undefined;
     }
     holders.changed();
   }
@@ -170,7 +170,7 @@ export class Watcher implements WatchCursor, StateHolder {
   setView(view: View | undefined): void {
     const { selector } = this.#watcherGroup;
     if (this.#closed || selector.view?.key === view?.key) return;
-    this.#former = { selector: this.selector, until: undefined };
+    this.#oldSelector = { selector: this.selector, until: undefined };
     this.#watcherGroup = this.#source.hub.move(this, { ...selector, view });
     if (this.#position.kind === 'waiting') {
       this.#position = { kind: 'waiting', until: { ...this.#position.until, more: true } };
@@ -218,7 +218,7 @@ export class Watcher implements WatchCursor, StateHolder {
 
   /**
    * The ring was reset, so the changes since the last message are unavailable. A watcher waiting
-   * for a future revision keeps waiting: no watcher gets a state older than one it has seen (G11).
+   * for a future revision keeps waiting, so that its state never goes back (guarantee G11).
    */
   restart(): void {
     this.#exactUntil = revision(0);
@@ -307,7 +307,7 @@ export class Watcher implements WatchCursor, StateHolder {
       this.#send(message, this.#sentRevision);
     } else {
       this.#position = this.#after(at);
-      if (this.#former !== undefined) this.#former.until ??= at;
+      if (this.#oldSelector !== undefined) this.#oldSelector.until ??= at;
       this.#send(message, at);
     }
   }
@@ -367,9 +367,9 @@ export class Watcher implements WatchCursor, StateHolder {
     return backlog.upTo === ring.last;
   }
 
-  #send(message: Uint8Array, complete: Revision): void {
+  #send(message: Uint8Array, sentRevision: Revision): void {
     this.#lastSentMs = this.#source.node.clock.now();
-    this.#sentRevision = complete;
+    this.#sentRevision = sentRevision;
     this.#guarded(() => {
       if (!this.#sink.write(message)) this.#blocked = true;
     });

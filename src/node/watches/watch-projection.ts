@@ -21,9 +21,9 @@ export function projectChange(selector: Selector, change: Change): readonly Proj
   if (!matched) return put;
   const hasMoved = after !== undefined && after.serviceName !== before.serviceName;
   if (isMatch && !hasMoved) return put;
-  const why = after === undefined ? reason : hasMoved ? 'moved' : 'no_longer_matches';
+  const cause = after === undefined ? reason : hasMoved ? 'moved' : 'no_longer_matches';
   const { namespace, serviceName, instanceId } = before;
-  return [{ kind: 'remove', namespace, serviceName, instanceId, reason: why, actor }, ...put];
+  return [{ kind: 'remove', namespace, serviceName, instanceId, reason: cause, actor }, ...put];
 }
 
 /** A put of an existing record, for a full state. */
@@ -55,12 +55,12 @@ export function mergeGroups(
   let bytes = 0;
   for (const group of groups) {
     const matching = group.changes.filter((change) => affects(selector, change));
-    let grown = bytes;
+    let newBytes = bytes;
     for (const change of matching) {
       const earlier = merged.get(keyOf(change));
-      grown += estimateBytes(change) - (earlier === undefined ? 0 : estimateBytes(earlier));
+      newBytes += estimateBytes(change) - (earlier === undefined ? 0 : estimateBytes(earlier));
     }
-    if (reached !== undefined && grown > maxBytes) break;
+    if (reached !== undefined && newBytes > maxBytes) break;
     for (const change of matching) {
       const key = keyOf(change);
       const earlier = merged.get(key);
@@ -68,7 +68,7 @@ export function mergeGroups(
       merged.delete(key);
       merged.set(key, earlier === undefined ? change : { ...change, before: earlier.before });
     }
-    bytes = grown;
+    bytes = newBytes;
     reached = group.revision;
     if (matching.length > 0) revision = group.revision;
   }

@@ -84,18 +84,18 @@ export class WatchRing implements RecentChanges {
   }
 
   /** undefined outside (evictedRevision, last]. */
-  at(wanted: Revision): ChangeGroup | undefined {
-    if (wanted <= this.#evictedRevision) return undefined;
-    return this.#groups[this.#head + wanted - this.#evictedRevision - 1];
+  at(target: Revision): ChangeGroup | undefined {
+    if (target <= this.#evictedRevision) return undefined;
+    return this.#groups[this.#head + target - this.#evictedRevision - 1];
   }
 
   /**
-   * All groups above `wanted`, oldest first. undefined if that revision is too old or not yet
+   * All groups above `target`, oldest first. undefined if that revision is too old or not yet
    * reached.
    */
-  above(wanted: Revision): readonly ChangeGroup[] | undefined {
-    if (wanted < this.#evictedRevision || wanted > this.last) return undefined;
-    const groups = this.#groups.slice(this.#head + wanted - this.#evictedRevision);
+  above(target: Revision): readonly ChangeGroup[] | undefined {
+    if (target < this.#evictedRevision || target > this.last) return undefined;
+    const groups = this.#groups.slice(this.#head + target - this.#evictedRevision);
     return groups.filter((group) => group !== undefined);
   }
 

@@ -62,9 +62,9 @@ export function* readStatePart(
   { at, after, pinned }: ReturnType<typeof pinState>,
 ): Steps<StatePart | undefined> {
   const { selector } = watcherGroup;
-  const fitting = Math.floor(partBytes / (4 * CHANGE_OVERHEAD_BYTES));
+  const maxCount = Math.floor(partBytes / (4 * CHANGE_OVERHEAD_BYTES));
   const maxInstances = after === undefined ? FIRST_PART_INSTANCES : LATER_PART_INSTANCES;
-  const count = Math.max(1, Math.min(maxInstances, fitting));
+  const count = Math.max(1, Math.min(maxInstances, maxCount));
   const limit = { count, bytes: partBytes - count * CHANGE_OVERHEAD_BYTES };
   let page: Page;
   try {

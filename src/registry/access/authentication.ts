@@ -1,5 +1,5 @@
 // Authentication: maps the credentials of a client to a grant.
-import type { GrantDirectory } from '../contract.ts';
+import type { GrantTable } from '../contract.ts';
 import { type Grant, isExpired } from './grant.ts';
 import { networkGrant } from './networks.ts';
 
@@ -24,7 +24,7 @@ export interface Authentication {
  * to the network.
  */
 export function resolveGrant(
-  grants: GrantDirectory,
+  grants: GrantTable,
   { digest, actor, from }: PresentedCredentials,
   unixMs: number,
 ): Authentication {
@@ -32,8 +32,8 @@ export function resolveGrant(
   if (digest !== '') return { enabled, grant: grants.byDigest(digest) };
   // Access control is off.
   if (!enabled) return { enabled, grant: undefined };
-  const named = actor === '' ? undefined : grants.byName(actor);
-  const certGrant = named?.proof.kind === 'certificate' ? named : undefined;
+  const byActor = actor === '' ? undefined : grants.byName(actor);
+  const certGrant = byActor?.proof.kind === 'certificate' ? byActor : undefined;
   if (certGrant !== undefined && !isExpired(certGrant, unixMs))
     return { enabled, grant: certGrant };
   const network = networkGrant(grants, from, unixMs);

@@ -73,12 +73,12 @@ export function loadStoredChange(
 /** Returns the matching changes, newest first. */
 export function findGrantChanges(
   { entries }: GrantChanges,
-  { name, sinceMs, below, limit }: GrantChangeQuery,
+  { name, sinceMs, beforeRevision, limit }: GrantChangeQuery,
 ): readonly GrantChange[] {
   const found: GrantChange[] = [];
   for (let at = entries.length - 1; at >= 0 && found.length < limit; at--) {
     const one = entries[at];
-    if (one === undefined || one.revision >= below || one.atMs < sinceMs) continue;
+    if (one === undefined || one.revision >= beforeRevision || one.atMs < sinceMs) continue;
     if (name === '' || one.name === name) found.push(loadGrantChange(one.key, one.stored));
   }
   return found;

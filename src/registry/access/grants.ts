@@ -2,7 +2,7 @@
 // enabled and unauthenticated clients are denied. Requires command level 6.
 import type { Revision } from '../../lib/ids.ts';
 import { compareBytewise } from '../byte-order.ts';
-import type { GrantDirectory } from '../contract.ts';
+import type { GrantTable } from '../contract.ts';
 import { allows, type Grant } from './grant.ts';
 import {
   emptyGrantChanges,
@@ -108,7 +108,7 @@ const allGrants = ({ byName }: Grants): readonly Grant[] =>
   [...byName.values()].map((one) => one.grant);
 
 /** Reads `state.grants` on every call, because installing a snapshot replaces it. */
-export const grantDirectory = (state: { readonly grants: Grants }): GrantDirectory => ({
+export const grantTable = (state: { readonly grants: Grants }): GrantTable => ({
   get enabled() {
     return state.grants.access !== undefined;
   },

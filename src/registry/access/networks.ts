@@ -1,7 +1,7 @@
 // Authentication by source address: longest-prefix match over the network grants. An expired grant
 // gives no more access than a revoked one.
 import { rangeMatcher, parseAddressRange } from '../../lib/address-range.ts';
-import type { GrantDirectory } from '../contract.ts';
+import type { GrantTable } from '../contract.ts';
 import { type Grant, isDnsOnly, isExpired } from './grant.ts';
 
 interface Network {
@@ -18,7 +18,7 @@ const cache = new WeakMap<readonly Grant[], readonly Network[]>();
 
 /** Returns the best match, an expired grant if only those match, or undefined if none does. */
 export function networkGrant(
-  grants: GrantDirectory,
+  grants: GrantTable,
   address: string,
   unixMs: number,
 ): Grant | undefined {

@@ -91,15 +91,15 @@ export function decodeCommand(bytes: Uint8Array): Command {
 
 function commandFromFields(array: Fields): Command {
   const level = requireKnownLevel(uintAt(array, 0, 'command level'), 'a log entry');
-  const known = level >= JOURNAL_LEVEL ? Math.min(Math.max(array.length, 10), 12) : 10;
-  const fields = asFields(array, known, 'command');
+  const length = level >= JOURNAL_LEVEL ? Math.min(Math.max(array.length, 10), 12) : 10;
+  const fields = asFields(array, length, 'command');
   return {
     header: {
       registryTimeMs: uintAt(fields, 1, 'registry time'),
       unixTimeMs: uintAt(fields, 2, 'unix time'),
       actor: textAt(fields, 3, 'actor'),
-      from: known > 10 ? textAt(fields, 10, 'origin') : '',
-      ...(known > 11 ? { grant: revision(uintAt(fields, 11, 'grant')) } : {}),
+      from: length > 10 ? textAt(fields, 10, 'origin') : '',
+      ...(length > 11 ? { grant: revision(uintAt(fields, 11, 'grant')) } : {}),
       requestId: textAt(fields, 4, 'request id'),
       limits: {
         maxInstances: uintAt(fields, 7, 'max instances'),

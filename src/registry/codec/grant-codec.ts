@@ -111,7 +111,7 @@ export function rulesAt(fields: Fields, position: number): readonly Rule[] {
   return asList(fields[position], 'rules').map((value) => {
     const rule = asFields(value, 3, 'rule');
     return {
-      rights: decodePermissions(uintAt(rule, 0, 'rights')),
+      rights: decodePermissions(uintAt(rule, 0, 'permissions')),
       namespace: textAt(rule, 1, 'namespace'),
       service: textAt(rule, 2, 'service'),
     };
@@ -122,5 +122,5 @@ function decodePermissions(bits: number): readonly Permission[] {
   if (bits > 0 && bits < 1 << PERMISSIONS.length) {
     return PERMISSIONS.filter((_, bit) => (bits & (1 << bit)) !== 0);
   }
-  throw new MalformedArrayError('rights: none, or unknown ones');
+  throw new MalformedArrayError('permissions: empty or unknown');
 }

@@ -123,7 +123,7 @@ export function loadBlockHead(value: Uint8Array): BlockHead {
   const instances = hashesAt(fields, 4);
   const services = hashesAt(fields, 5);
   if (instances.length === 0 || instances.length !== services.length) {
-    throw new MalformedArrayError('journal block: invalid number of marks');
+    throw new MalformedArrayError('journal block: invalid number of hashes');
   }
   return {
     revision: revision(uintAt(fields, 1, 'revision')),
@@ -174,8 +174,8 @@ function blockFields(value: Uint8Array): Fields {
 }
 
 const hashesAt = (fields: Fields, position: number): Uint32Array => {
-  const hashes = asList(fields[position], 'marks');
-  return Uint32Array.from(hashes, (_, at) => uintAt(hashes, at, 'mark'));
+  const hashes = asList(fields[position], 'hashes');
+  return Uint32Array.from(hashes, (_, at) => uintAt(hashes, at, 'hash'));
 };
 
 /** The instance as it was before the change. */

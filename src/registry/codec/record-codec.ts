@@ -263,13 +263,13 @@ export interface VirtualService {
   /** Additional named ports. */
   readonly ports: ReadonlyMap<string, number>;
   /** Registry time and revision of the last instance's removal; both 0 while instances exist. */
-  readonly leftMs: number;
-  readonly leftAt: Revision;
+  readonly emptyMs: number;
+  readonly emptyAt: Revision;
 }
 
 export function storeVirtualService(service: VirtualService): Uint8Array {
-  const { address, port, ports, leftMs, leftAt } = service;
-  return pack([FORMAT_VERSION, address, port, [...ports].flat(), leftMs, leftAt]);
+  const { address, port, ports, emptyMs, emptyAt } = service;
+  return pack([FORMAT_VERSION, address, port, [...ports].flat(), emptyMs, emptyAt]);
 }
 
 export function loadVirtualService(value: Uint8Array): VirtualService {
@@ -283,8 +283,8 @@ export function loadVirtualService(value: Uint8Array): VirtualService {
     address: uintAt(fields, 1, 'address'),
     port: uintAt(fields, 2, 'port'),
     ports,
-    leftMs: uintAt(fields, 4, 'registry time'),
-    leftAt: revision(uintAt(fields, 5, 'revision')),
+    emptyMs: uintAt(fields, 4, 'registry time'),
+    emptyAt: revision(uintAt(fields, 5, 'revision')),
   };
 }
 

@@ -105,10 +105,10 @@ async function openLocked(
     if ((await readdir(directory)).includes(NEW_EPOCH_DIR)) throw interruptedError(directory);
     if (await holdsData(directory)) throw noIdentityError(directory);
   }
-  const isOther = found !== undefined && !belongsTo(found, options);
-  if (isOther && !(await isUnused(directory, found))) throw wrongOwner(directory, found, options);
+  const isForeign = found !== undefined && !belongsTo(found, options);
+  if (isForeign && !(await isUnused(directory, found))) throw wrongOwner(directory, found, options);
   let identity = found;
-  if (identity === undefined || isOther) {
+  if (identity === undefined || isForeign) {
     const incarnation = hex(entropy(16));
     identity = { formatVersion: 1, nodeId, clusterId, incarnation, clusterUuid: '' };
     await writeIdentity(directory, identity);
@@ -131,7 +131,7 @@ async function openLocked(
     },
     walPath,
     statePath,
-    createdFor: isOther ? found : undefined,
+    createdFor: isForeign ? found : undefined,
     markFormed: async (clusterUuid) => {
       if (current.clusterUuid === clusterUuid) return;
       if (current.clusterUuid !== '') {
@@ -143,7 +143,7 @@ async function openLocked(
       if (current.replaces !== undefined && current.replaces.clusterUuid !== clusterUuid) {
         throw new DataDirError(
           EXIT.dataDirRefused,
-          `The data-dir ${directory} belonged to another cluster before`,
+          `The data-dir ${directory} previously belonged to another cluster`,
         );
       }
       const { incarnation } = current;

@@ -98,14 +98,14 @@ export async function finishQuarantine(
   const { replaces } = identity;
   if (replaces === undefined || replaces.setAside) return identity;
   const quarantine = join(directory, QUARANTINE_DIR);
-  const kept = await formerIdentity(quarantine);
+  const owner = await formerIdentity(quarantine);
   // An earlier quarantine that is not yet superseded may hold the only copy of some data.
   // Everything written since came from the leader.
   const keep =
-    kept === undefined || kept === 'unreadable' || kept.incarnation === replaces.incarnations[0];
-  if (kept === undefined) await files.makeDirectory(quarantine);
+    owner === undefined || owner === 'unreadable' || owner.incarnation === replaces.incarnations[0];
+  if (owner === undefined) await files.makeDirectory(quarantine);
   const parts = dataFilesIn(await files.list(directory));
-  if (kept === 'unreadable') {
+  if (owner === 'unreadable') {
     const existing = await files.list(quarantine);
     // The owner is unknown, so nothing may be overwritten or removed.
     if (parts.some((part) => existing.includes(part)))

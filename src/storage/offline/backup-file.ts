@@ -6,14 +6,14 @@ import { dirname, resolve } from 'node:path';
 import { messageOf } from '../../lib/errors.ts';
 import { EXIT } from '../../lib/exit-codes.ts';
 import { UnknownFormatError } from '../../lib/unknown-format.ts';
-import { type BackupPart, type BackupPreface, decodeBackup } from '../../ports/backup-stream.ts';
+import { type BackupPart, type BackupFileInfo, decodeBackup } from '../../ports/backup-stream.ts';
 import { SnapshotFormatError, type StreamHeader } from '../../ports/snapshot-stream.ts';
-import { imageHasher, type StoredRecord } from '../../registry/index.ts';
+import { stateHasher, type StoredRecord } from '../../registry/index.ts';
 import { diskFiles } from '../wal/wal-files.ts';
 
 /** Summary of a verified backup. */
 export interface BackupSummary {
-  readonly preface: BackupPreface;
+  readonly fileInfo: BackupFileInfo;
   readonly header: StreamHeader;
   readonly records: number;
   readonly bytes: number;
@@ -31,7 +31,7 @@ class DamagedBackupError extends Error {
 
 /** What the target path held before. */
 export type ExistingFile =
-  | { readonly kind: 'backup'; readonly preface: BackupPreface; readonly header: StreamHeader }
+  | { readonly kind: 'backup'; readonly fileInfo: BackupFileInfo; readonly header: StreamHeader }
   | { readonly kind: 'other' }
   | { readonly kind: 'nothing' };
 
@@ -46,11 +46,11 @@ export async function identifyFile(path: string): Promise<ExistingFile> {
   }
   try {
     if ((await file.stat()).size === 0) return { kind: 'nothing' };
-    let preface: BackupPreface | undefined;
+    let fileInfo: BackupFileInfo | undefined;
     for await (const part of readSections(path, file)) {
-      if (part.kind === 'preface') preface = part.preface;
-      else if (part.kind === 'header' && preface !== undefined) {
-        return { kind: 'backup', preface, header: part.header };
+      if (part.kind === 'fileInfo') fileInfo = part.fileInfo;
+      else if (part.kind === 'header' && fileInfo !== undefined) {
+        return { kind: 'backup', fileInfo, header: part.header };
       }
     }
     return { kind: 'other' };
@@ -154,13 +154,13 @@ export class VerifiedBackup {
 }
 
 async function verifyContents(path: string, file: FileHandle): Promise<BackupSummary> {
-  const hasher = imageHasher();
-  let preface: BackupPreface | undefined;
+  const hasher = stateHasher();
+  let fileInfo: BackupFileInfo | undefined;
   let header: StreamHeader | undefined;
   let records = 0;
   let total = 0;
   for await (const part of readSections(path, file)) {
-    if (part.kind === 'preface') preface = part.preface;
+    if (part.kind === 'fileInfo') fileInfo = part.fileInfo;
     else if (part.kind === 'header') header = part.header;
     else if (part.kind === 'end') total = part.total;
     else {
@@ -168,7 +168,7 @@ async function verifyContents(path: string, file: FileHandle): Promise<BackupSum
       records += part.records.length;
     }
   }
-  if (preface === undefined || header === undefined) {
+  if (fileInfo === undefined || header === undefined) {
     throw new DamagedBackupError(path, 'it has no header');
   }
   if (records !== total) {
@@ -180,7 +180,7 @@ async function verifyContents(path: string, file: FileHandle): Promise<BackupSum
     const detail = `its records have the hash ${hash} instead of ${expected}`;
     throw new DamagedBackupError(path, `${detail}: the state store it was taken from is corrupt`);
   }
-  return { preface, header, records, bytes: (await file.stat()).size };
+  return { fileInfo, header, records, bytes: (await file.stat()).size };
 }
 
 async function* readSections(

@@ -12,11 +12,11 @@ import { QUARANTINE_DIR, isMovedByHand } from '../data-dir/lost-log.ts';
 import { isQuarantineName } from '../state/quarantine.ts';
 
 // `rollcall dev` writes node.log into the data directory.
-const known =
+const KNOWN_NAMES =
   /^(identity\.json(\.tmp)?|node\.log(\.1)?|disk-error\.json|wal|state(\.incoming|\.sealed|\.sealed\.tmp|\.old)?|damaged-log|former-.*|epoch\.new)$/;
 
-export function checkNames(names: readonly string[], found: Finding[]): void {
-  const add = findingAdder(found, 'directory');
+export function checkNames(names: readonly string[], findings: Finding[]): void {
+  const add = findingAdder(findings, 'directory');
   if (names.includes(NEW_EPOCH_DIR) && names.includes(IDENTITY_FILE)) {
     add(
       'note',
@@ -43,7 +43,7 @@ export function checkNames(names: readonly string[], found: Finding[]): void {
     add('note', text, 'Move it to where it belongs, or out of the data directory.');
   }
   const unexpected = names
-    .filter((name) => !known.test(name) && !isQuarantineName(name))
+    .filter((name) => !KNOWN_NAMES.test(name) && !isQuarantineName(name))
     .toSorted();
   if (unexpected.length > 0) {
     add('note', `Ignored files that Rollcall did not create: ${unexpected.join(', ')}.`);
@@ -54,9 +54,9 @@ export function checkNames(names: readonly string[], found: Finding[]): void {
 export async function checkIdentity(
   directory: string,
   names: readonly string[],
-  found: Finding[],
+  findings: Finding[],
 ): Promise<Identity | undefined> {
-  const add = findingAdder(found, 'identity');
+  const add = findingAdder(findings, 'identity');
   let identity: Identity | undefined;
   try {
     identity = await readIdentity(directory);
@@ -101,13 +101,13 @@ export async function checkQuarantine(
   directory: string,
   names: readonly string[],
   identity: Identity | undefined,
-  found: Finding[],
+  findings: Finding[],
 ): Promise<boolean> {
-  const add = findingAdder(found, 'directory');
+  const add = findingAdder(findings, 'directory');
   const quarantine = join(directory, QUARANTINE_DIR);
-  const lost = identity?.replaces;
-  if (lost !== undefined && !lost.setAside) {
-    const text = `This node was interrupted while quarantining its log: the remaining files belong to its former incarnation and were not read. Cause: ${lost.found}.`;
+  const lostLog = identity?.replaces;
+  if (lostLog !== undefined && !lostLog.setAside) {
+    const text = `This node was interrupted while quarantining its log: the remaining files belong to its former incarnation and were not read. Cause: ${lostLog.found}.`;
     add('note', text, 'Nothing to do: the next start moves them into damaged-log and continues.');
     return false;
   }
@@ -115,8 +115,8 @@ export async function checkQuarantine(
   const inside = await readdir(quarantine);
   const hasIdentity = inside.includes(IDENTITY_FILE);
   const copied = hasIdentity && identity !== undefined && (await isOwner(identity, quarantine));
-  if (lost !== undefined && !copied) {
-    const text = `This node quarantined its log and state in damaged-log, and is rejoining the cluster. Cause: ${lost.found}.`;
+  if (lostLog !== undefined && !copied) {
+    const text = `This node quarantined its log and state in damaged-log, and is rejoining the cluster. Cause: ${lostLog.found}.`;
     add('note', text, `${rejoinAdvice} ${inspectAdvice(quarantine)}`);
     return false;
   }

@@ -15,9 +15,9 @@ import { unfinishedSuffix } from '../wal/segment.ts';
 export async function checkLog(
   walPath: string,
   identity: Identity | undefined,
-  found: Finding[],
+  findings: Finding[],
 ): Promise<InspectedLog | undefined> {
-  const add = findingAdder(found, 'log');
+  const add = findingAdder(findings, 'log');
   let log: InspectedLog;
   try {
     log = await inspectLog(walPath, identity?.incarnation ?? (await ownerOfLog(walPath)) ?? '');
@@ -32,12 +32,12 @@ export async function checkLog(
   }
   const { compacted, lastIndex, hardState } = log.image;
   if (lastIndex === 0) {
-    const lost = identity !== undefined && identity.clusterUuid !== '';
+    const isLost = identity !== undefined && identity.clusterUuid !== '';
     const joined = identity?.replaces === undefined ? 'joined a cluster' : 'rejoined its cluster';
-    if (lost)
+    if (isLost)
       add('damaged', 'The log is empty, but this node has joined a cluster.', advice.autoRejoin);
     else add('sound', `The log is empty: the node has not ${joined} yet.`);
-    return lost ? undefined : log;
+    return isLost ? undefined : log;
   }
   const first = compacted.index + 1;
   const entries =
@@ -83,17 +83,17 @@ function checkCluster(
     const members = record.members.map(
       (member) => member.nodeId + (member.learner ? ' (learner)' : ''),
     );
-    const other =
+    const isForeign =
       identity !== undefined &&
       (identity.clusterId !== record.clusterId ||
         (identity.clusterUuid !== '' && identity.clusterUuid !== record.clusterUuid));
-    if (other) {
+    if (isForeign) {
       add(
         'damaged',
         `The log belongs to cluster ${record.clusterId} (${record.clusterUuid}), but identity.json belongs to another cluster.`,
         advice.replace,
       );
-    } else add('sound', `Its members, as of the end of the log: ${members.join(', ')}.`);
+    } else add('sound', `Cluster members at the end of the log: ${members.join(', ')}.`);
   } catch (error) {
     if (error instanceof UnknownFormatError)
       add('later', `${error.message}.`, advice.useNewerVersion);

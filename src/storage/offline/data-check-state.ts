@@ -14,9 +14,9 @@ export async function checkState(
   directory: string,
   owner: string,
   log: InspectedLog | undefined,
-  found: Finding[],
+  findings: Finding[],
 ): Promise<InspectedState> {
-  const add = findingAdder(found, 'state');
+  const add = findingAdder(findings, 'state');
   const compactedIndex = log?.image.compacted.index ?? logIndex(0);
   const inspection = await catchNewer(
     () => inspectState(join(directory, 'state'), owner, compactedIndex),

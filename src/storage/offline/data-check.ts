@@ -76,19 +76,19 @@ const MAX_LISTED = 5;
 /** Points to subdirectories with node data, because passing their parent is a common mistake. */
 async function noDataResult(directory: string): Promise<DataCheck> {
   const entries = await readdir(directory, { withFileTypes: true });
-  const below: string[] = [];
+  const nodeDirs: string[] = [];
   for (const entry of entries.filter((one) => one.isDirectory())) {
     const inside = await readdir(join(directory, entry.name)).catch((): string[] => []);
-    if (inside.includes(IDENTITY_FILE)) below.push(entry.name);
+    if (inside.includes(IDENTITY_FILE)) nodeDirs.push(entry.name);
   }
   const text =
     entries.length === 0
       ? 'The directory is empty: a node started here is a new node.'
       : 'There is no identity.json here, and neither log nor state.';
-  const listed = below.toSorted().slice(0, MAX_LISTED).join(', ');
-  const more = below.length > MAX_LISTED ? ` and ${below.length - MAX_LISTED} more` : '';
+  const listed = nodeDirs.toSorted().slice(0, MAX_LISTED).join(', ');
+  const more = nodeDirs.length > MAX_LISTED ? ` and ${nodeDirs.length - MAX_LISTED} more` : '';
   const hint =
-    below.length === 0 ? '' : `Subdirectories contain node data: check ${listed}${more}.`;
+    nodeDirs.length === 0 ? '' : `Subdirectories contain node data: check ${listed}${more}.`;
   const finding: Finding = { part: 'directory', verdict: 'absent', text, advice: hint };
   return { directory, ...NOTHING, findings: [finding] };
 }
@@ -107,9 +107,9 @@ export async function checkLocked(directory: string): Promise<DataCheck> {
     return { directory, ...NOTHING, identity, findings: found };
   const walPath = join(directory, 'wal');
   const log = names.includes('wal') ? await checkLog(walPath, identity, found) : undefined;
-  const lost = identity === undefined ? undefined : await lostLogReason(directory, identity);
-  if (lost !== undefined) {
-    const text = `The log appears intact, but other members reported missing entries: ${lost}.`;
+  const lossReason = identity === undefined ? undefined : await lostLogReason(directory, identity);
+  if (lossReason !== undefined) {
+    const text = `The log appears intact, but other members reported missing entries: ${lossReason}.`;
     findingAdder(found, 'log')('damaged', text, advice.autoRejoin);
   }
   if (!names.includes('wal') && identity !== undefined && identity.clusterUuid !== '') {
@@ -141,14 +141,14 @@ async function checkContent(
   try {
     const rebuilt = await rebuildState(log, image, logIndex(Math.max(from, hardState.commitIndex)));
     const { registry, applied } = rebuilt;
-    const behind =
+    const pendingText =
       applied === 0
         ? 'No committed entry is'
         : applied === 1
           ? 'One committed entry is'
           : `${applied} committed entries are`;
     const outcome = `revision ${registry.revision} with ${plural(registry.instanceCount, 'instance')}`;
-    add('sound', `${behind} still to be applied to the state; the result is ${outcome}.`);
+    add('sound', `${pendingText} still to be applied to the state; the result is ${outcome}.`);
     return rebuilt;
   } catch (error) {
     if (error instanceof DiskError) throw error;

@@ -20,11 +20,11 @@ export interface Finding {
 
 export type AddFinding = (verdict: Severity, text: string, advice?: string) => void;
 
-/** Returns a function that adds findings about `part` to `found`. */
+/** Returns a function that adds findings about `part` to `findings`. */
 export const findingAdder =
-  (found: Finding[], part: Component): AddFinding =>
+  (findings: Finding[], part: Component): AddFinding =>
   (verdict, text, advice = '') => {
-    found.push({ part, verdict, text, advice });
+    findings.push({ part, verdict, text, advice });
   };
 
 export const advice = {

@@ -15,12 +15,12 @@ import {
 import type { SnapshotHeader } from '../../ports/ports.ts';
 import {
   FIRST_LEVEL,
-  imageHasher,
+  stateHasher,
   type RegistryMeta,
   type StoredRecord,
 } from '../../registry/index.ts';
 import { checkLocked, isIntact } from './data-check.ts';
-import { NEW_EPOCH_DIR as BUILT } from '../data-dir/epoch-directory.ts';
+import { NEW_EPOCH_DIR as STAGING } from '../data-dir/epoch-directory.ts';
 import { DataDirError, DiskError } from '../errors.ts';
 import { epochRevision } from './epoch-revision.ts';
 import { readIdentity, writeIdentity } from '../data-dir/identity.ts';
@@ -78,14 +78,14 @@ export async function buildEpoch(directory: string, plan: EpochPlan): Promise<Ep
 }
 
 async function build(directory: string, plan: EpochPlan): Promise<Epoch> {
-  const staging = join(directory, BUILT);
+  const staging = join(directory, STAGING);
   const { source } = plan;
   const at = epochRevision(
     { from: source.meta.revision, above: plan.aboveRevision },
     plan.unixNowMs,
   );
   const meta = await metaAt(source, at);
-  // Random each time, so that two epochs are always distinct, even from the same source (G14).
+  // Random, so that two epochs always differ, even from the same source (guarantee G14).
   const incarnation = randomBytes(16).toString('hex');
   const { clusterId, peerAddress, clientAddress } = plan;
   const self = { nodeId: nodeId(plan.nodeId), incarnation, peerAddress, clientAddress };
@@ -117,7 +117,7 @@ async function build(directory: string, plan: EpochPlan): Promise<Epoch> {
  * revision.
  */
 async function metaAt({ meta, records }: EpochSource, at: Revision): Promise<RegistryMeta> {
-  const hasher = imageHasher();
+  const hasher = stateHasher();
   for await (const batch of records()) for (const record of batch) hasher.add(record);
   const { hash: expected, ...stamp } = meta;
   const hash = hasher.hash(stamp);
@@ -155,7 +155,7 @@ async function writeState(
     paths,
     files: stateFiles,
     owner,
-    imageHasher,
+    stateHasher,
     onDisk: async <T>(action: string, run: () => Promise<T>): Promise<T> => {
       try {
         return await run();
@@ -217,7 +217,7 @@ export async function installEpoch(
   directory: string,
   files: StateFiles = stateFiles,
 ): Promise<string> {
-  const staging = join(directory, BUILT);
+  const staging = join(directory, STAGING);
   const identity = await readIdentity(staging);
   if (identity === undefined) throw new Error(`${staging} is incomplete`);
   const name = `former-${identity.clusterUuid.slice(0, 8)}`;
@@ -252,16 +252,16 @@ async function namesIn(directory: string): Promise<ReadonlySet<string>> {
 }
 
 /**
- * Detects an interrupted installation. `none`: no epoch, or one that never took effect. `entering`:
+ * Detects an interrupted install. `none`: no epoch, or one that never took effect. `installing`:
  * the former data is being moved out. The built epoch's identity is written last, so its presence
  * means that the epoch is complete.
  */
 export async function unfinishedEpoch(directory: string): Promise<'none' | 'installing'> {
   const names = await namesIn(directory);
-  if (!names.has(BUILT) || names.has('identity.json')) return 'none';
-  return (await namesIn(join(directory, BUILT))).has('identity.json') ? 'installing' : 'none';
+  if (!names.has(STAGING) || names.has('identity.json')) return 'none';
+  return (await namesIn(join(directory, STAGING))).has('identity.json') ? 'installing' : 'none';
 }
 
 async function discardStaging(directory: string): Promise<void> {
-  await stateFiles.remove(join(directory, BUILT));
+  await stateFiles.remove(join(directory, STAGING));
 }

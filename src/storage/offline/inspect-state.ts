@@ -8,7 +8,7 @@ import type { Configuration } from '../../raft/index.ts';
 import {
   createRegistry,
   createRegistryLoader,
-  imageHasher,
+  stateHasher,
   type Registry,
   registryDefaults,
 } from '../../registry/index.ts';
@@ -94,7 +94,7 @@ function verify(path: string, owner: string): Promise<InspectedState> {
   return withReadOnlyView(path, async (view) => {
     const attempt = await openVerified(view, {
       owner,
-      imageHasher,
+      stateHasher,
       createLoader: createRegistryLoader,
       files: stateFiles,
       detectCrash,

@@ -60,9 +60,9 @@ async function restoreFrom(
 }
 
 /** The first revision is derived from the clock, so a slow clock could reuse revisions. */
-function checkClock(unixNowMs: number, { preface }: BackupSummary): void {
-  if (unixNowMs >= preface.savedAtMs) return;
-  const [now, saved] = [unixNowMs, preface.savedAtMs].map((ms) => new Date(ms).toISOString());
+function checkClock(unixNowMs: number, { fileInfo }: BackupSummary): void {
+  if (unixNowMs >= fileInfo.savedAtMs) return;
+  const [now, saved] = [unixNowMs, fileInfo.savedAtMs].map((ms) => new Date(ms).toISOString());
   throw new Error(
     `The system clock reads ${now}, but the backup was saved at ${saved}: correct the clock first`,
   );
@@ -74,8 +74,9 @@ const IGNORED_NAMES = /^(lock-.*\.sock|lost\+found)$/;
 /** Removes the leftovers of an interrupted restore. Rejects a directory with any other contents. */
 async function clearLeftovers(directory: string): Promise<void> {
   const names = (await stateFiles.list(directory)).filter((name) => !IGNORED_NAMES.test(name));
-  const own = new Set([NEW_EPOCH_DIR, 'wal', 'state']);
-  const interrupted = names.includes(NEW_EPOCH_DIR) && names.every((name) => own.has(name));
+  const restoreFiles = new Set([NEW_EPOCH_DIR, 'wal', 'state']);
+  const interrupted =
+    names.includes(NEW_EPOCH_DIR) && names.every((name) => restoreFiles.has(name));
   if (!interrupted && names.length > 0) {
     const what = names.toSorted().join(', ');
     throw new DataDirError(

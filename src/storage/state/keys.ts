@@ -4,7 +4,7 @@ import { logIndex, revision, type LogIndex } from '../../lib/ids.ts';
 import { UnknownFormatError } from '../../lib/unknown-format.ts';
 import type { Configuration } from '../../raft/index.ts';
 import { requireKnownLevel, type RegistryMeta } from '../../registry/index.ts';
-import { encodeChecked, decodeChecked } from '../checksummed-fields.ts';
+import { encodeWithCrc, decodeWithCrc } from '../checksummed-fields.ts';
 
 /** Sorts before every record. */
 export const metaKey = '!meta';
@@ -44,7 +44,7 @@ function fieldsOf(state: StateMeta): readonly (string | number)[] {
  * state hash does not.
  */
 export function encodeMeta(state: StateMeta): Uint8Array {
-  return encodeChecked(fieldsOf(state));
+  return encodeWithCrc(fieldsOf(state));
 }
 
 /**
@@ -53,7 +53,7 @@ export function encodeMeta(state: StateMeta): Uint8Array {
  * format
  */
 export function decodeMeta(value: Uint8Array): StateMeta | undefined {
-  const fields = decodeChecked(value);
+  const fields = decodeWithCrc(value);
   if (fields === undefined) return undefined;
   const [format, appliedIndex, appliedTerm, owner, at, registryTimeMs, hash] = fields;
   if (format !== 1 && format !== 2 && format !== 3) {

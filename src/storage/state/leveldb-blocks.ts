@@ -46,19 +46,19 @@ const SNAPPY = 1;
 /** Larger than any block that LevelDB writes. */
 const MAX_BLOCK_BYTES = 1 << 30;
 
-/** Describes the table's corruption as a clause, or returns undefined if it is intact. */
+/** Describes the table's corruption for an error message, or returns undefined if it is intact. */
 export function tableCorruption(table: Buffer): string | undefined {
   try {
     const footerAt = table.length - FOOTER_BYTES;
-    if (footerAt < 0 || !table.subarray(-MAGIC.length).equals(MAGIC)) return 'its end is damaged';
+    if (footerAt < 0 || !table.subarray(-MAGIC.length).equals(MAGIC)) return 'corrupt footer';
     const footer = new Cursor(table.subarray(footerAt, -MAGIC.length));
     const [metaindex, index] = [footer.handle(), footer.handle()];
-    if (footer.rest().some((byte) => byte !== 0)) return 'its end is damaged';
+    if (footer.rest().some((byte) => byte !== 0)) return 'corrupt footer';
     const handles = [metaindex, index];
     for (const block of [metaindex, index]) handles.push(...handlesIn(blockAt(table, block)));
     for (const handle of handles) blockAt(table, handle);
     const covered = handles.reduce((sum, { size }) => sum + size + TRAILER_BYTES, 0);
-    return covered === footerAt ? undefined : 'its blocks do not fill it';
+    return covered === footerAt ? undefined : 'block sizes do not add up to the file size';
   } catch (error) {
     if (error instanceof BlockError || error instanceof RangeError) return error.message;
     throw error;
@@ -70,7 +70,7 @@ class BlockError extends Error {}
 /** Verifies a block and returns its uncompressed contents. */
 function blockAt(table: Buffer, { offset, size }: Handle): Buffer {
   const end = offset + size;
-  if (end + TRAILER_BYTES > table.length) throw new BlockError('it ends before its blocks do');
+  if (end + TRAILER_BYTES > table.length) throw new BlockError('a block extends past end of file');
   if (storedChecksum(table.subarray(offset, end + 1)) !== table.readUInt32LE(end + 1)) {
     throw new BlockError(`the block at byte ${offset} does not match its checksum`);
   }
@@ -104,15 +104,17 @@ function decompress(packed: Buffer): Buffer {
     const tag = from.uintLE(1);
     const kind = tag & 3;
     if (kind === 0) {
-      const short = tag >>> 2;
-      const length = (short < 60 ? short : from.uintLE(short - 59)) + 1;
+      const lengthTag = tag >>> 2;
+      const length = (lengthTag < 60 ? lengthTag : from.uintLE(lengthTag - 59)) + 1;
       end += from.take(length).copy(target, end);
       continue;
     }
     const length = kind === 1 ? ((tag >>> 2) & 7) + 4 : (tag >>> 2) + 1;
-    const back = kind === 1 ? ((tag >>> 5) << 8) | from.uintLE(1) : from.uintLE(kind === 2 ? 2 : 4);
+    const distance =
+      kind === 1 ? ((tag >>> 5) << 8) | from.uintLE(1) : from.uintLE(kind === 2 ? 2 : 4);
     // Copy byte by byte, because source and target may overlap.
-    for (let copied = 0; copied < length; copied++, end++) target[end] = target[end - back] ?? 0;
+    for (let copied = 0; copied < length; copied++, end++)
+      target[end] = target[end - distance] ?? 0;
   }
   assert(end === size, 'a valid block has its declared size');
   return target;
@@ -133,7 +135,7 @@ class Cursor {
 
   take(length: number): Buffer {
     const end = this.#at + length;
-    if (end > this.#bytes.length) throw new BlockError('one of its blocks is cut short');
+    if (end > this.#bytes.length) throw new BlockError('a block is truncated');
     const taken = this.#bytes.subarray(this.#at, end);
     this.#at = end;
     return taken;
@@ -147,7 +149,7 @@ class Cursor {
   varint(): number {
     for (let value = 0, scale = 1; ; scale *= 128) {
       const byte = this.uintLE(1);
-      if (byte === 0 && scale > 1) throw new BlockError('it has a malformed varint');
+      if (byte === 0 && scale > 1) throw new BlockError('malformed varint');
       value += (byte & 127) * scale;
       if (byte < 128) return value;
     }

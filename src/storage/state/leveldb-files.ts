@@ -8,7 +8,7 @@ import { matchesPrefix, storedChecksum, tableCorruption } from './leveldb-blocks
 /** A corrupt file. */
 export interface CorruptFile {
   readonly name: string;
-  /** A clause for use in a message. */
+  /** A fragment of an error message. */
   readonly reason: string;
 }
 
@@ -40,14 +40,14 @@ export async function findCorruptFiles(directory: string): Promise<readonly Corr
 export function logCorruption(log: Buffer): string | undefined {
   let at = 0;
   while (at + HEADER_BYTES <= log.length) {
-    const left = BLOCK_BYTES - (at % BLOCK_BYTES);
-    if (left < HEADER_BYTES) {
-      if (log.subarray(at, at + left).some((byte) => byte !== 0)) return mismatchAt(at);
-      at += left;
+    const remaining = BLOCK_BYTES - (at % BLOCK_BYTES);
+    if (remaining < HEADER_BYTES) {
+      if (log.subarray(at, at + remaining).some((byte) => byte !== 0)) return mismatchAt(at);
+      at += remaining;
       continue;
     }
     const end = at + HEADER_BYTES + log.readUInt16LE(at + 4);
-    if (end - at > left) return mismatchAt(at);
+    if (end - at > remaining) return mismatchAt(at);
     const checksum = log.readUInt32LE(at);
     // The checksum covers the type byte and the payload.
     const content = log.subarray(at + 6, end);

@@ -4,7 +4,7 @@
 import { logIndex, type LogIndex, term, type Term } from '../../lib/ids.ts';
 import { UnknownFormatError } from '../../lib/unknown-format.ts';
 import type { StateImage } from '../../ports/ports.ts';
-import { encodeChecked, decodeChecked } from '../checksummed-fields.ts';
+import { encodeWithCrc, decodeWithCrc } from '../checksummed-fields.ts';
 import { readIfExists, type StateFiles, type StatePaths } from './state-files.ts';
 
 export interface SealedMarker {
@@ -19,10 +19,10 @@ export interface SealedMarker {
 const FORMAT = 1;
 
 const encode = ({ index, term: at, hash, owner }: SealedMarker): Uint8Array =>
-  encodeChecked([FORMAT, index, at, hash, owner]);
+  encodeWithCrc([FORMAT, index, at, hash, owner]);
 
 function decode(bytes: Uint8Array, path: string): SealedMarker | undefined {
-  const fields = decodeChecked(bytes);
+  const fields = decodeWithCrc(bytes);
   if (fields === undefined) return undefined;
   const [format, index, atTerm, hash, owner] = fields;
   if (format !== FORMAT) {
@@ -51,8 +51,8 @@ export function markerMismatch(
   { appliedIndex, appliedTerm, meta }: Pick<StateImage, 'appliedIndex' | 'appliedTerm' | 'meta'>,
 ): string | undefined {
   if (appliedIndex === index && appliedTerm === at && meta.hash === hash) return undefined;
-  const found = `the received snapshot is of entry ${appliedIndex}, term ${appliedTerm}, hash ${meta.hash}`;
-  return `${found}, and the one that was sealed of entry ${index}, term ${at}, hash ${hash}`;
+  const found = `the received snapshot ends at entry ${appliedIndex}, term ${appliedTerm}, hash ${meta.hash}`;
+  return `${found}, but the sealed marker expects entry ${index}, term ${at}, hash ${hash}`;
 }
 
 /** Atomic, and durable when it resolves. */

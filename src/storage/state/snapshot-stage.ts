@@ -3,7 +3,7 @@
 import { join } from 'node:path';
 import { assert } from '../../lib/assert.ts';
 import type { SnapshotHeader, SnapshotStage } from '../../ports/ports.ts';
-import type { ImageHasher, StoredRecord } from '../../registry/index.ts';
+import type { StateHasher, StoredRecord } from '../../registry/index.ts';
 import { encodeMeta, metaKey, recordKey } from './keys.ts';
 import { removeMarker, writeMarker } from './sealed-marker.ts';
 import { databaseAt, type Database } from './state-database.ts';
@@ -14,7 +14,7 @@ export interface StageContext {
   readonly paths: StatePaths;
   readonly files: StateFiles;
   readonly owner: string;
-  readonly imageHasher: () => ImageHasher;
+  readonly stateHasher: () => StateHasher;
   /**
    * Runs a disk operation. An error counts as a disk failure, after which the store is not trusted.
    */
@@ -47,30 +47,33 @@ export async function swapStates(files: StateFiles, paths: StatePaths): Promise<
 }
 
 /** Any previously staged snapshot must have been discarded. */
-export async function openStage(host: StageContext, header: SnapshotHeader): Promise<LevelStage> {
-  const database = databaseAt(host.paths.incoming);
-  await host.onDisk('Preparing the snapshot directory', async () => {
-    await host.files.makeDirectory(host.paths.incoming);
+export async function openStage(
+  context: StageContext,
+  header: SnapshotHeader,
+): Promise<LevelStage> {
+  const database = databaseAt(context.paths.incoming);
+  await context.onDisk('Preparing the snapshot directory', async () => {
+    await context.files.makeDirectory(context.paths.incoming);
     await database.open();
   });
-  return new LevelStage(host, header, database);
+  return new LevelStage(context, header, database);
 }
 
 export class LevelStage implements SnapshotStage {
-  readonly #host: StageContext;
+  readonly #context: StageContext;
   readonly #header: SnapshotHeader;
   readonly #database: Database;
-  readonly #hasher: ImageHasher;
+  readonly #hasher: StateHasher;
   #count = 0;
   #phase: 'open' | 'busy' | 'sealed' | 'ended' = 'open';
   /** The operation in flight, awaited before the database is closed. */
   #running: Promise<void> = Promise.resolve();
 
-  constructor(host: StageContext, header: SnapshotHeader, database: Database) {
-    this.#host = host;
+  constructor(context: StageContext, header: SnapshotHeader, database: Database) {
+    this.#context = context;
     this.#header = header;
     this.#database = database;
-    this.#hasher = host.imageHasher();
+    this.#hasher = context.stateHasher();
   }
 
   add(records: readonly StoredRecord[]): Promise<void> {
@@ -84,7 +87,7 @@ export class LevelStage implements SnapshotStage {
         this.#hasher.add(record);
       }
       this.#count += records.length;
-      await this.#host.onDisk('Staging a snapshot', () => batch.write());
+      await this.#context.onDisk('Staging a snapshot', () => batch.write());
     });
   }
 
@@ -92,7 +95,7 @@ export class LevelStage implements SnapshotStage {
     return this.#run('open', 'sealed', async () => {
       const { index, term, configuration, meta } = this.#header;
       verifySnapshot(this.#hasher, this.#count, meta);
-      const { files, paths, owner, onDisk } = this.#host;
+      const { files, paths, owner, onDisk } = this.#context;
       await onDisk('Sealing a snapshot', async () => {
         const state = { appliedIndex: index, appliedTerm: term, owner, configuration, meta };
         await this.#database.put(metaKey, encodeMeta(state));
@@ -109,13 +112,13 @@ export class LevelStage implements SnapshotStage {
   }
 
   install(): Promise<void> {
-    const { files, paths, reopen } = this.#host;
+    const { files, paths, reopen } = this.#context;
     return this.#run('sealed', 'ended', () => reopen(() => swapStates(files, paths), this.#header));
   }
 
   async discard(): Promise<void> {
     if (!(await this.abandon())) return;
-    const { files, paths, onDisk } = this.#host;
+    const { files, paths, onDisk } = this.#context;
     await onDisk('Removing a snapshot', () => discardStaged(files, paths));
   }
 

@@ -50,7 +50,7 @@ export async function openVerified(directory: string, options: VerifyOptions): P
   const names = await options.files.list(directory);
   // Without CURRENT, LevelDB would create a new database and delete the existing tables.
   if (!names.includes('CURRENT') && names.some((name) => recordsFile.test(name))) {
-    return { kind: 'unusable', reason: 'its CURRENT is missing' };
+    return { kind: 'unusable', reason: 'its CURRENT file is missing' };
   }
   const crash = names.length === 0 ? undefined : await options.detectCrash(directory);
   if (crash !== undefined) return { kind: 'unusable', reason: crash };
@@ -90,7 +90,7 @@ async function openUnlocked(database: Database): Promise<void> {
       const reason = describeError(error);
       if (!reason.includes('LEVEL_LOCKED')) throw error;
       const heldBySelf = reason.includes('already held by process');
-      assert(!heldBySelf && performance.now() < deadline, 'the state store is opened once');
+      assert(!heldBySelf && performance.now() < deadline, 'the state store is already open');
       await delay(lockPollMs);
     }
   }
@@ -126,7 +126,7 @@ async function scan(database: Database, content: ContentBuilder): Promise<ScanRe
   } finally {
     await iterator.close();
   }
-  if (hasUnknownKey) return invalid('it holds a key that no version of this program writes');
+  if (hasUnknownKey) return invalid('it contains an unknown key');
   if (state === 'damaged') return invalid('its metadata does not match its checksum');
   if (state === undefined && count > 0) return invalid('it holds records without metadata');
   return { kind: 'records', state, content };

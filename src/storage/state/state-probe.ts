@@ -132,5 +132,5 @@ function classifyExit({
     return { kind: 'crashed', reason: 'LevelDB hangs while reading it' };
   }
   if (!started || !CRASHES.has(signal) || NO_MEMORY.test(stderr)) return { kind: 'aborted' };
-  return { kind: 'crashed', reason: `LevelDB ended its process with ${signal}: ${stderr}` };
+  return { kind: 'crashed', reason: `LevelDB crashed with ${signal}: ${stderr}` };
 }

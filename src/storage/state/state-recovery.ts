@@ -195,7 +195,7 @@ async function usableMarker(
   if (marker.owner === owner && marker.index === compactedIndex) return marker;
   log?.info(
     { ...marker, floorIndex: compactedIndex },
-    'a received snapshot is not what the log begins with',
+    'ignoring a received snapshot that does not match the log',
   );
   return undefined;
 }

@@ -13,7 +13,7 @@ import type {
   StateSnapshot,
   StateStore,
 } from '../../ports/ports.ts';
-import type { ImageHasher, RegistryLoader } from '../../registry/index.ts';
+import type { StateHasher, RegistryLoader } from '../../registry/index.ts';
 import { DataDirError, DiskError, isShortage } from '../errors.ts';
 import { decodeMeta, encodeMeta, metaKey, recordKey } from './keys.ts';
 import { discardStaged, type LevelStage, openStage, type StageContext } from './snapshot-stage.ts';
@@ -29,7 +29,7 @@ export interface StateStoreOptions {
   /**
    * The order-independent hash over all records, the revision and the registry time (src/registry).
    */
-  readonly imageHasher: () => ImageHasher;
+  readonly stateHasher: () => StateHasher;
   /** If set, the image contains the loaded registry instead of raw records. */
   readonly createLoader?: () => RegistryLoader;
   /** The node's incarnation. Another node's state is not used. Default ''. */
@@ -63,9 +63,9 @@ export async function openStateStore(
   options: StateStoreOptions,
 ): Promise<StateStore> {
   const { owner = '', compactedIndex = logIndex(0), files = stateFiles, log } = options;
-  const { imageHasher, createLoader, detectCrash = crashInProcess } = options;
+  const { stateHasher, createLoader, detectCrash = crashInProcess } = options;
   const paths = statePaths(directory);
-  const base = { owner, files, imageHasher, paths, detectCrash };
+  const base = { owner, files, stateHasher, paths, detectCrash };
   try {
     await files.makeDirectory(paths.parent);
     const found = await openRecovered(paths, { ...base, createLoader, compactedIndex, log });
@@ -81,7 +81,7 @@ function outOfSpace(action: string, cause: unknown): OutOfSpace {
   return new OutOfSpace(`${action} is postponed: ${messageOf(cause)}`, { cause });
 }
 
-type StoreContext = Pick<StageContext, 'paths' | 'files' | 'owner' | 'imageHasher'>;
+type StoreContext = Pick<StageContext, 'paths' | 'files' | 'owner' | 'stateHasher'>;
 
 class LevelStateStore implements StateStore {
   readonly image: StateImage;
@@ -92,7 +92,7 @@ class LevelStateStore implements StateStore {
   #appliedIndex: LogIndex;
   #writing = false;
   #installing: Promise<void> | undefined;
-  #settling: Promise<void> | undefined;
+  #syncing: Promise<void> | undefined;
   #stage: LevelStage | undefined;
   /** The database must be reopened before the next write. */
   #stale = false;
@@ -120,14 +120,14 @@ class LevelStateStore implements StateStore {
 
   async write(batch: StateBatch): Promise<void> {
     assert(!this.#writing, 'one state batch is written at a time');
-    assert(this.#installing === undefined, 'nothing is written while a snapshot is installed');
+    assert(this.#installing === undefined, 'a write must not overlap a snapshot install');
     this.#writing = true;
     try {
       const { appliedIndex, appliedTerm, configuration, meta } = batch;
       const { owner } = this.#base;
       const encodedMeta = encodeMeta({ appliedIndex, appliedTerm, owner, configuration, meta });
       await this.#onDisk('Writing the state store', async () => {
-        if (this.#stale) await this.#refresh();
+        if (this.#stale) await this.#recover();
         // Use a chained batch: in an array, each operation costs five times as much and has its own
         // V8 hidden class.
         const all = this.#database.batch();
@@ -151,7 +151,7 @@ class LevelStateStore implements StateStore {
    * failed compaction makes it reject further writes. Reopening clears both, and must not lose any
    * acknowledged write.
    */
-  async #refresh(): Promise<void> {
+  async #recover(): Promise<void> {
     this.#generation += 1;
     await this.#database.close();
     this.#database = databaseAt(this.#base.paths.current);
@@ -182,13 +182,13 @@ class LevelStateStore implements StateStore {
   // new manifest, so a power failure could lose a whole file of synced batches.
   async sync(): Promise<LogIndex> {
     while (this.#installing !== undefined) await this.#installing;
-    const settled = this.#appliedIndex;
+    const syncedIndex = this.#appliedIndex;
     const { files, paths } = this.#base;
-    this.#settling = this.#onDisk('Settling the state store', () =>
+    this.#syncing = this.#onDisk('Syncing the state store', () =>
       files.syncDirectory(paths.current),
     );
-    await this.#settling;
-    return settled;
+    await this.#syncing;
+    return syncedIndex;
   }
 
   async bytes(): Promise<number> {
@@ -205,7 +205,7 @@ class LevelStateStore implements StateStore {
     while (this.#installing !== undefined) await this.#installing;
     if (this.#failure !== undefined) throw this.#failure;
     if (this.#snapshots >= maxSnapshots) {
-      throw new Error(`no more than ${maxSnapshots} snapshots of the state are open at a time`);
+      throw new Error(`no more than ${maxSnapshots} state snapshots may be open at a time`);
     }
     this.#snapshots += 1;
     let counted = true;
@@ -249,9 +249,9 @@ class LevelStateStore implements StateStore {
   }
 
   async #reopen(swap: () => Promise<void>, { index }: SnapshotHeader): Promise<void> {
-    assert(!this.#writing, 'nothing is written while a snapshot is installed');
+    assert(!this.#writing, 'a write must not overlap a snapshot install');
     this.#installing = this.#onDisk('Installing a snapshot', async () => {
-      await this.#settling;
+      await this.#syncing;
       // Closing also invalidates open snapshots of the old state.
       this.#generation += 1;
       await this.#database.close();

@@ -6,7 +6,7 @@ import { logIndex, revision } from '../../lib/ids.ts';
 import { SnapshotMismatch } from '../../lib/errors.ts';
 import type { StateImage } from '../../ports/ports.ts';
 import type {
-  ImageHasher,
+  StateHasher,
   RegistryLoader,
   RegistryMeta,
   StoredRecord,
@@ -14,7 +14,7 @@ import type {
 import type { StateMeta } from './keys.ts';
 
 export interface ContentOptions {
-  readonly imageHasher: () => ImageHasher;
+  readonly stateHasher: () => StateHasher;
   /**
    * Builds the registry while reading, so the data is read, hashed and held in memory only once. By
    * default the image contains the raw records.
@@ -28,13 +28,13 @@ export interface ContentBuilder {
   finish(meta: RegistryMeta): Pick<StateImage, 'records' | 'loaded'> | string;
 }
 
-export function contentBuilder({ createLoader, imageHasher }: ContentOptions): ContentBuilder {
+export function contentBuilder({ createLoader, stateHasher }: ContentOptions): ContentBuilder {
   return createLoader === undefined
-    ? recordCollector(imageHasher())
+    ? recordCollector(stateHasher())
     : registryBuilder(createLoader());
 }
 
-function recordCollector(hasher: ImageHasher): ContentBuilder {
+function recordCollector(hasher: StateHasher): ContentBuilder {
   const kept: StoredRecord[] = [];
   return {
     add(records) {
@@ -85,7 +85,7 @@ export interface FoundState {
 
 // An intact older state also passes verification. LevelDB drops a corrupt or missing log tail or
 // log file, and each batch carries the metadata for exactly its records. This is safe: appliedIndex
-// is older too, and the Raft log, which keeps every entry not covered by a settled batch, replays
+// is older too, and the Raft log, which keeps every entry not covered by a synced batch, replays
 // the rest. A batch lost in the middle is detected, because the records no longer match the hash in
 // a later batch's metadata.
 export const FOREIGN_REASON = 'it was written by another node';
@@ -93,10 +93,10 @@ export const FOREIGN_REASON = 'it was written by another node';
 /** Returns the image, or the reason it is unusable. */
 export function validateState(
   { state, content }: FoundState,
-  { owner, imageHasher }: Pick<ContentOptions, 'imageHasher'> & { readonly owner: string },
+  { owner, stateHasher }: Pick<ContentOptions, 'stateHasher'> & { readonly owner: string },
 ): StateImage | string {
   if (state === undefined) {
-    const hash = imageHasher().hash({ revision: revision(0), registryTimeMs: 0 });
+    const hash = stateHasher().hash({ revision: revision(0), registryTimeMs: 0 });
     const meta = { revision: revision(0), registryTimeMs: 0, hash };
     const nothing = { appliedIndex: logIndex(0), appliedTerm: 0, configuration: undefined };
     return { ...nothing, meta, records: [] };
@@ -110,7 +110,7 @@ export function validateState(
 
 /** @throws SnapshotMismatch if a snapshot's records do not match its hash. */
 export function verifySnapshot(
-  hasher: Pick<ImageHasher, 'hash'>,
+  hasher: Pick<StateHasher, 'hash'>,
   count: number,
   meta: RegistryMeta,
 ): void {
@@ -129,7 +129,7 @@ function consumeOnce(records: StoredRecord[]): Iterable<StoredRecord> {
   let taken = false;
   return {
     *[Symbol.iterator]() {
-      assert(!taken, 'the image of the state store is read once');
+      assert(!taken, 'the state image can be read only once');
       taken = true;
       records.reverse();
       for (let record = records.pop(); record !== undefined; record = records.pop()) yield record;

@@ -1,4 +1,4 @@
-// Codec for frame bodies: the batches of one group, with entry payloads stored verbatim. Format 1
+// Codec for frame bodies: the batches of one group commit, with payloads stored verbatim. Format 1
 // is append-only and pinned by golden vectors.
 import { assert } from '../../lib/assert.ts';
 import { UnknownFormatError } from '../../lib/unknown-format.ts';
@@ -19,18 +19,18 @@ export interface BatchPiece
    * True if the compaction point is not in the log and replaces all entries. Stored
    * explicitly, because replay cannot infer it once the first segments are freed.
    */
-  readonly restarts?: boolean;
+  readonly resetsLog?: boolean;
 }
 
 const batchHeaderBytes = 38;
 const entryHeaderBytes = 13;
 const compactionBytes = 28;
 const kinds: readonly EntryKind[] = ['bootstrap', 'noop', 'command', 'membership'];
-const truncates = 1;
-const voted = 2;
-const hasCompaction = 4;
-const restarted = 8;
-const knownFlags = truncates | voted | hasCompaction | restarted;
+const HAS_TRUNCATION = 1;
+const HAS_VOTE = 2;
+const HAS_COMPACTION = 4;
+const RESETS_LOG = 8;
+const KNOWN_FLAGS = HAS_TRUNCATION | HAS_VOTE | HAS_COMPACTION | RESETS_LOG;
 
 const entrySize = (entry: LogEntry): number => entryHeaderBytes + entry.payload.length;
 
@@ -74,7 +74,8 @@ export function splitBatch(batch: BatchPiece, maxBytes: number): readonly BatchP
 export function encodePiece(target: Buffer, at: number, piece: BatchPiece): number {
   const { hardState, truncateAfter, compacted, entries } = piece;
   const flags =
-    (truncateAfter === undefined ? 0 : truncates) | (hardState.votedFor === undefined ? 0 : voted);
+    (truncateAfter === undefined ? 0 : HAS_TRUNCATION) |
+    (hardState.votedFor === undefined ? 0 : HAS_VOTE);
   target[at] = flags;
   writeUint64(target, hardState.term, at + 2);
   writeUint64(target, hardState.commitIndex, at + 10);
@@ -87,7 +88,7 @@ export function encodePiece(target: Buffer, at: number, piece: BatchPiece): numb
   target[at + 1] = nameBytes;
   end += nameBytes;
   if (compacted !== undefined) {
-    target[at] = flags | hasCompaction | (piece.restarts === true ? restarted : 0);
+    target[at] = flags | HAS_COMPACTION | (piece.resetsLog === true ? RESETS_LOG : 0);
     end = encodeCompaction(target, end, compacted);
   }
   for (const entry of entries) {
@@ -114,10 +115,10 @@ function encodeCompaction(target: Buffer, at: number, compacted: CompactionPoint
 export interface BodyVisitor {
   batch(hardState: HardState, truncateAfter: LogIndex | undefined): void;
   /**
-   * Called after `batch` if the batch has a compaction point. `restarts`: it replaces all earlier
+   * Called after `batch` if the batch has a compaction point. `resetsLog`: it replaces all earlier
    * entries.
    */
-  compacted(compacted: CompactionPoint, restarts: boolean): void;
+  compacted(compacted: CompactionPoint, resetsLog: boolean): void;
   entry(
     index: LogIndex,
     entryTerm: Term,
@@ -139,8 +140,8 @@ export function walkBody(body: Buffer, batchCount: number, visitor: BodyVisitor)
 function walkBatch(body: Buffer, at: number, visitor: BodyVisitor): number {
   const flags = body.readUInt8(at);
   // An unknown flag may change the layout of anything that follows.
-  if ((flags & ~knownFlags) !== 0) {
-    throw new UnknownFormatError('the log', `a batch with flags ${flags}`, `flags ${knownFlags}`);
+  if ((flags & ~KNOWN_FLAGS) !== 0) {
+    throw new UnknownFormatError('the log', `a batch with flags ${flags}`, `flags ${KNOWN_FLAGS}`);
   }
   const nameBytes = body.readUInt8(at + 1);
   const entryCount = body.readUInt32LE(at + 34);
@@ -148,15 +149,18 @@ function walkBatch(body: Buffer, at: number, visitor: BodyVisitor): number {
   let end = at + batchHeaderBytes;
   const hardState: HardState = {
     term: term(readUint64(body, at + 2)),
-    votedFor: flags & voted ? nodeId(body.toString('utf8', end, end + nameBytes)) : undefined,
+    votedFor: flags & HAS_VOTE ? nodeId(body.toString('utf8', end, end + nameBytes)) : undefined,
     commitIndex: logIndex(readUint64(body, at + 10)),
   };
-  visitor.batch(hardState, flags & truncates ? logIndex(readUint64(body, at + 18)) : undefined);
+  visitor.batch(
+    hardState,
+    flags & HAS_TRUNCATION ? logIndex(readUint64(body, at + 18)) : undefined,
+  );
   end += nameBytes;
-  if (flags & hasCompaction) {
+  if (flags & HAS_COMPACTION) {
     const to = end + compactionBytes + body.readUInt32LE(end + 24);
     assert(to <= body.length, 'a compaction point fits in its frame');
-    visitor.compacted(decodeCompaction(body.subarray(end, to)), (flags & restarted) !== 0);
+    visitor.compacted(decodeCompaction(body.subarray(end, to)), (flags & RESETS_LOG) !== 0);
     end = to;
   }
   for (let count = 0; count < entryCount; count++) {

@@ -230,7 +230,7 @@ async function scanFile(
       throw new DamagedLogError(
         location.path,
         file.size,
-        `a segment cannot have ${file.size} bytes`,
+        `invalid segment size: ${file.size} bytes`,
       );
     }
     const segment = { ...location, sectors: file.size / sectorBytes };

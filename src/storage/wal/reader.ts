@@ -93,7 +93,7 @@ async function readSpan(
       new DamagedLogError(segment.path, offset, reason, cause);
     const start = (ref.sector - first.sector) * sectorBytes;
     const frame = bytes.subarray(start, start + ref.sectors * sectorBytes);
-    if (start + frame.length > got) throw corrupt('the file ends before its frame does');
+    if (start + frame.length > got) throw corrupt('a frame extends past the end of the file');
     const header = decodeHeader(frame);
     const intact =
       header !== undefined &&
@@ -108,11 +108,11 @@ async function readSpan(
       decoded = decodeEntries(frame, header, next, end);
     } catch (cause) {
       if (cause instanceof UnknownFormatError) throw cause.in(segment.path);
-      throw corrupt('a frame with a right checksum does not follow the format', cause);
+      throw corrupt('a frame has a valid checksum but is malformed', cause);
     }
     const expected = decoded.every((entry, at) => isExpected(entry, next + at, wanted.runs));
     if (decoded.length !== end - next + 1 || !expected) {
-      throw corrupt('the frame holds other entries than it did');
+      throw corrupt('the frame does not contain the expected entries');
     }
     for (const entry of decoded) entries.push(entry);
   }
@@ -154,8 +154,8 @@ function decodeEntries(
       if (truncateAfter !== undefined)
         entries.length = Math.max(0, Math.min(entries.length, truncateAfter - from + 1));
     },
-    compacted: (_, restarts) => {
-      if (restarts) entries.length = 0;
+    compacted: (_, resetsLog) => {
+      if (resetsLog) entries.length = 0;
     },
     entry: (index, term, kind, payload) => {
       if (index < from || index > to) return;

@@ -63,7 +63,7 @@ class SectorWindow {
       return await this.#file.read(target, position);
     } catch (error) {
       if (!isUnreadable(error)) throw error;
-      throw new DamagedLogError(this.#path, position, 'the disk cannot read it back', error);
+      throw new DamagedLogError(this.#path, position, 'unreadable sector', error);
     }
   }
 
@@ -139,12 +139,12 @@ export async function scanSegment(
       applyFrame(frame, header, { segment, from: at, to: at + header.sectors }, replay);
     } catch (cause) {
       if (cause instanceof UnknownFormatError) throw cause.in(segment.path);
-      throw corrupt(at, 'a frame with a right checksum does not follow the format', cause);
+      throw corrupt(at, 'a frame has a valid checksum but is malformed', cause);
     }
     at += header.sectors;
     if (header.type === 'seal') {
       const extra = await firstWritten(window, at);
-      if (extra !== undefined) throw corrupt(extra, 'there is data behind the end of a segment');
+      if (extra !== undefined) throw corrupt(extra, 'unexpected data after the segment seal');
       return { kind: 'sealed' };
     }
   }
@@ -164,7 +164,7 @@ function acceptSegmentHeader(
   const decoded = decodeSegmentHeader(sector, segment.path);
   if (typeof decoded === 'string') return decoded;
   const { header, crc } = decoded;
-  if (header.segmentId !== segment.id) return `this is segment ${header.segmentId}, misplaced`;
+  if (header.segmentId !== segment.id) return `misplaced segment ${header.segmentId}`;
   if (header.segmentBytes !== segment.sectors * sectorBytes) {
     return `the file has ${segment.sectors * sectorBytes} bytes instead of ${header.segmentBytes}`;
   }
@@ -190,7 +190,7 @@ function validateHeader(
     header.sequence === replay.sequence &&
     header.previousCrc === replay.previousCrc;
   if (!follows) return 'a frame does not follow the one before it';
-  return at + header.sectors > segment.sectors ? 'a frame reaches beyond its segment' : undefined;
+  return at + header.sectors > segment.sectors ? 'a frame extends past its segment' : undefined;
 }
 
 function parseHeader(sector: Buffer, segment: Segment): FrameHeader | undefined {
@@ -224,7 +224,7 @@ async function endOfLog(
   let end: number | undefined;
   await window.eachWritten(nextSector, (sector, at) => {
     if (!hasSectorTag(sector, sequence)) {
-      const reason = 'there is data behind the end of the log, where nothing can have been written';
+      const reason = 'unexpected data after the end of the log';
       throw new DamagedLogError(segment.path, at * sectorBytes, reason);
     }
     end = at + 1;

@@ -87,8 +87,8 @@ export function applyFrame(
       replay.hardState = hardState;
       if (truncateAfter !== undefined) applyTruncation(truncateAfter, replay);
     },
-    compacted: (compacted, restarts) => {
-      applyCompaction(compacted, restarts, replay);
+    compacted: (compacted, resetsLog) => {
+      applyCompaction(compacted, resetsLog, replay);
       replay.compactionSegment = extent.segment;
     },
     entry: (index, entryTerm, kind, { from, to }) => {
@@ -113,11 +113,11 @@ function applyTruncation(after: LogIndex, { entries, compacted, configurations }
   while ((configurations.at(-1)?.index ?? 0) > after) configurations.pop();
 }
 
-function applyCompaction(compacted: CompactionPoint, restarts: boolean, replay: Replay): void {
+function applyCompaction(compacted: CompactionPoint, resetsLog: boolean, replay: Replay): void {
   const { entries, configurations } = replay;
   assert(compacted.index >= replay.compacted.index, 'compaction never moves back');
   replay.compacted = compacted;
-  if (restarts) {
+  if (resetsLog) {
     entries.restart(compacted);
     configurations.length = 0;
     return;

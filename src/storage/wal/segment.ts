@@ -67,7 +67,7 @@ export function decodeSegmentHeader(
 ): { readonly header: SegmentHeader; readonly crc: number } | string {
   const crc = crc32(sector.subarray(16, sectorBytes), crc32(sector.subarray(0, 12)));
   if (crc !== sector.readUInt32LE(12)) return 'the segment header does not match its checksum';
-  if (sector.toString('latin1', 0, 8) !== magic) return 'this is not a segment of a log';
+  if (sector.toString('latin1', 0, 8) !== magic) return 'not a log segment (bad magic)';
   const found = sector.readUInt32LE(8);
   if (found !== version) {
     throw new UnknownFormatError(path, `log format ${found}`, `log format ${version}`);

@@ -43,7 +43,7 @@ export class SpareSegments {
   #cancelled = false;
   #ending = false;
   /** Set while a rollover is waiting for disk space; resolves when it should retry. */
-  #space: Deferred<void> | undefined;
+  #spaceFreed: Deferred<void> | undefined;
   #reused = 0;
 
   /** `ready` is the id of the next segment if it already exists and is zeroed. */
@@ -78,13 +78,13 @@ export class SpareSegments {
    * it.
    */
   get outOfSpace(): 'no' | 'spare' | 'appends' {
-    if (this.#space !== undefined) return 'appends';
+    if (this.#spaceFreed !== undefined) return 'appends';
     return this.#spare?.outOfSpace === true ? 'spare' : 'no';
   }
 
   /** Retries a preparation that ran out of space. */
   resume(): void {
-    if (this.#space !== undefined) this.#space.resolve();
+    if (this.#spaceFreed !== undefined) this.#spaceFreed.resolve();
     else if (this.#spare?.outOfSpace === true) this.#spare = this.#begin(this.#spare.id);
   }
 
@@ -96,15 +96,15 @@ export class SpareSegments {
   async take(id: number): Promise<boolean> {
     for (let waited = false; ; ) {
       const spare = (this.#spare ??= this.#begin(id));
-      const early = spare.settled;
-      waited ||= !early;
+      const wasSettled = spare.settled;
+      waited ||= !wasSettled;
       const failure = await spare.failure;
       this.#spare = undefined;
       if (failure === undefined) return waited;
       // After any other failure the disk cannot be trusted.
       if (!isShortage(failure)) throw failure;
       // The failure predates this call and space may be available now, so retry at once.
-      if (early) continue;
+      if (wasSettled) continue;
       if (!this.#ending) await this.#waitForSpace();
       if (this.#ending) throw failure;
     }
@@ -118,19 +118,19 @@ export class SpareSegments {
   async free({ path, sectors }: Segment): Promise<void> {
     const { directory, files, segmentBytes } = this.#settings;
     const recycle = this.#recycled === undefined && sectors * sectorBytes === segmentBytes;
-    const kept = path + unfinishedSuffix;
-    if (recycle) await files.rename(path, kept);
+    const recycledPath = path + unfinishedSuffix;
+    if (recycle) await files.rename(path, recycledPath);
     else await files.remove(path);
     // The file may be zeroed only after this sync. Until then, a power failure restores the old
     // name.
     await files.syncDirectory(directory);
-    if (recycle) this.#recycled = kept;
+    if (recycle) this.#recycled = recycledPath;
   }
 
   /** Stops waiting for disk space, now and in future. */
   end(): void {
     this.#ending = true;
-    this.#space?.resolve();
+    this.#spaceFreed?.resolve();
   }
 
   /** Resolves once no preparation is in flight. */
@@ -140,9 +140,9 @@ export class SpareSegments {
   }
 
   async #waitForSpace(): Promise<void> {
-    this.#space = deferred<void>();
-    await this.#space.promise;
-    this.#space = undefined;
+    this.#spaceFreed = deferred<void>();
+    await this.#spaceFreed.promise;
+    this.#spaceFreed = undefined;
   }
 
   #begin(id: number): Spare {

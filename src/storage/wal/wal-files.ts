@@ -156,7 +156,7 @@ export async function makeDurableDirectory(directory: string): Promise<string | 
       // A parent with mode 0711 can be traversed but not opened for syncing. Sync the child
       // instead: journaling file systems commit a directory's creation together with that
       // directory.
-      if (resourceErrorOf(error)?.kind !== 'rights') throw error;
+      if (resourceErrorOf(error)?.kind !== 'permission') throw error;
       return syncDirectory(child);
     });
     if (parent === top || parent === dirname(parent)) return first;

@@ -140,7 +140,7 @@ export class WriteAheadLog implements LogStore {
   }
 
   async read(from: LogIndex, to: LogIndex, maxBytes: number): Promise<readonly LogEntry[]> {
-    assert(!this.#closed, 'a closed log is not read');
+    assert(!this.#closed, 'cannot read a closed log');
     const { files } = this.#settings;
     const source = { files, entries: this.#entries, segments: this.#segments };
     const reading = readEntries(source, from, to, maxBytes);
@@ -173,9 +173,9 @@ export class WriteAheadLog implements LogStore {
   }
 
   #enqueue(batch: PersistBatch): void {
-    const restarts = this.#check(batch);
+    const resetsLog = this.#check(batch);
     const { segmentBytes, maxFrameBytes } = this.#settings;
-    const pieces = splitBatch(restarts ? { ...batch, restarts } : batch, maxFrameBytes);
+    const pieces = splitBatch(resetsLog ? { ...batch, resetsLog } : batch, maxFrameBytes);
     pieces.forEach((piece, at) => {
       const bytes = pieceSize(piece);
       const limit = largestBody(segmentBytes);
@@ -194,11 +194,11 @@ export class WriteAheadLog implements LogStore {
       assert(truncateAfter >= before.commitIndex, 'committed entries are never truncated');
       this.#planned.truncate(truncateAfter);
     }
-    const restarts = compacted !== undefined && this.#checkCompaction(compacted, hardState);
+    const resetsLog = compacted !== undefined && this.#checkCompaction(compacted, hardState);
     for (const entry of entries) this.#planned.append(entry.index, entry.term);
     assert(hardState.commitIndex <= this.#planned.lastIndex, 'committed <= last');
     this.#plannedState = hardState;
-    return restarts;
+    return resetsLog;
   }
 
   #checkCompaction(compacted: CompactionPoint, { commitIndex }: HardState): boolean {
@@ -308,15 +308,15 @@ export class WriteAheadLog implements LogStore {
     for (const { piece, done } of group) {
       if (piece.truncateAfter !== undefined) this.#entries.truncate(piece.truncateAfter);
       if (piece.compacted !== undefined)
-        this.#applyCompaction(piece.compacted, piece.restarts ?? false);
+        this.#applyCompaction(piece.compacted, piece.resetsLog ?? false);
       for (const entry of piece.entries) this.#entries.append(entry.index, entry.term, ref);
       if (done !== undefined) this.#stats.batches++;
       done?.resolve();
     }
   }
 
-  #applyCompaction(compacted: CompactionPoint, restarts: boolean): void {
-    if (restarts) this.#entries.restart(compacted);
+  #applyCompaction(compacted: CompactionPoint, resetsLog: boolean): void {
+    if (resetsLog) this.#entries.restart(compacted);
     else this.#entries.compact(compacted);
     this.#compactionSegment = this.#active;
     this.#freeUnneeded();
@@ -342,7 +342,7 @@ export class WriteAheadLog implements LogStore {
         }
       }
     } catch (error) {
-      this.#fail(new DiskError('Freeing the log', error));
+      this.#fail(new DiskError('Freeing log segments', error));
     } finally {
       this.#freeing = undefined;
     }

@@ -10,7 +10,7 @@ import { GrpcServer } from '../../../src/net/grpc/server.ts';
 import { ConnectionError, FLAG, FRAME_TYPE } from '../../../src/net/http2/codes.ts';
 import { HpackDecoder } from '../../../src/net/http2/hpack-decoder.ts';
 import { decodeHuffman } from '../../../src/net/http2/huffman.ts';
-import { contentLength, isRequest } from '../../../src/net/http2/request-head.ts';
+import { contentLength, isValidRequest } from '../../../src/net/http2/request-headers.ts';
 import { framed } from '../../unit/net/grpc/raw-call.ts';
 import { frame, headerBlock, HELLO } from '../../unit/net/http2/pair.ts';
 import { growthTarget } from './growth.ts';
@@ -51,7 +51,7 @@ async function feedServer(input: Buffer, chunkBytes: number): Promise<void> {
   const limits = {
     messageIn: MAX_MESSAGE_BYTES,
     messageOut: MAX_MESSAGE_BYTES,
-    unread: 1 << 24,
+    bufferedBytes: 1 << 24,
     streams: 1000,
     headerBytes: 65_536,
     windowBytes: 1 << 20,
@@ -181,7 +181,7 @@ const headerBlocks = [
 const decodeHeaders = (block: Buffer): Promise<unknown> =>
   unlessRejected(() => {
     const fields = new HpackDecoder(65_536).decode(block) ?? [];
-    return [isRequest(fields), contentLength(fields)];
+    return [isValidRequest(fields), contentLength(fields)];
   }, ConnectionError);
 
 const readMessages = (body: Buffer, chunkBytes: number): Promise<unknown> =>

@@ -1,6 +1,6 @@
 // The text parsers of the HTTP API: bodies (JSON and forms), durations and dates.
 import type { IncomingMessage } from 'node:http';
-import { batchInstance, manyInstances } from '../../../src/api/http/instance-body.ts';
+import { readBatchItem, batchBody } from '../../../src/api/http/instance-body.ts';
 import { readBody } from '../../../src/api/http/read-body.ts';
 import { runSteps } from '../../../src/lib/time-slicing.ts';
 import { DefinitionError } from '../../../src/input/definition-error.ts';
@@ -51,7 +51,7 @@ const REQUEST = { headers: {}, headersDistinct: {} } as IncomingMessage;
 
 const parseBody = (bytes: Buffer): Promise<unknown> =>
   unlessRejected(
-    () => manyInstances.parse(runSteps(readBody(bytes, REQUEST, 1000))).map(batchInstance),
+    () => batchBody.parse(runSteps(readBody(bytes, REQUEST, 1000))).map(readBatchItem),
     DefinitionError,
   );
 

@@ -71,7 +71,7 @@ export interface BackupDescription {
 
 export async function describeBackup(path: string): Promise<BackupDescription> {
   const backup = await VerifiedBackup.open(path);
-  const { preface, header, records } = backup.summary;
+  const { fileInfo, header, records } = backup.summary;
   const all: StoredRecord[] = [];
   for await (const part of backup.records()) all.push(...part);
   await backup.close();
@@ -79,7 +79,7 @@ export async function describeBackup(path: string): Promise<BackupDescription> {
   loader.add(all);
   const loaded = defined(loader.finish(header.meta), 'a verified backup has its hash');
   return {
-    ...preface,
+    ...fileInfo,
     clusterId: header.clusterId,
     clusterUuid: header.clusterUuid,
     index: header.index,

@@ -12,7 +12,7 @@ import {
   createRegistry,
   createRegistryLoader,
   fingerprintOf,
-  imageHasher,
+  stateHasher,
   instanceBefore,
   loadBlockEntries,
   registryDefaults,
@@ -100,7 +100,7 @@ describe.for(dataDirs)('the data-dir "$which" of $name', ({ name, which, expecte
     const wal = await openWal(dataDir.walPath, { owner, formed: true });
     const { compacted, lastIndex } = wal.image;
     const state = await openStateStore(dataDir.statePath, {
-      imageHasher,
+      stateHasher,
       createLoader: createRegistryLoader,
       owner,
       compactedIndex: compacted.index,
@@ -120,7 +120,7 @@ describe.for(dataDirs)('the data-dir "$which" of $name', ({ name, which, expecte
 
 async function openState(directory: string) {
   const { incarnation: owner } = defined(await readIdentity(directory), 'the identity');
-  const options = { imageHasher, createLoader: createRegistryLoader, owner };
+  const options = { stateHasher, createLoader: createRegistryLoader, owner };
   return openStateStore(join(directory, 'state'), options);
 }
 
@@ -128,10 +128,10 @@ test.for(['stopped', 'restored'])(
   'the data-dir "%s" keeps the virtual addresses of its services',
   async (which) => {
     const state = await openState(unpacked('v5', which));
-    const { virtual } = createRegistry(registryDefaults, state.image);
-    expect(virtual).toMatchObject({ waiting: 0, taken: 10 });
+    const { virtualIps } = createRegistry(registryDefaults, state.image);
+    expect(virtualIps).toMatchObject({ waiting: 0, taken: 10 });
     const address = '127.79.152.239';
-    expect(virtual.of('default', 'service-3')).toMatchObject({ address, port: 8003 });
+    expect(virtualIps.of('default', 'service-3')).toMatchObject({ address, port: 8003 });
     await state.close();
   },
 );
@@ -189,7 +189,7 @@ test.for(['stopped', 'restored'])(
     const state = await openState(unpacked('v9', which));
     const { grants } = createRegistry(registryDefaults, state.image);
     await state.close();
-    const changes = grants.changes({ name: '', sinceMs: 0, below: Infinity, limit: 9 });
+    const changes = grants.changes({ name: '', sinceMs: 0, beforeRevision: Infinity, limit: 9 });
     expect(changes.map(({ name, from }) => `${name} ${from}`)).toEqual(
       ['bootstrap', 'ci', 'ann', 'anyone'].map((name) => `${name} 127.0.0.1`),
     );

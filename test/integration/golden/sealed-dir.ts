@@ -4,7 +4,7 @@ import { logIndex, term } from '../../../src/lib/ids.ts';
 import {
   createRegistry,
   decodeCommand,
-  imageHasher,
+  stateHasher,
   registryDefaults,
 } from '../../../src/registry/index.ts';
 import { openDataDir } from '../../../src/storage/data-dir/data-dir.ts';
@@ -26,7 +26,7 @@ export async function makeSealedDir(directory: string): Promise<void> {
     registry.apply(decodeCommand(payload));
   }
   const index = logIndex(received + 1);
-  const state = await openStateStore(dataDir.statePath, { imageHasher, owner });
+  const state = await openStateStore(dataDir.statePath, { stateHasher, owner });
   const stage = await state.stage({ index, term: term(2), configuration, meta: registry.meta() });
   await stage.add(registry.takeDirty().toSorted((a, b) => (a.key < b.key ? -1 : 1)));
   await stage.seal();

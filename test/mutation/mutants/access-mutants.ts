@@ -73,8 +73,8 @@ export const accessMutants: readonly Mutant[] = [
     'DNS resolves names that are hidden from the client',
     tenants,
     'api/dns/resolver.ts',
-    'return isAboveHiddenNames(subject, view) ? NODATA : NXDOMAIN;',
-    'return isAboveHiddenNames(subject, view) ? NODATA : undefined;',
+    'return hasHiddenChildren(qname, view) ? NODATA : NXDOMAIN;',
+    'return hasHiddenChildren(qname, view) ? NODATA : undefined;',
   ),
   access(
     'the HTTP API serves metrics without authorization',

@@ -15,8 +15,8 @@ export const addressMutants: readonly Mutant[] = [
     'an address moves with the range',
     [simulation, tests('unit/registry/virtual-addresses.test.ts')],
     'registry/virtual-addresses.ts',
-    'if (addresses.vacant.delete(alloc)) updateAllocation(state, alloc, { leftMs: 0, leftAt: NEVER });',
-    'if (addresses.vacant.delete(alloc)) {\n    const address = findFreeAddress(addresses, key) ?? alloc.service.address;\n    updateAllocation(state, alloc, { leftMs: 0, leftAt: NEVER, address });\n  }',
+    'if (addresses.vacant.delete(alloc)) updateAllocation(state, alloc, { emptyMs: 0, emptyAt: NONE });',
+    'if (addresses.vacant.delete(alloc)) {\n    const address = findFreeAddress(addresses, key) ?? alloc.service.address;\n    updateAllocation(state, alloc, { emptyMs: 0, emptyAt: NONE, address });\n  }',
   ),
   addresses(
     'an address is released with the last instance',

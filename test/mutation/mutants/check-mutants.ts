@@ -29,7 +29,7 @@ export const checkMutants: readonly Mutant[] = [
     'a check that passed once never fails',
     [tests('unit/node/checks/checks.test.ts'), simulation, chaos(['killFollower'])],
     'node/checks/check-task.ts',
-    "if (task.failures >= failuresToUnhealthy && known !== 'unhealthy') return 'unhealthy';",
-    "if (task.failures >= failuresToUnhealthy && known === undefined) return 'unhealthy';",
+    "if (task.failures >= failuresToUnhealthy && recorded !== 'unhealthy') return 'unhealthy';",
+    "if (task.failures >= failuresToUnhealthy && recorded === undefined) return 'unhealthy';",
   ),
 ];

@@ -87,7 +87,7 @@ export const corruptionMutants: readonly Mutant[] = [
     'a second log loss during a rejoin overwrites the first',
     simulation,
     'ports/lost-log.ts',
-    'const incarnations = [former.incarnation, ...(before?.incarnations ?? [])];',
+    'const incarnations = [former.incarnation, ...(prior?.incarnations ?? [])];',
     'const incarnations = [former.incarnation];',
   ),
   damagedLog(
@@ -108,7 +108,7 @@ export const corruptionMutants: readonly Mutant[] = [
     'entries are acknowledged before the membership note is stored',
     simulation,
     'node/members/marker-gate.ts',
-    'if (this.#node.marker.due) this.#member ??= sequence;',
+    'if (this.#node.marker.due) this.#memberSequence ??= sequence;',
     '',
   ),
   damagedLog(

@@ -16,7 +16,7 @@ export const drainMutants: readonly Mutant[] = [
     'a barrier misses a watcher that moves during a leader change',
     barrier,
     'node/drains/pending-watchers.ts',
-    'if (!this.#holds(request, holder)) continue;',
+    'if (!this.#isPending(request, holder)) continue;',
     'if (request.reported === 0) continue;',
   ),
   drains(

@@ -135,7 +135,7 @@ export const electionMutants: readonly Mutant[] = [
     'a leader with a stalled disk does not step down',
     scenario('a leader with a stalled disk steps down'),
     'raft/disk-stall.ts',
-    "becomeFollower(state, state.term, undefined, 'its disk has stopped persisting');",
+    "becomeFollower(state, state.term, undefined, 'disk writes have stalled');",
     '',
   ),
   leadership(

@@ -13,8 +13,8 @@ export const leaseMutants: readonly Mutant[] = [
       chaos(['wakeCutOff'], 40),
     ],
     'node/leases/heartbeat-rounds.ts',
-    'this.#begunMs = this.#node.clock.now();',
-    'this.#begunMs = this.#node.clock.now();\n    for (const call of calls) this.#settle(call);',
+    'this.#lastRoundMs = this.#node.clock.now();',
+    'this.#lastRoundMs = this.#node.clock.now();\n    for (const call of calls) this.#settle(call);',
   ),
   leases(
     'a new leader grants only half the TTL',
@@ -48,8 +48,8 @@ export const leaseMutants: readonly Mutant[] = [
     'leases use the wall clock',
     chaos(['wallClock']),
     'node/assembly.ts',
-    'new Leases(below)',
-    'new Leases({ ...below, clock: { ...below.clock, now: () => below.clock.unixNow() } })',
+    'new Leases(base)',
+    'new Leases({ ...base, clock: { ...base.clock, now: () => base.clock.unixNow() } })',
     patch(
       'node/loop/raft-loop.ts',
       'Math.min(clock.now(), this.#accountedMs + PAUSE_THRESHOLD_MS)',

@@ -40,8 +40,8 @@ export const readMutants: readonly Mutant[] = [
     'a new leader confirms follower reads before it has committed in its term',
     [simulation, schedules],
     'raft/read-index.ts',
-    'role.committedInTerm && isMajority',
-    'isMajority',
+    'role.committedInTerm && formsQuorum',
+    'formsQuorum',
   ),
   reads(
     'a read does not wait until its index is applied',
@@ -128,17 +128,17 @@ export const readMutants: readonly Mutant[] = [
     'return member.nodeId === hello.nodeId && member.incarnation === hello.incarnation;',
     'return member.nodeId === hello.nodeId;',
     patch(
-      'node/runtime/roster.ts',
+      'node/runtime/membership.ts',
       'members.find((one) => one.nodeId === nodeId && one.incarnation === incarnation)',
       'members.find((one) => one.nodeId === nodeId)',
     ),
     patch(
-      'node/runtime/roster.ts',
+      'node/runtime/membership.ts',
       'return members.some((one) => one.nodeId === nodeId && one.incarnation === incarnation);',
       'return members.some((one) => one.nodeId === nodeId);',
     ),
     patch(
-      'node/runtime/roster.ts',
+      'node/runtime/membership.ts',
       'members.some((one) => one.nodeId === nodeId && one.incarnation === incarnation) &&',
       'members.some((one) => one.nodeId === nodeId) &&',
     ),
@@ -149,8 +149,8 @@ export const readMutants: readonly Mutant[] = [
     ),
     patch(
       'node/members/formation.ts',
-      'isValid && own?.incarnation === self.incarnation',
-      'isValid && own',
+      'isValid && local?.incarnation === self.incarnation',
+      'isValid && local',
     ),
   ),
   bootstrapIdentity(
@@ -161,8 +161,8 @@ export const readMutants: readonly Mutant[] = [
     'emptyCount() > 0 ?',
     patch(
       'node/members/formation.ts',
-      'others.every((peer) => received.get(peer)?.proposedUuid === own.clusterUuid)',
-      "own.clusterUuid !== ''",
+      'others.every((peer) => received.get(peer)?.proposedUuid === draft.clusterUuid)',
+      "draft.clusterUuid !== ''",
     ),
   ),
 ];

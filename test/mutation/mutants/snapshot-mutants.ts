@@ -56,7 +56,7 @@ export const snapshotMutants: readonly Mutant[] = [
     'a node campaigns although its state is missing',
     scenario('a node that lost its state asks for it, and does not lead before it has it'),
     'raft/election.ts',
-    "if (isStateMissing(state)) return 'its state is missing';",
+    "if (isStateMissing(state)) return 'this node needs a snapshot';",
     '',
   ),
   compaction(

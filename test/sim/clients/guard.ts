@@ -2,7 +2,7 @@
 // with the client's current token, and each outcome is recorded for the permissions checker.
 import { defaultRead } from '../../../src/api/validation/request-types.ts';
 import { AccessError } from '../../../src/api/auth/access-error.ts';
-import { authorizeChange } from '../../../src/api/auth/cluster-access.ts';
+import { authorizeMemberChange } from '../../../src/api/auth/cluster-access.ts';
 import type { CallContext, Caller } from '../../../src/api/handlers/caller.ts';
 import { submitAsClient, authorizeRead, viewOf } from '../../../src/api/auth/principal.ts';
 import { heartbeat } from '../../../src/api/handlers/heartbeats.ts';
@@ -143,7 +143,7 @@ export class Guard {
     const use = { grant, what: 'membership change', ...this.#now() };
     const change = { kind: 'transfer', nodeId: '' } as const;
     try {
-      await authorizeChange(this.contextOf(node), callerOf(token), change);
+      await authorizeMemberChange(this.contextOf(node), callerOf(token), change);
       this.#record({ ...use, allowed: [AUTHENTICATED, OPERATE], denied: [] });
     } catch (error) {
       if (!(error instanceof AccessError)) throw error;

@@ -2,7 +2,7 @@
 // short for an address to be freed.
 import type { Ipv4Range } from '../../../src/lib/ipv4.ts';
 import type { RegistryNode } from '../../../src/ports/registry-node.ts';
-import type { VirtualEntry } from '../../../src/registry/index.ts';
+import type { VirtualAddress } from '../../../src/registry/index.ts';
 import type { Violation } from '../../support/checkers/history.ts';
 import { SERVICES } from '../plan/plan.ts';
 
@@ -23,7 +23,7 @@ interface Member {
 }
 
 interface Known {
-  readonly entry: VirtualEntry;
+  readonly entry: VirtualAddress;
   /** A node that has applied this index must have the address. */
   readonly index: number;
 }
@@ -44,7 +44,7 @@ export class AddressLedger {
   check(node: string, { registry }: RegistryNode, appliedIndex: number): void {
     const holders = new Map<string, string>();
     for (const service of SERVICES) {
-      const entry = registry.virtual.of('default', service);
+      const entry = registry.virtualIps.of('default', service);
       const known = this.#known.get(service);
       if (entry === undefined) {
         if (known === undefined || appliedIndex < known.index) continue;
@@ -72,20 +72,20 @@ export class AddressLedger {
 }
 
 /** Whether the entries are equal, except for named ports that one does not have yet. */
-const isConsistent = (known: VirtualEntry, entry: VirtualEntry): boolean =>
+const isConsistent = (known: VirtualAddress, entry: VirtualAddress): boolean =>
   known.address === entry.address &&
   known.port === entry.port &&
   [...known.ports].every(([name, port]) => (entry.ports.get(name) ?? port) === port);
 
-const describe = ({ address, port, ports }: VirtualEntry): string =>
+const describe = ({ address, port, ports }: VirtualAddress): string =>
   `${address}:${port} ${JSON.stringify([...ports])}`;
 
 /** After convergence, no service may be waiting while an address is free. */
 export function verifyAddresses(members: readonly Member[]): readonly Violation[] {
   return members.flatMap(({ id, node }) => {
     if (node?.status().role !== 'leader' || node.registry.level < 4) return [];
-    if (!node.registry.virtual.mayAllocate(rangeOf(id), 0)) return [];
-    const { waiting, taken } = node.registry.virtual;
+    if (!node.registry.virtualIps.mayAllocate(rangeOf(id), 0)) return [];
+    const { waiting, taken } = node.registry.virtualIps;
     const evidence = `${waiting} services wait, with ${taken} addresses taken, and ${id} does nothing`;
     return [{ guarantee: 'addresses', evidence }];
   });

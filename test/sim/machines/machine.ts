@@ -339,7 +339,7 @@ export class Machine {
   #fatal(run: Run, code: number, reason: string): void {
     if (this.#run !== run) return;
     this.#env.coverage.count('fatals');
-    if (code === 11 && this.#forgotten > 0 && reason.includes('its disk has forgotten')) {
+    if (code === 11 && this.#forgotten > 0 && reason.includes('the disk lost')) {
       this.#env.coverage.count('lostWritesFound');
       this.#lossReason = reason;
     }

@@ -3,7 +3,7 @@
 import { assert } from '../../../src/lib/assert.ts';
 import type { LogIndex } from '../../../src/lib/ids.ts';
 import { OutOfSpace } from '../../../src/lib/errors.ts';
-import { imageHasher } from '../../../src/registry/index.ts';
+import { stateHasher } from '../../../src/registry/index.ts';
 import { contentBuilder, validateState } from '../../../src/storage/state/state-validation.ts';
 import type { Random } from '../../../src/lib/random.ts';
 import type { StateBatch } from '../../../src/ports/ports.ts';
@@ -229,10 +229,10 @@ export class StateDisk {
     const mismatch = recoverSealed(this.#state, compactedIndex);
     const { last, records } = this.#state;
     if (this.#unreadable) return 'EIO: simulated read error of the state';
-    const content = contentBuilder({ imageHasher });
+    const content = contentBuilder({ stateHasher });
     content.add([...records].map(([key, value]) => ({ key, value })));
     const state = last && { ...last, owner: this.#owner };
-    const outcome = validateState({ state, content }, { owner, imageHasher });
+    const outcome = validateState({ state, content }, { owner, stateHasher });
     const reason = typeof outcome === 'string' ? outcome : mismatch;
     const placed = sealed?.content.records === records ? sealed.header : undefined;
     const swapped = placed !== undefined && placed.index !== last?.appliedIndex;

@@ -106,7 +106,7 @@ export function drawParameters(seed: number, chaosMs: number): Parameters {
       maxCachedBytes: pick(random, [1, 2 << 10, 64 << 20]),
       maxPromotionLag: pick(random, [4, 1024]),
       diskPatienceTicks: pick(random, [30, 100]),
-      calmTicks: pick(seededRandom(seed ^ 0x2b7e1516), [5, 30, 300]),
+      minIdleTicks: pick(seededRandom(seed ^ 0x2b7e1516), [5, 30, 300]),
     },
     maxDrift: pick(random, [0, 0.0005, 0.005]),
     retention: drawRetention(random),

@@ -225,7 +225,7 @@ export class AccessWorkload {
 
   #client(endpoints: readonly string[], token: string): RegistryClient {
     const source =
-      token === '' ? undefined : new TokenSource({ spelling: 'gate', from: token }, Date.now);
+      token === '' ? undefined : new TokenSource({ sourceName: 'gate', from: token }, Date.now);
     const runtime = systemRuntime;
     const timeoutMs = endpoints.length > 1 ? CHANGE_MS : CALL_MS;
     return new RegistryClient({ endpoints, runtime, token: source, timeoutMs, tls: this.#tls });

@@ -12,7 +12,7 @@ import { repositoryRoot } from '../repository-root.ts';
 /** Also matches indented markers and commands within a list. */
 const marked = /<!-- runbook ([a-z]+): ([^>]+) -->\n+ *```\n([^]*?)\n *```/g;
 
-/** A runbook's parts by where they run: "on a member's host", "on the new host, the server", … */
+/** A runbook's command blocks by label, such as "on a member's host" or "start n1". */
 function readRunbook(name: string): ReadonlyMap<string, string> {
   const folder = join(repositoryRoot(), 'docs');
   const pages = readdirSync(folder, { recursive: true, encoding: 'utf8' }).filter((file) =>

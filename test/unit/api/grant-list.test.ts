@@ -21,7 +21,7 @@ const clientWith = (from?: string): RegistryClient =>
   new RegistryClient({
     endpoints: [http.env.address],
     runtime: systemRuntime,
-    token: from === undefined ? undefined : new TokenSource({ spelling: 'token', from }, () => 0),
+    token: from === undefined ? undefined : new TokenSource({ sourceName: 'token', from }, () => 0),
   });
 const http = disposeAfterAll(await startHttpFixture({ limits: { messageOutBytes: 128 * 1024 } }));
 await newestLevel(http.env.node);

@@ -24,7 +24,7 @@ const tokenOf = (name: Principal): string => tokens.get(name) ?? '';
 const headersOf = (name: Principal) => ({ authorization: `Bearer ${tokenOf(name)}` });
 
 function clientOf(name?: Principal): RegistryClient {
-  const token = name && new TokenSource({ spelling: 'token', from: tokenOf(name) }, () => 0);
+  const token = name && new TokenSource({ sourceName: 'token', from: tokenOf(name) }, () => 0);
   return new RegistryClient({ endpoints: [http.env.address], runtime: systemRuntime, token });
 }
 

@@ -32,13 +32,13 @@ afterAll(async () => {
   others[Symbol.dispose]();
 });
 
-const file = (from: string) => ({ spelling: 'tls', from });
+const file = (from: string) => ({ sourceName: 'tls', from });
 
 /** The serial number of the certificate that a listener presents. */
 function serialAt(port: number): Promise<string> {
-  const { ca, own } = ours.files('me').content;
+  const { ca, keyPair } = ours.files('me').content;
   return new Promise((resolve, reject) => {
-    const socket: TLSSocket = connect({ host: '127.0.0.1', port, ca, ...own }, () => {
+    const socket: TLSSocket = connect({ host: '127.0.0.1', port, ca, ...keyPair }, () => {
       resolve(socket.getPeerCertificate().serialNumber);
       socket.destroy();
     });
@@ -49,8 +49,8 @@ function serialAt(port: number): Promise<string> {
 describe('a node with certificates', () => {
   test('accepts clients certified by its CA, and rejects others with a reason', async () => {
     const { address } = http.env;
-    const own = { cert: file(others.path('me.crt')), key: file(others.path('me.key')) };
-    const foreign = new TlsFiles({ ca: file(ours.path('ca.crt')), own });
+    const keyPair = { cert: file(others.path('me.crt')), key: file(others.path('me.key')) };
+    const foreign = new TlsFiles({ ca: file(ours.path('ca.crt')), keyPair });
     // Runs concurrently, with enough time for a busy machine: rejected clients retry until the
     // deadline.
     const call = (tls: TlsFiles | undefined, at = address) => callGrpc(tls, at, 4000);
@@ -82,10 +82,10 @@ describe('a node with certificates', () => {
   });
 
   test('rejects pages that a member would have served without TLS', async () => {
-    const { ca, own } = ours.files('me').content;
+    const { ca, keyPair } = ours.files('me').content;
     const statusFor = (origin: string): Promise<number | undefined> =>
       new Promise((resolve, reject) => {
-        const options = { ca, ...own, headers: { origin }, agent: false };
+        const options = { ca, ...keyPair, headers: { origin }, agent: false };
         get(`https://127.0.0.1:${http.port}/v1/services`, options, (response) =>
           resolve(response.resume().statusCode),
         ).on('error', reject);
@@ -160,7 +160,7 @@ test('a bundle of two CAs admits clients of both', async () => {
   next.issue('me', { kind: 'client' });
   const caller = new TlsFiles({
     ca: file(old.path('ca.crt')),
-    own: { cert: file(next.path('me.crt')), key: file(next.path('me.key')) },
+    keyPair: { cert: file(next.path('me.crt')), key: file(next.path('me.key')) },
   });
   await using server = await startHttpFixture({ tls: old.node('n1') });
   expect(await callGrpc(caller, server.env.address)).not.toBe('in');

@@ -67,7 +67,7 @@ describe('an instance with checks', () => {
       'check           http: unhealthy since 2023-11-14T22:13:20.000Z, checked by n2: connection refused',
       'check           tcp: no result yet',
       'ttl             none (health checks only)',
-      'removed after   5000 ms of a failing check',
+      'removed after   5000 ms of failed checks',
     ]);
   });
 

@@ -61,9 +61,9 @@ test.concurrent('a node reloads its certificate, and reports changed settings', 
   node.child.kill('SIGHUP');
   await node.printed('"reloading"');
   await node.printed('"tls_files_changed"');
-  const { ca, own } = certificates.files('n1').content;
+  const { ca, keyPair } = certificates.files('n1').content;
   const port = Number(addrs.clientAddress.split(':')[1]);
-  const socket = connect({ host: '127.0.0.1', port, ca, ...own, ALPNProtocols: ['h2'] });
+  const socket = connect({ host: '127.0.0.1', port, ca, ...keyPair, ALPNProtocols: ['h2'] });
   await once(socket, 'secureConnect');
   const renewed = new X509Certificate(readFileSync(certificates.path('n1.crt')));
   expect(socket.getPeerX509Certificate()?.serialNumber).toBe(renewed.serialNumber);

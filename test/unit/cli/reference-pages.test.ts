@@ -43,8 +43,8 @@ const paragraphs = (text: string): readonly string[] =>
 
 function limitsReference(): string {
   const rows = limitNames.map((name) => {
-    const { default: preset, min, max, unit, why } = limitSpecs[name];
-    return [code(snakeCase(name)), `${preset}`, `${min} to ${max}`, unit, why];
+    const { default: preset, min, max, unit, help } = limitSpecs[name];
+    return [code(snakeCase(name)), `${preset}`, `${min} to ${max}`, unit, help];
   });
   return table(['limit', 'default', 'range', 'unit', 'description'], rows);
 }
@@ -52,11 +52,11 @@ function limitsReference(): string {
 function settingsReference(): string {
   const rows = fields
     .filter(({ key }) => !key.startsWith('limits.'))
-    .map(({ flag, defaultText, notes: { unit, range, why } }) => [
+    .map(({ flag, defaultText, notes: { unit, range, help } }) => [
       code(flag),
       defaultText === undefined || defaultText === '' ? '' : code(defaultText),
       ['word', 'flag', 'text'].includes(unit) ? range : `${unit} (${range})`,
-      why,
+      help,
     ]);
   return table(['flag', 'default', 'values', 'description'], rows);
 }

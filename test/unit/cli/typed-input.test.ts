@@ -2,7 +2,7 @@
 import { readdirSync } from 'node:fs';
 import { status } from '@grpc/grpc-js';
 import { describe, expect, test } from 'vitest';
-import { shellGlobError } from '../../../src/cli/options/expanded-asterisk.ts';
+import { shellGlobError } from '../../../src/cli/options/shell-glob.ts';
 import { warnIfIncomplete } from '../../../src/cli/history-pages.ts';
 import { FakeContext } from '../../support/cli-context.ts';
 import { runScripted, run } from '../../support/cli-run.ts';

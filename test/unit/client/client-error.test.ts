@@ -90,7 +90,7 @@ describe('a status', () => {
     expect(clientErrorFrom(refused, 'a:1').message).toContain(
       'or it rejected the client certificate',
     );
-    expect(clientErrorFrom(refused, 'a:1', { ownProblem: 'ended yesterday' }).message).toBe(
+    expect(clientErrorFrom(refused, 'a:1', { certProblem: 'ended yesterday' }).message).toBe(
       'a:1 rejected the client certificate, which ended yesterday',
     );
   });
@@ -98,10 +98,10 @@ describe('a status', () => {
   test('for a rejected certificate is recognized even if the connection closes before the alert', () => {
     const details = 'No connection established. Last error: read ECONNRESET (2026-12-23T';
     const reset = serviceError(status.UNAVAILABLE, details);
-    expect(clientErrorFrom(reset, 'a:1', { ownProblem: 'ended yesterday' }).message).toBe(
+    expect(clientErrorFrom(reset, 'a:1', { certProblem: 'ended yesterday' }).message).toBe(
       'a:1 rejected the client certificate, which ended yesterday',
     );
-    expect(clientErrorFrom(reset, 'a:1', { ownProblem: undefined }).message).toBe(
+    expect(clientErrorFrom(reset, 'a:1', { certProblem: undefined }).message).toBe(
       'a:1 cannot be reached',
     );
   });

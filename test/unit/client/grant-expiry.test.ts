@@ -17,7 +17,7 @@ const clientOf = (token?: string, runtime = systemRuntime): RegistryClient =>
     token:
       token === undefined
         ? undefined
-        : new TokenSource({ spelling: 'token', from: token }, () => runtime.now()),
+        : new TokenSource({ sourceName: 'token', from: token }, () => runtime.now()),
   });
 const env = disposeAfterAll(await startFixture());
 beforeAll(async () => {

@@ -72,7 +72,7 @@ async function play(
   let error: unknown;
   try {
     if ((await registrar.register(instances, stop.signal)) === undefined) await registrar.leave();
-    else outcome = await registrar.keep(stop.signal);
+    else outcome = await registrar.renewThenLeave(stop.signal);
   } catch (thrown) {
     error = thrown;
   } finally {

@@ -2,7 +2,12 @@
 import { writeFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
 import { runProgram } from '../../../src/cli/program.ts';
-import { createLink, RegistryClient, Rollcall, TokenSource } from '../../../src/client/index.ts';
+import {
+  createRegistryApi,
+  RegistryClient,
+  Rollcall,
+  TokenSource,
+} from '../../../src/client/index.ts';
 import { FakeContext } from '../../support/cli-context.ts';
 import { pollUntil } from '../../support/poll.ts';
 import { fastRuntime, startTokenFixture } from '../../support/token-fixture.ts';
@@ -50,11 +55,15 @@ test('the client', async () => {
   await env.issue('pay', allow);
   const lines: string[] = [];
   const log = (line: string): unknown => lines.push(line);
-  const token = new TokenSource({ spelling: 'token', from: file }, () => fastRuntime.now());
+  const token = new TokenSource({ sourceName: 'token', from: file }, () => fastRuntime.now());
   const endpoints = [env.address];
   const registry = new RegistryClient({ endpoints, runtime: fastRuntime, token });
   const logger = { info: log, warn: log };
-  await using client = new Rollcall({ link: createLink(registry), namespace: 'default', logger });
+  await using client = new Rollcall({
+    api: createRegistryApi(registry),
+    namespace: 'default',
+    logger,
+  });
   const seen: string[] = [];
   const stop = new AbortController();
   const changes = (async () => {

@@ -380,7 +380,7 @@ describe('the schema', () => {
     for (const { key, notes } of fields) {
       expect(notes.unit, key).not.toBe('');
       expect(notes.range, key).not.toBe('');
-      expect(notes.why.length, key).toBeGreaterThan(10);
+      expect(notes.help.length, key).toBeGreaterThan(10);
     }
     expect(new Set(fields.map((field) => field.flag)).size).toBe(fields.length);
     expect(new Set(fields.map((field) => field.variable)).size).toBe(fields.length);

@@ -13,10 +13,10 @@ function load(flags: Readonly<Record<string, string>>, environment = {}) {
 test('TLS files record the flag or variable that set them', () => {
   const paths = load({ 'tls-ca': '~/ca', 'tls-key': 'k' }, { ROLLCALL_TLS_CERT: 'c', HOME: '/h' });
   expect(paths).toEqual({
-    ca: { spelling: '--tls-ca', from: '/h/ca' },
-    own: {
-      cert: { spelling: 'ROLLCALL_TLS_CERT', from: 'c' },
-      key: { spelling: '--tls-key', from: 'k' },
+    ca: { sourceName: '--tls-ca', from: '/h/ca' },
+    keyPair: {
+      cert: { sourceName: 'ROLLCALL_TLS_CERT', from: 'c' },
+      key: { sourceName: '--tls-key', from: 'k' },
     },
   });
 });

@@ -12,7 +12,7 @@ async function onDisk(): Promise<StateStoreHarness> {
   const directory = await mkdtemp(join(tmpdir(), 'rollcall-state-'));
   const state = join(directory, 'state');
   return {
-    open: (compactedIndex) => openStateStore(state, { imageHasher: testHasher, compactedIndex }),
+    open: (compactedIndex) => openStateStore(state, { stateHasher: testHasher, compactedIndex }),
     dispose: () => rm(directory, { recursive: true }),
   };
 }

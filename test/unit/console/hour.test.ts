@@ -4,7 +4,7 @@ import {
   mergeMetrics,
   type NodeMetrics,
   leaderPeriodsOf,
-} from '../../../src/console/model/hour.ts';
+} from '../../../src/console/model/cluster-metrics.ts';
 
 const END_MS = 1_800_000_000_000;
 const none: readonly number[] = [];

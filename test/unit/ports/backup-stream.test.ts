@@ -11,7 +11,7 @@ import {
   type StreamHeader,
 } from '../../../src/ports/snapshot-stream.ts';
 
-const preface = { savedAtMs: 1_800_000_000_000, nodeId: 'n2', softwareVersion: '1.2.3' };
+const fileInfo = { savedAtMs: 1_800_000_000_000, nodeId: 'n2', softwareVersion: '1.2.3' };
 const header: StreamHeader = {
   clusterId: 'test',
   clusterUuid: '0123456789abcdef0123456789abcdef',
@@ -25,7 +25,7 @@ const record = (at: number) => ({ key: `i/default/${at}`, value: new Uint8Array(
 /** The blocks of a backup with three chunks. */
 function blocksOf(encoder = new BackupEncoder()): readonly Uint8Array[] {
   return [
-    encoder.preface(preface),
+    encoder.fileInfo(fileInfo),
     encoder.chunk(encodeChunk({ header, records: [record(1)], total: undefined }), false),
     encoder.chunk(
       encodeChunk({ header: undefined, records: [record(2), record(3)], total: undefined }),
@@ -65,7 +65,7 @@ function firstBlock(json: string): Buffer {
 describe('a backup', () => {
   test('survives a round trip', async () => {
     const parts = await partsOf(valid);
-    expect(parts[0]).toEqual({ kind: 'preface', preface });
+    expect(parts[0]).toEqual({ kind: 'fileInfo', fileInfo });
     expect(parts[1]).toEqual({ kind: 'header', header });
     const keys = parts.flatMap((part) =>
       part.kind === 'records' ? part.records.map(({ key }) => key) : [],
@@ -95,14 +95,14 @@ describe('a backup', () => {
       await expect(partsOf(valid.subarray(0, length))).rejects.toBeInstanceOf(SnapshotFormatError);
     }
     const longer = Buffer.concat([valid, Buffer.of(0)]);
-    await expect(partsOf(longer)).rejects.toThrow('bytes follow its last block');
+    await expect(partsOf(longer)).rejects.toThrow('data after the last block');
   });
 
   test('is rejected if a block is missing, duplicated, swapped or from another backup', async () => {
     const [first, second, third, last] = blocksOf().map((block) => Buffer.from(block));
     const other = new BackupEncoder();
     const [, , foreign] = [
-      other.preface({ ...preface, savedAtMs: 5 }),
+      other.fileInfo({ ...fileInfo, savedAtMs: 5 }),
       other.chunk(encodeChunk({ header, records: [record(1)], total: undefined }), false),
       other.chunk(
         encodeChunk({ header: undefined, records: [record(2), record(3)], total: undefined }),
@@ -132,7 +132,7 @@ describe('a backup', () => {
   );
 
   test('in an unknown format is rejected with an error that names the format', async () => {
-    const block = firstBlock(JSON.stringify({ ...preface, format: 2 }));
+    const block = firstBlock(JSON.stringify({ ...fileInfo, format: 2 }));
     const bytes = Buffer.concat([valid.subarray(0, 16), block]);
     await expect(partsOf(bytes)).rejects.toThrow(
       'the backup has format 2, this version reads format 1',

@@ -71,8 +71,8 @@ describe('a node whose log is lost', () => {
     await corrupt(cluster, id);
     await cluster.clock.advance(35_000);
     expect(problemsOf(cluster, id)).toContain('the log is damaged: 1.wal, byte 512');
-    expect(problemsOf(cluster, id)).toContain(`asks ${survivor} to readmit it`);
-    expect(problemsOf(cluster, id)).toContain('waits for a leader');
+    expect(problemsOf(cluster, id)).toContain(`requesting readmission from ${survivor}`);
+    expect(problemsOf(cluster, id)).toContain('needs a leader');
     expect(cluster.node(survivor).status().role).not.toBe('leader');
     for (const at of [id, survivor]) {
       const write = await cluster.outcome(cluster.write(at, registration('lost')));
@@ -133,7 +133,7 @@ describe('a node whose log is lost', () => {
     }
     await cluster.clock.advance(35_000);
     expect(cluster.leader()).toBeUndefined();
-    for (const id of [one, other]) expect(problemsOf(cluster, id)).toContain('waits for a leader');
+    for (const id of [one, other]) expect(problemsOf(cluster, id)).toContain('needs a leader');
     expect(cluster.fatals).toEqual([]);
   });
 

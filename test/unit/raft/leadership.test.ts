@@ -25,7 +25,7 @@ describe('CheckQuorum', () => {
     expect(node.settle().readys.flatMap((ready) => ready.events)).toContainEqual({
       kind: 'steppedDown',
       term: 1,
-      reason: 'no majority answered within an election timeout',
+      reason: 'no quorum responded within an election timeout',
     });
   });
 

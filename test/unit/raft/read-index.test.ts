@@ -289,7 +289,7 @@ describe('reads at a follower', () => {
     expect(readsOf(respond(node, context, 3))).toEqual([{ token: 1, index: 3 }]);
   });
 
-  test.for(['peerUnreachable', 'peerDisconnected', 'answersLost'] as const)(
+  test.for(['peerUnreachable', 'peerDisconnected', 'responsesLost'] as const)(
     'a read must be retried after %s for the leader',
     (kind) => {
       const node = following();

@@ -78,7 +78,7 @@ describe('a transfer', () => {
     node.receive(n3, heartbeat(2));
     expect(node.settle().readys.flatMap(({ events }) => events)).toContainEqual({
       kind: 'transferEnded',
-      reason: 'this node leads no longer',
+      reason: 'this node is no longer the leader',
     });
     becomeLeader(node);
     expect(node.raft.view()).toMatchObject({ role: 'leader', transferTarget: undefined });

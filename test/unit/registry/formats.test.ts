@@ -281,7 +281,10 @@ describe('formats', () => {
     expect(found.map(({ name }) => name[0])).toEqual(['r', 'v', 'v']);
     // Throws if the records cannot be loaded.
     const { registry } = sessionOf({}, image);
-    expect(registry.virtual.of('default', 'web')).toMatchObject({ address: '10.1.2.30', port: 80 });
+    expect(registry.virtualIps.of('default', 'web')).toMatchObject({
+      address: '10.1.2.30',
+      port: 80,
+    });
   });
 
   test('the stored grants', () => {
@@ -302,7 +305,7 @@ describe('formats', () => {
     expect(found).toEqual(vectorsOf('grantChanges'));
     // Throws if the records cannot be loaded.
     const { registry } = sessionOf({}, image);
-    const query = { name: 'office', sinceMs: 0, below: Infinity, limit: 9 };
+    const query = { name: 'office', sinceMs: 0, beforeRevision: Infinity, limit: 9 };
     const proof = { kind: 'network', ranges: ['10.0.0.0/8', '::/0'] };
     expect(registry.grants.changes(query)).toMatchObject([
       { revision: 4, before: { rules, proof }, after: undefined },

@@ -18,7 +18,7 @@ const allocate = (range = WIDE): CommandBody => ({ kind: 'allocate', range });
 const put = (instanceId: string, serviceName = 'web', port = 80, ports = {}): CommandBody =>
   register({ instanceId, serviceName, port, ports: new Map(Object.entries(ports)) });
 const entryOf = ({ registry }: Session, serviceName = 'web') =>
-  registry.virtual.of('default', serviceName);
+  registry.virtualIps.of('default', serviceName);
 const addressOf = (session: Session, serviceName?: string): string | undefined =>
   entryOf(session, serviceName)?.address;
 
@@ -35,8 +35,8 @@ function expectSameAfterRestart(session: Session): void {
   for (const name of ['web', 'api', ...names]) {
     expect(entryOf(restarted, name)).toEqual(entryOf(session, name));
   }
-  const { waiting, taken, capacity } = session.registry.virtual;
-  expect(restarted.registry.virtual).toMatchObject({ waiting, taken, capacity });
+  const { waiting, taken, capacity } = session.registry.virtualIps;
+  expect(restarted.registry.virtualIps).toMatchObject({ waiting, taken, capacity });
   expect(restarted.registry.meta()).toEqual(session.registry.meta());
 }
 
@@ -68,9 +68,9 @@ describe('a service', () => {
       ['metrics', 9082],
     ]);
     expect(entryOf(session)).toEqual({ ...first, ports });
-    expect(session.registry.virtual.at(first?.address ?? '')).toEqual(entryOf(session));
+    expect(session.registry.virtualIps.at(first?.address ?? '')).toEqual(entryOf(session));
     const [summary] = session.registry.services('default', undefined, 10).services;
-    expect(summary?.virtual).toEqual(entryOf(session));
+    expect(summary?.virtualAddress).toEqual(entryOf(session));
     expectSameAfterRestart(session);
   });
 
@@ -101,7 +101,7 @@ describe('a service', () => {
     for (const one of [session, restarted]) {
       one.apply(allocate(), { registryTimeMs: 4 * DAY_MS });
       expect(addressOf(one)).toBeUndefined();
-      expect(one.registry.virtual).toMatchObject({ taken: 0, waiting: 0 });
+      expect(one.registry.virtualIps).toMatchObject({ taken: 0, waiting: 0 });
     }
     expectSameAfterRestart(session);
   });
@@ -143,14 +143,14 @@ describe('the range', () => {
     // Neither 10.1.2.16 nor 10.1.2.31.
     expect(last.toSorted((a, b) => a - b)).toEqual(Array.from({ length: 14 }, (_, at) => at + 17));
     expect(given.slice(14)).toEqual([undefined, undefined]);
-    expect(session.registry.virtual).toMatchObject({ waiting: 2, taken: 14, capacity: 14 });
+    expect(session.registry.virtualIps).toMatchObject({ waiting: 2, taken: 14, capacity: 14 });
     expectSameAfterRestart(session);
     session.apply(deregister('i3'));
     session.apply(deregister('i15'));
-    expect(session.registry.virtual.waiting).toBe(1);
+    expect(session.registry.virtualIps.waiting).toBe(1);
     session.apply(allocate(SMALL), { registryTimeMs: DAY_MS });
     expect(addressOf(session, 's14')).toBe(given[3]);
-    expect(session.registry.virtual).toMatchObject({ waiting: 0, taken: 14 });
+    expect(session.registry.virtualIps).toMatchObject({ waiting: 0, taken: 14 });
     expectSameAfterRestart(session);
   });
 
@@ -161,7 +161,7 @@ describe('the range', () => {
     session.apply(allocate(OTHER));
     expect(addressOf(session, 's0')).toBe(before);
     expect(addressOf(session, 's14')).toMatch(/^10\.2\.0\.\d+$/);
-    expect(session.registry.virtual).toMatchObject({ waiting: 0, taken: 1, capacity: 254 });
+    expect(session.registry.virtualIps).toMatchObject({ waiting: 0, taken: 1, capacity: 254 });
     expectSameAfterRestart(session);
   });
 
@@ -180,14 +180,14 @@ describe('below level 4', () => {
     const session = sessionOf({}, undefined, 3);
     for (let at = 0; at < 1500; at++) session.apply(put(`i${at}`, `s${at % 1200}`, 1000 + at));
     session.apply(put('late', 's7', 1, { admin: 9 }));
-    expect(session.registry.virtual).toMatchObject({ waiting: 0, taken: 0 });
+    expect(session.registry.virtualIps).toMatchObject({ waiting: 0, taken: 0 });
     expect([...session.image().records].filter(({ key }) => key.startsWith('v/'))).toEqual([]);
     session.registry.raiseLevel(4);
     const restarted = sessionOf({}, session.image());
     for (const one of [session, restarted]) {
-      expect(one.registry.virtual.waiting).toBe(1200);
-      while (one.registry.virtual.mayAllocate(WIDE, 0)) one.apply(allocate());
-      expect(one.registry.virtual).toMatchObject({ waiting: 0, taken: 1200 });
+      expect(one.registry.virtualIps.waiting).toBe(1200);
+      while (one.registry.virtualIps.mayAllocate(WIDE, 0)) one.apply(allocate());
+      expect(one.registry.virtualIps).toMatchObject({ waiting: 0, taken: 1200 });
       // The port of the oldest registration, not of the lowest id.
       expect(entryOf(one, 's7')).toMatchObject({ port: 1007, ports: new Map([['admin', 9]]) });
     }

@@ -2,7 +2,7 @@
 // nodes agree, addresses are unique, and none changes until its service has been empty for a day.
 import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
-import type { VirtualEntry } from '../../../src/registry/index.ts';
+import type { VirtualAddress } from '../../../src/registry/index.ts';
 import { deregister, register, registerBatch, sessionOf } from './fixtures.ts';
 import { DAY_MS } from './naive-registry.ts';
 
@@ -45,7 +45,7 @@ test('a service keeps its address until it has been empty for a day', () => {
       const steady = sessionOf({}, undefined, 4);
       const known = new Map<
         string,
-        { readonly entry: VirtualEntry; readonly isAlive: boolean; readonly aliveMs: number }
+        { readonly entry: VirtualAddress; readonly isAlive: boolean; readonly aliveMs: number }
       >();
       let registryTimeMs = 0;
       for (const { body: next, passedMs: elapsedMs, restart } of steps) {
@@ -54,10 +54,10 @@ test('a service keeps its address until it has been empty for a day', () => {
         for (const one of [session, steady]) one.apply(next, { registryTimeMs });
         expect(session.registry.meta()).toEqual(steady.registry.meta());
         const { registry } = session;
-        const found = SERVICES.flatMap((name) => registry.virtual.of('default', name) ?? []);
+        const found = SERVICES.flatMap((name) => registry.virtualIps.of('default', name) ?? []);
         expect(new Set(found.map(({ address }) => address)).size).toBe(found.length);
         for (const name of SERVICES) {
-          const entry = registry.virtual.of('default', name);
+          const entry = registry.virtualIps.of('default', name);
           const was = known.get(name);
           const isAlive = registry.countOf('default', name) > 0;
           // A service that existed after the previous command existed until this one.
@@ -74,7 +74,7 @@ test('a service keeps its address until it has been empty for a day', () => {
         }
         const alive = SERVICES.filter((name) => registry.countOf('default', name) > 0);
         const lacking = alive.filter((name) => !known.has(name));
-        expect(registry.virtual.waiting).toBe(lacking.length);
+        expect(registry.virtualIps.waiting).toBe(lacking.length);
       }
     }),
     { numRuns: 60 },

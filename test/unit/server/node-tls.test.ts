@@ -81,9 +81,9 @@ test('a reload picks up a renewed certificate without waiting for the next poll'
   using certificates = new Certificates();
   certificates.issue('n1');
   const tlsFiles = certificates.files('n1');
-  const before = tlsFiles.content.own?.cert;
+  const before = tlsFiles.content.keyPair?.cert;
   certificates.issue('n1');
   const config = configOf({});
   await reload({ config, readConfig: () => config, tlsFiles, log: pino({ level: 'silent' }) });
-  expect(tlsFiles.content.own?.cert).not.toBe(before);
+  expect(tlsFiles.content.keyPair?.cert).not.toBe(before);
 });

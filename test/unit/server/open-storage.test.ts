@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { pino } from 'pino';
 import { beforeEach, describe, expect, test } from 'vitest';
 import { openStorage, type Storage } from '../../../src/server/open-storage.ts';
-import { fatalCode, markerText } from '../../../src/server/process-end.ts';
+import { fatalCode, markerText } from '../../../src/server/fatal-handler.ts';
 import { loadConfig } from '../../../src/config/load-config.ts';
 import { LostWritesError } from '../../../src/lib/errors.ts';
 import { writeFailureMarker } from '../../../src/storage/data-dir/disk-failure-marker.ts';
@@ -83,7 +83,7 @@ test('corruption detected at runtime exits with a restartable code, unless repai
   expect(fatalCode(11, damage, 'never')).toBe(11);
   expect(fatalCode(11, new Error('the state store cannot be read back'), 'auto')).toBe(11);
   expect(fatalCode(13, damage, 'auto')).toBe(13);
-  const lostWrites = new LostWritesError('its disk has forgotten');
+  const lostWrites = new LostWritesError('the disk lost');
   expect(fatalCode(11, lostWrites, 'auto')).toBe(10);
   expect(fatalCode(11, lostWrites, 'never')).toBe(11);
 });
@@ -242,7 +242,7 @@ async function copyOtherLog(): Promise<void> {
 /** Simulates a running node that learned of the loss from its leader and wrote the marker. */
 async function markLostWrites(): Promise<void> {
   const identity = await readIdentity(path);
-  const reason = 'its disk has forgotten what it had written';
+  const reason = 'the disk lost acknowledged writes';
   await writeFailureMarker(path, { reason, unixTimeMs: 0, lostIncarnation: identity?.incarnation });
 }
 

@@ -92,8 +92,8 @@ describe('a backup file', () => {
     expect(await identifyFile(path)).toEqual({ kind: 'nothing' });
     writeFileSync(path, 'notes\n'.repeat(100));
     expect(await identifyFile(path)).toEqual({ kind: 'other' });
-    const { preface, header } = await writeBackup(path, backupParts(content), 'x');
-    expect(await identifyFile(path)).toEqual({ kind: 'backup', preface, header });
+    const { fileInfo, header } = await writeBackup(path, backupParts(content), 'x');
+    expect(await identifyFile(path)).toEqual({ kind: 'backup', fileInfo, header });
   });
 
   test('fails with an error naming the path if the target is invalid', async () => {

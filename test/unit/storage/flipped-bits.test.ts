@@ -4,7 +4,7 @@ import { mkdirSync, mkdtempSync, readdirSync, readFileSync, writeFileSync } from
 import { join } from 'node:path';
 import { beforeAll, describe, expect, test } from 'vitest';
 import { runProgram } from '../../../src/cli/program.ts';
-import { imageHasher } from '../../../src/registry/index.ts';
+import { stateHasher } from '../../../src/registry/index.ts';
 import { readIdentity } from '../../../src/storage/data-dir/identity.ts';
 import { tableCorruption } from '../../../src/storage/state/leveldb-blocks.ts';
 import { findCorruptFiles, logCorruption } from '../../../src/storage/state/leveldb-files.ts';
@@ -23,7 +23,7 @@ beforeAll(async () => {
   await makeDataDir(fresh, { instances: 30, flushedAt: 20 });
   reopened = copyDataDir(fresh, root);
   const owner = (await readIdentity(reopened))?.incarnation ?? '';
-  await (await openStateStore(join(reopened, 'state'), { imageHasher, owner })).close();
+  await (await openStateStore(join(reopened, 'state'), { stateHasher, owner })).close();
 });
 
 /** The largest matching file. */

@@ -8,7 +8,7 @@ import { ClassicLevel } from 'classic-level';
 import { beforeAll, describe, expect, test } from 'vitest';
 import { logIndex } from '../../../src/lib/ids.ts';
 import { UnknownFormatError } from '../../../src/lib/unknown-format.ts';
-import { imageHasher } from '../../../src/registry/index.ts';
+import { stateHasher } from '../../../src/registry/index.ts';
 import { checkData } from '../../../src/storage/offline/data-check.ts';
 import { openDataDir } from '../../../src/storage/data-dir/data-dir.ts';
 import { checksumOf } from '../../../src/storage/checksummed-fields.ts';
@@ -81,7 +81,7 @@ async function open(directory: string): Promise<void> {
     const wal = await openWal(dataDir.walPath, { owner, formed: true });
     await wal.close();
     const state = await openStateStore(dataDir.statePath, {
-      imageHasher,
+      stateHasher,
       owner,
       compactedIndex: logIndex(0),
     });

@@ -11,7 +11,7 @@ import {
 import { join } from 'node:path';
 import { beforeEach, describe, expect, test } from 'vitest';
 import { decodeClusterRecord } from '../../../src/ports/cluster-record.ts';
-import { imageHasher } from '../../../src/registry/index.ts';
+import { stateHasher } from '../../../src/registry/index.ts';
 import { writeBackup } from '../../../src/storage/offline/backup-file.ts';
 import { checkData, isIntact } from '../../../src/storage/offline/data-check.ts';
 import { openDataDir } from '../../../src/storage/data-dir/data-dir.ts';
@@ -43,7 +43,7 @@ async function opened(directory: string) {
   const wal = await openWal(dataDir.walPath, { owner, formed: true });
   const { compacted } = wal.image;
   const store = await openStateStore(dataDir.statePath, {
-    imageHasher,
+    stateHasher,
     owner,
     compactedIndex: compacted.index,
   });
@@ -145,7 +145,7 @@ describe('restore', () => {
   test('verifies its output and does not install unreadable records', async () => {
     const [first, ...others] = content.records;
     const invalid = { key: first?.key ?? '', value: Buffer.from('no record') };
-    const hasher = imageHasher();
+    const hasher = stateHasher();
     const records = [invalid, ...others];
     for (const record of records) hasher.add(record);
     const meta = { ...content.meta, hash: hasher.hash(content.meta) };

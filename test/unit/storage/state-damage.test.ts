@@ -12,7 +12,7 @@ import { contentOf, StateModel, testHasher } from '../../support/state-batches.t
 /** The state after each batch, by applied index. */
 const states = new Map<number, Readonly<Record<string, string>>>([[0, {}]]);
 
-const open = (directory: string) => openStateStore(directory, { imageHasher: testHasher });
+const open = (directory: string) => openStateStore(directory, { stateHasher: testHasher });
 
 const root = tempDirForAll('damage');
 const pristine = join(root, 'pristine');
@@ -124,7 +124,7 @@ describe('a corrupt LevelDB file', () => {
     await level.close();
     await rm(join(directory, 'CURRENT'));
     const store = await open(directory);
-    expect(store.discarded).toBe('its CURRENT is missing');
+    expect(store.discarded).toBe('its CURRENT file is missing');
     expect(contentOf(store.image.records)).toEqual({});
     await store.close();
     await rm(directory, { recursive: true });

@@ -23,7 +23,7 @@ let newPoint = 0;
 
 const open = (directory: string, point: number, more: object = {}): Promise<StateStore> =>
   openStateStore(join(directory, 'state'), {
-    imageHasher: testHasher,
+    stateHasher: testHasher,
     // Skip the probe: spawning hundreds of child processes would take minutes.
     detectCrash: () => Promise.resolve(undefined),
     owner,
@@ -251,7 +251,7 @@ describe('crash leftovers', () => {
       });
       await rm(inside('elsewhere'), { recursive: true });
       const store = await open(directory, newPoint);
-      expect(store.discarded).toMatch(/of entry \d+, term .* the one that was sealed of entry 9, /);
+      expect(store.discarded).toMatch(/at entry \d+, term .* the sealed marker expects entry 9, /);
       expect(contentName(store)).toBe('old');
       await store.close();
       const quarantined = batches === 0 ? [] : ['state.foreign'];

@@ -50,7 +50,7 @@ describe('the probe process', () => {
     'dying of %s marks the state as corrupt',
     async (signal) => {
       const [crash, processes] = await probe(signal);
-      expect(crash).toContain(`LevelDB ended its process with ${signal}`);
+      expect(crash).toContain(`LevelDB crashed with ${signal}`);
       expect(processes).toBe(1);
     },
   );

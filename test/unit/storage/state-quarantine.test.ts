@@ -15,12 +15,12 @@ const model = new StateModel();
 const content = { a: 'one', b: 'two' };
 
 const noCrash = (): Promise<undefined> => Promise.resolve(undefined);
-const crashed = (): Promise<string> => Promise.resolve('LevelDB ended its process with SIGABRT: ');
+const crashed = (): Promise<string> => Promise.resolve('LevelDB crashed with SIGABRT: ');
 
 type Options = Partial<Parameters<typeof openStateStore>[1]>;
 const open = (options: Options = {}): Promise<StateStore> =>
   openStateStore(join(directory, 'state'), {
-    imageHasher: testHasher,
+    stateHasher: testHasher,
     owner: 'a',
     compactedIndex: logIndex(compacted),
     detectCrash: noCrash,

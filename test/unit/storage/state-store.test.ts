@@ -9,7 +9,7 @@ import type { StateStore } from '../../../src/ports/ports.ts';
 import {
   createRegistry,
   createRegistryLoader,
-  imageHasher,
+  stateHasher,
   registryDefaults,
 } from '../../../src/registry/index.ts';
 import { decodeMeta, encodeMeta, type StateMeta } from '../../../src/storage/state/keys.ts';
@@ -22,7 +22,7 @@ import { contentOf, StateModel, testHasher } from '../../support/state-batches.t
 
 const directory = tempDirForEach('state');
 
-const open = (owner = 'a') => openStateStore(directory, { imageHasher: testHasher, owner });
+const open = (owner = 'a') => openStateStore(directory, { stateHasher: testHasher, owner });
 
 async function writeSome(): Promise<StateModel> {
   const model = new StateModel();
@@ -97,14 +97,14 @@ describe('inconsistent contents are discarded with the reason', () => {
 test('a directory that cannot be created is a disk error', async () => {
   const file = join(directory, 'file');
   await writeFile(file, '');
-  const opened = openStateStore(join(file, 'state'), { imageHasher: testHasher });
+  const opened = openStateStore(join(file, 'state'), { stateHasher: testHasher });
   await expect(opened).rejects.toMatchObject({ name: 'DiskError', exitCode: 10 });
 });
 
 test('a second open of the store is rejected and deletes nothing', async () => {
   const model = await writeSome();
   const store = await open();
-  await expect(open()).rejects.toThrow('opened once');
+  await expect(open()).rejects.toThrow('already open');
   await store.write(model.next({ put: { c: 'three' } }));
   await store.close();
   const again = await open();
@@ -120,7 +120,7 @@ test('the image can be read once and is not retained', async () => {
   expect(first?.key).toBe('a');
   iterator.next();
   iterator.next();
-  expect(() => [...store.image.records]).toThrow('read once');
+  expect(() => [...store.image.records]).toThrow('read only once');
   await store.close();
 });
 
@@ -179,7 +179,7 @@ test('a format 1 store opens without a configuration and can snapshot after its 
 });
 
 const reopened = (): Promise<StateStore> =>
-  openStateStore(directory, { imageHasher, createLoader: createRegistryLoader, owner: 'a' });
+  openStateStore(directory, { stateHasher, createLoader: createRegistryLoader, owner: 'a' });
 
 /** Writes a registry to the store and closes it. */
 async function writeRegistry(): Promise<Session> {

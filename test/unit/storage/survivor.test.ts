@@ -4,7 +4,7 @@ import { existsSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'no
 import { join } from 'node:path';
 import { afterEach, beforeAll, beforeEach, describe, expect, test } from 'vitest';
 import { decodeClusterRecord } from '../../../src/ports/cluster-record.ts';
-import { imageHasher } from '../../../src/registry/index.ts';
+import { stateHasher } from '../../../src/registry/index.ts';
 import { checkData, isIntact } from '../../../src/storage/offline/data-check.ts';
 import { openDataDir } from '../../../src/storage/data-dir/data-dir.ts';
 import { buildEpoch, installEpoch } from '../../../src/storage/offline/epoch.ts';
@@ -45,7 +45,7 @@ const content = contentOf(40);
 async function recordsOf(path: string): Promise<readonly string[]> {
   const dataDir = await openDataDir(path, options);
   const owner = dataDir.identity.incarnation;
-  const store = await openStateStore(dataDir.statePath, { imageHasher, owner });
+  const store = await openStateStore(dataDir.statePath, { stateHasher, owner });
   const records = sorted(store.image.records);
   await store.close();
   await dataDir.release();

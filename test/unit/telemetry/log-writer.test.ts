@@ -24,7 +24,7 @@ beforeEach(() => {
   descriptor = openSync(path, O_WRONLY | O_NONBLOCK);
   dropped = [];
   const onDropped = (count: number): void => void dropped.push(count);
-  writer = new LogWriter({ descriptor, maxWaitingBytes: MAX_WAITING_BYTES, onDropped });
+  writer = new LogWriter({ descriptor, maxBufferBytes: MAX_WAITING_BYTES, onDropped });
 });
 afterEach(() => {
   if (reader !== -1) closeSync(reader);

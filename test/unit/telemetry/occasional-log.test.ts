@@ -15,14 +15,14 @@ test('logs the first warning of a kind per peer and counts repeats for a minute'
   const { lines, clock, warn } = start();
   for (let repeat = 0; repeat < 10; repeat++) warn('cannot reach peer', 'n2', { code: 14 });
   warn('cannot reach peer', 'n3', {});
-  for (const reason of ['copy', 'copy', 'removed']) warn('refused a peer', 'n2', { reason });
+  for (const reason of ['copy', 'copy', 'removed']) warn('rejected a peer', 'n2', { reason });
   await clock.advance(59_999);
   warn('cannot reach peer', 'n2', {});
   expect(lines.map(({ msg, peer }) => `${msg} ${peer}`)).toEqual([
     'cannot reach peer n2',
     'cannot reach peer n3',
-    'refused a peer n2',
-    'refused a peer n2',
+    'rejected a peer n2',
+    'rejected a peer n2',
   ]);
   await clock.advance(1);
   warn('cannot reach peer', 'n2', {});
@@ -40,12 +40,12 @@ test('tracks a bounded number of peers and evicts the oldest', () => {
 
 test('limits and counts warnings about clients that keep changing their name (G17)', async () => {
   const { lines, clock, warn } = start();
-  for (let id = 0; id < 1000; id++) warn('refused a peer', `x${id}`, {});
+  for (let id = 0; id < 1000; id++) warn('rejected a peer', `x${id}`, {});
   expect(lines).toHaveLength(32);
   warn('cannot reach peer', 'n2', {});
   expect(lines).toHaveLength(33);
   await clock.advance(60_000);
-  warn('refused a peer', 'x1001', {});
-  warn('refused a peer', 'x1002', {});
+  warn('rejected a peer', 'x1001', {});
+  warn('rejected a peer', 'x1002', {});
   expect(lines.slice(33).map(({ others }) => others)).toEqual([968, undefined]);
 });

@@ -3,7 +3,7 @@ import * as fc from 'fast-check';
 import { logIndex, nodeId, revision, term } from '../../../src/lib/ids.ts';
 import type { ErrorCode } from '../../../src/lib/registry-error.ts';
 import {
-  MAX_LOST,
+  MAX_LOG_LOSSES,
   type Member,
   type MemberChange,
   type MemberIdentity,
@@ -190,7 +190,7 @@ const change: fc.Arbitrary<MemberChange> = fc.oneof(
   }),
   fc.record({
     kind: fc.constant('replace' as const),
-    lost: fc.array(text, { maxLength: MAX_LOST }),
+    lost: fc.array(text, { maxLength: MAX_LOG_LOSSES }),
     member,
   }),
 );

@@ -66,7 +66,7 @@ describe('a peer with a certificate', () => {
     expect(rogue.ended).toEqual([{ code: status.UNAUTHENTICATED, details: '' }]);
     expect(rogue.received).toEqual([]);
     expect(n2.received).toEqual([]);
-    const rejection = n2.log.find(({ msg }) => msg === 'refused a peer');
+    const rejection = n2.log.find(({ msg }) => msg === 'rejected a peer');
     expect(rejection).toMatchObject({
       peer: 'n1',
       message: 'its certificate is for node n3, not for n1',
@@ -148,7 +148,7 @@ describe('during a migration to TLS', () => {
     await n1.connect('n2', n2.transport.address);
     expect(n1.log).toEqual([
       expect.objectContaining({
-        msg: 'speaks without TLS to a peer',
+        msg: 'dialed a peer without TLS',
         reason: expect.stringContaining('was not issued by the configured CA'),
       }),
     ]);

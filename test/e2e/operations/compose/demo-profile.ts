@@ -7,8 +7,8 @@ import type { Trial } from './trial.ts';
 /** Each part reads the client's log once, and the output must match all of these. */
 const steps: readonly (readonly [part: string, expected: readonly RegExp[]])[] = [
   ['start', [1, 2, 3].map((n) => new RegExp(`put +payment/payment-${n} `))],
-  ['goodbye', [/remove +payment\/payment-2 {2}\(deregistered\)/]],
-  ['silence', [/remove +payment\/payment-3 {2}\(ttl_expired\)/]],
+  ['graceful stop', [/remove +payment\/payment-2 {2}\(deregistered\)/]],
+  ['TTL expiry', [/remove +payment\/payment-3 {2}\(ttl_expired\)/]],
 ];
 
 const commands = (part: string): string => commandsOf('demo', part);
@@ -19,7 +19,7 @@ export async function runDemo({ cluster, print }: Trial): Promise<void> {
     let log = '';
     await pollUntil(
       async () => {
-        log = await cluster.run(commands('look'));
+        log = await cluster.run(commands('read logs'));
         return expected.every((line) => line.test(log));
       },
       {

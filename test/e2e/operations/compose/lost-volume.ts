@@ -14,7 +14,7 @@ export async function replaceLostVolume({ cluster, print }: Trial): Promise<void
   const old = await cluster.run(containerCommands('members'));
   await cluster.compose('rm', '-sf', lost.id);
   await cluster.docker('volume', 'rm', `${cluster.project}_${lost.id}-data`);
-  for (const part of ['take out the lost one', 'join anew', 'back in its place']) {
+  for (const part of ['replace the member', 'rejoin', 'start the service']) {
     await cluster.run(containerCommands(part));
   }
   const now = await cluster.run(containerCommands('members'));

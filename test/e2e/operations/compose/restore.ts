@@ -21,8 +21,8 @@ const forN3 = (commands: string): string =>
 
 /** The steps after the loss of a volume, from `member add` on. */
 function addN2Commands(): string {
-  const [, memberAdd] = containerCommands('take out the lost one').split(/^(?=.* member add )/m);
-  const parts = ['join anew', 'back in its place'].map(containerCommands);
+  const [, memberAdd] = containerCommands('replace the member').split(/^(?=.* member add )/m);
+  const parts = ['rejoin', 'start the service'].map(containerCommands);
   return [defined(memberAdd, '`member add` is documented'), ...parts].join('\n');
 }
 
@@ -36,7 +36,7 @@ export async function restoreBackup({ cluster, print }: Trial): Promise<void> {
     const before = await finalList('before', first);
     const save = commandsOf('backup', "on a member's host");
     await cluster.run(localized(save));
-    await cluster.run(localized(containerCommands('clear, as root')));
+    await cluster.run(localized(containerCommands('delete volumes, as root')));
     await cluster.run(localized(containerCommands('restore')));
     await cluster.run(addN2Commands());
     await cluster.run(forN3(addN2Commands()));

@@ -20,8 +20,8 @@ export async function runSecured({ cluster, print }: Trial): Promise<void> {
   const run = (part: string): Promise<string> =>
     cluster.run(inFolder(certs, containerCommands(part)));
   try {
-    await run('make certificates');
-    await run('give the keys, as root');
+    await run('create certificates');
+    await run('chown the keys, as root');
     const table = await run('start with TLS');
     if ((table.match(/^n[123] .*(?:leader|follower)/gm) ?? []).length !== 3) {
       throw new Error(`expected 3 nodes:\n${table}`);

@@ -94,7 +94,7 @@ export async function allLost(env: RecoveryCluster): Promise<string> {
   const state = await runBeforeLoss(env, client);
   const copies = [await env.lose('n1'), await env.lose('n2'), await env.lose('n3')];
   await env.runStep('restore', 'on the host of n1');
-  env.startServer('restore', 'on the host of n1, the server', 'n1');
+  env.startServer('restore', 'start n1', 'n1');
   await env.completeCluster();
   await verify(client, state);
   const [, , third = ''] = copies;

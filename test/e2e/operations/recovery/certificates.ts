@@ -6,9 +6,9 @@ import { setClientCert } from '../../../support/client-credentials.ts';
 import { expectThat } from './client.ts';
 import type { RecoveryCluster } from './recovery-cluster.ts';
 
-const runbook = 'secure';
-const optional = 'on each host, the server';
-const required = 'on each host, the server at last';
+const runbook = 'tls';
+const optional = 'restart with TLS optional';
+const required = 'restart with TLS required';
 const adaptHost = true;
 
 /** Restarts each node gracefully with the documented command and waits for it to catch up. */
@@ -23,7 +23,7 @@ async function restartAll(
     await node.kill('SIGTERM');
     expectThat(node.exitCode === 0, `${id} exited with ${node.exitCode}`);
     start(id);
-    await env.runStep('restart', 'after each node', { host: id, adaptHost });
+    await env.runStep('restart', 'wait for the node', { host: id, adaptHost });
     await load.untilMore(50, `writes after ${id} was restarted`);
   }
 }
@@ -33,7 +33,7 @@ export async function certificates(env: RecoveryCluster): Promise<string> {
   const plainNodes = new Map(cluster.nodes.map((node) => [node.id, node]));
   const startWith = (part: string) => (id: string) =>
     void env.startServer(runbook, part, id, { adaptHost });
-  await env.runStep(runbook, 'once');
+  await env.runStep(runbook, 'create certificates');
   const summaries: string[] = [];
 
   await using before = await Load.begin(cluster);

@@ -17,8 +17,8 @@ export async function diskReplaced(env: RecoveryCluster): Promise<string> {
   await startOnEmptyDisk(env);
   await client.registerNew('meanwhile', 9000, 'meanwhile');
   await env.runStep('replace', "on a member's host");
-  env.startServer('replace', 'on the new host, the server', 'n2');
-  const table = await env.runStep('replace', "on a member's host, afterwards");
+  env.startServer('replace', 'start the new server', 'n2');
+  const table = await env.runStep('replace', 'promote the new node');
   expectThat(table.includes('n2'), `n2 is not in the table:\n${table}`);
   await env.expectHealthy();
   // With another node down, the replaced node must vote and have all acknowledged writes.

@@ -24,7 +24,7 @@ export async function logsPutBack(env: RecoveryCluster): Promise<string> {
   await untilWaiting(two);
   await restoreLogs(env, two);
   await env.expectHealthy();
-  for (const { dataDir } of two) rmSync(join(dataDir, 'given-up'), { recursive: true });
+  for (const { dataDir } of two) rmSync(join(dataDir, 'discarded'), { recursive: true });
   await loseLogs(nodes);
   await untilExited(env);
   await restoreLogs(env, nodes);
@@ -45,7 +45,7 @@ async function loseLogs(nodes: readonly ProcessNode[]): Promise<void> {
 
 /** With one intact member but no majority, the nodes keep waiting for readmission. */
 async function untilWaiting(nodes: readonly ProcessNode[]): Promise<void> {
-  for (const node of nodes) await untilLogged(node, 'it waits for a leader');
+  for (const node of nodes) await untilLogged(node, 'cluster needs a leader');
 }
 
 async function untilExited({ cluster }: RecoveryCluster): Promise<void> {
@@ -67,7 +67,7 @@ async function restoreLogs(env: RecoveryCluster, nodes: readonly ProcessNode[]):
     const { id, dataDir } = node;
     await node.kill('SIGTERM');
     expectThat(existsSync(join(dataDir, 'damaged-log')), `${id} has no quarantined log`);
-    await env.runStep('putback', 'on the host of each node, while it is stopped', { host: id });
+    await env.runStep('reinstate', 'on the host of each node, while it is stopped', { host: id });
     mount(node);
     const found = await env.runStep('check', 'on the host of n1', { host: id });
     expectThat(found.includes('is intact'), `${id} is not intact:\n${found}`);

@@ -13,8 +13,8 @@ export async function members(env: RecoveryCluster): Promise<string> {
   await using load = await Load.begin(cluster);
   await env.prepare('n4');
   await env.runStep('add', onMember);
-  const fourth = env.startServer('add', 'on the new host, the server', 'n4');
-  await env.runStep('add', "on a member's host, afterwards");
+  const fourth = env.startServer('add', 'start the new server', 'n4');
+  await env.runStep('add', 'promote the new node');
   const { members: all } = await env.node('n1').status();
   const voters = all.filter(({ learner }) => !learner).map(({ node_id: id }) => id);
   expectThat(voters.includes('n4'), `the voters are ${voters.join()}`);

@@ -140,10 +140,10 @@ export class RecoveryCluster {
    * added with empty directories.
    */
   async completeCluster(): Promise<void> {
-    await this.runStep('restore', 'on the host of n1, then');
-    this.startServer('restore', 'on the host of n2, the server', 'n2');
-    this.startServer('restore', 'on the host of n3, the server', 'n3');
-    await this.runStep('restore', 'on the host of n1, afterwards');
+    await this.runStep('restore', 'add the members');
+    this.startServer('restore', 'start n2', 'n2');
+    this.startServer('restore', 'start n3', 'n3');
+    await this.runStep('restore', 'promote the members');
     await this.expectHealthy();
   }
 

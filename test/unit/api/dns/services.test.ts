@@ -65,14 +65,14 @@ test('a service may be named like a special label of the zone', async () => {
 });
 
 const hasAddress = (service: string): boolean =>
-  dns.env.node.registry.virtual.of('default', service) !== undefined;
+  dns.env.node.registry.virtualIps.of('default', service) !== undefined;
 
 describe('the virtual address of a service', () => {
   test('has its own name and a PTR record, even if a service is called virtual', async () => {
     const admin = new Map([['admin', 9000]]);
     await dns.register('v1', { serviceName: 'steady', port: 80, ports: admin });
     await pollUntil(() => hasAddress('steady'), { what: 'an address', timeoutMs: 10_000 });
-    const { address = '' } = dns.env.node.registry.virtual.of('default', 'steady') ?? {};
+    const { address = '' } = dns.env.node.registry.virtualIps.of('default', 'steady') ?? {};
     const name = 'steady.virtual.default.svc.cluster.local';
     expect((await dns.query(name, 'A')).answers).toMatchObject([{ data: address }]);
     expect(await dns.query(name, 'SRV')).toMatchObject({
@@ -108,8 +108,11 @@ describe('the virtual address of a service', () => {
   test('keeps its ancestor names in a namespace without instances (RFC 8020)', async () => {
     const namespace = 'emptied';
     await dns.register('v4', { namespace });
-    const { virtual } = dns.env.node.registry;
-    await pollUntil(() => virtual.hasAnyIn(namespace), { what: 'an address', timeoutMs: 10_000 });
+    const { virtualIps } = dns.env.node.registry;
+    await pollUntil(() => virtualIps.hasAnyIn(namespace), {
+      what: 'an address',
+      timeoutMs: 10_000,
+    });
     await write({ ...(deregister('v4') as Deregister), namespace });
     const codes = ['payment.virtual.emptied', 'virtual.emptied', 'emptied', 'payment.emptied'].map(
       async (name) => (await dns.query(`${name}.svc.cluster.local`, 'A')).rcode,

@@ -1,6 +1,6 @@
 // Watch backpressure: a watcher that stops reading costs almost nothing, and later receives each
 // instance's latest state once (G17).
-import { UnreadRequests } from '../../../../src/net/grpc/unread-requests.ts';
+import { RequestBuffers } from '../../../../src/net/grpc/unread-requests.ts';
 import { connect } from 'node:http2';
 import { Socket } from 'node:net';
 import { PassThrough } from 'node:stream';
@@ -111,7 +111,7 @@ function slowReader() {
     work: new WorkQueue(new Slicer(systemClock)),
     clock: systemClock,
     limits: { messageIn: 1 << 20, messageOut: 1 << 20 },
-    unread: new UnreadRequests(1 << 20, () => 0),
+    buffers: new RequestBuffers(1 << 20, () => 0),
   });
   let drained = 0;
   const sink = createWatchSink({

@@ -20,8 +20,8 @@ test.for([
 test('reports a token of the wrong length as incomplete, and other text as not a token', () => {
   for (const other of [`${token}x`, token.slice(0, -1)]) {
     const problem = 'is not a complete token: expected rct_ followed by 43 characters';
-    expect(parse(`Bearer ${other}`)).toEqual({ kind: 'unreadable', problem });
+    expect(parse(`Bearer ${other}`)).toEqual({ kind: 'malformed', problem });
   }
-  expect(parse('Basic eDp5')).toMatchObject({ kind: 'unreadable' });
+  expect(parse('Basic eDp5')).toMatchObject({ kind: 'malformed' });
   expect(parse('')).toEqual({ kind: 'none' });
 });

@@ -61,7 +61,7 @@ test('a router uses its own prefix, body parser, errors, token header and timeou
     tokenOf: (request) => headerOf(request, 'x-consul-token'),
     timeoutMs: 600_000,
     routes: [echo],
-    pages: [],
+    rootRoutes: [],
   });
   const listener = createListener(
     { ...shared, connections, listen: listenAtHost },

@@ -4,7 +4,7 @@ import { describe, expect, test } from 'vitest';
 import type { Picked } from '../../../../src/client/balancer/picked.ts';
 import { type PolicyName, policyNames } from '../../../../src/client/balancer/policies.ts';
 import { Rollcall } from '../../../../src/client/rollcall.ts';
-import { memoryLink } from '../../../../src/client/testing/memory-link.ts';
+import { memoryApi } from '../../../../src/client/testing/memory-api.ts';
 import { MemoryRegistry } from '../../../../src/client/testing/memory-registry.ts';
 import { ManualClock } from '../../../../src/client/testing/manual-clock.ts';
 import { type Random, seededRandom } from '../../../../src/lib/random.ts';
@@ -29,7 +29,7 @@ async function serviceWith(policy: PolicyName, weights: readonly number[], seed 
   // Set directly: `advance` takes a macrotask for each step.
   clock.now = () => time.nowMs;
   clock.random = () => random.next();
-  const link = memoryLink(new MemoryRegistry(clock));
+  const api = memoryApi(new MemoryRegistry(clock));
   const instances = weights.map((weight, index) => ({
     service_name: 'pay',
     instance_id: String(index),
@@ -37,8 +37,8 @@ async function serviceWith(policy: PolicyName, weights: readonly number[], seed 
     port: 8000 + index,
     weight,
   }));
-  await link.registerBatch({ instances });
-  const client = new Rollcall({ link, namespace: 'default', logger: undefined });
+  await api.registerBatch({ instances });
+  const client = new Rollcall({ api, namespace: 'default', logger: undefined });
   const service = client.service('pay', { policy });
   await service.ready({ min: weights.length });
   return { service, time, [Symbol.asyncDispose]: () => client.close() };

@@ -3,7 +3,7 @@
 import { networkInterfaces } from 'node:os';
 import { status } from '@grpc/grpc-js';
 import { describe, expect, test } from 'vitest';
-import { createLink } from '../../../../src/client/core/link.ts';
+import { createRegistryApi } from '../../../../src/client/core/registry-api.ts';
 import { processRuntime } from '../../../../src/client/core/process.ts';
 import { advertisedHost } from '../../../../src/client/registration/advertised-host.ts';
 import { RegistryClient } from '../../../../src/client/core/registry-client.ts';
@@ -23,7 +23,7 @@ async function hostFor(bound: string, reply: Reply): Promise<string> {
   await using registry = await ScriptedRegistry.start(() => reply);
   const client = new RegistryClient({ endpoints: [registry.endpoint], runtime: processRuntime });
   try {
-    return await advertisedHost(bound, createLink(client));
+    return await advertisedHost(bound, createRegistryApi(client));
   } finally {
     client.close();
   }

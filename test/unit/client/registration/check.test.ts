@@ -79,7 +79,7 @@ test.for([
   [{ http: '/', bodyContains: /ok/ }, 'check.bodyContains: must be a string'],
   [{ http: '/', tls: 'false' }, 'check.tls: must be true or false'],
   [{ http: '/', tlsCa: 'PEM', tlsVerify: false }, 'check.tlsCa: turns verification on'],
-  ['http://other.example/up', "checks go to the instance's host"],
+  ['http://other.example/up', "must target the instance's host"],
 ] as const)('%o is rejected', ([check, message]) => {
   expect(() => checkOf(check as Check)).toThrow(message);
 });

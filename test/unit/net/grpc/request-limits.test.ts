@@ -36,7 +36,7 @@ describe('the built-in server', () => {
 
 describe.for(['builtin', 'grpc-js'] as const)('%s', (stack) => {
   test('limits the memory of incomplete requests, and serves other clients', async () => {
-    const limits = servedLimits({ unread: 500_000 });
+    const limits = servedLimits({ bufferedBytes: 500_000 });
     const served = await serveMethods({ [PATH]: echo }, { limits }, stack);
     using greedy = new RawSession(`127.0.0.1:${served.port}`);
     using other = new RawSession(`127.0.0.1:${served.port}`);

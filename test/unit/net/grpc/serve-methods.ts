@@ -17,7 +17,7 @@ export interface Served {
 const limits: GrpcServerOptions['limits'] = {
   messageIn: 1 << 22,
   messageOut: 1 << 22,
-  unread: 1 << 25,
+  bufferedBytes: 1 << 25,
   streams: 100,
   headerBytes: 65_536,
   windowBytes: 1 << 20,

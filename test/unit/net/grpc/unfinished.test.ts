@@ -18,7 +18,7 @@ const clock = new FakeClock();
 let served: Served;
 let session: ClientHttp2Session;
 beforeAll(async () => {
-  const limits = servedLimits({ unread: MAX });
+  const limits = servedLimits({ bufferedBytes: MAX });
   served = await serveMethods({ '/a.B/One': one, '/a.B/Many': many }, { limits, clock });
   session = connect(`http://127.0.0.1:${served.port}`);
 });

@@ -1,10 +1,10 @@
 // Validation of request headers.
 import { expect, test } from 'vitest';
-import { isRequest } from '../../../../src/net/http2/request-head.ts';
+import { isValidRequest } from '../../../../src/net/http2/request-headers.ts';
 
 const GOOD = [':method POST', ':scheme http', ':path /a', ':authority b', 'te trailers', 'x y'];
 const isGood = (lines: readonly string[]): boolean =>
-  isRequest(
+  isValidRequest(
     lines.map((line) => {
       const at = line.indexOf(' ');
       return { name: line.slice(0, at), value: line.slice(at + 1) };

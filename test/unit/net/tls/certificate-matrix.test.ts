@@ -218,7 +218,8 @@ const connectTo: Readonly<Record<Port, (port: number) => Promise<string>>> = {
 describe('a client with TLS rejects, with the reason, a node', () => {
   test.for(Object.entries(badNodes))('certified for %s', async ([, { node, reason }]) => {
     const tls = node();
-    const until = tls?.files.content.own && new X509Certificate(tls.files.content.own.cert).validTo;
+    const until =
+      tls?.files.content.keyPair && new X509Certificate(tls.files.content.keyPair.cert).validTo;
     await using open = await openAll(tls);
     if (reason.source.includes('expired')) {
       const hasExpired = (): boolean => Date.now() > Date.parse(until ?? '');

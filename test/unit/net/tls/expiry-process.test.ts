@@ -15,10 +15,10 @@ test('a node certificate and a CA in the last fifth of their lifetime', async ()
   const flags = [`--listen-http=127.0.0.1:${port}`];
   await using cluster = await ProcessCluster.start({ nodes: 1, certificates, flags });
   const node = await cluster.waitForLeader();
-  const { ca, own } = certificates.files('caller').content;
+  const { ca, keyPair } = certificates.files('caller').content;
   const metrics = (): Promise<string> =>
     new Promise((resolve, reject) => {
-      const options = { ca, ...own, agent: false };
+      const options = { ca, ...keyPair, agent: false };
       get(`https://127.0.0.1:${port}/metrics`, options, (response) => resolve(text(response))).on(
         'error',
         reject,

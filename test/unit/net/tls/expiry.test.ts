@@ -33,9 +33,9 @@ test('open connections close at expiry, and their sessions cannot be resumed', a
   const tls = certificates.node('n1', { cluster: 'sample' });
   await using http = await startHttpFixture({ tls });
   await using peer = await startEndpoint('n1', { tls });
-  const { ca, own } = certificates.files('n2').content;
+  const { ca, keyPair } = certificates.files('n2').content;
   const dial = (port: number, session?: Buffer): TLSSocket =>
-    connect({ host: '127.0.0.1', port, ca, ...own, session })
+    connect({ host: '127.0.0.1', port, ca, ...keyPair, session })
       .on('error', () => undefined)
       .resume();
   const logs = [http.logged, http.env.logged, peer.log];
@@ -50,7 +50,7 @@ test('open connections close at expiry, and their sessions cannot be resumed', a
   );
   const status = (): Promise<unknown> =>
     new Promise((resolve) => {
-      const options = { host: '127.0.0.1', port: http.port, path: '/healthz', ca, ...own };
+      const options = { host: '127.0.0.1', port: http.port, path: '/healthz', ca, ...keyPair };
       const createConnection = (): TLSSocket => dial(http.port, sessions[0]);
       get({ ...options, createConnection }, (response) => resolve(response.resume().statusCode)).on(
         'error',

@@ -21,8 +21,8 @@ const read = (from: Certificates, file: string): string => readFileSync(from.pat
 
 function check(spec: CertificateOptions, from = certs, node = n1): string | undefined {
   from.issue('one', { name: 'n1', hosts: ['10.0.0.1', 'n1.example'], ...spec });
-  const own = { cert: read(from, 'one.crt'), key: '' };
-  return nodeCertProblem({ ca: read(certs, 'ca.crt'), own }, node);
+  const keyPair = { cert: read(from, 'one.crt'), key: '' };
+  return nodeCertProblem({ ca: read(certs, 'ca.crt'), keyPair }, node);
 }
 
 describe('a node may start', () => {
@@ -61,13 +61,13 @@ describe('a node may start', () => {
     expect(check({}, others)).toMatch(foreign);
     const chain = read(certs, 'ca.crt');
     others.issue('n1', { hosts: ['10.0.0.1'] });
-    const own = { cert: read(others, 'n1.crt') + read(others, 'ca.crt'), key: '' };
-    expect(nodeCertProblem({ ca: chain + read(others, 'ca.crt'), own }, n1)).toBe(undefined);
-    expect(nodeCertProblem({ ca: chain, own }, n1)).toMatch(foreign);
+    const keyPair = { cert: read(others, 'n1.crt') + read(others, 'ca.crt'), key: '' };
+    expect(nodeCertProblem({ ca: chain + read(others, 'ca.crt'), keyPair }, n1)).toBe(undefined);
+    expect(nodeCertProblem({ ca: chain, keyPair }, n1)).toMatch(foreign);
   });
 
   test('not from files that contain an unsuitable certificate', () => {
-    const file = (name: string) => ({ spelling: '--tls-cert', from: certs.path(name) });
+    const file = (name: string) => ({ sourceName: '--tls-cert', from: certs.path(name) });
     certs.issue('n2');
     writeFileSync(certs.path('n1.crt'), read(certs, 'n2.crt'));
     writeFileSync(certs.path('n1.key'), read(certs, 'n2.key'));

@@ -58,9 +58,9 @@ test('an error names the unusable file and the problem', () => {
   using certs = new Certificates();
   certs.issue('n1');
   certs.issue('old', { validMs: -1000 });
-  const file = (name: string) => ({ spelling: '--tls', from: certs.path(name) });
+  const file = (name: string) => ({ sourceName: '--tls', from: certs.path(name) });
   const open = (ca: string, cert: string, key: string) => () =>
-    new TlsFiles({ ca: file(ca), own: { cert: file(cert), key: file(key) } });
+    new TlsFiles({ ca: file(ca), keyPair: { cert: file(cert), key: file(key) } });
   expect(open('ca.crt', 'n1.crt', 'n1.key')).not.toThrow();
   expect(open('none', 'n1.crt', 'n1.key')).toThrow(/^--tls: .*none cannot be read: no such file$/);
   expect(open('ca.crt', 'n1.key', 'n1.crt')).toThrow(
@@ -77,7 +77,7 @@ test('a leaf certificate listed after its intermediates is moved first', () => {
   certs.issue('n1');
   const [ca, own] = ['ca.crt', 'n1.crt'].map((name) => readFileSync(certs.path(name), 'utf8'));
   writeFileSync(certs.path('n1.crt'), `${ca}${own}`);
-  expect(certs.files('n1').content.own?.cert).toBe(`${own}${ca}`);
+  expect(certs.files('n1').content.keyPair?.cert).toBe(`${own}${ca}`);
 });
 
 test('an encrypted key is rejected with instructions to decrypt it', () => {
@@ -100,11 +100,11 @@ test.for<[string, (pem: string) => string]>([
   using certs = new Certificates();
   certs.issue('n1');
   const file = (kind: 'crt' | 'key') => readFileSync(certs.path(`n1.${kind}`), 'utf8');
-  const key = { spelling: '--tls-key', from: copied(file('key')) };
-  const own = { cert: { spelling: '--tls-cert', from: file('crt') }, key };
-  const ca = { spelling: '--tls-ca', from: certs.path('ca.crt') };
-  expect(() => new TlsFiles({ ca, own })).toThrow(
-    /^--tls-key: this text is not a PEM private key, which begins with -----BEGIN PRIVATE KEY-----$/,
+  const key = { sourceName: '--tls-key', from: copied(file('key')) };
+  const keyPair = { cert: { sourceName: '--tls-cert', from: file('crt') }, key };
+  const ca = { sourceName: '--tls-ca', from: certs.path('ca.crt') };
+  expect(() => new TlsFiles({ ca, keyPair })).toThrow(
+    /^--tls-key: the value is not a PEM private key, which begins with -----BEGIN PRIVATE KEY-----$/,
   );
 });
 
@@ -159,7 +159,7 @@ test.for<[string, (pem: string, path: string) => string]>([
   using certs = new Certificates();
   const path = certs.path('ca.crt');
   const from = encode(readFileSync(path, 'utf8'), path);
-  const files = new TlsFiles({ ca: { spelling: 'ROLLCALL_TLS_CA', from }, own: undefined });
+  const files = new TlsFiles({ ca: { sourceName: 'ROLLCALL_TLS_CA', from }, keyPair: undefined });
   const known = new X509Certificate(readFileSync(path));
   expect(new X509Certificate(files.content.ca).fingerprint).toBe(known.fingerprint);
 });

@@ -72,7 +72,7 @@ describe('the disk reserve', () => {
     for (const free of [1000, 999, 1000, 1249, 1250, 1000, 0]) {
       state.free = free;
       await advance(1000);
-      seen.push([free, reserve.short]);
+      seen.push([free, reserve.isLow]);
     }
     expect(seen).toEqual([
       [1000, false],
@@ -89,7 +89,7 @@ describe('the disk reserve', () => {
       'disk_reserve_reached',
     ]);
     expect(reserve.problems()).toEqual([
-      "0.0 MiB are free on this node's disk, less than disk_reserve_bytes (0.0 MiB): make room",
+      "0.0 MiB are free on this node's disk, less than disk_reserve_bytes (0.0 MiB): free some disk space",
     ]);
   });
 
@@ -99,7 +99,7 @@ describe('the disk reserve', () => {
     await advance(1000);
     state.failing = true;
     await advance(3000);
-    expect([reserve.freeBytes, reserve.short]).toEqual([10, true]);
+    expect([reserve.freeBytes, reserve.isLow]).toEqual([10, true]);
     expect(state.events).toEqual(['disk_reserve_reached', 'disk_space_unknown']);
   });
 
@@ -110,7 +110,7 @@ describe('the disk reserve', () => {
       state.starved = starved;
       state.free = 499;
       await advance(3000);
-      expect([reserve.short, state.resumes]).toEqual([true, 0]);
+      expect([reserve.isLow, state.resumes]).toEqual([true, 0]);
       expect(reserve.problems()).toHaveLength(2);
       state.free = 500;
       await advance(1000);
@@ -118,7 +118,7 @@ describe('the disk reserve', () => {
       state.starved = 'no';
       state.free = 2000;
       await advance(2000);
-      expect([reserve.short, state.resumes]).toEqual([false, 1]);
+      expect([reserve.isLow, state.resumes]).toEqual([false, 1]);
     },
   );
 
@@ -126,16 +126,16 @@ describe('the disk reserve', () => {
     const { state, reserve, advance } = harness();
     state.stateStarved = true;
     await advance(1000);
-    expect(reserve.short).toBe(true);
+    expect(reserve.isLow).toBe(true);
     expect(reserve.problems()[0]).toContain('no disk space for the state');
   });
 
   test('retries failed writes every second if free space cannot be measured', async () => {
     const { state, reserve, advance } = harness({ noStatfs: true });
     await advance(1000);
-    expect(reserve.short).toBe(false);
+    expect(reserve.isLow).toBe(false);
     state.starved = 'appends';
     await advance(3000);
-    expect([reserve.short, reserve.freeBytes, state.resumes]).toEqual([true, undefined, 3]);
+    expect([reserve.isLow, reserve.freeBytes, state.resumes]).toEqual([true, undefined, 3]);
   });
 });

@@ -38,12 +38,12 @@ function harness(names: readonly string[]) {
     nodeOf({
       self: { nodeId: nodeId('n1') },
       reserve: {
-        get short() {
+        get isLow() {
           return state.own;
         },
         freeBytes: 77,
       },
-      roster: {
+      membership: {
         get record() {
           return { clusterId: 'test', clusterUuid: '', members: state.members };
         },
@@ -76,7 +76,7 @@ describe('a shortage', () => {
     }
     full('n1', 'n3');
     expect(reports.shortage()).toBe(
-      'disk_reserve_bytes: no majority of the voters has as much disk space left as is held in reserve: n1 and n3 have less. Nothing was written; deregistrations and heartbeats are still accepted',
+      'disk_reserve_bytes: no majority of the voters has this much free disk space: n1 and n3 have less. Nothing was written; deregistrations and heartbeats are still accepted',
     );
     full('n1', 'n2', 'n3');
     expect(reports.shortage()).toContain('n1, n2 and n3 have less');
@@ -104,7 +104,7 @@ describe('a shortage', () => {
     expect(reports.shortage()).toBeUndefined();
     state.down = new Set(['n3']);
     full('n2');
-    expect(reports.shortage()).toContain('n2 has less and n3 is away');
+    expect(reports.shortage()).toContain('n2 has less and n3 is down');
     state.down = new Set();
     expect(reports.shortage()).toBeUndefined();
   });

@@ -44,7 +44,7 @@ describe('one full disk of three', () => {
     for (const at of cluster.ids) await cluster.register(at, `by-${at}`);
     const { problems, diskFreeBytes } = cluster.node(id).status();
     expect(problems).toEqual([
-      "0.0 MiB are free on this node's disk, less than disk_reserve_bytes (0.0 MiB): make room",
+      "0.0 MiB are free on this node's disk, less than disk_reserve_bytes (0.0 MiB): free some disk space",
     ]);
     expect(diskFreeBytes).toBe(10);
     for (const other of cluster.ids.filter((one) => one !== id)) {
@@ -152,7 +152,7 @@ describe('full disks on a majority', () => {
     await cluster.clock.advance(500);
     const outcome = await cluster.outcome(cluster.write(leader, registration('a')));
     const message = 'error' in outcome ? outcome.error.message : '';
-    expect(message).toContain(`${full} has less and ${down} is away`);
+    expect(message).toContain(`${full} has less and ${down} is down`);
     await cluster.startNode(down);
     await cluster.settled();
     await cluster.register(leader, 'a');

@@ -6,7 +6,12 @@ import type { LeaseLimits } from '../../../../src/node/leases/heartbeat-rounds.t
 import type { Beat, HeartbeatOutcome } from '../../../../src/ports/peer-protocol.ts';
 import { logIndex, nodeId, revision } from '../../../../src/lib/ids.ts';
 import type { ProposalOutcome } from '../../../../src/node/requests/proposals.ts';
-import type { ApplyOutcome, CommandBody, Expire, Silence } from '../../../../src/registry/index.ts';
+import type {
+  ApplyOutcome,
+  CommandBody,
+  Expire,
+  MarkMissedTtl,
+} from '../../../../src/registry/index.ts';
 import { type Catalogue, createCatalogue } from '../catalogue.ts';
 import { SyncClock } from '../loop/sync-clock.ts';
 import { nodeOf } from '../node-of.ts';
@@ -16,7 +21,7 @@ export interface Round {
   readonly decide: (confirmed: boolean) => void;
 }
 export interface Proposal {
-  readonly body: Expire | Silence;
+  readonly body: Expire | MarkMissedTtl;
   /**
    * Applies the proposal, then reports the changes and the outcome to the leases, in that order.
    */

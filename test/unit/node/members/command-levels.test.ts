@@ -83,10 +83,10 @@ describe('the command level', () => {
     expect(cluster.node(leader).status().problems).toEqual([]);
     for (const at of ['n1', 'n2']) {
       expect(await submit(cluster, at, ifAbsent('a'))).toMatch(
-        `unimplemented: this needs commands of level 2, which not every member is known to read: ${reason}`,
+        `unimplemented: this request needs commands of level 2, which not every member is known to support: ${reason}`,
       );
     }
-    const rejected = 'unimplemented: this needs commands of level 3, which';
+    const rejected = 'unimplemented: this request needs commands of level 3, which';
     expect(await submit(cluster, 'n1', checked('b'))).toMatch(rejected);
     expect(await submit(cluster, 'n2', checked('b'))).toContain(reason);
     expect(await submit(cluster, 'n1', registration('a'))).toBe('done');

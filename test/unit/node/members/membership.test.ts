@@ -125,7 +125,7 @@ describe('a node that joins', () => {
     await cluster.startNode('n4', { join: true });
     await cluster.clock.advance(5000);
     const { problems, caughtUp } = cluster.node('n4').status();
-    expect(problems[0]).toContain('asks the cluster to add it');
+    expect(problems[0]).toContain('requesting to join the cluster');
     expect(problems[0]).toContain('no node is running');
     expect(caughtUp).toBe(false);
     const stale = { ...LINEARIZABLE, consistency: 'stale' } as const;

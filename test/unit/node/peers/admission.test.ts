@@ -24,7 +24,7 @@ import {
   PROTOCOL_VERSION,
 } from '../../../../src/ports/peer-protocol.ts';
 import { Peers } from '../../../../src/node/peers/peers.ts';
-import { MembershipView } from '../../../../src/node/runtime/roster.ts';
+import { MembershipView } from '../../../../src/node/runtime/membership.ts';
 import type { Configuration } from '../../../../src/raft/index.ts';
 import { FakeClock } from '../../../support/fake-clock.ts';
 import { nodeOf } from '../node-of.ts';
@@ -208,11 +208,11 @@ const at = (index: number, members: readonly Member[]): Configuration => ({
 /** n1's view of its peers, with an empty log. */
 function setUp(self: MemberIdentity = n1): {
   readonly peers: Peers;
-  readonly roster: MembershipView;
+  readonly membership: MembershipView;
 } {
   const hardState = { term: term(1), votedFor: undefined, commitIndex: logIndex(0) };
   const compacted = { index: logIndex(0), term: term(0), configuration: empty };
-  const roster = new MembershipView(self, { hardState, compacted, configurations: [] });
+  const membership = new MembershipView(self, { hardState, compacted, configurations: [] });
   const options = {
     self,
     clusterId: 'rollcall',
@@ -221,30 +221,30 @@ function setUp(self: MemberIdentity = n1): {
     clock: new FakeClock(),
     log: pino({ level: 'silent' }),
   };
-  const peers = new Peers(nodeOf({ options, roster, core: { lastTerm: term(0) } }));
-  return { peers, roster };
+  const peers = new Peers(nodeOf({ options, membership, core: { lastTerm: term(0) } }));
+  return { peers, membership };
 }
 
 describe('trust (G14)', () => {
   test('ends for a node admitted during formation once another incarnation is the member', () => {
-    const { peers, roster } = setUp();
+    const { peers, membership } = setUp();
     expect(peers.admit(hello(member('n3', 'n3-2')))).toBeUndefined();
     expect(peers.isTrusted(n3.nodeId, undefined)).toBe(false);
-    roster.setLatest(bootstrap);
+    membership.setLatest(bootstrap);
     expect(peers.isTrusted(n3.nodeId, undefined)).toBe(false);
     expect(peers.admit(hello(n3))).toBeUndefined();
     expect(peers.isTrusted(n3.nodeId, undefined)).toBe(true);
   });
 
   test('lasts for a removed member until its removal is settled, and for the leader until another leads', () => {
-    const { peers, roster } = setUp();
-    roster.setLatest(bootstrap);
-    roster.setApplied(bootstrap);
+    const { peers, membership } = setUp();
+    membership.setLatest(bootstrap);
+    membership.setApplied(bootstrap);
     peers.admit(hello(n3, { clusterUuid: record.clusterUuid }));
     const without = at(9, record.members.slice(0, 2));
-    roster.setLatest(without);
+    membership.setLatest(without);
     expect(peers.isTrusted(n3.nodeId, undefined)).toBe(true);
-    roster.setApplied(without);
+    membership.setApplied(without);
     expect(peers.isTrusted(n3.nodeId, n3.nodeId)).toBe(true);
     expect(peers.takeDisqualified(n3.nodeId)).toEqual([]);
     expect(peers.isTrusted(n3.nodeId, n2.nodeId)).toBe(false);
@@ -254,8 +254,8 @@ describe('trust (G14)', () => {
   });
 
   test("is not given to another incarnation under the leader's id", () => {
-    const { peers, roster } = setUp();
-    roster.setLatest(bootstrap);
+    const { peers, membership } = setUp();
+    membership.setLatest(bootstrap);
     peers.admit(
       hello(member('n3', 'n3-2'), {
         clusterUuid: record.clusterUuid,
@@ -264,14 +264,14 @@ describe('trust (G14)', () => {
     );
     expect(peers.isTrusted(n3.nodeId, undefined)).toBe(true);
     const back = at(20, record.members);
-    roster.setLatest(back);
-    roster.setApplied(back);
+    membership.setLatest(back);
+    membership.setApplied(back);
     expect(peers.isTrusted(n3.nodeId, n3.nodeId)).toBe(false);
   });
 
   test('is given to a non-member with a newer configuration, until this node has it', () => {
-    const { peers, roster } = setUp();
-    roster.setLatest(bootstrap);
+    const { peers, membership } = setUp();
+    membership.setLatest(bootstrap);
     const n7 = member('n7');
     const newHello = hello(n7, {
       clusterUuid: record.clusterUuid,
@@ -282,12 +282,12 @@ describe('trust (G14)', () => {
     expect(peers.isTrusted(n7.nodeId, undefined)).toBe(true);
     expect(peers.others(undefined)).toContainEqual({ nodeId: n7.nodeId, address: n7.peerAddress });
     const known = at(9, [...record.members, { ...n7, learner: false }]);
-    roster.setLatest(known);
-    roster.setApplied(known);
+    membership.setLatest(known);
+    membership.setApplied(known);
     expect(peers.isTrusted(n7.nodeId, undefined)).toBe(true);
     const gone = at(12, record.members);
-    roster.setLatest(gone);
-    roster.setApplied(gone);
+    membership.setLatest(gone);
+    membership.setApplied(gone);
     expect(peers.isTrusted(n7.nodeId, undefined)).toBe(false);
     expect(peers.others(undefined).map(({ nodeId: id }) => id)).toEqual([n2.nodeId, n3.nodeId]);
   });
@@ -306,9 +306,9 @@ describe('trust (G14)', () => {
   });
 
   test('counts responses only from members of the configuration in effect (G14)', () => {
-    const { peers, roster } = setUp();
-    roster.setLatest(bootstrap);
-    roster.setApplied(bootstrap);
+    const { peers, membership } = setUp();
+    membership.setLatest(bootstrap);
+    membership.setApplied(bootstrap);
     const uuid = { clusterUuid: record.clusterUuid };
     const impostor = hello(member('n3', 'n3-0'), { ...uuid, lastTerm: term(9) });
     expect(peers.admit(impostor)).toBeUndefined();
@@ -320,7 +320,7 @@ describe('trust (G14)', () => {
     peers.connected(hello(n3, uuid));
     expect(peers.isFromMember(n3.nodeId)).toBe(true);
     expect(peers.isCurrentMember(n3.nodeId)).toBe(true);
-    roster.setLatest(at(9, record.members.slice(0, 2)));
+    membership.setLatest(at(9, record.members.slice(0, 2)));
     expect(peers.isTrusted(n3.nodeId, undefined)).toBe(true);
     expect(peers.isFromMember(n3.nodeId)).toBe(false);
   });

@@ -5,7 +5,7 @@ import { expect, test } from 'vitest';
 import { logIndex, nodeId, term } from '../../../../src/lib/ids.ts';
 import { type Hello, PROTOCOL_VERSION } from '../../../../src/ports/peer-protocol.ts';
 import { Peers } from '../../../../src/node/peers/peers.ts';
-import { MembershipView } from '../../../../src/node/runtime/roster.ts';
+import { MembershipView } from '../../../../src/node/runtime/membership.ts';
 import { FakeClock } from '../../../support/fake-clock.ts';
 import { nodeOf } from '../node-of.ts';
 
@@ -44,8 +44,8 @@ function peersOf(name: string): { readonly peers: Peers; readonly clock: FakeClo
     clock,
     log: pino({ level: 'silent' }),
   };
-  const roster = new MembershipView(self, { hardState, compacted, configurations: [] });
-  return { peers: new Peers(nodeOf({ options, roster, core: { lastTerm: term(0) } })), clock };
+  const membership = new MembershipView(self, { hardState, compacted, configurations: [] });
+  return { peers: new Peers(nodeOf({ options, membership, core: { lastTerm: term(0) } })), clock };
 }
 
 test('a copy is rejected with both addresses while the original is connected, and streams do not move', () => {

@@ -212,7 +212,7 @@ describe('the log is retained', () => {
     await tick();
     await tick();
     expect(retention.problems()).toEqual([
-      'n3 lacks 8900 entries of the log, which has grown to 201 MiB for it: beyond 400 MiB n3 falls behind and needs a new snapshot',
+      'n3 is 8900 entries behind, so the retained log has grown to 201 MiB: beyond 400 MiB n3 will need a new snapshot',
     ]);
     expect(state.warnings).toMatchObject([{ event: 'follower_falls_behind', peer: 'n3' }]);
     state.peers = [peer(9000)];

@@ -263,7 +263,7 @@ describe('a snapshot that cannot be used', () => {
       full ? Promise.reject(new Error('ENOSPC: no space left on device')) : stage(header);
     await env.node().fill(20);
     await env.run(3000);
-    expect(env.pull.problem).toContain('it could not be staged: ENOSPC');
+    expect(env.pull.problem).toContain('staging failed: ENOSPC');
     full = false;
     await expectTransfer(env, 3000);
   });

@@ -93,7 +93,7 @@ describe('the comparison', () => {
     new HashComparison(
       nodeOf({
         self: { nodeId: self },
-        roster: {
+        membership: {
           get record() {
             return record();
           },

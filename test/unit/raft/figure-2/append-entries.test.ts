@@ -163,6 +163,6 @@ describe('Figure 2, AppendEntries RPC: receiver', () => {
     const node = startNode({ log: entries(1, 1) });
     node.receive(n2, heartbeat(1, 2));
     expect(node.raft.view().commitIndex).toBe(2);
-    expect(() => node.receive(n2, heartbeat(1, 3))).toThrow('its disk has forgotten');
+    expect(() => node.receive(n2, heartbeat(1, 3))).toThrow('the disk lost');
   });
 });

@@ -45,7 +45,7 @@ export function countStep(hits: BranchCounts, { member, input, before, after }: 
     case 'snapshotReceived':
     case 'compact':
     case 'readIndex':
-    case 'answersLost':
+    case 'responsesLost':
     case 'unquiesce':
     case 'applied':
     case 'clockGap':

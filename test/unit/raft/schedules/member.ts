@@ -96,7 +96,7 @@ export class Member extends RaftNode {
       heartbeatTicks: HEARTBEAT_TICKS,
       electionTicks: ELECTION_TICKS,
       // Short, so that entering and leaving quiescence is exercised.
-      calmTicks: ELECTION_TICKS,
+      minIdleTicks: ELECTION_TICKS,
       quiesceTicks: 2 * ELECTION_TICKS,
       // Messages are dropped silently here, so a forwarded read must time out before recovery is
       // checked.

@@ -7,7 +7,7 @@ import { parseRules, ruleText } from '../../../../src/input/access-rules.ts';
 import { bootstrapGrant, makeGrant, fixtureOf } from '../access-fixture.ts';
 import { type Session, sessionOf } from '../fixtures.ts';
 
-const ALL = { name: '', sinceMs: 0, below: Infinity, limit: 100_000 };
+const ALL = { name: '', sinceMs: 0, beforeRevision: Infinity, limit: 100_000 };
 const changesOf = ({ grants }: Registry, query = {}): readonly GrantChange[] =>
   grants.changes({ ...ALL, ...query });
 const change = (name: string, allow: string): CommandBody => ({
@@ -59,7 +59,7 @@ test('filters by name, time and revision', () => {
   expect(found({})).toEqual([4, 3, 2, 1]);
   expect(found({ name: 'a' })).toEqual([4, 2]);
   expect(found({ sinceMs: 9 })).toEqual([4]);
-  expect(found({ below: 4, limit: 2 })).toEqual([3, 2]);
+  expect(found({ beforeRevision: 4, limit: 2 })).toEqual([3, 2]);
 });
 
 test('records nothing below level 8, so older logs produce the same state', () => {

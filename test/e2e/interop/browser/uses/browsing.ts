@@ -66,7 +66,7 @@ async function bidiIsolated(env: ConsoleFixture): Promise<string> {
   await env.call('PUT', '/instances/turned-1/status', { status: 'draining', reason });
   await using page = await env.open('#/instances/turned-1');
   await sees(page, 'abc \u{fffd}123');
-  const spans = page.locator('.events li', { hasText: 'abc' }).locator('.quiet > span');
+  const spans = page.locator('.events li', { hasText: 'abc' }).locator('.muted > span');
   await spans.nth(1).waitFor();
   const [first, second] = [await spans.nth(0).boundingBox(), await spans.nth(1).boundingBox()];
   const isAfter = second !== null && first !== null && second.x >= first.x + first.width;

@@ -12,7 +12,7 @@ export interface NodeMetrics {
   readonly leaders: readonly Leadership[];
 }
 
-/** null marks a step without data. */
+/** null marks a sampling interval (step) without data. */
 type Series = readonly (number | null)[];
 
 interface Leadership {
@@ -40,21 +40,21 @@ const sum: Merge = (a, b) => a + b;
 /** For values that are the same on every node, and commit latency, which only the leader has. */
 const max: Merge = (a, b) => Math.max(a, b);
 
-export function mergeMetrics(hours: readonly NodeMetrics[]): ClusterMetrics | undefined {
-  const [first] = hours;
+export function mergeMetrics(perNode: readonly NodeMetrics[]): ClusterMetrics | undefined {
+  const [first] = perNode;
   if (first === undefined) return undefined;
   const stepMs = first.step_ms;
-  const endMs = Math.max(...hours.map((hour) => Number(hour.ended_at_ms)));
-  const longest = Math.max(...hours.map(({ registrations }) => registrations.length));
+  const endMs = Math.max(...perNode.map((node) => Number(node.ended_at_ms)));
+  const longest = Math.max(...perNode.map(({ registrations }) => registrations.length));
   const count = Math.min(HOUR_MS / stepMs, Math.max(MIN_STEPS, longest));
-  const merged = (read: (hour: NodeMetrics) => Series, merge: Merge): Series => {
+  const merged = (read: (node: NodeMetrics) => Series, merge: Merge): Series => {
     const points = Array<number | null>(count).fill(null);
-    for (const hour of hours) {
-      const own = read(hour);
+    for (const node of perNode) {
+      const series = read(node);
       // Step boundaries differ between nodes, so align to the nearest step.
-      const lag = Math.round((endMs - Number(hour.ended_at_ms)) / stepMs);
-      for (const [position, value] of own.entries()) {
-        const at = count - lag - own.length + position;
+      const lag = Math.round((endMs - Number(node.ended_at_ms)) / stepMs);
+      for (const [position, value] of series.entries()) {
+        const at = count - lag - series.length + position;
         if (value === null || at < 0) continue;
         const other = points[at] ?? null;
         points[at] = other === null ? value : merge(other, value);
@@ -64,12 +64,12 @@ export function mergeMetrics(hours: readonly NodeMetrics[]): ClusterMetrics | un
   };
   return {
     times: Array.from({ length: count }, (_, at) => (endMs - (count - 1 - at) * stepMs) / 1000),
-    registrations: merged((hour) => hour.registrations, max),
-    removals: merged((hour) => hour.removals, max),
-    heartbeats: merged((hour) => hour.heartbeats, sum),
-    watches: merged((hour) => hour.watches, sum),
-    commitMs: merged((hour) => hour.commit_ms, max),
-    slowestCommitMs: merged((hour) => hour.slowest_commit_ms, max),
+    registrations: merged((node) => node.registrations, max),
+    removals: merged((node) => node.removals, max),
+    heartbeats: merged((node) => node.heartbeats, sum),
+    watches: merged((node) => node.watches, sum),
+    commitMs: merged((node) => node.commit_ms, max),
+    slowestCommitMs: merged((node) => node.slowest_commit_ms, max),
   };
 }
 
@@ -82,11 +82,11 @@ export interface LeaderPeriod {
 
 /** Returns the last hour's leaders, oldest first, from the node with the longest history. */
 export function leaderPeriodsOf(
-  hours: readonly NodeMetrics[],
+  perNode: readonly NodeMetrics[],
   nowMs: number,
 ): readonly LeaderPeriod[] {
-  const beginOf = ({ leaders }: NodeMetrics): number => Number(leaders[0]?.since_ms ?? nowMs);
-  const [longest] = hours.toSorted((a, b) => beginOf(a) - beginOf(b));
+  const startOf = ({ leaders }: NodeMetrics): number => Number(leaders[0]?.since_ms ?? nowMs);
+  const [longest] = perNode.toSorted((a, b) => startOf(a) - startOf(b));
   const leaders = longest?.leaders ?? [];
   return leaders
     .map(({ node_id: nodeId, since_ms, term }, position) => ({

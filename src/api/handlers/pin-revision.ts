@@ -5,10 +5,10 @@ import { RegistryError } from '../../lib/registry-error.ts';
 import type { ReadOptions } from '../../ports/registry-node.ts';
 import type { PinnedRevision, PinScope } from '../../registry/index.ts';
 import type { CallContext, Caller } from './caller.ts';
-import { type ReadPermit, authorizeRead, viewOf } from '../auth/principal.ts';
+import { type AuthorizedRead, authorizeRead, viewOf } from '../auth/principal.ts';
 import { staleRead } from '../validation/request.ts';
 
-export interface PinnedRead extends ReadPermit {
+export interface PinnedRead extends AuthorizedRead {
   readonly pinned: PinnedRevision;
 }
 
@@ -27,10 +27,10 @@ export async function pinRevision(
 ): Promise<PinnedRead> {
   const { node } = context;
   const { registry, watches } = node;
-  let permit = await authorizeRead(context, options, caller);
+  let authorized = await authorizeRead(context, options, caller);
   if (registry.revision < at) {
     // This node may be lagging, so catch up before rejecting the revision.
-    permit = await authorizeRead(context, { ...options, consistency: 'linearizable' }, caller);
+    authorized = await authorizeRead(context, { ...options, consistency: 'linearizable' }, caller);
   }
   if (registry.revision < at) {
     const newest = `the newest revision is ${registry.revision}`;
@@ -40,15 +40,15 @@ export async function pinRevision(
     );
   }
   for (;;) {
-    const scope = { ...requested, view: viewOf(permit.principal) };
+    const scope = { ...requested, view: viewOf(authorized.principal) };
     const recent = watches.pin(at, scope);
-    if (recent !== undefined) return { ...permit, pinned: recent };
+    if (recent !== undefined) return { ...authorized, pinned: recent };
     const { oldestRevision: oldest } = registry.journal;
     if (oldest === undefined || oldest > at) throw tooOld(field, at, oldest ?? registry.revision);
     const pinned = await node.pinFromJournal(at, scope);
-    permit = await authorizeRead(context, { ...options, ...staleRead() }, caller);
+    authorized = await authorizeRead(context, { ...options, ...staleRead() }, caller);
     // The overlay covers only what the principal could see when it was built.
-    if (viewOf(permit.principal)?.key === scope.view?.key) return { ...permit, pinned };
+    if (viewOf(authorized.principal)?.key === scope.view?.key) return { ...authorized, pinned };
   }
 }
 

@@ -23,18 +23,24 @@ export function createFatalHandler(
 ): (exitCode: ExitCode, reason: string, cause?: unknown) => void {
   let isExiting = false;
   /** Logs whether the marker was written, then exits. */
-  const end = (fields: object, message: string): void => {
+  const logAndExit = (fields: object, message: string): void => {
     log.info(fields, message);
     flush();
     process.exit(EXIT.diskError);
   };
   const onMarkFailed = (error: unknown): void =>
-    end({ event: 'disk_not_marked', err: error }, 'the disk failure marker could not be written');
+    logAndExit(
+      { event: 'disk_not_marked', err: error },
+      'the disk failure marker could not be written',
+    );
   const markAndExit = (reason: string, cause: unknown): void => {
     setTimeout(() => onMarkFailed(new Error('the disk did not respond')), MARKER_TIMEOUT_MS);
     writeMarker(markerText(reason, cause), cause).then(
       () =>
-        end({ event: 'disk_marked' }, 'disk failure recorded: the next start verifies all data'),
+        logAndExit(
+          { event: 'disk_marked' },
+          'disk failure recorded: the next start verifies all data',
+        ),
       onMarkFailed,
     );
   };

@@ -3,7 +3,7 @@
 import type { TargetedKeyboardEvent, TargetedMouseEvent, VNode } from 'preact';
 import { useEffect, useLayoutEffect, useRef, useState } from 'preact/hooks';
 
-interface RowsProps<Row> {
+interface TableProps<Row> {
   /** CSS class, which page.css uses to hide columns on narrow screens. */
   readonly name: string;
   readonly label: string;
@@ -27,7 +27,7 @@ const HIGHLIGHT_MS = 3000;
 /** Viewport height assumed until it has been measured. */
 const DEFAULT_VIEWPORT_HEIGHT = 1200;
 
-export function Rows<Row>(props: RowsProps<Row>): VNode {
+export function VirtualTable<Row>(props: TableProps<Row>): VNode {
   const { name, label, headings, rows, keyOf, atMsOf, classOf, children } = props;
   const { scroller, from, height, scrolled, setAnchor, clearAnchor } = useScrollAnchor(props);
   const first = Math.max(0, Math.floor(from / ROW_HEIGHT) - OVERSCAN);
@@ -63,7 +63,7 @@ export function Rows<Row>(props: RowsProps<Row>): VNode {
               data-key={keyOf(row)}
               class={`${classOf(row)} ${Date.now() - atMsOf(row) < HIGHLIGHT_MS ? 'fresh' : ''}`}
               aria-rowindex={first + position + 2}
-              onClick={open}
+              onClick={onRowClick}
             >
               {children(row)}
             </tr>
@@ -83,7 +83,7 @@ export function Rows<Row>(props: RowsProps<Row>): VNode {
 const scrollPositions = new Map<string, number>();
 
 /** Tracks the scroll position and keeps it anchored to the row being read. */
-function useScrollAnchor<Row>({ name, rows, query, keyOf }: RowsProps<Row>) {
+function useScrollAnchor<Row>({ name, rows, query, keyOf }: TableProps<Row>) {
   const scroller = useRef<HTMLDivElement>(null);
   const scrollKey = `${name} ${query}`;
   const [top, setTop] = useState(scrollPositions.get(scrollKey) ?? 0);
@@ -141,13 +141,13 @@ function anchorShift<Row>(
   const first = before[Math.ceil(top / ROW_HEIGHT)];
   const key = hovered ?? (top > 0 && first !== undefined ? keyOf(first) : undefined);
   if (key === undefined) return 0;
-  const was = before.findIndex((row) => keyOf(row) === key);
-  const is = after.findIndex((row) => keyOf(row) === key);
-  return was < 0 || is < 0 ? 0 : (is - was) * ROW_HEIGHT;
+  const oldIndex = before.findIndex((row) => keyOf(row) === key);
+  const newIndex = after.findIndex((row) => keyOf(row) === key);
+  return oldIndex < 0 || newIndex < 0 ? 0 : (newIndex - oldIndex) * ROW_HEIGHT;
 }
 
 /** A click anywhere in a row follows its link, unless text is selected. */
-function open({ target, currentTarget }: TargetedMouseEvent<HTMLElement>): void {
+function onRowClick({ target, currentTarget }: TargetedMouseEvent<HTMLElement>): void {
   if ((target as Element).closest('a, button') !== null) return;
   if (getSelection()?.isCollapsed === false) return;
   currentTarget.querySelector('a')?.click();

@@ -1,16 +1,16 @@
-// The RegistryLink of the in-memory registry.
+// The RegistryApi of the in-memory registry.
 import { type CommandBody, sharedInterval } from '../../registry/index.ts';
 import type { BeatFailure__Output } from '../../schema/gen/rollcall/v1/BeatFailure.ts';
 import type { HeartbeatRequest } from '../../schema/gen/rollcall/v1/HeartbeatRequest.ts';
 import { ClientError } from '../core/client-error.ts';
-import type { RegistryApi } from '../core/link.ts';
+import type { RegistryApi } from '../core/registry-api.ts';
 import type { InstanceSpec } from '../registration/registration.ts';
 import { expectResult, generationFrom, type MemoryRegistry } from './memory-registry.ts';
 import { getInstance, listInstances, listServices } from './memory-lists.ts';
 import { explain, history } from './memory-history.ts';
 import { toRegisterItem } from './record-conversion.ts';
 
-export function memoryLink(memory: MemoryRegistry): RegistryApi {
+export function memoryApi(memory: MemoryRegistry): RegistryApi {
   /** Responds asynchronously, like a network call. Rejects during a simulated outage. */
   const call =
     <Request, Response>(handle: (request: Request) => Response | Promise<Response>) =>
@@ -41,17 +41,17 @@ export function memoryLink(memory: MemoryRegistry): RegistryApi {
     deregister: call((request) => {
       const { namespace, instance_id: instanceId = '', request_id, reason = '', drain } = request;
       const generation = generationFrom(request.generation);
-      const named = { namespace: namespace || 'default', instanceId, generation, reason };
-      const body = { kind: 'deregister', ...named } as const;
+      const identity = { namespace: namespace || 'default', instanceId, generation, reason };
+      const body = { kind: 'deregister', ...identity } as const;
       return writeAndDrain(memory, body, request_id, drain?.timeout_ms);
     }),
     setStatus: call((request) => {
       const { namespace, instance_id: instanceId = '', request_id, reason = '', status } = request;
       const generation = generationFrom(request.generation);
-      const named = { namespace: namespace || 'default', instanceId, generation, reason };
+      const identity = { namespace: namespace || 'default', instanceId, generation, reason };
       const lifecycle =
         status === 'DRAINING' ? 'draining' : status === 'STARTING' ? 'starting' : 'serving';
-      const body = { kind: 'setStatus', ...named, lifecycle, maintenance: undefined } as const;
+      const body = { kind: 'setStatus', ...identity, lifecycle, maintenance: undefined } as const;
       return writeAndDrain(memory, body, request_id, request.drain?.timeout_ms);
     }),
     getInstance: call((request) => getInstance(memory, request)),

@@ -4,5 +4,5 @@ import { findUp } from './find-up.ts';
 import { defined } from './assert.ts';
 
 /** The directory that contains main.js. */
-export const programFolder = (): string =>
+export const bundleDirectory = (): string =>
   defined(findUp('cli', 'main.js'), 'cli/main.js must exist: build the program first');

@@ -131,8 +131,8 @@ export class MembershipView {
   }
 
   #updateRecords(): void {
-    const both = this.#appliedIndex === this.#latestIndex ? [] : [this.#applied];
-    this.#records = [this.#latest, ...both].filter((record) => record !== undefined);
+    const older = this.#appliedIndex === this.#latestIndex ? [] : [this.#applied];
+    this.#records = [this.#latest, ...older].filter((record) => record !== undefined);
   }
 
   #track({ index, payload }: Configuration): ClusterRecord {
@@ -140,8 +140,8 @@ export class MembershipView {
     if (index === 1) this.#first = record;
     for (const { nodeId, incarnation } of record.members) {
       this.#incarnations.set(nodeId, incarnation);
-      const { nodeId: self, incarnation: own } = this.#self;
-      this.#wasMember ||= nodeId === self && incarnation === own;
+      const { nodeId: self, incarnation: ownIncarnation } = this.#self;
+      this.#wasMember ||= nodeId === self && incarnation === ownIncarnation;
     }
     return record;
   }

@@ -2,13 +2,13 @@
 import { jsonText } from '../../lib/json-text.ts';
 import type { HourStats, IntervalStats } from '../../ports/node-metrics.ts';
 import type { MessageSchema } from '../../schema/message-schemas.ts';
-import { authorizeStats } from '../handlers/overview.ts';
+import { authorizeStats } from '../handlers/node-status.ts';
 import { type HandlerContext, type Route, route } from './call.ts';
 import { objectSchema } from './schema.ts';
 
 const SERIES: readonly (readonly [
   name: string,
-  about: string,
+  help: string,
   read: (step: IntervalStats) => number | undefined,
 ])[] = [
   ['registrations', 'Registrations in the whole cluster.', (step) => step.registrations],
@@ -79,7 +79,7 @@ const hourSchema: MessageSchema = {
   },
 };
 
-export const hourRoute = (context: HandlerContext): Route =>
+export const hourStatsRoute = (context: HandlerContext): Route =>
   route({
     method: 'GET',
     path: '/cluster/hour',

@@ -1,7 +1,7 @@
 // The client's registrations, which share one heartbeat but have independent lifecycles.
 import { ClientError } from '../core/client-error.ts';
 import type { EmitEvent } from '../core/events.ts';
-import type { RegistryApi } from '../core/link.ts';
+import type { RegistryApi } from '../core/registry-api.ts';
 import type { Outage } from '../core/outage.ts';
 import { Registrar, type RegistrarEvent } from './registrar.ts';
 import { keyOf, type InstanceSpec } from './registration.ts';
@@ -16,7 +16,7 @@ export interface ActiveInstance {
   readonly group: WorkerGroup | undefined;
 }
 
-interface Loop {
+interface HeartbeatLoop {
   readonly stop: AbortController;
   readonly ended: Promise<unknown>;
 }
@@ -26,35 +26,35 @@ const LEAVE_MS = 5000;
 /** The shortest drain that a node accepts. */
 const CLOSE_DRAIN_MS = 1000;
 
-export class OwnInstances {
-  readonly #link: RegistryApi;
+export class ActiveInstances {
+  readonly #api: RegistryApi;
   readonly #outage: Outage;
   readonly #emit: EmitEvent;
   readonly #registrar: Registrar;
   readonly #active = new Map<string, ActiveInstance>();
   readonly #pending = new Map<string, number | undefined>();
-  #loop: Loop | undefined;
+  #loop: HeartbeatLoop | undefined;
   #isRejected = false;
 
-  constructor(link: RegistryApi, outage: Outage, emit: EmitEvent, newRequestId: () => string) {
-    this.#link = link;
+  constructor(api: RegistryApi, outage: Outage, emit: EmitEvent, newRequestId: () => string) {
+    this.#api = api;
     this.#outage = outage;
     this.#emit = emit;
     const report = (event: RegistrarEvent): void => this.#report(event);
-    this.#registrar = new Registrar({ client: link, newRequestId, report });
+    this.#registrar = new Registrar({ client: api, newRequestId, report });
   }
 
   /**
    * Retries while the registry is unavailable. Resolves with false if stopped first. Rejects with a
    * ClientError on a final rejection.
    */
-  async register(held: ActiveInstance, stop: AbortSignal): Promise<boolean> {
-    const { instance, group } = held;
+  async register(active: ActiveInstance, stop: AbortSignal): Promise<boolean> {
+    const { instance, group } = active;
     const key = keyOf(instance);
     if (this.#active.has(key)) {
       throw new TypeError(`id: ${instance.instance_id} is already registered by this process`);
     }
-    this.#active.set(key, held);
+    this.#active.set(key, active);
     try {
       await group?.join();
       const result = await this.#registrar.register([instance], stop);
@@ -64,7 +64,7 @@ export class OwnInstances {
         return true;
       }
       // An attempt may still have been applied.
-      await this.leave(held, 0, '');
+      await this.leave(active, 0, '');
       return false;
     } catch (error) {
       this.#active.delete(key);
@@ -106,14 +106,14 @@ export class OwnInstances {
       this.#resume();
       return undefined;
     }
-    const giveUp = new AbortController();
+    const timeout = new AbortController();
     const finished = new AbortController();
-    void this.#link.runtime.sleep(drainMs + LEAVE_MS, finished.signal).then(() => giveUp.abort());
+    void this.#api.runtime.sleep(drainMs + LEAVE_MS, finished.signal).then(() => timeout.abort());
     const leaving = this.#registrar.leave({
       timeoutMs: LEAVE_MS,
       ...(drainMs === 0 ? {} : { drainMs }),
       reason,
-      signal: giveUp.signal,
+      signal: timeout.signal,
       only: instance,
       onDeregistered,
     });
@@ -135,7 +135,7 @@ export class OwnInstances {
   /** Deregisters all remaining instances. */
   async close(): Promise<void> {
     await Promise.all(
-      [...this.#active.values()].map((held) => this.leave(held, CLOSE_DRAIN_MS, '')),
+      [...this.#active.values()].map((active) => this.leave(active, CLOSE_DRAIN_MS, '')),
     );
     await this.#pause();
   }
@@ -158,7 +158,7 @@ export class OwnInstances {
   }
 
   #onRecovered(): void {
-    this.#outage.over(this);
+    this.#outage.markUp(this);
     if (this.#isRejected) this.#emit({ kind: 'heartbeats-go-on' });
     this.#isRejected = false;
   }
@@ -167,9 +167,9 @@ export class OwnInstances {
     switch (event.kind) {
       case 'outage': {
         const { fate, message: reason } = event.error;
-        if (fate !== 'final') return this.#outage.began(this, reason);
+        if (fate !== 'final') return this.#outage.markDown(this, reason);
         // A rejection shows that the registry is available.
-        this.#outage.over(this);
+        this.#outage.markUp(this);
         this.#isRejected = true;
         return this.#emit({ kind: 'heartbeats-refused', reason });
       }
@@ -181,11 +181,11 @@ export class OwnInstances {
       }
       case 'taken': {
         const id = event.instance.instance_id;
-        const held = this.#active.get(keyOf(event.instance));
+        const active = this.#active.get(keyOf(event.instance));
         this.#emit({ kind: 'taken', id });
-        void held?.group?.leave();
+        void active?.group?.leave();
         const parts = { fate: 'final', status: 'FAILED_PRECONDITION' } as const;
-        return held?.taken.abort(new ClientError(`another process has registered ${id}`, parts));
+        return active?.taken.abort(new ClientError(`another process has registered ${id}`, parts));
       }
       case 'left': {
         const { instance, watchersPending: pending } = event;

@@ -29,12 +29,12 @@ type CallName =
 
 export interface RegistryApi extends RegistryCalls {
   /** Returns a static service's state synchronously. If absent, services are watched. */
-  known?(service: string): readonly Change__Output[];
+  staticState?(service: string): readonly Change__Output[];
   close(): void;
   watch(options: WatchOptions): AsyncGenerator<WatchResponse__Output, void, undefined>;
 }
 
-export function createLink(client: RegistryClient): RegistryApi {
+export function createRegistryApi(client: RegistryClient): RegistryApi {
   const { endpoints, timeoutMs, runtime } = client;
   const { register, registerBatch, deregister, heartbeat, setStatus } = client;
   const { getInstance, listInstances, listServices, explain, history } = client;

@@ -20,7 +20,7 @@ const INVALID_IN_NAME = /[^!-9;-@[-~]/;
 // oxlint-disable-next-line no-control-regex -- these are the characters that 8.2.1 forbids
 const INVALID_IN_VALUE = /[\0\n\r]/;
 
-export function isRequest(fields: readonly HeaderField[]): boolean {
+export function isValidRequest(fields: readonly HeaderField[]): boolean {
   let seen = 0;
   let hasRegularField = false;
   for (const field of fields) {
@@ -37,7 +37,7 @@ export function isRequest(fields: readonly HeaderField[]): boolean {
   return (seen & REQUIRED) === REQUIRED;
 }
 
-export const areTrailers = (fields: readonly HeaderField[]): boolean =>
+export const areValidTrailers = (fields: readonly HeaderField[]): boolean =>
   fields.every(isRegularField);
 
 /** The declared length of the body: undefined if there is none, NaN if it is invalid. */
