@@ -125,10 +125,8 @@ async function run(flags: ProxyFlags, context: CliContext): Promise<void> {
   }
   const affinity = affinityOf(flags);
   const addresses = await listenAddressesOf(flags);
-  const [addr] = await checkBindable(
-    flags.metrics === undefined ? [] : [flags.metrics],
-    '--metrics',
-  );
+  const listen = flags.metrics === undefined ? [] : [flags.metrics];
+  const [addr] = await checkBindable(listen, '--metrics');
   context.ignoreClosedOutput();
   const stop = context.interruption();
   const log = proxyLog(context, json);
@@ -140,11 +138,8 @@ async function run(flags: ProxyFlags, context: CliContext): Promise<void> {
     'read',
     async (registry) => {
       setReloadTarget(registry);
-      const client = new Rollcall({
-        api: createRegistryApi(registry),
-        namespace: 'default',
-        logger,
-      });
+      const api = createRegistryApi(registry);
+      const client = new Rollcall({ api, namespace: 'default', logger });
       try {
         const { runtime } = context;
         const http = flags.http === true;

@@ -198,13 +198,13 @@ function loadToken(
   { tokenFile }: Pick<ClientFlags, 'tokenFile'>,
   { environment, runtime }: Pick<CliContext, 'environment' | 'runtime'>,
 ): TokenSource | undefined {
-  const given: readonly (readonly [spelling: string, from: string | undefined])[] = [
+  const given: readonly (readonly [option: string, from: string | undefined])[] = [
     ['--token-file', tokenFile],
     ['ROLLCALL_TOKEN', environment['ROLLCALL_TOKEN']],
     ['ROLLCALL_TOKEN_FILE', environment['ROLLCALL_TOKEN_FILE']],
   ];
-  const isGiven = ([spelling, text = '']: (typeof given)[number]): boolean =>
-    unquote(text) !== '' || (spelling === '--token-file' && tokenFile !== undefined);
+  const isGiven = ([option, text = '']: (typeof given)[number]): boolean =>
+    unquote(text) !== '' || (option === '--token-file' && tokenFile !== undefined);
   const [sourceName = '', from] = given.find(isGiven) ?? [];
   if (from === undefined) return undefined;
   if (sourceName === '--token-file' && isLiteralToken(from)) {

@@ -102,7 +102,7 @@ const breaks: Record<string, { readonly message: RegExp; apply(broken: RaftState
     },
   },
   'two uncommitted membership changes': {
-    message: /at most one change/,
+    message: /at most one membership change/,
     apply: (one) => {
       const [first] = one.history;
       const later = (index: number): DecodedConfig => ({

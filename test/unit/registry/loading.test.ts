@@ -260,7 +260,7 @@ describe('a loader', () => {
   test('accepts no records after finish', () => {
     const loader = createRegistryLoader();
     loader.finish(sessionOf().registry.meta());
-    expect(() => loader.add([])).toThrow('finished');
+    expect(() => loader.add([])).toThrow('after finish');
     expect(() => loader.finish(sessionOf().registry.meta())).toThrow('once');
   });
 });
