@@ -7,3 +7,4 @@ export { createRaft, type Raft } from './raft.ts';
 export type * from './ready.ts';
 export type { RaftStart } from './state.ts';
 export type * from './types.ts';
+export { UNCOMPACTED } from './types.ts';

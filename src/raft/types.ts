@@ -1,5 +1,5 @@
 // Persistent Raft types: log entries and the state that must survive a crash.
-import type { LogIndex, NodeId, Term } from '../lib/ids.ts';
+import { type LogIndex, logIndex, type NodeId, type Term, term } from '../lib/ids.ts';
 
 /**
  * - `bootstrap`: the first entry, identical on every node.
@@ -40,6 +40,13 @@ export interface CompactionPoint {
   readonly term: Term;
   readonly configuration: Configuration;
 }
+
+/** The compaction point of a log that was never compacted. */
+export const UNCOMPACTED: CompactionPoint = {
+  index: logIndex(0),
+  term: term(0),
+  configuration: { index: logIndex(0), payload: new Uint8Array() },
+};
 
 /**
  * A log entry. `payload` is opaque to the core: the leader encodes it once, and every node stores

@@ -1,8 +1,7 @@
 // An in-memory registry for application tests, with the cluster's rules and a manual clock.
 import { instanceFrom, type Instance } from '../discovery/instance.ts';
 import type { Logger } from '../core/events.ts';
-import type { Definition } from '../registration/definition.ts';
-import { buildInstance } from '../registration/definition.ts';
+import { buildInstance, type Definition } from '../registration/definition.ts';
 import { Rollcall } from '../rollcall.ts';
 import { memoryApi } from './memory-api.ts';
 import { expectResult, generationFrom, MemoryRegistry } from './memory-registry.ts';

@@ -3,7 +3,7 @@
 import { assert } from '../../lib/assert.ts';
 import { EXIT } from '../../lib/exit-codes.ts';
 import { logIndex, type NodeId, term } from '../../lib/ids.ts';
-import type { CompactionPoint } from '../../raft/index.ts';
+import { UNCOMPACTED } from '../../raft/index.ts';
 import { encodeClusterRecord } from '../../ports/cluster-record.ts';
 import { createFormation, type Formation } from './formation.ts';
 import type { ClusterRecord, FormationFrame, Hello } from '../../ports/peer-protocol.ts';
@@ -16,13 +16,6 @@ interface Context
   readonly peers: Peers;
   readonly supervisor: { onFormed(record: ClusterRecord, image: LogImage): void };
 }
-
-/** The compaction point of a log that was never compacted. */
-const uncompacted: CompactionPoint = {
-  index: logIndex(0),
-  term: term(0),
-  configuration: { index: logIndex(0), payload: new Uint8Array() },
-};
 
 /** Frames can be lost, so they are resent at this interval. */
 const RESEND_MS = 200;
@@ -129,7 +122,7 @@ function firstImage(payload: Uint8Array): LogImage {
   const first = logIndex(1);
   return {
     hardState: { term: term(1), votedFor: undefined, commitIndex: first },
-    compacted: uncompacted,
+    compacted: UNCOMPACTED,
     configurations: [{ index: first, payload }],
     runs: [{ firstIndex: first, term: term(1) }],
     lastIndex: first,

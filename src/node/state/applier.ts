@@ -1,8 +1,8 @@
 // Applies committed entries in order, a bounded number per loop iteration, and notifies the watch
 // hub, the leases and the proposers.
 import { assert } from '../../lib/assert.ts';
-import { type LogIndex, logIndex, type Term, term } from '../../lib/ids.ts';
-import type { Configuration, LogEntry } from '../../raft/index.ts';
+import { type LogIndex, type Term, term } from '../../lib/ids.ts';
+import { type Configuration, type LogEntry, UNCOMPACTED } from '../../raft/index.ts';
 import type { ChangeGroup, ApplyOutcome, CommandBody } from '../../registry/index.ts';
 import { EntryQueue } from './entry-queue.ts';
 import { HASH_INTERVAL } from './hash-comparison.ts';
@@ -20,11 +20,7 @@ export interface AppliedPoint {
 }
 
 /** Before the first entry. */
-export const nothingApplied: AppliedPoint = {
-  index: logIndex(0),
-  term: term(0),
-  configuration: { index: logIndex(0), payload: new Uint8Array() },
-};
+export const nothingApplied: AppliedPoint = UNCOMPACTED;
 
 /**
  * The position of a state store. If it was written by a version that stored no configuration, log

@@ -3,7 +3,12 @@
 // point covers them.
 import { assert } from '../../lib/assert.ts';
 import { logIndex, term, type LogIndex } from '../../lib/ids.ts';
-import type { Configuration, HardState, CompactionPoint } from '../../raft/index.ts';
+import {
+  type Configuration,
+  type HardState,
+  type CompactionPoint,
+  UNCOMPACTED,
+} from '../../raft/index.ts';
 import { walkBody } from './batch-codec.ts';
 import { EntryMap } from './entry-map.ts';
 import { extractBody, type FrameHeader } from './frame.ts';
@@ -32,13 +37,6 @@ export interface Replay {
   /** The last complete write, the only one whose sync may not have completed. */
   lastWrite: Extent | undefined;
 }
-
-/** The compaction point of a log that was never compacted. */
-const UNCOMPACTED: CompactionPoint = {
-  index: logIndex(0),
-  term: term(0),
-  configuration: { index: logIndex(0), payload: new Uint8Array() },
-};
 
 export function emptyReplay(owner: string): Replay {
   return {
