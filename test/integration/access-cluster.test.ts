@@ -4,6 +4,7 @@ import { afterAll, beforeAll, expect, test } from 'vitest';
 import { systemRuntime } from '../../src/server/system-clock.ts';
 import { RegistryClient, TokenSource } from '../../src/client/index.ts';
 import type { WatchResponse__Output } from '../../src/schema/gen/rollcall/v1/WatchResponse.ts';
+import { clientFor } from '../support/client-for.ts';
 import { fetchStatus } from '../support/grpc-client.ts';
 import { pollUntil } from '../support/poll.ts';
 import { ProcessCluster } from '../support/process-cluster.ts';
@@ -52,7 +53,7 @@ function listen(client: RegistryClient) {
 
 test('an acknowledged change applies on every node to writes, reads without a quorum, and streams', async () => {
   const [first = ''] = cluster.endpoints;
-  const anonymous = new RegistryClient({ endpoints: [first], runtime: systemRuntime });
+  const anonymous = clientFor([first]);
   open.push(anonymous);
   const { token } = await anonymous.access.bootstrap({ request_id: requestId() });
   const admins = clientsOf(token);

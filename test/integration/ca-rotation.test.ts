@@ -3,11 +3,11 @@
 import { copyFileSync, mkdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { systemRuntime } from '../../src/server/system-clock.ts';
-import { RegistryClient } from '../../src/client/index.ts';
+import type { RegistryClient } from '../../src/client/index.ts';
 import { watch } from '../../src/client/core/watch.ts';
 import { defined } from '../../src/lib/assert.ts';
 import { TlsFiles } from '../../src/net/tls/tls-files.ts';
+import { clientFor } from '../support/client-for.ts';
 import { commandsOf, runCommands } from '../support/harness/runbook.ts';
 import { setClientCert } from '../support/client-credentials.ts';
 import { tempDirForAll } from '../support/hooks.ts';
@@ -61,21 +61,17 @@ afterAll(async () => {
 
 const file = (from: string) => ({ sourceName: '--tls', from });
 
-function clientWith(folder: string, onChanged?: () => void): RegistryClient {
+function clientWith(folder: string, onChanged?: () => void): RegistryClient & Disposable {
   const [ca = '', cert = '', key = ''] = pathsOf(folder, 'payment');
   const keyPair = { cert: file(cert), key: file(key) };
   const tls = new TlsFiles({ ca: file(ca), keyPair }, onChanged && { onChanged });
-  return new RegistryClient({ endpoints: cluster.endpoints, runtime: systemRuntime, tls });
+  return clientFor(cluster.endpoints, { tls });
 }
 
 /** Calls every node over a new connection. */
 async function callAll(folder: string): Promise<void> {
-  const client = clientWith(folder);
-  try {
-    await Promise.all(cluster.endpoints.map((endpoint) => client.status(endpoint, 5000)));
-  } finally {
-    client.close();
-  }
+  using client = clientWith(folder);
+  await Promise.all(cluster.endpoints.map((endpoint) => client.status(endpoint, 5000)));
 }
 
 async function restart(node: ProcessNode): Promise<void> {

@@ -1,10 +1,10 @@
 // Runs the chaos clients against three server processes and kills the leader. The recorded history
 // must pass every checker, and must fail once a single event is falsified.
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { beforeAll, describe, expect, test } from 'vitest';
 import { defined } from '../../src/lib/assert.ts';
+import { tempDir } from '../support/disposable.ts';
 import type { ClientEvent } from '../support/harness/clients/event.ts';
 import { readEvents } from '../support/harness/clients/read-events.ts';
 import { historySuffix, runFile, type RunRecord } from '../support/harness/verdict/evidence.ts';
@@ -34,17 +34,13 @@ async function allOf(name: string): Promise<readonly ClientEvent[]> {
 
 /** Runs the checkers on these events instead of the recorded ones. */
 async function violationsOf(history: readonly ClientEvent[]): Promise<readonly string[]> {
-  const folder = mkdtempSync(join(tmpdir(), 'rollcall-altered-'));
-  try {
-    const lines = history.map((event) => `${JSON.stringify(event)}\n`).join('');
-    writeFileSync(join(folder, `all${historySuffix}`), lines);
-    writeFileSync(join(folder, runFile), JSON.stringify(run));
-    const { violations, undecided } = checkHistory(historyOf(await loadHistory(folder)));
-    expect(undecided).toEqual([]);
-    return violations.map(({ guarantee, evidence }) => `${guarantee}: ${evidence}`);
-  } finally {
-    rmSync(folder, { recursive: true, force: true });
-  }
+  using temp = tempDir('altered');
+  const lines = history.map((event) => `${JSON.stringify(event)}\n`).join('');
+  writeFileSync(join(temp.path, `all${historySuffix}`), lines);
+  writeFileSync(join(temp.path, runFile), JSON.stringify(run));
+  const { violations, undecided } = checkHistory(historyOf(await loadHistory(temp.path)));
+  expect(undecided).toEqual([]);
+  return violations.map(({ guarantee, evidence }) => `${guarantee}: ${evidence}`);
 }
 
 type Kind = ClientEvent['kind'];

@@ -4,8 +4,7 @@ import { existsSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'no
 import { join } from 'node:path';
 import { afterEach, describe, expect, test } from 'vitest';
 import { defined } from '../../src/lib/assert.ts';
-import { systemRuntime } from '../../src/server/system-clock.ts';
-import { RegistryClient } from '../../src/client/index.ts';
+import { clientFor } from '../support/client-for.ts';
 import { pollUntil, until } from '../support/poll.ts';
 import { ProcessCluster, type ProcessNode } from '../support/process-cluster.ts';
 import { framesIn } from '../support/wal-frames.ts';
@@ -18,34 +17,22 @@ const TTL_MS = 3_600_000;
 /** Registers `count` instances and returns their ids once all are acknowledged. */
 async function fill(nodes: readonly ProcessNode[], count: number): Promise<readonly string[]> {
   const endpoints = nodes.map(({ clientAddress }) => clientAddress);
-  const client = new RegistryClient({ endpoints, timeoutMs: 5000, runtime: systemRuntime });
-  try {
-    const ids = Array.from({ length: count }, (_, at) => `i-${at}`);
-    for (const id of ids) {
-      const instance = { service_name: 'payments', instance_id: id, host: '10.0.0.1', port: 1 };
-      const metadata = { pad: 'x'.repeat(300) };
-      // These instances get no heartbeats.
-      await client.register({ instance: { ...instance, ttl_ms: TTL_MS, metadata } });
-    }
-    return ids;
-  } finally {
-    client.close();
+  using client = clientFor(endpoints, { timeoutMs: 5000 });
+  const ids = Array.from({ length: count }, (_, at) => `i-${at}`);
+  for (const id of ids) {
+    const instance = { service_name: 'payments', instance_id: id, host: '10.0.0.1', port: 1 };
+    const metadata = { pad: 'x'.repeat(300) };
+    // These instances get no heartbeats.
+    await client.register({ instance: { ...instance, ttl_ms: TTL_MS, metadata } });
   }
+  return ids;
 }
 
 /** Lists the ids with a linearizable read on this node. */
 async function idsAt({ clientAddress }: ProcessNode): Promise<readonly string[]> {
-  const client = new RegistryClient({
-    endpoints: [clientAddress],
-    timeoutMs: 3000,
-    runtime: systemRuntime,
-  });
-  try {
-    const { instances } = await client.listInstances({ selector: { services: ['payments'] } });
-    return instances.map(({ instance_id: id }) => id).toSorted();
-  } finally {
-    client.close();
-  }
+  using client = clientFor([clientAddress], { timeoutMs: 3000 });
+  const { instances } = await client.listInstances({ selector: { services: ['payments'] } });
+  return instances.map(({ instance_id: id }) => id).toSorted();
 }
 
 /** Flips one bit in the middle of the log's data. */

@@ -6,9 +6,8 @@ import { once } from 'node:events';
 import { readFileSync } from 'node:fs';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { checkListeners } from '../../src/server/listen-check.ts';
-import { RegistryClient } from '../../src/client/index.ts';
 import { defined } from '../../src/lib/assert.ts';
-import { systemRuntime } from '../../src/server/system-clock.ts';
+import { clientFor } from '../support/client-for.ts';
 import { commandsOf, runCommands } from '../support/harness/runbook.ts';
 import { queryOverTcp, queryOf } from '../support/dns-client.ts';
 import { freePorts } from '../support/free-ports.ts';
@@ -23,11 +22,7 @@ beforeAll(async () => {
   const readLog = (): string => readFileSync(defined(node, 'a node').logFile, 'utf8');
   await pollUntil(() => /"dns":"[^"]+"/.test(readLog()), { what: 'ready', timeoutMs: 30_000 });
   dnsAddress = defined(/"dns":"([^"]+)"/.exec(readLog())?.[1], 'the DNS address');
-  const client = new RegistryClient({
-    endpoints: [defined(node, 'a node').clientAddress],
-    timeoutMs: 10_000,
-    runtime: systemRuntime,
-  });
+  const client = clientFor([defined(node, 'a node').clientAddress], { timeoutMs: 10_000 });
   for (const id of ['1', '2']) {
     await client.register({
       instance: {

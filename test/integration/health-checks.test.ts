@@ -39,15 +39,11 @@ async function register(id: string, port: number, kind: HealthCheck): Promise<vo
 /** Returns the status, such as `HEALTHY` or `UNHEALTHY: 503`, and the node that checked it. */
 async function statusOf(id: string): Promise<{ readonly status: string; readonly by: string }> {
   const running = cluster.nodes.find((node) => node.running);
-  const client = registryClient(defined(running, 'a node').clientAddress);
-  try {
-    const { instance, checks } = await rpc(client, 'getInstance', { instance_id: id }, 2000);
-    const status = instance?.status ?? 'gone';
-    const { output = '', node_id: by = '' } = checks[0] ?? {};
-    return { status: status === 'UNHEALTHY' ? `${status}: ${output}` : status, by };
-  } finally {
-    client.close();
-  }
+  using client = registryClient(defined(running, 'a node').clientAddress);
+  const { instance, checks } = await rpc(client, 'getInstance', { instance_id: id }, 2000);
+  const status = instance?.status ?? 'gone';
+  const { output = '', node_id: by = '' } = checks[0] ?? {};
+  return { status: status === 'UNHEALTHY' ? `${status}: ${output}` : status, by };
 }
 
 /** Waits for the status and resolves with the node that detected it. */

@@ -1,8 +1,8 @@
 // Detects a mutant with short chaos runs. Only the servers are mutated; the harness is unmodified.
-import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
+import { tempDir } from '../support/disposable.ts';
 import type { Verdict } from '../support/harness/verdict/judge.ts';
 import type { Violation } from '../support/checkers/history.ts';
 import type { Detector, Limits, Outcome } from './mutant.ts';
@@ -40,21 +40,17 @@ export async function runChaosDetector(
 }
 
 async function runOnce({ faults, seconds }: ChaosDetector, directory: string, seed: number) {
-  const kept = mkdtempSync(join(tmpdir(), `rollcall-mutant-${seed}-`));
+  using temp = tempDir(`mutant-${seed}`);
   const main = join(directory, 'build', 'src', 'cli', 'main.js');
   const args = ['--main', main, '--faults', faults.join(), '--minutes', String(seconds / 60)];
-  args.push('--seed', String(seed), '--keep', kept, '--json');
-  try {
-    const options = { cwd: directory, limitMs: LIMIT_MS };
-    const { stdout, stderr } = await start(process.execPath, [program, ...args], options);
-    const [run] = (parseJson(stdout) as Report | undefined)?.runs ?? [];
-    if (run === undefined) {
-      return { kind: 'spoilt', reason: short(stderr.trim().split('\n').at(-1) ?? '') } as const;
-    }
-    return outcomeOf(run.verdict, join(kept, `seed-${seed}`), seed);
-  } finally {
-    rmSync(kept, { recursive: true, force: true });
+  args.push('--seed', String(seed), '--keep', temp.path, '--json');
+  const options = { cwd: directory, limitMs: LIMIT_MS };
+  const { stdout, stderr } = await start(process.execPath, [program, ...args], options);
+  const [run] = (parseJson(stdout) as Report | undefined)?.runs ?? [];
+  if (run === undefined) {
+    return { kind: 'spoilt', reason: short(stderr.trim().split('\n').at(-1) ?? '') } as const;
   }
+  return outcomeOf(run.verdict, join(temp.path, `seed-${seed}`), seed);
 }
 
 function outcomeOf(

@@ -1,8 +1,8 @@
 // Tests the repository's lint rules by injecting each violation into a temporary source tree.
-import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { mkdirSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { describe, expect, test } from 'vitest';
+import { tempDir } from '../support/disposable.ts';
 import { checkStyle } from './style-rules.ts';
 import { checkImports } from './import-rules.ts';
 import { checkPurity } from './purity.ts';
@@ -11,14 +11,10 @@ import { type Finding, readSourceTree, type SourceFile } from './source-tree.ts'
 type Check = (files: readonly SourceFile[]) => readonly Finding[];
 
 function findingsIn(check: Check, path: string, text: string): readonly string[] {
-  const root = mkdtempSync(join(tmpdir(), 'rollcall-tidy-'));
-  try {
-    mkdirSync(dirname(join(root, path)), { recursive: true });
-    writeFileSync(join(root, path), text);
-    return check(readSourceTree(root)).map((finding) => `${finding.line}: ${finding.problem}`);
-  } finally {
-    rmSync(root, { recursive: true });
-  }
+  using temp = tempDir('tidy');
+  mkdirSync(dirname(join(temp.path, path)), { recursive: true });
+  writeFileSync(join(temp.path, path), text);
+  return check(readSourceTree(temp.path)).map((finding) => `${finding.line}: ${finding.problem}`);
 }
 
 const opening = '// Opens.\n';

@@ -3,6 +3,7 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import { join, relative, sep } from 'node:path';
 import { parseSync } from 'oxc-parser';
+import { partitionPoint } from '../support/partition-point.ts';
 
 /** An ESTree node, typed loosely enough for a generic traversal. */
 export interface SyntaxNode {
@@ -94,15 +95,7 @@ function parseFile(path: string, text: string): SourceFile {
 function lineFinder(text: string): (offset: number) => number {
   const ends: number[] = [];
   for (let end = text.indexOf('\n'); end >= 0; end = text.indexOf('\n', end + 1)) ends.push(end);
-  return (offset) => {
-    let [low, high] = [0, ends.length];
-    while (low < high) {
-      const middle = (low + high) >> 1;
-      if ((ends[middle] ?? 0) < offset) low = middle + 1;
-      else high = middle;
-    }
-    return low + 1;
-  };
+  return (offset) => partitionPoint(ends.length, (at) => (ends[at] ?? 0) < offset) + 1;
 }
 
 /** `import('x')` as an expression and as a type. */

@@ -19,6 +19,7 @@ import type { ClusterClient } from '../../src/schema/gen/rollcall/v1/Cluster.ts'
 import type { RegistryClient } from '../../src/schema/gen/rollcall/v1/Registry.ts';
 import type { StatusResponse__Output } from '../../src/schema/gen/rollcall/v1/StatusResponse.ts';
 import { clientTlsFiles, clientToken } from './client-credentials.ts';
+import { closing } from './disposable.ts';
 import { repositoryRoot } from './repository-root.ts';
 
 const definition = loadSync(
@@ -33,6 +34,7 @@ const definition = loadSync(
   },
 );
 const loaded = loadPackageDefinition(definition) as unknown as RegistryTypes & ClusterTypes;
+const { v1 } = loaded.rollcall;
 
 const channelOptions = {
   'grpc.use_local_subchannel_pool': 1,
@@ -61,12 +63,12 @@ function credentialsFor(address: string): ChannelCredentials {
   return credentials.createSsl(files.ca, files.key, files.cert);
 }
 
-export function registryClient(address: string): RegistryClient {
-  return new loaded.rollcall.v1.Registry(address, credentialsFor(address), optionsOf(address));
+export function registryClient(address: string): RegistryClient & Disposable {
+  return closing(new v1.Registry(address, credentialsFor(address), optionsOf(address)));
 }
 
-export function clusterClient(address: string): ClusterClient {
-  return new loaded.rollcall.v1.Cluster(address, credentialsFor(address), optionsOf(address));
+export function clusterClient(address: string): ClusterClient & Disposable {
+  return closing(new v1.Cluster(address, credentialsFor(address), optionsOf(address)));
 }
 
 /** One unary call as a promise; `start` passes the callback on to the generated method. */
@@ -112,12 +114,8 @@ export async function callNode<M extends keyof RegistryClient>(
   method: M,
   request: Messages<RegistryClient[M]>['request'],
 ): Promise<Messages<RegistryClient[M]>['response']> {
-  const client = registryClient(address);
-  try {
-    return await rpc(client, method, request, timeoutMs);
-  } finally {
-    client.close();
-  }
+  using client = registryClient(address);
+  return await rpc(client, method, request, timeoutMs);
 }
 
 /** Cluster.Status of one node. */
@@ -125,10 +123,6 @@ export async function fetchStatus(
   address: string,
   timeoutMs: number,
 ): Promise<StatusResponse__Output> {
-  const client = clusterClient(address);
-  try {
-    return await rpc(client, 'status', {}, timeoutMs);
-  } finally {
-    client.close();
-  }
+  using client = clusterClient(address);
+  return await rpc(client, 'status', {}, timeoutMs);
 }

@@ -2,8 +2,8 @@
 // child process that reads the state first, or all of them (as a supervisor signals a cgroup).
 import { readFileSync } from 'node:fs';
 import { setTimeout as delay } from 'node:timers/promises';
-import { systemRuntime } from '../../src/server/system-clock.ts';
-import { RegistryClient } from '../../src/client/index.ts';
+import type { RegistryClient } from '../../src/client/index.ts';
+import { clientFor } from './client-for.ts';
 import { pollUntil } from './poll.ts';
 import { ProcessCluster, type ProcessNode } from './process-cluster.ts';
 import { childrenOf } from './process-state.ts';
@@ -58,7 +58,7 @@ export async function compactedCluster(nodes: number): Promise<ProcessCluster> {
 }
 
 const clientOf = ({ endpoints }: ProcessCluster): RegistryClient =>
-  new RegistryClient({ endpoints, timeoutMs: 10_000, runtime: systemRuntime });
+  clientFor(endpoints, { timeoutMs: 10_000 });
 
 async function register(client: RegistryClient, number: number): Promise<void> {
   const instance = { service_name: 's', instance_id: `i${number}`, host: '10.0.0.1', port: 1 };

@@ -8,12 +8,13 @@ import {
   type NodeId,
   type Term,
 } from '../../src/lib/ids.ts';
-import type {
-  Configuration,
-  HardState,
-  LogEntry,
-  CompactionPoint,
-  PersistBatch,
+import {
+  type Configuration,
+  type HardState,
+  type LogEntry,
+  type CompactionPoint,
+  type PersistBatch,
+  UNCOMPACTED,
 } from '../../src/raft/index.ts';
 
 /** The parts of a batch that a test specifies; the rest is derived from the log. */
@@ -37,17 +38,11 @@ export interface BatchPlan {
   readonly commit?: number;
 }
 
-const uncompacted: CompactionPoint = {
-  index: logIndex(0),
-  term: term(0),
-  configuration: { index: logIndex(0), payload: new Uint8Array() },
-};
-
 /** The expected log: turns plans into batches and tracks their result. */
 export class LogModel {
   /** The entries after the compaction point. */
   readonly entries: LogEntry[] = [];
-  compacted: CompactionPoint = uncompacted;
+  compacted: CompactionPoint = UNCOMPACTED;
   hardState: HardState = { term: term(0), votedFor: undefined, commitIndex: logIndex(0) };
   #sequence = 0;
 

@@ -1,16 +1,16 @@
 // An in-memory LogStore for node tests and the simulator. It passes the conformance suite.
 import { assert } from '../../src/lib/assert.ts';
 import { deferred, type Deferred } from '../../src/lib/deferred.ts';
-import { logIndex, term } from '../../src/lib/ids.ts';
-import type { LogIndex } from '../../src/lib/ids.ts';
+import { logIndex, type LogIndex, term } from '../../src/lib/ids.ts';
 import type { LogImage, LogStore } from '../../src/ports/ports.ts';
-import type {
-  Configuration,
-  HardState,
-  LogEntry,
-  CompactionPoint,
-  PersistBatch,
-  TermRun,
+import {
+  type Configuration,
+  type HardState,
+  type LogEntry,
+  type CompactionPoint,
+  type PersistBatch,
+  type TermRun,
+  UNCOMPACTED,
 } from '../../src/raft/index.ts';
 
 /** The data that survives a restart. */
@@ -24,11 +24,7 @@ export interface MemoryLog {
 export function emptyMemoryLog(): MemoryLog {
   return {
     hardState: { term: term(0), votedFor: undefined, commitIndex: logIndex(0) },
-    compacted: {
-      index: logIndex(0),
-      term: term(0),
-      configuration: { index: logIndex(0), payload: new Uint8Array() },
-    },
+    compacted: UNCOMPACTED,
     entries: [],
   };
 }

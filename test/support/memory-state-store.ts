@@ -11,7 +11,7 @@ import type {
   StateSnapshot,
   StateStore,
 } from '../../src/ports/ports.ts';
-import type { RegistryMeta, StoredRecord } from '../../src/registry/index.ts';
+import type { StoredRecord } from '../../src/registry/index.ts';
 import { markerMismatch } from '../../src/storage/state/sealed-marker.ts';
 import { verifySnapshot } from '../../src/storage/state/state-validation.ts';
 import { compareBytewise } from '../../src/registry/byte-order.ts';
@@ -59,7 +59,7 @@ export function recoverSealed(
   const { index, term, meta } = sealed.header;
   if (index !== compactedIndex || index <= (state.last?.appliedIndex ?? 0)) return undefined;
   installSealed(state, sealed);
-  return markerMismatch({ index, term, hash: meta.hash }, imageOf(state, {}));
+  return markerMismatch({ index, term, hash: meta.hash }, imageOf(state));
 }
 
 /** An independent copy, like a file copy: unsettled batches become permanent in it. */
@@ -113,8 +113,8 @@ function installSealed(state: MemoryState, sealed: SealedState): void {
   state.unsettled.length = 0;
 }
 
-function imageOf({ last, records }: MemoryState, options: MemoryStateOptions): StateImage {
-  const empty = options.emptyMeta ?? { revision: revision(0), registryTimeMs: 0, hash: '' };
+function imageOf({ last, records }: MemoryState): StateImage {
+  const empty = { revision: revision(0), registryTimeMs: 0, hash: '' };
   return {
     appliedIndex: last?.appliedIndex ?? logIndex(0),
     appliedTerm: last?.appliedTerm ?? 0,
@@ -178,8 +178,6 @@ export interface MemoryStateOptions {
   readonly beforeStep?: (step: DiskStep) => Promise<void>;
   /** Called before each read from a view. Its errors reach the reader. */
   readonly beforeRead?: () => void;
-  /** Meta of the empty state. Its hash is '' by default. */
-  readonly emptyMeta?: RegistryMeta;
   /**
    * The log's compaction point. A sealed snapshot at this index is installed on open. Default 0.
    */
@@ -211,7 +209,7 @@ export class MemoryStateStore implements StateStore {
     this.#state = state;
     this.#options = options;
     this.discarded = discarded;
-    this.image = imageOf(state, options);
+    this.image = imageOf(state);
   }
 
   async write(batch: StateBatch): Promise<void> {

@@ -1,15 +1,14 @@
 // Makes one call to a node's listener, with or without certificates, and returns the result.
 import { request } from 'node:https';
-import { systemRuntime } from '../../src/server/system-clock.ts';
-import { RegistryClient } from '../../src/client/index.ts';
+import type { RegistryClient } from '../../src/client/index.ts';
 import type { TlsFiles } from '../../src/net/tls/tls-files.ts';
+import { clientFor } from './client-for.ts';
 
 export const clientWith = (
   tls: TlsFiles | undefined,
   endpoint: string,
   timeoutMs = 1000,
-): RegistryClient =>
-  new RegistryClient({ endpoints: [endpoint], timeoutMs, runtime: systemRuntime, tls });
+): RegistryClient & Disposable => clientFor([endpoint], { timeoutMs, tls });
 
 /** Returns 'in' on success, otherwise the error that the client has at the deadline. */
 export async function callGrpc(
@@ -17,14 +16,12 @@ export async function callGrpc(
   endpoint: string,
   timeoutMs?: number,
 ): Promise<string> {
-  const client = clientWith(tls, endpoint, timeoutMs);
+  using client = clientWith(tls, endpoint, timeoutMs);
   try {
     await client.listServices({});
     return 'in';
   } catch (error) {
     return error instanceof Error ? error.message : String(error);
-  } finally {
-    client.close();
   }
 }
 

@@ -8,8 +8,6 @@ export interface SocketRelay extends AsyncDisposable {
   readonly address: string;
   /** The number of connections accepted so far. */
   readonly accepted: () => number;
-  /** The latency and bandwidth of all connections; may be changed. */
-  readonly line: Link;
   /** Resets every connection; new ones are relayed as before. */
   cut(): void;
   /** Resets the most recently accepted connection. */
@@ -18,23 +16,14 @@ export interface SocketRelay extends AsyncDisposable {
   stall(): void;
 }
 
-export interface SocketRelayOptions extends Partial<Link> {
-  /** host:port to listen on; default a free one on 127.0.0.1. */
-  readonly listen?: string;
-}
-
 /** `target` is host:port. If it is undefined, connections are accepted but get no response. */
 export async function startSocketRelay(
   target: string | undefined,
-  options: SocketRelayOptions = {},
+  { delayMs = 0, bytesPerMs = Number.POSITIVE_INFINITY }: Partial<Link> = {},
 ): Promise<SocketRelay> {
-  const {
-    listen = await freeAddress(),
-    delayMs = 0,
-    bytesPerMs = Number.POSITIVE_INFINITY,
-  } = options;
+  const address = await freeAddress();
   const line: Link = { delayMs, bytesPerMs };
-  const [host = '', port = ''] = listen.split(':');
+  const [host = '', port = ''] = address.split(':');
   const stops = new Set<() => void>();
   const sockets = new Set<Socket>();
   let accepted = 0;
@@ -61,11 +50,8 @@ export async function startSocketRelay(
     outbound.on('close', () => inbound.destroy());
   });
   await new Promise<void>((resolve) => server.listen(Number(port), host, resolve));
-  const bound = server.address();
-  const boundPort = typeof bound === 'object' && bound !== null ? bound.port : 0;
   return {
-    address: `${host}:${boundPort}`,
-    line,
+    address,
     accepted: () => accepted,
     cut: () => {
       for (const socket of sockets) socket.resetAndDestroy();

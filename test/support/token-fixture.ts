@@ -5,6 +5,7 @@ import { join } from 'node:path';
 import { systemRuntime } from '../../src/server/system-clock.ts';
 import { type ClientRuntime, RegistryClient, TokenSource } from '../../src/client/index.ts';
 import { newestLevel, startFixture } from '../unit/api/grpc/server-fixture.ts';
+import { clientFor } from './client-for.ts';
 
 /** A runtime that shortens the wait for a new token. */
 export const fastRuntime: ClientRuntime = {
@@ -28,8 +29,7 @@ export async function startTokenFixture(): Promise<TokenFixture> {
   const directory = mkdtempSync(join(tmpdir(), 'rollcall-token-'));
   const fixture = await startFixture();
   await newestLevel(fixture.node);
-  const clientOf = (token?: TokenSource): RegistryClient =>
-    new RegistryClient({ endpoints: [fixture.address], runtime: systemRuntime, token });
+  const clientOf = (token?: TokenSource): RegistryClient => clientFor([fixture.address], { token });
   const anonymous = clientOf();
   const { token: from } = await anonymous.access.bootstrap({ request_id: 'first' });
   anonymous.close();

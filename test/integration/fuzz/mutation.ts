@@ -1,38 +1,25 @@
 // Byte mutations typical of disks, networks and other programs, as shrinkable fast-check values.
 import * as fc from 'fast-check';
+import { tagged } from '../../support/properties.ts';
 
 /** Boundary values for lengths and counts that a parser may fail to validate. */
 const extremes = [0, 1, 0x7f, 0x80, 0xff, 0x100, 0xffff, 0x7fffffff, 0x80000000, 0xffffffff];
 
 const editAt = (offset: fc.Arbitrary<number>) =>
   fc.oneof(
-    fc.record({ kind: fc.constant('flip' as const), at: offset, bit: fc.nat(7) }),
-    fc.record({ kind: fc.constant('set' as const), at: offset, byte: fc.nat(255) }),
-    fc.record({ kind: fc.constant('truncate' as const), at: offset }),
-    fc.record({
-      kind: fc.constant('cut' as const),
-      at: offset,
-      length: fc.integer({ min: 1, max: 600 }),
-    }),
-    fc.record({
-      kind: fc.constant('zero' as const),
-      at: offset,
-      length: fc.constantFrom(1, 4, 8, 512, 1024),
-    }),
-    fc.record({
-      kind: fc.constant('insert' as const),
-      at: offset,
-      bytes: fc.uint8Array({ maxLength: 40 }),
-    }),
-    fc.record({
-      kind: fc.constant('repeat' as const),
+    tagged('flip', { at: offset, bit: fc.nat(7) }),
+    tagged('set', { at: offset, byte: fc.nat(255) }),
+    tagged('truncate', { at: offset }),
+    tagged('cut', { at: offset, length: fc.integer({ min: 1, max: 600 }) }),
+    tagged('zero', { at: offset, length: fc.constantFrom(1, 4, 8, 512, 1024) }),
+    tagged('insert', { at: offset, bytes: fc.uint8Array({ maxLength: 40 }) }),
+    tagged('repeat', {
       at: offset,
       length: fc.integer({ min: 1, max: 520 }),
       times: fc.integer({ min: 1, max: 9 }),
     }),
-    fc.record({ kind: fc.constant('splice' as const), at: offset, other: offset, from: offset }),
-    fc.record({
-      kind: fc.constant('number' as const),
+    tagged('splice', { at: offset, other: offset, from: offset }),
+    tagged('number', {
       at: offset,
       value: fc.constantFrom(...extremes),
       width: fc.constantFrom(1, 2, 4),

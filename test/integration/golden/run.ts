@@ -75,32 +75,28 @@ function savePacked({ folder }: Workspace, name: string, directory: string): voi
 
 /** `count` registrations of ten services in turn, and one of each other kind of write. */
 async function write(cluster: ProcessCluster, count: number): Promise<void> {
-  const client = registryClient(defined(cluster.endpoints[0], 'an endpoint'));
-  try {
-    for (let number = 0; number < count; number++) {
-      const instance = {
-        namespace: 'default',
-        service_name: `service-${number % 10}`,
-        instance_id: `instance-${number % 25}`,
-        host: '10.0.0.9',
-        port: 8000 + number,
-        metadata: { number: String(number) },
-        tags: ['golden', `t${number % 3}`],
-      };
-      const request = { instance, request_id: `golden-${number}` };
-      await rpc(client, 'register', request, TIMEOUT_MS);
-    }
-    const override = {
+  using client = registryClient(defined(cluster.endpoints[0], 'an endpoint'));
+  for (let number = 0; number < count; number++) {
+    const instance = {
       namespace: 'default',
-      instance_id: 'instance-1',
-      maintenance: 'ON',
-    } as const;
-    await rpc(client, 'setStatus', override, TIMEOUT_MS);
-    const removal = { namespace: 'default', instance_id: 'instance-2', reason: 'golden' };
-    await rpc(client, 'deregister', removal, TIMEOUT_MS);
-  } finally {
-    client.close();
+      service_name: `service-${number % 10}`,
+      instance_id: `instance-${number % 25}`,
+      host: '10.0.0.9',
+      port: 8000 + number,
+      metadata: { number: String(number) },
+      tags: ['golden', `t${number % 3}`],
+    };
+    const request = { instance, request_id: `golden-${number}` };
+    await rpc(client, 'register', request, TIMEOUT_MS);
   }
+  const override = {
+    namespace: 'default',
+    instance_id: 'instance-1',
+    maintenance: 'ON',
+  } as const;
+  await rpc(client, 'setStatus', override, TIMEOUT_MS);
+  const removal = { namespace: 'default', instance_id: 'instance-2', reason: 'golden' };
+  await rpc(client, 'deregister', removal, TIMEOUT_MS);
 }
 
 /** Runs and stops a cluster to produce real data directories; resolves with its directory. */

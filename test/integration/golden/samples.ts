@@ -1,8 +1,7 @@
 // Samples of the small formats, each with its decoded value. Every recorded version has the bytes
 // in samples.json, and their meaning must never change. Peer frames have their own samples in
 // test/unit/transport/golden.
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { logIndex, nodeId, revision, term } from '../../../src/lib/ids.ts';
 import {
@@ -29,6 +28,7 @@ import {
 } from '../../../src/storage/data-dir/identity.ts';
 import { decodeMeta, encodeMeta, type StateMeta } from '../../../src/storage/state/keys.ts';
 import { decodeMessage, encodeHello, encodeRejection } from '../../../src/transport/wire.ts';
+import { tempDir } from '../../support/disposable.ts';
 import { checkOf, commandOf, register } from '../../unit/registry/fixtures.ts';
 import { sampleHello } from '../../support/peer-frames.ts';
 
@@ -140,12 +140,8 @@ const replacing = {
 
 /** Identities are always encoded and decoded through a file. */
 async function throughIdentityFile<T>(work: (directory: string) => Promise<T>): Promise<T> {
-  const directory = mkdtempSync(join(tmpdir(), 'rollcall-identity-'));
-  try {
-    return await work(directory);
-  } finally {
-    rmSync(directory, { recursive: true });
-  }
+  using temp = tempDir('identity');
+  return await work(temp.path);
 }
 
 /** A decoded command shares memory with its input, so copy it. */

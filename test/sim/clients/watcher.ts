@@ -64,12 +64,6 @@ export class Watcher {
     this.#slow = false;
   }
 
-  /** Switches to the next node even though the stream is healthy. */
-  move(): void {
-    this.#stream++;
-    void this.#open();
-  }
-
   async #open(): Promise<void> {
     const { timeline, api, coverage } = this.#env;
     const machines = this.#env.machines();

@@ -129,10 +129,6 @@ export class Machine {
     return this.#run?.transport;
   }
 
-  get running(): boolean {
-    return this.#run !== undefined;
-  }
-
   /** Starts a process from the disks, unless one is running. */
   start(): void {
     if (this.#run !== undefined || this.off) return;

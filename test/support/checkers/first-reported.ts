@@ -1,4 +1,5 @@
 // When any client first observed each revision or a later one, through a write, read or watch.
+import { partitionPoint } from '../partition-point.ts';
 import type { History } from './history.ts';
 
 export interface FirstReported {
@@ -33,12 +34,6 @@ export function firstReported({ writes, reads = [], watches }: History): FirstRe
 
 /** The highest revision observed strictly before `timeMs`, or 0. */
 export function highestReportedBefore({ revisions, atMs }: FirstReported, timeMs: number): number {
-  let low = 0;
-  let high = atMs.length;
-  while (low < high) {
-    const middle = (low + high) >>> 1;
-    if ((atMs[middle] ?? 0) < timeMs) low = middle + 1;
-    else high = middle;
-  }
-  return revisions[low - 1] ?? 0;
+  const position = partitionPoint(atMs.length, (at) => (atMs[at] ?? 0) < timeMs);
+  return revisions[position - 1] ?? 0;
 }

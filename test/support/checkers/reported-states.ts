@@ -1,5 +1,6 @@
 // Collects observed states of the registry (resets, multi-revision messages, reads) and of single
 // services. They are used to infer revisions that no unfiltered watcher saw individually.
+import { partitionPoint } from '../partition-point.ts';
 import type { History, ReadRecord, WatchRecord } from './history.ts';
 import { versionOf } from './instance-text.ts';
 
@@ -99,14 +100,7 @@ function hasBetween(holes: Holes, after: number, upTo: number): boolean {
 
 /** The position of the first value above the limit. */
 export function firstAbove(ascending: ArrayLike<number>, limit: number): number {
-  let low = 0;
-  let high = ascending.length;
-  while (low < high) {
-    const middle = (low + high) >>> 1;
-    if ((ascending[middle] ?? 0) <= limit) low = middle + 1;
-    else high = middle;
-  }
-  return low;
+  return partitionPoint(ascending.length, (at) => (ascending[at] ?? 0) <= limit);
 }
 
 /** Whether a revision is in any of the spans. */

@@ -1,6 +1,7 @@
 // Resolves writes with unknown outcome from what watchers observed: the latest time at which each
 // took effect, or that it never did. Otherwise the linearizability search would have to keep them
 // all open until the end of the history.
+import { partitionPoint } from '../partition-point.ts';
 import type { FirstReported } from './first-reported.ts';
 import type { WriteRecord } from './history.ts';
 import { markedRevisions } from './marked-revisions.ts';
@@ -45,25 +46,13 @@ export function writeOutcomesOf(
 
 /** When the revision, or a later one, was first observed. */
 function observedAt({ revisions, atMs }: FirstReported, revision: number): number {
-  let low = 0;
-  let high = revisions.length;
-  while (low < high) {
-    const middle = (low + high) >>> 1;
-    if ((revisions[middle] ?? 0) < revision) low = middle + 1;
-    else high = middle;
-  }
-  return atMs[low] ?? Number.POSITIVE_INFINITY;
+  const position = partitionPoint(revisions.length, (at) => (revisions[at] ?? 0) < revision);
+  return atMs[position] ?? Number.POSITIVE_INFINITY;
 }
 
 /** The last of the sorted times within the interval. */
 function lastWithin(times: Float64Array, fromMs: number, toMs: number): number | undefined {
-  let low = 0;
-  let high = times.length;
-  while (low < high) {
-    const middle = (low + high) >>> 1;
-    if ((times[middle] ?? 0) <= toMs) low = middle + 1;
-    else high = middle;
-  }
-  const last = times[low - 1];
+  const position = partitionPoint(times.length, (at) => (times[at] ?? 0) <= toMs);
+  const last = times[position - 1];
   return last !== undefined && last >= fromMs ? last : undefined;
 }

@@ -4,8 +4,8 @@ import { afterAll, beforeAll, expect, test } from 'vitest';
 import type { Grant__Output } from '../../../src/schema/gen/rollcall/v1/Grant.ts';
 import type { GrantHistoryRequest } from '../../../src/schema/gen/rollcall/v1/GrantHistoryRequest.ts';
 import type { GrantHistoryResponse__Output } from '../../../src/schema/gen/rollcall/v1/GrantHistoryResponse.ts';
-import { systemRuntime } from '../../../src/server/system-clock.ts';
-import { RegistryClient } from '../../../src/client/index.ts';
+import type { RegistryClient } from '../../../src/client/index.ts';
+import { clientFor } from '../../support/client-for.ts';
 import { disposeAfterAll } from '../../support/hooks.ts';
 import { newestLevel, startFixture } from './grpc/server-fixture.ts';
 import { startHttpFixture } from './http/http-fixture.ts';
@@ -13,7 +13,7 @@ import { startHttpFixture } from './http/http-fixture.ts';
 let client: RegistryClient;
 const http = disposeAfterAll(await startHttpFixture());
 beforeAll(async () => {
-  client = new RegistryClient({ endpoints: [http.env.address], runtime: systemRuntime });
+  client = clientFor([http.env.address]);
   await newestLevel(http.env.node);
   await http.send('POST', '/v1/tokens', { name: 'ci', allow: 'read:*' });
   const office = { name: 'office', allow: 'read:*', proof: 'network', networks: '10.0.0.0/8' };
@@ -95,7 +95,7 @@ test('requires permission to see all grants', async () => {
 
 test('the error explains why history is not recorded yet', async () => {
   await using held = await startFixture({ holdCommandLevel: true });
-  const early = new RegistryClient({ endpoints: [held.address], runtime: systemRuntime });
+  const early = clientFor([held.address]);
   await expect(early.access.history({})).rejects.toMatchObject({
     status: 'UNIMPLEMENTED',
     message: expect.stringContaining('hold_command_level is set'),

@@ -1,8 +1,8 @@
 // Pagination of the grant list over gRPC and HTTP. Every page includes the client's own grant.
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { systemRuntime } from '../../../src/server/system-clock.ts';
 import { allGrants, RegistryClient, TokenSource } from '../../../src/client/index.ts';
 import type { Grants } from '../../../src/console/model/permissions.ts';
+import { clientFor } from '../../support/client-for.ts';
 import { disposeAfterAll } from '../../support/hooks.ts';
 import { newestLevel } from './grpc/server-fixture.ts';
 import { startHttpFixture } from './http/http-fixture.ts';
@@ -18,9 +18,7 @@ const allow = Array.from(
 let admin: RegistryClient;
 let token: string;
 const clientWith = (from?: string): RegistryClient =>
-  new RegistryClient({
-    endpoints: [http.env.address],
-    runtime: systemRuntime,
+  clientFor([http.env.address], {
     token: from === undefined ? undefined : new TokenSource({ sourceName: 'token', from }, () => 0),
   });
 const http = disposeAfterAll(await startHttpFixture({ limits: { messageOutBytes: 128 * 1024 } }));

@@ -1,8 +1,8 @@
 // Which principals see the credentials of checks. secrets-process.test.ts searches every API.
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { systemRuntime } from '../../../src/server/system-clock.ts';
 import { RegistryClient, TokenSource } from '../../../src/client/index.ts';
 import { watch } from '../../../src/client/core/watch.ts';
+import { clientFor } from '../../support/client-for.ts';
 import { disposeAfterAll } from '../../support/hooks.ts';
 import { runAt } from '../cli/live-cli.ts';
 import { newestLevel } from './grpc/server-fixture.ts';
@@ -25,7 +25,7 @@ const headersOf = (name: Principal) => ({ authorization: `Bearer ${tokenOf(name)
 
 function clientOf(name?: Principal): RegistryClient {
   const token = name && new TokenSource({ sourceName: 'token', from: tokenOf(name) }, () => 0);
-  return new RegistryClient({ endpoints: [http.env.address], runtime: systemRuntime, token });
+  return clientFor([http.env.address], { token });
 }
 
 let version = 0;

@@ -5,8 +5,7 @@ import { connect, createServer, type Server } from 'node:net';
 import { once } from 'node:events';
 import { afterEach, expect, test } from 'vitest';
 import { queryNodes } from '../../../src/cli/node-responses.ts';
-import { systemRuntime } from '../../../src/server/system-clock.ts';
-import { RegistryClient } from '../../../src/client/index.ts';
+import { clientFor } from '../../support/client-for.ts';
 import { freePorts } from '../../support/free-ports.ts';
 import { ScriptedRegistry } from '../../support/scripted-registry.ts';
 
@@ -32,18 +31,14 @@ test('a node that has just refused a connection is retried until it responds or 
   }));
   const [port = 0] = await freePorts(1);
   const endpoint = `127.0.0.1:${port}`;
-  const client = new RegistryClient({ endpoints: [endpoint], runtime: systemRuntime });
-  try {
-    const [down] = await queryNodes(client, [endpoint], 1000, 100);
-    expect(down).toEqual({
-      endpoint,
-      status: undefined,
-      problem: `${endpoint} refused the connection`,
-    });
-    await startRelay(port, registry);
-    const [up] = await queryNodes(client, [endpoint], 1000, 5000);
-    expect(up?.status?.node_id).toBe('n2');
-  } finally {
-    client.close();
-  }
+  using client = clientFor([endpoint]);
+  const [down] = await queryNodes(client, [endpoint], 1000, 100);
+  expect(down).toEqual({
+    endpoint,
+    status: undefined,
+    problem: `${endpoint} refused the connection`,
+  });
+  await startRelay(port, registry);
+  const [up] = await queryNodes(client, [endpoint], 1000, 5000);
+  expect(up?.status?.node_id).toBe('n2');
 });

@@ -6,9 +6,10 @@ import { status } from '@grpc/grpc-js';
 import { describe, expect, test } from 'vitest';
 import { runProgram } from '../../../src/cli/program.ts';
 import { systemRuntime } from '../../../src/server/system-clock.ts';
-import { RegistryClient, watch } from '../../../src/client/index.ts';
+import { watch } from '../../../src/client/index.ts';
 import { deferred } from '../../../src/lib/deferred.ts';
 import type { Instance__Output } from '../../../src/schema/gen/rollcall/v1/Instance.ts';
+import { clientFor } from '../../support/client-for.ts';
 import { disposeAfterAll } from '../../support/hooks.ts';
 import { startFixture } from '../api/grpc/server-fixture.ts';
 import { FakeContext } from '../../support/cli-context.ts';
@@ -46,7 +47,7 @@ const registered = (id: string) => env.node.registry.get('default', id);
 /** A watcher that acknowledges each change once `act` resolves. */
 function watcher(act: () => Promise<void>) {
   const stop = new AbortController();
-  const client = new RegistryClient({ endpoints: [env.address], runtime: systemRuntime });
+  const client = clientFor([env.address]);
   const seen = new Map<string, Instance__Output>();
   const stopped = once(stop.signal, 'abort');
   const reading = (async () => {

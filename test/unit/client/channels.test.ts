@@ -2,57 +2,36 @@
 import { once } from 'node:events';
 import { constants, createServer } from 'node:http2';
 import { expect, test } from 'vitest';
-import { systemRuntime } from '../../../src/server/system-clock.ts';
-import { RegistryClient } from '../../../src/client/index.ts';
+import { clientFor } from '../../support/client-for.ts';
 import { ScriptedRegistry } from '../../support/scripted-registry.ts';
 import { useWebProxy } from '../../support/web-proxy.ts';
 
 test('proxy environment variables are ignored by default', async () => {
   await using proxy = await useWebProxy();
   await using registry = await ScriptedRegistry.start(() => ({ kind: 'ok', message: {} }));
-  const client = new RegistryClient({
-    endpoints: [registry.endpoint],
-    timeoutMs: 3000,
-    runtime: systemRuntime,
-  });
-  try {
-    await client.listServices({});
-    await client.status(registry.endpoint, 3000);
-    expect(registry.calls.map(({ method }) => method)).toEqual(['ListServices', 'Status']);
-    expect(proxy.connections()).toBe(0);
-  } finally {
-    client.close();
-  }
+  using client = clientFor([registry.endpoint], { timeoutMs: 3000 });
+  await client.listServices({});
+  await client.status(registry.endpoint, 3000);
+  expect(registry.calls.map(({ method }) => method)).toEqual(['ListServices', 'Status']);
+  expect(proxy.connections()).toBe(0);
 });
 
 test('a proxy is used if requested', async () => {
   await using proxy = await useWebProxy();
   await using registry = await ScriptedRegistry.start(() => ({ kind: 'ok', message: {} }));
-  const client = new RegistryClient({
-    endpoints: [registry.endpoint],
-    runtime: systemRuntime,
-    useProxy: true,
-  });
-  try {
-    await expect(client.status(registry.endpoint, 3000)).rejects.toThrow();
-    expect(proxy.connections()).toBeGreaterThan(0);
-    expect(registry.calls).toEqual([]);
-  } finally {
-    client.close();
-  }
+  using client = clientFor([registry.endpoint], { useProxy: true });
+  await expect(client.status(registry.endpoint, 3000)).rejects.toThrow();
+  expect(proxy.connections()).toBeGreaterThan(0);
+  expect(registry.calls).toEqual([]);
 });
 
 test.for(['dns', 'unix', 'ipv4', 'ipv6', 'n1', '127.0.0.1'])(
   'a host called %s is a host, not a scheme',
   (host) => {
     // Nothing is called, so nothing is resolved or dialled.
-    const client = new RegistryClient({ endpoints: [`${host}:7400`], runtime: systemRuntime });
-    try {
-      for (const stub of [client.stub(`${host}:7400`), client.clusterStub(`${host}:7400`)]) {
-        expect(stub.getChannel().getTarget()).toBe(`dns:${host}:7400`);
-      }
-    } finally {
-      client.close();
+    using client = clientFor([`${host}:7400`]);
+    for (const stub of [client.stub(`${host}:7400`), client.clusterStub(`${host}:7400`)]) {
+      expect(stub.getChannel().getTarget()).toBe(`dns:${host}:7400`);
     }
   },
 );
@@ -65,7 +44,7 @@ test('a refused stream counts as not applied', async () => {
   await once(server.listen(0, '127.0.0.1'), 'listening');
   const bound = server.address();
   const endpoint = `127.0.0.1:${typeof bound === 'object' && bound !== null ? bound.port : 0}`;
-  const client = new RegistryClient({ endpoints: [endpoint], runtime: systemRuntime });
+  const client = clientFor([endpoint]);
   try {
     await expect(client.status(endpoint, 3000)).rejects.toMatchObject({ fate: 'retry' });
   } finally {

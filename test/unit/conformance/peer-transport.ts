@@ -1,7 +1,6 @@
 // Conformance suite for PeerTransport (src/ports/ports.ts).
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
-import { nodeId } from '../../../src/lib/ids.ts';
-import type { NodeId } from '../../../src/lib/ids.ts';
+import { nodeId, type NodeId } from '../../../src/lib/ids.ts';
 import type { Hello, PeerFrame, Rejection } from '../../../src/ports/peer-protocol.ts';
 import type { PeerTransport, TransportHandlers } from '../../../src/ports/ports.ts';
 import { appendEntriesWith } from '../../support/append-frame.ts';

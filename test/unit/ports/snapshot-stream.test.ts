@@ -11,6 +11,7 @@ import {
   SnapshotFormatError,
   type StreamHeader,
 } from '../../../src/ports/snapshot-stream.ts';
+import { forAll } from '../../support/properties.ts';
 
 const header: StreamHeader = {
   clusterId: 'test',
@@ -97,8 +98,10 @@ describe('a chunk', () => {
   });
 
   test('decodes or throws a typed error after any mutation', () => {
-    fc.assert(
-      fc.property(fc.nat(valid.length - 1), fc.nat(255), fc.boolean(), (where, value, cut) => {
+    forAll(
+      [fc.nat(valid.length - 1), fc.nat(255), fc.boolean()],
+      { numRuns: 2000 },
+      (where, value, cut) => {
         const bytes = Buffer.from(cut ? valid.subarray(0, where) : valid);
         if (!cut) bytes[where] = value;
         try {
@@ -107,8 +110,7 @@ describe('a chunk', () => {
           if (!(error instanceof UnknownFormatError))
             expect(error).toBeInstanceOf(SnapshotFormatError);
         }
-      }),
-      { numRuns: 2000 },
+      },
     );
   });
 });

@@ -3,7 +3,6 @@
 import { describe, expect, test } from 'vitest';
 import type { LogEntry, Membership, Message } from '../../../src/raft/index.ts';
 import {
-  acknowledge,
   appendEntries,
   at,
   committedBy,
@@ -16,8 +15,6 @@ import {
   n2,
   n3,
   payloadOf,
-  propose,
-  rejectAppend,
   sentTo,
   startAcknowledged,
   startNode,
@@ -42,8 +39,8 @@ function leadCompacted(upTo: number, start: SingleNodeStart = {}) {
 /** A leader compacted to 4 that has sent InstallSnapshot to n3, whose log is empty. */
 function offeringSnapshot() {
   const { node, work } = leadCompacted(4);
-  rejectAppend(node, n3, work, 5, [1, 0]);
-  rejectAppend(node, n3, node.settle(), 4, [1, 0]);
+  node.rejectAppend(n3, work, 5, [1, 0]);
+  node.rejectAppend(n3, node.settle(), 4, [1, 0]);
   const [install] = sentTo(node.settle(), n3, 'installSnapshot');
   return { node, install };
 }
@@ -146,11 +143,11 @@ describe('the compaction point', () => {
   test('a leader with a fully compacted log keeps working', () => {
     const { node, work } = leadCompacted(6);
     expect(node.raft.view()).toMatchObject({ firstIndex: 7, role: 'leader' });
-    propose(node, 'a');
+    node.propose('a');
     expect(sentTo(node.settle(), n2, 'appendEntries')).toMatchObject([
       { prevLogIndex: 6, prevLogTerm: 2 },
     ]);
-    acknowledge(node, n2, work, 7);
+    node.acknowledge(n2, work, 7);
     expect(node.raft.view().commitIndex).toBe(7);
   });
 });
@@ -183,13 +180,13 @@ describe('AppendEntries that reach below the compaction point', () => {
 describe('a peer that needs compacted entries', () => {
   test('is sent InstallSnapshot repeatedly in a new session, and no entries', () => {
     const { node, work } = leadCompacted(5);
-    rejectAppend(node, n3, work, 5, [1, 0]);
+    node.rejectAppend(n3, work, 5, [1, 0]);
     expect(flowOf(node, n3)).toBe('snapshot');
     const install = node.settle();
     const [first] = sentTo(install, n3, 'installSnapshot');
     expect(first?.session).not.toBe(sentTo(work, n3, 'appendEntries')[0]?.session);
     expect(sentTo(install, n3, 'appendEntries')).toEqual([]);
-    propose(node, 'a');
+    node.propose('a');
     node.tick(9);
     expect(sentTo(node.settle(), n3, 'installSnapshot')).toEqual([]);
     node.tick(1);
@@ -205,7 +202,7 @@ describe('a peer that needs compacted entries', () => {
     expect(flowOf(node, n3)).toBe('probe');
     const probe = node.settle();
     expect(sentTo(probe, n3, 'appendEntries')).toMatchObject([{ prevLogIndex: 5 }]);
-    acknowledge(node, n3, probe, 6);
+    node.acknowledge(n3, probe, 6);
     expect(flowOf(node, n3)).toBe('replicate');
   });
 
@@ -229,7 +226,7 @@ describe('a peer that needs compacted entries', () => {
 
   test('is detected when the log is compacted during replication', () => {
     const { node, work } = leadCompacted(1, { config: { maxInflightMessages: 1 } });
-    acknowledge(node, n3, work, 5);
+    node.acknowledge(n3, work, 5);
     expect(flowOf(node, n3)).toBe('replicate');
     node.step({ kind: 'compact', index: at(6) });
     // With the entries in flight it may reach the compaction point, unless it rejects or times out.
@@ -237,7 +234,7 @@ describe('a peer that needs compacted entries', () => {
     node.step({ kind: 'peerUnreachable', peer: n3 });
     const probe = node.settle();
     expect(sentTo(probe, n3, 'appendEntries')).toMatchObject([{ prevLogIndex: 6 }]);
-    rejectAppend(node, n3, probe, 6, [2, 0]);
+    node.rejectAppend(n3, probe, 6, [2, 0]);
     expect(flowOf(node, n3)).toBe('snapshot');
   });
 
@@ -247,9 +244,9 @@ describe('a peer that needs compacted entries', () => {
     const probe = node.settle();
     node.step({ kind: 'compact', index: at(6) });
     ackSnapshot(node, n3, install?.session ?? 0, 5);
-    acknowledge(node, n3, probe, 5);
+    node.acknowledge(n3, probe, 5);
     expect(flowOf(node, n3)).toBe('probe');
-    acknowledge(node, n3, node.settle(), 6);
+    node.acknowledge(n3, node.settle(), 6);
     expect(flowOf(node, n3)).toBe('replicate');
     ackSnapshot(node, n3, install?.session ?? 0, 5);
     expect(flowOf(node, n3)).toBe('replicate');
@@ -257,8 +254,8 @@ describe('a peer that needs compacted entries', () => {
 
   test('an acknowledged snapshot counts as a durable replica', () => {
     const { node, work } = leadCompacted(5);
-    rejectAppend(node, n3, work, 5, [1, 0]);
-    propose(node, 'a');
+    node.rejectAppend(n3, work, 5, [1, 0]);
+    node.propose('a');
     const [install] = sentTo(node.settle(), n3, 'installSnapshot');
     ackSnapshot(node, n3, install?.session ?? 0, 7);
     expect(node.raft.view().commitIndex).toBe(7);

@@ -3,7 +3,6 @@ import { describe, expect, test } from 'vitest';
 import { nodeId } from '../../../src/lib/ids.ts';
 import type { RaftConfig, Ready } from '../../../src/raft/index.ts';
 import {
-  acknowledge,
   appendEntries,
   entries,
   inTerm,
@@ -11,10 +10,8 @@ import {
   n1,
   n2,
   n3,
-  propose,
   startLeader,
   startNode,
-  timeOut,
   type Work,
 } from './single-node.ts';
 
@@ -22,7 +19,7 @@ const stallLimit = { diskPatienceTicks: 40 };
 
 /** Proposes an entry that both followers persist immediately and this node does not. */
 function proposeToFast(node: SingleNode): Ready {
-  propose(node, 'a');
+  node.propose('a');
   const ready = node.take();
   respond(node, ready.sendNow);
   return ready;
@@ -44,7 +41,7 @@ function respond(node: SingleNode, messages: Work['sent']): void {
       node.receive(to, { kind: 'heartbeatResponse', term, session, round });
     } else if (message.kind === 'appendEntries') {
       const { entries: sent, prevLogIndex } = message;
-      acknowledge(node, to, { sent: [{ to, message }], readys: [] }, prevLogIndex + sent.length);
+      node.acknowledge(to, { sent: [{ to, message }], readys: [] }, prevLogIndex + sent.length);
     }
   }
 }
@@ -125,7 +122,7 @@ describe('a leader with a dead disk', () => {
     const node = startNode({ config: stallLimit, voters: [n1], learners: [nodeId('n4')] });
     node.tick(60);
     node.settle();
-    propose(node, 'a');
+    node.propose('a');
     node.take();
     node.tick(500);
     expect(node.raft.view().role).toBe('leader');
@@ -135,7 +132,7 @@ describe('a leader with a dead disk', () => {
 describe('a leader with a slow disk whose peers are no faster', () => {
   test('stays leader, because no peer would do better', () => {
     const node = lead();
-    propose(node, 'a');
+    node.propose('a');
     const { sendNow, persist } = node.take();
     advanceAllStalled(node, 80);
     respond(node, sendNow);
@@ -149,7 +146,7 @@ describe('a leader with a slow disk whose peers are no faster', () => {
 
   test('steps down once it takes three times as long as its peers', () => {
     const node = lead();
-    propose(node, 'a');
+    node.propose('a');
     const { sendNow } = node.take();
     advanceAllStalled(node, 20);
     respond(node, sendNow);
@@ -161,7 +158,7 @@ describe('a leader with a slow disk whose peers are no faster', () => {
 
   test('does not let a host pause distort the measured speed of its peers', () => {
     const node = lead();
-    propose(node, 'a');
+    node.propose('a');
     const { sendNow } = node.take();
     advanceAllStalled(node, 50);
     respond(node, sendNow);
@@ -175,7 +172,7 @@ describe('a leader with a slow disk whose peers are no faster', () => {
 
   test('steps down when no disk completes a write for eight stall timeouts', () => {
     const node = lead();
-    propose(node, 'a');
+    node.propose('a');
     node.take();
     advanceAllStalled(node, 8 * 40 - 1);
     expect(node.raft.view().role).toBe('leader');
@@ -225,7 +222,7 @@ describe('a node with a stalled disk', () => {
     node.tick(60);
     expect(node.raft.view().role).toBe('follower');
     finish(node, second?.sequence ?? 0);
-    timeOut(node);
+    node.timeOut();
     expect(node.raft.view().role).toBe('preCandidate');
   });
 
@@ -241,10 +238,10 @@ describe('a node with a stalled disk', () => {
 
   test('commits with a quorum of peers while its own disk is slow', () => {
     const { node, work } = startLeader({ config: stallLimit });
-    propose(node, 'a');
+    node.propose('a');
     node.take();
-    acknowledge(node, n2, work, 2);
-    acknowledge(node, n3, work, 2);
+    node.acknowledge(n2, work, 2);
+    node.acknowledge(n3, work, 2);
     expect(node.raft.view()).toMatchObject({ commitIndex: 2, persistedIndex: 1 });
   });
 });

@@ -4,10 +4,7 @@ import { type NodeId, nodeId } from '../../../src/lib/ids.ts';
 import type { PreVote } from '../../../src/raft/index.ts';
 import {
   appendEntries,
-  becomeCandidate,
-  becomeLeader,
   entries,
-  grantPreVotes,
   heartbeat,
   inTerm,
   type SingleNode,
@@ -17,12 +14,16 @@ import {
   requestVote,
   sentTo,
   startNode,
-  timeOut,
-  vote,
 } from './single-node.ts';
 
 function preVote(atTerm: number, last: readonly [number, number]): PreVote {
   return { ...requestVote(atTerm, last), kind: 'preVote' };
+}
+
+function followerOfN3(): SingleNode {
+  const node = startNode();
+  node.receive(n3, heartbeat(1));
+  return node;
 }
 
 function responseTo(node: SingleNode, from: NodeId, request: PreVote): object | undefined {
@@ -48,7 +49,7 @@ describe('pre-vote', () => {
 
   test('a request for a stale term is rejected and the sender catches up', () => {
     const behind = startNode({ term: 1 });
-    timeOut(behind);
+    behind.timeOut();
     behind.settle();
     const ahead = startNode({ term: 6 });
     expect(responseTo(ahead, n2, preVote(2, [0, 0]))).toMatchObject({
@@ -61,13 +62,13 @@ describe('pre-vote', () => {
     });
     behind.receive(n2, { kind: 'preVoteResponse', term: inTerm(6), voteGranted: false });
     expect(behind.raft.view()).toMatchObject({ role: 'follower', term: 6 });
-    timeOut(behind);
+    behind.timeOut();
     expect(sentTo(behind.settle(), n3, 'preVote')).toMatchObject([{ term: 7 }]);
   });
 
   test('a stale grant for another term is ignored', () => {
     const node = startNode({ term: 3 });
-    timeOut(node);
+    node.timeOut();
     node.receive(n2, { kind: 'preVoteResponse', term: inTerm(3), voteGranted: true });
     node.receive(n2, { kind: 'preVoteResponse', term: inTerm(9), voteGranted: true });
     expect(node.raft.view()).toMatchObject({ role: 'preCandidate', term: 3 });
@@ -86,7 +87,7 @@ describe('pre-vote', () => {
 
   test('is rejected by a leader and by a follower in contact with one', () => {
     const leader = startNode();
-    becomeLeader(leader);
+    leader.becomeLeader();
     expect(responseTo(leader, n2, preVote(2, [9, 9]))).toMatchObject({ voteGranted: false });
     const follower = startNode();
     follower.receive(n3, heartbeat(1));
@@ -117,16 +118,14 @@ describe('leader stickiness', () => {
   });
 
   test('survives a broken stream to the leader', () => {
-    const node = startNode();
-    node.receive(n3, heartbeat(1));
+    const node = followerOfN3();
     node.step({ kind: 'peerUnreachable', peer: n3 });
     expect(responseTo(node, n2, preVote(2, [9, 9]))).toMatchObject({ voteGranted: false });
     expect(ticksToPreVote(node)).toBeGreaterThanOrEqual(30);
   });
 
   test('ends when the leader process dies, and a campaign follows within five ticks', () => {
-    const node = startNode();
-    node.receive(n3, heartbeat(1));
+    const node = followerOfN3();
     node.step({ kind: 'peerDisconnected', peer: n3 });
     expect(node.raft.view()).toMatchObject({ role: 'follower', leader: undefined });
     expect(responseTo(node, n2, preVote(2, [9, 9]))).toMatchObject({ voteGranted: true });
@@ -151,8 +150,7 @@ describe('leader stickiness', () => {
   });
 
   test('survives the death of another peer', () => {
-    const node = startNode();
-    node.receive(n3, heartbeat(1));
+    const node = followerOfN3();
     node.step({ kind: 'peerDisconnected', peer: n2 });
     expect(node.raft.view().leader).toBe(n3);
     expect(ticksToPreVote(node)).toBeGreaterThanOrEqual(30);
@@ -197,15 +195,15 @@ describe('leader stickiness', () => {
     fast.receive(n2, heartbeat(1));
     fast.step({ kind: 'peerDisconnected', peer: n2 });
     ticksToPreVote(fast);
-    grantPreVotes(fast, n3);
+    fast.grantPreVotes(n3);
     fast.settle();
-    vote(fast, n3, false);
+    fast.vote(n3, false);
     expect(fast.raft.view()).toMatchObject({ role: 'follower', term: 2 });
     expect(ticksToPreVote(fast)).toBeLessThanOrEqual(5);
     const normal = startNode();
-    becomeCandidate(normal);
+    normal.becomeCandidate();
     normal.step({ kind: 'peerDisconnected', peer: n2 });
-    vote(normal, n3, false);
+    normal.vote(n3, false);
     expect(normal.raft.view().role).toBe('candidate');
   });
 
@@ -229,8 +227,7 @@ describe('a clock gap', () => {
   });
 
   test('neither ends nor extends stickiness if it is short', () => {
-    const node = startNode();
-    node.receive(n3, heartbeat(1));
+    const node = followerOfN3();
     node.tick(10);
     node.step({ kind: 'clockGap', ticks: 10 });
     expect(responseTo(node, n2, preVote(2, [0, 0]))).toMatchObject({ voteGranted: false });

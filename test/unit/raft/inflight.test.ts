@@ -10,17 +10,11 @@ import {
   freeTo,
   isFull,
 } from '../../../src/raft/inflight.ts';
+import { tagged } from '../../support/properties.ts';
 
 const step = fc.oneof(
-  fc.record({
-    kind: fc.constant('add' as const),
-    count: fc.integer({ min: 1, max: 4 }),
-    bytes: fc.nat(60),
-  }),
-  fc.record({
-    kind: fc.constant('free' as const),
-    share: fc.double({ min: 0, max: 1, noNaN: true }),
-  }),
+  tagged('add', { count: fc.integer({ min: 1, max: 4 }), bytes: fc.nat(60) }),
+  tagged('free', { share: fc.double({ min: 0, max: 1, noNaN: true }) }),
   fc.record({ kind: fc.constant('clear' as const) }),
 );
 

@@ -1,19 +1,7 @@
 // When a leader steps down: CheckQuorum, clock gaps and messages from non-members.
 import { describe, expect, test } from 'vitest';
 import { nodeId } from '../../../src/lib/ids.ts';
-import {
-  ackHeartbeat,
-  becomeCandidate,
-  inTerm,
-  n1,
-  n2,
-  n3,
-  requestVote,
-  sentTo,
-  startLeader,
-  startNode,
-  vote,
-} from './single-node.ts';
+import { inTerm, n1, n2, n3, requestVote, sentTo, startLeader, startNode } from './single-node.ts';
 
 describe('CheckQuorum', () => {
   test('a leader steps down after an election timeout without a quorum', () => {
@@ -33,7 +21,7 @@ describe('CheckQuorum', () => {
     const { node, work } = startLeader();
     for (let window = 0; window < 5; window++) {
       node.tick(29);
-      ackHeartbeat(node, work);
+      node.ackHeartbeat(work);
       node.tick(1);
     }
     expect(node.raft.view().role).toBe('leader');
@@ -43,7 +31,7 @@ describe('CheckQuorum', () => {
 
   test('a response from another session does not count', () => {
     const { node, work } = startLeader();
-    ackHeartbeat(node, work, 99);
+    node.ackHeartbeat(work, 99);
     node.tick(30);
     expect(node.raft.view().role).toBe('follower');
   });
@@ -60,7 +48,7 @@ describe('CheckQuorum', () => {
 describe('a clock gap on a leader', () => {
   test('invalidates earlier responses for CheckQuorum', () => {
     const { node, work } = startLeader();
-    ackHeartbeat(node, work);
+    node.ackHeartbeat(work);
     node.step({ kind: 'clockGap', ticks: 50 });
     node.tick(29);
     expect(node.raft.view().role).toBe('leader');
@@ -75,7 +63,7 @@ describe('a clock gap on a leader', () => {
     node.step({ kind: 'clockGap', ticks: 50 });
     node.tick(1);
     expect(sentTo(node.settle(), n2, 'heartbeat')).toHaveLength(1);
-    ackHeartbeat(node, work);
+    node.ackHeartbeat(work);
     node.receive(n3, requestVote(2, [9, 1]));
     expect(node.raft.view()).toMatchObject({ role: 'leader', term: 1 });
     node.step({ kind: 'clockGap', ticks: 50 });
@@ -98,8 +86,8 @@ describe('non-members', () => {
 
   test('their votes do not count', () => {
     const node = startNode();
-    becomeCandidate(node);
-    vote(node, n9);
+    node.becomeCandidate();
+    node.vote(n9);
     expect(node.raft.view().role).toBe('candidate');
   });
 

@@ -22,6 +22,7 @@ import {
   dropLog,
 } from '../../../src/raft/log.ts';
 import type { LogEntry } from '../../../src/raft/types.ts';
+import { forAll } from '../../support/properties.ts';
 import { entries, entry, runsOf } from './single-node.ts';
 
 const origin = { index: logIndex(0), term: term(0) };
@@ -76,30 +77,27 @@ function checkSlice(log: RaftLog, model: readonly LogEntry[], at: number): void 
 
 describe('log', () => {
   test('matches the array model for any sequence of operations', () => {
-    fc.assert(
-      fc.property(fc.array(operation, { maxLength: 60 }), (operations) => {
-        const log = open([], 0, 300);
-        const model: LogEntry[] = [];
-        for (const one of operations) {
-          if (one.kind === 'append') {
-            const next = entry(model.length + 1, Math.max(1, lastTerm(log) + one.rise));
-            model.push(next);
-            appendEntry(log, next);
-          } else if (one.kind === 'truncate') {
-            const after = Math.max(log.firstCached - 1, model.length - one.drop);
-            if (after >= model.length) continue;
-            truncateLog(log, logIndex(after));
-            model.length = after;
-          } else if (one.kind === 'evict') {
-            evict(log, logIndex(Math.min(one.to, model.length)));
-          } else {
-            checkSlice(log, model, one.from);
-          }
-          compare(log, model);
+    forAll([fc.array(operation, { maxLength: 60 })], { numRuns: 300 }, (operations) => {
+      const log = open([], 0, 300);
+      const model: LogEntry[] = [];
+      for (const one of operations) {
+        if (one.kind === 'append') {
+          const next = entry(model.length + 1, Math.max(1, lastTerm(log) + one.rise));
+          model.push(next);
+          appendEntry(log, next);
+        } else if (one.kind === 'truncate') {
+          const after = Math.max(log.firstCached - 1, model.length - one.drop);
+          if (after >= model.length) continue;
+          truncateLog(log, logIndex(after));
+          model.length = after;
+        } else if (one.kind === 'evict') {
+          evict(log, logIndex(Math.min(one.to, model.length)));
+        } else {
+          checkSlice(log, model, one.from);
         }
-      }),
-      { numRuns: 300 },
-    );
+        compare(log, model);
+      }
+    });
   });
 
   test('a slice holds at least one entry, however large', () => {

@@ -11,10 +11,8 @@ import {
 import { appendToLog } from '../../../src/raft/membership.ts';
 import { createState } from '../../../src/raft/state.ts';
 import {
-  acknowledge,
   appendEntries,
   at,
-  becomeLeader,
   committedBy,
   entry,
   logStart,
@@ -26,11 +24,9 @@ import {
   n2,
   n3,
   payloadOf,
-  propose,
   sentTo,
   startLeader,
   startNode,
-  timeOut,
   type Work,
 } from './single-node.ts';
 import { nodeId } from '../../../src/lib/ids.ts';
@@ -57,8 +53,8 @@ function tryChange(node: SingleNode, membership: Membership): RejectReason | und
 
 /** Makes the node leader of term 1, with its no-op committed and n2 in the replicate state. */
 function lead(node: SingleNode): Work {
-  const work = becomeLeader(node);
-  acknowledge(node, n2, work, node.raft.view().lastIndex);
+  const work = node.becomeLeader();
+  node.acknowledge(n2, work, node.raft.view().lastIndex);
   node.settle();
   return work;
 }
@@ -112,17 +108,17 @@ describe('a learner', () => {
     node.receive(n2, heartbeat(1));
     node.settle();
     expect(node.raft.view().leader).toBe(n2);
-    timeOut(node);
+    node.timeOut();
     expect(node.settle().sent).toEqual([]);
     expect(node.raft.view()).toMatchObject({ role: 'follower', leader: undefined, term: 1 });
   });
 
   test('does not count for commits, read rounds or CheckQuorum', () => {
     const { node, work } = startLeader({ learners: [n4] });
-    acknowledge(node, n4, work, 1);
+    node.acknowledge(n4, work, 1);
     expect(node.raft.view().commitIndex).toBe(0);
     for (let ticks = 0; ticks < 30; ticks++) {
-      acknowledge(node, n4, work, 1);
+      node.acknowledge(n4, work, 1);
       node.tick();
       node.settle();
     }
@@ -131,7 +127,7 @@ describe('a learner', () => {
 
   test('does not count in elections', () => {
     const node = startNode({ learners: [n4] });
-    timeOut(node);
+    node.timeOut();
     node.settle();
     node.receive(n4, { kind: 'preVoteResponse', term: inTerm(1), voteGranted: true });
     expect(node.raft.view().role).toBe('preCandidate');
@@ -175,19 +171,19 @@ describe('a change', () => {
   test('takes effect immediately on the leader and is committed by the new quorum', () => {
     const node = startNode({ learners: [n4] });
     const work = lead(node);
-    acknowledge(node, n4, work, 1);
+    node.acknowledge(n4, work, 1);
     expect(tryChange(node, four)).toBeUndefined();
     expect(node.raft.view()).toMatchObject({ membership: four, configurationIndex: 2 });
-    acknowledge(node, n2, work, 2);
+    node.acknowledge(n2, work, 2);
     expect(node.raft.view().commitIndex).toBe(1);
-    acknowledge(node, n4, work, 2);
+    node.acknowledge(n4, work, 2);
     expect(node.raft.view().commitIndex).toBe(2);
   });
 
   test('is rejected until the leader has committed in its term', () => {
     const { node, work } = startLeader();
     expect(tryChange(node, withLearner)).toBe('termNotCommitted');
-    acknowledge(node, n2, work, 1);
+    node.acknowledge(n2, work, 1);
     expect(tryChange(node, withLearner)).toBeUndefined();
   });
 
@@ -196,7 +192,7 @@ describe('a change', () => {
     const work = lead(node);
     expect(tryChange(node, withLearner)).toBeUndefined();
     expect(tryChange(node, three)).toBe('changePending');
-    acknowledge(node, n2, work, 2);
+    node.acknowledge(n2, work, 2);
     expect(tryChange(node, three)).toBeUndefined();
   });
 
@@ -233,10 +229,10 @@ describe('a change', () => {
       'notCaughtUp',
     );
     expect(tryChange(node, four)).toBe('notCaughtUp');
-    acknowledge(node, n4, work, 1);
-    propose(node, 'a', 'b', 'c');
+    node.acknowledge(n4, work, 1);
+    node.propose('a', 'b', 'c');
     expect(tryChange(node, four)).toBe('notCaughtUp');
-    acknowledge(node, n4, work, 2);
+    node.acknowledge(n4, work, 2);
     expect(tryChange(node, four)).toBeUndefined();
   });
 
@@ -244,17 +240,17 @@ describe('a change', () => {
     const node = startNode();
     const work = lead(node);
     expect(tryChange(node, { voters: [n1, n3], learners: [] })).toBe('wouldLoseQuorum');
-    acknowledge(node, n3, work, 1);
+    node.acknowledge(n3, work, 1);
     expect(tryChange(node, { voters: [n1, n3], learners: [] })).toBeUndefined();
   });
 
   test('counts a voter as active if it responded in the previous CheckQuorum window', () => {
     const node = startNode();
     const work = lead(node);
-    acknowledge(node, n3, work, 1);
+    node.acknowledge(n3, work, 1);
     node.tick(30);
     expect(node.raft.peers().find(({ peer }) => peer === n3)?.active).toBe(true);
-    acknowledge(node, n2, work, 1);
+    node.acknowledge(n2, work, 1);
     node.tick(30);
     expect(node.raft.peers().find(({ peer }) => peer === n3)?.active).toBe(false);
     expect(tryChange(node, { voters: [n1, n3], learners: [] })).toBe('wouldLoseQuorum');
@@ -270,22 +266,22 @@ describe('a change', () => {
   test('a removed and re-added peer gets a new session, so stale responses are dropped', () => {
     const node = startNode({ learners: [n4] });
     const work = lead(node);
-    acknowledge(node, n4, work, 1);
+    node.acknowledge(n4, work, 1);
     const before = sentTo(work, n4, 'appendEntries')[0]?.session;
     expect(tryChange(node, three)).toBeUndefined();
-    acknowledge(node, n2, work, 2);
+    node.acknowledge(n2, work, 2);
     node.settle();
     change(node, withLearner);
     const again = node.settle();
     const session = sentTo(again, n4, 'appendEntries')[0]?.session;
     expect(session).not.toBe(before);
-    acknowledge(node, n4, work, 1);
+    node.acknowledge(n4, work, 1);
     expect(node.raft.peers().find(({ peer }) => peer === n4)).toMatchObject({
       matchIndex: 0,
       flow: 'probe',
       learner: true,
     });
-    acknowledge(node, n4, again, 3);
+    node.acknowledge(n4, again, 3);
     expect(node.raft.peers().find(({ peer }) => peer === n4)?.matchIndex).toBe(3);
   });
 });
@@ -333,7 +329,7 @@ describe('a removed voter', () => {
     const node = startNode({ voters: [n1, n2] });
     node.receive(n2, appendEntries(1, [0, 0], [members(1, 1, { voters: [n2], learners: [] })]));
     node.settle();
-    timeOut(node);
+    node.timeOut();
     node.settle();
     expect(node.raft.view().role).toBe('preCandidate');
     node.receive(n2, { kind: 'preVoteResponse', term: inTerm(2), voteGranted: true });
@@ -348,12 +344,12 @@ describe('a removed leader', () => {
   test('continues without counting itself, then transfers to the most up-to-date voter', () => {
     const node = startNode();
     const work = lead(node);
-    acknowledge(node, n3, work, 1);
+    node.acknowledge(n3, work, 1);
     change(node, { voters: [n2, n3], learners: [] });
     node.settle();
-    acknowledge(node, n2, work, 2);
+    node.acknowledge(n2, work, 2);
     expect(node.raft.view()).toMatchObject({ role: 'leader', commitIndex: 1 });
-    acknowledge(node, n3, work, 2);
+    node.acknowledge(n3, work, 2);
     expect(node.raft.view()).toMatchObject({ role: 'follower', commitIndex: 2, leader: undefined });
     const last = node.settle();
     expect(sentTo(last, n2, 'timeoutNow')).toHaveLength(1);

@@ -2,9 +2,7 @@
 // round numbers start over after a restart, so stale responses can carry current numbers.
 import { describe, expect, test } from 'vitest';
 import {
-  acknowledge,
   appendEntries,
-  becomeLeader,
   entries,
   heartbeat,
   inTerm,
@@ -34,8 +32,8 @@ describe('a response to a leader of an earlier term', () => {
 
   test('G2: confirms no read round of a restarted, re-elected leader', () => {
     const leader = startNode({ term: 2, log: entries(1) });
-    const work = becomeLeader(leader);
-    acknowledge(leader, n2, work, 2);
+    const work = leader.becomeLeader();
+    leader.acknowledge(n2, work, 2);
     leader.settle();
     leader.step({ kind: 'readIndex', token: 1 });
     const request = sentTo(leader.settle(), n2, 'heartbeat')[0];
@@ -52,7 +50,7 @@ describe('a response to a leader of an earlier term', () => {
 
   test('is not mistaken for a response to a round that was never started', () => {
     const leader = startNode({ term: 2, log: entries(1) });
-    const session = sentTo(becomeLeader(leader), n3, 'appendEntries')[0]?.session ?? 0;
+    const session = sentTo(leader.becomeLeader(), n3, 'appendEntries')[0]?.session ?? 0;
     for (const reply of repliesToOldLeader({ ...heartbeat(1, 0, 1), session })) {
       expect(() => leader.receive(n3, reply)).not.toThrow();
     }
@@ -61,7 +59,7 @@ describe('a response to a leader of an earlier term', () => {
 
   test('does not affect probing for the matching index', () => {
     const leader = startNode({ term: 2, log: entries(1, 1, 1) });
-    const sent = sentTo(becomeLeader(leader), n2, 'appendEntries')[0];
+    const sent = sentTo(leader.becomeLeader(), n2, 'appendEntries')[0];
     for (const reply of repliesToOldLeader({
       ...appendEntries(1, [3, 1], []),
       session: sent?.session ?? 0,
@@ -86,7 +84,7 @@ describe('an implausibly high term', () => {
       node.receive(n2, message);
       expect(node.settle().sent, message.kind).toEqual([]);
       expect(node.raft.view(), message.kind).toMatchObject({ term: 3, leader: undefined });
-      expect(() => becomeLeader(node)).not.toThrow();
+      expect(() => node.becomeLeader()).not.toThrow();
     }
   });
 

@@ -4,6 +4,7 @@ import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { nodeId } from '../../../src/lib/ids.ts';
 import { raftDefaults } from '../../../src/raft/index.ts';
+import { forAll } from '../../support/properties.ts';
 import { nodes } from '../../support/raft/entries.ts';
 import { Cluster } from './cluster.ts';
 import { n1, n2, n3 } from './single-node.ts';
@@ -51,30 +52,24 @@ function throttle(
 
 describe('under any pattern of pauses', () => {
   test('a partitioned leader steps down within two election timeouts of running time', () => {
-    fc.assert(
-      fc.property(cycles, fc.nat(1000), (pattern, seed) => {
-        const cluster = start(seed);
-        cluster.network.isolated.add(n1);
-        const over = (ran: number): boolean =>
-          cluster.view(n1).role !== 'leader' || ran > 10 * electionTicks;
-        expect(throttle(cluster, n1, pattern, over)).toBeLessThanOrEqual(2 * electionTicks);
-      }),
-      { numRuns: 150 },
-    );
+    forAll([cycles, fc.nat(1000)], { numRuns: 150 }, (pattern, seed) => {
+      const cluster = start(seed);
+      cluster.network.isolated.add(n1);
+      const over = (ran: number): boolean =>
+        cluster.view(n1).role !== 'leader' || ran > 10 * electionTicks;
+      expect(throttle(cluster, n1, pattern, over)).toBeLessThanOrEqual(2 * electionTicks);
+    });
   });
 
   test('a follower with a dead leader campaigns within four election timeouts of running time', () => {
-    fc.assert(
-      fc.property(cycles, fc.nat(1000), (pattern, seed) => {
-        const cluster = start(seed);
-        cluster.node(n1).stop();
-        cluster.node(n3).stop();
-        const over = (ran: number): boolean =>
-          cluster.view(n2).role !== 'follower' || ran > 10 * electionTicks;
-        expect(throttle(cluster, n2, pattern, over)).toBeLessThanOrEqual(4 * electionTicks);
-      }),
-      { numRuns: 150 },
-    );
+    forAll([cycles, fc.nat(1000)], { numRuns: 150 }, (pattern, seed) => {
+      const cluster = start(seed);
+      cluster.node(n1).stop();
+      cluster.node(n3).stop();
+      const over = (ran: number): boolean =>
+        cluster.view(n2).role !== 'follower' || ran > 10 * electionTicks;
+      expect(throttle(cluster, n2, pattern, over)).toBeLessThanOrEqual(4 * electionTicks);
+    });
   });
 });
 

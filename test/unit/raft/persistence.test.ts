@@ -5,7 +5,6 @@ import { recordApplied, takeCommitted } from '../../../src/raft/commit.ts';
 import { type PersistBatch, raftDefaults } from '../../../src/raft/index.ts';
 import { createState } from '../../../src/raft/state.ts';
 import {
-  acknowledge,
   appendEntries,
   at,
   entries,
@@ -18,7 +17,6 @@ import {
   n1,
   n2,
   n3,
-  propose,
   requestVote,
   runsOf,
   startLeader,
@@ -184,8 +182,8 @@ describe('persistence', () => {
 
   test('nothing is handed out twice', () => {
     const { node, work } = startLeader();
-    propose(node, 'a');
-    acknowledge(node, n2, work, 1);
+    node.propose('a');
+    node.acknowledge(n2, work, 1);
     expect(node.raft.hasReady()).toBe(true);
     node.take();
     expect(node.raft.hasReady()).toBe(false);

@@ -4,19 +4,7 @@
 import { expect, test } from 'vitest';
 import { nodeId } from '../../../src/lib/ids.ts';
 import type { Membership } from '../../../src/raft/index.ts';
-import {
-  acknowledge,
-  becomeLeader,
-  n1,
-  n2,
-  n3,
-  payloadOf,
-  propose,
-  rejectAppend,
-  sentTo,
-  startLeader,
-  startNode,
-} from './single-node.ts';
+import { n1, n2, n3, payloadOf, sentTo, startLeader, startNode } from './single-node.ts';
 
 const n4 = nodeId('n4');
 const withLearner: Membership = { voters: [n1, n2, n3], learners: [n4] };
@@ -26,18 +14,18 @@ test('a learner is promoted only once it has its membership entry, however small
   const node = startNode();
   const change = (membership: Membership): void =>
     node.step({ kind: 'proposeMembership', token: 77, payload: payloadOf(membership) });
-  acknowledge(node, n2, becomeLeader(node), 1);
-  propose(node, 'a');
+  node.acknowledge(n2, node.becomeLeader(), 1);
+  node.propose('a');
   change(withLearner);
   const work = node.settle();
-  acknowledge(node, n2, work, 3);
-  acknowledge(node, n4, work, 2);
+  node.acknowledge(n2, work, 3);
+  node.acknowledge(n4, work, 2);
   node.settle();
   change(four);
   expect(node.settle().readys.flatMap(({ rejected }) => rejected)).toEqual([
     { token: 77, reason: 'notCaughtUp' },
   ]);
-  acknowledge(node, n4, work, 3);
+  node.acknowledge(n4, work, 3);
   change(four);
   expect(node.settle().readys.flatMap(({ rejected }) => rejected)).toEqual([]);
   expect(node.raft.view().membership).toEqual(four);
@@ -45,12 +33,12 @@ test('a learner is promoted only once it has its membership entry, however small
 
 test('a learner is probed again in each session, and its matchIndex may decrease (G14)', () => {
   const node = startNode();
-  acknowledge(node, n2, becomeLeader(node), 1);
-  propose(node, 'a', 'b');
+  node.acknowledge(n2, node.becomeLeader(), 1);
+  node.propose('a', 'b');
   node.step({ kind: 'proposeMembership', token: 77, payload: payloadOf(withLearner) });
   const before = node.settle();
-  acknowledge(node, n2, before, 4);
-  acknowledge(node, n4, before, 3);
+  node.acknowledge(n2, before, 4);
+  node.acknowledge(n4, before, 3);
   node.settle();
   node.step({ kind: 'peerUnreachable', peer: n4 });
   const work = node.settle();
@@ -60,13 +48,13 @@ test('a learner is probed again in each session, and its matchIndex may decrease
   const commits = sentTo(node.settle(), n4, 'heartbeat').map(({ leaderCommit }) => leaderCommit);
   expect(commits.length).toBeGreaterThan(0);
   expect(Math.max(...commits)).toBe(0);
-  rejectAppend(node, n4, work, 3, [0, 0]);
+  node.rejectAppend(n4, work, 3, [0, 0]);
   expect(sentTo(node.settle(), n4, 'appendEntries')).toMatchObject([{ prevLogIndex: 0 }]);
 });
 
 test('a voter keeps its matchIndex across sessions', () => {
   const { node, work } = startLeader();
-  acknowledge(node, n2, work, 1);
+  node.acknowledge(n2, work, 1);
   node.step({ kind: 'peerUnreachable', peer: n2 });
   node.tick(10);
   const commits = sentTo(node.settle(), n2, 'heartbeat').map(({ leaderCommit }) => leaderCommit);

@@ -4,7 +4,6 @@ import { describe, expect, test } from 'vitest';
 import { defined } from '../../../src/lib/assert.ts';
 import { logIndex, type NodeId, nodeId } from '../../../src/lib/ids.ts';
 import {
-  acknowledge,
   heartbeat,
   inTerm,
   type SingleNode,
@@ -16,7 +15,6 @@ import {
   startAcknowledged,
   startLeader,
   startNode,
-  timeOut,
   type Work,
 } from './single-node.ts';
 
@@ -34,7 +32,7 @@ function leadingFive(start: SingleNodeStart = {}): SingleNode {
   node.settle();
   for (const voter of [n2, n3]) node.receive(voter, { kind: 'requestVoteResponse', ...granted });
   const work = node.settle();
-  for (const voter of [n2, n3]) acknowledge(node, voter, work, 1);
+  for (const voter of [n2, n3]) node.acknowledge(voter, work, 1);
   node.settle();
   return node;
 }
@@ -130,7 +128,7 @@ describe('reads at the leader', () => {
     const { node, work } = startLeader();
     read(node, 1);
     expect(node.raft.hasReady()).toBe(false);
-    acknowledge(node, n2, work, 1);
+    node.acknowledge(n2, work, 1);
     const probe = node.settle();
     confirm(node, n2, probe);
     expect(readsOf(node.settle())).toEqual([{ token: 1, index: 1 }]);
@@ -207,7 +205,7 @@ describe('reads at the leader', () => {
     const { node, work } = startLeader();
     node.receive(n3, request);
     expect(sentTo(node.settle(), n3, 'readIndexResponse')).toEqual([]);
-    acknowledge(node, n2, work, 1);
+    node.acknowledge(n2, work, 1);
     const probe = node.settle();
     confirm(node, n2, probe);
     expect(sentTo(node.settle(), n3, 'readIndexResponse')).toMatchObject(responses);
@@ -283,7 +281,7 @@ describe('reads at a follower', () => {
   test('a response is accepted after losing contact with the leader in the same term', () => {
     const node = following();
     const context = forward(node, 1);
-    timeOut(node);
+    node.timeOut();
     expect(node.raft.view()).toMatchObject({ role: 'preCandidate', term: 1 });
     expect(rejected(node.settle())).toEqual([]);
     expect(readsOf(respond(node, context, 3))).toEqual([{ token: 1, index: 3 }]);

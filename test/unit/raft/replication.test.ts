@@ -4,8 +4,6 @@ import { describe, expect, test } from 'vitest';
 import { LostWritesError } from '../../../src/lib/errors.ts';
 import type { RaftConfig } from '../../../src/raft/index.ts';
 import {
-  ackHeartbeat,
-  acknowledge,
   appendEntries,
   entries,
   heartbeat,
@@ -13,8 +11,6 @@ import {
   type SingleNodeStart,
   n2,
   n3,
-  propose,
-  rejectAppend,
   sentTo,
   startAcknowledged,
   startLeader,
@@ -44,39 +40,39 @@ const entryCost = 40;
 describe('flow control', () => {
   test('a message holds at most maxAppendBytes', () => {
     const [node] = replicating({ maxAppendBytes: 2 * entryCost });
-    propose(node, ...texts(5));
+    node.propose(...texts(5));
     expect(sentIndexes(node)).toEqual([[2, 3], [4, 5], [6]]);
   });
 
   test('an entry larger than maxAppendBytes is sent alone', () => {
     const [node] = replicating({ maxAppendBytes: 2 * entryCost });
-    propose(node, 'a', 'b'.repeat(500), 'c');
+    node.propose('a', 'b'.repeat(500), 'c');
     expect(sentIndexes(node)).toEqual([[2], [3], [4]]);
   });
 
   test('replication pauses at maxInflightMessages and resumes on an acknowledgement', () => {
     const [node, work] = replicating({ maxAppendBytes: entryCost, maxInflightMessages: 2 });
-    propose(node, ...texts(4));
+    node.propose(...texts(4));
     expect(sentIndexes(node)).toEqual([[2], [3]]);
     expect(node.raft.hasReady()).toBe(false);
-    acknowledge(node, n2, work, 2);
+    node.acknowledge(n2, work, 2);
     expect(sentIndexes(node)).toEqual([[4]]);
   });
 
   test('replication pauses at maxInflightBytes', () => {
     const [node, work] = replicating({ maxInflightBytes: 3 * entryCost });
-    propose(node, ...texts(4));
+    node.propose(...texts(4));
     expect(sentIndexes(node)).toEqual([[2, 3, 4]]);
-    propose(node, ...texts(1));
+    node.propose(...texts(1));
     expect(sentIndexes(node)).toEqual([]);
-    acknowledge(node, n2, work, 4);
+    node.acknowledge(n2, work, 4);
     expect(sentIndexes(node).filter((indexes) => indexes.length > 0)).toEqual([[5, 6]]);
   });
 
   test('a peer that has not responded gets a single probe', () => {
     const { node, work } = startLeader();
     expect(sentTo(work, n3, 'appendEntries')).toHaveLength(1);
-    propose(node, ...texts(3));
+    node.propose(...texts(3));
     expect(sentTo(node.settle(), n3, 'appendEntries')).toEqual([]);
   });
 });
@@ -85,50 +81,50 @@ describe('lost messages', () => {
   test('an unanswered probe is retried without entries after a later heartbeat response', () => {
     const { node, work } = startLeader();
     expect(sentTo(work, n2, 'appendEntries')).toMatchObject([{ entries: [{ index: 1 }] }]);
-    ackHeartbeat(node, work);
+    node.ackHeartbeat(work);
     expect(sentIndexes(node)).toEqual([]);
     for (let beat = 0; beat < 3; beat++) {
       node.tick(5);
       expect(sentIndexes(node)).toEqual([]);
-      ackHeartbeat(node, work);
+      node.ackHeartbeat(work);
       expect(sentIndexes(node)).toEqual([[]]);
     }
     // The probe with entries was lost, and only the empty retry arrived.
-    acknowledge(node, n2, work, 0);
+    node.acknowledge(n2, work, 0);
     expect(sentIndexes(node)).toEqual([[1]]);
   });
 
   test('a slow peer is checked for gaps every election timeout and gets no entry twice', () => {
     const [node, work] = replicating();
-    propose(node, ...texts(2));
+    node.propose(...texts(2));
     node.settle();
     for (let round = 0; round < 3; round++) {
       for (let beat = 0; beat < 5; beat++) {
         node.tick(5);
-        ackHeartbeat(node, work);
+        node.ackHeartbeat(work);
         expect(sentIndexes(node)).toEqual([]);
       }
       node.tick(5);
-      ackHeartbeat(node, work);
+      node.ackHeartbeat(work);
       expect(sentTo(node.settle(), n2, 'appendEntries')).toMatchObject([
         { prevLogIndex: 3, entries: [] },
       ]);
     }
-    acknowledge(node, n2, work, 3);
-    propose(node, 'more');
+    node.acknowledge(n2, work, 3);
+    node.propose('more');
     expect(sentIndexes(node).filter((indexes) => indexes.length > 0)).toEqual([[4]]);
   });
 
   test('a peer that missed the last entries rejects that check and gets them again', () => {
     const [node, work] = replicating({ maxAppendBytes: entryCost });
-    propose(node, ...texts(3));
+    node.propose(...texts(3));
     node.settle();
     node.tick(30);
-    ackHeartbeat(node, work);
+    node.ackHeartbeat(work);
     expect(sentIndexes(node)).toEqual([[]]);
-    rejectAppend(node, n2, work, 4, [3, 0]);
+    node.rejectAppend(n2, work, 4, [3, 0]);
     expect(sentIndexes(node)).toEqual([[3]]);
-    acknowledge(node, n2, work, 3);
+    node.acknowledge(n2, work, 3);
     expect(sentIndexes(node).filter((indexes) => indexes.length > 0)).toEqual([[4]]);
   });
 
@@ -136,30 +132,30 @@ describe('lost messages', () => {
     const [node, work] = replicating();
     for (let beat = 0; beat < 20; beat++) {
       node.tick(5);
-      ackHeartbeat(node, work);
+      node.ackHeartbeat(work);
       expect(sentIndexes(node)).toEqual([]);
     }
   });
 
   test('a peer rejects entries after a gap, and replication resumes from the gap', () => {
     const [node, work] = replicating({ maxAppendBytes: entryCost });
-    propose(node, ...texts(3));
+    node.propose(...texts(3));
     node.settle();
-    rejectAppend(node, n2, work, 2, [2, 0]);
+    node.rejectAppend(n2, work, 2, [2, 0]);
     expect(sentIndexes(node)).toEqual([[2]]);
-    rejectAppend(node, n2, work, 3, [2, 0]);
+    node.rejectAppend(n2, work, 3, [2, 0]);
     expect(sentIndexes(node)).toEqual([]);
-    acknowledge(node, n2, work, 2);
+    node.acknowledge(n2, work, 2);
     expect(sentIndexes(node).filter((indexes) => indexes.length > 0)).toEqual([[3], [4]]);
   });
 
   test('a rejection of entries that the peer has since acknowledged is ignored', () => {
     const [node, work] = replicating();
-    propose(node, ...texts(3));
+    node.propose(...texts(3));
     node.settle();
-    acknowledge(node, n2, work, 4);
+    node.acknowledge(n2, work, 4);
     node.settle();
-    rejectAppend(node, n2, work, 2, [2, 0]);
+    node.rejectAppend(n2, work, 2, [2, 0]);
     expect(sentIndexes(node)).toEqual([]);
   });
 });
@@ -167,23 +163,23 @@ describe('lost messages', () => {
 describe('fast backtracking', () => {
   test('resumes after the last entry of the conflicting term if the leader has that term', () => {
     const { node, work } = startLeader({ log: entries(1, 1, 2, 2, 4, 4) });
-    rejectAppend(node, n2, work, 6, [3, 2]);
+    node.rejectAppend(n2, work, 6, [3, 2]);
     expect(sentTo(node.settle(), n2, 'appendEntries')).toMatchObject([{ prevLogIndex: 4 }]);
   });
 
   test('otherwise resumes at the first index of that term on the peer', () => {
     const { node, work } = startLeader({ log: entries(1, 1, 2, 2, 4) });
-    rejectAppend(node, n2, work, 5, [3, 3]);
+    node.rejectAppend(n2, work, 5, [3, 3]);
     expect(sentTo(node.settle(), n2, 'appendEntries')).toMatchObject([{ prevLogIndex: 2 }]);
   });
 
   test('a hint never raises nextIndex or lowers it below matchIndex', () => {
     const [node, work] = replicating({}, { log: entries(1, 1, 1) });
-    propose(node, ...texts(2));
+    node.propose(...texts(2));
     node.settle();
-    rejectAppend(node, n2, work, 5, [1, 0]);
+    node.rejectAppend(n2, work, 5, [1, 0]);
     expect(sentIndexes(node)).toEqual([[5, 6]]);
-    rejectAppend(node, n2, work, 4, [99, 0]);
+    node.rejectAppend(n2, work, 4, [99, 0]);
     expect(sentIndexes(node)).toEqual([]);
   });
 });
@@ -193,15 +189,15 @@ describe('sessions', () => {
     '%s starts a new session, and a stale acknowledgement is dropped with an event',
     (kind) => {
       const [node, work] = replicating();
-      propose(node, 'a');
+      node.propose('a');
       node.settle();
       node.step({ kind, peer: n2 });
       const restarted = node.settle();
-      acknowledge(node, n2, work, 2);
+      node.acknowledge(n2, work, 2);
       const ready = node.take();
       expect(ready.events).toEqual([{ kind: 'staleReplyDropped', peer: n2 }]);
       expect(node.raft.view().commitIndex).toBe(1);
-      acknowledge(node, n2, restarted, 2);
+      node.acknowledge(n2, restarted, 2);
       expect(node.raft.view().commitIndex).toBe(2);
     },
   );
@@ -210,14 +206,14 @@ describe('sessions', () => {
 describe('a peer that was sent all entries', () => {
   test('gets commit updates without a session, and a response to them is dropped', () => {
     const [node, work] = replicating();
-    propose(node, 'a');
+    node.propose('a');
     node.settle();
-    acknowledge(node, n2, work, 2);
+    node.acknowledge(n2, work, 2);
     const update = node.settle();
     expect(sentTo(update, n2, 'appendEntries')).toMatchObject([
       { session: 0, prevLogIndex: 2, entries: [], leaderCommit: 2 },
     ]);
-    acknowledge(node, n2, update, 2);
+    node.acknowledge(n2, update, 2);
     expect(node.take().events).toEqual([{ kind: 'staleReplyDropped', peer: n2 }]);
   });
 
@@ -236,9 +232,9 @@ describe('evicted entries', () => {
   /** n3 is far behind; the first entries are evicted. */
   function withEvicted(): { node: SingleNode; work: Work } {
     const { node, work } = startAcknowledged(1, { config: small });
-    propose(node, ...texts(6));
+    node.propose(...texts(6));
     node.settle();
-    acknowledge(node, n2, work, 7);
+    node.acknowledge(n2, work, 7);
     node.settle();
     return { node, work };
   }
@@ -246,15 +242,15 @@ describe('evicted entries', () => {
   /** n3 has accepted a probe, so the evicted entries are being fetched. */
   function fetching(): { node: SingleNode; work: Work } {
     const { node, work } = withEvicted();
-    acknowledge(node, n3, work, 1);
+    node.acknowledge(n3, work, 1);
     node.take();
     return { node, work };
   }
 
   test('are fetched only after the peer has accepted a probe', () => {
     const { node, work } = withEvicted();
-    rejectAppend(node, n3, work, 0, [1, 0]);
-    acknowledge(node, n3, work, 1);
+    node.rejectAppend(n3, work, 0, [1, 0]);
+    node.acknowledge(n3, work, 1);
     const ready = node.take();
     expect(ready.fetch).toEqual([
       { ticket: 1, peer: n3, from: 2, to: 5, maxBytes: small.maxAppendBytes },
@@ -276,7 +272,7 @@ describe('evicted entries', () => {
     const fetched = node.written().slice(1, 3);
     node.step({ kind: 'fetched', ticket: 9, entries: fetched });
     expect(node.raft.hasReady()).toBe(false);
-    acknowledge(node, n3, work, 4);
+    node.acknowledge(n3, work, 4);
     node.step({ kind: 'fetched', ticket: 1, entries: fetched });
     const ready = node.take();
     expect(sentTo({ sent: ready.sendNow, readys: [] }, n3, 'appendEntries')).toEqual([]);
@@ -308,23 +304,23 @@ describe('evicted entries', () => {
 describe('proposals', () => {
   test('are rejected by a follower, which reports whether it knows a leader', () => {
     const node = startNode();
-    propose(node, 'a');
+    node.propose('a');
     expect(node.take().rejected).toEqual([{ token: 1, reason: 'noLeader' }]);
   });
 
   test('are rejected beyond maxUncommittedBytes, and commits free capacity', () => {
     const [node, work] = replicating({ maxUncommittedBytes: 3 * entryCost });
-    propose(node, ...texts(5));
+    node.propose(...texts(5));
     const ready = node.take();
     expect(ready.appended.map(({ token }) => token)).toEqual([1, 2, 3]);
     expect(ready.rejected).toEqual([
       { token: 4, reason: 'overloaded' },
       { token: 5, reason: 'overloaded' },
     ]);
-    acknowledge(node, n2, work, 2);
+    node.acknowledge(n2, work, 2);
     node.settle();
     const [persisted] = replicating({ maxUncommittedBytes: 1 });
-    propose(persisted, 'x'.repeat(100), 'y');
+    persisted.propose('x'.repeat(100), 'y');
     expect(persisted.take()).toMatchObject({
       appended: [{ token: 1 }],
       rejected: [{ token: 2, reason: 'overloaded' }],
@@ -336,10 +332,10 @@ describe('proposals', () => {
       log: entries(1, 1, 1),
       config: { maxUncommittedBytes: 100 },
     });
-    propose(node, 'a');
+    node.propose('a');
     expect(node.take().rejected).toEqual([{ token: 1, reason: 'overloaded' }]);
-    acknowledge(node, n2, work, 4);
-    propose(node, 'a');
+    node.acknowledge(n2, work, 4);
+    node.propose('a');
     expect(node.take().appended).toHaveLength(1);
   });
 });

@@ -19,7 +19,6 @@ import {
   sentTo,
   startLeader,
   startNode,
-  timeOut,
 } from './single-node.ts';
 
 const n4 = nodeId('n4');
@@ -227,7 +226,7 @@ describe('a follower that receives InstallSnapshot', () => {
 
   test('abandons a campaign when it installs the snapshot', () => {
     const node = startNode({ term: 3 });
-    timeOut(node);
+    node.timeOut();
     node.settle();
     deliver(node, 4, 3);
     expect(node.raft.view()).toMatchObject({ role: 'follower', lastIndex: 4 });

@@ -1,13 +1,10 @@
 // Leadership transfer (dissertation 3.10): the target campaigns once it has the whole log, writes
 // are blocked meanwhile, and no transfer state outlives the leadership.
 import { describe, expect, test } from 'vitest';
-import { nodeId } from '../../../src/lib/ids.ts';
-import type { NodeId } from '../../../src/lib/ids.ts';
+import { nodeId, type NodeId } from '../../../src/lib/ids.ts';
 import { Cluster } from './cluster.ts';
 import {
-  acknowledge,
   appendEntries,
-  becomeLeader,
   entries,
   heartbeat,
   inTerm,
@@ -16,7 +13,6 @@ import {
   n2,
   n3,
   payloadOf,
-  propose,
   requestVote,
   sentTo,
   startAcknowledged,
@@ -36,14 +32,14 @@ function rejected(node: SingleNode): readonly string[] {
 describe('a transfer', () => {
   test('sends TimeoutNow only once the target has the whole log', () => {
     const { node, work } = startAcknowledged(1);
-    propose(node, 'a');
+    node.propose('a');
     node.settle();
     transfer(node, n2);
     expect(sentTo(node.settle(), n2, 'timeoutNow')).toEqual([]);
     expect(node.raft.view().transferTarget).toBe(n2);
-    acknowledge(node, n2, work, 2);
+    node.acknowledge(n2, work, 2);
     expect(sentTo(node.settle(), n2, 'timeoutNow')).toEqual([{ kind: 'timeoutNow', term: 1 }]);
-    acknowledge(node, n2, work, 2);
+    node.acknowledge(n2, work, 2);
     expect(sentTo(node.settle(), n2, 'timeoutNow')).toEqual([]);
   });
 
@@ -51,7 +47,7 @@ describe('a transfer', () => {
     const { node } = startAcknowledged(1);
     transfer(node, n2);
     node.settle();
-    propose(node, 'a', 'b');
+    node.propose('a', 'b');
     const payload = payloadOf({ voters: [n1, n2, n3], learners: [n4] });
     node.step({ kind: 'proposeMembership', token: 3, payload });
     expect(rejected(node)).toEqual(['transferring', 'transferring', 'transferring']);
@@ -62,12 +58,12 @@ describe('a transfer', () => {
     const { node, work } = startAcknowledged(1);
     transfer(node, n2);
     node.tick(15);
-    acknowledge(node, n2, work, 1);
+    node.acknowledge(n2, work, 1);
     node.tick(14);
     expect(node.raft.view().transferTarget).toBe(n2);
     node.tick(1);
     expect(node.raft.view()).toMatchObject({ transferTarget: undefined, role: 'leader' });
-    propose(node, 'a');
+    node.propose('a');
     expect(rejected(node)).toEqual([]);
   });
 
@@ -80,19 +76,19 @@ describe('a transfer', () => {
       kind: 'transferEnded',
       reason: 'this node is no longer the leader',
     });
-    becomeLeader(node);
+    node.becomeLeader();
     expect(node.raft.view()).toMatchObject({ role: 'leader', transferTarget: undefined });
-    propose(node, 'a');
+    node.propose('a');
     expect(rejected(node)).toEqual([]);
   });
 
   test('defaults to the most up-to-date active voter', () => {
     const { node, work } = startAcknowledged(1, { learners: [n4] });
-    acknowledge(node, n4, work, 1);
-    propose(node, 'a');
+    node.acknowledge(n4, work, 1);
+    node.propose('a');
     node.settle();
-    acknowledge(node, n3, work, 2);
-    acknowledge(node, n4, work, 2);
+    node.acknowledge(n3, work, 2);
+    node.acknowledge(n4, work, 2);
     transfer(node);
     expect(node.raft.view().transferTarget).toBe(n3);
   });
@@ -104,7 +100,7 @@ describe('a transfer', () => {
     ['an unresponsive voter', n3],
   ])('to %s is not started', ([, target]) => {
     const { node, work } = startAcknowledged(1, { learners: [n4] });
-    acknowledge(node, n4, work, 1);
+    node.acknowledge(n4, work, 1);
     node.settle();
     transfer(node, target);
     expect(node.raft.view().transferTarget).toBeUndefined();
@@ -113,7 +109,7 @@ describe('a transfer', () => {
 
   test('is not started twice or by a non-leader', () => {
     const { node, work } = startAcknowledged(1);
-    acknowledge(node, n3, work, 1);
+    node.acknowledge(n3, work, 1);
     transfer(node, n2);
     transfer(node, n3);
     expect(node.raft.view().transferTarget).toBe(n2);

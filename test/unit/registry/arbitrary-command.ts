@@ -3,6 +3,7 @@
 import * as fc from 'fast-check';
 import { revision } from '../../../src/lib/ids.ts';
 import type { Command, CommandBody, RegistryLimits } from '../../../src/registry/index.ts';
+import { tagged } from '../../support/properties.ts';
 import { checkOf, commandOf, itemOf } from './fixtures.ts';
 import { DAY_MS } from './naive-registry.ts';
 
@@ -42,23 +43,20 @@ const register = fc.record(
   },
   { requiredKeys: ['kind', 'item', 'ifGeneration'] },
 );
-const registerBatch = fc.record({
-  kind: fc.constant('registerBatch' as const),
+const registerBatch = tagged('registerBatch', {
   items: fc.uniqueArray(item, {
     minLength: 1,
     maxLength: 5,
     selector: (one) => `${one.namespace}/${one.instanceId}`,
   }),
 });
-const deregister = fc.record({
-  kind: fc.constant('deregister' as const),
+const deregister = tagged('deregister', {
   namespace,
   instanceId,
   generation,
   reason: fc.constantFrom('', 'why'),
 });
-const setStatus = fc.record({
-  kind: fc.constant('setStatus' as const),
+const setStatus = tagged('setStatus', {
   namespace,
   instanceId,
   generation,
@@ -78,8 +76,7 @@ const expire = fc.record(
   },
   { requiredKeys: ['kind', 'items'] },
 );
-const verdict = fc.record({
-  kind: fc.constant('verdict' as const),
+const verdict = tagged('verdict', {
   items: fc.array(
     fc.record({
       ...registration,
@@ -93,8 +90,7 @@ const verdict = fc.record({
     { maxLength: 8 },
   ),
 });
-const silence = fc.record({
-  kind: fc.constant('silence' as const),
+const silence = tagged('silence', {
   items: fc.array(
     fc.record({
       ...registration,

@@ -2,6 +2,7 @@
 import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { compareBytewise } from '../../../src/registry/byte-order.ts';
+import { forAll } from '../../support/properties.ts';
 
 test('strings sort by their UTF-8 bytes', () => {
   const encoder = new TextEncoder();
@@ -12,11 +13,8 @@ test('strings sort by their UTF-8 bytes', () => {
     ),
     maxLength: 4,
   });
-  fc.assert(
-    fc.property(text, text, (left, right) => {
-      const expected = Buffer.compare(encoder.encode(left), encoder.encode(right));
-      expect(Math.sign(compareBytewise(left, right))).toBe(expected);
-    }),
-    { numRuns: 300 },
-  );
+  forAll([text, text], { numRuns: 300 }, (left, right) => {
+    const expected = Buffer.compare(encoder.encode(left), encoder.encode(right));
+    expect(Math.sign(compareBytewise(left, right))).toBe(expected);
+  });
 });

@@ -1,6 +1,6 @@
 // Fixtures for the state machine tests: command builders with defaults, and a registry with
 // explicit time.
-import { type Revision, revision } from '../../../src/lib/ids.ts';
+import { logIndex, type Revision, revision } from '../../../src/lib/ids.ts';
 import {
   type ApplyOutcome,
   type ChangeGroup,
@@ -23,7 +23,6 @@ import {
   type StoredRecord,
   type CheckResultItem,
 } from '../../../src/registry/index.ts';
-import { logIndex } from '../../../src/lib/ids.ts';
 
 export const NONE = revision(0);
 

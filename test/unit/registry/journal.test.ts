@@ -4,6 +4,7 @@ import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { type JournalEntry, loadBlockEntries } from '../../../src/registry/index.ts';
 import { storedBytes } from '../../../src/registry/record-memory.ts';
+import { forAll } from '../../support/properties.ts';
 import { HISTORY_LIMITS as limits, history } from './arbitrary-command.ts';
 import {
   deregister,
@@ -40,44 +41,41 @@ const expected = ({ groups }: Session) =>
 
 describe('the journal', () => {
   test('holds each change once and in order across any number of restarts', () => {
-    fc.assert(
-      fc.property(history, fc.array(fc.boolean()), (commands, restarts) => {
-        const steady = sessionOf(limits, undefined, LEVEL);
-        let restarting = sessionOf(limits, undefined, LEVEL);
-        for (const [at, command] of commands.entries()) {
-          const { registryTimeMs, unixTimeMs, requestId } = command.header;
-          const by = { from: `10.0.0.${at}`, actor: `a${at}` };
-          const header = {
-            registryTimeMs,
-            unixTimeMs,
-            requestId,
-            limits: command.header.limits,
-            ...by,
-          };
-          steady.apply(command.body, header);
-          restarting.apply(command.body, header);
-          if (restarts[at % Math.max(1, restarts.length)] === true) {
-            restarting = sessionOf(limits, restarting.image(), LEVEL);
-          }
+    forAll([history, fc.array(fc.boolean())], { numRuns: 200 }, (commands, restarts) => {
+      const steady = sessionOf(limits, undefined, LEVEL);
+      let restarting = sessionOf(limits, undefined, LEVEL);
+      for (const [at, command] of commands.entries()) {
+        const { registryTimeMs, unixTimeMs, requestId } = command.header;
+        const by = { from: `10.0.0.${at}`, actor: `a${at}` };
+        const header = {
+          registryTimeMs,
+          unixTimeMs,
+          requestId,
+          limits: command.header.limits,
+          ...by,
+        };
+        steady.apply(command.body, header);
+        restarting.apply(command.body, header);
+        if (restarts[at % Math.max(1, restarts.length)] === true) {
+          restarting = sessionOf(limits, restarting.image(), LEVEL);
         }
-        const entries = persisted(steady);
-        expect(persisted(restarting)).toEqual(entries);
-        expect(entries.map(({ from }) => from.replace('10.0.0.', 'a'))).toEqual(
-          entries.map(({ actor }) => actor),
-        );
-        const actual = entries.map((entry) => ({
-          revision: entry.revision,
-          reason: entry.reason,
-          actor: entry.actor,
-          instanceId: entry.instanceId,
-          namespace: entry.namespace,
-          serviceName: entry.serviceName,
-          before: entry.before && hex(entry.before),
-        }));
-        expect(actual).toEqual(expected(steady));
-      }),
-      { numRuns: 200 },
-    );
+      }
+      const entries = persisted(steady);
+      expect(persisted(restarting)).toEqual(entries);
+      expect(entries.map(({ from }) => from.replace('10.0.0.', 'a'))).toEqual(
+        entries.map(({ actor }) => actor),
+      );
+      const actual = entries.map((entry) => ({
+        revision: entry.revision,
+        reason: entry.reason,
+        actor: entry.actor,
+        instanceId: entry.instanceId,
+        namespace: entry.namespace,
+        serviceName: entry.serviceName,
+        before: entry.before && hex(entry.before),
+      }));
+      expect(actual).toEqual(expected(steady));
+    });
   });
 
   test('starts at its command level and writes no record below it', () => {

@@ -9,6 +9,7 @@ import {
   type RegistryImage,
   type StoredRecord,
 } from '../../../src/registry/index.ts';
+import { forAll } from '../../support/properties.ts';
 import { HISTORY_LIMITS, history, level } from './arbitrary-command.ts';
 import {
   deregister,
@@ -67,31 +68,25 @@ const idOf = (n: number): string => `r-${(n * 7919) % 100_003}`;
 
 describe('replace', () => {
   test('after any history matches a restart, also for later commands', () => {
-    fc.assert(
-      fc.property(
-        history,
-        history,
-        history,
-        level,
-        fc.integer({ min: 1, max: 9 }),
-        (past, other, future, at, slice) => {
-          const source = sessionOf(HISTORY_LIMITS, undefined, at);
-          for (const command of past) source.registry.apply(command);
-          const image = source.image();
-          const target = sessionOf(HISTORY_LIMITS);
-          for (const command of other) target.registry.apply(command);
-          install(target.registry, image, slice);
-          // Ten times faster than `toEqual`, which matters for this many runs.
-          deepStrictEqual(target.registry.takeDirty(), []);
-          deepStrictEqual(viewOf(target.registry), viewOf(source.registry));
-          for (const command of future) {
-            deepStrictEqual(target.registry.apply(command), source.registry.apply(command));
-          }
-          deepStrictEqual(viewOf(target.registry), viewOf(source.registry));
-          deepStrictEqual(target.registry.takeDirty(), source.registry.takeDirty());
-        },
-      ),
+    forAll(
+      [history, history, history, level, fc.integer({ min: 1, max: 9 })],
       { numRuns: 100 },
+      (past, other, future, at, slice) => {
+        const source = sessionOf(HISTORY_LIMITS, undefined, at);
+        for (const command of past) source.registry.apply(command);
+        const image = source.image();
+        const target = sessionOf(HISTORY_LIMITS);
+        for (const command of other) target.registry.apply(command);
+        install(target.registry, image, slice);
+        // Ten times faster than `toEqual`, which matters for this many runs.
+        deepStrictEqual(target.registry.takeDirty(), []);
+        deepStrictEqual(viewOf(target.registry), viewOf(source.registry));
+        for (const command of future) {
+          deepStrictEqual(target.registry.apply(command), source.registry.apply(command));
+        }
+        deepStrictEqual(viewOf(target.registry), viewOf(source.registry));
+        deepStrictEqual(target.registry.takeDirty(), source.registry.takeDirty());
+      },
     );
   });
 

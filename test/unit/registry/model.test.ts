@@ -4,6 +4,7 @@ import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { decodeInstance, type InstanceRecord, type Registry } from '../../../src/registry/index.ts';
 import { hashOfImage } from '../../support/image-hash.ts';
+import { forAll } from '../../support/properties.ts';
 import {
   HISTORY_LIMITS as limits,
   history,
@@ -67,103 +68,93 @@ function keyOf(one: NaiveInstance): string {
 describe('the state machine', () => {
   test('matches the results and state of the model after each command', () => {
     const kinds = new Map<string, number>();
-    fc.assert(
-      fc.property(history, level, (commands, at) => {
-        const { registry } = sessionOf(limits, undefined, at);
-        const model = new NaiveRegistry(limits);
-        model.level = at;
-        for (const command of commands) {
-          const before = model.revision;
-          const predicted = registry.resultIfUnchanged(command.body);
-          const { result, group } = registry.apply(command);
-          expect(result).toEqual(model.apply(command));
-          kinds.set(result.kind, (kinds.get(result.kind) ?? 0) + 1);
-          expect(group?.revision).toBe(model.revision === before ? undefined : model.revision);
-          if (command.header.requestId === '') {
-            // The override of an unregistered instance changes without a change group.
-            const moved = result.kind === 'statusSet' && predicted === undefined;
-            expect(predicted).toEqual(group === undefined && !moved ? result : undefined);
-          }
+    forAll([history, level], { numRuns: 200 }, (commands, at) => {
+      const { registry } = sessionOf(limits, undefined, at);
+      const model = new NaiveRegistry(limits);
+      model.level = at;
+      for (const command of commands) {
+        const before = model.revision;
+        const predicted = registry.resultIfUnchanged(command.body);
+        const { result, group } = registry.apply(command);
+        expect(result).toEqual(model.apply(command));
+        kinds.set(result.kind, (kinds.get(result.kind) ?? 0) + 1);
+        expect(group?.revision).toBe(model.revision === before ? undefined : model.revision);
+        if (command.header.requestId === '') {
+          // The override of an unregistered instance changes without a change group.
+          const moved = result.kind === 'statusSet' && predicted === undefined;
+          expect(predicted).toEqual(group === undefined && !moved ? result : undefined);
         }
-        expectSameState(registry, model);
-      }),
-      { numRuns: 200 },
-    );
+      }
+      expectSameState(registry, model);
+    });
     // Every kind of result must have occurred for the comparison to be meaningful.
     expect(kinds.size).toBe(10);
     for (const [kind, count] of kinds) expect(count, kind).toBeGreaterThan(20);
   });
 
   test('uses the limits in the command, regardless of node configuration (G12)', () => {
-    fc.assert(
-      fc.property(history, (commands) => {
-        const configured = sessionOf(limits).registry;
-        const other = sessionOf({ maxInstances: 1, rememberAnswersMs: 1 }).registry;
-        for (const command of commands) {
-          expect(other.apply(command).result).toEqual(configured.apply(command).result);
-        }
-        expect(other.meta()).toEqual(configured.meta());
-      }),
-      { numRuns: 50 },
-    );
+    forAll([history], { numRuns: 50 }, (commands) => {
+      const configured = sessionOf(limits).registry;
+      const other = sessionOf({ maxInstances: 1, rememberAnswersMs: 1 }).registry;
+      for (const command of commands) {
+        expect(other.apply(command).result).toEqual(configured.apply(command).result);
+      }
+      expect(other.meta()).toEqual(configured.meta());
+    });
   });
 
   test('a change group is exactly the difference between two states, each instance once', () => {
-    fc.assert(
-      fc.property(history, (commands) => {
-        const { registry } = sessionOf(limits);
-        const model = new NaiveRegistry(limits);
-        for (const command of commands) {
-          const before = new Map(model.instances);
-          model.apply(command);
-          const { group } = registry.apply(command);
-          const replayed = new Map(before);
-          for (const change of group?.changes ?? []) {
-            const record = change.after ?? change.before;
-            if (record === undefined) throw new Error('a change has a record');
-            const key = `${record.namespace}/${record.instanceId}`;
-            expect(change.before && plain(change.before)).toEqual(before.get(key));
-            expect(change.actor).toBe('');
-            if (change.after === undefined) replayed.delete(key);
-            else replayed.set(key, plain(change.after));
-          }
-          expect(replayed).toEqual(model.instances);
+    forAll([history], { numRuns: 100 }, (commands) => {
+      const { registry } = sessionOf(limits);
+      const model = new NaiveRegistry(limits);
+      for (const command of commands) {
+        const before = new Map(model.instances);
+        model.apply(command);
+        const { group } = registry.apply(command);
+        const replayed = new Map(before);
+        for (const change of group?.changes ?? []) {
+          const record = change.after ?? change.before;
+          if (record === undefined) throw new Error('a change has a record');
+          const key = `${record.namespace}/${record.instanceId}`;
+          expect(change.before && plain(change.before)).toEqual(before.get(key));
+          expect(change.actor).toBe('');
+          if (change.after === undefined) replayed.delete(key);
+          else replayed.set(key, plain(change.after));
         }
-      }),
-      { numRuns: 100 },
-    );
+        expect(replayed).toEqual(model.instances);
+      }
+    });
   });
 
   test('the encoded instance agrees with the record', () => {
-    fc.assert(
-      fc.property(history, (commands) => {
-        const { registry } = sessionOf(limits);
-        for (const command of commands) registry.apply(command);
-        for (const record of registry.records()) {
-          expect(decodeInstance(record.encoded)).toMatchObject({
-            namespace: record.namespace,
-            serviceName: record.serviceName,
-            instanceId: record.instanceId,
-            lifecycle: record.lifecycle,
-            maintenance: record.maintenance,
-            status: record.status,
-            ttlMs: record.ttlMs,
-            generation: record.generation,
-            revision: record.revision,
-            registeredAtMs: record.registeredAtMs,
-            lastHeartbeatMs: record.lastHeartbeatMs,
-          });
-        }
-      }),
-      { numRuns: 100 },
-    );
+    forAll([history], { numRuns: 100 }, (commands) => {
+      const { registry } = sessionOf(limits);
+      for (const command of commands) registry.apply(command);
+      for (const record of registry.records()) {
+        expect(decodeInstance(record.encoded)).toMatchObject({
+          namespace: record.namespace,
+          serviceName: record.serviceName,
+          instanceId: record.instanceId,
+          lifecycle: record.lifecycle,
+          maintenance: record.maintenance,
+          status: record.status,
+          ttlMs: record.ttlMs,
+          generation: record.generation,
+          revision: record.revision,
+          registeredAtMs: record.registeredAtMs,
+          lastHeartbeatMs: record.lastHeartbeatMs,
+        });
+      }
+    });
   });
 });
 
 describe('G12: convergence', () => {
   test('nodes that restart and flush at any time keep the hash of a node that never does', () => {
-    fc.assert(
-      fc.property(history, level, fc.array(fc.nat({ max: 3 })), (commands, at, actions) => {
+    forAll(
+      [history, level, fc.array(fc.nat({ max: 3 }))],
+      { numRuns: 200 },
+      (commands, at, actions) => {
         const steady = sessionOf(limits, undefined, at);
         let restarting = sessionOf(limits, undefined, at);
         for (const [index, command] of commands.entries()) {
@@ -182,24 +173,20 @@ describe('G12: convergence', () => {
         expect(restarting.registry.services('*', undefined, 100)).toEqual(
           steady.registry.services('*', undefined, 100),
         );
-      }),
-      { numRuns: 200 },
+      },
     );
   });
 
   test('the dirty list holds each changed record once with its latest value, then is empty', () => {
-    fc.assert(
-      fc.property(history, (commands) => {
-        const { registry } = sessionOf(limits);
-        for (const command of commands) registry.apply(command);
-        const dirty = registry.takeDirty();
-        expect(new Set(dirty.map((record) => record.key)).size).toBe(dirty.length);
-        const meta = registry.meta();
-        const records = dirty.filter((record) => record.value !== undefined);
-        expect(hashOfImage(records, meta)).toBe(meta.hash);
-        expect(registry.takeDirty()).toEqual([]);
-      }),
-      { numRuns: 100 },
-    );
+    forAll([history], { numRuns: 100 }, (commands) => {
+      const { registry } = sessionOf(limits);
+      for (const command of commands) registry.apply(command);
+      const dirty = registry.takeDirty();
+      expect(new Set(dirty.map((record) => record.key)).size).toBe(dirty.length);
+      const meta = registry.meta();
+      const records = dirty.filter((record) => record.value !== undefined);
+      expect(hashOfImage(records, meta)).toBe(meta.hash);
+      expect(registry.takeDirty()).toEqual([]);
+    });
   });
 });

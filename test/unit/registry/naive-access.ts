@@ -1,7 +1,6 @@
 // Reference model of access control, following docs/operations/access.md: a map of grants by name,
 // and one check per kind of command.
-import type { Rule } from '../../../src/registry/index.ts';
-import type { ApplyResult, Command, CommandBody } from '../../../src/registry/index.ts';
+import type { ApplyResult, Command, CommandBody, Rule } from '../../../src/registry/index.ts';
 import { rev } from './fixtures.ts';
 
 interface NaiveGrant {

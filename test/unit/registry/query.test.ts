@@ -13,6 +13,7 @@ import {
   type Selector,
   type ServiceSummary,
 } from '../../../src/registry/index.ts';
+import { forAll } from '../../support/properties.ts';
 import { history, NAMESPACES, SERVICES, WINDOW_MS } from './arbitrary-command.ts';
 import {
   deregister,
@@ -98,8 +99,10 @@ describe('reads at any revision', () => {
   test('return the lists, pages, summaries and all_unhealthy observed at that revision', () => {
     let older = 0;
     let found = 0;
-    fc.assert(
-      fc.property(history, fc.array(view, { minLength: 4, maxLength: 8 }), (commands, views) => {
+    forAll(
+      [history, fc.array(view, { minLength: 4, maxLength: 8 })],
+      { numRuns: 150 },
+      (commands, views) => {
         const { registry } = sessionOf({ rememberAnswersMs: WINDOW_MS });
         const groups: ChangeGroup[] = [];
         const past: Observed[] = [observe(registry)];
@@ -128,8 +131,7 @@ describe('reads at any revision', () => {
           if (undo.length > 0) older += 1;
           found += expected.length;
         }
-      }),
-      { numRuns: 150 },
+      },
     );
     // Typically about 700 and 580, with high variance. These bounds only rule out a vacuous run.
     expect(older).toBeGreaterThan(100);
@@ -137,28 +139,25 @@ describe('reads at any revision', () => {
   });
 
   test('summaries have the right counts and the sorted union of tags', () => {
-    fc.assert(
-      fc.property(history, (commands) => {
-        const { registry } = sessionOf({ rememberAnswersMs: WINDOW_MS });
-        for (const [index, command] of commands.entries()) {
-          registry.apply(command);
-          // Query occasionally, to exercise both the full and the incremental tag count.
-          if (index % 7 !== 3) continue;
-          for (const one of registry.services('*', undefined, 100).services) {
-            const records = [...registry.records()].filter(
-              (record) =>
-                record.namespace === one.namespace && record.serviceName === one.serviceName,
-            );
-            expect(one.total).toBe(records.length);
-            expect(one.healthy).toBe(records.filter((each) => each.status === 'healthy').length);
-            const tags = new Set(records.flatMap((each) => decodeInstance(each.encoded).tags));
-            expect(one.tags).toEqual([...tags].toSorted());
-            expect(one.total).toBeGreaterThan(0);
-          }
+    forAll([history], { numRuns: 50 }, (commands) => {
+      const { registry } = sessionOf({ rememberAnswersMs: WINDOW_MS });
+      for (const [index, command] of commands.entries()) {
+        registry.apply(command);
+        // Query occasionally, to exercise both the full and the incremental tag count.
+        if (index % 7 !== 3) continue;
+        for (const one of registry.services('*', undefined, 100).services) {
+          const records = [...registry.records()].filter(
+            (record) =>
+              record.namespace === one.namespace && record.serviceName === one.serviceName,
+          );
+          expect(one.total).toBe(records.length);
+          expect(one.healthy).toBe(records.filter((each) => each.status === 'healthy').length);
+          const tags = new Set(records.flatMap((each) => decodeInstance(each.encoded).tags));
+          expect(one.tags).toEqual([...tags].toSorted());
+          expect(one.total).toBeGreaterThan(0);
         }
-      }),
-      { numRuns: 50 },
-    );
+      }
+    });
   });
 });
 

@@ -8,6 +8,7 @@ import {
   fingerprintOf,
   registryDefaults,
 } from '../../../src/registry/index.ts';
+import { forAll } from '../../support/properties.ts';
 import { at, makeGrant, type AccessFixture, fixtureOf } from './access-fixture.ts';
 import {
   commandOf,
@@ -163,8 +164,10 @@ test('no request_id is applied twice with the same content, for any order of pri
     requestId: fc.constantFrom('', 'r', 's'),
   });
   let retries = 0;
-  fc.assert(
-    fc.property(fc.array(step, { minLength: 10, maxLength: 60, size: 'max' }), (steps) => {
+  forAll(
+    [fc.array(step, { minLength: 10, maxLength: 60, size: 'max' })],
+    { numRuns: 200 },
+    (steps) => {
       const fixture = fixtureOf(grants, modelChecked());
       const applied = new Set<string>();
       for (const { who: actor, body: request, requestId } of steps) {
@@ -179,8 +182,7 @@ test('no request_id is applied twice with the same content, for any order of pri
       }
       expect(fixture.registry.scrub(1000)).toBe(0);
       expect(sessionOf({}, fixture.image(), 7).registry.meta()).toEqual(fixture.registry.meta());
-    }),
-    { numRuns: 200 },
+    },
   );
   expect(retries).toBeGreaterThan(100);
 });

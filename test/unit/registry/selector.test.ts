@@ -8,6 +8,7 @@ import {
   matches,
   type Selector,
 } from '../../../src/registry/index.ts';
+import { forAll } from '../../support/properties.ts';
 import { type ItemFields, register, selectorOf, sessionOf, setStatus } from './fixtures.ts';
 
 function recordOf(fields: ItemFields, maintenance = false): InstanceRecord {
@@ -73,17 +74,14 @@ const byMetadata = (key: string, value: string) =>
 describe('matches', () => {
   test('agrees with the reference implementation', () => {
     let hits = 0;
-    fc.assert(
-      fc.property(selector, item, fc.boolean(), (given, fields, maintenance) => {
-        const record = recordOf(fields, maintenance);
-        const expected = naiveMatches(given, record);
-        if (expected) hits += 1;
-        expect(matches(given, record)).toBe(expected);
-        const anyHealth = { ...given, healthyOnly: false, statuses: [] };
-        expect(matches(anyHealth, record)).toBe(naiveMatches(anyHealth, record));
-      }),
-      { numRuns: 1_500 },
-    );
+    forAll([selector, item, fc.boolean()], { numRuns: 1_500 }, (given, fields, maintenance) => {
+      const record = recordOf(fields, maintenance);
+      const expected = naiveMatches(given, record);
+      if (expected) hits += 1;
+      expect(matches(given, record)).toBe(expected);
+      const anyHealth = { ...given, healthyOnly: false, statuses: [] };
+      expect(matches(anyHealth, record)).toBe(naiveMatches(anyHealth, record));
+    });
     expect(hits).toBeGreaterThan(50);
   });
 
@@ -147,13 +145,10 @@ describe('canonicalSelector', () => {
   });
 
   test('differs for selectors that match different instances', () => {
-    fc.assert(
-      fc.property(selector, selector, item, (left, right, fields) => {
-        const record = recordOf(fields);
-        if (matches(left, record) === matches(right, record)) return;
-        expect(canonicalSelector(left)).not.toBe(canonicalSelector(right));
-      }),
-      { numRuns: 500 },
-    );
+    forAll([selector, selector, item], { numRuns: 500 }, (left, right, fields) => {
+      const record = recordOf(fields);
+      if (matches(left, record) === matches(right, record)) return;
+      expect(canonicalSelector(left)).not.toBe(canonicalSelector(right));
+    });
   });
 });

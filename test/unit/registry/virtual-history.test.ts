@@ -3,6 +3,7 @@
 import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import type { VirtualAddress } from '../../../src/registry/index.ts';
+import { forAll } from '../../support/properties.ts';
 import { deregister, register, registerBatch, sessionOf } from './fixtures.ts';
 import { DAY_MS } from './naive-registry.ts';
 
@@ -39,44 +40,40 @@ const step = fc.record({
 });
 
 test('a service keeps its address until it has been empty for a day', () => {
-  fc.assert(
-    fc.property(fc.array(step, { maxLength: 80 }), (steps) => {
-      let session = sessionOf({}, undefined, 4);
-      const steady = sessionOf({}, undefined, 4);
-      const known = new Map<
-        string,
-        { readonly entry: VirtualAddress; readonly isAlive: boolean; readonly aliveMs: number }
-      >();
-      let registryTimeMs = 0;
-      for (const { body: next, passedMs: elapsedMs, restart } of steps) {
-        registryTimeMs += elapsedMs;
-        if (restart) session = sessionOf({}, session.image());
-        for (const one of [session, steady]) one.apply(next, { registryTimeMs });
-        expect(session.registry.meta()).toEqual(steady.registry.meta());
-        const { registry } = session;
-        const found = SERVICES.flatMap((name) => registry.virtualIps.of('default', name) ?? []);
-        expect(new Set(found.map(({ address }) => address)).size).toBe(found.length);
-        for (const name of SERVICES) {
-          const entry = registry.virtualIps.of('default', name);
-          const was = known.get(name);
-          const isAlive = registry.countOf('default', name) > 0;
-          // A service that existed after the previous command existed until this one.
-          const aliveMs = isAlive || was?.isAlive === true ? registryTimeMs : (was?.aliveMs ?? 0);
-          const goneMs = was?.isAlive === true ? 0 : registryTimeMs - (was?.aliveMs ?? 0);
-          if (was !== undefined && goneMs < DAY_MS) {
-            expect(entry).toMatchObject({ address: was.entry.address, port: was.entry.port });
-            for (const [port, number] of was.entry.ports)
-              expect(entry?.ports.get(port)).toBe(number);
-          }
-          if (was !== undefined && !isAlive && goneMs >= DAY_MS) expect(entry).toBeUndefined();
-          if (entry === undefined) known.delete(name);
-          else known.set(name, { entry, isAlive, aliveMs });
+  forAll([fc.array(step, { maxLength: 80 })], { numRuns: 60 }, (steps) => {
+    let session = sessionOf({}, undefined, 4);
+    const steady = sessionOf({}, undefined, 4);
+    const known = new Map<
+      string,
+      { readonly entry: VirtualAddress; readonly isAlive: boolean; readonly aliveMs: number }
+    >();
+    let registryTimeMs = 0;
+    for (const { body: next, passedMs: elapsedMs, restart } of steps) {
+      registryTimeMs += elapsedMs;
+      if (restart) session = sessionOf({}, session.image());
+      for (const one of [session, steady]) one.apply(next, { registryTimeMs });
+      expect(session.registry.meta()).toEqual(steady.registry.meta());
+      const { registry } = session;
+      const found = SERVICES.flatMap((name) => registry.virtualIps.of('default', name) ?? []);
+      expect(new Set(found.map(({ address }) => address)).size).toBe(found.length);
+      for (const name of SERVICES) {
+        const entry = registry.virtualIps.of('default', name);
+        const was = known.get(name);
+        const isAlive = registry.countOf('default', name) > 0;
+        // A service that existed after the previous command existed until this one.
+        const aliveMs = isAlive || was?.isAlive === true ? registryTimeMs : (was?.aliveMs ?? 0);
+        const goneMs = was?.isAlive === true ? 0 : registryTimeMs - (was?.aliveMs ?? 0);
+        if (was !== undefined && goneMs < DAY_MS) {
+          expect(entry).toMatchObject({ address: was.entry.address, port: was.entry.port });
+          for (const [port, number] of was.entry.ports) expect(entry?.ports.get(port)).toBe(number);
         }
-        const alive = SERVICES.filter((name) => registry.countOf('default', name) > 0);
-        const lacking = alive.filter((name) => !known.has(name));
-        expect(registry.virtualIps.waiting).toBe(lacking.length);
+        if (was !== undefined && !isAlive && goneMs >= DAY_MS) expect(entry).toBeUndefined();
+        if (entry === undefined) known.delete(name);
+        else known.set(name, { entry, isAlive, aliveMs });
       }
-    }),
-    { numRuns: 60 },
-  );
+      const alive = SERVICES.filter((name) => registry.countOf('default', name) > 0);
+      const lacking = alive.filter((name) => !known.has(name));
+      expect(registry.virtualIps.waiting).toBe(lacking.length);
+    }
+  });
 });

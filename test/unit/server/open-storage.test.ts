@@ -10,8 +10,7 @@ import { loadConfig } from '../../../src/config/load-config.ts';
 import { LostWritesError } from '../../../src/lib/errors.ts';
 import { writeFailureMarker } from '../../../src/storage/data-dir/disk-failure-marker.ts';
 import { DamagedLogError } from '../../../src/storage/errors.ts';
-import type { Identity } from '../../../src/storage/data-dir/identity.ts';
-import { readIdentity } from '../../../src/storage/data-dir/identity.ts';
+import { type Identity, readIdentity } from '../../../src/storage/data-dir/identity.ts';
 import { makeDataDir } from '../../support/data-dirs.ts';
 import { tempDirForEach } from '../../support/hooks.ts';
 

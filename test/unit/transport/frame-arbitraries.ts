@@ -17,6 +17,7 @@ import type {
   RegisterItem,
   CheckResultItem,
 } from '../../../src/registry/index.ts';
+import { tagged } from '../../support/properties.ts';
 
 const count = fc.oneof(fc.nat(300), fc.maxSafeNat());
 const index = count.map(logIndex);
@@ -55,16 +56,15 @@ const appendEntries = fc
   }));
 
 const message: fc.Arbitrary<Message> = fc.oneof(
-  fc.record({ kind: fc.constant('preVote' as const), ...vote }),
-  fc.record({ kind: fc.constant('requestVote' as const), ...vote, transfer: flag }),
+  tagged('preVote', { ...vote }),
+  tagged('requestVote', { ...vote, transfer: flag }),
   fc.record({
     kind: fc.constantFrom('preVoteResponse' as const, 'requestVoteResponse' as const),
     term: termNumber,
     voteGranted: flag,
   }),
   appendEntries,
-  fc.record({
-    kind: fc.constant('appendEntriesResponse' as const),
+  tagged('appendEntriesResponse', {
     term: termNumber,
     session: count,
     success: flag,
@@ -72,38 +72,22 @@ const message: fc.Arbitrary<Message> = fc.oneof(
     conflictTerm: termNumber,
     conflictIndex: index,
   }),
-  fc.record({
-    kind: fc.constant('heartbeat' as const),
+  tagged('heartbeat', {
     term: termNumber,
     session: count,
     leaderCommit: index,
     round: count,
     quiesceTicks: count,
   }),
-  fc.record({
-    kind: fc.constant('heartbeatResponse' as const),
-    term: termNumber,
-    session: count,
-    round: count,
-  }),
-  fc.record({
-    kind: fc.constant('readIndexRequest' as const),
-    term: termNumber,
-    context: count,
-  }),
-  fc.record({
-    kind: fc.constant('readIndexResponse' as const),
+  tagged('heartbeatResponse', { term: termNumber, session: count, round: count }),
+  tagged('readIndexRequest', { term: termNumber, context: count }),
+  tagged('readIndexResponse', {
     term: termNumber,
     context: count,
     readIndex: fc.option(index, { nil: undefined }),
   }),
-  fc.record({ kind: fc.constant('installSnapshot' as const), term: termNumber, session: count }),
-  fc.record({
-    kind: fc.constant('installSnapshotResponse' as const),
-    term: termNumber,
-    session: count,
-    index,
-  }),
+  tagged('installSnapshot', { term: termNumber, session: count }),
+  tagged('installSnapshotResponse', { term: termNumber, session: count, index }),
   fc.record({
     kind: fc.constantFrom('snapshotWanted' as const, 'timeoutNow' as const),
     term: termNumber,
@@ -121,47 +105,31 @@ const item: fc.Arbitrary<RegisterItem> = fc.record({
 });
 const key = { namespace: text, instanceId: text, generation: revisionNumber };
 const body: fc.Arbitrary<CommandBody> = fc.oneof(
-  fc.record({ kind: fc.constant('register' as const), item, ifGeneration: revisionNumber }),
-  fc.record({
-    kind: fc.constant('registerBatch' as const),
-    items: fc.array(item, { maxLength: 5 }),
-  }),
-  fc.record({ kind: fc.constant('deregister' as const), ...key, reason: text }),
-  fc.record({
-    kind: fc.constant('setStatus' as const),
+  tagged('register', { item, ifGeneration: revisionNumber }),
+  tagged('registerBatch', { items: fc.array(item, { maxLength: 5 }) }),
+  tagged('deregister', { ...key, reason: text }),
+  tagged('setStatus', {
     ...key,
     lifecycle: fc.option(lifecycle, { nil: undefined }),
     maintenance: fc.option(flag, { nil: undefined }),
     reason: text,
   }),
-  fc.record({
-    kind: fc.constant('expire' as const),
-    items: fc.array(fc.record(key), { maxLength: 5 }),
-  }),
+  tagged('expire', { items: fc.array(fc.record(key), { maxLength: 5 }) }),
 );
 
 const at = { revision: revisionNumber };
 const result: fc.Arbitrary<ApplyResult> = fc.oneof(
-  fc.record({
-    kind: fc.constant('registered' as const),
-    ...at,
-    generations: fc.array(revisionNumber, { maxLength: 5 }),
-  }),
-  fc.record({ kind: fc.constant('deregistered' as const), ...at, existed: flag }),
-  fc.record({ kind: fc.constant('statusSet' as const), ...at }),
-  fc.record({ kind: fc.constant('expired' as const), ...at, count }),
-  fc.record({ kind: fc.constant('notFound' as const), ...at }),
-  fc.record({
-    kind: fc.constant('generationNotCurrent' as const),
-    ...at,
-    current: revisionNumber,
-  }),
-  fc.record({ kind: fc.constant('requestIdReused' as const), ...at }),
-  fc.record({ kind: fc.constant('tooManyInstances' as const), ...at, limit: count }),
+  tagged('registered', { ...at, generations: fc.array(revisionNumber, { maxLength: 5 }) }),
+  tagged('deregistered', { ...at, existed: flag }),
+  tagged('statusSet', { ...at }),
+  tagged('expired', { ...at, count }),
+  tagged('notFound', { ...at }),
+  tagged('generationNotCurrent', { ...at, current: revisionNumber }),
+  tagged('requestIdReused', { ...at }),
+  tagged('tooManyInstances', { ...at, limit: count }),
 );
 
-const failed = fc.record({
-  kind: fc.constant('failed' as const),
+const failed = tagged('failed', {
   code: fc.constantFrom<ErrorCode>(
     'invalidArgument',
     'notFound',
@@ -182,17 +150,10 @@ const identity = { nodeId: name, incarnation: text, peerAddress: text, clientAdd
 const member: fc.Arbitrary<MemberIdentity> = fc.record(identity);
 const changed: fc.Arbitrary<Member> = fc.record({ ...identity, learner: flag });
 const change: fc.Arbitrary<MemberChange> = fc.oneof(
-  fc.record({ kind: fc.constant('add' as const), member: changed }),
+  tagged('add', { member: changed }),
   fc.record({ kind: fc.constantFrom('promote' as const, 'remove' as const), nodeId: name }),
-  fc.record({
-    kind: fc.constant('transfer' as const),
-    nodeId: fc.oneof(name, fc.constant('' as const)),
-  }),
-  fc.record({
-    kind: fc.constant('replace' as const),
-    lost: fc.array(text, { maxLength: MAX_LOG_LOSSES }),
-    member,
-  }),
+  tagged('transfer', { nodeId: fc.oneof(name, fc.constant('' as const)) }),
+  tagged('replace', { lost: fc.array(text, { maxLength: MAX_LOG_LOSSES }), member }),
 );
 
 const verdictItem: fc.Arbitrary<CheckResultItem> = fc.record({
@@ -206,15 +167,13 @@ const verdictItem: fc.Arbitrary<CheckResultItem> = fc.record({
 });
 
 export const peerFrame: fc.Arbitrary<PeerFrame> = fc.oneof(
-  { arbitrary: fc.record({ kind: fc.constant('raft' as const), message }), weight: 4 },
-  fc.record({
-    kind: fc.constant('formation' as const),
+  { arbitrary: tagged('raft', { message }), weight: 4 },
+  tagged('formation', {
     known: fc.array(member, { maxLength: 7 }),
     proposedUuid: text,
     formed: flag,
   }),
-  fc.record({
-    kind: fc.constant('writeRequest' as const),
+  tagged('writeRequest', {
     id: count,
     body,
     requestId: text,
@@ -222,31 +181,23 @@ export const peerFrame: fc.Arbitrary<PeerFrame> = fc.oneof(
     actor: text,
     from: fc.constantFrom('', '10.0.0.1'),
   }),
-  fc.record({
-    kind: fc.constant('heartbeatRelay' as const),
+  tagged('heartbeatRelay', {
     id: count,
     beats: fc.array(fc.record({ ...key, grant: revisionNumber }), { maxLength: 10 }),
   }),
-  fc.record({
-    kind: fc.constant('writeResponse' as const),
+  tagged('writeResponse', {
     id: count,
     outcome: fc.oneof(
-      fc.record({ kind: fc.constant('applied' as const), result }),
+      tagged('applied', { result }),
       failed,
       failed.map((outcome) => ({ ...outcome, exhausted: 'diskSpace' as const })),
     ),
   }),
-  fc.record({
-    kind: fc.constant('heartbeatRelay' as const),
-    id: count,
-    beats: fc.array(fc.record(key), { maxLength: 10 }),
-  }),
-  fc.record({
-    kind: fc.constant('heartbeatRelayResponse' as const),
+  tagged('heartbeatRelay', { id: count, beats: fc.array(fc.record(key), { maxLength: 10 }) }),
+  tagged('heartbeatRelayResponse', {
     id: count,
     outcome: fc.oneof(
-      fc.record({
-        kind: fc.constant('acknowledged' as const),
+      tagged('acknowledged', {
         revision: revisionNumber,
         failures: fc.array(
           fc.record({
@@ -260,26 +211,11 @@ export const peerFrame: fc.Arbitrary<PeerFrame> = fc.oneof(
       failed,
     ),
   }),
-  fc.record({
-    kind: fc.constant('lastHeartbeatRequest' as const),
-    id: count,
-    namespace: text,
-    instanceId: text,
-  }),
-  fc.record({
-    kind: fc.constant('lastHeartbeatResponse' as const),
-    id: count,
-    unixTimeMs: fc.option(count, { nil: undefined }),
-  }),
-  fc.record({ kind: fc.constant('stateHash' as const), index, hash: text }),
-  fc.record({
-    kind: fc.constant('snapshotRequest' as const),
-    id: count,
-    snapshotId: text,
-    chunk: count,
-  }),
-  fc.record({
-    kind: fc.constant('snapshotChunk' as const),
+  tagged('lastHeartbeatRequest', { id: count, namespace: text, instanceId: text }),
+  tagged('lastHeartbeatResponse', { id: count, unixTimeMs: fc.option(count, { nil: undefined }) }),
+  tagged('stateHash', { index, hash: text }),
+  tagged('snapshotRequest', { id: count, snapshotId: text, chunk: count }),
+  tagged('snapshotChunk', {
     id: count,
     snapshotId: text,
     chunk: count,
@@ -287,51 +223,39 @@ export const peerFrame: fc.Arbitrary<PeerFrame> = fc.oneof(
     data: bytes,
     last: flag,
   }),
-  fc.record({ kind: fc.constant('memberRequest' as const), id: count, change }),
-  fc.record({
-    kind: fc.constant('memberResponse' as const),
+  tagged('memberRequest', { id: count, change }),
+  tagged('memberResponse', {
     id: count,
-    outcome: fc.oneof(
-      fc.record({
-        kind: fc.constant('done' as const),
-        members: fc.array(changed, { maxLength: 7 }),
-      }),
-      failed,
-    ),
+    outcome: fc.oneof(tagged('done', { members: fc.array(changed, { maxLength: 7 }) }), failed),
   }),
-  fc.record({ kind: fc.constant('diskReport' as const), freeBytes: count, short: flag }),
-  fc.record({
-    kind: fc.constant('drainRequest' as const),
+  tagged('diskReport', { freeBytes: count, short: flag }),
+  tagged('drainRequest', {
     id: count,
     namespace: text,
     instanceId: text,
     revision: revisionNumber,
     forMs: count,
   }),
-  fc.record({ kind: fc.constant('drainResponse' as const), id: count, pending: count }),
-  fc.record({ kind: fc.constant('checkReport' as const), canProbe: flag, reportedMs: count }),
-  fc.record({
-    kind: fc.constant('checkAssignment' as const),
+  tagged('drainResponse', { id: count, pending: count }),
+  tagged('checkReport', { canProbe: flag, reportedMs: count }),
+  tagged('checkAssignment', {
     term: count,
     number: count,
     checkers: fc.array(name, { maxLength: 7 }),
     allPartitioned: flag,
     reportedMs: count,
   }),
-  fc.record({
-    kind: fc.constant('checkResults' as const),
+  tagged('checkResults', {
     term: count,
     number: count,
     items: fc.array(verdictItem, { maxLength: 5 }),
   }),
-  fc.record({ kind: fc.constant('logHold' as const), index }),
-  fc.record({
-    kind: fc.constant('authRequest' as const),
+  tagged('logHold', { index }),
+  tagged('authRequest', {
     id: count,
     credentials: fc.record({ digest: text, actor: text, from: text }),
   }),
-  fc.record({
-    kind: fc.constant('authResponse' as const),
+  tagged('authResponse', {
     id: count,
     authentication: fc.option(fc.record({ enabled: flag, grant: fc.constant(undefined) }), {
       nil: undefined,

@@ -22,6 +22,7 @@ import {
   WireError,
 } from '../../../src/transport/wire.ts';
 import { sampleFrames, sampleHello } from '../../support/peer-frames.ts';
+import { forAll } from '../../support/properties.ts';
 import { peerFrame } from './frame-arbitraries.ts';
 
 const MAX_BYTES = 4 << 20;
@@ -135,13 +136,10 @@ describe('the wire format', () => {
   });
 
   test('round-trips any frames in order', () => {
-    fc.assert(
-      fc.property(fc.array(peerFrame, { minLength: 1, maxLength: 6 }), (frames) => {
-        const [message] = encodeFrames(frames, MAX_BYTES);
-        expect(decodeMessage(message ?? Buffer.alloc(0))).toEqual([{ kind: 'frames', frames }]);
-      }),
-      { numRuns: 500 },
-    );
+    forAll([fc.array(peerFrame, { minLength: 1, maxLength: 6 })], { numRuns: 500 }, (frames) => {
+      const [message] = encodeFrames(frames, MAX_BYTES);
+      expect(decodeMessage(message ?? Buffer.alloc(0))).toEqual([{ kind: 'frames', frames }]);
+    });
   });
 
   test('conforms to proto/rollcall/peer/v1/peer.proto', () => {
@@ -287,8 +285,10 @@ describe('corrupt bytes', () => {
       fc.integer({ min: 0, max: 255 }),
     );
     let rejected = 0;
-    fc.assert(
-      fc.property(peerFrame, fc.array(edit, { minLength: 1, maxLength: 4 }), (frame, edits) => {
+    forAll(
+      [peerFrame, fc.array(edit, { minLength: 1, maxLength: 4 })],
+      { numRuns: 5000 },
+      (frame, edits) => {
         const bytes = [...encodeOne(frame)];
         for (const [kind, where, value] of edits) {
           const position = where % (bytes.length + 1);
@@ -298,8 +298,7 @@ describe('corrupt bytes', () => {
           else bytes.length = position;
         }
         if (!decodes(Uint8Array.from(bytes))) rejected += 1;
-      }),
-      { numRuns: 5000 },
+      },
     );
     expect(rejected).toBeGreaterThan(1000);
   });
@@ -317,12 +316,9 @@ describe('corrupt bytes', () => {
   });
 
   test('yield frames or a WireError for random input', () => {
-    fc.assert(
-      fc.property(fc.uint8Array({ maxLength: 64 }), (noise) => {
-        decodes(noise);
-        decodes(Uint8Array.from([0x0a, noise.length, ...noise]));
-      }),
-      { numRuns: 5000 },
-    );
+    forAll([fc.uint8Array({ maxLength: 64 })], { numRuns: 5000 }, (noise) => {
+      decodes(noise);
+      decodes(Uint8Array.from([0x0a, noise.length, ...noise]));
+    });
   });
 });

@@ -1,12 +1,13 @@
 // Rolling deployments of Express, Fastify, NestJS and gunicorn services under mixed traffic, while
 // the registry's leader is killed.
 import { execFile } from 'node:child_process';
-import { cpSync, mkdtempSync, rmSync } from 'node:fs';
-import { constants, tmpdir } from 'node:os';
+import { cpSync } from 'node:fs';
+import { constants } from 'node:os';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { rollcall } from '../../../../src/client/sdk.ts';
 import { assert } from '../../../../src/lib/assert.ts';
+import { tempDir } from '../../../support/disposable.ts';
 import { pythonWith } from '../../interop/python/environment.ts';
 import { describeFailure } from '../../../support/deployment/calls.ts';
 import { Deployment, type Launch, underRun } from '../../../support/deployment/deployment.ts';
@@ -101,7 +102,7 @@ async function roll(
 
 /** `withSdk`: the Node services register themselves, instead of running under `rollcall run`. */
 export async function rollFrameworks(cluster: ProcessCluster, withSdk: boolean): Promise<string> {
-  const folder = mkdtempSync(join(tmpdir(), 'rollcall-rollout-'));
+  using temp = tempDir('rollout');
   // Serialize the kills, one per service, so that a quorum remains.
   let kills = Promise.resolve();
   const killLeader = (): Promise<void> =>
@@ -112,17 +113,13 @@ export async function rollFrameworks(cluster: ProcessCluster, withSdk: boolean):
       leader.start();
       await cluster.waitForEqualHashes(cluster.nodes, DRAIN_MS);
     }));
-  try {
-    await install(folder);
-    const rolls = Object.entries(launches(folder, withSdk)).map(([service, launch]) =>
-      roll(cluster, service, launch, killLeader),
-    );
-    const errors = (await Promise.allSettled(rolls)).flatMap((result) =>
-      result.status === 'rejected' ? [String(result.reason)] : [],
-    );
-    if (errors.length > 0) throw new Error(errors.join('\n'));
-    return (await Promise.all(rolls)).join('; ');
-  } finally {
-    rmSync(folder, { recursive: true, force: true });
-  }
+  await install(temp.path);
+  const rolls = Object.entries(launches(temp.path, withSdk)).map(([service, launch]) =>
+    roll(cluster, service, launch, killLeader),
+  );
+  const errors = (await Promise.allSettled(rolls)).flatMap((result) =>
+    result.status === 'rejected' ? [String(result.reason)] : [],
+  );
+  if (errors.length > 0) throw new Error(errors.join('\n'));
+  return (await Promise.all(rolls)).join('; ');
 }

@@ -2,7 +2,6 @@
 // copies of the data directories.
 import { readFileSync, statSync } from 'node:fs';
 import { setTimeout as delay } from 'node:timers/promises';
-import { defined } from '../../../../src/lib/assert.ts';
 import { clusterClient, registryClient, rpc } from '../../../support/grpc-client.ts';
 import { pollUntil } from '../../../support/poll.ts';
 import { ProcessCluster, type ProcessNode } from '../../../support/process-cluster.ts';
@@ -81,13 +80,6 @@ export class DamageFixture {
     return fixture;
   }
 
-  node(id: string): ProcessNode {
-    return defined(
-      this.cluster.nodes.find((node) => node.id === id),
-      `${id} is one of the nodes`,
-    );
-  }
-
   others(node: ProcessNode): readonly ProcessNode[] {
     return this.cluster.nodes.filter((other) => other !== node);
   }
@@ -155,15 +147,13 @@ export class DamageFixture {
 
   /** Whether the node serves a linearizable list. */
   async serves(node: ProcessNode): Promise<boolean> {
-    const client = registryClient(node.clientAddress);
+    using client = registryClient(node.clientAddress);
     try {
       const { model } = this;
       await readAll(client, { node: node.id, level: 'LINEARIZABLE', model, timeoutMs: 1000 });
       return true;
     } catch {
       return false;
-    } finally {
-      client.close();
     }
   }
 

@@ -8,6 +8,7 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { RegistryClient } from '../../../../src/client/index.ts';
 import { processRuntime } from '../../../../src/client/core/process.ts';
+import { closing } from '../../../support/disposable.ts';
 import { freePorts } from '../../../support/free-ports.ts';
 import { pollUntil } from '../../../support/poll.ts';
 import type { ProcessCluster } from '../../../support/process-cluster.ts';
@@ -78,16 +79,12 @@ export class Environment implements AsyncDisposable {
 
   async register(service: string, ports: readonly number[]): Promise<void> {
     const { endpoints } = this.#cluster;
-    const client = new RegistryClient({ endpoints, runtime: processRuntime });
+    using client = closing(new RegistryClient({ endpoints, runtime: processRuntime }));
     const instances = ports.map((port) => {
       const ids = { service_name: service, instance_id: `${service}-${port}` };
       return { ...ids, host: '127.0.0.1', port, ttl_ms: 3_600_000 };
     });
-    try {
-      await client.registerBatch({ instances, request_id: `register-all-of-${service}` });
-    } finally {
-      client.close();
-    }
+    await client.registerBatch({ instances, request_id: `register-all-of-${service}` });
   }
 
   async startProxy(options: readonly string[]): Promise<ProxyProcess> {

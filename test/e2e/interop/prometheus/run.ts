@@ -2,11 +2,11 @@
 // cluster/prometheus, and every alert and dashboard query must have a result. Needs prometheus and
 // promtool (Debian: apt install prometheus).
 import { execFileSync } from 'node:child_process';
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { parse, stringify } from 'yaml';
 import { defined } from '../../../../src/lib/assert.ts';
+import { tempDir } from '../../../support/disposable.ts';
 import { httpAddressesOf } from '../../../support/http-addresses.ts';
 import { freePorts } from '../../../support/free-ports.ts';
 import { ProcessCluster } from '../../../support/process-cluster.ts';
@@ -60,32 +60,28 @@ async function generateTraffic(addresses: readonly string[]): Promise<void> {
 }
 
 async function checkAll(): Promise<string> {
-  const directory = mkdtempSync(join(tmpdir(), 'rollcall-prometheus-'));
+  using temp = tempDir('prometheus');
   const flags = ['--listen-http', '127.0.0.1:0'];
   await using cluster = await ProcessCluster.start({ flags, startWithinMs: 60_000 });
-  try {
-    const addresses = await httpAddressesOf(cluster);
-    await generateTraffic(addresses);
-    const text = await (await fetch(`http://${addresses[0]}/metrics`)).text();
-    execFileSync('promtool', ['check', 'metrics'], {
-      input: text,
-      stdio: ['pipe', 'pipe', 'pipe'],
-    });
-    execFileSync('promtool', ['check', 'rules', join(folder, 'rules.yml')], { stdio: 'pipe' });
-    writeFileSync(join(directory, 'prometheus.yml'), settingsFor(addresses));
-    const [port = 0] = await freePorts(1);
-    await using prometheus = await Prometheus.start(directory, port);
-    const queries = [...ruleQueries(folder), ...dashboardQueries(folder)];
-    const discovered = 'up{job="services", service="payment", instance="p1"} == 1';
-    for (const query of ['count(up{job="rollcall"} == 1) == 3', discovered, ...queries]) {
-      await prometheus.untilData(query);
-    }
-    const unexpected = await prometheus.countSeries('up{job="services", instance!="p1"}');
-    if (unexpected > 0) throw new Error('an instance without a metrics_path was scraped');
-    return `${queries.length} queries of alerts and dashboard have data`;
-  } finally {
-    rmSync(directory, { recursive: true, force: true });
+  const addresses = await httpAddressesOf(cluster);
+  await generateTraffic(addresses);
+  const text = await (await fetch(`http://${addresses[0]}/metrics`)).text();
+  execFileSync('promtool', ['check', 'metrics'], {
+    input: text,
+    stdio: ['pipe', 'pipe', 'pipe'],
+  });
+  execFileSync('promtool', ['check', 'rules', join(folder, 'rules.yml')], { stdio: 'pipe' });
+  writeFileSync(join(temp.path, 'prometheus.yml'), settingsFor(addresses));
+  const [port = 0] = await freePorts(1);
+  await using prometheus = await Prometheus.start(temp.path, port);
+  const queries = [...ruleQueries(folder), ...dashboardQueries(folder)];
+  const discovered = 'up{job="services", service="payment", instance="p1"} == 1';
+  for (const query of ['count(up{job="rollcall"} == 1) == 3', discovered, ...queries]) {
+    await prometheus.untilData(query);
   }
+  const unexpected = await prometheus.countSeries('up{job="services", instance!="p1"}');
+  if (unexpected > 0) throw new Error('an instance without a metrics_path was scraped');
+  return `${queries.length} queries of alerts and dashboard have data`;
 }
 
 const trial = { name: 'prometheus', replay: 'npm run suite -- prometheus', run: checkAll };

@@ -1,14 +1,14 @@
 // npm run suite -- tools: HAProxy, nginx, Prometheus and others, configured as in examples/dns,
 // discover a service by DNS while its instances start, stop and are killed. Only requests that the
 // tool cannot save may fail.
-import { mkdirSync, mkdtempSync, rmSync } from 'node:fs';
+import { mkdirSync } from 'node:fs';
 import { spawnSync } from 'node:child_process';
-import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { Command, Option } from 'commander';
 import type { Call } from '../../../support/deployment/calls.ts';
 import { Deployment, TIMEOUT_MS } from '../../../support/deployment/deployment.ts';
+import { tempDir } from '../../../support/disposable.ts';
 import { whyNoProgram } from '../../../support/harness/environments/command.ts';
 import { monotonicMs } from '../../../support/monotonic-clock.ts';
 import { pollUntil } from '../../../support/poll.ts';
@@ -167,33 +167,29 @@ async function runTools({ only, quick = false }: Options): Promise<number> {
   const chosen = chooseTools(only);
   if (chosen.length === 0) return 3;
   await useResolvConf(join(examples, 'resolv.conf'));
-  const directory = mkdtempSync(join(tmpdir(), 'rollcall-tools-'));
+  using temp = tempDir('tools');
   const runs: ToolRun[] = [];
-  try {
-    await using deployment = new Deployment();
-    const killNode = await startRegistry(deployment, directory);
-    const ids: string[] = [];
-    while (ids.length < INSTANCES) ids.push(await deployment.add(launch));
-    for (const [name, tool] of chosen) {
-      const toolDir = join(directory, name);
-      mkdirSync(toolDir);
-      const calls: Call[] = [];
-      await tool.start({ deployment, directory: toolDir, calls });
-      runs.push({ name, tool, calls });
-    }
-    await untilUsed(runs, ids);
-    const violations = await runPhases(
-      runs,
-      deployment,
-      killNode,
-      quick ? QUICK_REPLACEMENTS : REPLACEMENTS,
-    );
-    for (const violation of violations) print(`FAILED ${violation}`);
-    print(violations.length === 0 ? 'tools: passed' : 'tools: failed');
-    return violations.length === 0 ? 0 : 1;
-  } finally {
-    rmSync(directory, { recursive: true, force: true });
+  await using deployment = new Deployment();
+  const killNode = await startRegistry(deployment, temp.path);
+  const ids: string[] = [];
+  while (ids.length < INSTANCES) ids.push(await deployment.add(launch));
+  for (const [name, tool] of chosen) {
+    const toolDir = join(temp.path, name);
+    mkdirSync(toolDir);
+    const calls: Call[] = [];
+    await tool.start({ deployment, directory: toolDir, calls });
+    runs.push({ name, tool, calls });
   }
+  await untilUsed(runs, ids);
+  const violations = await runPhases(
+    runs,
+    deployment,
+    killNode,
+    quick ? QUICK_REPLACEMENTS : REPLACEMENTS,
+  );
+  for (const violation of violations) print(`FAILED ${violation}`);
+  print(violations.length === 0 ? 'tools: passed' : 'tools: failed');
+  return violations.length === 0 ? 0 : 1;
 }
 
 const options = usageOrExit(parseOptions);

@@ -72,15 +72,6 @@ export class ComposeNode {
     process.kill(await this.pid(), signal);
   }
 
-  /** Freezes every process of the container, by its cgroup. */
-  async pause(): Promise<void> {
-    await this.#cluster.docker('pause', await this.container());
-  }
-
-  async unpause(): Promise<void> {
-    await this.#cluster.docker('unpause', await this.container());
-  }
-
   /** SIGTERM, and SIGKILL after the grace period; it stays stopped until `start`. */
   async stop(): Promise<void> {
     await this.#cluster.compose('stop', this.id);

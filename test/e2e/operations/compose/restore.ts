@@ -1,9 +1,8 @@
 // Restores a cluster from a backup after losing all volumes, with the commands of
 // docs/operations/containers.md.
-import { mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { defined } from '../../../../src/lib/assert.ts';
+import { tempDir } from '../../../support/disposable.ts';
 import { finalList } from '../../../support/harness/final-list.ts';
 import { commandsOf } from '../../../support/harness/runbook.ts';
 import { containerCommands } from './first-start.ts';
@@ -27,29 +26,24 @@ function addN2Commands(): string {
 }
 
 export async function restoreBackup({ cluster, print }: Trial): Promise<void> {
-  const scratch = mkdtempSync(join(tmpdir(), 'rollcall-compose-'));
+  using temp = tempDir('compose');
   const localized = (commands: string): string =>
-    commands.replaceAll('/backup/registry.backup', join(scratch, 'registry.backup'));
+    commands.replaceAll('/backup/registry.backup', join(temp.path, 'registry.backup'));
   const [first = ''] = cluster.endpoints;
   const beganMs = performance.now();
-  try {
-    const before = await finalList('before', first);
-    const save = commandsOf('backup', "on a member's host");
-    await cluster.run(localized(save));
-    await cluster.run(localized(containerCommands('delete volumes, as root')));
-    await cluster.run(localized(containerCommands('restore')));
-    await cluster.run(addN2Commands());
-    await cluster.run(forN3(addN2Commands()));
-    const after = await finalList('after', first);
-    const lost = [...before.instances.keys()].filter((id) => !after.instances.has(id));
-    if (lost.length > 0)
-      throw new Error(`${lost.length} instances are not in the restored cluster`);
-    await cluster.waitForEqualHashes();
-    const checked = await cluster.run(containerCommands('check'));
-    if (!checked.includes('is intact')) throw new Error(`check-data in a container:\n${checked}`);
-    const seconds = ((performance.now() - beganMs) / 1000).toFixed(1);
-    print(`all volumes lost, and ${after.instances.size} instances restored in ${seconds} s`);
-  } finally {
-    rmSync(scratch, { recursive: true });
-  }
+  const before = await finalList('before', first);
+  const save = commandsOf('backup', "on a member's host");
+  await cluster.run(localized(save));
+  await cluster.run(localized(containerCommands('delete volumes, as root')));
+  await cluster.run(localized(containerCommands('restore')));
+  await cluster.run(addN2Commands());
+  await cluster.run(forN3(addN2Commands()));
+  const after = await finalList('after', first);
+  const lost = [...before.instances.keys()].filter((id) => !after.instances.has(id));
+  if (lost.length > 0) throw new Error(`${lost.length} instances are not in the restored cluster`);
+  await cluster.waitForEqualHashes();
+  const checked = await cluster.run(containerCommands('check'));
+  if (!checked.includes('is intact')) throw new Error(`check-data in a container:\n${checked}`);
+  const seconds = ((performance.now() - beganMs) / 1000).toFixed(1);
+  print(`all volumes lost, and ${after.instances.size} instances restored in ${seconds} s`);
 }

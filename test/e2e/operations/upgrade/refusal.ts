@@ -1,9 +1,9 @@
 // Tests that an earlier build rejects data that it cannot use, and leaves it unchanged.
 import { createHash } from 'node:crypto';
-import { mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { unpack } from '../../../integration/golden/pack.ts';
+import { tempDir } from '../../../support/disposable.ts';
 import { pollUntil } from '../../../support/poll.ts';
 import { ProcessNode, serverCommand } from '../../../support/process-cluster.ts';
 import { repositoryRoot } from '../../../support/repository-root.ts';
@@ -22,20 +22,16 @@ function fingerprint(directory: string): string {
 
 /** The first release cannot use a compacted log. It must report that and change nothing. */
 export async function rejectsCompacted(main: string): Promise<string> {
-  const scratch = mkdtempSync(join(tmpdir(), 'rollcall-refusal-'));
-  try {
-    const dataDir = join(scratch, 'n1');
-    unpack(
-      readFileSync(join(repositoryRoot(), 'test/integration/golden/v1/trimmed.data-dir.br')),
-      dataDir,
-    );
-    const before = fingerprint(dataDir);
-    await expectRejection(main, dataDir, 11, scratch);
-    if (fingerprint(dataDir) !== before) throw new Error('the rejected data-dir was changed');
-    return 'exited with 11, and nothing was changed';
-  } finally {
-    rmSync(scratch, { recursive: true });
-  }
+  using temp = tempDir('refusal');
+  const dataDir = join(temp.path, 'n1');
+  unpack(
+    readFileSync(join(repositoryRoot(), 'test/integration/golden/v1/trimmed.data-dir.br')),
+    dataDir,
+  );
+  const before = fingerprint(dataDir);
+  await expectRejection(main, dataDir, 11, temp.path);
+  if (fingerprint(dataDir) !== before) throw new Error('the rejected data-dir was changed');
+  return 'exited with 11, and nothing was changed';
 }
 
 /** Expects the build to reject the data directory with this exit code. */

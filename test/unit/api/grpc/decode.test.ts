@@ -3,6 +3,7 @@
 import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { defaultLimits } from '../../../support/default-limits.ts';
+import { forAll } from '../../../support/properties.ts';
 import {
   decodeAddMember,
   decodeDeregister,
@@ -341,17 +342,14 @@ describe('a decoder', () => {
         mangled,
         fc.uint8Array({ maxLength: 60 }).map((bytes) => Buffer.from(bytes)),
       );
-      fc.assert(
-        fc.property(anything, (bytes) => {
-          try {
-            decode(bytes, defaultLimits);
-          } catch (error) {
-            expect(error).toBeInstanceOf(RegistryError);
-            expect((error as RegistryError).code).toBe('invalidArgument');
-          }
-        }),
-        { numRuns: 400 },
-      );
+      forAll([anything], { numRuns: 400 }, (bytes) => {
+        try {
+          decode(bytes, defaultLimits);
+        } catch (error) {
+          expect(error).toBeInstanceOf(RegistryError);
+          expect((error as RegistryError).code).toBe('invalidArgument');
+        }
+      });
     },
   );
 

@@ -7,6 +7,7 @@ import { createRegistryApi } from '../../../../src/client/core/registry-api.ts';
 import { processRuntime } from '../../../../src/client/core/process.ts';
 import { advertisedHost } from '../../../../src/client/registration/advertised-host.ts';
 import { RegistryClient } from '../../../../src/client/core/registry-client.ts';
+import { closing } from '../../../support/disposable.ts';
 import { type Reply, ScriptedRegistry } from '../../../support/scripted-registry.ts';
 
 const external = Object.values(networkInterfaces())
@@ -21,12 +22,10 @@ const members = (...addresses: readonly string[]): Reply => ({
 /** The advertised host, given a loopback registry whose members have these addresses. */
 async function hostFor(bound: string, reply: Reply): Promise<string> {
   await using registry = await ScriptedRegistry.start(() => reply);
-  const client = new RegistryClient({ endpoints: [registry.endpoint], runtime: processRuntime });
-  try {
-    return await advertisedHost(bound, createRegistryApi(client));
-  } finally {
-    client.close();
-  }
+  using client = closing(
+    new RegistryClient({ endpoints: [registry.endpoint], runtime: processRuntime }),
+  );
+  return await advertisedHost(bound, createRegistryApi(client));
 }
 
 describe('a server', () => {

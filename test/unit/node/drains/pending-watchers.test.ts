@@ -106,8 +106,7 @@ describe('an instance that has left', () => {
     const watcher = env.watchAcked({}, '', new Watcher(1));
     env.publish(env.catalogue.deregister('a'));
     expect(env.query('a')).toEqual([1]);
-    watcher.drain(1);
-    env.clock.flush();
+    env.drain(watcher, 1);
     env.acknowledge(watcher);
     expect(env.counts).toEqual([1, 0]);
   });
@@ -165,8 +164,7 @@ describe('an instance that has left', () => {
     expect(env.query('i0')).toEqual([1]);
     env.acknowledge(watcher, 1);
     expect(env.counts, 'a partial state does not count').toEqual([1]);
-    watcher.drain(1000);
-    env.clock.flush();
+    env.drain(watcher, 1000);
     env.acknowledge(watcher, 1);
     expect(env.counts, 'the state predates the removal').toEqual([1]);
     env.acknowledge(watcher, 2);

@@ -32,11 +32,10 @@ export class WatchClient {
     this.moveTo(node);
   }
 
-  /** The previous connection breaks, or closes cleanly with 'goodbye'. */
-  moveTo(node: RegistryNode, closeMode: 'broken' | 'goodbye' = 'broken'): void {
+  /** The previous connection breaks. */
+  moveTo(node: RegistryNode): void {
     const stream = ++this.#stream;
-    if (closeMode === 'goodbye') this.#cursor?.close();
-    else this.#cursor?.close('broken');
+    this.#cursor?.close('broken');
     this.#cursor = node.watches.open({
       selector: selector(),
       resumeToken: this.#ackedToken,

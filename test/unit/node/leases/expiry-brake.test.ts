@@ -275,13 +275,7 @@ describe('a service whose instances all miss their heartbeats', () => {
 
 describe('a heartbeat of a silent instance', () => {
   test('is acknowledged once its return is in the log, so no later leader removes it (G7)', async () => {
-    const env = new LeaseFixture();
-    env.catalogue.registry.raiseLevel(3);
-    const ids = ['a', 'b', 'c', 'd'];
-    env.catalogue.register(...ids.map((id) => ({ id, ttlMs: 3000 })));
-    env.lead();
-    env.advance(3100, true);
-    const silent = ids.filter((id) => env.has(id));
+    const { env, silent } = halfHeld();
     expect(silent).toHaveLength(2);
     const results = env.confirmedBeat(...silent);
     env.clock.flush();
@@ -295,13 +289,8 @@ describe('a heartbeat of a silent instance', () => {
   });
 
   test('is still answered if that entry is lost', async () => {
-    const env = new LeaseFixture();
-    env.catalogue.registry.raiseLevel(3);
-    const ids = ['a', 'b', 'c', 'd'];
-    env.catalogue.register(...ids.map((id) => ({ id, ttlMs: 3000 })));
-    env.lead();
-    env.advance(3100, true);
-    const results = env.confirmedBeat(...ids.filter((id) => env.has(id)));
+    const { env, silent } = halfHeld();
+    const results = env.confirmedBeat(...silent);
     env.clock.flush();
     for (const proposal of env.proposals.splice(0)) proposal.lose();
     expect(results).toEqual([]);
@@ -309,3 +298,14 @@ describe('a heartbeat of a silent instance', () => {
     expect(results).toEqual([expect.objectContaining({ kind: 'acknowledged', failures: [] })]);
   });
 });
+
+/** Four instances miss their heartbeats, and the brake holds the `silent` ones. */
+function halfHeld() {
+  const env = new LeaseFixture();
+  env.catalogue.registry.raiseLevel(3);
+  const ids = ['a', 'b', 'c', 'd'];
+  env.catalogue.register(...ids.map((id) => ({ id, ttlMs: 3000 })));
+  env.lead();
+  env.advance(3100, true);
+  return { env, silent: ids.filter((id) => env.has(id)) };
+}

@@ -87,9 +87,7 @@ describe('a heartbeat response', () => {
 
 describe('a lease', () => {
   test('without a TTL never expires', () => {
-    const env = new LeaseFixture();
-    env.catalogue.register({ id: 'a', ttlMs: 0 });
-    env.lead();
+    const env = leaderWith({ id: 'a', ttlMs: 0 });
     env.publish(env.catalogue.register({ id: 'b', ttlMs: 0 }));
     const results = env.beat('a', 'b');
     env.advance(500_000, true);
@@ -107,9 +105,7 @@ describe('a lease', () => {
   });
 
   test('expires earlier when re-registered with a shorter TTL', () => {
-    const env = new LeaseFixture();
-    env.catalogue.register({ id: 'a', ttlMs: 60_000 });
-    env.lead();
+    const env = leaderWith({ id: 'a', ttlMs: 60_000 });
     env.publish(env.catalogue.register({ id: 'a', ttlMs: 2000 }));
     env.advance(2200, true);
     expect(env.has('a')).toBe(false);

@@ -2,6 +2,7 @@
 // acknowledgement and expiry.
 import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
+import { forAll } from '../../../support/properties.ts';
 import { beatOf, LeaseFixture } from './lease-host.ts';
 
 const TTL_MS = 2000;
@@ -142,7 +143,7 @@ class Audit {
       case 'turn':
         return env.clock.step();
       case 'round':
-        return env.rounds.shift()?.decide(move.confirmed);
+        return env.rounds.shift()?.(move.confirmed);
       case 'apply':
         return this.apply();
       case 'lose':
@@ -158,68 +159,62 @@ test('G7 to G9: on a host that pauses repeatedly, silent instances expire in tim
     runsMs: fc.integer({ min: 20, max: 300 }),
     stopsMs: fc.integer({ min: 60, max: 600 }),
   });
-  fc.assert(
-    fc.property(fc.array(cycle, { minLength: 1, maxLength: 8 }), (cycles) => {
-      const env = new LeaseFixture();
-      env.lead();
-      for (const instance of ['silent', 'beating']) {
-        env.publish(env.catalogue.register({ id: instance, ttlMs: TTL_MS, port: 1 }));
+  forAll([fc.array(cycle, { minLength: 1, maxLength: 8 })], { numRuns: 300 }, (cycles) => {
+    const env = new LeaseFixture();
+    env.lead();
+    for (const instance of ['silent', 'beating']) {
+      env.publish(env.catalogue.register({ id: instance, ttlMs: TTL_MS, port: 1 }));
+    }
+    const startMs = env.clock.now();
+    let beatAtMs = startMs;
+    const awake = (): void => {
+      // Sent during the pause, or just now.
+      if (env.clock.now() >= beatAtMs + TTL_MS / 3) {
+        env.beat('beating');
+        beatAtMs = env.clock.now();
       }
-      const startMs = env.clock.now();
-      let beatAtMs = startMs;
-      const awake = (): void => {
-        // Sent during the pause, or just now.
-        if (env.clock.now() >= beatAtMs + TTL_MS / 3) {
-          env.beat('beating');
-          beatAtMs = env.clock.now();
-        }
-      };
-      for (let at = 0; env.clock.now() < startMs + 3 * TTL_MS; at++) {
-        const { runsMs, stopsMs } = cycles[at % cycles.length] ?? { runsMs: 20, stopsMs: 60 };
-        for (let ranMs = 0; ranMs < runsMs; ranMs += 10) {
-          awake();
-          env.clock.advance(10);
-          env.leases.tick(env.clock.now());
-          env.confirmRound();
-          env.applyProposals();
-          const silentMs = env.clock.now() - startMs;
-          expect(env.has('beating')).toBe(true);
-          if (silentMs < TTL_MS) expect(env.has('silent')).toBe(true);
-          if (silentMs > TTL_MS * 1.01 + 1000) expect(env.has('silent')).toBe(false);
-        }
-        env.clock.advance(stopsMs);
+    };
+    for (let at = 0; env.clock.now() < startMs + 3 * TTL_MS; at++) {
+      const { runsMs, stopsMs } = cycles[at % cycles.length] ?? { runsMs: 20, stopsMs: 60 };
+      for (let ranMs = 0; ranMs < runsMs; ranMs += 10) {
         awake();
-        env.leases.pause(stopsMs);
+        env.clock.advance(10);
         env.leases.tick(env.clock.now());
+        env.confirmRound();
+        env.applyProposals();
+        const silentMs = env.clock.now() - startMs;
+        expect(env.has('beating')).toBe(true);
+        if (silentMs < TTL_MS) expect(env.has('silent')).toBe(true);
+        if (silentMs > TTL_MS * 1.01 + 1000) expect(env.has('silent')).toBe(false);
       }
-    }),
-    { numRuns: 300 },
-  );
+      env.clock.advance(stopsMs);
+      awake();
+      env.leases.pause(stopsMs);
+      env.leases.tick(env.clock.now());
+    }
+  });
 });
 
 test('G7, G9: under any schedule nothing expires within a TTL of an acknowledged heartbeat; G8: silent instances expire in time', () => {
   let expired = 0;
   let acknowledged = 0;
-  fc.assert(
-    fc.property(fc.array(step, { minLength: 60, maxLength: 160 }), (steps) => {
-      const audit = new Audit();
-      audit.env.lead();
-      for (const instance of IDS) audit.register(instance);
-      for (const move of steps) audit.run(move);
-      expired += audit.expired;
-      acknowledged += audit.acknowledged;
+  forAll([fc.array(step, { minLength: 60, maxLength: 160 })], { numRuns: 1500 }, (steps) => {
+    const audit = new Audit();
+    audit.env.lead();
+    for (const instance of IDS) audit.register(instance);
+    for (const move of steps) audit.run(move);
+    expired += audit.expired;
+    acknowledged += audit.acknowledged;
 
-      // With a quorum and no heartbeats, every instance expires by TTL + 1 s + 1% and all tables
-      // are empty.
-      audit.env.clock.flush();
-      audit.env.decideRounds();
-      audit.env.applyProposals();
-      audit.env.advance(TTL_MS + 1000 + TTL_MS / 100, true);
-      expect(audit.env.catalogue.registry.instanceCount).toBe(0);
-      expect(audit.env.leases.size).toBe(0);
-    }),
-    { numRuns: 1500 },
-  );
+    // With a quorum and no heartbeats, every instance expires by TTL + 1 s + 1% and all tables
+    // are empty.
+    audit.env.clock.flush();
+    audit.env.decideRounds();
+    audit.env.applyProposals();
+    audit.env.advance(TTL_MS + 1000 + TTL_MS / 100, true);
+    expect(audit.env.catalogue.registry.instanceCount).toBe(0);
+    expect(audit.env.leases.size).toBe(0);
+  });
   // The schedules must cover the interesting cases.
   expect(expired).toBeGreaterThan(200);
   expect(acknowledged).toBeGreaterThan(500);

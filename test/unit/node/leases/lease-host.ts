@@ -16,10 +16,6 @@ import { type Catalogue, createCatalogue } from '../catalogue.ts';
 import { SyncClock } from '../loop/sync-clock.ts';
 import { nodeOf } from '../node-of.ts';
 
-export interface Round {
-  readonly beganMs: number;
-  readonly decide: (confirmed: boolean) => void;
-}
 export interface Proposal {
   readonly body: Expire | MarkMissedTtl;
   /**
@@ -33,7 +29,7 @@ export class LeaseFixture {
   readonly clock = new SyncClock();
   readonly catalogue: Catalogue = createCatalogue();
   readonly leases: Leases;
-  rounds: Round[] = [];
+  rounds: ((confirmed: boolean) => void)[] = [];
   proposals: Proposal[] = [];
   /** Totals of all rounds and proposals so far. */
   roundCount = 0;
@@ -48,7 +44,7 @@ export class LeaseFixture {
       rounds: {
         confirmLeadership: (decide) => {
           this.roundCount++;
-          this.rounds.push({ beganMs: this.clock.now(), decide });
+          this.rounds.push(decide);
         },
       },
       registryTime: { now: () => this.clock.now() },
@@ -89,7 +85,7 @@ export class LeaseFixture {
   }
 
   decideRounds(confirmed = true): void {
-    for (const round of this.rounds.splice(0)) round.decide(confirmed);
+    for (const decide of this.rounds.splice(0)) decide(confirmed);
   }
 
   /** Runs a loop iteration and confirms the round that it begins. */
@@ -139,9 +135,12 @@ export function beatOf(id: string, generation = 0): Beat {
   return { namespace: 'default', instanceId: id, generation: revision(generation) };
 }
 
-export function leaderWith(...ids: readonly string[]): LeaseFixture {
+export function leaderWith(
+  ...instances: readonly (string | { id: string; ttlMs: number })[]
+): LeaseFixture {
   const env = new LeaseFixture();
-  for (const id of ids) env.catalogue.register({ id, ttlMs: 3000 });
+  for (const one of instances)
+    env.catalogue.register(typeof one === 'string' ? { id: one, ttlMs: 3000 } : one);
   env.lead();
   return env;
 }

@@ -184,9 +184,7 @@ describe('rule 2: an expiry needs a leadership confirmed after the deadline', ()
   });
 
   test('a lease beyond the horizon of the wheel expires on time', () => {
-    const env = new LeaseFixture();
-    env.catalogue.register({ id: 'long', ttlMs: 250_000 });
-    env.lead();
+    const env = leaderWith({ id: 'long', ttlMs: 250_000 });
     expectExpiry(env, 'long', { afterMs: 249_900, withinMs: 300 });
   });
 });

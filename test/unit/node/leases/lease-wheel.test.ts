@@ -2,6 +2,7 @@
 import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { LeaseWheel } from '../../../../src/node/leases/lease-wheel.ts';
+import { forAll } from '../../../support/properties.ts';
 
 const BUCKET_MS = 50;
 
@@ -55,30 +56,27 @@ describe('the lease wheel', () => {
       fc.record({ kind: fc.constant('disarm' as const), slot: fc.nat(9) }),
       fc.record({ kind: fc.constant('advance' as const), byMs: fc.nat(900) }),
     );
-    fc.assert(
-      fc.property(fc.array(step, { maxLength: 60 }), (steps) => {
-        const wheel = wheelOf(16);
-        const armed = new Map<number, number>();
-        let nowMs = 0;
-        for (const move of steps) {
-          if (move.kind === 'arm') {
-            armed.set(move.slot, nowMs + move.inMs);
-            wheel.arm(move.slot, nowMs + move.inMs);
-          } else if (move.kind === 'disarm') {
-            armed.delete(move.slot);
-            wheel.disarm(move.slot);
-          } else {
-            nowMs += move.byMs;
-            wheel.advance(nowMs, (slot) => {
-              expect(armed.get(slot)).toBeLessThanOrEqual(nowMs);
-              armed.delete(slot);
-            });
-            // No remaining slot is overdue by more than a bucket width.
-            for (const atMs of armed.values()) expect(atMs).toBeGreaterThan(nowMs - BUCKET_MS);
-          }
+    forAll([fc.array(step, { maxLength: 60 })], { numRuns: 500 }, (steps) => {
+      const wheel = wheelOf(16);
+      const armed = new Map<number, number>();
+      let nowMs = 0;
+      for (const move of steps) {
+        if (move.kind === 'arm') {
+          armed.set(move.slot, nowMs + move.inMs);
+          wheel.arm(move.slot, nowMs + move.inMs);
+        } else if (move.kind === 'disarm') {
+          armed.delete(move.slot);
+          wheel.disarm(move.slot);
+        } else {
+          nowMs += move.byMs;
+          wheel.advance(nowMs, (slot) => {
+            expect(armed.get(slot)).toBeLessThanOrEqual(nowMs);
+            armed.delete(slot);
+          });
+          // No remaining slot is overdue by more than a bucket width.
+          for (const atMs of armed.values()) expect(atMs).toBeGreaterThan(nowMs - BUCKET_MS);
         }
-      }),
-      { numRuns: 500 },
-    );
+      }
+    });
   });
 });

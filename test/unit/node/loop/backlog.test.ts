@@ -74,8 +74,10 @@ test.each([{ members: ['n1'] }, { members: ['n1', 'n2', 'n3'] }])(
 );
 
 test('a lagging node continues from a snapshot after a long partition', async () => {
-  const { cluster, leader } = await electedCluster({ ...options, retention: { logEntries: 20 } });
-  const [follower = ''] = cluster.followers();
+  const { cluster, leader, follower } = await electedCluster({
+    ...options,
+    retention: { logEntries: 20 },
+  });
   slowDown(cluster, follower);
   await Promise.all(ids(100, 'a').map((id) => cluster.register(leader, id)));
   cluster.network.partition(

@@ -39,6 +39,12 @@ const ready = (parts: Partial<Ready>): Ready => ({
 
 const settle = (): Promise<void> => new Promise((resolve) => setImmediate(resolve));
 
+/** Makes a write durable and lets the runner react. */
+function complete(write: Deferred<void> | undefined): Promise<void> {
+  write?.resolve();
+  return settle();
+}
+
 function harness() {
   const trace: string[] = [];
   const writes: Deferred<void>[] = [];
@@ -100,8 +106,7 @@ describe('a Ready', () => {
     );
     await settle();
     expect(trace).toEqual(['append 1', 'send 1']);
-    writes[0]?.resolve();
-    await settle();
+    await complete(writes[0]);
     expect(trace).toEqual(['append 1', 'send 1', 'persisted 1', 'send 2']);
   });
 
@@ -111,8 +116,7 @@ describe('a Ready', () => {
     runner.run(ready({ sendAfterPersist: [envelope(1)] }));
     await settle();
     expect(trace).toEqual(['append 1']);
-    writes[0]?.resolve();
-    await settle();
+    await complete(writes[0]);
     runner.run(ready({ sendAfterPersist: [envelope(2)] }));
     expect(trace).toEqual(['append 1', 'persisted 1', 'send 1', 'send 2']);
   });
@@ -123,8 +127,7 @@ describe('a Ready', () => {
     runner.run(ready({ persist: batch(1), install, sendAfterPersist: [envelope(1)] }));
     await settle();
     expect(trace).toEqual(['append 1', 'taken 40']);
-    writes[0]?.resolve();
-    await settle();
+    await complete(writes[0]);
     expect(trace.slice(2)).toEqual(['persisted 1', 'send 1', 'install 40']);
   });
 
@@ -136,8 +139,7 @@ describe('a Ready', () => {
     const stopped = harness();
     stopped.runner.run(ready({ persist: batch(1), install }));
     stopped.runner.stop();
-    stopped.writes[0]?.resolve();
-    await settle();
+    await complete(stopped.writes[0]);
     expect([...failing.trace, ...stopped.trace]).not.toContain('install 40');
   });
 
@@ -152,11 +154,9 @@ describe('a Ready', () => {
     const { trace, writes, runner } = harness();
     runner.run(ready({ persist: batch(1), sendAfterPersist: [envelope(1)] }));
     runner.run(ready({ persist: batch(2), sendAfterPersist: [envelope(2)] }));
-    writes[0]?.resolve();
-    await settle();
+    await complete(writes[0]);
     expect(trace.slice(2)).toEqual(['persisted 1', 'send 1']);
-    writes[1]?.resolve();
-    await settle();
+    await complete(writes[1]);
     expect(trace.slice(4)).toEqual(['persisted 2', 'send 2']);
   });
 
@@ -167,11 +167,9 @@ describe('a Ready', () => {
     runner.run(ready({ persist: batch(1), sendAfterPersist: [envelope(1)] }));
     membership.due = true;
     runner.run(ready({ persist: batch(2), sendAfterPersist: [envelope(2)], configuration }));
-    writes[0]?.resolve();
-    await settle();
+    await complete(writes[0]);
     expect(steps()).toEqual(['configuration 7', 'persisted 1', 'send 1']);
-    writes[1]?.resolve();
-    await settle();
+    await complete(writes[1]);
     // Another batch becomes durable, and a Ready without a batch has output waiting.
     const install = { index: logIndex(40), term: term(1) };
     runner.run(ready({ persist: batch(3), sendAfterPersist: [envelope(3)], install }));
@@ -180,13 +178,11 @@ describe('a Ready', () => {
     await settle();
     expect(steps().slice(3)).toEqual(['note', 'taken 40', 'send 4']);
     membership.due = false;
-    membership.noteWrite.resolve();
-    await settle();
+    await complete(membership.noteWrite);
     const released = ['persisted 3', 'send 2', 'send 3', 'install 40', 'send 5'];
     expect(steps().slice(6)).toEqual(released);
     runner.run(ready({ persist: batch(4), sendAfterPersist: [envelope(6)] }));
-    writes[3]?.resolve();
-    await settle();
+    await complete(writes[3]);
     expect(steps().slice(11)).toEqual(['persisted 4', 'send 6']);
   });
 
@@ -201,13 +197,11 @@ describe('a Ready', () => {
       runner.run(ready({ persist: batch(sequence + 1), sendAfterPersist, configuration }));
     }
     for (const write of writes) {
-      write.resolve();
-      await settle();
+      await complete(write);
     }
     expect(steps()).toEqual(['note']);
     membership.due = false;
-    membership.noteWrite.resolve();
-    await settle();
+    await complete(membership.noteWrite);
     expect(steps().slice(1)).toEqual(['persisted 3', 'send 1', 'send 2', 'send 3']);
   });
 
@@ -222,8 +216,7 @@ describe('a Ready', () => {
     await settle();
     failing.membership.noteWrite.reject(new Error('EIO'));
     stopped.runner.stop();
-    stopped.membership.noteWrite.resolve();
-    await settle();
+    await complete(stopped.membership.noteWrite);
     expect(failing.trace).toEqual([
       'append 1',
       'configuration 7',
@@ -243,8 +236,7 @@ describe('a Ready', () => {
     const stopped = harness();
     stopped.runner.run(ready({ persist: batch(1), sendAfterPersist: [envelope(1)] }));
     stopped.runner.stop();
-    stopped.writes[0]?.resolve();
-    await settle();
+    await complete(stopped.writes[0]);
     expect(stopped.trace).toEqual(['append 1']);
   });
 
@@ -252,10 +244,8 @@ describe('a Ready', () => {
     const { trace, writes, runner } = harness();
     runner.run(ready({ persist: batch(1) }));
     runner.run(ready({ persist: batch(2) }));
-    writes[1]?.resolve();
-    await settle();
-    writes[0]?.resolve();
-    await settle();
+    await complete(writes[1]);
+    await complete(writes[0]);
     expect(trace.at(-1)).toContain('broken InvariantError');
   });
 

@@ -40,14 +40,13 @@ describe('a write', () => {
 
   test('shares one batch with the other writes of its iteration', async () => {
     const sizes: number[] = [];
-    const cluster = await MemoryCluster.elected({
+    const { cluster, leader } = await electedCluster({
       log: () => ({
         async beforeDurable({ entries }) {
           sizes.push(entries.filter((entry) => entry.kind === 'command').length);
         },
       }),
     });
-    const leader = cluster.leader() ?? '';
     const writes = Array.from({ length: 256 }, (_, at) =>
       cluster.write(leader, registration(`i-${at}`)),
     );

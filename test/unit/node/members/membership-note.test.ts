@@ -4,6 +4,7 @@ import { expect, test } from 'vitest';
 import { deferred } from '../../../../src/lib/deferred.ts';
 import { nodeId } from '../../../../src/lib/ids.ts';
 import type { PeerFrame } from '../../../../src/ports/peer-protocol.ts';
+import { electedCluster } from '../../../support/elected-cluster.ts';
 import { MemoryCluster } from '../../../support/memory-cluster.ts';
 
 /** Collects, from now on, the messages in which `id` vouches for its disk. */
@@ -35,13 +36,12 @@ test.for([
   'a node %s acknowledges no membership while its identity cannot be written, and gets no vote (G14)',
   async ([, retention]) => {
     const identity = deferred<void>();
-    const cluster = await MemoryCluster.elected({
+    const { cluster, leader } = await electedCluster({
       retention,
       identity: async (id) => {
         if (id === 'n4') await identity.promise;
       },
     });
-    const leader = cluster.leader() ?? '';
     for (let i = 0; i < 40; i++) await cluster.register(leader, `i-${i}`);
     await cluster.startNode('n4', { join: true });
     const promises = promisesOf(cluster, 'n4');
@@ -102,12 +102,11 @@ test('a node that crashed before recording its membership records it on restart,
   const never = deferred<void>();
   const second = deferred<void>();
   const writes: Promise<void>[] = [never.promise, second.promise];
-  const cluster = await MemoryCluster.elected({
+  const { cluster, leader } = await electedCluster({
     identity: async (id) => {
       if (id === 'n4') await writes.shift();
     },
   });
-  const leader = cluster.leader() ?? '';
   await cluster.startNode('n4', { join: true });
   const isRecording = (): boolean =>
     cluster.node('n4').status().problems.join().includes('recording its membership');

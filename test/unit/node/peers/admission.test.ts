@@ -1,6 +1,5 @@
 // Peer admission, agreement on the first record, and trust for Raft messages.
 import { describe, expect, test } from 'vitest';
-import { pino } from 'pino';
 import { logIndex, nodeId, term } from '../../../../src/lib/ids.ts';
 import {
   checkAdmission,
@@ -23,11 +22,8 @@ import {
   type MemberIdentity,
   PROTOCOL_VERSION,
 } from '../../../../src/ports/peer-protocol.ts';
-import { Peers } from '../../../../src/node/peers/peers.ts';
-import { MembershipView } from '../../../../src/node/runtime/membership.ts';
 import type { Configuration } from '../../../../src/raft/index.ts';
-import { FakeClock } from '../../../support/fake-clock.ts';
-import { nodeOf } from '../node-of.ts';
+import { freshPeers } from './fresh-peers.ts';
 
 const member = (name: string, incarnation = `${name}-1`): MemberIdentity => ({
   nodeId: nodeId(name),
@@ -199,31 +195,13 @@ describe('formation', () => {
 });
 
 const bootstrap = { index: logIndex(1), payload: encodeClusterRecord(record) };
-const empty = { index: logIndex(0), payload: new Uint8Array() };
 const at = (index: number, members: readonly Member[]): Configuration => ({
   index: logIndex(index),
   payload: encodeMembership(withMembers(record, members)),
 });
 
 /** n1's view of its peers, with an empty log. */
-function setUp(self: MemberIdentity = n1): {
-  readonly peers: Peers;
-  readonly membership: MembershipView;
-} {
-  const hardState = { term: term(1), votedFor: undefined, commitIndex: logIndex(0) };
-  const compacted = { index: logIndex(0), term: term(0), configuration: empty };
-  const membership = new MembershipView(self, { hardState, compacted, configurations: [] });
-  const options = {
-    self,
-    clusterId: 'rollcall',
-    softwareVersion: '0.1.0',
-    initialMembers: [n1, n2, n3],
-    clock: new FakeClock(),
-    log: pino({ level: 'silent' }),
-  };
-  const peers = new Peers(nodeOf({ options, membership, core: { lastTerm: term(0) } }));
-  return { peers, membership };
-}
+const setUp = (self: MemberIdentity = n1) => freshPeers(self, [n1, n2, n3]);
 
 describe('trust (G14)', () => {
   test('ends for a node admitted during formation once another incarnation is the member', () => {

@@ -1,13 +1,9 @@
 // Two processes run with copies of one data directory: the original is undisturbed, and the copy is
 // rejected and exits. A node that only restarted at another address is not a copy.
-import { pino } from 'pino';
 import { expect, test } from 'vitest';
 import { logIndex, nodeId, term } from '../../../../src/lib/ids.ts';
 import { type Hello, PROTOCOL_VERSION } from '../../../../src/ports/peer-protocol.ts';
-import { Peers } from '../../../../src/node/peers/peers.ts';
-import { MembershipView } from '../../../../src/node/runtime/membership.ts';
-import { FakeClock } from '../../../support/fake-clock.ts';
-import { nodeOf } from '../node-of.ts';
+import { freshPeers } from './fresh-peers.ts';
 
 const NAMES = ['n1', 'n2', 'n3'] as const;
 
@@ -30,22 +26,9 @@ const original = hello('n1');
 const copy = hello('n1', 'elsewhere:7401');
 
 /** The peers of a node that has just started. */
-function peersOf(name: string): { readonly peers: Peers; readonly clock: FakeClock } {
-  const self = hello(name);
-  const clock = new FakeClock();
-  const empty = { index: logIndex(0), payload: new Uint8Array() };
-  const hardState = { term: term(1), votedFor: undefined, commitIndex: logIndex(0) };
-  const compacted = { index: logIndex(0), term: term(0), configuration: empty };
-  const options = {
-    self,
-    clusterId: 'rollcall',
-    softwareVersion: '0.1.0',
-    initialMembers: NAMES.map((one) => ({ nodeId: nodeId(one), peerAddress: `${one}:7401` })),
-    clock,
-    log: pino({ level: 'silent' }),
-  };
-  const membership = new MembershipView(self, { hardState, compacted, configurations: [] });
-  return { peers: new Peers(nodeOf({ options, membership, core: { lastTerm: term(0) } })), clock };
+function peersOf(name: string) {
+  const members = NAMES.map((one) => ({ nodeId: nodeId(one), peerAddress: `${one}:7401` }));
+  return freshPeers(hello(name), members);
 }
 
 test('a copy is rejected with both addresses while the original is connected, and streams do not move', () => {

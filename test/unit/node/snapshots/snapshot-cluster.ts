@@ -1,5 +1,6 @@
 // Clusters with such short log retention that a follower soon needs a snapshot.
 import { expect } from 'vitest';
+import { electedCluster } from '../../../support/elected-cluster.ts';
 import { MemoryCluster, type MemoryClusterOptions } from '../../../support/memory-cluster.ts';
 
 export const SMALL = { logEntries: 20, chunkBytes: 2000 };
@@ -19,9 +20,11 @@ export async function leftBehind(
   options: MemoryClusterOptions = {},
   writes = 60,
 ): Promise<LeftBehind> {
-  const cluster = await MemoryCluster.elected({ retention: SMALL, ...options });
-  const leader = cluster.leader() ?? '';
-  const [lagging = ''] = cluster.followers();
+  const {
+    cluster,
+    leader,
+    follower: lagging,
+  } = await electedCluster({ retention: SMALL, ...options });
   await cluster.crash(lagging);
   for (let i = 0; i < writes; i++) await cluster.register(leader, `behind-${i}`);
   await compacted(cluster);

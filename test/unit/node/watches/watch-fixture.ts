@@ -191,6 +191,12 @@ export class WatchFixture {
     return watcher;
   }
 
+  /** Gives a blocked watcher capacity for more messages, and delivers them. */
+  drain(watcher: Watcher, capacity: number): void {
+    watcher.drain(capacity);
+    this.clock.flush();
+  }
+
   /** Installs a snapshot. */
   install({ records, meta }: RegistryContent): void {
     const loader = createRegistryLoader();

@@ -101,8 +101,7 @@ describe('a watcher that lags (G17)', () => {
     }
     expect(watcher.received).toHaveLength(1);
     expect(env.format.messages, 'nothing was even encoded for it').toBe(0);
-    watcher.drain(5);
-    env.clock.flush();
+    env.drain(watcher, 5);
     expect(watcher.received).toHaveLength(2);
     expect(watcher.last).toMatchObject({ revision: 3000, reset: false });
     expect(watcher.last?.changes).toHaveLength(10);
@@ -117,22 +116,19 @@ describe('a watcher that lags (G17)', () => {
       }
     };
     writes(20, 1);
-    watcher.drain(21);
-    env.clock.flush();
+    env.drain(watcher, 21);
     expect(watcher.received).toHaveLength(21);
     writes(1, 50);
     env.clock.flush();
     writes(21, 100);
-    watcher.drain(21);
-    env.clock.flush();
+    env.drain(watcher, 21);
     expect(watcher.received.map(({ revision }) => revision).slice(-2)).toEqual([21, 42]);
   });
 
   test('gets an unmerged later burst if it missed nothing while blocked', () => {
     const env = new WatchFixture({ mergeBehind: 20 });
     const watcher = env.watch({}, '', new Watcher(1));
-    watcher.drain(1000);
-    env.clock.flush();
+    env.drain(watcher, 1000);
     for (let port = 1; port <= 80; port++) {
       env.publish(env.catalogue.register({ id: 'a', port }));
     }
@@ -147,8 +143,7 @@ describe('a watcher that lags (G17)', () => {
       const pair = [`a${nth}`, `b${nth}`].map((id) => ({ id }));
       env.publish(env.catalogue.register(...pair));
     }
-    watcher.drain(100);
-    env.clock.flush();
+    env.drain(watcher, 100);
     const merged = watcher.received.slice(1);
     expect(merged.length).toBeGreaterThan(1);
     expect(merged.length).toBeLessThan(30);
@@ -164,8 +159,7 @@ describe('a watcher that lags (G17)', () => {
     for (let port = 1; port <= 12; port++) {
       env.publish(env.catalogue.register({ id: `i${port % 2}`, port }));
     }
-    watcher.drain(5);
-    env.clock.flush();
+    env.drain(watcher, 5);
     expect(watcher.received).toHaveLength(2);
     expect(watcher.last).toMatchObject({ revision: 12, reset: true });
     expect(watcher.last?.changes).toHaveLength(2);
@@ -197,8 +191,7 @@ describe('a state of several parts', () => {
     for (let port = 1; watcher.last?.more === true; port++) {
       env.publish(env.catalogue.register({ id: 'i0050', port }, { id: `new${port}` }));
       env.publish(env.catalogue.deregister(`i00${port + 60}`));
-      watcher.drain(1);
-      env.clock.flush();
+      env.drain(watcher, 1);
     }
     const parts = watcher.received;
     expect(parts.length).toBeGreaterThan(3);
@@ -207,8 +200,7 @@ describe('a state of several parts', () => {
     expect([...watcher.state.keys()]).toEqual(ids(100).map(({ id }) => `default/s0/${id}`));
     expect([...watcher.state.values()].every((revision) => revision === 1)).toBe(true);
     for (const { bytes } of parts) expect(bytes).toBeLessThanOrEqual(messageOutBytes);
-    watcher.drain(1000);
-    env.clock.flush();
+    env.drain(watcher, 1000);
     expect(watcher.last?.revision).toBe(env.registry.revision);
   });
 
@@ -217,8 +209,7 @@ describe('a state of several parts', () => {
     env.publish(env.catalogue.register(...ids(60)));
     const watcher = env.watch({}, '', new Watcher(2));
     for (let port = 1; port <= 8; port++) env.publish(env.catalogue.register({ id: 'x', port }));
-    watcher.drain(100);
-    env.clock.flush();
+    env.drain(watcher, 100);
     expect(watcher.received[2]).toMatchObject({ revision: 9, reset: true, more: true });
     expect(watcher.last).toMatchObject({ revision: 9, reset: false, more: false });
     expect(watcher.state.size).toBe(61);

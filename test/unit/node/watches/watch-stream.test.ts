@@ -8,6 +8,7 @@ import {
   type Registry,
   type Selector,
 } from '../../../../src/registry/index.ts';
+import { forAll } from '../../../support/properties.ts';
 import { selector } from '../catalogue.ts';
 import { Watcher, type SeenChange, viewOf, WatchFixture } from './watch-fixture.ts';
 
@@ -293,24 +294,21 @@ function sameView(
 
 test('G5, G6: every stream adds up to the state at its revisions, across backpressure, resumes and nodes', () => {
   const reached = { exact: 0, merged: 0, resets: 0, snapshots: 0 };
-  fc.assert(
-    fc.property(
-      fc.array(step, { minLength: 30, maxLength: 120 }),
-      fc.constantFrom(4, 12, 1000),
-      (steps, ringChanges) => {
-        const harness = new Harness(ringChanges);
-        for (const move of steps) {
-          harness.run(move);
-          harness.check();
-        }
-        harness.finish();
-        reached.exact += harness.exact;
-        reached.merged += harness.merged;
-        reached.resets += harness.resets;
-        reached.snapshots += harness.snapshots;
-      },
-    ),
+  forAll(
+    [fc.array(step, { minLength: 30, maxLength: 120 }), fc.constantFrom(4, 12, 1000)],
     { numRuns: 400 },
+    (steps, ringChanges) => {
+      const harness = new Harness(ringChanges);
+      for (const move of steps) {
+        harness.run(move);
+        harness.check();
+      }
+      harness.finish();
+      reached.exact += harness.exact;
+      reached.merged += harness.merged;
+      reached.resets += harness.resets;
+      reached.snapshots += harness.snapshots;
+    },
   );
   // The schedules must cover the interesting cases.
   expect(reached.exact).toBeGreaterThan(2000);

@@ -7,9 +7,7 @@ import {
   heartbeat,
   n2,
   n3,
-  propose,
   sentTo,
-  acknowledge,
   startAcknowledged,
   startLeader,
   startNode,
@@ -22,7 +20,7 @@ describe('Figure 2, AppendEntries RPC: arguments and results', () => {
     const node = startNode();
     node.receive(n3, appendEntries(2, [0, 0], []));
     expect(node.raft.view()).toMatchObject({ role: 'follower', term: 2, leader: n3 });
-    propose(node, 'a');
+    node.propose('a');
     expect(node.take().rejected).toEqual([{ token: 1, reason: 'notLeader' }]);
   });
 
@@ -35,8 +33,8 @@ describe('Figure 2, AppendEntries RPC: arguments and results', () => {
 
   test('entries[]: several travel in one message, none in a heartbeat', () => {
     const { node } = startAcknowledged(1);
-    propose(node, 'a', 'b');
-    propose(node, 'c');
+    node.propose('a', 'b');
+    node.propose('c');
     const sent = sentTo(node.settle(), n2, 'appendEntries');
     expect(sent.map((message) => message.entries.map((one) => one.index))).toEqual([[2, 3, 4]]);
     node.tick(5);
@@ -48,7 +46,7 @@ describe('Figure 2, AppendEntries RPC: arguments and results', () => {
 
   test('leaderCommit: the leader sends its commit index', () => {
     const { node, work } = startLeader();
-    acknowledge(node, n2, work, 1);
+    node.acknowledge(n2, work, 1);
     expect(sentTo(node.settle(), n2, 'appendEntries')).toMatchObject([
       { entries: [], leaderCommit: 1 },
     ]);

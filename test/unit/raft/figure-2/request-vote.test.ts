@@ -1,7 +1,6 @@
 // Figure 2, box "RequestVote RPC": one test per sentence.
 import { describe, expect, test } from 'vitest';
 import {
-  becomeCandidate,
   entries,
   heartbeat,
   n1,
@@ -10,14 +9,13 @@ import {
   requestVote,
   sentTo,
   startNode,
-  timeOut,
   inTerm,
 } from '../single-node.ts';
 
 describe('Figure 2, RequestVote RPC: arguments and results', () => {
   test('term, candidateId, lastLogIndex and lastLogTerm: the request describes the candidate', () => {
     const node = startNode({ log: entries(1, 2, 2) });
-    const work = becomeCandidate(node);
+    const work = node.becomeCandidate();
     for (const peer of [n2, n3]) {
       expect(sentTo(work, peer, 'requestVote')).toEqual([requestVote(3, [3, 2])]);
     }
@@ -25,14 +23,14 @@ describe('Figure 2, RequestVote RPC: arguments and results', () => {
 
   test('result term: the candidate updates its term and becomes a follower', () => {
     const node = startNode();
-    becomeCandidate(node);
+    node.becomeCandidate();
     node.receive(n2, { kind: 'requestVoteResponse', term: inTerm(8), voteGranted: false });
     expect(node.raft.view()).toMatchObject({ role: 'follower', term: 8 });
   });
 
   test('result voteGranted: only true counts as a vote', () => {
     const node = startNode();
-    becomeCandidate(node);
+    node.becomeCandidate();
     node.receive(n2, { kind: 'requestVoteResponse', term: inTerm(1), voteGranted: false });
     expect(node.raft.view().role).toBe('candidate');
     node.receive(n3, { kind: 'requestVoteResponse', term: inTerm(1), voteGranted: true });
@@ -81,7 +79,7 @@ describe('Figure 2, RequestVote RPC: receiver', () => {
 
   test('rule 2: a candidate has voted for itself', () => {
     const node = startNode();
-    becomeCandidate(node);
+    node.becomeCandidate();
     node.receive(n2, requestVote(1, [5, 1]));
     expect(node.messages('requestVoteResponse')).toMatchObject([{ term: 1, voteGranted: false }]);
     expect(node.raft.view().role).toBe('candidate');
@@ -113,7 +111,7 @@ describe('Figure 2, RequestVote RPC: receiver', () => {
 
   test('section 9.6 of the dissertation: a pre-vote changes no state', () => {
     const node = startNode();
-    timeOut(node);
+    node.timeOut();
     const { sent, readys } = node.settle();
     expect(sent.map(({ message }) => message.kind)).toEqual(['preVote', 'preVote']);
     expect(readys.some((ready) => ready.persist)).toBe(false);

@@ -3,25 +3,17 @@ import { describe, expect, test } from 'vitest';
 import { nodeId } from '../../../../src/lib/ids.ts';
 import { defined } from '../../../../src/lib/assert.ts';
 import {
-  acknowledge,
   appendEntries,
-  becomeCandidate,
-  becomeLeader,
   committedBy,
   entries,
-  grantPreVotes,
   heartbeat,
   n2,
   n3,
-  propose,
-  rejectAppend,
   requestVote,
   sentTo,
   startAcknowledged,
   startLeader,
   startNode,
-  timeOut,
-  vote,
   inTerm,
 } from '../single-node.ts';
 
@@ -47,8 +39,8 @@ describe('Figure 2, Rules: all servers', () => {
     'line 2: a request or response with a later term converts a %s to follower',
     (role) => {
       const node = startNode();
-      if (role === 'candidate') becomeCandidate(node);
-      if (role === 'leader') becomeLeader(node);
+      if (role === 'candidate') node.becomeCandidate();
+      if (role === 'leader') node.becomeLeader();
       expect(node.raft.view().role).toBe(role);
       node.receive(n3, { ...noMessage, term: inTerm(9) });
       expect(node.raft.view()).toMatchObject({ role: 'follower', term: 9 });
@@ -110,9 +102,9 @@ describe('Figure 2, Rules: followers', () => {
 describe('Figure 2, Rules: candidates', () => {
   test('line 1: on conversion, increment the term, vote for self and request votes', () => {
     const node = startNode({ term: 4 });
-    timeOut(node);
+    node.timeOut();
     node.settle();
-    grantPreVotes(node, n3);
+    node.grantPreVotes(n3);
     const ready = node.take();
     expect(defined(ready.persist, 'the own vote').hardState).toMatchObject({
       term: 5,
@@ -123,7 +115,7 @@ describe('Figure 2, Rules: candidates', () => {
 
   test('line 1: on conversion, reset the election timer', () => {
     const node = startNode();
-    becomeCandidate(node);
+    node.becomeCandidate();
     node.tick(29);
     expect(node.raft.view().role).toBe('candidate');
   });
@@ -131,32 +123,32 @@ describe('Figure 2, Rules: candidates', () => {
   test('line 2: votes of a majority make it leader', () => {
     const five = ['n1', 'n2', 'n3', 'n4', 'n5'].map(nodeId);
     const node = startNode({ voters: five });
-    timeOut(node);
+    node.timeOut();
     node.settle();
-    grantPreVotes(node, n2, n3);
+    node.grantPreVotes(n2, n3);
     node.settle();
-    vote(node, n2);
+    node.vote(n2);
     expect(node.raft.view().role).toBe('candidate');
-    vote(node, n2);
+    node.vote(n2);
     expect(node.raft.view().role).toBe('candidate');
-    vote(node, n3);
+    node.vote(n3);
     expect(node.raft.view().role).toBe('leader');
   });
 
   test('line 3: AppendEntries from a new leader converts it to follower', () => {
     const node = startNode();
-    becomeCandidate(node);
+    node.becomeCandidate();
     node.receive(n3, appendEntries(1, [0, 0], []));
     expect(node.raft.view()).toMatchObject({ role: 'follower', term: 1, leader: n3 });
   });
 
   test('line 4: after a timeout it starts a new election if a voter has rejected it', () => {
     const node = startNode();
-    becomeCandidate(node);
-    vote(node, n3, false);
-    timeOut(node);
+    node.becomeCandidate();
+    node.vote(n3, false);
+    node.timeOut();
     node.settle();
-    grantPreVotes(node, n2);
+    node.grantPreVotes(n2);
     expect(node.raft.view()).toMatchObject({ role: 'candidate', term: 2 });
   });
 });
@@ -184,35 +176,35 @@ describe('Figure 2, Rules: leaders', () => {
 
   test('line 2: a command is appended, and handed out once committed', () => {
     const { node, work } = startAcknowledged(1);
-    propose(node, 'a');
+    node.propose('a');
     const ready = node.take();
     expect(ready.appended).toEqual([{ token: 1, index: 2, term: 1 }]);
     expect(ready.committed).toEqual([]);
     const { sequence, term } = defined(ready.persist, 'the entry');
     node.step({ kind: 'persisted', sequence, term });
-    acknowledge(node, n2, work, 2);
+    node.acknowledge(n2, work, 2);
     expect(committedBy(node.settle())).toEqual([2]);
   });
 
   test('line 3: a lagging peer gets the entries starting at nextIndex', () => {
     const { node } = startAcknowledged(1);
-    propose(node, 'a', 'b');
+    node.propose('a', 'b');
     const [sent] = sentTo(node.settle(), n2, 'appendEntries');
     expect(sent).toMatchObject({ prevLogIndex: 1, entries: [{ index: 2 }, { index: 3 }] });
   });
 
   test('line 3, success: nextIndex and matchIndex move up', () => {
     const { node, work } = startLeader({ log: entries(1, 1) });
-    acknowledge(node, n2, work, 3);
+    node.acknowledge(n2, work, 3);
     expect(node.raft.view().commitIndex).toBe(3);
     node.settle();
-    propose(node, 'a');
+    node.propose('a');
     expect(sentTo(node.settle(), n2, 'appendEntries')).toMatchObject([{ prevLogIndex: 3 }]);
   });
 
   test('line 3, failure: nextIndex moves down and the leader tries again', () => {
     const { node, work } = startLeader({ log: entries(1, 1, 1, 2) });
-    rejectAppend(node, n2, work, 4, [3, 0]);
+    node.rejectAppend(n2, work, 4, [3, 0]);
     expect(sentTo(node.settle(), n2, 'appendEntries')).toMatchObject([
       { prevLogIndex: 2, prevLogTerm: 1, entries: [{ index: 3 }, { index: 4 }, { index: 5 }] },
     ]);
@@ -220,28 +212,28 @@ describe('Figure 2, Rules: leaders', () => {
 
   test('line 4: an entry of the current term is committed once a majority holds it', () => {
     const { node, work } = startLeader();
-    propose(node, 'a', 'b');
+    node.propose('a', 'b');
     node.settle();
-    acknowledge(node, n3, work, 2);
+    node.acknowledge(n3, work, 2);
     expect(node.raft.view().commitIndex).toBe(2);
-    acknowledge(node, n2, work, 3);
+    node.acknowledge(n2, work, 3);
     expect(node.raft.view().commitIndex).toBe(3);
   });
 
   test('line 4: an entry of an earlier term is committed only with one of the current term', () => {
     const { node, work } = startLeader({ log: entries(1, 2), term: 2 });
-    acknowledge(node, n2, work, 2);
-    acknowledge(node, n3, work, 2);
+    node.acknowledge(n2, work, 2);
+    node.acknowledge(n3, work, 2);
     expect(node.raft.view()).toMatchObject({ commitIndex: 0, committedInTerm: false });
-    acknowledge(node, n2, work, 3);
+    node.acknowledge(n2, work, 3);
     expect(node.raft.view()).toMatchObject({ commitIndex: 3, committedInTerm: true });
   });
 
   test('line 4: the copy on the leader counts only once it is durable', () => {
     const { node, work } = startLeader();
-    propose(node, 'a');
+    node.propose('a');
     const { persist } = node.take();
-    acknowledge(node, n2, work, 2);
+    node.acknowledge(n2, work, 2);
     expect(node.raft.view().commitIndex).toBe(1);
     const { sequence, term } = defined(persist, 'the entry');
     node.step({ kind: 'persisted', sequence, term });
@@ -250,10 +242,10 @@ describe('Figure 2, Rules: leaders', () => {
 
   test('line 4: two followers commit an entry before the leader has persisted it', () => {
     const { node, work } = startLeader();
-    propose(node, 'a');
+    node.propose('a');
     node.take();
-    acknowledge(node, n2, work, 2);
-    acknowledge(node, n3, work, 2);
+    node.acknowledge(n2, work, 2);
+    node.acknowledge(n3, work, 2);
     expect(node.raft.view()).toMatchObject({ commitIndex: 2, persistedIndex: 1 });
   });
 

@@ -2,9 +2,7 @@
 import { describe, expect, test } from 'vitest';
 import { defined } from '../../../../src/lib/assert.ts';
 import {
-  acknowledge,
   appendEntries,
-  becomeCandidate,
   committedBy,
   entries,
   entry,
@@ -12,14 +10,12 @@ import {
   n1,
   n2,
   n3,
-  propose,
   requestVote,
   sentTo,
   startAcknowledged,
   startLeader,
   startNode,
   textOf,
-  vote,
   at,
   inTerm,
 } from '../single-node.ts';
@@ -59,8 +55,8 @@ describe('Figure 2, State: persistent on all servers', () => {
 
   test('log[], line 3: an entry holds the command and the term its leader received it in, from index 1', () => {
     const { node, work } = startLeader();
-    propose(node, 'a', 'b');
-    acknowledge(node, n2, work, 1);
+    node.propose('a', 'b');
+    node.acknowledge(n2, work, 1);
     node.settle();
     expect(node.written().map((one) => [one.index, one.term, textOf(one)])).toEqual([
       [1, 1, 'noop'],
@@ -104,7 +100,7 @@ describe('Figure 2, State: persistent on all servers', () => {
       'requestVote',
       'requestVote',
     ]);
-    vote(node, n2);
+    node.vote(n2);
     expect(node.raft.view().role).toBe('candidate');
     node.step({ kind: 'persisted', sequence, term });
     expect(node.raft.view().role).toBe('leader');
@@ -148,7 +144,7 @@ describe('Figure 2, State: volatile on leaders', () => {
     const sent = sentTo(node.settle(), n2, 'heartbeat');
     expect(sent).toMatchObject([{ leaderCommit: 0 }]);
     expect(node.raft.view().commitIndex).toBe(0);
-    acknowledge(node, n2, work, 3);
+    node.acknowledge(n2, work, 3);
     expect(node.raft.view().commitIndex).toBe(3);
   });
 
@@ -162,11 +158,11 @@ describe('Figure 2, State: volatile on leaders', () => {
 
   test('matchIndex[], line 2: it only rises, also when an older acknowledgement arrives late', () => {
     const { node, work } = startLeader();
-    propose(node, 'a', 'b');
+    node.propose('a', 'b');
     node.settle();
-    acknowledge(node, n2, work, 3);
+    node.acknowledge(n2, work, 3);
     node.settle();
-    acknowledge(node, n2, work, 1);
+    node.acknowledge(n2, work, 1);
     node.tick(5);
     expect(sentTo(node.settle(), n2, 'heartbeat')).toMatchObject([{ leaderCommit: 3 }]);
   });
@@ -175,8 +171,8 @@ describe('Figure 2, State: volatile on leaders', () => {
     const { node, work } = startAcknowledged(1);
     node.receive(n2, heartbeat(2));
     node.settle();
-    becomeCandidate(node);
-    vote(node, n3);
+    node.becomeCandidate();
+    node.vote(n3);
     const again = node.settle();
     expect(node.raft.view()).toMatchObject({ role: 'leader', term: 3, commitIndex: 1 });
     expect(sentTo(again, n2, 'appendEntries')).toMatchObject([{ prevLogIndex: 1 }]);

@@ -4,6 +4,7 @@ import * as fc from 'fast-check';
 import protobuf from 'protobufjs/minimal.js';
 import { expect, test } from 'vitest';
 import { ByteWriter } from '../../../../src/registry/codec/byte-writer.ts';
+import { forAll } from '../../../support/properties.ts';
 
 type Part = number | string | readonly Part[];
 
@@ -39,13 +40,10 @@ function write(writer: ByteWriter | protobuf.Writer, parts: readonly Part[]): vo
 
 test('matches protobufjs when reused for consecutive messages', () => {
   const writer = new ByteWriter();
-  fc.assert(
-    fc.property(fc.array(part, { maxLength: 12 }), (parts) => {
-      const expected = protobuf.Writer.create();
-      write(expected, parts);
-      write(writer.begin(), parts);
-      expect(Buffer.compare(writer.finish(), expected.finish())).toBe(0);
-    }),
-    { numRuns: 1000 },
-  );
+  forAll([fc.array(part, { maxLength: 12 })], { numRuns: 1000 }, (parts) => {
+    const expected = protobuf.Writer.create();
+    write(expected, parts);
+    write(writer.begin(), parts);
+    expect(Buffer.compare(writer.finish(), expected.finish())).toBe(0);
+  });
 });

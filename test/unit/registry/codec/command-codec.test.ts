@@ -20,6 +20,7 @@ import {
   type Credential,
   type Rule,
 } from '../../../../src/registry/index.ts';
+import { forAll, tagged } from '../../../support/properties.ts';
 import { commandOf, deregister, register, registerBatch, verdicts } from '../fixtures.ts';
 
 const text = fc.string({ unit: 'grapheme', maxLength: 20 });
@@ -40,17 +41,10 @@ const item = fc.record(
 );
 const registration = { namespace: text, instanceId: text, generation };
 const body: fc.Arbitrary<CommandBody> = fc.oneof(
-  fc.record({ kind: fc.constant('register' as const), item, ifGeneration: generation }),
-  fc.record({ kind: fc.constant('registerBatch' as const), items: fc.array(item) }),
-  fc.record({
-    kind: fc.constant('deregister' as const),
-    namespace: text,
-    instanceId: text,
-    generation,
-    reason: text,
-  }),
-  fc.record({
-    kind: fc.constant('setStatus' as const),
+  tagged('register', { item, ifGeneration: generation }),
+  tagged('registerBatch', { items: fc.array(item) }),
+  tagged('deregister', { namespace: text, instanceId: text, generation, reason: text }),
+  tagged('setStatus', {
     namespace: text,
     instanceId: text,
     generation,
@@ -58,9 +52,8 @@ const body: fc.Arbitrary<CommandBody> = fc.oneof(
     maintenance: fc.option(fc.boolean(), { nil: undefined }),
     reason: text,
   }),
-  fc.record({ kind: fc.constant('expire' as const), items: fc.array(fc.record(registration)) }),
-  fc.record({
-    kind: fc.constant('verdict' as const),
+  tagged('expire', { items: fc.array(fc.record(registration)) }),
+  tagged('verdict', {
     items: fc.array(
       fc.record({
         ...registration,
@@ -73,8 +66,7 @@ const body: fc.Arbitrary<CommandBody> = fc.oneof(
       }),
     ),
   }),
-  fc.record({
-    kind: fc.constant('silence' as const),
+  tagged('silence', {
     items: fc.array(
       fc.record({
         ...registration,
@@ -85,14 +77,8 @@ const body: fc.Arbitrary<CommandBody> = fc.oneof(
 );
 /** Bodies that include their optional last field. */
 const longBody: fc.Arbitrary<CommandBody> = fc.oneof(
-  fc.record({
-    kind: fc.constant('register' as const),
-    item,
-    ifGeneration: generation,
-    ifAbsent: fc.constant(true as const),
-  }),
-  fc.record({
-    kind: fc.constant('expire' as const),
+  tagged('register', { item, ifGeneration: generation, ifAbsent: fc.constant(true as const) }),
+  tagged('expire', {
     items: fc.array(fc.record(registration)),
     reason: fc.constant('checks_failed' as const),
   }),
@@ -107,13 +93,12 @@ const rules = fc.array(
   { minLength: 1, maxLength: 3 },
 );
 const proof: fc.Arbitrary<Credential> = fc.oneof(
-  fc.record({ kind: fc.constant('token' as const), digest: text }),
+  tagged('token', { digest: text }),
   fc.constant({ kind: 'certificate' as const }),
-  fc.record({ kind: fc.constant('network' as const), ranges: fc.array(text) }),
+  tagged('network', { ranges: fc.array(text) }),
 );
 const grantBody: fc.Arbitrary<CommandBody> = fc.oneof(
-  fc.record({
-    kind: fc.constant('makeGrant' as const),
+  tagged('makeGrant', {
     name: text,
     proof,
     rules,
@@ -121,13 +106,12 @@ const grantBody: fc.Arbitrary<CommandBody> = fc.oneof(
     requestId: text,
     purpose: fc.constantFrom('make', 'first', 'again'),
   }),
-  fc.record({
-    kind: fc.constant('changeGrant' as const),
+  tagged('changeGrant', {
     name: text,
     rules: fc.option(rules, { nil: undefined }),
     endsAtMs: fc.option(count, { nil: undefined }),
   }),
-  fc.record({ kind: fc.constant('revokeGrant' as const), name: text }),
+  tagged('revokeGrant', { name: text }),
 );
 const header = {
   registryTimeMs: count,
@@ -147,16 +131,8 @@ const command: fc.Arbitrary<Command> = fc.record({
   body: fc.oneof({ arbitrary: body, weight: 5 }, { arbitrary: longBody, weight: 1 }, grantBody),
 });
 const result: fc.Arbitrary<ApplyResult> = fc.oneof(
-  fc.record({
-    kind: fc.constant('registered' as const),
-    revision: generation,
-    generations: fc.array(generation),
-  }),
-  fc.record({
-    kind: fc.constant('deregistered' as const),
-    revision: generation,
-    existed: fc.boolean(),
-  }),
+  tagged('registered', { revision: generation, generations: fc.array(generation) }),
+  tagged('deregistered', { revision: generation, existed: fc.boolean() }),
   fc.record({
     kind: fc.constantFrom(
       'statusSet' as const,
@@ -168,24 +144,11 @@ const result: fc.Arbitrary<ApplyResult> = fc.oneof(
     revision: generation,
   }),
   fc.record({ kind: fc.constantFrom('expired' as const, 'noted'), revision: generation, count }),
-  fc.record({
-    kind: fc.constant('generationNotCurrent' as const),
-    revision: generation,
-    current: generation,
-  }),
-  fc.record({ kind: fc.constant('tooManyInstances' as const), revision: generation, limit: count }),
-  fc.record({
-    kind: fc.constant('revoked' as const),
-    revision: generation,
-    existed: fc.boolean(),
-  }),
-  fc.record({
-    kind: fc.constant('notGranted' as const),
-    revision: generation,
-    why: fc.constantFrom('closed', 'taken', 'full'),
-  }),
-  fc.record({
-    kind: fc.constant('denied' as const),
+  tagged('generationNotCurrent', { revision: generation, current: generation }),
+  tagged('tooManyInstances', { revision: generation, limit: count }),
+  tagged('revoked', { revision: generation, existed: fc.boolean() }),
+  tagged('notGranted', { revision: generation, why: fc.constantFrom('closed', 'taken', 'full') }),
+  tagged('denied', {
     revision: generation,
     right: fc.constantFrom('read', 'register', 'deregister', 'operate'),
     what: text,
@@ -197,12 +160,9 @@ const levelIn = (given: Command): unknown => asList(unpack(encodeCommand(given))
 
 describe('a command', () => {
   test('round-trips through a log entry', () => {
-    fc.assert(
-      fc.property(command, (given) => {
-        expect(decodeCommand(encodeCommand(given))).toEqual(given);
-      }),
-      { numRuns: 500 },
-    );
+    forAll([command], { numRuns: 500 }, (given) => {
+      expect(decodeCommand(encodeCommand(given))).toEqual(given);
+    });
   });
 
   test('requires the higher of the levels of its body and header', () => {
@@ -254,21 +214,15 @@ describe('a command', () => {
 
 describe('a command body sent between nodes', () => {
   test('round-trips, also when nested in other MessagePack data', () => {
-    fc.assert(
-      fc.property(body, (given) => {
-        expect(commandBodyFromArray(unpack(pack(commandBodyToArray(given))))).toEqual(given);
-      }),
-      { numRuns: 500 },
-    );
+    forAll([body], { numRuns: 500 }, (given) => {
+      expect(commandBodyFromArray(unpack(pack(commandBodyToArray(given))))).toEqual(given);
+    });
   });
 
   test('throws a typed error for arbitrary garbage', () => {
-    fc.assert(
-      fc.property(fc.anything(), (garbage) => {
-        expect(() => commandBodyFromArray(garbage)).toThrow(MalformedArrayError);
-      }),
-      { numRuns: 500 },
-    );
+    forAll([fc.anything()], { numRuns: 500 }, (garbage) => {
+      expect(() => commandBodyFromArray(garbage)).toThrow(MalformedArrayError);
+    });
   });
 
   test('throws a typed error for one corrupt field', () => {
@@ -288,12 +242,9 @@ describe('a command body sent between nodes', () => {
 
 describe('a result sent between nodes', () => {
   test('round-trips', () => {
-    fc.assert(
-      fc.property(result, (given) => {
-        expect(applyResultFromArray(unpack(pack(applyResultToArray(given))))).toEqual(given);
-      }),
-      { numRuns: 500 },
-    );
+    forAll([result], { numRuns: 500 }, (given) => {
+      expect(applyResultFromArray(unpack(pack(applyResultToArray(given))))).toEqual(given);
+    });
   });
 
   test('throws a typed error for garbage', () => {

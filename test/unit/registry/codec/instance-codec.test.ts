@@ -14,6 +14,7 @@ import {
   type InstanceBody,
   withLastHeartbeat,
 } from '../../../../src/registry/index.ts';
+import { forAll, tagged } from '../../../support/properties.ts';
 import { bodyOf, register, sessionOf, setStatus } from '../fixtures.ts';
 
 const root = protobuf.loadSync('proto/rollcall/v1/registry.proto');
@@ -25,8 +26,7 @@ const tls = { tls: fc.boolean(), tlsVerify: fc.boolean(), tlsCa: text, tlsServer
 const check: fc.Arbitrary<HealthCheck> = fc.record({
   name: text,
   target: fc.oneof(
-    fc.record({
-      kind: fc.constant('http' as const),
+    tagged('http', {
       path: text,
       port: uint32,
       method: text,
@@ -36,13 +36,8 @@ const check: fc.Arbitrary<HealthCheck> = fc.record({
       bodyContains: text,
       ...tls,
     }),
-    fc.record({ kind: fc.constant('tcp' as const), port: uint32 }),
-    fc.record({
-      kind: fc.constant('grpc' as const),
-      port: uint32,
-      service: text,
-      ...tls,
-    }),
+    tagged('tcp', { port: uint32 }),
+    tagged('grpc', { port: uint32, service: text, ...tls }),
   ),
   intervalMs: uint32,
   timeoutMs: uint32,
@@ -123,25 +118,19 @@ function asProto(client: InstanceBody, server: RegistryFields): Record<string, u
 
 describe('the encoded instance', () => {
   test('decodes with the .proto file to the original fields', () => {
-    fc.assert(
-      fc.property(body, fields, (client, server) => {
-        const encoded = encodeInstance(encodeBody(client), server);
-        expect(decodeByProto(encoded)).toEqual(asProto(client, server));
-      }),
-      { numRuns: 300 },
-    );
+    forAll([body, fields], { numRuns: 300 }, (client, server) => {
+      const encoded = encodeInstance(encodeBody(client), server);
+      expect(decodeByProto(encoded)).toEqual(asProto(client, server));
+    });
   });
 
   test('round-trips every field', () => {
-    fc.assert(
-      fc.property(body, fields, (client, server) => {
-        expect(decodeInstance(encodeInstance(encodeBody(client), server))).toEqual({
-          ...client,
-          ...server,
-        });
-      }),
-      { numRuns: 300 },
-    );
+    forAll([body, fields], { numRuns: 300 }, (client, server) => {
+      expect(decodeInstance(encodeInstance(encodeBody(client), server))).toEqual({
+        ...client,
+        ...server,
+      });
+    });
   });
 
   test('decodes the output of another implementation and skips unknown fields', () => {

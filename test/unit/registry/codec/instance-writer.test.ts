@@ -10,6 +10,7 @@ import {
   writeStoredInstance,
 } from '../../../../src/registry/codec/instance-writer.ts';
 import { LIFECYCLE_NUMBER } from '../../../../src/registry/codec/lifecycle.ts';
+import { forAll } from '../../../support/properties.ts';
 
 const root = protobuf.loadSync('proto/rollcall/v1/registry.proto');
 const Instance = root.lookupType('rollcall.v1.Instance');
@@ -40,8 +41,10 @@ const fields = fc.record({
 });
 
 test('a record matches the output of protobufjs and msgpackr', () => {
-  fc.assert(
-    fc.property(binary, fields, fc.option(binary, { nil: undefined }), (body, record, health) => {
+  forAll(
+    [binary, fields, fc.option(binary, { nil: undefined })],
+    { numRuns: 500 },
+    (body, record, health) => {
       const { serviceName, ttlMs, lifecycle, maintenance, ...rest } = record;
       const { generation, revision: at, registeredAtMs, lastHeartbeatMs } = rest;
       const trailer = Instance.encode(
@@ -68,7 +71,6 @@ test('a record matches the output of protobufjs and msgpackr', () => {
         new Uint8Array(expected),
       ]);
       expect(Buffer.compare(stored, packed)).toBe(0);
-    }),
-    { numRuns: 500 },
+    },
   );
 });

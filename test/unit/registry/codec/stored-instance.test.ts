@@ -3,6 +3,7 @@ import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { pack, unpack } from '../../../../src/lib/positional.ts';
 import { readStoredInstance } from '../../../../src/registry/codec/stored-instance.ts';
+import { forAll } from '../../../support/properties.ts';
 
 const count = fc.oneof(
   fc.nat(300),
@@ -60,17 +61,14 @@ describe('a stored instance', () => {
 
   test('that is corrupt is decoded as by msgpackr, or declined', () => {
     const damage = fc.array(fc.tuple(fc.nat(), fc.integer({ min: 0, max: 255 })), { maxLength: 3 });
-    fc.assert(
-      fc.property(fields, damage, fc.nat(4), (values, changes, cut) => {
-        const intact = pack(values);
-        const stored = intact.slice(0, intact.length - (cut > 2 ? cut - 2 : 0));
-        for (const [at, byte] of changes) stored[at % stored.length] = byte;
-        const read = packedFields(stored);
-        if (read === undefined) return;
-        expect(plain(unpackOrFailure(stored))).toEqual(plain(read));
-      }),
-      { numRuns: 5000 },
-    );
+    forAll([fields, damage, fc.nat(4)], { numRuns: 5000 }, (values, changes, cut) => {
+      const intact = pack(values);
+      const stored = intact.slice(0, intact.length - (cut > 2 ? cut - 2 : 0));
+      for (const [at, byte] of changes) stored[at % stored.length] = byte;
+      const read = packedFields(stored);
+      if (read === undefined) return;
+      expect(plain(unpackOrFailure(stored))).toEqual(plain(read));
+    });
   });
 
   test('falls back to msgpackr if this version would not have written it', () => {

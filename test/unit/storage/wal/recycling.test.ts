@@ -4,7 +4,6 @@ import { describe, expect, test } from 'vitest';
 import { deferred } from '../../../../src/lib/deferred.ts';
 import { logIndex } from '../../../../src/lib/ids.ts';
 import { DamagedLogError, DiskError } from '../../../../src/storage/errors.ts';
-import type { WriteAheadLog } from '../../../../src/storage/wal/write-ahead-log.ts';
 import { LogModel, payload, type BatchPlan } from '../../../support/log-batches.ts';
 import { MemoryDisk } from '../../../support/memory-disk.ts';
 import {
@@ -25,14 +24,8 @@ const filling = (mark: number): BatchPlan => ({
   commit: 2,
 });
 
-interface Filled {
-  readonly disk: MemoryDisk;
-  readonly model: LogModel;
-  readonly wal: WriteAheadLog;
-}
-
 /** A log with the given number of segments, two entries in each. */
-async function filled(segments: number): Promise<Filled> {
+async function filled(segments: number) {
   const { disk, model, wal } = await openEmpty(options);
   for (let mark = 1; mark <= segments; mark++) await wal.append(model.next(filling(mark)));
   await untilIdle();
@@ -40,19 +33,18 @@ async function filled(segments: number): Promise<Filled> {
   return { disk, model, wal };
 }
 
-/** Waits until the background work of the log is idle. */
-async function untilIdle(): Promise<void> {
+/** Waits for the append, if any, and then until the background work of the log is idle. */
+async function untilIdle(append?: Promise<void>): Promise<void> {
+  await append;
   for (let tick = 0; tick < 20; tick++) await new Promise((resolve) => void setImmediate(resolve));
 }
 
 /** A log whose spare, segment 5, is recycled from segment 1. */
-async function recycled(): Promise<Filled & { readonly former: Buffer }> {
+async function recycled() {
   const log = await filled(3);
   const former = Buffer.from(log.disk.bytesOf(segmentFile(1)));
-  await log.wal.append(log.model.next({ compact: 4 }));
-  await untilIdle();
-  await log.wal.append(log.model.next(filling(8)));
-  await untilIdle();
+  await untilIdle(log.wal.append(log.model.next({ compact: 4 })));
+  await untilIdle(log.wal.append(log.model.next(filling(8))));
   await log.wal.close();
   expect(names(log.disk)).toEqual(['003', '004', '005']);
   return { ...log, former };
@@ -66,8 +58,7 @@ describe('freeing segments', () => {
     const { disk, model, wal } = await filled(5);
     const before = wal.bytes;
     disk.calls.length = 0;
-    await wal.append(model.next({ compact: 7 }));
-    await untilIdle();
+    await untilIdle(wal.append(model.next({ compact: 7 })));
     const calls = disk.calls
       .filter(({ action }) => action !== 'write')
       .map(({ action, path }) => `${action} ${path}`);
@@ -110,12 +101,10 @@ describe('freeing segments', () => {
 
   test('frees everything before the compaction record when the log is replaced', async () => {
     const { disk, model, wal } = await filled(4);
-    await wal.append(model.next({ install: { beyond: 100, kept: false } }));
-    await untilIdle();
+    await untilIdle(wal.append(model.next({ install: { beyond: 100, kept: false } })));
     expect(names(disk)).toEqual(['001.preparing', '004', '005']);
     await wal.append(model.next({ ...filling(7), commit: 2 }));
-    await wal.append(model.next({ compact: 2 }));
-    await untilIdle();
+    await untilIdle(wal.append(model.next({ compact: 2 })));
     expect(names(disk)).toEqual(['004.preparing', '005', '006']);
     await wal.close();
     await expectLog(await openOn(disk, options), model);
@@ -126,8 +115,7 @@ describe('freeing segments', () => {
     disk.fault = async ({ action }) => {
       if (action === 'rename') await new Promise(() => undefined);
     };
-    await wal.append(model.next({ compact: 8 }));
-    await untilIdle();
+    await untilIdle(wal.append(model.next({ compact: 8 })));
     disk.fault = () => undefined;
     disk.cutPower();
     const again = await openOn(disk, options);
@@ -138,11 +126,9 @@ describe('freeing segments', () => {
 
   test('zeroes a segment before reusing it', async () => {
     const { disk, model, wal } = await filled(3);
-    await wal.append(model.next({ compact: 4 }));
-    await untilIdle();
+    await untilIdle(wal.append(model.next({ compact: 4 })));
     expect(names(disk)).toEqual(['001.preparing', '003', '004']);
-    await wal.append(model.next(filling(8)));
-    await untilIdle();
+    await untilIdle(wal.append(model.next(filling(8))));
     // Segment 5 is recycled from segment 1.
     expect(names(disk)).toEqual(['003', '004', '005']);
     expect(wal.stats()).toMatchObject({ freed: 2, reused: 1 });
@@ -156,8 +142,7 @@ describe('freeing segments', () => {
   test('keeps at most two spare segments over any number of rollovers', async () => {
     const { disk, model, wal } = await filled(2);
     for (let mark = 3; mark < 40; mark++) {
-      await wal.append(model.next({ compact: 2, ...filling(mark) }));
-      await untilIdle();
+      await untilIdle(wal.append(model.next({ compact: 2, ...filling(mark) })));
       expect(disk.paths().length * segmentBytes).toBe(wal.bytes);
       expect(wal.bytes).toBeLessThanOrEqual(5 * segmentBytes);
     }
@@ -170,16 +155,14 @@ describe('freeing segments', () => {
     'a failure to zero a recycled segment (%s) matters only when it is needed',
     async (code) => {
       const { disk, model, wal } = await filled(3);
-      await wal.append(model.next({ compact: 4 }));
-      await untilIdle();
+      await untilIdle(wal.append(model.next({ compact: 4 })));
       expect(names(disk)).toEqual(['001.preparing', '003', '004']);
       disk.fault = ({ action, path }) => {
         if (action === 'write' && path.endsWith('.preparing'))
           throw Object.assign(new Error(code), { code });
       };
       // Segment 4 starts, and the next one, recycled from segment 1, cannot be prepared.
-      await wal.append(model.next(filling(8)));
-      await untilIdle();
+      await untilIdle(wal.append(model.next(filling(8))));
       expect(names(disk)).toEqual(['001.preparing', '003', '004']);
       disk.fault = () => undefined;
       if (code === 'EIO') {
@@ -187,8 +170,7 @@ describe('freeing segments', () => {
         return;
       }
       // Space became available before segment 5 was needed.
-      await wal.append(model.next(filling(9)));
-      await untilIdle();
+      await untilIdle(wal.append(model.next(filling(9))));
       expect(names(disk)).toEqual(['003', '004', '005', '006']);
       await wal.close();
       disk.cutPower();
@@ -201,8 +183,7 @@ describe('freeing segments', () => {
     disk.fault = ({ action }) => {
       if (action === 'syncDirectory') throw new Error('EIO');
     };
-    await wal.append(model.next({ compact: 6 }));
-    await untilIdle();
+    await untilIdle(wal.append(model.next({ compact: 6 })));
     await expect(wal.append(new LogModel(model).next({}))).rejects.toThrow(DiskError);
     expect(names(disk)).toEqual(['001.preparing', '002', '003', '004']);
     disk.fault = () => undefined;
@@ -218,8 +199,7 @@ describe('a read in flight during compaction', () => {
     disk.fault = ({ action }) => (action === 'open' ? gate.promise : undefined);
     const reading = wal.read(logIndex(1), logIndex(8), 1 << 20);
     const expected = model.range(1, 8).map(({ payload: bytes }) => Buffer.from(bytes));
-    await wal.append(model.next({ compact: 8 }));
-    await untilIdle();
+    await untilIdle(wal.append(model.next({ compact: 8 })));
     expect(names(disk)).toContain('001');
     // A later read of compacted entries is rejected; reads of the remaining entries still work.
     await expect(wal.read(logIndex(8), logIndex(8), 1)).rejects.toThrow('not compacted');
@@ -297,8 +277,7 @@ describe('G13: old data in a recycled segment', () => {
 describe('missing segments are rejected', () => {
   test('if leading segments with uncompacted entries are missing', async () => {
     const { disk, model, wal } = await filled(5);
-    await wal.append(model.next({ compact: 5 }));
-    await untilIdle();
+    await untilIdle(wal.append(model.next({ compact: 5 })));
     await wal.close();
     expect(names(disk)).toEqual(['001.preparing', '003', '004', '005', '006']);
     disk.drop(segmentFile(3));
@@ -318,8 +297,7 @@ describe('missing segments are rejected', () => {
   test('if they held the compaction point', async () => {
     const { disk, model, wal } = await filled(3);
     await wal.append(model.next({ compact: 6 }));
-    await wal.append(model.next(filling(4)));
-    await untilIdle();
+    await untilIdle(wal.append(model.next(filling(4))));
     await wal.close();
     expect(names(disk)).toEqual(['003', '004', '005']);
     disk.drop(segmentFile(3));
