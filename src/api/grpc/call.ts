@@ -36,26 +36,27 @@ export function deadlineOf(
   return deadlineMs - Math.min(RESPONSE_MARGIN_MS, leftMs * RESPONSE_MARGIN_FRACTION);
 }
 
-/** Creates a unary method from a handler of encoded messages. */
-export const unary = (context: HandlerContext, handler: UnaryHandler): Method => ({
-  requests: 'one',
-  begin: (call, request) => void runUnary(context, handler, call, request),
-});
-
-async function runUnary(
+/**
+ * Creates a unary method from a handler of encoded messages. With `isFramed`, the handler's response
+ * already has its length prefix, which saves a copy of a cached response.
+ */
+export function unary(
   context: HandlerContext,
   handler: UnaryHandler,
-  call: Call,
-  request: Buffer,
-): Promise<void> {
-  let response: Buffer;
-  try {
-    response = await handler(checkMessageSize(context, request), callerOf(call, context.clock));
-  } catch (error) {
-    failCall(context, call, error);
-    return;
+  { isFramed = false } = {},
+): Method {
+  async function run(call: Call, request: Buffer): Promise<void> {
+    let response: Buffer;
+    try {
+      response = await handler(checkMessageSize(context, request), callerOf(call, context.clock));
+    } catch (error) {
+      return failCall(context, call, error);
+    }
+    if (!isFramed) return call.respond(response);
+    call.writeFramed(response);
+    call.finish();
   }
-  call.respond(response);
+  return { requests: 'one', begin: (call, request) => void run(call, request) };
 }
 
 /** Creates the Caller of a stream. `signal` is aborted when the stream ends. */

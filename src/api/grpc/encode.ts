@@ -1,6 +1,7 @@
 // Hand-written encoders for the responses on hot paths: Register, Heartbeat and the lists.
 // Instances are not re-encoded: the catalogue's stored bytes are copied in.
 import protobuf from 'protobufjs/minimal.js';
+import { frameParts } from '../../net/grpc/message-reader.ts';
 import type { HeartbeatResult } from '../../ports/registry-node.ts';
 import type { ServiceSummary } from '../../registry/index.ts';
 import type { MessageOf } from '../../schema/messages.ts';
@@ -106,7 +107,7 @@ export function encodeItems(items: readonly Uint8Array[]): Buffer {
   return block;
 }
 
-/** Encodes a page from pre-encoded items. */
+/** Encodes a page from pre-encoded items, with its gRPC length prefix. */
 export function encodePage(items: Buffer, meta: PageMeta): Buffer {
   const head = start();
   putLong(head, 1, meta.revision);
@@ -114,7 +115,7 @@ export function encodePage(items: Buffer, meta: PageMeta): Buffer {
   putNumber(tail, 3, meta.ageMs);
   putText(tail, 4, meta.nextPageToken);
   putFlag(tail, 5, meta.allUnhealthy);
-  return Buffer.concat([head.finish(), items, tail.finish()]);
+  return frameParts([head.finish(), items, tail.finish()]);
 }
 
 /**

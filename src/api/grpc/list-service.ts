@@ -1,10 +1,11 @@
 // The list methods of the gRPC Registry service, which respond with cached, pre-encoded pages.
 import { defined } from '../../lib/assert.ts';
 import { singleStep, type Steps } from '../../lib/time-slicing.ts';
+import type { Method } from '../../net/grpc/call.ts';
 import type { InstanceRecord, ServiceSummary } from '../../registry/index.ts';
 import { ListResponses } from '../handlers/list-responses.ts';
 import { openInstances, openServices } from '../handlers/lists.ts';
-import { type HandlerContext, unary } from './call.ts';
+import { type HandlerContext, unary, type UnaryHandler } from './call.ts';
 import { encodeItems, encodePage, encodeServiceSummary } from './encode.ts';
 import { decoderOf } from './request-decoder.ts';
 
@@ -23,12 +24,13 @@ export function listHandlers(context: HandlerContext) {
   const { limits } = context;
   const responses = new ListResponses(context);
   const format = { encodePage };
+  const framed = (handler: UnaryHandler): Method => unary(context, handler, { isFramed: true });
   return {
-    ListInstances: unary(context, async (bytes, caller) => {
+    ListInstances: framed(async (bytes, caller) => {
       const list = await openInstances(context, decodeListInstances(bytes, limits), caller);
       return (await responses.encode(list, encodeInstances, format)).bytes;
     }),
-    ListServices: unary(context, async (bytes, caller) => {
+    ListServices: framed(async (bytes, caller) => {
       const encoded = new Map<ServiceSummary, Uint8Array>();
       const measure = (summary: ServiceSummary, maxBytes: number): number => {
         const item = encodeServiceSummary(summary, maxBytes);

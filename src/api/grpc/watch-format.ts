@@ -2,7 +2,7 @@
 // watchers; a message is a header followed by those bytes.
 import protobuf from 'protobufjs/minimal.js';
 import type { ProjectedChange, WatchFormat, WatchMessage } from '../../ports/watch-hub.ts';
-import { MESSAGE_PREFIX_BYTES } from '../../net/grpc/message-reader.ts';
+import { frameParts } from '../../net/grpc/message-reader.ts';
 import { putVarint, varintSize } from './encode.ts';
 import { bytesTag, varintTag } from './wire-reader.ts';
 
@@ -48,13 +48,7 @@ function encodeMessage(message: WatchMessage): Uint8Array {
   head.uint32(bytesTag(2)).string(message.resumeToken);
   if (message.reset) head.uint32(varintTag(3)).bool(true);
   if (message.more) head.uint32(varintTag(4)).bool(true);
-  const framed = Buffer.concat([
-    Buffer.alloc(MESSAGE_PREFIX_BYTES),
-    head.finish(),
-    ...message.changes,
-  ]);
-  framed.writeUInt32BE(framed.length - MESSAGE_PREFIX_BYTES, 1);
-  return framed;
+  return frameParts([head.finish(), ...message.changes]);
 }
 
 /** A singleton, because the hub uses the format object as a cache key. */

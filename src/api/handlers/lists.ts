@@ -71,7 +71,9 @@ export interface OpenList<T> {
 
 /** Only a read that waits for a revision can take long enough to need an abort signal. */
 export function readOptions(read: ParsedRead, caller: Caller): ReadOptions {
-  return { ...read, ...(read.minRevision > 0 ? caller.cancellable() : caller.deadlineOnly) };
+  const { consistency, minRevision, maxStalenessMs } = read;
+  const { signal, deadline } = minRevision > 0 ? caller.cancellable() : caller.deadlineOnly;
+  return { consistency, minRevision, maxStalenessMs, signal, deadline };
 }
 
 interface PageSlice<T> {
@@ -117,7 +119,7 @@ export function openInstances(
     listing: (grant) =>
       instanceListing(
         context,
-        { ...selector, view: grant?.view },
+        { view: grant?.view, ...selector },
         pageSize,
         secretScope(grant, selector),
       ),

@@ -19,6 +19,13 @@ export function frameMessage(message: Uint8Array): Buffer {
   return bytes;
 }
 
+/** Concatenates the parts of one message behind its length prefix. */
+export function frameParts(parts: readonly Uint8Array[]): Buffer {
+  const framed = Buffer.concat([Buffer.alloc(MESSAGE_PREFIX_BYTES), ...parts]);
+  framed.writeUInt32BE(framed.length - MESSAGE_PREFIX_BYTES, 1);
+  return framed;
+}
+
 /** An invalid message, with the status to return to its sender. */
 export class MessageError extends Error {
   override readonly name = 'MessageError';

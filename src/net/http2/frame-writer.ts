@@ -15,6 +15,8 @@ export class FrameWriter {
   #from = 0;
   #at = 0;
   #parts: Uint8Array[] = [];
+  /** The next buffer starts at the size that the last flush needed, instead of growing in steps. */
+  #initialBytes = INITIAL_BUFFER_BYTES;
   /** Bytes written since the last flush. */
   bytes = 0;
 
@@ -60,6 +62,7 @@ export class FrameWriter {
     this.#endPart();
     const parts = this.#parts;
     this.#parts = [];
+    this.#initialBytes = Math.max(INITIAL_BUFFER_BYTES, this.#at);
     this.bytes = 0;
     this.#from = 0;
     this.#at = 0;
@@ -73,7 +76,7 @@ export class FrameWriter {
   #ensureCapacity(bytes: number): void {
     if (this.#buffer.length - this.#at >= bytes) return;
     const pending = this.#buffer.subarray(this.#from, this.#at);
-    const size = Math.max(INITIAL_BUFFER_BYTES, 2 * (pending.length + bytes));
+    const size = Math.max(this.#initialBytes, 2 * (pending.length + bytes));
     // Existing parts still reference the old buffer.
     this.#buffer = Buffer.allocUnsafeSlow(size);
     this.#buffer.set(pending);
