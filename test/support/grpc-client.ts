@@ -45,16 +45,17 @@ const channelOptions = {
   'grpc.ssl_target_name_override': 'localhost',
 };
 
+/** Sends the token with every call, unless it is empty. */
+export const withToken = (token: string): ClientOptions => ({
+  callInvocationTransformer(properties) {
+    if (token !== '') properties.metadata.set('authorization', `Bearer ${token}`);
+    return properties;
+  },
+});
+
 function optionsOf(address: string): ClientOptions {
   const token = clientToken(address);
-  if (token === '') return channelOptions;
-  return {
-    ...channelOptions,
-    callInvocationTransformer(properties) {
-      properties.metadata.set('authorization', `Bearer ${token}`);
-      return properties;
-    },
-  };
+  return token === '' ? channelOptions : { ...channelOptions, ...withToken(token) };
 }
 
 function credentialsFor(address: string): ChannelCredentials {
@@ -76,7 +77,7 @@ export function unary<T>(
   start: (
     options: CallOptions,
     callback: (error: ServiceError | null, value?: T) => void,
-  ) => ClientUnaryCall,
+  ) => unknown,
   timeoutMs: number,
 ): Promise<T> {
   return new Promise((resolve, reject) => {

@@ -11,11 +11,10 @@ import { type Revision, revision } from '../../../src/lib/ids.ts';
 import { seededRandom } from '../../../src/lib/random.ts';
 import { runSteps } from '../../../src/lib/time-slicing.ts';
 import { type CommandBody, decodeInstance } from '../../../src/registry/index.ts';
-import { defaultLimits } from '../../support/default-limits.ts';
 import { itemOf } from '../registry/fixtures.ts';
 import { callerWith } from '../../support/caller-with.ts';
 import { MemoryCluster } from '../../support/memory-cluster.ts';
-import { secrets } from '../../support/secrets.ts';
+import { adminContext } from './contexts.ts';
 
 const CHANGES = 400;
 const NAMESPACES = ['one', 'two'];
@@ -35,10 +34,7 @@ let principal = '';
 
 let admin = '';
 
-const contextOf = (id: string): CallContext => {
-  const { node, clock } = cluster.running(id);
-  return { node, clock, limits: defaultLimits, allowRemoteAdmin: true, secrets };
-};
+const contextOf = (id: string): CallContext => adminContext(cluster.running(id));
 
 const snapshotOf = ({
   namespace,

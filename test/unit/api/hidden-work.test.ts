@@ -17,11 +17,10 @@ import { RCODE, labelBytes, RR_TYPE } from '../../../src/api/dns/wire.ts';
 import { Zone } from '../../../src/api/dns/zone.ts';
 import { revision } from '../../../src/lib/ids.ts';
 import type { View } from '../../../src/registry/index.ts';
-import { defaultLimits } from '../../support/default-limits.ts';
 import { itemOf } from '../registry/fixtures.ts';
 import { callerWith } from '../../support/caller-with.ts';
 import { MemoryCluster } from '../../support/memory-cluster.ts';
-import { secrets } from '../../support/secrets.ts';
+import { adminContext } from './contexts.ts';
 
 let cluster: MemoryCluster;
 let context: CallContext;
@@ -38,7 +37,7 @@ beforeAll(async () => {
   cluster = await MemoryCluster.elected({ ids: ['n1'], limits: { ringChanges: 10 } });
   const { node, clock } = cluster.running('n1');
   await cluster.clock.until(() => node.status().commandLevel >= 6, 'command level 6');
-  context = { node, clock, limits: defaultLimits, allowRemoteAdmin: true, secrets };
+  context = adminContext({ node, clock });
   for (const [namespace, serviceName, count] of [
     ['shop', 'web', 1],
     ['shop', 'hidden', MANY],

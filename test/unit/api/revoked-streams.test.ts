@@ -15,12 +15,12 @@ import { RegistryError } from '../../../src/lib/registry-error.ts';
 import { clientConstructors } from '../../../src/schema/clients.ts';
 import { listenAtHost } from '../../../src/transport/host-listener.ts';
 import { callerWith } from '../../support/caller-with.ts';
-import { defaultLimits } from '../../support/default-limits.ts';
+import { withToken } from '../../support/grpc-client.ts';
 import { grpcServer } from '../../support/grpc-server.ts';
 import { LINEARIZABLE, MemoryCluster } from '../../support/memory-cluster.ts';
 import { pollUntil } from '../../support/poll.ts';
-import { secrets } from '../../support/secrets.ts';
 import { serverEvents } from '../../support/server-events.ts';
+import { adminContext } from './contexts.ts';
 
 /** Applies when all members are available. */
 const ENDS_WITHIN_MS = 1000;
@@ -50,10 +50,8 @@ afterEach(async () => {
 });
 
 /** The call context for a client on the node's own host. */
-const contextOf = (cluster: MemoryCluster, id: string): CallContext => {
-  const { node, clock } = cluster.running(id);
-  return { node, clock, limits: defaultLimits, allowRemoteAdmin: true, secrets };
-};
+const contextOf = (cluster: MemoryCluster, id: string): CallContext =>
+  adminContext(cluster.running(id));
 
 interface Stream {
   readonly name: string;
@@ -79,12 +77,11 @@ async function openStreams(
   const http = await createHttpServer({ ...context, origins: [] });
   const address = `127.0.0.1:${await grpc.listen({ host: '127.0.0.1', port: 0 })}`;
   const port = await http.listen({ host: '127.0.0.1', port: 0 });
-  const client = new (clientConstructors().Registry)(address, credentials.createInsecure(), {
-    callInvocationTransformer(properties) {
-      properties.metadata.set('authorization', `Bearer ${token}`);
-      return properties;
-    },
-  });
+  const client = new (clientConstructors().Registry)(
+    address,
+    credentials.createInsecure(),
+    withToken(token),
+  );
   cleanups.push(async () => {
     client.close();
     await Promise.all([grpc.stop({ graceMs: 100 }), http.stop({ graceMs: 100 })]);

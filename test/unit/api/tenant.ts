@@ -15,7 +15,7 @@ import { type Random, seededRandom } from '../../../src/lib/random.ts';
 import type { Clock } from '../../../src/ports/ports.ts';
 import type { RegistryNode } from '../../../src/ports/registry-node.ts';
 import type { RegistryClient } from '../../../src/schema/gen/rollcall/v1/Registry.ts';
-import { rpc } from '../../support/grpc-client.ts';
+import { rpc, withToken } from '../../support/grpc-client.ts';
 import { pollUntil } from '../../support/poll.ts';
 import { queryOf } from '../../support/dns-client.ts';
 import { call, failure } from './grpc/server-fixture.ts';
@@ -83,10 +83,7 @@ export class Tenant {
     this.#headers = { authorization: `Bearer ${token}` };
     this.#rng = rngOf(seed);
     const options: ClientOptions = {
-      callInvocationTransformer(properties) {
-        properties.metadata.set('authorization', `Bearer ${token}`);
-        return properties;
-      },
+      ...withToken(token),
     };
     this.#registry = http.env.registry(options);
     for (const namespace of ['*', other]) this.#watch(namespace);

@@ -3,16 +3,14 @@ import { encode } from 'dns-packet';
 import { expect, test } from 'vitest';
 import { bootstrap } from '../../../../src/api/handlers/grants.ts';
 import { DnsClients, networkViews } from '../../../../src/api/dns/client-access.ts';
-import { systemClock } from '../../../../src/server/system-clock.ts';
 import { requiredLevel, resolveGrant } from '../../../../src/registry/index.ts';
 import { parseRules, ruleText } from '../../../../src/input/access-rules.ts';
-import { defaultLimits } from '../../../support/default-limits.ts';
 import { rpc } from '../../../support/grpc-client.ts';
 import { bootstrapGrant, makeGrant, fixtureOf } from '../../registry/access-fixture.ts';
 import { callerWith } from '../../../support/caller-with.ts';
 import { queryOverUdp, queryOf } from '../../../support/dns-client.ts';
 import { pollUntil } from '../../../support/poll.ts';
-import { secrets } from '../../../support/secrets.ts';
+import { adminContext } from '../contexts.ts';
 import { failure, newestLevel } from '../grpc/server-fixture.ts';
 import { startHttpFixture } from '../http/http-fixture.ts';
 import { startDnsFixture } from './dns-fixture.ts';
@@ -51,13 +49,7 @@ test('a dns grant can be created and changed over HTTP, but gives no access to H
   const instance = { service_name: 'payment', instance_id: 'a', host: '10.0.0.1', port: 80 };
   await http.send('POST', '/v1/register', instance);
   const { node } = http.env;
-  const context = {
-    node,
-    clock: systemClock,
-    limits: defaultLimits,
-    allowRemoteAdmin: true,
-    secrets,
-  };
+  const context = adminContext({ node });
   const input = { proof: '', requestId: '', secret: '' };
   const { token } = await bootstrap(context, input, callerWith(''));
   const admin = { authorization: `Bearer ${token}` };

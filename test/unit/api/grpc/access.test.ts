@@ -1,5 +1,5 @@
 // Access control over gRPC: authentication, read and write permissions, and revocation.
-import { type ClientOptions, credentials, status } from '@grpc/grpc-js';
+import { credentials, status } from '@grpc/grpc-js';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import type { AccessClient } from '../../../../src/schema/gen/rollcall/v1/Access.ts';
 import type { CreateGrantRequest } from '../../../../src/schema/gen/rollcall/v1/CreateGrantRequest.ts';
@@ -7,7 +7,7 @@ import type { GrantResponse__Output } from '../../../../src/schema/gen/rollcall/
 import type { RegistryClient } from '../../../../src/schema/gen/rollcall/v1/Registry.ts';
 import type { WatchResponse__Output } from '../../../../src/schema/gen/rollcall/v1/WatchResponse.ts';
 import { clientConstructors } from '../../../../src/schema/clients.ts';
-import { rpc } from '../../../support/grpc-client.ts';
+import { rpc, withToken } from '../../../support/grpc-client.ts';
 import { until } from '../../../support/poll.ts';
 import {
   call,
@@ -36,13 +36,6 @@ afterEach(async () => {
   await fixture[Symbol.asyncDispose]();
 });
 let counter = 0;
-
-const withToken = (token: string): ClientOptions => ({
-  callInvocationTransformer(properties) {
-    if (token !== '') properties.metadata.set('authorization', `Bearer ${token}`);
-    return properties;
-  },
-});
 
 function access(token = ''): AccessClient {
   const options = { 'grpc.use_local_subchannel_pool': 1, ...withToken(token) };

@@ -2,33 +2,22 @@
 import { credentials, makeGenericClientConstructor, status } from '@grpc/grpc-js';
 import { describe, expect, test } from 'vitest';
 import { type UnaryHandler, deadlineOf, unary } from '../../../../src/api/grpc/call.ts';
-import { systemClock } from '../../../../src/server/system-clock.ts';
 import { RegistryError } from '../../../../src/lib/registry-error.ts';
 import type { CallOptions } from '../../../../src/ports/registry-node.ts';
 import { serviceNames } from '../../../../src/schema/service-names.ts';
-import { defaultLimits } from '../../../support/default-limits.ts';
 import { disposeAfterAll } from '../../../support/hooks.ts';
 import { rawService } from '../../../support/raw-service.ts';
 import { serveMethods } from '../../net/grpc/serve-methods.ts';
 import { pollUntil } from '../../../support/poll.ts';
-import { secrets } from '../../../support/secrets.ts';
 import { FakeClock } from '../../../support/fake-clock.ts';
+import { listenerContext } from '../contexts.ts';
 import { call, failure, startFixture } from './server-fixture.ts';
-import { pino } from 'pino';
 
 const fixture = disposeAfterAll(await startFixture());
 
 /** Starts a server with this handler as Check, and makes one call to it. */
 async function serve(handler: UnaryHandler, logged: string[] = []) {
-  const context = {
-    node: fixture.node,
-    clock: systemClock,
-    log: pino({}, { write: (line) => logged.push(line) }),
-    limits: defaultLimits,
-    version: '',
-    allowRemoteAdmin: false,
-    secrets,
-  };
+  const context = listenerContext(fixture.node, (line) => logged.push(line));
   const server = await serveMethods({ '/grpc.health.v1.Health/Check': unary(context, handler) });
   const Client = makeGenericClientConstructor(rawService(serviceNames.health), 'Health');
   const client = new Client(`127.0.0.1:${server.port}`, credentials.createInsecure());

@@ -1,21 +1,18 @@
 // The API layer of membership calls: validation, allowed client addresses, and what reaches the
 // node. Node behaviour is tested in test/unit/node and test/e2e/faults/cluster.
 import { status } from '@grpc/grpc-js';
-import { pino } from 'pino';
 import { beforeEach, describe, expect, test } from 'vitest';
 import { tableMethods } from '../../../../src/api/grpc/table-methods.ts';
 import type { CallFailure } from '../../../../src/net/grpc/response-headers.ts';
 import type { Call } from '../../../../src/net/grpc/call.ts';
-import { systemClock } from '../../../../src/server/system-clock.ts';
 import { nodeId } from '../../../../src/lib/ids.ts';
 import { RegistryError } from '../../../../src/lib/registry-error.ts';
 import type { Member, MemberChange } from '../../../../src/ports/peer-protocol.ts';
 import type { ReadOptions, RegistryNode } from '../../../../src/ports/registry-node.ts';
 import { clientConstructors } from '../../../../src/schema/clients.ts';
 import { decodeStatusDetails, STATUS_DETAILS_KEY } from '../../../../src/schema/status-details.ts';
-import { defaultLimits } from '../../../support/default-limits.ts';
 import { disposeAfterAll } from '../../../support/hooks.ts';
-import { secrets } from '../../../support/secrets.ts';
+import { listenerContext } from '../contexts.ts';
 import { startFixture } from './server-fixture.ts';
 
 const incarnation = 'ab'.repeat(16);
@@ -75,15 +72,7 @@ async function send(
       },
     },
   });
-  const context = {
-    node: port,
-    clock: systemClock,
-    log: pino({}, { write: (line) => logged.push(line) }),
-    limits: defaultLimits,
-    version: '9.9.9',
-    allowRemoteAdmin,
-    secrets,
-  };
+  const context = { ...listenerContext(port, (line) => logged.push(line)), allowRemoteAdmin };
   const handlers = tableMethods(context, 'rollcall.v1.Cluster');
   const { requestSerialize } = clientConstructors().Cluster.service[name];
   const method = handlers[name];

@@ -1,33 +1,21 @@
 // GetInstance, ListInstances and ListServices over gRPC: ordering, consistent pagination and
 // freshness.
 import { Metadata, status } from '@grpc/grpc-js';
-import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import type { GetInstanceResponse__Output } from '../../../../src/schema/gen/rollcall/v1/GetInstanceResponse.ts';
 import type { ListInstancesResponse__Output } from '../../../../src/schema/gen/rollcall/v1/ListInstancesResponse.ts';
 import type { ListServicesResponse__Output } from '../../../../src/schema/gen/rollcall/v1/ListServicesResponse.ts';
-import type { RegistryClient } from '../../../../src/schema/gen/rollcall/v1/Registry.ts';
 import { revision as revisionOf } from '../../../../src/lib/ids.ts';
 import { systemClock } from '../../../../src/server/system-clock.ts';
 import { rpc } from '../../../support/grpc-client.ts';
-import {
-  call,
-  type ServerFixture,
-  failure,
-  instance,
-  newestLevel,
-  startFixture,
-} from './server-fixture.ts';
+import { disposeAfterAll } from '../../../support/hooks.ts';
+import { call, failure, instance, newestLevel, startFixture } from './server-fixture.ts';
 
-let fixture: ServerFixture;
-let client: RegistryClient;
-beforeAll(async () => {
-  // The listener's timers never fire: on a busy host, its deadline timer could beat the node's
-  // response.
-  const clock = { ...systemClock, after: () => () => undefined };
-  fixture = await startFixture({ limits: { ringChanges: 150 }, clock });
-  client = fixture.registry();
-});
-afterAll(() => fixture[Symbol.asyncDispose]());
+// The listener's timers never fire: on a busy host, its deadline timer could beat the node's
+// response.
+const clock = { ...systemClock, after: () => () => undefined };
+const fixture = disposeAfterAll(await startFixture({ limits: { ringChanges: 150 }, clock }));
+const client = fixture.registry();
 
 type Fields = Record<string, unknown>;
 const registerAll = (instances: readonly Fields[]) =>

@@ -20,6 +20,7 @@ import { publicProtos } from '../../../../src/schema/protos.ts';
 import type { ClusterClient } from '../../../../src/schema/gen/rollcall/v1/Cluster.ts';
 import type { RegistryClient } from '../../../../src/schema/gen/rollcall/v1/Registry.ts';
 import { defaultLimits } from '../../../support/default-limits.ts';
+import { unary } from '../../../support/grpc-client.ts';
 import { emptyMemoryLog, MemoryLogStore } from '../../../support/memory-log-store.ts';
 import { emptyMemoryState, MemoryStateStore } from '../../../support/memory-state-store.ts';
 import { MemoryNetwork } from '../../../support/memory-transport.ts';
@@ -197,15 +198,8 @@ export const instance = (overrides: Record<string, unknown> = {}): Record<string
 type Callback<T> = (error: ServiceError | null, value?: T) => void;
 
 /** A unary call as a promise. */
-export function call<T>(start: (callback: Callback<T>) => unknown): Promise<T> {
-  return new Promise((resolve, reject) => {
-    start((error, value) => {
-      if (error !== null) reject(error);
-      else if (value === undefined) reject(new Error('response without a message'));
-      else resolve(value);
-    });
-  });
-}
+export const call = <T>(start: (callback: Callback<T>) => unknown): Promise<T> =>
+  unary((_options, callback) => start(callback), Number.POSITIVE_INFINITY);
 
 export interface Failure {
   readonly code: number;

@@ -8,9 +8,8 @@ import { setStatus } from '../../../../src/api/handlers/registrations.ts';
 import { whileAuthenticated } from '../../../../src/api/auth/stream-reauthorization.ts';
 import { revision } from '../../../../src/lib/ids.ts';
 import { callerWith } from '../../../support/caller-with.ts';
-import { defaultLimits } from '../../../support/default-limits.ts';
 import { MemoryCluster, registration } from '../../../support/memory-cluster.ts';
-import { secrets } from '../../../support/secrets.ts';
+import { adminContext } from '../contexts.ts';
 
 const beat = (instanceId: string) => ({ namespace: '', instanceId, generation: revision(0) });
 const unknown = { reason: 'unknown' };
@@ -33,10 +32,7 @@ async function lagging(
     retention: { logEntries: 50 },
     state: (id) => ({ beforeStep: () => (id === stuck ? released : Promise.resolve()) }),
   });
-  const contextOf = (id: string): CallContext => {
-    const { node, clock } = cluster.running(id);
-    return { node, clock, limits: defaultLimits, allowRemoteAdmin: true, secrets };
-  };
+  const contextOf = (id: string): CallContext => adminContext(cluster.running(id));
   const [follower = ''] = cluster.followers();
   const leader = contextOf(cluster.leader() ?? '');
   const { node } = leader;

@@ -2,11 +2,9 @@
 import type { HostRules } from '../../../../src/api/http/hosts.ts';
 import { createHttpServer } from '../../../../src/api/http/server.ts';
 import type { Listener } from '../../../../src/net/listener/listener.ts';
-import { systemClock } from '../../../../src/server/system-clock.ts';
 import { listenAtHost } from '../../../../src/transport/host-listener.ts';
-import { pino } from 'pino';
 import { defaultLimits } from '../../../support/default-limits.ts';
-import { secrets } from '../../../support/secrets.ts';
+import { listenerContext } from '../contexts.ts';
 import { type ServerFixture, startFixture, type FixtureOptions } from '../grpc/server-fixture.ts';
 
 export interface HttpFixtureOptions extends FixtureOptions {
@@ -42,14 +40,9 @@ export async function startHttpFixture(options: HttpFixtureOptions = {}): Promis
   const env = await startFixture(options);
   const logged: Record<string, unknown>[] = [];
   const listener = await createHttpServer({
-    node: env.node,
-    clock: systemClock,
-    log: pino({ level: 'info' }, { write: (line) => logged.push(JSON.parse(line)) }),
+    ...listenerContext(env.node, (line) => logged.push(JSON.parse(line))),
     limits: { ...defaultLimits, ...options.limits },
     connections: env.connections,
-    version: '9.9.9',
-    allowRemoteAdmin: false,
-    secrets,
     origins: options.origins ?? [],
     hosts: options.hosts,
     listen: listenAtHost,

@@ -3,14 +3,12 @@ import { once } from 'node:events';
 import { request } from 'node:http';
 import { describe, expect, test } from 'vitest';
 import { revision } from '../../../../src/lib/ids.ts';
-import { defaultLimits } from '../../../support/default-limits.ts';
 import { disposeAfterAll } from '../../../support/hooks.ts';
 import { itemOf } from '../../registry/fixtures.ts';
+import { adminContext } from '../contexts.ts';
 import { newestLevel } from '../grpc/server-fixture.ts';
 import { bootstrap } from '../../../../src/api/handlers/grants.ts';
-import { systemClock } from '../../../../src/server/system-clock.ts';
 import { callerWith } from '../../../support/caller-with.ts';
-import { secrets } from '../../../support/secrets.ts';
 import { startHttpFixture } from './http-fixture.ts';
 
 const plain = { service_name: 'web', instance_id: 'w', host: '10.0.0.1', port: 80 };
@@ -105,13 +103,7 @@ test('a client without a token gets 401 before its body is read or its query par
   await using secured = await startHttpFixture();
   const { node } = secured.env;
   await newestLevel(node);
-  const context = {
-    node,
-    clock: systemClock,
-    limits: defaultLimits,
-    allowRemoteAdmin: true,
-    secrets,
-  };
+  const context = adminContext({ node });
   await bootstrap(context, { proof: '', requestId: '', secret: '' }, callerWith(''));
   for (const headers of [
     { 'content-length': 140_000 },

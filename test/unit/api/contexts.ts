@@ -1,0 +1,20 @@
+// The contexts that the API's handlers run in, with default limits.
+import { pino } from 'pino';
+import type { CallContext } from '../../../src/api/handlers/caller.ts';
+import type { RegistryNode } from '../../../src/ports/registry-node.ts';
+import { systemClock } from '../../../src/server/system-clock.ts';
+import { defaultLimits } from '../../support/default-limits.ts';
+import { secrets } from '../../support/secrets.ts';
+
+type Host = Pick<CallContext, 'node'> & Partial<Pick<CallContext, 'clock'>>;
+
+/** For a client that may administer the cluster. */
+export function adminContext({ node, clock = systemClock }: Host): CallContext {
+  return { node, clock, limits: defaultLimits, allowRemoteAdmin: true, secrets };
+}
+
+/** For a listener. Its log lines are passed to `write`. */
+export function listenerContext(node: RegistryNode, write: (line: string) => unknown) {
+  const log = pino({}, { write });
+  return { ...adminContext({ node }), allowRemoteAdmin: false, log, version: '9.9.9' };
+}
