@@ -11,14 +11,13 @@ import {
   createRegistry,
   decodeCommand,
   encodeCommand,
-  fingerprintOf,
   stateHasher,
   registryDefaults,
 } from '../../src/registry/index.ts';
 import { type DataDir, openDataDir } from '../../src/storage/data-dir/data-dir.ts';
 import { openStateStore } from '../../src/storage/state/state-store.ts';
 import { openWal } from '../../src/storage/wal/open-wal.ts';
-import { deregister, register } from '../unit/registry/fixtures.ts';
+import { commandOf, deregister, register } from '../unit/registry/fixtures.ts';
 
 export const options = { nodeId: 'n1', clusterId: 'rollcall' } as const;
 const segmentBytes = 1 << 17;
@@ -47,26 +46,16 @@ function changeOf(number: number): CommandBody {
   return register({ instanceId: `i${number}`, metadata: new Map([['changed', `${number}`]]) });
 }
 
-function commandOf(number: number, body: CommandBody): Command {
-  return {
-    header: {
-      registryTimeMs: number * 10,
-      unixTimeMs: 1_800_000_000_000 + number,
-      actor: '',
-      from: '',
-      requestId: `r${number}`,
-      limits: registryDefaults,
-    },
-    fingerprint: fingerprintOf(body),
-    body,
-  };
+function numbered(number: number, body: CommandBody): Command {
+  const times = { registryTimeMs: number * 10, unixTimeMs: 1_800_000_000_000 + number };
+  return commandOf(body, { ...times, requestId: `r${number}` });
 }
 
 const entryOf = (number: number, body = bodyOf(number)): LogEntry => ({
   index: logIndex(number + 1),
   term: term(2),
   kind: 'command',
-  payload: encodeCommand(commandOf(number, body)),
+  payload: encodeCommand(numbered(number, body)),
 });
 
 /** The commands of a plan, in order, from entry 2 on. */

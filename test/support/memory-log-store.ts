@@ -9,9 +9,9 @@ import {
   type LogEntry,
   type CompactionPoint,
   type PersistBatch,
-  type TermRun,
   UNCOMPACTED,
 } from '../../src/raft/index.ts';
+import { runsOf } from './raft/entries.ts';
 
 /** The data that survives a restart. */
 export interface MemoryLog {
@@ -157,12 +157,6 @@ function hasPoint(log: MemoryLog, { index, term: pointTerm }: CompactionPoint): 
   const point =
     index === log.compacted.index ? log.compacted : log.entries[index - log.compacted.index - 1];
   return point?.term === pointTerm;
-}
-
-export function runsOf(entries: readonly LogEntry[]): readonly TermRun[] {
-  return entries
-    .filter((entry, at) => entry.term !== entries[at - 1]?.term)
-    .map((entry) => ({ firstIndex: entry.index, term: entry.term }));
 }
 
 function configurationsOf(entries: readonly LogEntry[]): readonly Configuration[] {

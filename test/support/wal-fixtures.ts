@@ -7,7 +7,7 @@ import { openWal, type WalOptions } from '../../src/storage/wal/open-wal.ts';
 import type { WriteAheadLog } from '../../src/storage/wal/write-ahead-log.ts';
 import { type BatchPlan, LogModel } from './log-batches.ts';
 import { MemoryDisk } from './memory-disk.ts';
-import { runsOf } from './memory-log-store.ts';
+import { runsOf } from './raft/entries.ts';
 
 const walDirectory = '/wal';
 export const segmentFile = (id: number): string =>

@@ -1,6 +1,7 @@
 // Checker B: a per-instance linearizability search that ignores revisions (Wing and Gong, in Lowe's
 // just-in-time form). An operation may take effect at any time between its call and its response.
 // One without a response may take effect at any time after its call, or never.
+import { groupBy } from '../group-by.ts';
 import type { History, ReadRecord, Violation, WriteEffect, WriteRecord } from './history.ts';
 import type { WriteOutcome } from './write-outcomes.ts';
 
@@ -92,14 +93,8 @@ export function searchInstances(
 const UNBOUNDED: WriteOutcome = { happened: 'perhaps', byMs: Number.POSITIVE_INFINITY };
 
 function writesByInstance({ writes }: History): ReadonlyMap<string, readonly WriteRecord[]> {
-  const found = new Map<string, WriteRecord[]>();
-  for (const write of writes) {
-    if (write.effect === undefined) continue;
-    const known = found.get(write.instanceId);
-    if (known === undefined) found.set(write.instanceId, [write]);
-    else known.push(write);
-  }
-  return found;
+  const withEffect = writes.filter(({ effect }) => effect !== undefined);
+  return groupBy(withEffect, ({ instanceId }) => instanceId);
 }
 
 /** Collects the linearizable reads of all instances and of single instances. */

@@ -1,5 +1,6 @@
 // Checks G21: each node's journal has every change exactly once, in order, and nothing else.
-import type { ChangeRecord, History, JournalRecord, Violation } from './history.ts';
+import { groupBy } from '../group-by.ts';
+import type { ChangeRecord, History, Violation } from './history.ts';
 import type { RevisionOrder } from './revision-order.ts';
 
 const MAX_VIOLATIONS = 10;
@@ -28,18 +29,6 @@ function text(changes: readonly ChangeRecord[], details: readonly Detail[]): str
 const commonDetails = (changes: readonly ChangeRecord[]): readonly Detail[] =>
   ALL_DETAILS.filter((name) => changes.every((change) => change[name] !== undefined));
 
-function byRevision(
-  journal: readonly JournalRecord[],
-): ReadonlyMap<number, readonly JournalRecord[]> {
-  const found = new Map<number, JournalRecord[]>();
-  for (const record of journal) {
-    const known = found.get(record.revision);
-    if (known === undefined) found.set(record.revision, [record]);
-    else known.push(record);
-  }
-  return found;
-}
-
 /**
  * `order` gives the changes of each revision, and `witnessed` the fully observed revisions. For the
  * other revisions, the nodes' journals are compared with each other.
@@ -59,7 +48,7 @@ export function checkJournals(
       const evidence = `the journal of ${node} has revision ${revisions[late]} after ${revisions[late - 1]}`;
       found.push({ guarantee: 'G21', evidence });
     }
-    const recorded = byRevision(journal);
+    const recorded = groupBy(journal, (record) => record.revision);
     // Some changes of the oldest revision may have been trimmed.
     const from = journalFrom ?? (revisions[0] ?? last) + 1;
     for (let at = from; at <= last && found.length < MAX_VIOLATIONS; at++) {

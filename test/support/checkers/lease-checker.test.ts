@@ -1,5 +1,6 @@
 // Tests the lease and response checkers on histories with one injected violation each.
 import { describe, expect, test } from 'vitest';
+import { beat as fixtureBeat } from './history-fixture.ts';
 import { checkResponses } from './response-checker.ts';
 import type {
   HeartbeatRecord,
@@ -30,14 +31,8 @@ const expired: ChangeRecord = {
   content: '',
   expired: true,
 };
-const beat = (sentAtMs: number, more: Partial<HeartbeatRecord> = {}): HeartbeatRecord => ({
-  instanceId: 'a',
-  generation: 0,
-  sentAtMs,
-  endedAtMs: sentAtMs + 5,
-  outcome: 'acknowledged',
-  ...more,
-});
+const beat = (sentAtMs: number, more: Partial<HeartbeatRecord> = {}): HeartbeatRecord =>
+  fixtureBeat(sentAtMs, { instanceId: 'a', ...more });
 
 /** Registered at 100 ms; expired, if at all, at `expiredAtMs`. */
 function check(

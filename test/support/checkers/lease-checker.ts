@@ -1,6 +1,7 @@
 // Checks lease expiry. No instance expires within a TTL of sending an acknowledged heartbeat (G7).
 // A stable leader detects missed heartbeats in time (G8). An instance that keeps sending heartbeats
 // never expires, whatever happens to the registry (G9).
+import { groupBy } from '../group-by.ts';
 import type {
   HeartbeatRecord,
   ChangeRecord,
@@ -47,8 +48,8 @@ export function checkLeases(history: History, order: RevisionOrder): readonly Vi
   const { leases } = history;
   if (leases === undefined) return [];
   const found: Violation[] = [];
-  const beatsOf = byInstance(leases.beats);
-  const keepsOf = byInstance(leases.keeps);
+  const beatsOf = groupBy(leases.beats, (record) => record.instanceId);
+  const keepsOf = groupBy(leases.keeps, (record) => record.instanceId);
   for (const registration of registrations(leases, order)) {
     const { instanceId, ttlMs, expired, end } = registration;
     found.push(...checkRemoved(registration, beatsOf.get(instanceId) ?? []));
@@ -64,18 +65,6 @@ export function checkLeases(history: History, order: RevisionOrder): readonly Vi
     } else {
       found.push(...checkLate(registration, beats, leases));
     }
-  }
-  return found;
-}
-
-function byInstance<T extends { readonly instanceId: string }>(
-  all: readonly T[],
-): ReadonlyMap<string, readonly T[]> {
-  const found = new Map<string, T[]>();
-  for (const one of all) {
-    const known = found.get(one.instanceId);
-    if (known === undefined) found.set(one.instanceId, [one]);
-    else known.push(one);
   }
   return found;
 }

@@ -6,19 +6,13 @@ import { chmodSync, readdirSync, readFileSync, statSync, writeFileSync } from 'n
 import { join } from 'node:path';
 import { connect, createServer } from 'node:tls';
 import { describe, expect, test } from 'vitest';
-import { runProgram } from '../../../src/cli/program.ts';
-import { FakeContext } from '../../support/cli-context.ts';
+import { run } from '../../support/cli-run.ts';
 import { listenLocally } from '../../support/free-ports.ts';
 import { tempDirForEach } from '../../support/hooks.ts';
 
 const dir = tempDirForEach('certs');
 
-async function certs(line: string) {
-  const context = new FakeContext();
-  const args = ['certs', ...line.split(' '), '--dir', dir];
-  const exitCode = await runProgram(args, context, '1.2.3');
-  return { exitCode, out: context.out.join('\n'), err: context.err.join('\n') };
-}
+const certs = (line: string) => run(['certs', ...line.split(' '), '--dir', dir]);
 
 const openssl = (line: string): string =>
   execFileSync('openssl', line.split(' '), { cwd: dir, encoding: 'utf8', stdio: 'pipe' });

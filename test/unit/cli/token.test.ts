@@ -3,7 +3,7 @@ import { randomBytes } from 'node:crypto';
 import { existsSync, readFileSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { runProgram } from '../../../src/cli/program.ts';
+import { run as runLine } from '../../support/cli-run.ts';
 import { tempDirForAll } from '../../support/hooks.ts';
 import { type ServerFixture, newestLevel, startFixture } from '../api/grpc/server-fixture.ts';
 import { FakeContext } from '../../support/cli-context.ts';
@@ -25,8 +25,7 @@ async function run(
   // Each command needs a distinct request id.
   context.randomHex = (bytes) => randomBytes(bytes).toString('hex');
   Object.assign(context.environment, { ROLLCALL_ENDPOINTS: env.address, ...environment });
-  const exitCode = await runProgram(args, context, '1.2.3');
-  return { exitCode, out: context.out.join('\n'), err: context.err.join('\n') };
+  return runLine(args, context);
 }
 const token = (line: string, environment = {}): Promise<Result> =>
   run(['token', ...line.split(' ')], environment);

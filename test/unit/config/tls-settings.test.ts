@@ -1,13 +1,9 @@
 // --tls-ca, --tls-cert and --tls-key must be set together.
 import { expect, test } from 'vitest';
-import { loadConfig } from '../../../src/config/load-config.ts';
+import { configOf } from './config-of.ts';
 
 function load(flags: Readonly<Record<string, string>>, environment = {}) {
-  return loadConfig({
-    flags: new Map(Object.entries({ 'node-id': 'n1', ...flags })),
-    environment,
-    readFile: () => '',
-  }).config.tls;
+  return configOf(flags, environment).tls;
 }
 
 test('TLS files record the flag or variable that set them', () => {

@@ -1,20 +1,13 @@
 // --virtual-cidr: accepted ranges, and the errors for the others.
 import { expect, test } from 'vitest';
-import { loadConfig } from '../../../src/config/load-config.ts';
-
-const load = (flags: Readonly<Record<string, string>>, environment = {}, file = '') =>
-  loadConfig({
-    flags: new Map(Object.entries({ 'node-id': 'n1', ...flags })),
-    environment,
-    readFile: () => file,
-  }).config;
+import { configOf } from './config-of.ts';
 
 test('is read from any configuration source', () => {
   const virtualRange = { first: 0x0a_60_00_00, bits: 12 };
-  expect(load({ 'virtual-cidr': ' 10.96.0.0/12 ' })).toMatchObject({ virtualRange });
-  expect(load({}, { ROLLCALL_VIRTUAL_CIDR: '10.96.0.0/12' })).toMatchObject({ virtualRange });
+  expect(configOf({ 'virtual-cidr': ' 10.96.0.0/12 ' })).toMatchObject({ virtualRange });
+  expect(configOf({}, { ROLLCALL_VIRTUAL_CIDR: '10.96.0.0/12' })).toMatchObject({ virtualRange });
   const file = 'virtual_cidr: 10.96.0.0/12\n';
-  expect(load({ config: 'n1.yaml' }, {}, file)).toMatchObject({ virtualRange });
+  expect(configOf({ config: 'n1.yaml' }, {}, file)).toMatchObject({ virtualRange });
 });
 
 const form = 'use an IPv4 range, such as 127.64.0.0/12';
@@ -34,13 +27,15 @@ test.for([
   ['127.0.0.0/8', `contains the localhost addresses (127.0.0.0/16): ${unused}`],
   ['239.1.0.0/16', `contains multicast and reserved addresses (224.0.0.0/3): ${unused}`],
 ] as const)('rejects "%s" with a suggested fix', ([text, error]) => {
-  expect(() => load({ 'virtual-cidr': text })).toThrow(`--virtual-cidr: ${error} (got "${text}")`);
+  expect(() => configOf({ 'virtual-cidr': text })).toThrow(
+    `--virtual-cidr: ${error} (got "${text}")`,
+  );
 });
 
 test('must not contain a node address, unless it is the default', () => {
   const members = 'n1=10.1.2.3:7401,n2=b:7401';
-  expect(() => load({ 'virtual-cidr': '10.0.0.0/8', 'initial-members': members })).toThrow(
+  expect(() => configOf({ 'virtual-cidr': '10.0.0.0/8', 'initial-members': members })).toThrow(
     '--virtual-cidr: contains 10.1.2.3, the address of a node: use a range that no machine uses',
   );
-  expect(load({ 'listen-client': '127.64.0.1:7400' }).listenClient.host).toBe('127.64.0.1');
+  expect(configOf({ 'listen-client': '127.64.0.1:7400' }).listenClient.host).toBe('127.64.0.1');
 });

@@ -6,9 +6,9 @@ import { beforeEach, expect, test } from 'vitest';
 import { defined } from '../../../src/lib/assert.ts';
 import { checkListeners } from '../../../src/server/listen-check.ts';
 import { openStorage } from '../../../src/server/open-storage.ts';
-import { loadConfig } from '../../../src/config/load-config.ts';
 import type { Identity } from '../../../src/storage/data-dir/identity.ts';
 import { tempDirForEach } from '../../support/hooks.ts';
+import { configOf } from '../config/config-of.ts';
 
 const root = tempDirForEach('refused');
 beforeEach(() => {
@@ -20,9 +20,8 @@ const log = pino({ level: 'info' }, { write: (line: string) => lines.push(line) 
 
 /** Opens the storage and closes it again. */
 async function start(flags: Readonly<Record<string, string>>): Promise<Identity> {
-  const given = { 'node-id': 'n1', 'data-dir': join(root, 'made', 'n1'), ...flags };
-  const sources = { flags: new Map(Object.entries(given)), environment: {}, readFile: () => '' };
-  const storage = await openStorage(loadConfig(sources).config, log);
+  const config = configOf({ 'data-dir': join(root, 'made', 'n1'), ...flags });
+  const storage = await openStorage(config, log);
   await Promise.all([storage.logStore.close(), storage.stateStore.close()]);
   await storage.release();
   return storage.dataDir.identity;

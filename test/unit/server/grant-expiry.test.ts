@@ -3,9 +3,9 @@
 import { randomBytes } from 'node:crypto';
 import { beforeAll, expect, test } from 'vitest';
 import { createMetrics } from '../../../src/api/http/metrics.ts';
-import { runProgram } from '../../../src/cli/program.ts';
 import { logGrantExpiry } from '../../../src/server/grant-expiry.ts';
 import { systemClock } from '../../../src/server/system-clock.ts';
+import { run as runLine } from '../../support/cli-run.ts';
 import { disposeAfterAll } from '../../support/hooks.ts';
 import { startFixture } from '../api/grpc/server-fixture.ts';
 import { FakeContext } from '../../support/cli-context.ts';
@@ -25,8 +25,7 @@ async function run(cmd: string, token = '', days = 0) {
     ROLLCALL_ENDPOINTS: env.address,
     ROLLCALL_TOKEN: token,
   });
-  const exitCode = await runProgram(cmd.split(' '), context, '1.2.3');
-  return { exitCode, out: context.out.join('\n'), err: context.err.join('\n') };
+  return runLine(cmd.split(' '), context);
 }
 
 const env = disposeAfterAll(await startFixture());

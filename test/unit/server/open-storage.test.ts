@@ -6,13 +6,13 @@ import { pino } from 'pino';
 import { beforeEach, describe, expect, test } from 'vitest';
 import { openStorage, type Storage } from '../../../src/server/open-storage.ts';
 import { fatalCode, markerText } from '../../../src/server/fatal-handler.ts';
-import { loadConfig } from '../../../src/config/load-config.ts';
 import { LostWritesError } from '../../../src/lib/errors.ts';
 import { writeFailureMarker } from '../../../src/storage/data-dir/disk-failure-marker.ts';
 import { DamagedLogError } from '../../../src/storage/errors.ts';
 import { type Identity, readIdentity } from '../../../src/storage/data-dir/identity.ts';
 import { makeDataDir } from '../../support/data-dirs.ts';
 import { tempDirForEach } from '../../support/hooks.ts';
+import { configOf } from '../config/config-of.ts';
 
 const root = tempDirForEach('storage');
 const path = join(root, 'n1');
@@ -24,13 +24,7 @@ beforeEach(async () => {
 const lines: string[] = [];
 const logger = pino({ level: 'warn' }, { write: (line: string) => lines.push(line) });
 function open(flags: Readonly<Record<string, string>> = {}): Promise<Storage> {
-  const given = { 'node-id': 'n1', 'data-dir': path, ...flags };
-  const { config } = loadConfig({
-    flags: new Map(Object.entries(given)),
-    environment: {},
-    readFile: () => '',
-  });
-  return openStorage(config, logger);
+  return openStorage(configOf({ 'data-dir': path, ...flags }), logger);
 }
 
 /** Opens the storage and returns the resulting identity. */

@@ -2,11 +2,10 @@
 // rate-limited warning, and all frames between the nodes arrive in order.
 import { once } from 'node:events';
 import { connect } from 'node:net';
-import { Client, credentials } from '@grpc/grpc-js';
 import { describe, expect, test } from 'vitest';
 import { nodeId } from '../../../src/lib/ids.ts';
 import { seededRandom } from '../../../src/lib/random.ts';
-import { exchange } from './exchange.ts';
+import { openExchange } from './exchange.ts';
 import { encodeHello } from '../../../src/transport/wire.ts';
 import { sampleHello } from '../../support/peer-frames.ts';
 import { numbered, startEndpoint, type TransportEndpoint, until } from './transport-endpoint.ts';
@@ -55,23 +54,10 @@ async function sendRaw(address: string, bytes: Buffer): Promise<void> {
 
 /** Sends `before` followed by random bytes. Resolves when the server ends the stream. */
 async function sendStream(address: string, before: readonly Buffer[]): Promise<void> {
-  const client = new Client(address, credentials.createInsecure(), {
-    'grpc.use_local_subchannel_pool': 1,
-    'grpc.enable_retries': 0,
-  });
-  const call = client.makeBidiStreamRequest(
-    exchange.path,
-    exchange.requestSerialize,
-    exchange.responseDeserialize,
-  );
-  let ended = false;
-  call.on('data', () => {});
-  call.on('error', () => {});
-  call.on('status', () => (ended = true));
-  for (const message of before) call.write(message);
-  call.write(noise(1 + random.integer(0, 3000)));
-  await until('the end of the stream', () => ended);
-  client.close();
+  using stream = openExchange(address);
+  for (const message of before) stream.call.write(message);
+  stream.call.write(noise(1 + random.integer(0, 3000)));
+  await until('the end of the stream', () => stream.ended.length > 0);
 }
 
 interface Mesh {

@@ -1,9 +1,9 @@
 // Mutual TLS between peers: on both ends, the certificate determines the identity, not the hello.
-import { Client, type ClientDuplexStream, status } from '@grpc/grpc-js';
+import { status } from '@grpc/grpc-js';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { nodeId } from '../../../src/lib/ids.ts';
 import { secureChannel } from '../../../src/net/tls/grpc-credentials.ts';
-import { exchange } from './exchange.ts';
+import { openExchange } from './exchange.ts';
 import { encodeBulkHello, encodeFrames, encodeHello } from '../../../src/transport/wire.ts';
 import { Certificates } from '../../support/certificates.ts';
 import { sampleHello } from '../../support/peer-frames.ts';
@@ -20,27 +20,10 @@ afterAll(() => certs[Symbol.dispose]());
 const start = (id: string, file = id): Promise<TransportEndpoint> =>
   startEndpoint(id, { tls: certs.node(file, { cluster }) });
 
-interface RawClient extends Disposable {
-  readonly call: ClientDuplexStream<Buffer, Buffer>;
-  readonly received: Buffer[];
-  readonly ended: { readonly code: number; readonly details: string }[];
-}
-
 /** A scripted client that uses the certificate in `file`. */
-function dialAs(file: string, address: string): RawClient {
+function dialAs(file: string, address: string) {
   const { credentials, options } = secureChannel(certs.files(file), address);
-  const client = new Client(address, credentials, {
-    ...options,
-    'grpc.use_local_subchannel_pool': 1,
-  });
-  const { path, requestSerialize, responseDeserialize } = exchange;
-  const call = client.makeBidiStreamRequest(path, requestSerialize, responseDeserialize);
-  const received: Buffer[] = [];
-  const ended: { code: number; details: string }[] = [];
-  call.on('data', (message: Buffer) => received.push(message));
-  call.on('error', () => undefined);
-  call.on('status', ({ code, details }) => ended.push({ code, details }));
-  return { call, received, ended, [Symbol.dispose]: () => client.close() };
+  return openExchange(address, credentials, options);
 }
 
 describe('a peer with a certificate', () => {

@@ -2,10 +2,10 @@
 import { once } from 'node:events';
 import { connect as connectHttp2 } from 'node:http2';
 import { connect } from 'node:net';
-import { Client, type ClientDuplexStream, credentials, status } from '@grpc/grpc-js';
+import { status } from '@grpc/grpc-js';
 import { describe, expect, test } from 'vitest';
 import { nodeId } from '../../../src/lib/ids.ts';
-import { exchange } from './exchange.ts';
+import { openExchange } from './exchange.ts';
 import {
   decodeMessage,
   encodeBulkHello,
@@ -17,30 +17,14 @@ import { freePorts } from '../../support/free-ports.ts';
 import { sampleHello } from '../../support/peer-frames.ts';
 import { numbered, startEndpoint, type TransportEndpoint, until } from './transport-endpoint.ts';
 
-interface Dialler extends Disposable {
-  readonly call: ClientDuplexStream<Buffer, Buffer>;
-  readonly replies: Payload[];
-  /** Status codes with which the stream ended. */
-  readonly ended: number[];
-}
-
-/** A scripted client that sends only what the test specifies. */
-function dialRaw(address: string): Dialler {
-  const client = new Client(address, credentials.createInsecure(), {
-    'grpc.use_local_subchannel_pool': 1,
-    'grpc.enable_retries': 0,
-  });
-  const call = client.makeBidiStreamRequest(
-    exchange.path,
-    exchange.requestSerialize,
-    exchange.responseDeserialize,
-  );
+/** A scripted client with its decoded replies and final status codes. */
+function dialRaw(address: string) {
+  const stream = openExchange(address);
   const replies: Payload[] = [];
   const ended: number[] = [];
-  call.on('data', (message: Buffer) => replies.push(...decodeMessage(message)));
-  call.on('error', () => {});
-  call.on('status', ({ code }) => ended.push(code));
-  return { call, replies, ended, [Symbol.dispose]: () => client.close() };
+  stream.call.on('data', (message: Buffer) => replies.push(...decodeMessage(message)));
+  stream.call.on('status', ({ code }) => ended.push(code));
+  return { ...stream, replies, ended };
 }
 
 const hello = (from: string, to: string): Buffer => encodeHello(sampleHello(from, to));
