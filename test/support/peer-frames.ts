@@ -84,6 +84,8 @@ const sampleMessages: readonly Message[] = [
   { kind: 'readIndexResponse', term: term(8), context: 78, readIndex: undefined },
 ];
 
+const key = { namespace: 'default', instanceId: 'payments-1' };
+
 const item: RegisterItem = {
   namespace: 'default',
   serviceName: 'payments',
@@ -99,17 +101,10 @@ const sampleBodies: readonly CommandBody[] = [
     kind: 'registerBatch',
     items: [item, { ...item, instanceId: 'payments-2', lifecycle: 'starting' }],
   },
-  {
-    kind: 'deregister',
-    namespace: 'default',
-    instanceId: 'payments-1',
-    generation: revision(12),
-    reason: 'scaled in',
-  },
+  { kind: 'deregister', ...key, generation: revision(12), reason: 'scaled in' },
   {
     kind: 'setStatus',
-    namespace: 'default',
-    instanceId: 'payments-1',
+    ...key,
     generation: revision(12),
     lifecycle: 'draining',
     maintenance: undefined,
@@ -117,8 +112,7 @@ const sampleBodies: readonly CommandBody[] = [
   },
   {
     kind: 'setStatus',
-    namespace: 'default',
-    instanceId: 'payments-1',
+    ...key,
     generation: revision(0),
     lifecycle: undefined,
     maintenance: true,
@@ -126,7 +120,7 @@ const sampleBodies: readonly CommandBody[] = [
   },
   {
     kind: 'expire',
-    items: [{ namespace: 'default', instanceId: 'payments-1', generation: revision(12) }],
+    items: [{ ...key, generation: revision(12) }],
   },
 ];
 
@@ -215,7 +209,7 @@ export const sampleFrames: readonly PeerFrame[] = [
     kind: 'heartbeatRelay',
     id: 4,
     beats: [
-      { namespace: 'default', instanceId: 'payments-1', generation: revision(12) },
+      { ...key, generation: revision(12) },
       { namespace: 'default', instanceId: 'payments-2', generation: revision(0) },
     ],
   },
@@ -237,12 +231,7 @@ export const sampleFrames: readonly PeerFrame[] = [
     id: 5,
     outcome: { kind: 'failed', code: 'notLeader', message: 'n3 leads' },
   },
-  {
-    kind: 'lastHeartbeatRequest',
-    id: 6,
-    namespace: 'default',
-    instanceId: 'payments-1',
-  },
+  { kind: 'lastHeartbeatRequest', id: 6, ...key },
   { kind: 'lastHeartbeatResponse', id: 6, unixTimeMs: 1_795_000_000_123 },
   { kind: 'lastHeartbeatResponse', id: 7, unixTimeMs: undefined },
   { kind: 'stateHash', index: logIndex(1024), hash: '00ff00ff00ff00ff' },
@@ -315,8 +304,7 @@ export const sampleFrames: readonly PeerFrame[] = [
     number: 2,
     items: [
       {
-        namespace: 'default',
-        instanceId: 'payments-1',
+        ...key,
         generation: revision(12),
         check: 'http',
         status: 'unhealthy',
@@ -330,13 +318,7 @@ export const sampleFrames: readonly PeerFrame[] = [
   {
     kind: 'writeRequest',
     id: 19,
-    body: {
-      kind: 'deregister',
-      namespace: 'default',
-      instanceId: 'payments-1',
-      generation: revision(0),
-      reason: '',
-    },
+    body: { kind: 'deregister', ...key, generation: revision(0), reason: '' },
     requestId: '',
     fingerprint: '0123456789abcdef',
     actor: 'ann',
@@ -355,14 +337,7 @@ export const sampleFrames: readonly PeerFrame[] = [
   {
     kind: 'heartbeatRelay',
     id: 21,
-    beats: [
-      {
-        namespace: 'default',
-        instanceId: 'payments-1',
-        generation: revision(7),
-        grant: revision(300),
-      },
-    ],
+    beats: [{ ...key, generation: revision(7), grant: revision(300) }],
   },
   {
     kind: 'raft',

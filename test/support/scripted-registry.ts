@@ -123,3 +123,9 @@ function unaryHandler(
     callback(error);
   };
 }
+
+export const noQuorum: Reply = {
+  kind: 'error',
+  code: status.UNAVAILABLE,
+  details: 'no_quorum: no leader',
+};

@@ -3,20 +3,7 @@ import { crc32 } from 'node:zlib';
 import * as fc from 'fast-check';
 import { Packr } from 'msgpackr';
 import { defaultLimits } from '../../support/default-limits.ts';
-import {
-  decodeAddMember,
-  decodeDeregister,
-  decodeGetInstance,
-  decodeHealthCheck,
-  decodeHeartbeat,
-  decodeListInstances,
-  decodeListServices,
-  decodeMemberId,
-  decodeRegister,
-  decodeRegisterBatch,
-  decodeSetStatus,
-  decodeWatch,
-} from '../../support/request-decoders.ts';
+import { decode } from '../../support/request-decoders.ts';
 import { parseAddMember, parseMemberId } from '../../../src/api/validation/cluster.ts';
 import {
   parseBeat,
@@ -174,22 +161,22 @@ const requests = [
 const limits = defaultLimits;
 /** Decodes and validates each request as its handler does. */
 const handlers: readonly ((bytes: Buffer) => unknown)[] = [
-  (bytes) => parseRegister(decodeRegister(bytes, limits), limits),
-  (bytes) => runSteps(parseRegisterBatch(runSteps(decodeRegisterBatch(bytes, limits)), limits)),
-  (bytes) => decodeHeartbeat(bytes, limits).beats.map((beat) => parseBeat(beat, limits)),
-  (bytes) => parseDeregister(decodeDeregister(bytes, limits), limits),
-  (bytes) => parseSetStatus(decodeSetStatus(bytes, limits), limits),
+  (bytes) => parseRegister(decode.register(bytes, limits), limits),
+  (bytes) => runSteps(parseRegisterBatch(runSteps(decode.registerBatch(bytes, limits)), limits)),
+  (bytes) => decode.heartbeat(bytes, limits).beats.map((beat) => parseBeat(beat, limits)),
+  (bytes) => parseDeregister(decode.deregister(bytes, limits), limits),
+  (bytes) => parseSetStatus(decode.setStatus(bytes, limits), limits),
   (bytes) => {
-    const { selector: wanted, read } = decodeWatch(bytes, limits);
+    const { selector: wanted, read } = decode.watch(bytes, limits);
     parseRead(read);
     return wanted && parseSelector(wanted, limits);
   },
-  (bytes) => parseSelector(decodeListInstances(bytes, limits).selector ?? defaultSelector, limits),
-  (bytes) => parseRead(decodeListServices(bytes, limits).read),
-  (bytes) => parseTarget(decodeGetInstance(bytes, limits), limits),
-  (bytes) => parseAddMember(decodeAddMember(bytes, limits).member),
-  (bytes) => parseMemberId(decodeMemberId(bytes, limits).nodeId),
-  (bytes) => decodeHealthCheck(bytes, limits),
+  (bytes) => parseSelector(decode.listInstances(bytes, limits).selector ?? defaultSelector, limits),
+  (bytes) => parseRead(decode.listServices(bytes, limits).read),
+  (bytes) => parseTarget(decode.getInstance(bytes, limits), limits),
+  (bytes) => parseAddMember(decode.addMember(bytes, limits).member),
+  (bytes) => parseMemberId(decode.memberId(bytes, limits).nodeId),
+  (bytes) => decode.healthCheck(bytes, limits),
 ];
 
 export const wireTargets: readonly Target[] = [

@@ -1,16 +1,12 @@
 // Tests the checkers: a valid history passes, and each injected violation is reported under the
 // right guarantee.
 import { describe, expect, test } from 'vitest';
+import { putOf } from './change-records.ts';
 import { checkHistory } from './check-history.ts';
 import { remove } from './history-fixture.ts';
 import type { ChangeRecord, History, WatchMessageRecord, WriteRecord } from './history.ts';
 
-const put = (instanceId: string, mark: string): ChangeRecord => ({
-  kind: 'put',
-  instanceId,
-  mark,
-  content: `content of ${mark}`,
-});
+const put = (instanceId: string, mark: string) => putOf(instanceId, mark, `content of ${mark}`);
 
 function message(revision: number, ...changes: ChangeRecord[]): WatchMessageRecord {
   return { atMs: revision * 10, revision, reset: false, more: false, changes };

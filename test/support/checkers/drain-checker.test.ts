@@ -1,14 +1,10 @@
 // Tests the drain checker: a drained instance can stop without failing any call (G19).
 import { expect, test } from 'vitest';
+import { putOf } from './change-records.ts';
 import { checkDrains, type AckingWatcher } from './drain-checker.ts';
 import type { ChangeRecord, WatchMessageRecord } from './history.ts';
 
-const put = (status: string, instanceId = 'a'): ChangeRecord => ({
-  kind: 'put',
-  instanceId,
-  mark: 'm',
-  content: `orders ${status} 1 1 m serving`,
-});
+const put = (status: string, id = 'a') => putOf(id, 'm', `orders ${status} 1 1 m serving`);
 const removal: ChangeRecord = { kind: 'remove', instanceId: 'a', mark: 'm', content: '' };
 
 type Message = Partial<WatchMessageRecord> & Pick<WatchMessageRecord, 'atMs'>;

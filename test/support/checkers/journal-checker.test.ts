@@ -1,25 +1,12 @@
 // Tests for the journal checker.
 import { expect, test } from 'vitest';
+import { putOf, removalOf } from './change-records.ts';
 import type { ChangeRecord, FinalList, JournalRecord } from './history.ts';
 import { checkJournals } from './journal-checker.ts';
 
 const by = { actor: 'ann', from: '10.0.0.7' };
-const put = (instanceId: string): ChangeRecord => ({
-  ...by,
-  kind: 'put',
-  instanceId,
-  mark: '',
-  content: 'c',
-  was: '',
-});
-const remove = (instanceId: string): ChangeRecord => ({
-  ...by,
-  kind: 'remove',
-  instanceId,
-  mark: 'why',
-  content: '',
-  was: 'c',
-});
+const put = (id: string): ChangeRecord => ({ ...by, ...putOf(id, '', 'c'), was: '' });
+const remove = (id: string): ChangeRecord => ({ ...by, ...removalOf(id, 'why'), was: 'c' });
 /** No client observed revision 3. */
 const order = new Map([
   [1, [put('a')]],

@@ -1,23 +1,14 @@
 // Tests the DNS checker on one small history: a response passes only while it is allowed.
 import { expect, test } from 'vitest';
+import { putOf, removalOf } from './change-records.ts';
 import { checkDnsDrains } from './drain-checker.ts';
-import type { ChangeRecord, LookupHistory, LookupRecord } from './history.ts';
+import type { LookupHistory, LookupRecord } from './history.ts';
 import { checkLookups } from './lookup-checker.ts';
 
 const content = (status: string, host: string): string =>
   `stock ${status} 1 1 m serving ${host}:80 ttl 0 tags  metadata 1/1`;
-const put = (instanceId: string, status: string, host: string): ChangeRecord => ({
-  kind: 'put',
-  instanceId,
-  mark: 'm',
-  content: content(status, host),
-});
-const remove = (instanceId: string): ChangeRecord => ({
-  kind: 'remove',
-  instanceId,
-  mark: 'm',
-  content: '',
-});
+const put = (id: string, status: string, host: string) => putOf(id, 'm', content(status, host));
+const remove = (id: string) => removalOf(id, 'm');
 
 /** Revision r is applied at r seconds and observed 10 ms later. */
 const changes = [

@@ -1,15 +1,11 @@
 // Tests checkers A and B on histories with one injected violation each.
 import { describe, expect, test } from 'vitest';
+import { putOf } from './change-records.ts';
 import type { ChangeRecord, History, ReadRecord, WriteRecord } from './history.ts';
 import { searchInstances } from './instance-search.ts';
 import { checkReads } from './read-checker.ts';
 
-const put = (instanceId: string, mark: string, service = 'pay'): ChangeRecord => ({
-  kind: 'put',
-  instanceId,
-  mark,
-  content: `${service} ${mark}`,
-});
+const put = (id: string, mark: string, service = 'pay') => putOf(id, mark, `${service} ${mark}`);
 const order: readonly (readonly ChangeRecord[])[] = [
   [put('a', 'm1')],
   [put('b', 'm2', 'ship')],

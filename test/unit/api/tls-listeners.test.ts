@@ -6,6 +6,7 @@ import { connect, type TLSSocket } from 'node:tls';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { TlsFiles } from '../../../src/net/tls/tls-files.ts';
 import { Certificates } from '../../support/certificates.ts';
+import { statusCodeOf } from '../../support/http-response.ts';
 import { pollUntil } from '../../support/poll.ts';
 import { callGrpc, clientWith, getHttps } from '../../support/secure-calls.ts';
 import { newestLevel } from './grpc/server-fixture.ts';
@@ -83,13 +84,10 @@ describe('a node with certificates', () => {
 
   test('rejects pages that a member would have served without TLS', async () => {
     const { ca, keyPair } = ours.files('me').content;
-    const statusFor = (origin: string): Promise<number | undefined> =>
-      new Promise((resolve, reject) => {
-        const options = { ca, ...keyPair, headers: { origin }, agent: false };
-        get(`https://127.0.0.1:${http.port}/v1/services`, options, (response) =>
-          resolve(response.resume().statusCode),
-        ).on('error', reject);
-      });
+    const statusFor = (origin: string): Promise<number | undefined> => {
+      const options = { ca, ...keyPair, headers: { origin }, agent: false };
+      return statusCodeOf(get(`https://127.0.0.1:${http.port}/v1/services`, options));
+    };
     for (const page of ['n1.example:7402', `127.0.0.1:${http.port}`]) {
       expect([await statusFor(`https://${page}`), await statusFor(`http://${page}`)]).toEqual([
         200, 403,

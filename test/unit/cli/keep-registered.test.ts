@@ -5,14 +5,9 @@ import { runProgram } from '../../../src/cli/program.ts';
 import { startFixture } from '../api/grpc/server-fixture.ts';
 import { FakeContext } from '../../support/cli-context.ts';
 import { pollUntil, until } from '../../support/poll.ts';
-import { type Reply, ScriptedRegistry } from '../../support/scripted-registry.ts';
+import { noQuorum, type Reply, ScriptedRegistry } from '../../support/scripted-registry.ts';
 
 const ok = (message: object): Reply => ({ kind: 'ok', message });
-const noQuorum: Reply = {
-  kind: 'error',
-  code: status.UNAVAILABLE,
-  details: 'no_quorum: no leader',
-};
 const registered = ok({ revision: 1, generation: 1, heartbeat_interval_ms: 10_000 });
 const renewed = ok({ revision: 1, failures: [], heartbeat_interval_ms: 10_000 });
 const fenced = ok({

@@ -38,15 +38,17 @@ describe('a chunk', () => {
   test('survives a round trip', () => {
     const text = fc.string({ unit: 'grapheme', maxLength: 40 });
     const rows = fc.array(fc.tuple(text, fc.uint8Array({ maxLength: 200 })), { maxLength: 20 });
-    fc.assert(
-      fc.property(rows, fc.boolean(), fc.boolean(), fc.maxSafeNat(), (all, first, last, count) => {
+    forAll(
+      [rows, fc.boolean(), fc.boolean(), fc.maxSafeNat()],
+      { numRuns: 100 },
+      (all, first, last, count) => {
         const content = {
           header: first ? header : undefined,
           records: all.map(([key, value]) => ({ key, value })),
           total: last ? count : undefined,
         };
         expect(plain(decodeChunk(encodeChunk(content), { first, last }))).toEqual(plain(content));
-      }),
+      },
     );
   });
 

@@ -9,6 +9,7 @@ import {
   encodeResumeToken,
   selectorDigest,
 } from '../../../src/ports/watch-token.ts';
+import { forAll } from '../../support/properties.ts';
 import { selector } from '../node/catalogue.ts';
 
 const clusterUuid = '0123456789abcdef0123456789abcdef';
@@ -31,18 +32,16 @@ function garbledForms(token: string): string[] {
 describe('a resume token', () => {
   test('round-trips every revision and flag', () => {
     const anyRevision = fc.maxSafeNat().map(revision);
-    fc.assert(
-      fc.property(anyRevision, fc.boolean(), (at, more) => {
-        const token = encodeResumeToken({ ...point, revision: at, more });
-        const decoded = decodeResumeToken(token, digest);
-        expect(decoded).toEqual({
-          ...point,
-          revision: at,
-          more,
-          selectorDigest: Buffer.from(digest),
-        });
-      }),
-    );
+    forAll([anyRevision, fc.boolean()], { numRuns: 100 }, (at, more) => {
+      const token = encodeResumeToken({ ...point, revision: at, more });
+      const decoded = decodeResumeToken(token, digest);
+      expect(decoded).toEqual({
+        ...point,
+        revision: at,
+        more,
+        selectorDigest: Buffer.from(digest),
+      });
+    });
   });
 
   test('is rejected if any character is changed, and the error names the field', () => {

@@ -97,6 +97,18 @@ export class Cluster extends RaftCluster {
     }
   }
 
+  /** Counts the heartbeats to a node within `ticks`. The node `cut` stays partitioned off. */
+  heartbeatsTo(id: NodeId, ticks: number, cut?: NodeId): number {
+    let count = 0;
+    this.filter = ({ from, to, message }) => {
+      if (from === cut || to === cut) return false;
+      if (to === id && message.kind === 'heartbeat') count++;
+      return true;
+    };
+    this.run(ticks);
+    return count;
+  }
+
   /** The commands that the node's state machine has applied. */
   applied(id: NodeId): readonly string[] {
     const texts: string[] = [];

@@ -17,26 +17,14 @@ function start(seed: number): Cluster {
   return cluster;
 }
 
-/** Counts the heartbeats sent to n2 within `ticks`. */
-function heartbeats(cluster: Cluster, ticks: number): number {
-  let count = 0;
-  cluster.filter = ({ to, message }) => {
-    if (to === n2 && message.kind === 'heartbeat') count++;
-    return true;
-  };
-  cluster.run(ticks);
-  cluster.filter = () => true;
-  return count;
-}
-
 test('the heartbeat interval doubles once peers respond promptly, and stays so after a write', () => {
   const cluster = start(1);
-  expect(heartbeats(cluster, 100)).toBe(100 / heartbeatTicks);
+  expect(cluster.heartbeatsTo(n2, 100)).toBe(100 / heartbeatTicks);
   cluster.run(IDLE_TICKS);
-  expect(heartbeats(cluster, 100)).toBe(100 / heartbeatTicks / 2);
+  expect(cluster.heartbeatsTo(n2, 100)).toBe(100 / heartbeatTicks / 2);
   cluster.step(n1, { kind: 'propose', proposals: [{ token: 7, payload: new Uint8Array(1) }] });
   cluster.run(10);
-  expect(heartbeats(cluster, 100)).toBe(100 / heartbeatTicks / 2);
+  expect(cluster.heartbeatsTo(n2, 100)).toBe(100 / heartbeatTicks / 2);
 });
 
 test('AppendEntries replaces heartbeats only while all peers acknowledge promptly', () => {
@@ -69,11 +57,11 @@ test('the normal interval applies while a peer is unresponsive or late, and afte
   cluster.run(IDLE_TICKS);
   cluster.filter = ({ from }) => from !== n3;
   cluster.run(2 * heartbeatTicks + 1);
-  expect(heartbeats(cluster, 100)).toBe(100 / heartbeatTicks);
+  expect(cluster.heartbeatsTo(n2, 100)).toBe(100 / heartbeatTicks);
   cluster.run(IDLE_TICKS);
-  expect(heartbeats(cluster, 100)).toBe(100 / heartbeatTicks / 2);
+  expect(cluster.heartbeatsTo(n2, 100)).toBe(100 / heartbeatTicks / 2);
   cluster.step(n1, { kind: 'clockGap', ticks: 8 });
-  expect(heartbeats(cluster, 100)).toBeGreaterThanOrEqual(100 / heartbeatTicks);
+  expect(cluster.heartbeatsTo(n2, 100)).toBeGreaterThanOrEqual(100 / heartbeatTicks);
 });
 
 test.each([1, 2, 3, 4, 5, 6, 7, 8])(

@@ -10,7 +10,7 @@ import {
   freeTo,
   isFull,
 } from '../../../src/raft/inflight.ts';
-import { tagged } from '../../support/properties.ts';
+import { forAll, tagged } from '../../support/properties.ts';
 
 const step = fc.oneof(
   tagged('add', { count: fc.integer({ min: 1, max: 4 }), bytes: fc.nat(60) }),
@@ -20,33 +20,31 @@ const step = fc.oneof(
 
 describe('inflight window', () => {
   test('matches the list model for any sequence of operations', () => {
-    fc.assert(
-      fc.property(fc.array(step, { maxLength: 80 }), (steps) => {
-        const window = createInflight(5, 100);
-        let list: { last: number; bytes: number }[] = [];
-        let last = 0;
-        for (const one of steps) {
-          const listBytes = list.reduce((sum, { bytes }) => sum + bytes, 0);
-          const full = list.length >= 5 || listBytes >= 100;
-          expect(isFull(window)).toBe(full);
-          if (one.kind === 'add' && !full) {
-            last += one.count;
-            list.push({ last, bytes: one.bytes + 1 });
-            addInflight(window, logIndex(last), one.bytes + 1);
-          } else if (one.kind === 'free') {
-            const to = Math.floor(one.share * (last + 1));
-            list = list.filter((message) => message.last > to);
-            freeTo(window, logIndex(to));
-          } else if (one.kind === 'clear') {
-            list = [];
-            clearInflight(window);
-          }
-          expect(window.count).toBe(list.length);
-          expect(window.bytes).toBe(list.reduce((sum, { bytes }) => sum + bytes, 0));
-          expect(countBytes(window)).toBe(window.bytes);
+    forAll([fc.array(step, { maxLength: 80 })], { numRuns: 100 }, (steps) => {
+      const window = createInflight(5, 100);
+      let list: { last: number; bytes: number }[] = [];
+      let last = 0;
+      for (const one of steps) {
+        const listBytes = list.reduce((sum, { bytes }) => sum + bytes, 0);
+        const full = list.length >= 5 || listBytes >= 100;
+        expect(isFull(window)).toBe(full);
+        if (one.kind === 'add' && !full) {
+          last += one.count;
+          list.push({ last, bytes: one.bytes + 1 });
+          addInflight(window, logIndex(last), one.bytes + 1);
+        } else if (one.kind === 'free') {
+          const to = Math.floor(one.share * (last + 1));
+          list = list.filter((message) => message.last > to);
+          freeTo(window, logIndex(to));
+        } else if (one.kind === 'clear') {
+          list = [];
+          clearInflight(window);
         }
-      }),
-    );
+        expect(window.count).toBe(list.length);
+        expect(window.bytes).toBe(list.reduce((sum, { bytes }) => sum + bytes, 0));
+        expect(countBytes(window)).toBe(window.bytes);
+      }
+    });
   });
 
   test('is full at the message limit and throws on overflow', () => {

@@ -23,6 +23,11 @@ function agree(cluster: Cluster, ...ids: readonly (typeof n1)[]): void {
   for (const id of ids) expect(cluster.applied(id).slice(0, all.length)).toEqual(all);
 }
 
+function untilN1IsReplaced(cluster: Cluster): void {
+  const leads = (id: typeof n1): boolean => cluster.view(id).role === 'leader';
+  cluster.runUntil(() => leads(n2) || leads(n3), 'another leads');
+}
+
 describe('growing', () => {
   test('a sole voter adds and promotes a learner, after which the quorum needs both', () => {
     const cluster = start('n1');
@@ -152,10 +157,7 @@ describe('shrinking', () => {
       payload: payloadOf(members('n1 n2')),
     });
     expect(cluster.view(n1).membership).toEqual(members('n1 n2'));
-    cluster.runUntil(
-      () => cluster.view(n2).role === 'leader' || cluster.view(n3).role === 'leader',
-      'another leads',
-    );
+    untilN1IsReplaced(cluster);
     cluster.run(5);
     expect(cluster.change(members('n1 n2 n3', 'n4'))).toBeUndefined();
     cluster.network.isolated.delete(n1);
@@ -231,10 +233,7 @@ describe('a node that was unavailable', () => {
     cluster.node(n1).stop();
     cluster.node(n1).rollBack(0);
     cluster.start(n1);
-    cluster.runUntil(
-      () => cluster.view(n2).role === 'leader' || cluster.view(n3).role === 'leader',
-      'another leads',
-    );
+    untilN1IsReplaced(cluster);
     cluster.run(20);
     agree(cluster, n1);
   });
@@ -249,10 +248,7 @@ describe('a node that was unavailable', () => {
         payload: new TextEncoder().encode(text),
       })),
     });
-    cluster.runUntil(
-      () => cluster.view(n2).role === 'leader' || cluster.view(n3).role === 'leader',
-      'another leads',
-    );
+    untilN1IsReplaced(cluster);
     cluster.propose('a', 'b', 'c', 'd', 'e');
     cluster.run(5);
     cluster.compact(cluster.leader());

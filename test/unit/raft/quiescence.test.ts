@@ -1,6 +1,6 @@
 // Quiescence: the leader of an idle cluster announces a pause in heartbeats (raft/quiescence.ts).
 import { describe, expect, test } from 'vitest';
-import { type NodeId, nodeId } from '../../../src/lib/ids.ts';
+import { nodeId } from '../../../src/lib/ids.ts';
 import { raftDefaults } from '../../../src/raft/index.ts';
 import { nodes } from '../../support/raft/entries.ts';
 import { Cluster } from './cluster.ts';
@@ -23,24 +23,12 @@ function start(seed: number, canQuiesce = true, voters = 'n1 n2 n3'): Cluster {
   return cluster;
 }
 
-/** Counts the heartbeats to n2 within `ticks`, with the node `cut` partitioned off. */
-function heartbeats(cluster: Cluster, ticks: number, cut?: NodeId): number {
-  let count = 0;
-  cluster.filter = ({ from, to, message }) => {
-    if (from === cut || to === cut) return false;
-    if (to === n2 && message.kind === 'heartbeat') count++;
-    return true;
-  };
-  cluster.run(ticks);
-  return count;
-}
-
 describe('the leader of an idle cluster', () => {
   test('sends one heartbeat per quiescence interval, and no follower campaigns', () => {
     const cluster = start(1);
     cluster.run(IDLE_TICKS);
     const { term } = cluster.view(n1);
-    expect(heartbeats(cluster, 100 * quiesceTicks)).toBe(100);
+    expect(cluster.heartbeatsTo(n2, 100 * quiesceTicks)).toBe(100);
     expect(cluster.leader()).toBe(n1);
     expect(cluster.view(n1).term).toBe(term);
   });
@@ -48,7 +36,9 @@ describe('the leader of an idle cluster', () => {
   test('quiesces only if all members support it', () => {
     const cluster = start(2, false);
     cluster.run(IDLE_TICKS);
-    expect(heartbeats(cluster, 10 * quiesceTicks)).toBe((10 * quiesceTicks) / heartbeatTicks / 2);
+    expect(cluster.heartbeatsTo(n2, 10 * quiesceTicks)).toBe(
+      (10 * quiesceTicks) / heartbeatTicks / 2,
+    );
   });
 
   test('resumes normal heartbeats on local activity', () => {
@@ -56,7 +46,7 @@ describe('the leader of an idle cluster', () => {
     cluster.run(IDLE_TICKS);
     cluster.propose('b');
     expect(cluster.applied(n3)).toContain('b');
-    expect(heartbeats(cluster, 100)).toBeGreaterThanOrEqual(100 / heartbeatTicks / 2 - 1);
+    expect(cluster.heartbeatsTo(n2, 100)).toBeGreaterThanOrEqual(100 / heartbeatTicks / 2 - 1);
   });
 
   test('responds immediately to any activity on a follower', () => {
@@ -64,7 +54,7 @@ describe('the leader of an idle cluster', () => {
     cluster.run(IDLE_TICKS + 3);
     expect(cluster.node(n2).core.quiescent).toBe(true);
     cluster.step(n2, { kind: 'unquiesce' });
-    expect(heartbeats(cluster, 2)).toBe(1);
+    expect(cluster.heartbeatsTo(n2, 2)).toBe(1);
     expect(cluster.node(n2).core.quiescent).toBe(false);
     expect(cluster.node(n3).core.quiescent).toBe(false);
   });
@@ -72,7 +62,7 @@ describe('the leader of an idle cluster', () => {
   test('steps down soon after quiescence ends if it is partitioned', () => {
     const cluster = start(5);
     cluster.run(IDLE_TICKS);
-    heartbeats(cluster, quiesceTicks + 3 * electionTicks, n1);
+    cluster.heartbeatsTo(n2, quiesceTicks + 3 * electionTicks, n1);
     expect(cluster.view(n1).role).not.toBe('leader');
   });
 });
@@ -81,7 +71,7 @@ test('steps down within the remaining quiescence plus two election timeouts of a
   for (let phase = 0; phase < quiesceTicks; phase += 7) {
     const cluster = start(12);
     cluster.run(IDLE_TICKS + phase);
-    heartbeats(cluster, quiesceTicks + 2 * electionTicks + heartbeatTicks, n1);
+    cluster.heartbeatsTo(n2, quiesceTicks + 2 * electionTicks + heartbeatTicks, n1);
     expect([phase, cluster.view(n1).role]).not.toEqual([phase, 'leader']);
   }
 });
@@ -124,7 +114,7 @@ describe('a leader that fails during quiescence', () => {
   test('is replaced by an election after quiescence ends', () => {
     const cluster = start(6);
     cluster.run(IDLE_TICKS);
-    heartbeats(cluster, quiesceTicks + 4 * electionTicks, n1);
+    cluster.heartbeatsTo(n2, quiesceTicks + 4 * electionTicks, n1);
     expect([n2, n3]).toContain(cluster.view(n2).leader);
   });
 
@@ -136,7 +126,7 @@ describe('a leader that fails during quiescence', () => {
       while (!cluster.node(n2).core.quiescent) cluster.run(1);
       cluster.step(n2, { kind: 'unquiesce' });
       // The follower's own election timeout, plus that of n3, whose vote it needs.
-      heartbeats(cluster, 4 * electionTicks + heartbeatTicks, n1);
+      cluster.heartbeatsTo(n2, 4 * electionTicks + heartbeatTicks, n1);
       expect([n2, n3]).toContain(cluster.view(n2).leader);
     },
   );
@@ -151,7 +141,7 @@ describe('a leader that fails during quiescence', () => {
       from: n1,
       message: { ...message, quiesceTicks: Number.MAX_SAFE_INTEGER },
     });
-    heartbeats(cluster, 14 * electionTicks, n1);
+    cluster.heartbeatsTo(n2, 14 * electionTicks, n1);
     expect([n2, n3]).toContain(cluster.view(n2).leader);
   });
 });

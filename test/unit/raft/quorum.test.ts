@@ -7,6 +7,7 @@ import {
   quorumSize,
   voteResult,
 } from '../../../src/raft/quorum.ts';
+import { forAll } from '../../support/properties.ts';
 
 const values = fc.array(fc.nat(20), { minLength: 1, maxLength: 9 });
 
@@ -22,22 +23,18 @@ describe('quorum', () => {
   });
 
   test('majorityValue is the highest value that a majority has reached', () => {
-    fc.assert(
-      fc.property(values, (all) => {
-        expect(majorityValue(Float64Array.from(all))).toBe(naiveMajorityValue(all));
-      }),
-    );
+    forAll([values], { numRuns: 100 }, (all) => {
+      expect(majorityValue(Float64Array.from(all))).toBe(naiveMajorityValue(all));
+    });
   });
 
   test('isReachedByMajority accepts that value and rejects the next higher one', () => {
-    fc.assert(
-      fc.property(values, (all) => {
-        const array = Float64Array.from(all);
-        const reached = naiveMajorityValue(all);
-        expect(isReachedByMajority(array, reached)).toBe(true);
-        expect(isReachedByMajority(array, reached + 1)).toBe(false);
-      }),
-    );
+    forAll([values], { numRuns: 100 }, (all) => {
+      const array = Float64Array.from(all);
+      const reached = naiveMajorityValue(all);
+      expect(isReachedByMajority(array, reached)).toBe(true);
+      expect(isReachedByMajority(array, reached + 1)).toBe(false);
+    });
   });
 
   test('any two majorities overlap', () => {

@@ -245,3 +245,10 @@ export function hex(bytes: Uint8Array): string {
 export function rev(value: number): Revision {
   return revision(value);
 }
+
+/** A session in which one instance is registered, at revision 1. */
+export function sessionWith(instanceId: string): Session {
+  const session = sessionOf();
+  session.apply(register({ instanceId }));
+  return session;
+}

@@ -21,6 +21,7 @@ import {
   registerBatch,
   selectorOf,
   sessionOf,
+  sessionWith,
   setStatus,
   NO_LIMIT,
 } from './fixtures.ts';
@@ -201,8 +202,7 @@ describe('pages', () => {
   });
 
   test('report no more results if only non-matching instances remain', () => {
-    const { apply, registry } = sessionOf();
-    apply(register({ instanceId: 'a' }));
+    const { apply, registry } = sessionWith('a');
     apply(register({ instanceId: 'b', lifecycle: 'draining' }));
     const one = { count: 1, bytes: 1e6 };
     const healthy = selectorOf({ healthyOnly: true });

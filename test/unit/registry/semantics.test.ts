@@ -9,6 +9,7 @@ import {
   registerBatch,
   rev,
   sessionOf,
+  sessionWith,
   setStatus,
 } from './fixtures.ts';
 
@@ -65,8 +66,7 @@ describe('register', () => {
   });
 
   test('never changes the maintenance override', () => {
-    const { apply, registry } = sessionOf();
-    apply(register({ instanceId: 'a' }));
+    const { apply, registry } = sessionWith('a');
     apply(setStatus('a', { maintenance: true }));
     apply(register({ instanceId: 'a', port: 9 }));
     const record = registry.get('default', 'a');
@@ -75,8 +75,7 @@ describe('register', () => {
   });
 
   test('an override does not make an identical registration count as changed', () => {
-    const { apply, registry } = sessionOf();
-    apply(register({ instanceId: 'a' }));
+    const { apply, registry } = sessionWith('a');
     apply(setStatus('a', { maintenance: true }));
     const { result } = apply(register({ instanceId: 'a' }));
     expect(result).toEqual({ kind: 'registered', revision: rev(2), generations: [rev(1)] });
@@ -84,8 +83,7 @@ describe('register', () => {
   });
 
   test('overwrites a lifecycle that was set in the meantime', () => {
-    const { apply, registry } = sessionOf();
-    apply(register({ instanceId: 'a' }));
+    const { apply, registry } = sessionWith('a');
     apply(setStatus('a', { lifecycle: 'draining' }));
     const { result } = apply(register({ instanceId: 'a' }));
     expect(result).toMatchObject({ generations: [3] });
@@ -136,8 +134,7 @@ describe('register', () => {
   });
 
   test('a status change keeps the generation, so if_generation still holds after it', () => {
-    const { apply } = sessionOf();
-    apply(register({ instanceId: 'a' }));
+    const { apply } = sessionWith('a');
     apply(setStatus('a', { lifecycle: 'draining' }));
     expect(apply(register({ instanceId: 'a' }, 1)).result.kind).toBe('registered');
   });
@@ -220,8 +217,7 @@ describe('deregister', () => {
   });
 
   test('is rejected only if another generation is current', () => {
-    const { apply, registry } = sessionOf();
-    apply(register({ instanceId: 'a' }));
+    const { apply, registry } = sessionWith('a');
     apply(register({ instanceId: 'a', port: 2 }));
     expect(apply(deregister('a', 1)).result).toEqual({
       kind: 'generationNotCurrent',
@@ -259,8 +255,7 @@ describe('set status', () => {
   });
 
   test('writes nothing if the values are unchanged or omitted', () => {
-    const { apply, registry } = sessionOf();
-    apply(register({ instanceId: 'a' }));
+    const { apply, registry } = sessionWith('a');
     const same = { result: { kind: 'statusSet', revision: rev(1) }, group: undefined };
     expect(apply(setStatus('a'))).toEqual(same);
     expect(apply(setStatus('a', { lifecycle: 'serving' }))).toEqual(same);
@@ -302,8 +297,7 @@ describe('expire', () => {
   });
 
   test('removes an instance once even if it is listed twice, as any version may do', () => {
-    const { apply, registry } = sessionOf();
-    apply(register({ instanceId: 'a' }));
+    const { apply, registry } = sessionWith('a');
     const { result, group } = apply(expire(['a', 1], ['a', 1]));
     expect(result).toEqual({ kind: 'expired', revision: rev(2), count: 1 });
     expect(group?.changes).toHaveLength(1);
@@ -311,8 +305,7 @@ describe('expire', () => {
   });
 
   test('skips stale generations, and writes nothing if none remain', () => {
-    const { apply, registry } = sessionOf();
-    apply(register({ instanceId: 'a' }));
+    const { apply, registry } = sessionWith('a');
     apply(register({ instanceId: 'a', port: 2 }));
     const noop = { kind: 'expired', revision: rev(2), count: 0 };
     expect(apply(expire(['a', 1], ['zz', 1], ['a', 0])).result).toEqual(noop);
@@ -324,8 +317,7 @@ describe('expire', () => {
 
 describe('G10: an old generation can neither revive nor remove a newer one', () => {
   test('commands that name an old generation change nothing', () => {
-    const { apply, registry } = sessionOf();
-    apply(register({ instanceId: 'a' }));
+    const { apply, registry } = sessionWith('a');
     apply(register({ instanceId: 'a', port: 2 }));
     const { hash } = registry.meta();
     for (const body of [

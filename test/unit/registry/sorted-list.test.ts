@@ -11,6 +11,7 @@ import {
   type SortedList,
   sortedList,
 } from '../../../src/registry/sorted-list.ts';
+import { forAll } from '../../support/properties.ts';
 
 function drain<T>(cursor: Cursor<T>): readonly T[] {
   const items: T[] = [];
@@ -27,13 +28,15 @@ function listOf(keys: Iterable<string>): SortedList<string> {
 describe('a sorted list', () => {
   test('iterates like a sorted array from any key, present or not', () => {
     const keys = fc.uniqueArray(fc.string({ maxLength: 3 }), { maxLength: 40 });
-    fc.assert(
-      fc.property(keys, fc.string({ maxLength: 3 }), fc.boolean(), (given, from, exclusive) => {
+    forAll(
+      [keys, fc.string({ maxLength: 3 }), fc.boolean()],
+      { numRuns: 100 },
+      (given, from, exclusive) => {
         const list = listOf(given);
         const expected = given.toSorted().filter((key) => (exclusive ? key > from : key >= from));
         expect(drain(cursorFrom(list, from, exclusive))).toEqual(expected);
         expect(drain(cursorFrom(list, undefined, exclusive))).toEqual(given.toSorted());
-      }),
+      },
     );
   });
 

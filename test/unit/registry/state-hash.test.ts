@@ -4,6 +4,7 @@ import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { type Hash64, hashRecord, hashText } from '../../../src/registry/state-hash.ts';
 import { hashOfImage } from '../../support/image-hash.ts';
+import { forAll } from '../../support/properties.ts';
 import { rev } from './fixtures.ts';
 
 const stampAt = (count: number, registryTimeMs: number, level?: number) => ({
@@ -95,27 +96,23 @@ describe('the hash of an image', () => {
   );
 
   test('does not depend on the order of the records', () => {
-    fc.assert(
-      fc.property(records, (given) => {
-        const hash = hashOfImage(given, stampAt(3, 4));
-        expect(hash).toMatch(/^[0-9a-f]{16}$/);
-        expect(hashOfImage(given.toReversed(), stampAt(3, 4))).toBe(hash);
-      }),
-    );
+    forAll([records], { numRuns: 100 }, (given) => {
+      const hash = hashOfImage(given, stampAt(3, 4));
+      expect(hash).toMatch(/^[0-9a-f]{16}$/);
+      expect(hashOfImage(given.toReversed(), stampAt(3, 4))).toBe(hash);
+    });
   });
 
   test('depends on each record, on the revision and on the registry time', () => {
-    fc.assert(
-      fc.property(records, fc.nat(), (given, where) => {
-        const hash = hashOfImage(given, stampAt(3, 4));
-        expect(hashOfImage(given, stampAt(4, 4))).not.toBe(hash);
-        expect(hashOfImage(given, stampAt(3, 5))).not.toBe(hash);
-        expect(hashOfImage(given, stampAt(3, 4, 2))).not.toBe(hash);
-        if (given.length === 0) return;
-        const without = given.filter((_, index) => index !== where % given.length);
-        expect(hashOfImage(without, stampAt(3, 4))).not.toBe(hash);
-      }),
-    );
+    forAll([records, fc.nat()], { numRuns: 100 }, (given, where) => {
+      const hash = hashOfImage(given, stampAt(3, 4));
+      expect(hashOfImage(given, stampAt(4, 4))).not.toBe(hash);
+      expect(hashOfImage(given, stampAt(3, 5))).not.toBe(hash);
+      expect(hashOfImage(given, stampAt(3, 4, 2))).not.toBe(hash);
+      if (given.length === 0) return;
+      const without = given.filter((_, index) => index !== where % given.length);
+      expect(hashOfImage(without, stampAt(3, 4))).not.toBe(hash);
+    });
   });
 
   test('changes if two records swap values', () => {

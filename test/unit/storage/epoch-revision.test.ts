@@ -2,6 +2,7 @@
 import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { epochRevision } from '../../../src/storage/offline/epoch-revision.ts';
+import { forAll } from '../../support/properties.ts';
 
 const now = Date.UTC(2026, 10, 23);
 const day = 86_400_000;
@@ -17,21 +18,19 @@ describe('the revisions of a new epoch', () => {
       perSecond: fc.nat(1_000_000),
       backup: fc.nat(20),
     });
-    fc.assert(
-      fc.property(fc.array(step, { maxLength: 12 }), (steps) => {
-        let clock = now;
-        const backups = [5];
-        let highest = 5;
-        for (const { days, perSecond, backup } of steps) {
-          const from = backups[backup % backups.length] ?? 0;
-          const first = epochRevision({ from, above: 0 }, clock);
-          expect(first).toBeGreaterThan(highest);
-          clock += days * day;
-          highest = first + Math.floor(days * 86_400 * perSecond);
-          backups.push(first, highest);
-        }
-      }),
-    );
+    forAll([fc.array(step, { maxLength: 12 })], { numRuns: 100 }, (steps) => {
+      let clock = now;
+      const backups = [5];
+      let highest = 5;
+      for (const { days, perSecond, backup } of steps) {
+        const from = backups[backup % backups.length] ?? 0;
+        const first = epochRevision({ from, above: 0 }, clock);
+        expect(first).toBeGreaterThan(highest);
+        clock += days * day;
+        highest = first + Math.floor(days * 86_400 * perSecond);
+        backups.push(first, highest);
+      }
+    });
   });
 
   test('exceed known revisions even if the clock is stopped or behind', () => {

@@ -2,6 +2,7 @@
 import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { type MessageBatch, OutboundQueue } from '../../../src/transport/outbound-queue.ts';
+import { forAll } from '../../support/properties.ts';
 
 const limits = { maxQueuedMessages: 4, maxQueuedBytes: 100, maxBatchBytes: 50 };
 const message = (size: number, fill = 1): Buffer => Buffer.alloc(size, fill);
@@ -50,34 +51,32 @@ describe('the outbound queue', () => {
       fc.record({ size: fc.integer({ min: 1, max: 60 }) }),
       fc.constantFrom('take' as const, 'flush' as const),
     );
-    fc.assert(
-      fc.property(fc.array(step, { maxLength: 60 }), (steps) => {
-        const queue = new OutboundQueue(limits);
-        const accepted: number[] = [];
-        const emitted: number[] = [];
-        const unflushed: MessageBatch[] = [];
-        const take = (): boolean => {
-          const joined = queue.dequeue();
-          if (joined === undefined) return false;
-          unflushed.push(joined);
-          emitted.push(...joined.bytes);
-          return true;
-        };
-        let fill = 0;
-        for (const todo of steps) {
-          if (todo === 'take') take();
-          else if (todo === 'flush') unflushed.splice(0).forEach((m) => queue.markFlushed(m));
-          else {
-            const bytes = message(todo.size, (fill = (fill + 1) % 256));
-            if (queue.offer([bytes])) accepted.push(...bytes);
-          }
+    forAll([fc.array(step, { maxLength: 60 })], { numRuns: 100 }, (steps) => {
+      const queue = new OutboundQueue(limits);
+      const accepted: number[] = [];
+      const emitted: number[] = [];
+      const unflushed: MessageBatch[] = [];
+      const take = (): boolean => {
+        const joined = queue.dequeue();
+        if (joined === undefined) return false;
+        unflushed.push(joined);
+        emitted.push(...joined.bytes);
+        return true;
+      };
+      let fill = 0;
+      for (const todo of steps) {
+        if (todo === 'take') take();
+        else if (todo === 'flush') unflushed.splice(0).forEach((m) => queue.markFlushed(m));
+        else {
+          const bytes = message(todo.size, (fill = (fill + 1) % 256));
+          if (queue.offer([bytes])) accepted.push(...bytes);
         }
-        while (take());
-        for (const joined of unflushed) queue.markFlushed(joined);
-        expect(emitted).toEqual(accepted);
-        expect(queue.idle).toBe(true);
-        expect(queue.offer([message(limits.maxQueuedBytes)])).toBe(true);
-      }),
-    );
+      }
+      while (take());
+      for (const joined of unflushed) queue.markFlushed(joined);
+      expect(emitted).toEqual(accepted);
+      expect(queue.idle).toBe(true);
+      expect(queue.offer([message(limits.maxQueuedBytes)])).toBe(true);
+    });
   });
 });

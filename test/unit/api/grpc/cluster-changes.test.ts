@@ -5,25 +5,19 @@ import { beforeEach, describe, expect, test } from 'vitest';
 import { tableMethods } from '../../../../src/api/grpc/table-methods.ts';
 import type { CallFailure } from '../../../../src/net/grpc/response-headers.ts';
 import type { Call } from '../../../../src/net/grpc/call.ts';
-import { nodeId } from '../../../../src/lib/ids.ts';
 import { RegistryError } from '../../../../src/lib/registry-error.ts';
 import type { Member, MemberChange } from '../../../../src/ports/peer-protocol.ts';
 import type { ReadOptions, RegistryNode } from '../../../../src/ports/registry-node.ts';
 import { clientConstructors } from '../../../../src/schema/clients.ts';
 import { decodeStatusDetails, STATUS_DETAILS_KEY } from '../../../../src/schema/status-details.ts';
 import { disposeAfterAll } from '../../../support/hooks.ts';
+import { voterOf } from '../../node/identities.ts';
 import { listenerContext } from '../contexts.ts';
 import { startFixture } from './server-fixture.ts';
 
 const incarnation = 'ab'.repeat(16);
-const member = (name: string, parts: Partial<Member> = {}): Member => ({
-  nodeId: nodeId(name),
-  incarnation: name.slice(1).padStart(32, '0'),
-  peerAddress: `${name}:7401`,
-  clientAddress: `${name}:7400`,
-  learner: false,
-  ...parts,
-});
+const member = (name: string, parts: Partial<Member> = {}): Member =>
+  voterOf(name, { incarnation: name.slice(1).padStart(32, '0'), ...parts });
 
 let logged: string[];
 /** The changes that the node received, and its response. */

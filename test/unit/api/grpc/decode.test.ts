@@ -4,20 +4,7 @@ import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { defaultLimits } from '../../../support/default-limits.ts';
 import { forAll } from '../../../support/properties.ts';
-import {
-  decodeAddMember,
-  decodeDeregister,
-  decodeGetInstance,
-  decodeHealthCheck,
-  decodeHeartbeat,
-  decodeListInstances,
-  decodeListServices,
-  decodeMemberId,
-  decodeRegister,
-  decodeRegisterBatch,
-  decodeSetStatus,
-  decodeWatch,
-} from '../../../support/request-decoders.ts';
+import { decode } from '../../../support/request-decoders.ts';
 import type { ApiLimits } from '../../../../src/api/validation/limits.ts';
 import { runSteps } from '../../../../src/lib/time-slicing.ts';
 import { RegistryError } from '../../../../src/lib/registry-error.ts';
@@ -111,7 +98,7 @@ function inOneCheck(...parts: readonly object[]): unknown {
   const content = Buffer.concat(parts.map(checkBytes));
   const inner = Buffer.concat([Buffer.from([0x72, content.length]), content]);
   const merged = Buffer.concat([Buffer.from([0x0a, inner.length]), inner]);
-  return decodeRegister(merged, defaultLimits).instance?.checks;
+  return decode.register(merged, defaultLimits).instance?.checks;
 }
 
 /** Replaces the question mark with a byte that is invalid in UTF-8. */
@@ -123,43 +110,41 @@ function corrupt(message: Buffer): Buffer {
 
 describe('a decoder', () => {
   test('reads every client-settable field of an instance', () => {
-    fc.assert(
-      fc.property(instance, text, counter, (fields, requestId, ifGeneration) => {
-        const bytes = service.Register.requestSerialize({
-          instance: fields as never,
-          request_id: requestId,
-          if_generation: ifGeneration,
-        });
-        const decoded = decodeRegister(bytes, defaultLimits);
-        expect(decoded).toMatchObject({ requestId, ifGeneration });
-        const got = decoded.instance;
-        const checks = got?.checks.map(({ target: spec, ...rest }) => ({
-          ...rest,
-          target: spec?.kind === 'http' ? { ...spec, headers: toObject(spec.headers) } : spec,
-        }));
-        expect(
-          got && { ...got, checks, metadata: toObject(got.metadata), ports: toObject(got.ports) },
-        ).toEqual({
-          namespace: fields.namespace,
-          serviceName: fields.service_name,
-          instanceId: fields.instance_id,
-          host: fields.host,
-          port: fields.port,
-          status: fields.status,
-          metadata: fields.metadata,
-          tags: fields.tags,
-          version: fields.version,
-          region: fields.region,
-          zone: fields.zone,
-          weight: fields.weight,
-          ports: fields.ports,
-          checks: fields.checks.map(decodedCheck),
-          ttlMs: fields.ttl_ms,
-          deregisterAfterMs: fields.deregister_after_ms,
-          lifecycle: fields.lifecycle,
-        });
-      }),
-    );
+    forAll([instance, text, counter], { numRuns: 100 }, (fields, requestId, ifGeneration) => {
+      const bytes = service.Register.requestSerialize({
+        instance: fields as never,
+        request_id: requestId,
+        if_generation: ifGeneration,
+      });
+      const decoded = decode.register(bytes, defaultLimits);
+      expect(decoded).toMatchObject({ requestId, ifGeneration });
+      const got = decoded.instance;
+      const checks = got?.checks.map(({ target: spec, ...rest }) => ({
+        ...rest,
+        target: spec?.kind === 'http' ? { ...spec, headers: toObject(spec.headers) } : spec,
+      }));
+      expect(
+        got && { ...got, checks, metadata: toObject(got.metadata), ports: toObject(got.ports) },
+      ).toEqual({
+        namespace: fields.namespace,
+        serviceName: fields.service_name,
+        instanceId: fields.instance_id,
+        host: fields.host,
+        port: fields.port,
+        status: fields.status,
+        metadata: fields.metadata,
+        tags: fields.tags,
+        version: fields.version,
+        region: fields.region,
+        zone: fields.zone,
+        weight: fields.weight,
+        ports: fields.ports,
+        checks: fields.checks.map(decodedCheck),
+        ttlMs: fields.ttl_ms,
+        deregisterAfterMs: fields.deregister_after_ms,
+        lifecycle: fields.lifecycle,
+      });
+    });
   });
 
   test('merges repeated occurrences of a message, as protobuf requires', () => {
@@ -173,20 +158,18 @@ describe('a decoder', () => {
       },
       { requiredKeys: ['metadata', 'tags'], noNullPrototype: true },
     );
-    fc.assert(
-      fc.property(some, some, (first, second) => {
-        const merged = {
-          ...first,
-          ...second,
-          metadata: { ...first.metadata, ...second.metadata },
-          tags: [...first.tags, ...second.tags],
-        };
-        const parts = Buffer.concat([registerOf(first), registerOf(second)]);
-        expect(decodeRegister(parts, defaultLimits)).toEqual(
-          decodeRegister(registerOf(merged), defaultLimits),
-        );
-      }),
-    );
+    forAll([some, some], { numRuns: 100 }, (first, second) => {
+      const merged = {
+        ...first,
+        ...second,
+        metadata: { ...first.metadata, ...second.metadata },
+        tags: [...first.tags, ...second.tags],
+      };
+      const parts = Buffer.concat([registerOf(first), registerOf(second)]);
+      expect(decode.register(parts, defaultLimits)).toEqual(
+        decode.register(registerOf(merged), defaultLimits),
+      );
+    });
   });
 
   test('merges check targets of the same kind; otherwise the last kind wins', () => {
@@ -217,14 +200,14 @@ describe('a decoder', () => {
       { selector: { services: ['a'], zone: 'z' }, read: { consistency: 2 } as never },
       { selector: { services: ['b'] }, read: { max_staleness_ms: 5 } as never },
     ];
-    const watch = decodeWatch(
+    const watch = decode.watch(
       Buffer.concat(parts.map((part) => service.Watch.requestSerialize(part))),
       defaultLimits,
     );
     expect(watch.selector).toMatchObject({ services: ['a', 'b'], zone: 'z' });
     expect(watch.read).toMatchObject({ consistency: 2, maxStalenessMs: 5 });
     const { AddMember } = clientConstructors().Cluster.service;
-    const { member } = decodeAddMember(
+    const { member } = decode.addMember(
       Buffer.concat([
         AddMember.requestSerialize({ member: { node_id: 'n4' } }),
         AddMember.requestSerialize({ member: { peer_address: 'n4:7401' } }),
@@ -236,7 +219,7 @@ describe('a decoder', () => {
     const lists = ['a', 'b'].map((name) => {
       const selector = { services: [name] };
       const bytes = service.ListInstances.requestSerialize({ selector });
-      return decodeListInstances(bytes, defaultLimits).selector?.services;
+      return decode.listInstances(bytes, defaultLimits).selector?.services;
     });
     expect(lists).toEqual([['a'], ['b']]);
   });
@@ -253,8 +236,10 @@ describe('a decoder', () => {
       version: text,
       statuses: fc.array(enumNumber, { maxLength: 4 }),
     });
-    fc.assert(
-      fc.property(fields, enumNumber, counter, uint32, (selector, consistency, rev, age) => {
+    forAll(
+      [fields, enumNumber, counter, uint32],
+      { numRuns: 100 },
+      (selector, consistency, rev, age) => {
         const bytes = service.Watch.requestSerialize({
           selector: selector as never,
           resume_token: 't',
@@ -262,7 +247,7 @@ describe('a decoder', () => {
           read: { consistency, min_revision: rev, max_staleness_ms: age } as never,
           acknowledges: true,
         });
-        const decoded = decodeWatch(bytes, defaultLimits);
+        const decoded = decode.watch(bytes, defaultLimits);
         expect(decoded).toMatchObject({
           resumeToken: 't',
           acknowledge: rev,
@@ -281,10 +266,10 @@ describe('a decoder', () => {
           version: selector.version,
           statuses: selector.statuses,
         });
-      }),
+      },
     );
     const unpacked = Buffer.from([0x0a, 4, 0x48, 2, 0x48, 4]);
-    expect(decodeWatch(unpacked, defaultLimits).selector?.statuses).toEqual([2, 4]);
+    expect(decode.watch(unpacked, defaultLimits).selector?.statuses).toEqual([2, 4]);
   });
 
   test('reads beats with generations of any size', () => {
@@ -294,7 +279,7 @@ describe('a decoder', () => {
       { namespace: '', instance_id: 'c', generation: String(Number.MAX_SAFE_INTEGER) },
       { namespace: '', instance_id: 'd', generation: '18446744073709551615' },
     ];
-    const decoded = decodeHeartbeat(service.Heartbeat.requestSerialize({ beats }), defaultLimits);
+    const decoded = decode.heartbeat(service.Heartbeat.requestSerialize({ beats }), defaultLimits);
     expect(decoded.beats.map(({ generation }) => generation)).toEqual([
       0,
       2 ** 32,
@@ -306,22 +291,22 @@ describe('a decoder', () => {
   test('skips unknown fields', () => {
     const known = service.Deregister.requestSerialize({ instance_id: 'a' });
     const unknown = Buffer.from([0x98, 0x06, 0x01, 0xa2, 0x06, 0x02, 0x61, 0x62]);
-    expect(decodeDeregister(Buffer.concat([unknown, known]), defaultLimits).instanceId).toBe('a');
+    expect(decode.deregister(Buffer.concat([unknown, known]), defaultLimits).instanceId).toBe('a');
   });
 
   const decoders: Readonly<Record<string, (bytes: Buffer, limits: ApiLimits) => unknown>> = {
-    decodeRegister,
-    decodeRegisterBatch: (bytes, limits) => runSteps(decodeRegisterBatch(bytes, limits)),
-    decodeDeregister,
-    decodeSetStatus,
-    decodeHeartbeat,
-    decodeGetInstance,
-    decodeListInstances,
-    decodeListServices,
-    decodeWatch,
-    decodeHealthCheck,
-    decodeAddMember,
-    decodeMemberId,
+    decodeRegister: decode.register,
+    decodeRegisterBatch: (bytes, limits) => runSteps(decode.registerBatch(bytes, limits)),
+    decodeDeregister: decode.deregister,
+    decodeSetStatus: decode.setStatus,
+    decodeHeartbeat: decode.heartbeat,
+    decodeGetInstance: decode.getInstance,
+    decodeListInstances: decode.listInstances,
+    decodeListServices: decode.listServices,
+    decodeWatch: decode.watch,
+    decodeHealthCheck: decode.healthCheck,
+    decodeAddMember: decode.addMember,
+    decodeMemberId: decode.memberId,
   };
   const valid = service.RegisterBatch.requestSerialize({
     instances: [{ service_name: 'web', metadata: { a: 'b' }, ports: { c: 1 }, tags: ['d'] }],
@@ -330,7 +315,7 @@ describe('a decoder', () => {
 
   test.for(Object.entries(decoders))(
     '%s decodes or rejects arbitrary bytes (G18)',
-    ([, decode]) => {
+    ([, decoder]) => {
       const mangled = fc
         .tuple(fc.nat(valid.length - 1), fc.nat(255), fc.nat(valid.length))
         .map(([at, value, end]) => {
@@ -344,7 +329,7 @@ describe('a decoder', () => {
       );
       forAll([anything], { numRuns: 400 }, (bytes) => {
         try {
-          decode(bytes, defaultLimits);
+          decoder(bytes, defaultLimits);
         } catch (error) {
           expect(error).toBeInstanceOf(RegistryError);
           expect((error as RegistryError).code).toBe('invalidArgument');
@@ -359,24 +344,24 @@ describe('a decoder', () => {
     const batch = { instances: [{}, { checks }] };
     expect(() =>
       runSteps(
-        decodeRegisterBatch(corrupt(service.RegisterBatch.requestSerialize(batch)), defaultLimits),
+        decode.registerBatch(corrupt(service.RegisterBatch.requestSerialize(batch)), defaultLimits),
       ),
     ).toThrow('instances[1].checks[1].http.headers: is not valid UTF-8');
     const beats = [{ instance_id: 'a' }, { instance_id: '?' }];
     expect(() =>
-      decodeHeartbeat(corrupt(service.Heartbeat.requestSerialize({ beats })), defaultLimits),
+      decode.heartbeat(corrupt(service.Heartbeat.requestSerialize({ beats })), defaultLimits),
     ).toThrow('beats[1].instance_id: is not valid UTF-8');
   });
 
   test('discards elements far beyond the limit, but counts them all', () => {
     const tags = Array.from({ length: 100_000 }, () => 't');
     const bytes = service.Register.requestSerialize({ instance: { tags } });
-    expect(() => decodeRegister(bytes, defaultLimits)).toThrow(
+    expect(() => decode.register(bytes, defaultLimits)).toThrow(
       'instance.tags: 100000 tags, limit 64',
     );
     const many = Array.from({ length: 20_000 }, () => ({}));
     expect(() =>
-      decodeHeartbeat(service.Heartbeat.requestSerialize({ beats: many }), defaultLimits),
+      decode.heartbeat(service.Heartbeat.requestSerialize({ beats: many }), defaultLimits),
     ).toThrow('beats: 20000 beats, limit 10000');
   });
 });

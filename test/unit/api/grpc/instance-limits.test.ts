@@ -127,10 +127,10 @@ describe('a record', () => {
   });
 
   test('with invalid UTF-8 is rejected, so that it cannot break clients', async () => {
-    const { decodeRegister } = await import('../../../support/request-decoders.ts');
+    const { decode } = await import('../../../support/request-decoders.ts');
     const zone = Buffer.from([0x5a, 0x02, 0xc3, 0x28]);
     const request = Buffer.concat([Buffer.from([0x0a, zone.length]), zone]);
-    expect(() => decodeRegister(request, defaultLimits)).toThrow(
+    expect(() => decode.register(request, defaultLimits)).toThrow(
       'instance.zone: is not valid UTF-8',
     );
   });

@@ -1,12 +1,7 @@
 // Decoding a request takes bounded time per step, however many fields its 4 MiB hold.
 import { expect, test } from 'vitest';
 import { defaultLimits } from '../../../support/default-limits.ts';
-import {
-  decodeDeregister,
-  decodeHeartbeat,
-  decodeRegister,
-  decodeRegisterBatch,
-} from '../../../support/request-decoders.ts';
+import { decode } from '../../../support/request-decoders.ts';
 import { runSteps } from '../../../../src/lib/time-slicing.ts';
 import { clientConstructors } from '../../../../src/schema/clients.ts';
 
@@ -19,13 +14,13 @@ const within = (inner: Buffer): Buffer =>
 
 test('a decoder stops at its field limit at any nesting level', () => {
   const tooMany = 'request: has too many fields, limit 131072';
-  expect(() => decodeDeregister(flood(0x0a), defaultLimits)).toThrow(tooMany);
-  expect(() => decodeRegister(within(flood(0x0a)), defaultLimits)).toThrow(tooMany);
-  expect(() => decodeHeartbeat(within(flood(0x0a)), defaultLimits)).toThrow(tooMany);
-  expect(() => decodeRegister(within(flood(0x42)), defaultLimits)).toThrow(
+  expect(() => decode.deregister(flood(0x0a), defaultLimits)).toThrow(tooMany);
+  expect(() => decode.register(within(flood(0x0a)), defaultLimits)).toThrow(tooMany);
+  expect(() => decode.heartbeat(within(flood(0x0a)), defaultLimits)).toThrow(tooMany);
+  expect(() => decode.register(within(flood(0x42)), defaultLimits)).toThrow(
     /^instance.tags: at least \d+ tags, limit 64$/,
   );
-  expect(() => runSteps(decodeRegisterBatch(flood(0x0a), defaultLimits))).toThrow(
+  expect(() => runSteps(decode.registerBatch(flood(0x0a), defaultLimits))).toThrow(
     /^instances: at least \d+ instances, limit 1000$/,
   );
 });
@@ -35,10 +30,10 @@ test('a large batch is decoded in steps', () => {
     instance_id: `${at}`.repeat(30),
   }));
   const bytes = service.RegisterBatch.requestSerialize({ instances, request_id: 'r' });
-  expect([...decodeRegisterBatch(bytes, defaultLimits)].length).toBeGreaterThan(3);
-  const { instances: decoded, requestId } = runSteps(decodeRegisterBatch(bytes, defaultLimits));
+  expect([...decode.registerBatch(bytes, defaultLimits)].length).toBeGreaterThan(3);
+  const { instances: decoded, requestId } = runSteps(decode.registerBatch(bytes, defaultLimits));
   expect([decoded.length, requestId]).toEqual([1000, 'r']);
-  expect(() => runSteps(decodeRegisterBatch(bytes.subarray(0, -1), defaultLimits))).toThrow(
+  expect(() => runSteps(decode.registerBatch(bytes.subarray(0, -1), defaultLimits))).toThrow(
     'is not a valid message',
   );
 });

@@ -3,6 +3,7 @@ import { get } from 'node:http';
 import { expect, test } from 'vitest';
 import { nodeVariables } from '../../../../src/cli/dev/shared-settings.ts';
 import { loadConfig } from '../../../../src/config/load-config.ts';
+import { statusCodeOf } from '../../../support/http-response.ts';
 import { startHttpFixture } from './http-fixture.ts';
 
 async function start(environment: NodeJS.ProcessEnv) {
@@ -12,14 +13,10 @@ async function start(environment: NodeJS.ProcessEnv) {
   return startHttpFixture({ hosts, origins: ['https://dash.example'] });
 }
 
-const statusOf = (port: number, host: string, headers = {}): Promise<number | undefined> =>
-  new Promise((resolve, reject) => {
-    const options = { port, path: '/v1/services', headers: { host, ...headers }, agent: false };
-    get({ host: '127.0.0.1', ...options }, (response) => resolve(response.resume().statusCode)).on(
-      'error',
-      reject,
-    );
-  });
+const statusOf = (port: number, host: string, headers = {}): Promise<number | undefined> => {
+  const options = { port, path: '/v1/services', headers: { host, ...headers }, agent: false };
+  return statusCodeOf(get({ host: '127.0.0.1', ...options }));
+};
 
 test('without the setting, every host is served', async () => {
   await using http = await start({});

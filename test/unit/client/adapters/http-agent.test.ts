@@ -6,18 +6,14 @@ import { describe, expect, test } from 'vitest';
 import { fixed } from '../../../../src/client/sdk.ts';
 import type { ServiceAgent } from '../../../../src/client/adapters/http-agent.ts';
 import { testRegistry } from '../../../../src/client/testing/test-registry.ts';
+import { responseTo } from '../../../support/http-response.ts';
 import { named, deadPort, serve } from './http-instances.ts';
 
 const fetchText = async (
   url: string,
   agent: ServiceAgent,
   options: RequestOptions = {},
-): Promise<string> => {
-  const response = await new Promise<IncomingMessage>((resolve, reject) => {
-    get(url, { ...options, agent }, resolve).on('error', reject);
-  });
-  return text(response);
-};
+): Promise<string> => text(await responseTo(get(url, { ...options, agent })));
 
 describe('the agent', () => {
   test('resolves service names to instances, and reuses connections', async () => {

@@ -1,9 +1,10 @@
 // Session affinity by consistent hashing, through pick, fetch and the HTTP agent.
-import { type IncomingMessage, request } from 'node:http';
+import { request } from 'node:http';
 import { text } from 'node:stream/consumers';
 import { expect, test } from 'vitest';
 import { type Affinity, fixed, type Service } from '../../../../src/client/sdk.ts';
 import { testRegistry } from '../../../../src/client/testing/test-registry.ts';
+import { responseTo } from '../../../support/http-response.ts';
 import { named, deadPort } from '../adapters/http-instances.ts';
 
 const KEYS = Array.from({ length: 10_000 }, (_, at) => `user-${at}`);
@@ -51,12 +52,9 @@ test.for<[Affinity, (user: number, round: number) => Record<string, string>]>([
 
   const agent = client.httpAgent({ affinity });
   const viaAgent = users.map(async (user) => {
-    const response = await new Promise<IncomingMessage>((resolve, reject) => {
-      const sent = request('http://chat/', { agent }, resolve).on('error', reject);
-      for (const [name, value] of Object.entries(headers(user, 2))) sent.setHeader(name, value);
-      sent.end();
-    });
-    return text(response);
+    const sent = request('http://chat/', { agent });
+    for (const [name, value] of Object.entries(headers(user, 2))) sent.setHeader(name, value);
+    return text(await responseTo(sent.end()));
   });
   expect(await Promise.all(viaAgent)).toEqual(fetched);
   agent.destroy();

@@ -9,7 +9,7 @@ import { rpc } from '../../../support/grpc-client.ts';
 import { disposeAfterAll } from '../../../support/hooks.ts';
 import { instance, startFixture } from '../../api/grpc/server-fixture.ts';
 import { pollUntil, until } from '../../../support/poll.ts';
-import { type Reply, ScriptedRegistry } from '../../../support/scripted-registry.ts';
+import { noQuorum, type Reply, ScriptedRegistry } from '../../../support/scripted-registry.ts';
 
 const env = disposeAfterAll(await startFixture({ limits: { ttlMinMs: 100 } }));
 
@@ -168,11 +168,6 @@ describe('a registration', () => {
 });
 
 const ok = (message: object): Reply => ({ kind: 'ok', message });
-const noQuorum: Reply = {
-  kind: 'error',
-  code: status.UNAVAILABLE,
-  details: 'no_quorum: no leader',
-};
 const INTERVAL_MS = 20;
 
 /** A registry that responds normally, except for the overrides in `broken`. */

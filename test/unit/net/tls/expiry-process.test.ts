@@ -4,6 +4,7 @@ import { text } from 'node:stream/consumers';
 import { expect, test } from 'vitest';
 import { Certificates } from '../../../support/certificates.ts';
 import { freePorts } from '../../../support/free-ports.ts';
+import { responseTo } from '../../../support/http-response.ts';
 import { until } from '../../../support/poll.ts';
 import { ProcessCluster } from '../../../support/process-cluster.ts';
 
@@ -16,14 +17,9 @@ test('a node certificate and a CA in the last fifth of their lifetime', async ()
   await using cluster = await ProcessCluster.start({ nodes: 1, certificates, flags });
   const node = await cluster.waitForLeader();
   const { ca, keyPair } = certificates.files('caller').content;
+  const options = { ca, ...keyPair, agent: false };
   const metrics = (): Promise<string> =>
-    new Promise((resolve, reject) => {
-      const options = { ca, ...keyPair, agent: false };
-      get(`https://127.0.0.1:${port}/metrics`, options, (response) => resolve(text(response))).on(
-        'error',
-        reject,
-      );
-    });
+    responseTo(get(`https://127.0.0.1:${port}/metrics`, options)).then(text);
   const expiryOf = (name: string): number => Date.parse(certificates.read(name).validTo) / 1000;
 
   expect((await node.status()).problems).toEqual([

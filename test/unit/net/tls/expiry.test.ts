@@ -3,6 +3,7 @@ import { once } from 'node:events';
 import { get } from 'node:https';
 import { connect, type TLSSocket } from 'node:tls';
 import { expect, onTestFinished, test, vi } from 'vitest';
+import { statusCodeOf } from '../../../support/http-response.ts';
 import { startHttpFixture } from '../../api/http/http-fixture.ts';
 import { Certificates } from '../../../support/certificates.ts';
 import { until } from '../../../support/poll.ts';
@@ -48,15 +49,11 @@ test('open connections close at expiry, and their sessions cannot be resumed', a
   const sessions = await Promise.all(
     sockets.map(async (socket) => (await once(socket, 'session'))[0]),
   );
-  const status = (): Promise<unknown> =>
-    new Promise((resolve) => {
-      const options = { host: '127.0.0.1', port: http.port, path: '/healthz', ca, ...keyPair };
-      const createConnection = (): TLSSocket => dial(http.port, sessions[0]);
-      get({ ...options, createConnection }, (response) => resolve(response.resume().statusCode)).on(
-        'error',
-        () => resolve('rejected'),
-      );
-    });
+  const status = (): Promise<unknown> => {
+    const options = { host: '127.0.0.1', port: http.port, path: '/healthz', ca, ...keyPair };
+    const createConnection = (): TLSSocket => dial(http.port, sessions[0]);
+    return statusCodeOf(get({ ...options, createConnection })).catch(() => 'rejected');
+  };
   expect(await status()).toBe(200);
   expect(rejections()).toEqual([0, 0, 0]);
 

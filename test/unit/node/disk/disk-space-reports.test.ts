@@ -1,9 +1,10 @@
 // Disk space reports, and when the cluster rejects writes that need space.
 import { describe, expect, test } from 'vitest';
-import { logIndex, nodeId, revision, term } from '../../../../src/lib/ids.ts';
+import { nodeId, revision } from '../../../../src/lib/ids.ts';
 import type { Hello, Member, PeerFrame } from '../../../../src/ports/peer-protocol.ts';
 import { needsDiskSpace, DiskSpaceReports } from '../../../../src/node/disk/disk-space-reports.ts';
 import { registration } from '../../../support/memory-cluster.ts';
+import { helloOf } from '../identities.ts';
 import { nodeOf } from '../node-of.ts';
 
 const memberOf = (name: string): Member => ({
@@ -14,16 +15,8 @@ const memberOf = (name: string): Member => ({
   learner: name.endsWith('l'),
 });
 
-const helloOf = (member: Member): Hello => ({
-  ...member,
-  protocolVersion: 1,
-  clusterId: 'test',
-  clusterUuid: '',
-  softwareVersion: '',
-  target: nodeId('n1'),
-  configurationIndex: logIndex(0),
-  lastTerm: term(0),
-});
+const hello = (member: Member): Hello =>
+  helloOf(member, { protocolVersion: 1, clusterId: 'test', softwareVersion: '' });
 
 function harness(names: readonly string[]) {
   const state = {
@@ -32,7 +25,7 @@ function harness(names: readonly string[]) {
     down: new Set<string>(),
     old: new Set<string>(),
     sent: [] as [string, PeerFrame][],
-    hellos: new Map<string, Hello>(names.map((name) => [name, helloOf(memberOf(name))])),
+    hellos: new Map<string, Hello>(names.map((name) => [name, hello(memberOf(name))])),
   };
   const reports = new DiskSpaceReports(
     nodeOf({

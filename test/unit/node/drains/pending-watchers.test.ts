@@ -41,6 +41,11 @@ class DrainEnv extends WatchFixture {
     return this.counts;
   }
 
+  deregisterAndQuery(instanceId: string): readonly number[] {
+    this.publish(this.catalogue.deregister(instanceId));
+    return this.query(instanceId);
+  }
+
   advance(byMs: number): void {
     this.clock.advance(byMs);
     this.holders.tick(this.clock.now());
@@ -84,8 +89,7 @@ describe('an instance that a watcher reports as in use', () => {
   test.for(['a', '*'])('as %s is not held by a watcher of another service', (id) => {
     const env = setUp();
     env.watchAcked({ services: ['s1'] }).cursor?.acknowledge(at(1), [id]);
-    env.publish(env.catalogue.deregister('a'));
-    expect(env.query('a')).toEqual([0]);
+    expect(env.deregisterAndQuery('a')).toEqual([0]);
   });
 });
 
@@ -93,8 +97,7 @@ describe('an instance that has left', () => {
   test('is held by a notified watcher until it acknowledges', () => {
     const env = setUp();
     const watcher = env.watchAcked();
-    env.publish(env.catalogue.deregister('a'));
-    expect(env.query('a')).toEqual([1]);
+    expect(env.deregisterAndQuery('a')).toEqual([1]);
     env.acknowledge(watcher, 1);
     expect(env.counts).toEqual([1]);
     env.acknowledge(watcher, 2);
@@ -104,8 +107,7 @@ describe('an instance that has left', () => {
   test('is held from the moment it left, before the watcher is notified', () => {
     const env = setUp();
     const watcher = env.watchAcked({}, '', new Watcher(1));
-    env.publish(env.catalogue.deregister('a'));
-    expect(env.query('a')).toEqual([1]);
+    expect(env.deregisterAndQuery('a')).toEqual([1]);
     env.drain(watcher, 1);
     env.acknowledge(watcher);
     expect(env.counts).toEqual([1, 0]);
@@ -115,8 +117,7 @@ describe('an instance that has left', () => {
     const env = setUp();
     const watcher = env.open({}, '', new Watcher(), true);
     env.clock.flush();
-    env.publish(env.catalogue.deregister('a'));
-    expect(env.query('a')).toEqual([1]);
+    expect(env.deregisterAndQuery('a')).toEqual([1]);
     env.acknowledge(watcher, 2);
     expect(env.counts).toEqual([1, 0]);
   });
@@ -124,8 +125,7 @@ describe('an instance that has left', () => {
   test('is counted once per watcher, and recounted for each request', () => {
     const env = setUp();
     const watchers = [env.watchAcked(), env.watchAcked(), env.watchAcked({ healthyOnly: true })];
-    env.publish(env.catalogue.deregister('a'));
-    expect(env.query('a')).toEqual([3]);
+    expect(env.deregisterAndQuery('a')).toEqual([3]);
     env.acknowledge(watchers[0] ?? new Watcher());
     expect(env.query('a')).toEqual([3, 2]);
   });
@@ -142,8 +142,7 @@ describe('an instance that has left', () => {
   test.for(unrelated)('is not held by a watcher that %s', ([, join]) => {
     const env = setUp();
     join(env);
-    env.publish(env.catalogue.deregister('a'));
-    expect(env.query('a')).toEqual([0]);
+    expect(env.deregisterAndQuery('a')).toEqual([0]);
   });
 
   test('is not held by a watcher that started afterwards', () => {
@@ -177,8 +176,7 @@ describe('an instance that has left', () => {
     env.publish(env.catalogue.setMaintenance('a', true));
     env.clock.flush();
     env.acknowledge(watcher);
-    env.publish(env.catalogue.deregister('a'));
-    expect(env.query('a')).toEqual([0]);
+    expect(env.deregisterAndQuery('a')).toEqual([0]);
   });
 
   test('is held by a watcher that missed its earlier removal from rotation', () => {
@@ -231,8 +229,7 @@ describe('a watcher whose connection broke', () => {
   test('counts for 5 s longer', () => {
     const env = setUp();
     env.watchAcked().cursor?.close('broken');
-    env.publish(env.catalogue.deregister('a'));
-    expect(env.query('a')).toEqual([1]);
+    expect(env.deregisterAndQuery('a')).toEqual([1]);
     env.advance(4999);
     expect(env.counts).toEqual([1]);
     env.advance(1);
@@ -243,8 +240,7 @@ describe('a watcher whose connection broke', () => {
     const env = setUp();
     env.watchAcked();
     env.hub.endAll(new RegistryError('shuttingDown', 'this node is stopping'));
-    env.publish(env.catalogue.deregister('a'));
-    expect(env.query('a')).toEqual([1]);
+    expect(env.deregisterAndQuery('a')).toEqual([1]);
   });
 
   test('counts on the node where it resumes, from its token’s revision', () => {
@@ -314,8 +310,7 @@ describe('a node', () => {
     for (let port = 1; port < 50; port++) env.publish(env.catalogue.register({ id: 'a', port }));
     env.publish(env.catalogue.setLifecycle('a', 'draining'));
     for (let port = 1; port < 50; port++) env.publish(env.catalogue.register({ id: 'c', port }));
-    env.publish(env.catalogue.deregister('a'));
-    expect(env.query('a')).toEqual([2]);
+    expect(env.deregisterAndQuery('a')).toEqual([2]);
   });
 
   test('counts watchers that have not acknowledged since a snapshot install', () => {

@@ -12,20 +12,13 @@ import {
 } from '../../../../src/ports/cluster-record.ts';
 import { type MemberPlan, planChange } from '../../../../src/node/members/member-plan.ts';
 import type { Member } from '../../../../src/ports/peer-protocol.ts';
+import { voterOf } from '../identities.ts';
 
-const member = (id: string, more: Partial<Member> = {}): Member => ({
-  nodeId: nodeId(id),
-  incarnation: `${id}-1`.padEnd(32, '0'),
-  peerAddress: `${id}:7401`,
-  clientAddress: `${id}:7400`,
-  learner: false,
-  ...more,
-});
-const first = bootstrapRecord('rollcall', [member('n1'), member('n2')]);
+const first = bootstrapRecord('rollcall', [voterOf('n1'), voterOf('n2')]);
 const record = withMembers(first, [
   ...first.members,
-  member('n3', { learner: true }),
-  member('n4', { learner: true, incarnation: '' }),
+  voterOf('n3', { learner: true }),
+  voterOf('n4', { learner: true, incarnation: '' }),
 ]);
 const add = (added: Member) => planChange(record, { kind: 'add', member: added });
 const promote = (id: string) => planChange(record, { kind: 'promote', nodeId: nodeId(id) });
@@ -40,40 +33,40 @@ const summary = (plan: MemberPlan): string => {
 
 describe('add', () => {
   test('adds a new node as a learner, whatever role it requests', () => {
-    expect(summary(add(member('n5')))).toBe('n1 n2 n3? n4? n5?');
-    expect(summary(add(member('n0', { incarnation: '' })))).toBe('n0? n1 n2 n3? n4?');
+    expect(summary(add(voterOf('n5')))).toBe('n1 n2 n3? n4? n5?');
+    expect(summary(add(voterOf('n0', { incarnation: '' })))).toBe('n0? n1 n2 n3? n4?');
   });
 
   test('of the same data directory is a no-op, or updates its address', () => {
-    expect(summary(add(member('n2', { learner: true })))).toBe('done');
-    expect(summary(add(member('n4', { incarnation: '' })))).toBe('done');
-    const moved = add(member('n2', { peerAddress: 'elsewhere:7401' }));
+    expect(summary(add(voterOf('n2', { learner: true })))).toBe('done');
+    expect(summary(add(voterOf('n4', { incarnation: '' })))).toBe('done');
+    const moved = add(voterOf('n2', { peerAddress: 'elsewhere:7401' }));
     expect(moved.kind === 'propose' && moved.record.members[1]).toEqual(
-      member('n2', { peerAddress: 'elsewhere:7401' }),
+      voterOf('n2', { peerAddress: 'elsewhere:7401' }),
     );
   });
 
   test('binds an announced id to the data directory that joins', () => {
-    const bound = add(member('n4'));
+    const bound = add(voterOf('n4'));
     expect(bound.kind === 'propose' && bound.record.members[3]).toEqual(
-      member('n4', { learner: true }),
+      voterOf('n4', { learner: true }),
     );
   });
 
   test.for([
     [
       'an id in use',
-      member('n2', { incarnation: 'f'.repeat(32) }),
+      voterOf('n2', { incarnation: 'f'.repeat(32) }),
       'alreadyExists: n2 is a member already',
     ],
     [
       'an id in use, without an incarnation',
-      member('n2', { incarnation: '' }),
+      voterOf('n2', { incarnation: '' }),
       'alreadyExists: n2',
     ],
     [
       'an address in use',
-      member('n5', { peerAddress: 'n1:7401' }),
+      voterOf('n5', { peerAddress: 'n1:7401' }),
       'alreadyExists: the peer address n1:7401',
     ],
   ] as const)('of %s is rejected', ([, added, message]) => {
@@ -84,9 +77,9 @@ describe('add', () => {
     const names = Array.from({ length: 32 }, (_, at) => `m${at}`);
     const many = withMembers(
       first,
-      names.map((name) => member(name)),
+      names.map((name) => voterOf(name)),
     );
-    const plan = planChange(many, { kind: 'add', member: member('n1') });
+    const plan = planChange(many, { kind: 'add', member: voterOf('n1') });
     expect(summary(plan)).toContain('limit 32');
   });
 });

@@ -13,14 +13,10 @@ import {
   planReadmission,
 } from '../../../../src/node/members/member-plan.ts';
 import type { ClusterRecord, MemberIdentity } from '../../../../src/ports/peer-protocol.ts';
+import { identityOf } from '../identities.ts';
 
 /** Incarnation number `nth` of a node id. */
-const dataDir = (id: string, nth = 1): MemberIdentity => ({
-  nodeId: nodeId(id),
-  incarnation: `${id}-${nth}`.padEnd(32, '0'),
-  peerAddress: `${id}:7401`,
-  clientAddress: `${id}:7400`,
-});
+const dataDir = (id: string, nth = 1): MemberIdentity => identityOf(id, `${id}-${nth}`);
 const lostIds = (id: string, ...numbers: number[]): readonly string[] =>
   numbers.map((nth) => dataDir(id, nth).incarnation);
 const three = bootstrapRecord('rollcall', [dataDir('n1'), dataDir('n2'), dataDir('n3')]);

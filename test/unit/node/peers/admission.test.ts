@@ -14,35 +14,17 @@ import {
   withMembers,
 } from '../../../../src/ports/cluster-record.ts';
 import { createFormation } from '../../../../src/node/members/formation.ts';
-import {
-  type ClusterRecord,
-  type FormationFrame,
-  type Hello,
-  type Member,
-  type MemberIdentity,
-  PROTOCOL_VERSION,
+import type {
+  ClusterRecord,
+  FormationFrame,
+  Member,
+  MemberIdentity,
 } from '../../../../src/ports/peer-protocol.ts';
 import type { Configuration } from '../../../../src/raft/index.ts';
+import { helloOf, identityOf } from '../identities.ts';
 import { freshPeers } from './fresh-peers.ts';
 
-const member = (name: string, incarnation = `${name}-1`): MemberIdentity => ({
-  nodeId: nodeId(name),
-  incarnation: incarnation.padEnd(32, '0'),
-  peerAddress: `${name}:7401`,
-  clientAddress: `${name}:7400`,
-});
-const hello = (from: MemberIdentity, more: Partial<Hello> = {}): Hello => ({
-  ...from,
-  protocolVersion: PROTOCOL_VERSION,
-  clusterId: 'rollcall',
-  clusterUuid: '',
-  softwareVersion: '0.1.0',
-  target: nodeId('n1'),
-  configurationIndex: logIndex(0),
-  lastTerm: term(0),
-  ...more,
-});
-const [n1, n2, n3] = [member('n1'), member('n2'), member('n3')];
+const [n1, n2, n3] = [identityOf('n1'), identityOf('n2'), identityOf('n3')];
 const record = bootstrapRecord('rollcall', [n3, n1, n2]);
 
 describe('the cluster record', () => {
@@ -55,7 +37,7 @@ describe('the cluster record', () => {
   test('has a different UUID for a different incarnation, address or cluster id', () => {
     const others = [
       bootstrapRecord('other', [n1, n2, n3]),
-      bootstrapRecord('rollcall', [n1, n2, member('n3', 'n3-2')]),
+      bootstrapRecord('rollcall', [n1, n2, identityOf('n3', 'n3-2')]),
       bootstrapRecord('rollcall', [n1, n2, { ...n3, peerAddress: 'elsewhere:1' }]),
       bootstrapRecord('rollcall', [n1, n2]),
     ];
@@ -100,20 +82,22 @@ describe('admission', () => {
   ] as const)(
     'of %s is rejected with a message that says how to fix it',
     ([, more, reason, message]) => {
-      const rejection = checkAdmission(hello(n2, more), formed);
+      const rejection = checkAdmission(helloOf(n2, more), formed);
       expect(rejection?.reason).toBe(reason);
       expect(rejection?.message).toContain(message);
     },
   );
 
   test('accepts members with the right incarnation, whether or not they have formed', () => {
-    expect(checkAdmission(hello(n2), formed)).toBeUndefined();
-    expect(checkAdmission(hello(n2, { clusterUuid: record.clusterUuid }), formed)).toBeUndefined();
+    expect(checkAdmission(helloOf(n2), formed)).toBeUndefined();
+    expect(
+      checkAdmission(helloOf(n2, { clusterUuid: record.clusterUuid }), formed),
+    ).toBeUndefined();
   });
 
   test('of a node rejoining a previous epoch names both clusters and the fix (G14)', () => {
     const joining = { members: [], clusterUuid: 'a'.repeat(32) };
-    const rejection = checkAdmission(hello(n2, { clusterUuid: 'b'.repeat(32) }), {
+    const rejection = checkAdmission(helloOf(n2, { clusterUuid: 'b'.repeat(32) }), {
       ...forming,
       joining,
     });
@@ -126,8 +110,8 @@ describe('admission', () => {
   });
 
   test('accepts only listed nodes during formation', () => {
-    expect(checkAdmission(hello(n2), forming)).toBeUndefined();
-    expect(checkAdmission(hello(n3), forming)?.reason).toBe('notAMember');
+    expect(checkAdmission(helloOf(n2), forming)).toBeUndefined();
+    expect(checkAdmission(helloOf(n3), forming)?.reason).toBe('notAMember');
   });
 });
 
@@ -144,9 +128,9 @@ const proposal = (proposedUuid: string, more: Partial<FormationFrame> = {}): For
 describe('formation', () => {
   test('returns the record only once every other member has proposed it', () => {
     const formation = begin();
-    formation.connected(hello(n2));
+    formation.connected(helloOf(n2));
     expect(formation.problem()).toContain('waiting for n3 to be reached');
-    formation.connected(hello(n3));
+    formation.connected(helloOf(n3));
     expect(formation.frame().proposedUuid).toBe(record.clusterUuid);
     expect(formation.record()).toBeUndefined();
     formation.onFrame(n2.nodeId, proposal(record.clusterUuid));
@@ -158,18 +142,18 @@ describe('formation', () => {
 
   test("forgets the proposal of a node's previous incarnation", () => {
     const formation = begin();
-    formation.connected(hello(n2));
-    formation.connected(hello(n3));
+    formation.connected(helloOf(n2));
+    formation.connected(helloOf(n3));
     formation.onFrame(n2.nodeId, proposal(record.clusterUuid));
     formation.onFrame(n3.nodeId, proposal(record.clusterUuid));
-    formation.connected(hello(member('n3', 'n3-2')));
+    formation.connected(helloOf(identityOf('n3', 'n3-2')));
     expect(formation.record()).toBeUndefined();
   });
 
   test('proposes nothing while a member is unavailable or belongs to a cluster', () => {
     const formation = begin();
-    formation.connected(hello(n2));
-    formation.connected(hello(n3, { clusterUuid: 'f'.repeat(32) }));
+    formation.connected(helloOf(n2));
+    formation.connected(helloOf(n3, { clusterUuid: 'f'.repeat(32) }));
     expect(formation.frame().proposedUuid).toBe('');
     expect(formation.problem()).toContain('n3 already belongs to one');
     formation.disconnected(n2.nodeId);
@@ -180,7 +164,7 @@ describe('formation', () => {
   });
 
   test('adopts a formed record only if it names this incarnation and matches its UUID', () => {
-    const foreign = bootstrapRecord('rollcall', [member('n1', 'n1-0'), n2, n3]);
+    const foreign = bootstrapRecord('rollcall', [identityOf('n1', 'n1-0'), n2, n3]);
     const frames: [FormationFrame, ClusterRecord | undefined][] = [
       [proposal(record.clusterUuid, { formed: true }), record],
       [proposal('f'.repeat(32), { formed: true }), undefined],
@@ -206,11 +190,11 @@ const setUp = (self: MemberIdentity = n1) => freshPeers(self, [n1, n2, n3]);
 describe('trust (G14)', () => {
   test('ends for a node admitted during formation once another incarnation is the member', () => {
     const { peers, membership } = setUp();
-    expect(peers.admit(hello(member('n3', 'n3-2')))).toBeUndefined();
+    expect(peers.admit(helloOf(identityOf('n3', 'n3-2')))).toBeUndefined();
     expect(peers.isTrusted(n3.nodeId, undefined)).toBe(false);
     membership.setLatest(bootstrap);
     expect(peers.isTrusted(n3.nodeId, undefined)).toBe(false);
-    expect(peers.admit(hello(n3))).toBeUndefined();
+    expect(peers.admit(helloOf(n3))).toBeUndefined();
     expect(peers.isTrusted(n3.nodeId, undefined)).toBe(true);
   });
 
@@ -218,7 +202,7 @@ describe('trust (G14)', () => {
     const { peers, membership } = setUp();
     membership.setLatest(bootstrap);
     membership.setApplied(bootstrap);
-    peers.admit(hello(n3, { clusterUuid: record.clusterUuid }));
+    peers.admit(helloOf(n3, { clusterUuid: record.clusterUuid }));
     const without = at(9, record.members.slice(0, 2));
     membership.setLatest(without);
     expect(peers.isTrusted(n3.nodeId, undefined)).toBe(true);
@@ -228,14 +212,14 @@ describe('trust (G14)', () => {
     expect(peers.isTrusted(n3.nodeId, n2.nodeId)).toBe(false);
     expect(peers.takeDisqualified(n2.nodeId)).toEqual([n3.nodeId]);
     expect(peers.takeDisqualified(n2.nodeId)).toEqual([]);
-    expect(peers.admit(hello(n3, { clusterUuid: record.clusterUuid }))?.reason).toBe('removed');
+    expect(peers.admit(helloOf(n3, { clusterUuid: record.clusterUuid }))?.reason).toBe('removed');
   });
 
   test("is not given to another incarnation under the leader's id", () => {
     const { peers, membership } = setUp();
     membership.setLatest(bootstrap);
     peers.admit(
-      hello(member('n3', 'n3-2'), {
+      helloOf(identityOf('n3', 'n3-2'), {
         clusterUuid: record.clusterUuid,
         configurationIndex: logIndex(20),
       }),
@@ -250,8 +234,8 @@ describe('trust (G14)', () => {
   test('is given to a non-member with a newer configuration, until this node has it', () => {
     const { peers, membership } = setUp();
     membership.setLatest(bootstrap);
-    const n7 = member('n7');
-    const newHello = hello(n7, {
+    const n7 = identityOf('n7');
+    const newHello = helloOf(n7, {
       clusterUuid: record.clusterUuid,
       configurationIndex: logIndex(9),
     });
@@ -273,12 +257,12 @@ describe('trust (G14)', () => {
   test('compares the last term before the index, which an uncommitted change may have raised', () => {
     const own = { configurationIndex: logIndex(63), lastTerm: term(2) };
     const later = { clusterUuid: record.clusterUuid, configurationIndex: logIndex(6) };
-    expect(hasNewerLog(hello(n2, { ...later, lastTerm: term(3) }), own)).toBe(true);
-    expect(hasNewerLog(hello(n2, { ...later, lastTerm: term(2) }), own)).toBe(false);
+    expect(hasNewerLog(helloOf(n2, { ...later, lastTerm: term(3) }), own)).toBe(true);
+    expect(hasNewerLog(helloOf(n2, { ...later, lastTerm: term(2) }), own)).toBe(false);
     const higher = { ...later, configurationIndex: logIndex(64) };
-    expect(hasNewerLog(hello(n2, { ...higher, lastTerm: term(2) }), own)).toBe(true);
-    expect(hasNewerLog(hello(n2, { ...higher, lastTerm: term(1) }), own)).toBe(false);
-    expect(hasNewerLog(hello(n2, { ...higher, lastTerm: term(3), clusterUuid: '' }), own)).toBe(
+    expect(hasNewerLog(helloOf(n2, { ...higher, lastTerm: term(2) }), own)).toBe(true);
+    expect(hasNewerLog(helloOf(n2, { ...higher, lastTerm: term(1) }), own)).toBe(false);
+    expect(hasNewerLog(helloOf(n2, { ...higher, lastTerm: term(3), clusterUuid: '' }), own)).toBe(
       false,
     );
   });
@@ -288,14 +272,14 @@ describe('trust (G14)', () => {
     membership.setLatest(bootstrap);
     membership.setApplied(bootstrap);
     const uuid = { clusterUuid: record.clusterUuid };
-    const impostor = hello(member('n3', 'n3-0'), { ...uuid, lastTerm: term(9) });
+    const impostor = helloOf(identityOf('n3', 'n3-0'), { ...uuid, lastTerm: term(9) });
     expect(peers.admit(impostor)).toBeUndefined();
     peers.connected(impostor);
     expect(peers.isTrusted(n3.nodeId, undefined)).toBe(true);
     expect(peers.isFromMember(n3.nodeId)).toBe(false);
     expect(peers.isCurrentMember(n3.nodeId)).toBe(false);
-    peers.admit(hello(n3, uuid));
-    peers.connected(hello(n3, uuid));
+    peers.admit(helloOf(n3, uuid));
+    peers.connected(helloOf(n3, uuid));
     expect(peers.isFromMember(n3.nodeId)).toBe(true);
     expect(peers.isCurrentMember(n3.nodeId)).toBe(true);
     membership.setLatest(at(9, record.members.slice(0, 2)));
@@ -306,14 +290,14 @@ describe('trust (G14)', () => {
   test('excludes the previous version from leadership transfer, which it does not support', () => {
     const { peers } = setUp();
     expect(peers.canTakeOver(n2.nodeId)).toBe(false);
-    peers.connected(hello(n2, { clusterUuid: record.clusterUuid }));
+    peers.connected(helloOf(n2, { clusterUuid: record.clusterUuid }));
     expect(peers.canTakeOver(n2.nodeId)).toBe(false);
     peers.connected(
-      hello(n2, { clusterUuid: record.clusterUuid, configurationIndex: logIndex(1) }),
+      helloOf(n2, { clusterUuid: record.clusterUuid, configurationIndex: logIndex(1) }),
     );
     expect(peers.canTakeOver(n2.nodeId)).toBe(true);
     // The peer had not formed when the stream opened.
-    peers.connected(hello(n2));
+    peers.connected(helloOf(n2));
     expect(peers.canTakeOver(n2.nodeId)).toBe(true);
   });
 
@@ -324,7 +308,7 @@ describe('trust (G14)', () => {
       message: 'start it with its old disk',
     });
     expect(peers.problems()).toEqual(['start it with its old disk']);
-    peers.connected(hello(n3));
+    peers.connected(helloOf(n3));
     expect(peers.problems()).toEqual([]);
   });
 });

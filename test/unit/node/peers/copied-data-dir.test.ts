@@ -1,27 +1,17 @@
 // Two processes run with copies of one data directory: the original is undisturbed, and the copy is
 // rejected and exits. A node that only restarted at another address is not a copy.
 import { expect, test } from 'vitest';
-import { logIndex, nodeId, term } from '../../../../src/lib/ids.ts';
-import { type Hello, PROTOCOL_VERSION } from '../../../../src/ports/peer-protocol.ts';
+import { nodeId } from '../../../../src/lib/ids.ts';
+import type { Hello } from '../../../../src/ports/peer-protocol.ts';
+import { helloOf, identityOf } from '../identities.ts';
 import { freshPeers } from './fresh-peers.ts';
 
 const NAMES = ['n1', 'n2', 'n3'] as const;
 
-const hello = (name: string, address = `${name}:7401`): Hello => ({
-  nodeId: nodeId(name),
-  incarnation: name.padEnd(32, '0'),
-  peerAddress: address,
-  clientAddress: `${name}:7400`,
-  protocolVersion: PROTOCOL_VERSION,
-  clusterId: 'rollcall',
-  clusterUuid: '',
-  softwareVersion: '0.1.0',
-  target: nodeId('n2'),
-  configurationIndex: logIndex(0),
-  lastTerm: term(0),
-  newestFrame: 13,
-  commandLevel: 1,
-});
+function hello(name: string, peerAddress = `${name}:7401`): Hello {
+  const versions = { newestFrame: 13, commandLevel: 1 };
+  return helloOf(identityOf(name, name), { peerAddress, target: nodeId('n2'), ...versions });
+}
 const original = hello('n1');
 const copy = hello('n1', 'elsewhere:7401');
 

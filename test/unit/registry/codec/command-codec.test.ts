@@ -226,17 +226,15 @@ describe('a command body sent between nodes', () => {
   });
 
   test('throws a typed error for one corrupt field', () => {
-    fc.assert(
-      fc.property(body, fc.nat(), (given, where) => {
-        const array = [...commandBodyToArray(given)];
-        array[where % array.length] = Symbol.iterator;
-        expect(() => commandBodyFromArray(array)).toThrow(MalformedArrayError);
-        expect(() => commandBodyFromArray(array.slice(0, -1))).toThrow(MalformedArrayError);
-        expect(() => commandBodyFromArray([...commandBodyToArray(given), 0])).toThrow(
-          MalformedArrayError,
-        );
-      }),
-    );
+    forAll([body, fc.nat()], { numRuns: 100 }, (given, where) => {
+      const array = [...commandBodyToArray(given)];
+      array[where % array.length] = Symbol.iterator;
+      expect(() => commandBodyFromArray(array)).toThrow(MalformedArrayError);
+      expect(() => commandBodyFromArray(array.slice(0, -1))).toThrow(MalformedArrayError);
+      expect(() => commandBodyFromArray([...commandBodyToArray(given), 0])).toThrow(
+        MalformedArrayError,
+      );
+    });
   });
 });
 
@@ -248,18 +246,14 @@ describe('a result sent between nodes', () => {
   });
 
   test('throws a typed error for garbage', () => {
-    fc.assert(
-      fc.property(fc.anything(), (garbage) => {
-        expect(() => applyResultFromArray(garbage)).toThrow(MalformedArrayError);
-      }),
-    );
-    fc.assert(
-      fc.property(result, (given) => {
-        const array = applyResultToArray(given);
-        expect(() => applyResultFromArray([...array, 1])).toThrow(MalformedArrayError);
-        expect(() => applyResultFromArray(array.slice(0, -1))).toThrow(MalformedArrayError);
-      }),
-    );
+    forAll([fc.anything()], { numRuns: 100 }, (garbage) => {
+      expect(() => applyResultFromArray(garbage)).toThrow(MalformedArrayError);
+    });
+    forAll([result], { numRuns: 100 }, (given) => {
+      const array = applyResultToArray(given);
+      expect(() => applyResultFromArray([...array, 1])).toThrow(MalformedArrayError);
+      expect(() => applyResultFromArray(array.slice(0, -1))).toThrow(MalformedArrayError);
+    });
   });
 });
 
@@ -282,11 +276,9 @@ describe('the fingerprint', () => {
   });
 
   test('is unchanged after the body passes through the log or a peer', () => {
-    fc.assert(
-      fc.property(command, (given) => {
-        const { body: again } = decodeCommand(encodeCommand(given));
-        expect(fingerprintOf(again)).toBe(fingerprintOf(given.body));
-      }),
-    );
+    forAll([command], { numRuns: 100 }, (given) => {
+      const { body: again } = decodeCommand(encodeCommand(given));
+      expect(fingerprintOf(again)).toBe(fingerprintOf(given.body));
+    });
   });
 });

@@ -161,16 +161,14 @@ describe('the encoded instance', () => {
 
 describe('the canonical body', () => {
   test('does not depend on the insertion order of maps', () => {
-    fc.assert(
-      fc.property(body, (client) => {
-        const reversed = {
-          ...client,
-          metadata: new Map([...client.metadata].toReversed()),
-          ports: new Map([...client.ports].toReversed()),
-        };
-        expect(encodeBody(reversed)).toEqual(encodeBody(client));
-      }),
-    );
+    forAll([body], { numRuns: 100 }, (client) => {
+      const reversed = {
+        ...client,
+        metadata: new Map([...client.metadata].toReversed()),
+        ports: new Map([...client.ports].toReversed()),
+      };
+      expect(encodeBody(reversed)).toEqual(encodeBody(client));
+    });
   });
 
   test('sorts keys by their UTF-8 bytes, also outside the Basic Multilingual Plane', () => {

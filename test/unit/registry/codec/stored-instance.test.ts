@@ -52,11 +52,9 @@ function unpackOrFailure(stored: Uint8Array): unknown {
 
 describe('a stored instance', () => {
   test('round-trips through the in-place decoder', () => {
-    fc.assert(
-      fc.property(fields, (values) => {
-        expect(plain(packedFields(pack(values)))).toEqual(plain(values));
-      }),
-    );
+    forAll([fields], { numRuns: 100 }, (values) => {
+      expect(plain(packedFields(pack(values)))).toEqual(plain(values));
+    });
   });
 
   test('that is corrupt is decoded as by msgpackr, or declined', () => {
