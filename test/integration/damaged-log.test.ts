@@ -121,7 +121,7 @@ describe('a flipped bit in the log', () => {
       async () => {
         const { problems } = await node.status().catch(() => ({ problems: [] as string[] }));
         return problems.some(
-          (text) => text.includes('The log is damaged') && text.includes('waits'),
+          (text) => text.includes('The log is damaged') && text.includes('needs a leader'),
         );
       },
       {
