@@ -12,6 +12,14 @@ export function forAll<Values extends [unknown, ...unknown[]]>(
   fc.assert(fc.property<Values>(...arbitraries, predicate), parameters);
 }
 
+export function forAllAsync<Values extends [unknown, ...unknown[]]>(
+  arbitraries: Arbitraries<Values>,
+  parameters: fc.Parameters<NoInfer<Values>>,
+  predicate: (...values: NoInfer<Values>) => Promise<boolean | void>,
+): Promise<void> {
+  return fc.assert(fc.asyncProperty<Values>(...arbitraries, predicate), parameters);
+}
+
 /** Generates one variant of a discriminated union. */
 export const tagged = <Kind extends string, Fields>(kind: Kind, fields: Arbitraries<Fields>) =>
   fc.record({ kind: fc.constant(kind), ...fields }) as fc.Arbitrary<{ kind: Kind } & Fields>;

@@ -7,7 +7,7 @@ import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { TlsFiles } from '../../../src/net/tls/tls-files.ts';
 import { Certificates } from '../../support/certificates.ts';
 import { statusCodeOf } from '../../support/http-response.ts';
-import { pollUntil } from '../../support/poll.ts';
+import { until } from '../../support/poll.ts';
 import { callGrpc, clientWith, getHttps } from '../../support/secure-calls.ts';
 import { newestLevel } from './grpc/server-fixture.ts';
 import { type HttpFixture, startHttpFixture } from './http/http-fixture.ts';
@@ -135,7 +135,7 @@ describe('a node with certificates', () => {
 
     const key = readFileSync(ours.path('n1.key'));
     writeFileSync(ours.path('n1.key'), readFileSync(ours.path('me.key')));
-    await pollUntil(() => rejections.length > 0, { what: 'a rejection', timeoutMs: 10_000 });
+    await until('a rejection', () => rejections.length > 0);
     expect(rejections).toEqual([
       expect.stringMatching(/n1\.key is not the private key of .*n1\.crt$/),
     ]);
@@ -143,10 +143,9 @@ describe('a node with certificates', () => {
 
     writeFileSync(ours.path('n1.key'), key);
     ours.issue('n1');
-    await pollUntil(async () => (await serials()).every((serial) => serial !== first[0]), {
-      what: 'the new certificate on both listeners',
-      timeoutMs: 10_000,
-    });
+    await until('the new certificate on both listeners', async () =>
+      (await serials()).every((serial) => serial !== first[0]),
+    );
     expect(await callGrpc(ours.files('me'), http.env.address)).toBe('in');
   });
 });
@@ -163,10 +162,10 @@ test('a bundle of two CAs admits clients of both', async () => {
   await using server = await startHttpFixture({ tls: old.node('n1') });
   expect(await callGrpc(caller, server.env.address)).not.toBe('in');
   appendFileSync(old.path('ca.crt'), readFileSync(next.path('ca.crt')));
-  await pollUntil(async () => (await callGrpc(caller, server.env.address)) === 'in', {
-    what: 'a client of the new CA',
-    timeoutMs: 10_000,
-  });
+  await until(
+    'a client of the new CA',
+    async () => (await callGrpc(caller, server.env.address)) === 'in',
+  );
 });
 
 test('a TLS client learns that a node does not use TLS', async () => {

@@ -4,7 +4,7 @@ import { describe, expect, test } from 'vitest';
 import { runProgram } from '../../../src/cli/program.ts';
 import { startFixture } from '../api/grpc/server-fixture.ts';
 import { FakeContext } from '../../support/cli-context.ts';
-import { pollUntil, until } from '../../support/poll.ts';
+import { until } from '../../support/poll.ts';
 import { noQuorum, type Reply, ScriptedRegistry } from '../../support/scripted-registry.ts';
 
 const ok = (message: object): Reply => ({ kind: 'ok', message });
@@ -166,10 +166,9 @@ describe('register --keep', () => {
     expect(await run('set-status i healthy')).toBe(0);
     await rounds(2);
     expect(await run('deregister i')).toBe(0);
-    await pollUntil(() => context.out.some((line) => line.startsWith('registered i again')), {
-      what: 'the registration to come back',
-      timeoutMs: 10_000,
-    });
+    await until('the registration to come back', () =>
+      context.out.some((line) => line.startsWith('registered i again')),
+    );
     expect(await run('get i --json')).toBe(0);
     expect(JSON.parse(other.out.at(-1) ?? '')).toMatchObject({ instance: { status: 'healthy' } });
     context.interrupt();

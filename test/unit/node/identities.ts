@@ -30,3 +30,13 @@ export const helloOf = (from: MemberIdentity, more: Partial<Hello> = {}): Hello 
   lastTerm: term(0),
   ...more,
 });
+
+/** A learner that an operator has added to an in-memory cluster. */
+export const announced = (id: string, more: Partial<Member> = {}): Member => ({
+  nodeId: nodeId(id),
+  incarnation: '',
+  peerAddress: `memory:${id}`,
+  clientAddress: `client:${id}`,
+  learner: true,
+  ...more,
+});

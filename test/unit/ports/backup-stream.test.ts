@@ -3,23 +3,12 @@ import { Buffer } from 'node:buffer';
 import { crc32 } from 'node:zlib';
 import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
-import { logIndex, revision, term } from '../../../src/lib/ids.ts';
 import { BackupEncoder, decodeBackup } from '../../../src/ports/backup-stream.ts';
-import {
-  encodeChunk,
-  SnapshotFormatError,
-  type StreamHeader,
-} from '../../../src/ports/snapshot-stream.ts';
+import { encodeChunk, SnapshotFormatError } from '../../../src/ports/snapshot-stream.ts';
+import { forAllAsync } from '../../support/properties.ts';
+import { header } from './sample-header.ts';
 
 const fileInfo = { savedAtMs: 1_800_000_000_000, nodeId: 'n2', softwareVersion: '1.2.3' };
-const header: StreamHeader = {
-  clusterId: 'test',
-  clusterUuid: '0123456789abcdef0123456789abcdef',
-  index: logIndex(4711),
-  term: term(3),
-  configuration: { index: logIndex(12), payload: new Uint8Array([1, 2, 255]) },
-  meta: { revision: revision(900), registryTimeMs: 12_345, hash: '00ff00ff00ff00ff' },
-};
 const record = (at: number) => ({ key: `i/default/${at}`, value: new Uint8Array([at, 7]) });
 
 /** The blocks of a backup with three chunks. */
@@ -80,14 +69,11 @@ describe('a backup', () => {
   });
 
   test('is rejected if any bit is flipped', async () => {
-    await fc.assert(
-      fc.asyncProperty(fc.nat(valid.length - 1), fc.nat(7), async (at, bit) => {
-        const bytes = Buffer.from(valid);
-        bytes[at] = (bytes[at] ?? 0) ^ (1 << bit);
-        await expect(partsOf(bytes)).rejects.toBeInstanceOf(SnapshotFormatError);
-      }),
-      { numRuns: 500 },
-    );
+    await forAllAsync([fc.nat(valid.length - 1), fc.nat(7)], { numRuns: 500 }, async (at, bit) => {
+      const bytes = Buffer.from(valid);
+      bytes[at] = (bytes[at] ?? 0) ^ (1 << bit);
+      await expect(partsOf(bytes)).rejects.toBeInstanceOf(SnapshotFormatError);
+    });
   });
 
   test('is rejected if truncated anywhere or followed by extra bytes', async () => {

@@ -2,25 +2,16 @@
 import { Buffer } from 'node:buffer';
 import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
-import { logIndex, revision, term } from '../../../src/lib/ids.ts';
 import { UnknownFormatError } from '../../../src/lib/unknown-format.ts';
 import {
   type ChunkContent,
   decodeChunk,
   encodeChunk,
   SnapshotFormatError,
-  type StreamHeader,
 } from '../../../src/ports/snapshot-stream.ts';
 import { forAll } from '../../support/properties.ts';
+import { header } from './sample-header.ts';
 
-const header: StreamHeader = {
-  clusterId: 'test',
-  clusterUuid: '0123456789abcdef0123456789abcdef',
-  index: logIndex(4711),
-  term: term(3),
-  configuration: { index: logIndex(12), payload: new Uint8Array([1, 2, 255]) },
-  meta: { revision: revision(900), registryTimeMs: 12_345, hash: '00ff00ff00ff00ff' },
-};
 const record = (key: string, ...value: readonly number[]) => ({
   key,
   value: new Uint8Array(value),

@@ -54,6 +54,11 @@ function advance(node: SingleNode, ticks: number): void {
   }
 }
 
+function roleAfter(node: SingleNode, ticks: number): string {
+  advance(node, ticks);
+  return node.raft.view().role;
+}
+
 /** Runs ticks in which the peers respond to heartbeats but all disks are stalled. */
 function advanceAllStalled(node: SingleNode, ticks: number): void {
   for (let tick = 0; tick < ticks; tick++) {
@@ -74,10 +79,8 @@ describe('a leader with a dead disk', () => {
   test('steps down when its oldest pending write is too old, although peers respond', () => {
     const node = lead();
     proposeToFast(node);
-    advance(node, 39);
-    expect(node.raft.view().role).toBe('leader');
-    advance(node, 1);
-    expect(node.raft.view().role).toBe('follower');
+    expect(roleAfter(node, 39)).toBe('leader');
+    expect(roleAfter(node, 1)).toBe('follower');
   });
 
   test('steps down even if newer writes are queued behind the stalled one', () => {
@@ -104,8 +107,7 @@ describe('a leader with a dead disk', () => {
     proposeToFast(node);
     advance(node, 39);
     node.step({ kind: 'clockGap', ticks: 500 });
-    advance(node, 39);
-    expect(node.raft.view().role).toBe('leader');
+    expect(roleAfter(node, 39)).toBe('leader');
   });
 
   test('steps down despite repeated host pauses', () => {
@@ -137,11 +139,9 @@ describe('a leader with a slow disk whose peers are no faster', () => {
     advanceAllStalled(node, 80);
     respond(node, sendNow);
     expect(node.raft.view()).toMatchObject({ commitIndex: 2, persistedIndex: 1 });
-    advance(node, 80);
-    expect(node.raft.view().role).toBe('leader');
+    expect(roleAfter(node, 80)).toBe('leader');
     finish(node, persist?.sequence ?? 0);
-    advance(node, 100);
-    expect(node.raft.view().role).toBe('leader');
+    expect(roleAfter(node, 100)).toBe('leader');
   });
 
   test('steps down once it takes three times as long as its peers', () => {
@@ -150,10 +150,8 @@ describe('a leader with a slow disk whose peers are no faster', () => {
     const { sendNow } = node.take();
     advanceAllStalled(node, 20);
     respond(node, sendNow);
-    advance(node, 42);
-    expect(node.raft.view().role).toBe('leader');
-    advance(node, 1);
-    expect(node.raft.view().role).toBe('follower');
+    expect(roleAfter(node, 42)).toBe('leader');
+    expect(roleAfter(node, 1)).toBe('follower');
   });
 
   test('does not let a host pause distort the measured speed of its peers', () => {
@@ -164,10 +162,8 @@ describe('a leader with a slow disk whose peers are no faster', () => {
     respond(node, sendNow);
     advance(node, 1);
     node.step({ kind: 'clockGap', ticks: 6 });
-    advance(node, 80);
-    expect(node.raft.view().role).toBe('leader');
-    advance(node, 80);
-    expect(node.raft.view().role).toBe('follower');
+    expect(roleAfter(node, 80)).toBe('leader');
+    expect(roleAfter(node, 80)).toBe('follower');
   });
 
   test('steps down when no disk completes a write for eight stall timeouts', () => {
@@ -194,19 +190,16 @@ describe('a write that no peer has to make', () => {
   test('is not used to compare disk speeds', () => {
     const node = lead();
     const { persist } = compact(node);
-    advance(node, 100);
-    expect(node.raft.view().role).toBe('leader');
+    expect(roleAfter(node, 100)).toBe('leader');
     finish(node, persist?.sequence ?? 0);
-    advance(node, 100);
-    expect(node.raft.view().role).toBe('leader');
+    expect(roleAfter(node, 100)).toBe('leader');
   });
 
   test('does not mask a later write on which the peers were faster', () => {
     const node = lead();
     compact(node);
     proposeToFast(node);
-    advance(node, 40);
-    expect(node.raft.view().role).toBe('follower');
+    expect(roleAfter(node, 40)).toBe('follower');
   });
 });
 
@@ -216,8 +209,7 @@ describe('a node with a stalled disk', () => {
     const first = proposeToFast(node).persist;
     advance(node, 90);
     const second = proposeToFast(node).persist;
-    advance(node, 10);
-    expect(node.raft.view().role).toBe('follower');
+    expect(roleAfter(node, 10)).toBe('follower');
     finish(node, first?.sequence ?? 0);
     node.tick(60);
     expect(node.raft.view().role).toBe('follower');

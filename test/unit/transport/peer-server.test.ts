@@ -18,12 +18,13 @@ import { sampleHello } from '../../support/peer-frames.ts';
 import { numbered, startEndpoint, type TransportEndpoint, until } from './transport-endpoint.ts';
 
 /** A scripted client with its decoded replies and final status codes. */
-function dialRaw(address: string) {
+function dialRaw(address: string, first?: Buffer) {
   const stream = openExchange(address);
   const replies: Payload[] = [];
   const ended: number[] = [];
   stream.call.on('data', (message: Buffer) => replies.push(...decodeMessage(message)));
   stream.call.on('status', ({ code }) => ended.push(code));
+  if (first !== undefined) stream.call.write(first);
   return { ...stream, replies, ended };
 }
 
@@ -35,8 +36,7 @@ const ids = (endpoint: TransportEndpoint): number[] =>
 describe('an inbound stream', () => {
   test('receives a hello and nothing else', async () => {
     await using n2 = await startEndpoint('n2');
-    using n1 = dialRaw(n2.transport.address);
-    n1.call.write(hello('n1', 'n2'));
+    using n1 = dialRaw(n2.transport.address, hello('n1', 'n2'));
     n1.call.write(frame(1));
     await until('the frame', () => n2.received.length === 1);
     await until('the hello', () => n1.replies.length > 0);
@@ -47,8 +47,7 @@ describe('an inbound stream', () => {
   test('from a rejected peer ends with the rejection, and its frames are ignored', async () => {
     const refusal = { reason: 'notAMember', message: 'n1 is no member: add it.' } as const;
     await using n2 = await startEndpoint('n2', {}, () => refusal);
-    using n1 = dialRaw(n2.transport.address);
-    n1.call.write(hello('n1', 'n2'));
+    using n1 = dialRaw(n2.transport.address, hello('n1', 'n2'));
     n1.call.write(frame(1));
     await until('the end', () => n1.ended.length === 1);
     expect(n1.replies).toEqual([{ kind: 'refusal', refusal }]);
@@ -57,8 +56,7 @@ describe('an inbound stream', () => {
 
   test('meant for another node is rejected without calling admit', async () => {
     await using n2 = await startEndpoint('n2');
-    using n1 = dialRaw(n2.transport.address);
-    n1.call.write(hello('n1', 'n3'));
+    using n1 = dialRaw(n2.transport.address, hello('n1', 'n3'));
     await until('the rejection', () => n1.replies.length === 1);
     const [reply] = n1.replies;
     expect(reply?.kind === 'refusal' && reply.refusal.reason).toBe('wrongTarget');
@@ -66,12 +64,10 @@ describe('an inbound stream', () => {
 
   test('replaces the older stream of the same peer, whose later frames are ignored', async () => {
     await using n2 = await startEndpoint('n2');
-    using older = dialRaw(n2.transport.address);
-    older.call.write(hello('n1', 'n2'));
+    using older = dialRaw(n2.transport.address, hello('n1', 'n2'));
     older.call.write(frame(1));
     await until('its frame', () => n2.received.length === 1);
-    using newer = dialRaw(n2.transport.address);
-    newer.call.write(hello('n1', 'n2'));
+    using newer = dialRaw(n2.transport.address, hello('n1', 'n2'));
     newer.call.write(frame(2));
     older.call.write(frame(3));
     await until('the end of the older', () => older.ended.length === 1);
@@ -150,8 +146,7 @@ describe('an inbound stream', () => {
     request.end('not grpc');
     await once(request, 'close');
     session.destroy();
-    using n1 = dialRaw(n2.transport.address);
-    n1.call.write(hello('n1', 'n2'));
+    using n1 = dialRaw(n2.transport.address, hello('n1', 'n2'));
     await until('a reply to a valid hello', () => n1.replies.length === 1);
   });
 
@@ -163,8 +158,7 @@ describe('an inbound stream', () => {
     using n1 = dialRaw(n2.transport.address);
     await until('the end', () => n1.ended.length === 1);
     await closed;
-    using good = dialRaw(n2.transport.address);
-    good.call.write(hello('n1', 'n2'));
+    using good = dialRaw(n2.transport.address, hello('n1', 'n2'));
     await until('the hello', () => good.replies.length === 1);
     good.call.write(frame(1));
     await until('the frame', () => n2.received.length === 1);
@@ -173,8 +167,7 @@ describe('an inbound stream', () => {
 
   test('evicts the oldest connection without a hello at the limit, never an admitted one', async () => {
     await using n2 = await startEndpoint('n2', { maxPendingHellos: 3 });
-    using admitted = dialRaw(n2.transport.address);
-    admitted.call.write(hello('n1', 'n2'));
+    using admitted = dialRaw(n2.transport.address, hello('n1', 'n2'));
     await until('the hello', () => admitted.replies.length === 1);
     const [host = '', port = ''] = n2.transport.address.split(':');
     let closed = 0;
@@ -184,8 +177,7 @@ describe('an inbound stream', () => {
       return socket.on('close', () => (closed += 1));
     });
     await until('all but three to be closed', () => closed === 17);
-    using late = dialRaw(n2.transport.address);
-    late.call.write(hello('n3', 'n2'));
+    using late = dialRaw(n2.transport.address, hello('n3', 'n2'));
     await until('its hello', () => late.replies.length === 1);
     expect(admitted.ended).toEqual([]);
     for (const socket of idlers) socket.destroy();

@@ -5,7 +5,7 @@ import { createConnection } from 'node:net';
 import { expect, test } from 'vitest';
 import { clientConstructors } from '../../../../src/schema/clients.ts';
 import { FakeClock } from '../../../support/fake-clock.ts';
-import { pollUntil } from '../../../support/poll.ts';
+import { until } from '../../../support/poll.ts';
 import { frame, HELLO } from '../../net/http2/pair.ts';
 import { startFixture } from './server-fixture.ts';
 
@@ -21,7 +21,7 @@ async function silentClient(address: string) {
   });
   socket.on('error', () => undefined);
   socket.write(HELLO);
-  await pollUntil(() => received.length > 0, { what: 'the settings', timeoutMs: 5000 });
+  await until('the settings', () => received.length > 0, 5000);
   return {
     socket,
     wasPinged: () => received.includes(frame(PING, 0, 0, Buffer.alloc(8)).subarray(0, 9)),
@@ -52,11 +52,11 @@ test('pings an idle client, and disconnects it only if it does not respond', asy
   await clock.advance(CHECK_MS);
   expect(wasPinged()).toBe(false);
   await clock.advance(CHECK_MS);
-  await pollUntil(() => wasPinged() && pings === 1, { what: 'both pings', timeoutMs: 5000 });
+  await until('both pings', () => wasPinged() && pings === 1, 5000);
   await clock.advance(CHECK_MS);
   expect(socket.closed).toBe(false);
   await clock.advance(CHECK_MS);
-  await pollUntil(() => socket.closed, { what: 'the disconnect', timeoutMs: 5000 });
+  await until('the disconnect', () => socket.closed, 5000);
   for (let checks = 0; checks < 10; checks++) await clock.advance(CHECK_MS);
   await roundTrip(session);
   expect(pings).toBeGreaterThan(3);
@@ -82,15 +82,12 @@ test('sends GOAWAY after 30 minutes without a call, but not during a watch', asy
   }
   expect(goAways).toEqual([]);
   await clock.advance(CHECK_MS);
-  await pollUntil(() => idle.closed, { what: 'the idle session to close', timeoutMs: 5000 });
+  await until('the idle session to close', () => idle.closed, 5000);
   expect(new Set(goAways)).toEqual(new Set([0]));
   await roundTrip(watching);
   expect(watch.closed).toBe(false);
   watching.destroy();
-  await pollUntil(() => fixture.node.watches.count === 0, {
-    what: 'the watch to end',
-    timeoutMs: 5000,
-  });
+  await until('the watch to end', () => fixture.node.watches.count === 0, 5000);
 });
 
 test('never sends GOAWAY to a client that keeps making short calls', async () => {

@@ -1,7 +1,7 @@
 // Heartbeat responses, and the effect of heartbeats on leases.
 import { describe, expect, test } from 'vitest';
 import { revision } from '../../../../src/lib/ids.ts';
-import { beatOf, LeaseFixture, leaderWith } from './lease-host.ts';
+import { beatInRound, beatOf, LeaseFixture, leaderWith } from './lease-host.ts';
 
 const acknowledged = expect.objectContaining({ kind: 'acknowledged', failures: [] });
 
@@ -61,9 +61,7 @@ describe('a heartbeat response', () => {
   });
 
   test('reports an instance removed before the round as unknown, and does not renew the reused slot', () => {
-    const env = leaderWith('a');
-    const results = env.beat('a');
-    env.clock.flush();
+    const { env, results } = beatInRound();
     env.publish(env.catalogue.deregister('a'));
     env.publish(env.catalogue.register({ id: 'successor', ttlMs: 3000 }));
     env.clock.advance(10);
@@ -143,9 +141,7 @@ describe('pending beats are bounded (G17)', () => {
 });
 
 test('the revision in a response is never older than the state it is based on (G11)', () => {
-  const env = leaderWith('a');
-  const results = env.beat('a');
-  env.clock.flush();
+  const { env, results } = beatInRound();
   env.publish(env.catalogue.register({ id: 'b' }));
   env.decideRounds();
   expect(results).toMatchObject([{ revision: revision(2) }]);

@@ -144,3 +144,11 @@ export function leaderWith(
   env.lead();
   return env;
 }
+
+/** A heartbeat of `a` waits for a round that has begun. */
+export function beatInRound() {
+  const env = leaderWith('a');
+  const results = env.beat('a');
+  env.clock.flush();
+  return { env, results };
+}

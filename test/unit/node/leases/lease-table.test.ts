@@ -1,6 +1,6 @@
 // The lease rules of ARCHITECTURE.md, one by one.
 import { describe, expect, test } from 'vitest';
-import { LeaseFixture, leaderWith } from './lease-host.ts';
+import { beatInRound, LeaseFixture, leaderWith } from './lease-host.ts';
 
 const acknowledged = expect.objectContaining({ kind: 'acknowledged', failures: [] });
 
@@ -14,9 +14,7 @@ function expectExpiry(env: LeaseFixture, id: string, time: { afterMs: number; wi
 
 describe('rule 1: a heartbeat is acknowledged only after a round that began after it arrived (G7)', () => {
   test('there is no response before the round is confirmed', () => {
-    const env = leaderWith('a');
-    const results = env.beat('a');
-    env.clock.flush();
+    const { env, results } = beatInRound();
     expect(env.rounds).toHaveLength(1);
     expect(results).toEqual([]);
     env.decideRounds();
@@ -82,9 +80,7 @@ describe('rule 1: a heartbeat is acknowledged only after a round that began afte
   });
 
   test('a round without a quorum fails the call with noQuorum', () => {
-    const env = leaderWith('a');
-    const results = env.beat('a');
-    env.clock.flush();
+    const { env, results } = beatInRound();
     env.decideRounds(false);
     expect(results).toEqual([expect.objectContaining({ code: 'noQuorum' })]);
   });
@@ -101,9 +97,7 @@ describe('rule 1: a heartbeat is acknowledged only after a round that began afte
   });
 
   test('the deadline counts from the arrival, not from the round', () => {
-    const env = leaderWith('a');
-    const results = env.beat('a');
-    env.clock.flush();
+    const { env, results } = beatInRound();
     env.clock.advance(1000);
     env.decideRounds();
     expect(results).toEqual([acknowledged]);

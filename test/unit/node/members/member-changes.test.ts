@@ -4,19 +4,12 @@ import { nodeId } from '../../../../src/lib/ids.ts';
 import type { MemberChange } from '../../../../src/ports/peer-protocol.ts';
 import { electedCluster } from '../../../support/elected-cluster.ts';
 import { MemoryCluster } from '../../../support/memory-cluster.ts';
+import { announced } from '../identities.ts';
 
 const promote = (id: string) => ({ kind: 'promote', nodeId: nodeId(id) }) as const;
 const remove = (id: string) => ({ kind: 'remove', nodeId: nodeId(id) }) as const;
-const announce = (id: string, incarnation = ''): MemberChange => ({
-  kind: 'add',
-  member: {
-    nodeId: nodeId(id),
-    incarnation,
-    peerAddress: `memory:${id}`,
-    clientAddress: `client:${id}`,
-    learner: true,
-  },
-});
+const announce = (id: string, incarnation = '') =>
+  ({ kind: 'add', member: announced(id, { incarnation }) }) as const;
 
 async function attempt(cluster: MemoryCluster, at: string, change: MemberChange) {
   const outcome = await cluster.outcome(cluster.node(at).changeMembers(change, {}));

@@ -1,20 +1,12 @@
 // Membership changes in a running cluster: adding, promoting, removing and replacing members.
 import { describe, expect, test } from 'vitest';
 import { nodeId } from '../../../../src/lib/ids.ts';
-import type { Member } from '../../../../src/ports/peer-protocol.ts';
 import { electedCluster } from '../../../support/elected-cluster.ts';
 import { selectorOf } from '../../registry/fixtures.ts';
 import { simWatchFormat } from '../../../sim/clients/record-text.ts';
 import { LINEARIZABLE, MemoryCluster, registration } from '../../../support/memory-cluster.ts';
+import { announced } from '../identities.ts';
 
-const announced = (id: string, more: Partial<Member> = {}): Member => ({
-  nodeId: nodeId(id),
-  incarnation: '',
-  peerAddress: `memory:${id}`,
-  clientAddress: `client:${id}`,
-  learner: true,
-  ...more,
-});
 const promote = (id: string) => ({ kind: 'promote', nodeId: nodeId(id) }) as const;
 const remove = (id: string) => ({ kind: 'remove', nodeId: nodeId(id) }) as const;
 

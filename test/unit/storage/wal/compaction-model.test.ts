@@ -5,6 +5,7 @@ import { describe, expect, test } from 'vitest';
 import { seededRandom } from '../../../../src/lib/random.ts';
 import { anyCompactingPlan, LogModel, type BatchPlan } from '../../../support/log-batches.ts';
 import { MemoryDisk } from '../../../support/memory-disk.ts';
+import { forAllAsync } from '../../../support/properties.ts';
 import { expectEntries, expectLog, openOn } from '../../../support/wal-fixtures.ts';
 import { runProcess, recoveredModel } from './crashing-process.ts';
 
@@ -22,8 +23,10 @@ describe('any history with compaction', { timeout: 60_000 }, () => {
       plans: fc.array(anyCompactingPlan, { minLength: 1, maxLength: 4 }),
       next: fc.constantFrom('nothing', 'read', 'restart', 'power cut'),
     });
-    await fc.assert(
-      fc.asyncProperty(fc.array(step, { minLength: 1, maxLength: 30 }), async (history) => {
+    await forAllAsync(
+      [fc.array(step, { minLength: 1, maxLength: 30 })],
+      { numRuns: 300 },
+      async (history) => {
         const disk = new MemoryDisk();
         const model = new LogModel();
         let wal = await openOn(disk, options);
@@ -45,8 +48,7 @@ describe('any history with compaction', { timeout: 60_000 }, () => {
         }
         await wal.close();
         await expectLog(await openOn(disk, options), model);
-      }),
-      { numRuns: 300 },
+      },
     );
     expect(counts.compactions).toBeGreaterThan(500);
     expect(counts.multiple).toBeGreaterThan(100);
@@ -65,24 +67,21 @@ describe('any history with compaction', { timeout: 60_000 }, () => {
       power: fc.boolean(),
       keepChance: fc.constantFrom(0, 0.1, 0.5, 0.9, 1),
     });
-    await fc.assert(
-      fc.asyncProperty(
-        fc.array(anyRun, { minLength: 1, maxLength: 6 }),
-        fc.nat(),
-        async (runs, seed) => {
-          const random = seededRandom(seed);
-          const disk = new MemoryDisk();
-          let model = new LogModel();
-          for (const { groups: plans, ...crashPlan } of runs) {
-            const run = await runProcess(disk, model, plans, { ...options, random, crashPlan });
-            model = await recoveredModel(disk, run, options);
-            counts.runs++;
-            if (run.crashed) counts.crashed++;
-            if (run.crashed && model !== run.candidates[0]) counts.more++;
-          }
-        },
-      ),
+    await forAllAsync(
+      [fc.array(anyRun, { minLength: 1, maxLength: 6 }), fc.nat()],
       { numRuns: 200 },
+      async (runs, seed) => {
+        const random = seededRandom(seed);
+        const disk = new MemoryDisk();
+        let model = new LogModel();
+        for (const { groups: plans, ...crashPlan } of runs) {
+          const run = await runProcess(disk, model, plans, { ...options, random, crashPlan });
+          model = await recoveredModel(disk, run, options);
+          counts.runs++;
+          if (run.crashed) counts.crashed++;
+          if (run.crashed && model !== run.candidates[0]) counts.more++;
+        }
+      },
     );
     expect(counts.crashed).toBeGreaterThan(counts.runs / 6);
     expect(counts.more).toBeGreaterThan(3);

@@ -1,6 +1,6 @@
 // Testbed self-test: signals reach the server process itself, and nodes can be added and removed.
 import { readFileSync, readlinkSync } from 'node:fs';
-import { pollUntil } from '../../../poll.ts';
+import { pollUntil, until } from '../../../poll.ts';
 import { type Check, expect, leaderOf } from './environment.ts';
 
 function stateOf(pid: number): string {
@@ -18,14 +18,13 @@ const signals: Check = {
     const node = await leaderOf(testbed);
     const { pid } = node;
     // The node becomes leader before it logs that it is ready.
-    await pollUntil(() => readFileSync(node.logFile, 'utf8').includes(`"pid":${pid},`), {
-      what: `the log of ${node.id} to report pid ${pid}`,
-      timeoutMs: 10_000,
-    });
+    await until(`the log of ${node.id} to report pid ${pid}`, () =>
+      readFileSync(node.logFile, 'utf8').includes(`"pid":${pid},`),
+    );
     node.signal('SIGSTOP');
-    await pollUntil(() => stateOf(pid) === 'T', { what: 'a stop', timeoutMs: 5000 });
+    await until('a stop', () => stateOf(pid) === 'T', 5000);
     node.signal('SIGCONT');
-    await pollUntil(() => stateOf(pid) !== 'T', { what: 'a resume', timeoutMs: 5000 });
+    await until('a resume', () => stateOf(pid) !== 'T', 5000);
     await node.kill();
     expect(stateOf(pid) === 'gone' && node.exitCode === undefined, `${pid} still runs`);
     const next = await leaderOf(testbed);
