@@ -73,7 +73,7 @@ describe('a node that joins', () => {
     for (const id of ['n1', 'n2', 'n3']) cluster.network.cut(id, 'n4');
     await cluster.startNode('n4', { join: true });
     await cluster.clock.until(() => cluster.members('n1') === 'n1 n2 n3 n4?', 'n4 added');
-    expect(cluster.node('n4').status().problems[0]).toContain('waits for the leader');
+    expect(cluster.node('n4').status().problems[0]).toContain('is waiting for the leader');
     expect(cluster.node('n4').status().caughtUp).toBe(false);
     await cluster.crash('n4');
     cluster.network.heal();
