@@ -12,7 +12,7 @@ export const accessMutants: readonly Mutant[] = [
     'ListInstances ignores the visible scope',
     tenants,
     'api/handlers/lists.ts',
-    '{ ...selector, view: grant?.view },',
+    '{ view: grant?.view, ...selector },',
     '{ ...selector, view: undefined },',
   ),
   access(
