@@ -8,7 +8,7 @@ import { compareBytewise } from './byte-order.ts';
 import { addTags, countByStatus } from './catalog.ts';
 import type { ListPosition, Page, PageLimit, ServicePosition, ServiceSummary } from './contract.ts';
 import type { RegistryState } from './registry-state.ts';
-import { matchesAttributes, type Selector, STATUSES, statusesOf } from './selector.ts';
+import { matchesAttributes, selectAll, type Selector, STATUSES, statusesOf } from './selector.ts';
 import type { InstanceRecord, Status } from './types.ts';
 import { findVirtualAddress } from './virtual-address-table.ts';
 import { recordCursor, type Scope, type ServiceView, serviceViews } from './traversal.ts';
@@ -106,7 +106,32 @@ export function* listServices(
   after: ServicePosition | undefined,
   limit: number,
 ): Steps<ServicePage> {
+  const { drafts, more } = yield* collectServices(state, pinned, scope, after, limit);
   const services: ServiceSummary[] = [];
+  for (const draft of drafts) {
+    // Sorting many tags takes a step of its own.
+    if (draft.tags.length >= STEP || services.length % STEP === STEP - 1) yield STEP;
+    draft.tags.sort(compareBytewise);
+    const serviceRevision = draft.revision ?? (yield* latestRevision(state, pinned, draft));
+    services.push({ ...draft, revision: serviceRevision });
+  }
+  return { services, more };
+}
+
+/** A summary with unsorted tags, and without a revision if the changes do not carry it. */
+interface SummaryDraft extends Omit<ServiceSummary, 'tags' | 'revision'> {
+  readonly tags: string[];
+  readonly revision: Revision | undefined;
+}
+
+function* collectServices(
+  state: State,
+  pinned: PinnedRevision,
+  scope: Scope,
+  after: ServicePosition | undefined,
+  limit: number,
+): Steps<{ readonly drafts: readonly SummaryDraft[]; readonly more: boolean }> {
+  const drafts: SummaryDraft[] = [];
   for (let last = after; ; ) {
     const overlay = yield* pinned.sync();
     let cost = 0;
@@ -114,20 +139,17 @@ export function* listServices(
       const { namespace, name: serviceName } = view;
       if (namespace === last?.namespace && serviceName === last.serviceName) continue;
       if (instanceCount(view) > 0) {
-        if (services.length >= limit) return { services, more: true };
+        if (drafts.length >= limit) return { drafts, more: true };
         cost += countTags(view);
         if (cost >= STEP) break;
-        const summary = summaryOf(view, overlay);
-        services.push({
-          ...summary,
-          virtualAddress: findVirtualAddress(state.addresses, namespace, serviceName),
-        });
-        cost += summary.tags.length + (view.past === undefined ? 0 : summary.total);
+        const draft = draftOf(state, view);
+        drafts.push(draft);
+        cost += draft.tags.length;
       }
       last = { namespace, serviceName };
       if (++cost >= STEP) break;
     }
-    if (cost < STEP) return { services, more: false };
+    if (cost < STEP) return { drafts, more: false };
     yield cost;
   }
 }
@@ -154,22 +176,17 @@ function countTags(view: ServiceView): number {
 const instanceCount = ({ entry, past }: ServiceView): number =>
   (entry?.total ?? 0) + (past?.delta.total ?? 0);
 
-function summaryOf(
-  view: ServiceView,
-  overlay: UndoOverlay | undefined,
-): Omit<ServiceSummary, 'virtualAddress'> {
-  const { namespace, name: serviceName, entry } = view;
+function draftOf({ addresses }: State, view: ServiceView): SummaryDraft {
+  const { namespace, name: serviceName, entry, past } = view;
   const healthy = entry === undefined ? 0 : countByStatus(entry, 'healthy');
   return {
     namespace,
     serviceName,
-    healthy: healthy + (view.past?.delta.healthy ?? 0),
+    healthy: healthy + (past?.delta.healthy ?? 0),
     total: instanceCount(view),
-    tags: tagsOf(view).toSorted(compareBytewise),
-    revision:
-      view.past === undefined
-        ? (entry?.revision ?? NONE)
-        : (view.past.revision ?? latestRevision(view, overlay)),
+    tags: tagsOf(view),
+    revision: past === undefined ? (entry?.revision ?? NONE) : past.revision,
+    virtualAddress: findVirtualAddress(addresses, namespace, serviceName),
   };
 }
 
@@ -187,11 +204,19 @@ function tagsOf({ entry, past }: ServiceView): string[] {
  * Fallback if the changes carry no service revision: the highest revision among the instances at
  * the pinned revision. Earlier removals are not reflected.
  */
-function latestRevision(view: ServiceView, overlay: UndoOverlay | undefined): Revision {
-  const next = recordCursor(view, STATUSES, undefined, overlay);
+function* latestRevision(
+  state: State,
+  pinned: PinnedRevision,
+  { namespace, serviceName }: ServicePosition,
+): Steps<Revision> {
   let latest = NONE;
-  for (let record = next(); record !== undefined; record = next()) {
+  const isLast = (record: InstanceRecord): boolean => {
     if (record.revision > latest) latest = record.revision;
-  }
+    return false;
+  };
+  const selector = { ...selectAll(namespace), services: [serviceName] };
+  yield* search(state, pinned, { selector, statuses: STATUSES, isLast });
+  // Many small services add up, so each counts as a step.
+  yield 1;
   return latest;
 }

@@ -4,7 +4,7 @@ import type { Caller } from '../handlers/caller.ts';
 import { heartbeat } from '../handlers/heartbeats.ts';
 import { whileAuthenticated } from '../auth/stream-reauthorization.ts';
 import { type HandlerContext, checkMessageSize, failCall, streamCaller, unary } from './call.ts';
-import { decoderOf } from './request-decoder.ts';
+import { decoderOf, slicedDecoderOf } from './request-decoder.ts';
 import { encodeHeartbeatResponse } from './encode.ts';
 import type { OpenStreams } from '../handlers/open-streams.ts';
 
@@ -16,7 +16,11 @@ const MAX_PENDING_BYTES = 512 * 1024;
 /** Reading pauses while this many response bytes are unsent. */
 const MAX_UNSENT_BYTES = 64 * 1024;
 
+/** A larger request is decoded in time slices. A smaller one never queues behind other requests. */
+const MAX_UNSLICED_BYTES = 64 * 1024;
+
 const decodeHeartbeat = decoderOf('HeartbeatRequest');
+const decodeInSteps = slicedDecoderOf('HeartbeatRequest');
 
 export function heartbeatHandlers(context: HandlerContext, streams: OpenStreams) {
   return {
@@ -30,7 +34,10 @@ async function handleHeartbeat(
   bytes: Buffer,
   caller: Caller,
 ): Promise<Buffer> {
-  const request = decodeHeartbeat(checkMessageSize(context, bytes), context.limits);
+  const request =
+    checkMessageSize(context, bytes).length <= MAX_UNSLICED_BYTES
+      ? decodeHeartbeat(bytes, context.limits)
+      : await context.node.slicer.run(decodeInSteps(bytes, context.limits));
   const { result, beats } = await heartbeat(context, request.beats, caller);
   return encodeHeartbeatResponse(result, beats);
 }

@@ -2,7 +2,7 @@
 // looks intact but ends one write earlier.
 import type { HardState } from '../../../src/raft/index.ts';
 import { walkBody } from '../../../src/storage/wal/batch-codec.ts';
-import { extractBody, decodeHeader } from '../../../src/storage/wal/frame.ts';
+import { bodyIsIntact, decodeHeader, extractBody } from '../../../src/storage/wal/frame.ts';
 import type { MemoryDisk } from '../../support/memory-disk.ts';
 import { type FrameLocation, framesIn } from '../../support/wal-frames.ts';
 import { segmentsOf } from './log-damage.ts';
@@ -45,7 +45,7 @@ function contentOf(segment: Buffer, { at, bytes }: FrameLocation): Content {
   const header = decodeHeader(frame);
   const indexes: number[] = [];
   let vote: Content['vote'];
-  let appendOnly = header?.type === 'batches';
+  let appendOnly = header?.type === 'batches' && bodyIsIntact(frame, header);
   if (header !== undefined && appendOnly) {
     walkBody(extractBody(frame, header), header.batchCount, {
       batch(hardState, truncateAfter) {
