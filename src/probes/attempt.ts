@@ -8,8 +8,8 @@ import { classifyError } from './failure-messages.ts';
 import type { Exchange } from './exchange.ts';
 
 /**
- * A timer that fires this late means that this process stalled and may have missed the response, so
- * the probe is inconclusive.
+ * If the timeout fires more than this late, this process stalled and may have missed the response,
+ * so the probe is inconclusive.
  */
 const LATE_MS = 100;
 
@@ -20,6 +20,7 @@ export class Attempt {
   readonly #cancelTimer: () => void;
   readonly #outcome: Deferred<ProbeOutcome> = deferred();
   #exchange: Exchange | undefined;
+  /** The TCP connection was established. */
   #isReached = false;
   #isDone = false;
 

@@ -23,9 +23,15 @@ interface TlsOptions extends TlsSettings {
   readonly protocol: 'http/1.1' | 'h2';
 }
 
-/** Includes what is discarded while waiting for the FIN. A peer that sends more gets a reset. */
+/**
+ * Limit on the bytes read per connection, including those discarded while waiting for the peer's
+ * FIN. A peer that sends more gets a reset.
+ */
 const MAX_READ_BYTES = 1024 * 1024;
-/** Connections that stay open after their result. Beyond this the oldest one is destroyed. */
+/**
+ * Limit on connections that stay open after their probe's result. Beyond it, the oldest is
+ * destroyed.
+ */
 const MAX_LINGERING = 1000;
 
 /** Opens the connections of a prober, and bounds the number that outlive their probe. */
@@ -137,7 +143,8 @@ function openTls(options: TcpNetConnectOpts, tls: TlsOptions): TLSSocket {
   const name = (tls.tlsServerName || tls.defaultName).replace(/\.$/, '');
   return connectTls({
     ...options,
-    // Connection enforces the result of the verification, because Node would reset the connection.
+    // `Connection.whenEstablished` rejects an unverified certificate instead, because Node would
+    // reset the connection.
     rejectUnauthorized: false,
     checkServerIdentity: (_host, certificate) => checkServerIdentity(name, certificate),
     ALPNProtocols: [tls.protocol],

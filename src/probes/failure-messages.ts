@@ -1,7 +1,7 @@
 // Maps probe errors to the check output that users see on an instance.
 import { isIPv6 } from 'node:net';
 
-/** By error code of sockets, name resolution, TLS and the HTTP parser. */
+/** Check output for each socket, name resolution, TLS and HTTP parser error code. */
 const MESSAGES: Readonly<Record<string, string>> = {
   ECONNREFUSED: 'connection refused',
   ECONNRESET: 'connection closed without an answer',
@@ -19,7 +19,8 @@ const MESSAGES: Readonly<Record<string, string>> = {
   HPE_INVALID_HEADER_TOKEN: 'invalid HTTP response: header syntax',
   HPE_INVALID_CONTENT_LENGTH: 'invalid HTTP response: Content-Length',
   HPE_UNEXPECTED_CONTENT_LENGTH: 'invalid HTTP response: Content-Length',
-  // A broadcast address, or a rule on the node's host. Not transient, so the check fails.
+  // Caused by a broadcast address, or a security rule on the node's host. Not transient, so the
+  // check fails.
   EACCES: 'not permitted on the node',
   EPERM: 'not permitted on the node',
 };
@@ -35,11 +36,13 @@ export const ALPN_MISMATCH = 'another protocol over TLS';
 
 export interface Failure {
   readonly message: string;
+  /** This node lacked a resource, so the probe says nothing about the instance. */
   readonly isLocalFault: boolean;
+  /** The error proves that the instance's host was reachable. */
   readonly isReachable: boolean;
 }
 
-/** By verification error of OpenSSL or Node. */
+/** Check output for each certificate verification error of OpenSSL or Node. */
 const CERTIFICATE_ERRORS: Readonly<Record<string, string>> = {
   CERT_HAS_EXPIRED: 'certificate has expired',
   CERT_NOT_YET_VALID: 'certificate is not yet valid',
@@ -60,7 +63,7 @@ export class CertificateError extends Error {
 
 const NEEDS_CERTIFICATE = 'the server requires a client certificate, which checks do not send';
 
-/** By the number of the TLS alert that the server sent (RFC 8446, section 6). */
+/** Check output for each TLS alert number that the server may send (RFC 8446, section 6). */
 const ALERTS: Readonly<Record<string, string>> = {
   // TLS 1.2 has no alert of its own for a missing certificate.
   40: 'TLS handshake rejected: the server may require a client certificate, or other ciphers',

@@ -1,5 +1,5 @@
-// A gRPC check: grpc.health.v1.Health/Check on its own HTTP/2 connection. SERVING with status
-// OK passes.
+// A gRPC check: grpc.health.v1.Health/Check on its own HTTP/2 connection. The check passes if the
+// response is SERVING and the gRPC status is OK.
 import { type ClientHttp2Stream, connect, constants } from 'node:http2';
 import { formatAddress } from '../lib/address.ts';
 import { frameMessage, MESSAGE_PREFIX_BYTES } from '../net/grpc/message-reader.ts';
@@ -109,7 +109,7 @@ function lengthPrefix(length: number): Buffer {
   }
 }
 
-/** undefined if the message is incomplete. */
+/** Decodes the serving status. Returns undefined if the message is incomplete. */
 function servingStatus(received: Buffer): string | undefined {
   if (received.length < MESSAGE_PREFIX_BYTES) return undefined;
   const length = received.readUInt32BE(1);

@@ -1,5 +1,6 @@
-// An HTTP check: one request on its own connection. The status code decides, and the body too if
-// the check expects a substring. The body is always read up to a limit, and never reported.
+// An HTTP check: one request on its own connection. The result depends on the status code, and on
+// the body if the check expects a substring. The body is always read up to a limit, and never
+// reported.
 import { request } from 'node:http';
 import { type ClientHttp2Stream, connect, constants } from 'node:http2';
 import { Duplex, type Readable } from 'node:stream';
@@ -103,7 +104,8 @@ export function http2Exchange(
 }
 
 /**
- * Node's HTTP client destroys its socket when it is done. This turns that into an orderly close.
+ * Node's HTTP client destroys its socket when it is done. This wrapper stream closes the connection
+ * with a FIN instead.
  */
 function streamOver(connection: Connection): Duplex {
   const { socket } = connection;

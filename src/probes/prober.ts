@@ -18,8 +18,8 @@ export interface ProberOptions {
   /** From --check-targets. By default, all but reserved addresses are allowed. */
   readonly checkTargets?: readonly AddressRange[] | undefined;
   /**
-   * All listeners of this node are on loopback. If not, loopback targets are denied by default,
-   * whatever addresses the members advertise.
+   * True if all listeners of this node are on loopback. If false, loopback targets are denied by
+   * default, even if the members advertise loopback addresses.
    */
   readonly isLocal: boolean;
   /** Identifies checks to the operators of the probed servers. */
@@ -40,7 +40,8 @@ export function createProber(options: ProberOptions): Prober {
     async probe(probe) {
       const startMs = clock.now();
       const outcome = await run(probe, startMs, httpExchange);
-      // Offering both protocols at once would move every server that has both to HTTP/2.
+      // HTTP/2 is only a fallback: if ALPN offered both protocols, every server that supports both
+      // would be checked over HTTP/2.
       const needsHttp2 = probe.target.kind === 'http' && outcome.output === ALPN_MISMATCH;
       return needsHttp2 ? run(probe, startMs, http2Exchange) : outcome;
     },

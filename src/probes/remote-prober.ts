@@ -1,5 +1,5 @@
 // A Prober that delegates to a worker thread. The thread starts with the first check, because most
-// clusters have none.
+// clusters have no active checks.
 import type { Clock } from '../ports/ports.ts';
 import type { ProbeOutcome, Prober } from '../ports/prober.ts';
 import { type ProbeRequest, createBatcher, type ProbeResponse } from './probe-thread.ts';

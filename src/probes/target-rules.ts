@@ -4,8 +4,8 @@
 import { type AddressRange, rangeMatcher, parseCidrs } from '../lib/address-range.ts';
 
 /**
- * Returns why the address is denied, or undefined if it is allowed. `loopback`: all members are on
- * loopback.
+ * Returns why the address is denied, or undefined if it is allowed. `loopback` is true if all
+ * cluster members are on loopback addresses.
  */
 export type TargetRules = (address: string, loopback: boolean) => string | undefined;
 
@@ -49,8 +49,9 @@ const RESERVED: readonly ReservedRange[] = [
 ];
 
 /**
- * `ranges` is the --check-targets allowlist. A reserved address is allowed only by a range inside
- * its reserved range, so 0.0.0.0/0 does not allow cloud metadata addresses.
+ * `ranges` is the --check-targets allowlist. A reserved address is allowed only by an allowlist
+ * entry that lies entirely inside the reserved range, so 0.0.0.0/0 does not allow cloud metadata
+ * addresses.
  */
 export function createTargetRules(ranges?: readonly AddressRange[]): TargetRules {
   const isListed = ranges && rangeMatcher(ranges);

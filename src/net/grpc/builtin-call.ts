@@ -60,11 +60,14 @@ export class BuiltinCall implements Call, StreamEvents, BufferOwner {
   #isPaused = false;
   /** A job of this call is in the work queue. */
   #isQueued = false;
-  /** Received while blocked. Kept unparsed: an object per tiny message would cost far more. */
+  /**
+   * Bytes received while the call is paused or queued. They stay unparsed: an object per tiny
+   * message would cost far more.
+   */
   #backlog: ByteQueue | undefined;
   /** A framed message that waits for the half-close, or to be decompressed. */
   #pending: Buffer | undefined;
-  /** This call's share of `buffers`. */
+  /** The bytes that this call has reported to the server-wide limit (`parts.buffers`). */
   #countedBytes = 0;
   /** The client has half-closed, and the handler has not been notified yet. */
   #isEndPending = false;

@@ -14,7 +14,10 @@ export interface CallLimits {
   readonly messageOut: number;
 }
 
-/** `one`: the handler starts once the client has sent its only message and half-closed. */
+/**
+ * The handler of a method. With `requests: 'many'` it starts when the call opens. With `'one'` it
+ * starts once the client has sent its only message and half-closed.
+ */
 export type Method =
   | { readonly requests: 'one'; readonly begin: (call: Call, request: Buffer) => void }
   | { readonly requests: 'many'; readonly begin: (call: Call) => void };
@@ -39,11 +42,14 @@ export interface Call {
   readonly hasEnded: boolean;
   /** Bytes that were written and that flow control has not let through yet. */
   readonly pendingBytes: number;
-  /** Set by handlers of client streams. */
+  /** Receives each request message. Set by the handlers of client-streaming methods. */
   onMessage: (message: Buffer) => void;
   /** The client has sent its last message. */
   onHalfClosed: () => void;
-  /** The call ended without the handler: cancel, broken connection, deadline or bad message. */
+  /**
+   * The call ended before the handler finished it: cancel, broken connection, deadline or bad
+   * message.
+   */
   onCancel: () => void;
   /** A request header as Latin-1; repeated headers are joined with commas. */
   header(name: string): string | undefined;

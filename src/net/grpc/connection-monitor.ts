@@ -19,7 +19,9 @@ export interface MonitorOptions {
   readonly clock: Clock;
   /** A connection without a call for this long gets GOAWAY. */
   readonly idleMs: number;
-  /** A silent connection is pinged after one such interval, and closed after three. */
+  /**
+   * The check interval. A silent connection is pinged after one interval, and closed after three.
+   */
   readonly checkMs: number;
   /**
    * A ping queues behind the data in socket buffers and proxies. With this set, a silent connection
@@ -34,7 +36,7 @@ interface Activity {
   bytesWritten: number;
   /** Bytes that the slowest supported client would not have read yet. */
   backlogBytes: number;
-  /** Consecutive checks without received bytes, and without a call. */
+  /** Consecutive checks without received bytes (`silentChecks`) or calls (`idleChecks`). */
   silentChecks: number;
   idleChecks: number;
 }
@@ -68,7 +70,7 @@ export class ConnectionMonitor {
       this.#connections.delete(connection);
       if (this.#connections.size === 0) this.#cancelCheck();
     });
-    // Its TLS handshake was in progress when the shutdown began.
+    // This connection's TLS handshake was in progress when the shutdown began.
     if (this.#isClosing) connection.shutdown();
   }
 

@@ -17,7 +17,7 @@ export function timeoutMs(header: string): number {
 
 /** The longest delay of a timer. A longer timeout counts as no deadline. */
 export const MAX_TIMEOUT_MS = 2 ** 31 - 1;
-/** How long after its deadline a response is kept for a client that does not read it. */
+/** How long an unread response is kept after the call's deadline. */
 export const UNREAD_GRACE_MS = 5000;
 /**
  * How long an unread response is kept if the call has no deadline, counted from the client's last

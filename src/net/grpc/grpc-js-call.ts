@@ -33,12 +33,12 @@ export class GrpcJsCall implements Call, OpenCall {
   onCancel: () => void = noop;
   readonly #parts: CallParts;
   #metadata: Metadata | undefined;
-  /** The only request message, until the half-close. */
+  /** The message of a single-request call, held until the client half-closes. */
   #request: Buffer | undefined;
   #isPaused = false;
   /** A message or the half-close has been requested from grpc-js and not yet handled. */
   #isReading = false;
-  /** The event that was already requested when the handler paused. */
+  /** Handles a message or half-close that arrived while the call was paused. Runs on resume. */
   #deferred: (() => void) | undefined;
   #onFlushed: (() => void) | undefined;
   #cancelTimer = noop;
@@ -244,7 +244,8 @@ export class GrpcJsCall implements Call, OpenCall {
 
 /**
  * When a session fails, Node closes its streams first and its socket in a later loop iteration.
- * Waiting for that keeps a broken connection from looking like a cancel or a half-close.
+ * Waiting for the socket to close keeps a broken connection from looking like a cancel or a
+ * half-close.
  */
 function afterTeardown(callback: () => unknown): void {
   setImmediate(() => setImmediate(callback));

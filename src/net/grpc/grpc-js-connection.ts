@@ -12,15 +12,17 @@ import { UNREAD_RESPONSE_TIMEOUT_MS } from './deadline.ts';
 import { type Inject, sendKeepalive } from './grpc-js-session.ts';
 
 export interface OpenCall {
-  /** When its response counts as abandoned by the client; Infinity until the call has a status. */
+  /**
+   * The time at which an unread response counts as abandoned; Infinity until the call has a status.
+   */
   readonly abandonAtMs: number;
   abort(failure: CallFailure): void;
 }
 
 /**
  * Node fails a whole connection after 1000 resets at once or 33 a second, unless it has sent
- * GOAWAY. We send a graceful one well before that, so that watches continue and new calls
- * reconnect.
+ * GOAWAY. The server sends a graceful GOAWAY well below those limits, so that watches continue and
+ * new calls reconnect.
  */
 const CANCELS = { burst: 200, perSecond: 10 } as const;
 /** Allowances for received bytes that are not messages: headers, window updates and pings. */
@@ -101,7 +103,10 @@ export class GrpcJsConnection implements Connection, MonitoredConnection {
     this.socket.destroy();
   }
 
-  /** Fails every call and closes, which is the only way to free what grpc-js has buffered. */
+  /**
+   * Fails every call and closes the connection, which is the only way to free what grpc-js has
+   * buffered.
+   */
   abort(failure: CallFailure): void {
     for (const call of this.#calls) call.abort(failure);
     this.#releasedBytes = this.socket.bytesRead;
@@ -138,7 +143,8 @@ export class GrpcJsConnection implements Connection, MonitoredConnection {
 
   /**
    * Frees responses that the client does not read. A single stream cannot be reset, so the
-   * connection gets GOAWAY, and is closed once it has only such calls and makes no progress.
+   * connection gets GOAWAY, and is closed once all its calls are abandoned and it makes no
+   * progress.
    */
   sweep(): void {
     const nowMs = this.#clock.now();

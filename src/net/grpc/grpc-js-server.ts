@@ -1,4 +1,5 @@
-// The gRPC server on @grpc/grpc-js and node:http2 (docs/adr/0039). Loaded only when it is chosen.
+// The gRPC server on @grpc/grpc-js and node:http2 (docs/adr/0039). Loaded only with `--grpc-server
+// grpc-js`.
 import type { Socket } from 'node:net';
 import { Server, ServerInterceptingCall, type ServerInterceptor } from '@grpc/grpc-js';
 import { type Call, type Method, peerAddressOf } from './call.ts';
@@ -88,7 +89,10 @@ class GrpcJsServer implements SocketServer {
     this.#monitor.destroyAll();
   }
 
-  /** Handles each call itself, which spares the stream objects of a registered handler. */
+  /**
+   * Handles each call itself, which avoids the stream objects that grpc-js creates for a registered
+   * handler.
+   */
   readonly #intercept: ServerInterceptor = ({ path }, inner) => {
     const { methods, clock, limits } = this.#options;
     const method = methods.get(path);
@@ -101,7 +105,7 @@ class GrpcJsServer implements SocketServer {
     return new ServerInterceptingCall(inner, { start: noop });
   };
 
-  /** Closes the connections that buffer the most until the rest is within the limit. */
+  /** Closes the connections that buffer the most until the total is within `bufferedBytes`. */
   #limitBuffers(): void {
     const maxBytes = this.#options.limits.bufferedBytes;
     const large: { readonly connection: GrpcJsConnection; readonly bytes: number }[] = [];

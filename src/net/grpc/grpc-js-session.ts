@@ -44,8 +44,9 @@ function http2ServerOf(injector: ConnectionInjector): Http2Server {
 }
 
 /**
- * Makes a live client send something. The keepalive of grpc-js cannot be used: Node rejects pings
- * after GOAWAY, and grpc-js then destroys the connection along with its open calls.
+ * Sends a keepalive that the client must acknowledge: PING, or empty SETTINGS after GOAWAY. The
+ * keepalive of grpc-js cannot be used: Node rejects pings after GOAWAY, and grpc-js then destroys
+ * the connection along with its open calls.
  */
 export function sendKeepalive(session: ServerHttp2Session): void {
   if (session.destroyed) return;
@@ -57,9 +58,9 @@ export function sendKeepalive(session: ServerHttp2Session): void {
 function adjustHeaders(headers: IncomingHttpHeaders): void {
   // grpc-js accepts gRPC-Web, whose clients cannot read its responses.
   if (!isGrpcType(headers['content-type'] ?? '')) delete headers['content-type'];
-  // grpc-js truncates a timeout to 32 bits, so that one of 30 days expires at once.
+  // grpc-js truncates a timeout to 32 bits, so a 30-day timeout would expire at once.
   if (timeoutMs(String(headers['grpc-timeout'])) > MAX_TIMEOUT_MS) delete headers['grpc-timeout'];
-  // grpc-js decompresses all requests concurrently: 1 MB of them can take 1 GB.
+  // grpc-js decompresses all requests concurrently: 1 MB of input can expand to 1 GB.
   const encoding = headers['grpc-encoding'];
   delete headers[ENCODING_HEADER];
   if (encoding === 'gzip' || encoding === 'deflate') {
@@ -69,9 +70,10 @@ function adjustHeaders(headers: IncomingHttpHeaders): void {
 }
 
 /**
- * Decompresses a message of a call that has an encoding. Its client may send any message
- * uncompressed, and grpc-js drops the flag, so the format decides: no protobuf message starts like
- * gzip, and one that starts like zlib fails the checksum. Throws a MessageError.
+ * Decompresses a message of a call that has an encoding. The client may still send any message
+ * uncompressed, and grpc-js drops the compressed flag, so compression is detected from the content.
+ * No protobuf message starts with the gzip magic byte, and a message that happens to start like
+ * zlib data fails the zlib checksum. Throws a MessageError.
  */
 export function decompressIfNeeded(message: Buffer, encoding: string, maxBytes: number): Buffer {
   if (encoding === 'gzip') {

@@ -51,7 +51,9 @@ export class MessageReader {
   /** The incomplete message, including its prefix. */
   #partial: Buffer | undefined;
   #partialBytes = 0;
-  /** The expected length, or the length of the prefix until that is complete. */
+  /**
+   * The size of the current message with its prefix; only the prefix size until the prefix is read.
+   */
   #expected = 0;
 
   constructor(byteLimit: number, consumer: MessageConsumer) {
@@ -71,8 +73,8 @@ export class MessageReader {
   }
 
   /**
-   * Returns how many bytes were used: all, unless the consumer stopped it. Throws a MessageError.
-   * Messages are copies, because a chunk keeps the whole read buffer alive.
+   * Returns how many bytes were used: the whole chunk, unless the consumer returned false. Throws a
+   * MessageError. Messages are copies, because a chunk keeps the whole read buffer alive.
    */
   read(chunk: Buffer): number {
     let at = 0;
@@ -99,7 +101,8 @@ export class MessageReader {
   }
 
   /**
-   * The full message size if the chunk contains the prefix, so that most messages are copied once.
+   * The size to expect for a new message: its full size if the chunk contains the prefix, so that
+   * most messages are copied once, and otherwise the prefix size.
    */
   #firstBytes(chunk: Buffer, at: number): number {
     return chunk.length - at < MESSAGE_PREFIX_BYTES

@@ -15,8 +15,8 @@ import { status } from './status.ts';
 export interface CallEvents {
   onMessage(message: Buffer): void;
   /**
-   * Called once with the server's status, or a local one if none arrived. Not called after
-   * `cancel`.
+   * Called once with the server's status, or a locally generated status if none arrived. Not called
+   * after `cancel`.
    */
   onEnd(code: number, details: string): void;
 }

@@ -29,7 +29,10 @@ export const OK_TRAILERS: readonly HeaderField[] = [
   indexableField('grpc-message', 'OK'),
 ];
 
-/** Rejects types with the same prefix, such as gRPC-Web, whose clients cannot read the response. */
+/**
+ * Rejects other content types that start with `application/grpc`, such as gRPC-Web, whose clients
+ * cannot read the response.
+ */
 export const isGrpcType = (type: string): boolean => /^application\/grpc(?:$|[+; ])/.test(type);
 
 export const UNSUPPORTED_TYPE: readonly HeaderField[] = [indexableField(':status', '415')];

@@ -36,7 +36,7 @@ export class GrpcServer implements SocketServer {
     const http2 = new ServerConnection(socket, {
       limits,
       now: () => clock.now(),
-      // Never called synchronously.
+      // Never called synchronously, so `connection` is initialized by then.
       onStream: (stream, fields) => this.#begin(connection, stream, fields),
       http1Response,
     });

@@ -12,7 +12,7 @@ interface GrpcServerLimits extends CallLimits, ServerLimits {
 }
 
 export interface GrpcServerOptions extends MonitorOptions {
-  /** By path. */
+  /** The method handlers, by request path. */
   readonly methods: ReadonlyMap<string, Method>;
   readonly limits: GrpcServerLimits;
   /** Runs the work that calls defer. */

@@ -6,6 +6,7 @@ import { status } from './status.ts';
 
 /** Requests up to this size are always accepted. */
 export const SMALL_REQUEST_BYTES = 65_536 + MESSAGE_PREFIX_BYTES;
+/** A call that has buffered nothing new for this long may be evicted. */
 const STALL_MS = 10_000;
 
 export const bufferLimitFailure = (maxBytes: number): CallFailure => ({

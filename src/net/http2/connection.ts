@@ -34,7 +34,7 @@ export interface ConnectionLimits {
   readonly windowBytes: number;
   /** Token bucket for resets, pings and empty frames (flood protection). */
   readonly floodLimits: TokenBucketLimits;
-  /** Reading yields to the event loop after this long. Undefined: it never does. */
+  /** Reading yields to the event loop after this long, or never if undefined. */
   readonly sliceMs?: number | undefined;
 }
 
@@ -48,7 +48,10 @@ export interface ConnectionOptions {
  * Limit on unsent output, such as PING and SETTINGS acknowledgments that the peer does not read.
  */
 const MAX_UNREAD_BYTES = 1 << 20;
-/** A new initial window size costs one more token for this many open streams, as it visits each. */
+/**
+ * Changing the initial window size updates every open stream, so it costs the peer one extra
+ * flood-protection token per this many streams.
+ */
 const STREAMS_PER_TOKEN = 10;
 
 export abstract class Connection implements StreamTransport {
@@ -139,8 +142,8 @@ export abstract class Connection implements StreamTransport {
   }
 
   /**
-   * Flushes and half-closes the socket. The peer completes the close: closing here while data still
-   * arrives could discard the last frames.
+   * Flushes and half-closes the socket. The peer completes the close: closing the socket locally
+   * while data still arrives could discard the last frames.
    */
   protected flushAndEnd(): void {
     this.sender.flush();
@@ -191,7 +194,8 @@ export abstract class Connection implements StreamTransport {
   }
 
   /**
-   * Handles a stream error (RFC 9113, 5.4.2). It costs the peer a token, like its own RST_STREAM.
+   * Handles a stream error (RFC 9113, 5.4.2). It costs the peer a flood-protection token, as if the
+   * peer had sent RST_STREAM.
    */
   protected resetOnError(stream: Stream, code: Http2ErrorCode): void {
     this.spendTokens();
@@ -350,7 +354,8 @@ export abstract class Connection implements StreamTransport {
     assertProtocol(id === 0, ERROR_CODE.protocol, 'PING must be on stream 0');
     assertProtocol(payload.length === 8, ERROR_CODE.frameSize, 'PING must be 8 bytes long');
     if ((flags & FLAG.ack) !== 0) return;
-    // grpc-go estimates the bandwidth with a ping after each response, so DATA earns a free ping.
+    // grpc-go estimates the bandwidth with a ping after each response, so the first PING after this
+    // side has sent DATA costs no token.
     if (!this.sender.hasSentData) this.spendTokens();
     this.sender.hasSentData = false;
     this.#acknowledge(FRAME_TYPE.ping, payload);

@@ -54,8 +54,8 @@ export class FrameWriter {
   }
 
   /**
-   * Writes all frames at once. The buffer is reused if `to` has nothing queued, so `to` must have
-   * copied the data by then, as sockets do.
+   * Writes all frames at once. The buffer is reused if `to` has nothing queued afterwards, so `to`
+   * must not keep a reference to data that it has finished writing. Sockets do not.
    */
   flush(to: Writable): void {
     if (this.bytes === 0) return;

@@ -1,9 +1,10 @@
-// The HPACK encoder (RFC 7541). Common fields are sent once per connection and then by index; all
-// others are literals without indexing.
+// The HPACK encoder (RFC 7541). Indexable fields are sent once per connection and then by index;
+// all others are literals without indexing.
 import { FIELD_OVERHEAD_BYTES, type HeaderField, STATIC_TABLE } from './header-field.ts';
 
 /**
- * A field that is identical in most responses. All common fields together fit in the dynamic table.
+ * A field that is identical in most responses. All indexable fields together fit in the dynamic
+ * table.
  */
 export interface IndexableField extends HeaderField {
   /** Its index in the static table, if any. */
@@ -24,7 +25,10 @@ const staticIndexByName = new Map(
   STATIC_TABLE.map(({ name }, at) => [name, at + 1] as const).toReversed(),
 );
 
-/** Shared by all connections: each block is copied before the next one is encoded. */
+/**
+ * The output buffer, shared by all connections: each block is copied before the next one is
+ * encoded.
+ */
 let bytes = Buffer.allocUnsafeSlow(1024);
 let length = 0;
 

@@ -59,8 +59,8 @@ function codeTree(): Node {
 }
 
 /**
- * Flags of a transition: it emits a byte; it is invalid. Bits 8 to 15 hold the byte, and bits 0 to
- * 7 the next of the 256 states.
+ * A transition is packed into one integer. Bits 0 to 7 hold the next of the 256 states, bits 8 to
+ * 15 the emitted byte, and the two flags below say whether it emits a byte or is invalid.
  */
 const HAS_BYTE = 1 << 16;
 const IS_INVALID = 1 << 17;
@@ -101,7 +101,7 @@ function transitionTable(): { readonly steps: Int32Array; readonly mayEnd: reado
 
 const { steps, mayEnd } = transitionTable();
 
-/** The shortest code has 5 bits. */
+/** Maximum decoded bytes per encoded byte: the shortest code has 5 bits. */
 const MAX_GROWTH = 8 / 5;
 let scratch = Buffer.alloc(1024);
 

@@ -15,7 +15,7 @@ const CONNECTION_FIELDS = new Set([
   'upgrade',
 ]);
 const COLON = 58;
-/** Anything but visible ASCII without capitals and the colon. */
+/** Matches capitals, the colon, and any character that is not visible ASCII. */
 const INVALID_IN_NAME = /[^!-9;-@[-~]/;
 // oxlint-disable-next-line no-control-regex -- these are the characters that 8.2.1 forbids
 const INVALID_IN_VALUE = /[\0\n\r]/;

@@ -39,7 +39,7 @@ export class Sender {
   readonly #blocked = new Set<Stream>();
   #flushed: Stream[] = [];
   #isScheduled = false;
-  /** DATA was sent since the connection last cleared this. */
+  /** DATA was sent since the peer's last PING, when the connection clears this flag. */
   hasSentData = false;
 
   /** `onLocalEnd` is called when END_STREAM has been sent on a stream. */

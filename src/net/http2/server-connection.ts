@@ -43,7 +43,7 @@ export class ServerConnection extends Connection {
     this.#options = options;
   }
 
-  /** Sent only after the client's preface, because other clients could not parse it. */
+  /** Sent only after the client's preface, because a non-HTTP/2 client could not parse SETTINGS. */
   protected override get settings(): readonly Setting[] {
     return [[SETTING.maxConcurrentStreams, this.#options.limits.streams]];
   }
@@ -99,7 +99,7 @@ export class ServerConnection extends Connection {
     stream.declaredLength = length;
     this.wasUsed = true;
     this.openStreams.set(id, stream);
-    // Set before the handler can respond.
+    // Set before `onStream`, which may respond synchronously.
     stream.remoteEnded = endStream;
     onStream(stream, fields);
     if (endStream && !stream.isClosed) stream.events.onEnd();

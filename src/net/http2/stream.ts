@@ -79,7 +79,9 @@ export class Stream {
     if (this.pendingBytes === 0) this.#transport.notifyFlushed(this);
   }
 
-  /** Called by the connection. */
+  /**
+   * Called by the connection after a write. Runs the `whenFlushed` callback if nothing is queued.
+   */
   flushed(): void {
     const callback = this.#onFlushed;
     if (callback === undefined || this.isClosed || this.pendingBytes > 0) return;

@@ -29,6 +29,9 @@ export class ConnectionLimit {
     this.#distribute();
   }
 
+  /**
+   * Sets each server's `maxConnections` to its open connections plus the unused shared capacity.
+   */
   #distribute(): void {
     for (const [server, open] of this.#open) {
       // Node.js 20 treats 0 as unlimited.

@@ -57,8 +57,8 @@ export function httpProtocol(options: HttpProtocolOptions): Protocol {
         return (socket) => endWith(socket, malformedResponse('ERR_SSL_HTTP_REQUEST'), HANDSHAKE_MS);
       }
       const server = serve(createServer(SERVER_OPTIONS));
-      // This server is handed its connections and never listens. The event starts its timeout
-      // checks.
+      // This server is handed its connections and never listens. Emitting `listening` starts Node's
+      // timeout checks.
       server.emit('listening');
       unbound.push(server);
       return (socket) => void server.emit('connection', socket);

@@ -1,5 +1,5 @@
-// The TLS acceptor: detects plaintext clients by their first byte, and reports rejected connections
-// with the reason for the node's log. The client only sees its connection close.
+// The TLS acceptor: detects plaintext clients by their first byte, and reports why each connection
+// was rejected, so that the node can log it. The client only sees its connection close.
 import type { Server, Socket } from 'node:net';
 import type { TLSSocket } from 'node:tls';
 import { ExpiryWatch } from './expiry.ts';
@@ -87,7 +87,10 @@ export function createAcceptor(server: Server, rules: AcceptorRules): TlsAccepto
   return { closeIdle: () => destroyAll(idle), closeAll: () => destroyAll(open) };
 }
 
-/** Passes on only connections whose certificate is accepted, and closes them when it expires. */
+/**
+ * Passes on only connections whose certificate is accepted, and closes each when its certificate
+ * expires.
+ */
 function verifySubjects(server: Server, { verify, onRejected }: AcceptorRules): void {
   const listeners = server.listeners('secureConnection') as OnSecure[];
   server.removeAllListeners('secureConnection');

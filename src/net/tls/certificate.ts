@@ -45,6 +45,7 @@ import {
 interface CertificateRequest {
   /** The common name, for display. */
   readonly name: string;
+  /** The validity period (notBefore and notAfter). */
   readonly from: Date;
   readonly until: Date;
   /** 32 hexadecimal digits, unique within the CA. */

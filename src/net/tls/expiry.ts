@@ -2,7 +2,9 @@
 // so an open connection or a resumed session would otherwise outlive the certificate.
 import type { DetailedPeerCertificate, TLSSocket } from 'node:tls';
 
-/** Timers are monotonic and expiry is wall time, so a clock step is noticed within this time. */
+/**
+ * Timers are monotonic but expiry is in wall time. This bounds how late a clock step is noticed.
+ */
 const MAX_SWEEP_INTERVAL_MS = 60_000;
 
 export class ExpiryWatch {
@@ -10,8 +12,8 @@ export class ExpiryWatch {
   /** Unix time at which each open connection expires. */
   readonly #sockets = new Map<TLSSocket, number>();
   /**
-   * By fingerprint, the expiry of the certificates that outlive one of their issuers. A resumed
-   * session carries no intermediate certificates.
+   * Leaf fingerprint -> earliest issuer expiry, for leaf certificates that outlive an issuer.
+   * Cached because a resumed TLS session carries no intermediate certificates.
    */
   readonly #issuerExpiry = new Map<string, number>();
   #timer: NodeJS.Timeout | undefined;
@@ -22,7 +24,10 @@ export class ExpiryWatch {
     this.#onExpired = onExpired;
   }
 
-  /** Watches a verified connection. Returns false, after `onExpired`, if it has expired already. */
+  /**
+   * Watches a verified connection. If its certificate has already expired, calls `onExpired` and
+   * returns false.
+   */
   add(socket: TLSSocket, certificate: DetailedPeerCertificate): boolean {
     const expiresAtMs = this.#expiryOf(certificate, socket.isSessionReused());
     if (expiresAtMs <= Date.now()) {
@@ -39,7 +44,8 @@ export class ExpiryWatch {
     const leafMs = Date.parse(leaf.valid_to);
     if (isResumed) return this.#issuerExpiry.get(leaf.fingerprint256) ?? leafMs;
     const chain = new Set([leaf]);
-    // A Set iterates over what is added meanwhile, and a root is its own issuer.
+    // Iterating a Set also visits the items added during the loop. The loop ends at the root, which
+    // is its own issuer.
     for (const { issuerCertificate } of chain as Set<Partial<DetailedPeerCertificate>>) {
       if (issuerCertificate !== undefined) chain.add(issuerCertificate);
     }

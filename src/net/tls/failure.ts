@@ -6,6 +6,10 @@ export type LocalCert = Pick<TlsFiles, 'certProblem'>;
 /** The only symptom when a peer rejects the client certificate after the TLS handshake. */
 export const CLOSED_BEFORE_DATA = 'the connection was closed before any data arrived';
 
+/**
+ * `found` is the pattern's first capture group. `cause` marks errors that a problem with the local
+ * client certificate may explain.
+ */
 type KnownFailure = readonly [
   pattern: RegExp,
   explain: (endpoint: string, found: string) => string,
@@ -17,7 +21,7 @@ const NO_TLS = /wrong version number|packet length too long/;
 
 const FAILURES: readonly KnownFailure[] = [
   [
-    // Extracts our own message from the text that grpc-js appends.
+    // Extracts Rollcall's own certificate error, without the text that grpc-js appends.
     /its certificate ((?:is|does) .+?)(?= \(\d{4}-|\. Resolution note|$)/,
     (endpoint, certError) => `the certificate of ${endpoint} ${certError}`,
   ],

@@ -31,7 +31,7 @@ export function nodeCertProblem(content: TlsContent, node: NodeIdentity): string
     return `${mismatch}: start the node with --cluster-id ${certCluster}, or create a CA with rollcall certs init --cluster-id ${cluster}`;
   }
   if (mismatch !== undefined) return `${mismatch}: create one with rollcall certs issue ${name}`;
-  // Undefined means any purpose.
+  // A certificate without the extended key usage extension is valid for any purpose.
   const purposes: readonly string[] | undefined = certificate.keyUsage;
   const missing = purposes && PURPOSES.find(([id]) => !purposes.includes(id));
   if (missing !== undefined)

@@ -40,7 +40,10 @@ export function normalizePem(input: string): string {
   return blocks.length === 0 ? text : `${blocks.join('\n')}\n`;
 }
 
-/** Returns at least one certificate, or throws an Error whose message follows the file name. */
+/**
+ * Returns at least one certificate, or throws an Error whose message is phrased to follow the file
+ * name.
+ */
 export function certificatesIn(pem: string): readonly X509Certificate[] {
   const blocks = [...pem.matchAll(BLOCK)].filter(([, label = '']) => CERTIFICATE.test(label));
   try {

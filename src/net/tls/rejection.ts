@@ -8,7 +8,7 @@ export const TLS_REQUIRED =
 const UNKNOWN_ISSUER =
   'its certificate was issued by another CA, or an intermediate certificate is missing';
 
-/** By Node's certificate verification error code. */
+/** Rejection reasons, by Node's certificate verification error code. */
 const VERIFY_ERRORS: Readonly<Record<string, string>> = {
   CERT_HAS_EXPIRED: 'its certificate has expired',
   CERT_NOT_YET_VALID: 'its certificate is not valid yet: check the clocks of both hosts',

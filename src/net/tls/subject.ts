@@ -65,7 +65,8 @@ export function wrongClusterProblem(certificate: AltNames, cluster: string): str
 }
 
 /**
- * Node quotes SANs that contain ambiguous characters. Ours never do, so quoted ones are ignored.
+ * Node quotes SANs that contain ambiguous characters. Rollcall's SANs never contain any, so quoted
+ * SANs are ignored.
  */
 const altNamesOf = ({ subjectAltName = '' }: AltNames): readonly string[] =>
   subjectAltName.replaceAll(/"(?:[^"\\]|\\.)*"/g, '""').split(', ');

@@ -72,7 +72,7 @@ export class TlsFiles {
   /** The current reload error, and whether it was reported. */
   #error = NO_ERROR;
   #timer: NodeJS.Timeout | undefined;
-  /** When to warn of expiry next; undefined until computed. */
+  /** Unix time of the next expiry warning; undefined until computed. */
   #warnAtMs: number | undefined;
 
   /** Throws an Error that names the file and its setting. */

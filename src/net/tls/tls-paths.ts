@@ -4,7 +4,9 @@ import type { TlsFile, TlsPaths } from './tls-files.ts';
 
 /** One setting and its value, if set. */
 interface PathSetting {
+  /** The flag, variable or option, for error messages. */
   readonly sourceName: string;
+  /** A path, or inline PEM. */
   readonly from: string | undefined;
 }
 

@@ -6,7 +6,10 @@ import type { TlsContent } from './tls-files.ts';
 
 export interface CertificateValidity {
   readonly node?: Validity;
-  /** The issuer that expires first. CAs that did not issue the chain do not count. */
+  /**
+   * The validity of the issuer that expires first. Trusted CAs outside the node's chain are
+   * ignored.
+   */
   readonly ca?: Validity;
 }
 

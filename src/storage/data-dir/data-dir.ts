@@ -39,8 +39,8 @@ export interface DataDir {
    */
   readonly createdFor: Pick<Identity, 'nodeId' | 'clusterId'> | undefined;
   /**
-   * Records the cluster UUID once the node's own log makes it a member. Durable when it resolves,
-   * and idempotent for the same UUID.
+   * Records the cluster UUID once the node's own log lists the node as a member. Durable when it
+   * resolves, and idempotent for the same UUID.
    */
   markFormed(clusterUuid: string): Promise<void>;
   /**
@@ -113,8 +113,8 @@ async function openLocked(
     identity = { formatVersion: 1, nodeId, clusterId, incarnation, clusterUuid: '' };
     await writeIdentity(directory, identity);
   }
-  // Remove a recovery that never took effect. It uses disk space and must not replace data written
-  // from now on.
+  // Remove the staged epoch of a `rollcall recover` that never took effect. It uses disk space and
+  // must not replace data written from now on.
   await stateFiles.remove(join(directory, NEW_EPOCH_DIR));
   let current = await finishQuarantine(directory, identity);
   const onDisk = async <T>(run: () => Promise<T>): Promise<T> => {

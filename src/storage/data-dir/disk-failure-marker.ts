@@ -1,6 +1,6 @@
 // The marker file that a node leaves after a disk failure. The next start verifies all data before
-// serving, logs that and removes the marker. Its presence counts regardless of its contents,
-// because it is written to a failing disk.
+// serving, logs the verification and removes the marker. The marker takes effect even if its
+// contents are corrupt, because it is written to a failing disk.
 import { readFile, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { errorCode } from '../../lib/errors.ts';

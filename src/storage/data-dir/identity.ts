@@ -13,8 +13,8 @@ import { type StateFiles, stateFiles } from '../state/state-files.ts';
 
 export interface Identity {
   /**
-   * 2 if it replaces a lost identity, so that older versions reject the format instead of starting
-   * as a new node.
+   * 2 if `replaces` is set, so that older versions reject the format instead of starting as a new
+   * node.
    */
   readonly formatVersion: 1 | 2;
   readonly nodeId: string;
@@ -27,16 +27,16 @@ export interface Identity {
   /** Hex; '' until the first record of the log is durable. */
   readonly clusterUuid: string;
   /**
-   * Set after the log was lost (docs/adr/0018), until the node's own log makes it a member of that
-   * cluster again.
+   * Set after the log was lost (docs/adr/0018), until the node's new log lists the node as a member
+   * of the same cluster again.
    */
   readonly replaces?: FormerIdentity;
 }
 
 interface FormerIdentity extends LostLog {
   /**
-   * True once the former incarnation's files are quarantined. Nothing else may start in the
-   * directory before that.
+   * True once the former incarnation's files are quarantined. No new log or state may be opened in
+   * the directory until then.
    */
   readonly setAside: boolean;
 }

@@ -31,7 +31,7 @@ export async function knownMembers(
     .map(({ nodeId, peerAddress }) => ({ nodeId, peerAddress }));
 }
 
-/** Frames before the corruption have valid checksums. */
+/** The configurations in the log before any corruption, whose frames have valid checksums. */
 async function configsInLog(directory: string, owner: string): Promise<readonly Configuration[]> {
   const replay = emptyReplay(owner);
   try {

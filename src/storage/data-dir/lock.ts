@@ -1,5 +1,5 @@
-// The data directory lock: a listening Unix socket in the directory. The kernel closes it however
-// the process dies, containers that share the volume see it, and it does not rely on pids.
+// The data directory lock: a listening Unix socket in the directory. The kernel closes it no matter
+// how the process dies, containers that share the volume see it, and it does not rely on pids.
 import { readdir, rm } from 'node:fs/promises';
 import { closeSync, constants, openSync } from 'node:fs';
 import { connect, createServer, type Server } from 'node:net';
@@ -15,8 +15,8 @@ export interface DataDirLock {
 }
 
 /**
- * `claiming` becomes `holding` once no other socket in the directory is live. A peer that closes
- * without responding is `leaving`.
+ * `claiming` becomes `holding` once no other socket in the directory is live. A process whose
+ * socket closes the connection without responding is `leaving`.
  */
 type State = 'claiming' | 'holding' | 'leaving';
 

@@ -38,8 +38,8 @@ const DATA_FILES = [
 ];
 
 /**
- * Includes this node's quarantined states. Another node's state stays in place, because this node
- * must not remove it.
+ * The log and state files among `names`, including this node's quarantined states. Another node's
+ * state stays in place, because this node must not remove it.
  */
 const dataFilesIn = (names: readonly string[]): readonly string[] => [
   ...names.filter((name) => name.startsWith('state.doubted') && isQuarantineName(name)),
@@ -53,9 +53,9 @@ const dataFilesIn = (names: readonly string[]): readonly string[] => [
 const DROPPED_FILE = 'dropped.json';
 
 /**
- * Given the names in a damaged-log whose identity is missing or equals the enclosing directory's,
- * returns true if an operator moved its files. They may be the only copy of a log, so they are
- * never quarantined or removed.
+ * Returns true if an operator has moved files of damaged-log/ by hand. `names` lists a damaged-log/
+ * whose identity file is missing or equals that of the data directory. Its files may be the only
+ * copy of a log, so they are never quarantined or removed.
  */
 export function isMovedByHand(names: readonly string[]): boolean {
   return !names.includes(DROPPED_FILE) && dataFilesIn(names).length > 0;
@@ -99,8 +99,8 @@ export async function finishQuarantine(
   if (replaces === undefined || replaces.setAside) return identity;
   const quarantine = join(directory, QUARANTINE_DIR);
   const owner = await formerIdentity(quarantine);
-  // An earlier quarantine that is not yet superseded may hold the only copy of some data.
-  // Everything written since came from the leader.
+  // If damaged-log/ belongs to an earlier incarnation, it may hold the only copy of some data. The
+  // current files are then deleted instead, because everything in them came from the leader.
   const keep =
     owner === undefined || owner === 'unreadable' || owner.incarnation === replaces.incarnations[0];
   if (owner === undefined) await files.makeDirectory(quarantine);

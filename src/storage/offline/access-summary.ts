@@ -1,4 +1,5 @@
-// The access control state in a set of stored records, for commands that bring back old state.
+// The access control state in a set of stored records, for `snapshot restore` and `recover`, which
+// reinstate old grants.
 import {
   ACCESS_KEY,
   type Grant,

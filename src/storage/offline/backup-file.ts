@@ -29,7 +29,7 @@ class DamagedBackupError extends Error {
   }
 }
 
-/** What the target path held before. */
+/** What the target path holds before the backup is written. */
 export type ExistingFile =
   | { readonly kind: 'backup'; readonly fileInfo: BackupFileInfo; readonly header: StreamHeader }
   | { readonly kind: 'other' }
@@ -98,7 +98,10 @@ const isDirectory = (path: string): Promise<boolean> =>
     () => false,
   );
 
-/** Fails before any request to the cluster, with an error that names the caller's path. */
+/**
+ * Checks the target before any request to the cluster, so that the error names the user's path and
+ * not the temporary file.
+ */
 async function requireDirectory(target: string): Promise<void> {
   const directory = dirname(target);
   if (!(await isDirectory(directory)))

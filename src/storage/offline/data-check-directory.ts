@@ -94,8 +94,8 @@ const promotionAdvice =
   'Start the node while the other members form a majority: it removes damaged-log once it is a voter again.';
 
 /**
- * Reports a quarantined log and whether the node has rejoined. Returns true if its files were moved
- * by hand, in which case startup would not quarantine another lost log.
+ * Reports a quarantined log and whether the node has rejoined. Returns true if files of
+ * damaged-log/ were moved by hand, in which case startup refuses to quarantine another log.
  */
 export async function checkQuarantine(
   directory: string,

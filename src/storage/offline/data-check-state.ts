@@ -82,8 +82,8 @@ export async function checkState(
 }
 
 /**
- * Checks the raw files, because LevelDB ignores corruption in a log tail and in blocks that it does
- * not read.
+ * Checks the raw files, because LevelDB ignores corruption at the end of its own log and in blocks
+ * that it does not read.
  */
 async function checkFiles(
   directory: string,

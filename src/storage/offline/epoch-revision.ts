@@ -9,11 +9,11 @@ import { type Revision, revision } from '../../lib/ids.ts';
  */
 const PER_MS = 2 ** 10;
 /**
- * The increment used when a known revision shows that the clock is wrong: years' worth of
- * revisions.
+ * Added to the highest known revision if the clock-based revision does not exceed it, which means
+ * that the clock is wrong. It amounts to years of revisions.
  */
 const JUMP = 2 ** 40;
-/** Headroom for the epoch itself, out of the 2^53 safe integers. */
+/** The number of revisions that must remain for the new epoch, out of the 2^53 safe integers. */
 const REVISION_HEADROOM = 2 ** 50;
 const HIGHEST = Number.MAX_SAFE_INTEGER - REVISION_HEADROOM;
 

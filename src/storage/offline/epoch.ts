@@ -44,7 +44,7 @@ export interface EpochPlan {
   readonly peerAddress: string;
   readonly clientAddress: string;
   readonly source: EpochSource;
-  /** A revision that the new ones must exceed; 0 if none is known. */
+  /** A revision that all revisions of the new epoch must exceed; 0 if none is known. */
   readonly aboveRevision: number;
   readonly unixNowMs: number;
 }
@@ -202,7 +202,7 @@ async function writeLog(
   }
 }
 
-/** The former epoch's files that each part replaces. */
+/** The former epoch's files that the new `wal` and `state` directories replace. */
 const REPLACED_FILES: Readonly<Record<'wal' | 'state', readonly string[]>> = {
   wal: ['wal'],
   state: ['state.sealed', 'state.sealed.tmp', 'state.incoming', 'state.old', 'state'],

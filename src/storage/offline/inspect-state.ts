@@ -29,7 +29,7 @@ export type InspectedState =
 export interface StateInspection {
   /** The state that startup would open. */
   readonly state: InspectedState;
-  /** A received snapshot at the log's compaction point. */
+  /** The marker of a completely received snapshot at the log's compaction point, if any. */
   readonly sealed: SealedMarker | undefined;
   /** Crash leftovers that startup removes. */
   readonly leftovers: readonly string[];

@@ -49,8 +49,9 @@ export interface Survivor {
   readonly instances: number;
   readonly access: AccessSummary;
   /**
-   * The first namespaced ids of instances registered after `commitIndex`. If a later leader
-   * overwrote such an entry, another process may hold the same generation (docs/adr/0017).
+   * Instances registered after `commitIndex`, as `namespace/id`; at most MAX_LISTED of them. If a
+   * later leader overwrote such an entry, another process may hold the same generation
+   * (docs/adr/0017).
    */
   readonly uncommitted: readonly string[];
   readonly uncommittedCount: number;
@@ -62,9 +63,10 @@ export interface Survivor {
 }
 
 export interface RecoverPlan {
-  /** Undefined means the address in the log. */
+  /** The addresses to advertise. Undefined keeps this node's address from the log. */
   readonly peerAddress: string | undefined;
   readonly clientAddress: string | undefined;
+  /** A revision that all revisions of the new epoch must exceed; 0 if none is known. */
   readonly aboveRevision: number;
   readonly unixNowMs: number;
   /** Called once before any change. Returning false cancels the recovery. */

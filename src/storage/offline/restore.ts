@@ -84,7 +84,7 @@ async function clearLeftovers(directory: string): Promise<void> {
       `The data-dir ${directory} is not empty: it holds ${what}`,
     );
   }
-  // Remove epoch.new last: without it, the others would look like a node's data.
+  // Remove epoch.new last: without it, `state` and `wal` would look like a node's data.
   for (const name of ['state', 'wal', NEW_EPOCH_DIR])
     await stateFiles.remove(`${directory}/${name}`);
 }

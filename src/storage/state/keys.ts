@@ -40,8 +40,8 @@ function fieldsOf(state: StateMeta): readonly (string | number)[] {
 }
 
 /**
- * Encoded as text, so any LevelDB tool can display it. The checksum covers the index, which the
- * state hash does not.
+ * Encoded as text, so any LevelDB tool can display it. The checksum covers the applied index, which
+ * the state hash does not.
  */
 export function encodeMeta(state: StateMeta): Uint8Array {
   return encodeWithCrc(fieldsOf(state));

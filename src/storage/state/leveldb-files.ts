@@ -1,6 +1,6 @@
 // Verifies the checksums in the raw files of a LevelDB directory. LevelDB silently drops an
-// unreadable log tail and continues with the older state. That suits startup, where the Raft log
-// has the rest, but not an integrity check.
+// unreadable log tail and continues with the older state. That is acceptable at startup, where the
+// Raft log replays the dropped writes, but an integrity check must report it.
 import { readdir, readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { matchesPrefix, storedChecksum, tableCorruption } from './leveldb-blocks.ts';

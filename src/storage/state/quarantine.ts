@@ -9,7 +9,10 @@ import { isEmptyStore, type StateFiles, type StatePaths } from './state-files.ts
 /** `doubted`: this node's own state. `foreign`: another node's state, left for an operator. */
 export type QuarantineKind = 'doubted' | 'foreign';
 
-/** Limit per kind. Corruption leaves one; more appear only through manual intervention. */
+/**
+ * Limit on quarantined states per kind. Corruption leaves one such state; more appear only through
+ * manual intervention.
+ */
 const MAX_QUARANTINED = 3;
 /** Appended to the store's directory name. */
 const SUFFIX = /^\.(doubted|foreign)(-[2-9])?$/;

@@ -1,6 +1,6 @@
 // Read-only access to a LevelDB directory. LevelDB has no read-only mode: opening writes a new
-// manifest and flushes its log to a table. So it is opened on a temporary directory of symlinks to
-// files that it only reads. Its writes, renames and removals affect only that directory.
+// manifest and flushes its log to a table. So LevelDB is opened on a view: a temporary directory of
+// symlinks to the files that it only reads. Its writes, renames and removals affect only the view.
 import { mkdtemp, readdir, readFile, rm, symlink, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';

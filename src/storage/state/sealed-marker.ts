@@ -43,8 +43,8 @@ export async function readMarker(paths: StatePaths): Promise<SealedMarker | unde
 }
 
 /**
- * Describes how the contents differ from the marker, or returns undefined if they match. Intact
- * contents owned by this node can still differ, if an older copy replaced them.
+ * Describes how the staged snapshot differs from the marker, or returns undefined if they match.
+ * Even an intact snapshot owned by this node can differ, if it was replaced with an older copy.
  */
 export function markerMismatch(
   { index, term: at, hash }: Omit<SealedMarker, 'owner'>,

@@ -1,5 +1,5 @@
 // Stages a snapshot received from a peer (SnapshotStage). It is written to a separate LevelDB
-// directory, marked once complete and durable, and swapped in by renames.
+// directory, sealed with a marker file once complete and durable, and swapped in by renames.
 import { join } from 'node:path';
 import { assert } from '../../lib/assert.ts';
 import type { SnapshotHeader, SnapshotStage } from '../../ports/ports.ts';
@@ -13,6 +13,7 @@ import { verifySnapshot } from './state-validation.ts';
 export interface StageContext {
   readonly paths: StatePaths;
   readonly files: StateFiles;
+  /** This node's incarnation. */
   readonly owner: string;
   readonly stateHasher: () => StateHasher;
   /**
@@ -24,8 +25,8 @@ export interface StageContext {
 }
 
 /**
- * Removes the staged snapshot. The marker is removed first, so that it never refers to other
- * contents.
+ * Removes the staged snapshot. The marker is removed first, so that it never describes a different
+ * or partial snapshot.
  */
 export async function discardStaged(files: StateFiles, paths: StatePaths): Promise<void> {
   await removeMarker(files, paths);

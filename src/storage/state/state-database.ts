@@ -33,12 +33,14 @@ export type OpenResult =
       readonly kind: 'unusable';
       readonly reason: string;
       /**
-       * Intact, but neither written nor received by this node. It may be another node's only copy.
+       * The state is intact, but this node neither wrote it nor received it as a snapshot. It may
+       * be another node's only copy.
        */
       readonly foreign?: boolean;
     };
 
 export interface VerifyOptions extends ContentOptions {
+  /** This node's incarnation. A state written by another incarnation is foreign. */
   readonly owner: string;
   readonly files: StateFiles;
   /** Reads the directory in a child process first, and describes the crash if there is one. */
@@ -78,7 +80,7 @@ export function databaseAt(directory: string): Database {
 
 /**
  * Waits for LevelDB's lock. A locked directory is healthy and in use, so it is never discarded. The
- * holder may be the exiting probe of a killed process.
+ * holder may be the child process (state-probe.ts) of a killed node, which is about to exit.
  */
 async function openUnlocked(database: Database): Promise<void> {
   const deadline = performance.now() + lockTimeoutMs;

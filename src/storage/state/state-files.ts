@@ -92,7 +92,7 @@ export async function readIfExists(path: string): Promise<Uint8Array | undefined
   });
 }
 
-/** LevelDB's data files, which it creates only after the first CURRENT. */
+/** Matches LevelDB's table and log files, which it creates only after its CURRENT file. */
 export const recordsFile = /^\d+\.(ldb|sst|log)$/;
 
 /** True if the LevelDB directory is missing or was never written to. */

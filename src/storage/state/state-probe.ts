@@ -11,11 +11,15 @@ import type { Readable } from 'node:stream';
 const READING = 'reading';
 /** The child's exit code when LevelDB is in an infinite loop. */
 const HANG_EXIT_CODE = 3;
-/** CPU time allowed without a new row. A slow disk uses no CPU time, so it never triggers this. */
+/**
+ * CPU time that the child may use without reading a new row before it counts as hung. A slow disk
+ * uses no CPU time, so it never triggers this.
+ */
 const HANG_CPU_MS = 60_000;
 
-// Skips values: LevelDB still reads the same blocks, with nothing to decode. The child exits when
-// its parent's death closes stdin, so it does not keep holding LevelDB's lock.
+// The child's script. It reads only keys: LevelDB still reads the same blocks, with nothing to
+// decode. The child exits when its parent's death closes stdin, so it does not keep holding
+// LevelDB's lock.
 const script = `
 const [, library, directory] = process.argv;
 process.stdin.on('end', () => process.exit(2)).on('error', () => process.exit(2)).resume();
@@ -51,7 +55,7 @@ const CRASHES: ReadonlySet<string> = new Set([
 /** Output of an out-of-memory abort, which also says nothing about the directory. */
 const NO_MEMORY = /bad_alloc|out of memory|cannot allocate memory/i;
 
-/** Attempts when the child is killed externally. After these, the probe is inconclusive. */
+/** Limit on attempts if the child keeps being killed externally. The probe is then inconclusive. */
 const MAX_ATTEMPTS = 3;
 const maxOutputBytes = 1024;
 

@@ -132,7 +132,7 @@ async function openQuarantined(
       continue;
     }
     if (attempt.kind === 'verified') await attempt.database.close();
-    // This state and the log cover everything in the state being replaced.
+    // The quarantined state and the log cover everything in the state being replaced.
     await files.remove(paths.old);
     await files.rename(paths.current, paths.old);
     await files.syncDirectory(paths.parent);
@@ -204,8 +204,8 @@ async function checkAgainstMarker(sealed: SealedMarker, attempt: OpenResult): Pr
   const reason = attempt.kind === 'verified' ? markerMismatch(sealed, attempt.image) : undefined;
   if (attempt.kind === 'unusable' || reason === undefined) return attempt;
   await attempt.database.close();
-  // Not the snapshot that this node received, but intact, so the next start would otherwise accept
-  // it.
+  // This is not the snapshot that this node received. It is marked foreign because it is intact,
+  // and the next start would otherwise accept it.
   return { kind: 'unusable', reason, foreign: true };
 }
 

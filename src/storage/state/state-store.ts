@@ -128,8 +128,8 @@ class LevelStateStore implements StateStore {
       const encodedMeta = encodeMeta({ appliedIndex, appliedTerm, owner, configuration, meta });
       await this.#onDisk('Writing the state store', async () => {
         if (this.#stale) await this.#recover();
-        // Use a chained batch: in an array, each operation costs five times as much and has its own
-        // V8 hidden class.
+        // Use a chained batch: with an array of operations, each one costs five times as much and
+        // has its own V8 hidden class.
         const all = this.#database.batch();
         for (const { key, value } of batch.records) {
           if (value === undefined) all.del(recordKey(key));
@@ -147,9 +147,9 @@ class LevelStateStore implements StateStore {
   }
 
   /**
-   * Reopens LevelDB after a failed write. A partial write ends its log like a torn write, and a
-   * failed compaction makes it reject further writes. Reopening clears both, and must not lose any
-   * acknowledged write.
+   * Reopens LevelDB after a failed write. A partial write leaves a torn record at the end of
+   * LevelDB's own log, and a failed LevelDB compaction makes it reject further writes. Reopening
+   * clears both, and must not lose any acknowledged write.
    */
   async #recover(): Promise<void> {
     this.#generation += 1;

@@ -16,8 +16,8 @@ import { readUint64, writeUint64 } from './frame.ts';
 export interface BatchPiece
   extends Pick<PersistBatch, 'hardState' | 'truncateAfter' | 'compacted' | 'entries'> {
   /**
-   * True if the compaction point is not in the log and replaces all entries. Stored
-   * explicitly, because replay cannot infer it once the first segments are freed.
+   * True if the log has no entry matching the compaction point, so that all entries are dropped.
+   * Stored explicitly, because replay cannot infer it once the first segments are freed.
    */
   readonly resetsLog?: boolean;
 }

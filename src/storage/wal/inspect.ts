@@ -68,8 +68,8 @@ export async function inspectLog(
     };
   } catch (error) {
     if (error instanceof DamagedLogError || error instanceof UnknownFormatError) throw error;
-    // Startup would fail an invariant: the checksums are valid, but no version writes such
-    // contents.
+    // Startup would fail an invariant: the checksums are valid, but no Rollcall version writes such
+    // a log.
     if (error instanceof InvariantError) {
       throw new DamagedLogError(directory, 0, error.message, error);
     }

@@ -22,12 +22,13 @@ export interface Extent {
 }
 
 export interface Replay {
+  /** The incarnation that every segment header must name. */
   readonly owner: string;
-  /** The live entries. Entries up to its `compacted` index are unknown. */
+  /** The live entries. Those up to `entries.compacted.index` are unknown. */
   entries: EntryMap;
   hardState: HardState;
   compacted: CompactionPoint;
-  /** The segment that holds the compaction point. */
+  /** The segment whose frame records the newest compaction point. */
   compactionSegment: Segment | undefined;
   /** Configurations from live entries after the compaction point, in ascending order. */
   readonly configurations: Configuration[];

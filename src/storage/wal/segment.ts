@@ -32,7 +32,7 @@ export interface Segment {
   readonly sectors: number;
 }
 
-/** The header, a one-sector frame, the seal and one spare sector. */
+/** Space for the header, a one-sector frame, the closing `seal` frame and one spare sector. */
 export const minSegmentBytes = 4 * sectorBytes;
 /** Maximum length of `owner`. */
 export const maxOwnerBytes = 64;
@@ -95,8 +95,8 @@ export function segmentIdOf(name: string): number | undefined {
 }
 
 /**
- * Marks a segment that is being prepared or awaits recycling. The next open removes any left by a
- * crash.
+ * File name suffix of a segment that is being prepared or awaits recycling. The next open removes
+ * any such file left by a crash.
  */
 export const unfinishedSuffix = '.preparing';
 

@@ -41,6 +41,7 @@ export class SpareSegments {
   #recycled: string | undefined;
   /** Aborts the preparation of a segment that is no longer needed. */
   #cancelled = false;
+  /** The log is closing, so a rollover fails instead of waiting for disk space. */
   #ending = false;
   /** Set while a rollover is waiting for disk space; resolves when it should retry. */
   #spaceFreed: Deferred<void> | undefined;
@@ -74,8 +75,8 @@ export class SpareSegments {
   }
 
   /**
-   * `spare`: there was no disk space for the next segment. `appends`: appends are also blocked on
-   * it.
+   * `spare`: there was no disk space for the next segment. `appends`: in addition, appends are
+   * blocked until that segment exists.
    */
   get outOfSpace(): 'no' | 'spare' | 'appends' {
     if (this.#spaceFreed !== undefined) return 'appends';

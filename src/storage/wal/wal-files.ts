@@ -71,9 +71,9 @@ const syncFd = promisify(fsync);
 const syncDataFd = promisify(fdatasync);
 const statFd = promisify(fstat);
 
-// On Linux, O_DSYNC writes and syncs in one call: one thread pool round trip instead of two.
-// Elsewhere it is missing or (macOS) does not reach stable storage, while fdatasync there flushes
-// the drive cache.
+// On Linux, O_DSYNC writes and syncs in one call: one thread pool round trip instead of two. Other
+// platforms use fdatasync: they lack O_DSYNC or, on macOS, it does not reach stable storage,
+// whereas fdatasync flushes the drive cache.
 const dsync = process.platform === 'linux' ? constants.O_DSYNC : 0;
 
 const flags: Record<WalFileMode, number> = {

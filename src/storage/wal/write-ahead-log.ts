@@ -32,11 +32,12 @@ export interface WalStats {
   readonly freed: number;
   /** Segments recycled from freed ones. */
   readonly reused: number;
-  /** Rolls that had to wait until the next segment was zeroed. */
+  /** Rollovers that had to wait until the next segment was zeroed. */
   readonly stalls: number;
 }
 
 export interface WalSettings extends SpareSettings {
+  /** The node's incarnation, written into each segment header. */
   readonly owner: string;
   readonly maxFrameBytes: number;
 }
@@ -52,7 +53,7 @@ export interface WriterStart {
   readonly nextSector: number;
   readonly sequence: number;
   readonly previousCrc: number;
-  /** The segment that holds the newest compaction point, if any. */
+  /** The segment whose frame records the newest compaction point, if any. */
   readonly compactionSegment: Segment | undefined;
   /** True if the next segment already exists and is zeroed. */
   readonly spareReady: boolean;
@@ -349,8 +350,8 @@ export class WriteAheadLog implements LogStore {
   }
 
   /**
-   * The base sector of the oldest segment to keep: the one holding the first entry after the
-   * compaction point or the one holding the compaction point's record, whichever is older.
+   * The base sector of the oldest segment to keep. The log needs both the frame that records the
+   * compaction point and the frame with the first entry after that point.
    */
   #neededFrom(): number {
     const pointAt = this.#compactionSegment?.baseSector ?? 0;
