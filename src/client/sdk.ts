@@ -83,7 +83,7 @@ const DEV_ENDPOINTS = '127.0.0.1:7400,127.0.0.1:7410,127.0.0.1:7420';
 
 /**
  * A random first endpoint spreads processes over the nodes. All clients in one process start with
- * the same node, so they share its connection.
+ * the same node, so they share one connection.
  */
 const startFraction = processRuntime.random();
 

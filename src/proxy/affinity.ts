@@ -12,7 +12,7 @@ export type Affinity =
   | { readonly kind: 'cookie'; readonly name: string; readonly isIssued: boolean };
 
 export interface Session {
-  /** Undefined: the load balancing policy applies. */
+  /** The affinity key. If undefined, the load balancing policy chooses the instance. */
   readonly key: string | undefined;
   /** Header lines to add to the response. */
   readonly responseLines: string;

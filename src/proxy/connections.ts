@@ -33,8 +33,8 @@ export class Connections {
   }
 
   /**
-   * Waits for all connections to close. Resets those still open when `deadline` resolves, and returns
-   * their number.
+   * Waits for all connections to close. Resets those still open when `deadline` resolves, and
+   * returns how many it reset.
    */
   async end(deadline: Promise<unknown>): Promise<number> {
     const empty = new Promise<void>((resolve) => {

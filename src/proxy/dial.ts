@@ -57,7 +57,8 @@ export function connectTo(
   timeoutMs: number,
 ): Promise<Error | undefined> {
   return new Promise((resolve) => {
-    // After a pause of this process, timers run before the connections made meanwhile are reported.
+    // After a pause of this process, timers fire before pending 'connect' events. So check the
+    // socket only after the event loop has polled for I/O.
     const timer = setTimeout(() => {
       setImmediate(() => {
         if (!socket.connecting) return;

@@ -22,8 +22,9 @@ export type ProxyEvent =
       readonly error: unknown;
     }
   | { readonly kind: 'closed'; readonly route: RouteName; readonly at: ListenAddress }
-  /** Client connections are failing. Not reported again until one has been served. */
+  /** Client connections are failing. Not reported again until a connection has been served. */
   | { readonly kind: 'failing'; readonly route: RouteName; readonly error: unknown }
+  /** The route has recovered after `failing`. */
   | { readonly kind: 'served-again'; readonly route: RouteName }
   /** New connections are reset. Not reported again until fewer than half the limit are open. */
   | { readonly kind: 'full'; readonly limit: number };

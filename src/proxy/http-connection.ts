@@ -8,7 +8,10 @@ import { parseRejection, type Rejection, requestHead } from './http-request.ts';
 import { CLIENT_IDLE_MS, errorResponse } from './http-response.ts';
 import { reset, resetAfterWrites } from './splice.ts';
 
-/** How long unread input is discarded before a close, so that no reset destroys the response. */
+/**
+ * How long unread input is discarded before a close, so that a TCP reset does not make the client
+ * lose the response.
+ */
 const LINGER_MS = 30_000;
 /** At shutdown, how long an idle connection stays open for a request that is already in flight. */
 const DRAINING_IDLE_MS = 1000;

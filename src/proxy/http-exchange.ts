@@ -32,11 +32,12 @@ type Phase = 'awaiting-response' | 'relaying' | 'responded' | 'switching' | 'bro
 /** A request with a larger body is not kept for retries. */
 const MAX_RETAINED_BYTES = 65_536;
 /**
- * A client's FIN is a half-close or a cancellation, and only the instance can decide which.
- * It is forwarded no sooner than this after the request, because many servers cancel at once.
+ * A client's FIN is a half-close or a cancellation, and only the instance can decide which. The FIN
+ * is forwarded no sooner than this long after the request began, because many servers cancel a
+ * request as soon as they receive a FIN.
  */
 const HALF_CLOSE_DELAY_MS = 1000;
-/** After a FIN was forwarded, this long without data from the instance ends the exchange. */
+/** Once a FIN has been forwarded, the exchange ends if the instance sends nothing for this long. */
 const HALF_CLOSED_IDLE_MS = 60_000;
 
 export class Exchange {
@@ -52,6 +53,7 @@ export class Exchange {
   #sentOn: Upstream | undefined;
   #requestWriter: MessageWriter | undefined;
   #responseWriter: MessageWriter | undefined;
+  /** The instance has sent a 1xx response. */
   #hasInterim = false;
   #sentContinue = false;
   #keepAlive = false;
@@ -217,7 +219,8 @@ export class Exchange {
     this.#keepAlive = head.keepAlive;
     // After an early response, the instance may not have read the rest of the body.
     const isSent = this.#requestWriter?.isComplete === true;
-    // The next client on an authenticated connection would act as this one.
+    // If a connection authenticated by NTLM or Negotiate were reused, the next client would get
+    // this client's identity.
     const isAuthenticated = this.#head.authenticatesConnection && status !== 401;
     this.#allowsReuse = head.allowsReuse && this.#head.allowsReuse && isSent && !isAuthenticated;
     this.#responseWriter = new MessageWriter(socket, response, head.text, head.isChunked);
@@ -257,7 +260,9 @@ export class Exchange {
     this.#phase = 'responded';
   }
 
-  /** After the response: waits for the rest of the request, and for the client's socket. */
+  /**
+   * After the response: waits for the rest of the request, and for the client's socket to flush.
+   */
   #finish(): Progress {
     const { socket } = this.#client;
     const { upstream } = this.#attempts;

@@ -8,6 +8,7 @@ export interface Message {
   readonly version: string;
   /** Empty in a response. */
   readonly method: string;
+  /** The request target, such as `/path?query`. */
   readonly target: string;
   /** 0 in a request. */
   readonly status: number;
@@ -168,7 +169,7 @@ export class MessageParser {
     if (this.#kind === 'request') {
       return this.#native.initialize(parser.REQUEST, {}, MAX_HEAD_BYTES, 0);
     }
-    // Clients accept these faults from servers, and responseHead() repairs them.
+    // Clients tolerate these protocol violations in responses, and responseHead() repairs them.
     const lenient =
       (parser.kLenientHeaders ?? 0) |
       (parser.kLenientChunkedLength ?? 0) |
@@ -186,7 +187,10 @@ export class MessageParser {
     return true;
   }
 
-  /** llhttp rejects raw UTF-8 in a target, which curl sends. It parses an ASCII placeholder. */
+  /**
+   * llhttp rejects raw UTF-8 in a target, which curl sends. The request is parsed with an ASCII
+   * placeholder instead, and the original target is restored.
+   */
   #feedNonAscii(bytes: Buffer): boolean {
     const [start = '', target] = METHOD_AND_TARGET.exec(bytes.toString('latin1')) ?? [];
     const ascii = start.replaceAll(NON_ASCII, 'x');

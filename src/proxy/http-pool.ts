@@ -5,8 +5,9 @@ import type { Upstream } from './http-upstream.ts';
 /** Below the 5 s after which Node and Apache close an idle connection. */
 const MAX_IDLE_MS = 4000;
 /**
- * A request that cannot be retried fails if the instance closes the connection at that moment, and
- * most servers do not announce their timeout. Such a request only uses a recently used connection.
+ * A request that cannot be retried fails if the instance closes the connection just as the request
+ * is sent, and most servers do not announce their timeout. Such a request only reuses a connection
+ * that has been idle for less than this.
  */
 const SAFE_IDLE_MS = 500;
 /** How long the pool remembers a shorter idle timeout observed on an instance. */
@@ -17,7 +18,9 @@ const SWEEP_MS = 100;
 interface Entry {
   /** Most recently used last. */
   readonly idle: Upstream[];
+  /** Replaces SAFE_IDLE_MS: half the idle time after which this instance closed a connection. */
   safeIdleMs: number;
+  /** When `safeIdleMs` was last measured. */
   learnedAtMs: number;
 }
 

@@ -26,7 +26,10 @@ const KEEP_ALIVE_LINE = `Keep-Alive: timeout=${CLIENT_IDLE_MS / 1000}\r\n`;
 
 const invalid = (reason: string): InvalidResponse => ({ kind: 'invalid', reason });
 
-/** `mayKeepAlive` is false if the client connection closes anyway. `extra` is header lines. */
+/**
+ * `mayKeepAlive` is false if the client connection closes anyway. `extra` contains header lines to
+ * append.
+ */
 export function responseHead(
   response: Message,
   request: Message,
@@ -73,7 +76,10 @@ export function responseHead(
 const isChunkedCoding = (coding: string): boolean =>
   coding === 'chunked' || listMembers(coding).at(-1) === 'chunked';
 
-/** The Upgrade field of a response. A mere offer of HTTP/2 is dropped, like a request for it. */
+/**
+ * The Upgrade field of a response. An advertisement of HTTP/2 is dropped, as is a client's request
+ * to upgrade to h2c.
+ */
 function offeredProtocol(status: number, fields: Fields): string | undefined {
   const protocol = fields.get('upgrade');
   if (protocol === undefined || status === 101 || status === 426) return protocol;

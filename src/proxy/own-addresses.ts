@@ -1,5 +1,5 @@
 // Loop detection: tracks the addresses on which this process listens. If an instance is registered
-// at one of them, the proxy would connect to itself until it ran out of connections.
+// at one of these addresses, the proxy would connect to itself until it ran out of connections.
 import { networkInterfaces } from 'node:os';
 import type { ListenAddress } from './events.ts';
 

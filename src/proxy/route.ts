@@ -23,7 +23,7 @@ export class Route {
     this.#emit = emit;
   }
 
-  /** The first access starts the watch of the service. */
+  /** The service's load balancer and retry budget. The first access starts the service's watch. */
   get caller(): ServiceCaller {
     this.#caller ??= this.#createCaller();
     return this.#caller;

@@ -69,7 +69,7 @@ export class ServiceTracker {
 
   /**
    * Rethrows the error unless it is a ClientError after the first list. The per-service watches
-   * report those.
+   * report such errors.
    */
   #throwIfFatal(error: unknown): void {
     if (!(error instanceof ClientError) || !this.#hasListed) throw error;

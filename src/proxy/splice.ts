@@ -19,7 +19,10 @@ function forwardReset(from: Socket, to: Socket): void {
   });
 }
 
-/** Calls back once pending writes have reached the kernel. It may not if the socket fails. */
+/**
+ * Calls back once pending writes have reached the kernel. The callback may never run if the socket
+ * fails.
+ */
 export function afterWrites(socket: Socket, callback: () => void): void {
   if (socket.writableEnded) socket.once('finish', callback);
   else socket.write('', callback);

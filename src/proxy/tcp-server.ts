@@ -1,4 +1,5 @@
-// The listener of one service in TCP mode: joins each connection with one to an instance.
+// The listener of one service in TCP mode: splices each client connection to a new connection to an
+// instance.
 import { createServer, type Server, type Socket } from 'node:net';
 import { type Affinity, clientAddress, sourceKey } from './affinity.ts';
 import type { Connections } from './connections.ts';
@@ -23,7 +24,7 @@ export function tcpServer(route: Route, parts: ServerParts): Server {
 
 async function forward(socket: Socket, route: Route, parts: ServerParts): Promise<void> {
   route.connections += 1;
-  // An error while connecting shows as `destroyed` below.
+  // A client error during `dial` is detected through `socket.destroyed` below.
   socket.on('error', () => undefined);
   try {
     const key = parts.affinity === undefined ? undefined : sourceKey(clientAddress(socket));

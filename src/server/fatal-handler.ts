@@ -14,8 +14,8 @@ const MARKER_TIMEOUT_MS = 1000;
 /**
  * Returns the node's fatal handler, which logs, flushes and exits. A rejected data directory is an
  * operator error and is logged without a stack trace. After a disk error the handler returns, and
- * the process exits when `writeMarker` settles or after one second; the node must not respond to requests
- * meanwhile.
+ * the process exits when `writeMarker` has written the disk failure marker or failed, or after one
+ * second; the node must not respond to requests meanwhile.
  */
 export function createFatalHandler(
   { log, flush }: ProcessLogger,
@@ -62,7 +62,8 @@ export function createFatalHandler(
 }
 
 /**
- * The text stored in the marker for the next start. Corruption detected by a hash has no `cause`.
+ * The text of the disk failure marker, a file that makes the next start verify all data. Corruption
+ * detected by a hash has no `cause`.
  */
 export const markerText = (reason: string, cause: unknown): string =>
   cause === undefined || messageOf(cause) === reason ? reason : `${reason}: ${messageOf(cause)}`;

@@ -15,7 +15,8 @@ const REQUEST_MS = 5000;
 
 /**
  * Builds NodeOptions.join. Returns undefined without --join, or if the data directory already
- * belongs to a cluster. The node shows the message of a rejection among its status problems.
+ * belongs to a cluster. If the join is rejected, the node lists the error under `problems` in its
+ * status.
  */
 export function joinRequest(
   config: NodeConfig,
@@ -64,7 +65,7 @@ export function joinRequest(
     try {
       return await request(self, tls?.files);
     } catch (error) {
-      // The members may not have certificates yet.
+      // With optional TLS the members may not have certificates yet, so retry in plaintext.
       const isUnreachable = error instanceof ClientError && error.unreachable;
       if (tls?.optional !== true || !isUnreachable) throw error;
       return await request(self, undefined);

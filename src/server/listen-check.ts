@@ -10,6 +10,7 @@ import { listenAtHost } from '../transport/host-listener.ts';
 /** A listen address and the flag that sets it. */
 interface ListenSpec {
   readonly address: Address;
+  /** The flag, such as `--listen-client`. */
   readonly name: string;
   /** The port is also needed for UDP. */
   readonly udp?: true | undefined;
@@ -23,7 +24,7 @@ export async function checkListen(address: Address, name: string, udp?: true): P
 }
 
 /**
- * Holds all addresses at the same time, to detect conflicts between the listeners. Results are in
+ * Binds all addresses at the same time, to detect conflicts between the listeners. Results are in
  * input order; undefined means a disabled listener.
  */
 export async function checkListeners(

@@ -57,9 +57,10 @@ export const exposedEndpoints = (endpoints: Endpoints): readonly Endpoint[] =>
 export type Listeners = Pick<Listener, 'stop'>;
 
 /**
- * Resolves with a function that opens the listeners, and throws ConfigError if an address has been
- * taken since it was checked. Call before the node starts: loading code blocks the event loop,
- * which on a busy host would stall peers for seconds.
+ * Loads the listeners' code and resolves with a function that opens them. That function throws
+ * ConfigError if an address has been taken since it was checked. Call `loadListeners` before the
+ * node starts: loading code blocks the event loop, which on a busy host would stall peers for
+ * seconds.
  */
 export async function loadListeners(
   endpoints: Endpoints,

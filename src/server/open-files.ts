@@ -5,13 +5,18 @@ import { readFile } from 'node:fs/promises';
 /** Reserved for the log, LevelDB, peers, listeners and Node itself. */
 const RESERVED_FILES = 200;
 const MAX_DNS_CONNECTIONS = 500;
-/** Headroom above the connection limit that docs/reference/configuration.md recommends. */
+/**
+ * How far the open file limit should exceed the connection limit, as recommended in
+ * docs/reference/configuration.md.
+ */
 const ADVISED_FILES = 1000;
 
 export interface FileBudget {
   /** Maximum concurrent connections across all client listeners. */
   readonly connections: number;
-  /** Undefined if the file limit allows the configured number of connections. */
+  /**
+   * The warning to log. Undefined if the file limit allows the configured number of connections.
+   */
   readonly shortage: { readonly fields: object; readonly message: string } | undefined;
 }
 
@@ -38,8 +43,8 @@ export function fileBudget(wanted: number, openFiles: number | undefined, forDns
 }
 
 /**
- * Returns the soft limit, which Node has already raised to the hard limit. Undefined if the file
- * does not exist or there is no limit.
+ * Returns the soft limit, which Node has already raised to the hard limit. Undefined if `path` does
+ * not exist or there is no limit.
  */
 export async function openFileLimit(path = '/proc/self/limits'): Promise<number | undefined> {
   const text = await readFile(path, 'utf8').catch(() => '');

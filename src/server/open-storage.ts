@@ -61,7 +61,8 @@ export async function openStorage(config: NodeConfig, log: Logger): Promise<Stor
       await quarantineCorruptLog(dataDir, config, error, storageLog);
       return openStores(dataDir, config, storageLog);
     });
-    // Every start reads both stores in full and verifies their checksums or hashes.
+    // Opening the stores reads them in full and verifies their checksums or hashes, so the disk
+    // failure marker can be removed.
     if (marker !== undefined) await clearMarker(config.dataDir, stores, storageLog);
     return { dataDir, ...stores, release: () => dataDir.release() };
   } catch (error) {

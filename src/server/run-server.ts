@@ -106,7 +106,7 @@ export async function runServer(
     return EXIT.done;
   } catch (error) {
     if (error instanceof ConfigError) throw error;
-    // Another process took the port after it was checked.
+    // Another process took the peer port after it was checked.
     if (isAddressTaken(error)) throw new ConfigError(`--listen-peer: ${messageOf(error)}`);
     fatal(exitCodeOf(error) ?? EXIT.brokenInvariant, messageOf(error), error);
     // `fatal` exits the process with its own code.
@@ -297,7 +297,7 @@ function shutdownSignal(context: ServerProcess, log: Logger): Promise<void> {
 const isAddressTaken = (error: unknown): boolean =>
   errorCode(error) === 'EADDRINUSE' || (error instanceof Error && isAddressTaken(error.cause));
 
-/** Warns only about an explicit value, because the entry point sets the default. */
+/** Warns if UV_THREADPOOL_SIZE is too small. If it is unset, the entry point sets a default. */
 function poolWarning(context: ServerProcess): readonly string[] {
   const given = context.environment['UV_THREADPOOL_SIZE'];
   if (given === undefined || Number(given) >= MIN_POOL_THREADS) return [];

@@ -6,8 +6,8 @@ import { runInNewContext } from 'node:vm';
 
 const POLL_INTERVAL_MS = 5000;
 /**
- * Event loop utilization since the last check. Above this, V8 collects often enough and needs the
- * space.
+ * The process counts as idle below this event loop utilization since the last check. Above it, V8
+ * collects often enough and needs the space.
  */
 const IDLE_UTILIZATION = 0.1;
 /** An idle node needs less than this. */
@@ -41,8 +41,8 @@ export function shrinkYoungGenerationWhenIdle(everyMs = POLL_INTERVAL_MS): () =>
     before = now;
     if (utilization >= IDLE_UTILIZATION || youngGenerationBytes() <= IDLE_YOUNG_BYTES) return;
     collect ??= exposeGc();
-    // A minor collection copies live objects, as the next one would. V8 shrinks the space after a
-    // few seconds of low allocation.
+    // A forced minor collection only copies the live objects, which the next regular one would do
+    // anyway. V8 shrinks the space after a few seconds of low allocation.
     collect({ type: 'minor' });
   }, everyMs);
   return () => clearInterval(timer);

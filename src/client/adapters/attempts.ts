@@ -42,7 +42,10 @@ export class Attempts {
     return picked;
   }
 
-  /** The instance for a redirect: that of `previous` unless it has left. Not a retry. */
+  /**
+   * Picks the instance for a redirect: the same as for `previous`, or another if that instance is
+   * no longer listed. Does not count as a retry.
+   */
   followUp(previous: Picked): Picked | undefined {
     return this.#parts.picker.pickAgain(previous);
   }

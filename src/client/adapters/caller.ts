@@ -86,7 +86,7 @@ export class ServiceCaller {
     try {
       await Promise.race([firstResponse, timeout]);
     } catch {
-      // If the watch was rejected, `explain` reports that.
+      // If the registry rejected the watch, `pick` below throws with the reason.
       signal?.throwIfAborted();
     } finally {
       stop.abort();

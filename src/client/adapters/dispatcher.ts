@@ -66,9 +66,9 @@ function isDefaultAgent(dispatcher: Dispatcher): boolean {
 }
 
 /**
- * Runs `dispatch`, which sends a request to an instance of the service at `serviceOrigin`.
- * undici's EnvHttpProxyAgent sees only the instance's address, so it would not honour a `no_proxy`
- * entry for the service's name. `given` is the dispatcher of the request, if it has its own.
+ * Runs `dispatch`, which sends a request to an instance of the service at `serviceOrigin`. undici's
+ * EnvHttpProxyAgent sees only the instance's address, so it would not honour a `no_proxy` entry for
+ * the service's name. `given` is the dispatcher that the application passed to `fetch`, if any.
  */
 export function honouringNoProxy(
   given: Dispatcher | undefined,
@@ -77,7 +77,8 @@ export function honouringNoProxy(
 ): boolean {
   const agent = given ?? globalAt(CURRENT_GLOBAL) ?? globalAt(LEGACY_GLOBAL);
   if (agent?.constructor?.name !== 'EnvHttpProxyAgent' || types.isProxy(agent)) return dispatch();
-  // The agent has no API for this. Without the private members, the address alone decides.
+  // The agent has no API to test a name against `no_proxy`, so its private members are used. If
+  // they are missing, only the instance's address is tested.
   const symbols = Object.getOwnPropertySymbols(agent);
   const [direct, http, https] = ['no', 'http', 'https'].map((kind) =>
     symbols.find(({ description }) => description === `${kind} proxy agent`),
@@ -93,7 +94,10 @@ export function honouringNoProxy(
 }
 
 const ignore = (): void => undefined;
-/** Receives only the error of a closed agent, which the real request then gets too. */
+/**
+ * The handler of the dummy request that tests `no_proxy`. It is called only if the agent is closed,
+ * and the real request then fails with the same error.
+ */
 const PROBE_HANDLER: FetchHandler = {
   onRequestStart: ignore,
   onResponseStart: ignore,

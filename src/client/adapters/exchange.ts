@@ -129,7 +129,7 @@ function missingHeaders(given: Headers, defaults: Headers): Headers {
 
 /**
  * True if the instance truncated the response. If the application discards the body, the error has
- * no such code.
+ * no code, or UND_ERR_ABORTED.
  */
 const isTruncated = (error: unknown): boolean =>
   error instanceof Error &&

@@ -46,8 +46,9 @@ export const observeHandler = (handler: FetchHandler, observer: Observer): Fetch
     : new LegacyWrapper(handler, observer);
 
 /**
- * While a slow reader has paused undici on the last chunk of a body, undici reports the server's
- * closing of the idle connection as an error. A draining server closes it just then.
+ * True if the whole body arrived despite a socket error. While a slow reader has paused undici on
+ * the last chunk, undici reports it as an error if the server closes the idle connection, which a
+ * draining server does.
  */
 function isComplete(error: unknown, headers: unknown, bodyBytes: number): boolean {
   if (bodyBytes === 0 || Reflect.get(Object(error), 'code') !== 'UND_ERR_SOCKET') return false;

@@ -85,7 +85,10 @@ export class ServiceAgent extends Agent {
   }
 }
 
-/** A request emits no event when it is destroyed before it has a socket. */
+/**
+ * Waits for an instance. Wraps `destroy` to cancel the wait, because a request emits no event when
+ * it is destroyed before it has a socket.
+ */
 async function pickUnlessDestroyed(request: ClientRequest, caller: ServiceCaller): Promise<Picked> {
   const stop = new AbortController();
   request.destroy = (error) => {
@@ -113,7 +116,8 @@ function trackOutcome(request: ClientRequest, picked: Picked): void {
     received = response;
     if ((response.statusCode ?? 0) >= MIN_FAILURE_STATUS) picked.fail();
     else picked.answered();
-    // node:http discards a response that has no listener, but this listener prevents that.
+    // node:http discards a response that has no listener, but it counts this observer as one. So
+    // discard the response here if the application has no listener.
     if (request.listenerCount('response') === 0) response.resume();
   });
   request.prependOnceListener('timeout', () => picked.fail());
@@ -134,8 +138,8 @@ function trackOutcome(request: ClientRequest, picked: Picked): void {
 }
 
 /**
- * True if the instance closed the connection mid-response. The error is the same when the
- * application closes it.
+ * True if the instance closed the connection mid-response. Inspects the socket, because the error
+ * is the same when the application closes the connection.
  */
 const isTruncated = ({ complete, socket }: IncomingMessage): boolean =>
   !complete &&

@@ -17,8 +17,9 @@ export interface CallEvent {
   readonly tookMs: number;
 }
 
-/** The progress of a call. */
+/** What one call accumulates across its attempts. */
 export interface CallProgress {
+  /** The instances tried so far, in order. */
   readonly asked: Instance[];
   /** The trace context propagation headers. */
   readonly headers: Readonly<Record<string, string>>;

@@ -8,6 +8,7 @@ type Listener = Parameters<ChannelCall['start']>[1];
 export interface PendingCallParts {
   /** Called when the call starts. The signal cancels the wait. */
   readonly pick: (signal: AbortSignal, metadata: Metadata) => Promise<Picked>;
+  /** Creates the underlying call to the picked instance. */
   readonly begin: (picked: Picked) => ChannelCall;
   /** Empty trailers, for a call that fails before it reaches an instance. */
   readonly trailers: Metadata;
@@ -15,8 +16,8 @@ export interface PendingCallParts {
   /** Aborted when the channel closes. The call fails with its reason. */
   readonly closed: AbortSignal;
   /**
-   * Releases the hold that keeps the process alive while the call waits; an unused connection would
-   * not.
+   * Releases the event-loop ref that keeps the process alive while the call waits. Idle connections
+   * do not keep it alive.
    */
   readonly release: (() => void) | undefined;
 }
@@ -27,7 +28,7 @@ export class PendingCall implements ChannelCall {
   #call: ChannelCall | undefined;
   readonly #queuedOperations: ((call: ChannelCall) => void)[] = [];
   #listener: Listener | undefined;
-  /** The status, if the call ended before it started. */
+  /** The status, if the call ended before the underlying call was attached. */
   #finalStatus: StatusObject | undefined;
   readonly #waiting = new AbortController();
   readonly #timer: NodeJS.Timeout | undefined;

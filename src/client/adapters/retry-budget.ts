@@ -1,9 +1,12 @@
 // A retry budget of 20% of requests, so that retries do not double the load on a failing service.
 
 const RETRY_RATIO = 0.2;
-/** The burst capacity, and the initial balance. */
+/** The burst capacity. One token pays for one retry. */
 const MAX_TOKENS = 100;
-/** A minimum refill rate for low-traffic clients. */
+/**
+ * A minimum refill rate for low-traffic clients. Also the initial balance, and the highest balance
+ * that this refill alone can reach.
+ */
 const REFILL_PER_SECOND = 10;
 const SECOND_MS = 1000;
 

@@ -32,6 +32,7 @@ export interface ServiceChannelParts {
 
 interface Subchannel {
   readonly channel: ChannelInterface;
+  /** The number of calls in flight. */
   calls: number;
 }
 
@@ -61,7 +62,10 @@ export class ServiceChannel implements ChannelInterface {
   readonly #grpc: GrpcCopy;
   readonly #subchannels = new Map<string, Subchannel>();
   readonly #closed = new AbortController();
-  /** Set once a connection is requested, so that later instances connect too. */
+  /**
+   * Set once the application asks the channel to connect, so that instances added later are
+   * connected too.
+   */
   #mustConnect = false;
 
   constructor(parts: ServiceChannelParts) {
@@ -157,15 +161,15 @@ export class ServiceChannel implements ChannelInterface {
       } else {
         picked.cancel();
         connecting.push({ channel, state });
-        // A call with an affinity key waits for its own instance.
+        // A call with an affinity key waits for the instance that the key maps to.
         if (key !== undefined) return { ready: undefined, connecting };
       }
     }
   }
 
   /**
-   * Waits for the first connected instance. If none can connect, returns any, whose channel reports
-   * the error.
+   * Waits for the first connected instance. If none can connect, returns one anyway, so that its
+   * channel fails the call with the connection error.
    */
   async #firstReady(signal: AbortSignal, key: string | undefined): Promise<Picked> {
     for (;;) {

@@ -10,6 +10,7 @@ const MAX_PAUSE_MS = 300_000;
 export class Breaker {
   /** Undefined while the breaker is closed. */
   #openedAtMs: number | undefined;
+  /** The cooldown between opening and the next probe. Doubles each time the breaker reopens. */
   #pauseMs = 0;
   /** When the half-open probe began. */
   #probedAtMs: number | undefined;

@@ -26,7 +26,7 @@ export class Endpoint {
   readonly #addedAtMs: number;
   /** The number of requests waiting for the start of a response. */
   #waiting = 0;
-  /** Since when waiting requests have seen no response. */
+  /** The start of the current period in which requests have been waiting without any response. */
   #stalledSinceMs = 0;
   #failedAtMs = Number.NEGATIVE_INFINITY;
 
@@ -67,7 +67,10 @@ export class Endpoint {
     return this.#waiting > 0;
   }
 
-  /** How long several requests have been waiting. A single one may just be slow. */
+  /**
+   * The time without a response while several requests are waiting. 0 for a single request, which
+   * may just be slow.
+   */
   stalledMs(nowMs: number): number {
     return this.#waiting > 1 ? nowMs - this.#stalledSinceMs : 0;
   }

@@ -25,7 +25,7 @@ export class Picked implements Disposable {
   readonly #endpoint: Endpoint;
   readonly #listener: Listener;
   readonly #startedAtMs: number;
-  /** The breaker at pick time. A new generation of the instance gets a new one. */
+  /** The circuit breaker at pick time. The endpoint replaces it when the generation changes. */
   readonly #breaker: Breaker;
   readonly #isProbe: boolean;
   #isOpen = true;

@@ -24,12 +24,12 @@ const MAX_DRAWS = 4;
 /** Chooses an instance for each request by policy, zone and circuit breaker state. */
 export class Picker {
   readonly #parts: PickerParts;
-  /** One policy per list, because policies are stateful. */
+  /** Separate policies for local-zone and remote instances, because policies are stateful. */
   readonly #localPolicy: Policy;
   readonly #remotePolicy: Policy;
   readonly #random = (): number => this.#parts.runtime.random();
   #endpoints = new Map<string, Endpoint>();
-  /** Releases the drain hold of an endpoint; see `#updateHold`. */
+  /** For each endpoint whose drain this client delays, the function that ends the delay. */
   readonly #holds = new Map<Endpoint, () => void>();
   #tables: ZoneTables;
 
@@ -141,8 +141,8 @@ export class Picker {
   }
 
   /**
-   * Holds the drain of an instance that the registry does not list as healthy, for as long as it
-   * has requests in flight or, on probation, may get new ones.
+   * Keeps the drain of an instance pending while this client still uses it: a removed instance with
+   * requests in flight, or a failed instance kept as a last resort (`probation`).
    */
   #updateHold(endpoint: Endpoint): void {
     const { instance, inFlight } = endpoint;
@@ -169,7 +169,7 @@ export class Picker {
     for (const endpoint of removed) this.#updateHold(endpoint);
     for (const endpoint of this.#endpoints.values()) {
       if (endpoint.instance.probation || this.#holds.has(endpoint)) this.#updateHold(endpoint);
-      // Credits only balance among a fixed set of endpoints.
+      // The credits must sum to zero, so reset them when an endpoint is removed.
       if (removed.length > 0) endpoint.credit = 0;
     }
     return splitByZone([...this.#endpoints.values()], this.#parts.zone);

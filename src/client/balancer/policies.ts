@@ -49,14 +49,20 @@ const TOLERANCE = 2;
 const PROBE_ONE_IN = 16;
 const MAX_DRAWS = 3;
 
-/** Returns the credit granted, which the chosen endpoint pays: the credits of all sum to zero. */
+/**
+ * Returns the credit added. The caller subtracts it from the chosen endpoint, so that all credits
+ * sum to zero.
+ */
 function addCredit(endpoint: Endpoint, requests: number): number {
   const granted = Math.min(requests, MAX_CREDIT - endpoint.credit);
   endpoint.credit += granted;
   return granted;
 }
 
-/** The first draws step by the golden ratio, so even a few hundred requests match the weights. */
+/**
+ * The first of the two candidates comes from a golden-ratio sequence instead of a random draw, so
+ * that even a few hundred requests match the weights.
+ */
 function balanced(): Policy {
   let position: number | undefined;
   return (table, ctx) => {
@@ -69,7 +75,8 @@ function balanced(): Policy {
 
 /**
  * Power of two choices, where the first draw wins unless it is clearly worse. Noise makes healthy
- * instances look worse now and then, so a diverted request is a credit that is repaid later.
+ * instances look worse now and then, so an instance that loses a request earns a credit, which is
+ * repaid with a later request.
  */
 function pickBetter(first: Endpoint, second: Endpoint, ctx: PickContext): Endpoint {
   const isDiverted =
@@ -80,7 +87,10 @@ function pickBetter(first: Endpoint, second: Endpoint, ctx: PickContext): Endpoi
   return second;
 }
 
-/** Draws again after a failing instance, which would let even a slow one win the comparison. */
+/**
+ * Draws an endpoint. Draws again if it has failed recently, because even a slow instance would win
+ * a comparison with it.
+ */
 function candidate(
   table: WeightTable,
   ctx: PickContext,
@@ -93,7 +103,7 @@ function candidate(
   }
 }
 
-/** An instance in slow start leaves some of its requests to `other`, unless that one is worse. */
+/** An instance in slow start leaves some of its requests to `other`, unless `other` is worse. */
 const afterSlowStart = (chosen: Endpoint, other: Endpoint, ctx: PickContext): Endpoint =>
   ctx.isReady(chosen) || isWorse(other, chosen, ctx) ? chosen : other;
 
@@ -103,10 +113,11 @@ function isWorse(one: Endpoint, other: Endpoint, { nowMs, random: draw }: PickCo
   const { fastestMs, averageMs = 0 } = one.latency;
   const weightRatio = one.weight / other.weight;
   const loadRatio = (one.inFlight + 1) / (other.inFlight + 1);
-  // Weights the other queue by latency, so that load does not push requests to a slow instance.
+  // Scales the load of `other` by its relative latency, so that load does not push requests to a
+  // slow instance.
   const otherSlowdown = Math.max(1, timeMs(other, nowMs) / (averageMs || Number.POSITIVE_INFINITY));
   if (one.inFlight > 1 && loadRatio > TOLERANCE * weightRatio * otherSlowdown) return true;
-  // More weight means a longer queue, which explains that much more latency.
+  // An instance with more weight has a longer queue, so allow it proportionally more latency.
   const queueing = Math.max(1, Math.min(weightRatio, loadRatio));
   const otherMs = Math.max(other.latency.averageMs ?? averageMs, other.stalledMs(nowMs));
   const limitMs = TOLERANCE * queueing * otherMs;
@@ -137,10 +148,12 @@ function usableAt(
   return undefined;
 }
 
-/** The golden ratio: irrational, so that no pattern of weights repeats across rounds. */
+/** The golden ratio: irrational, so that no pattern of weights repeats across passes. */
 const GOLDEN_RATIO = (Math.sqrt(5) - 1) / 2;
 
-/** Weighted round robin: steps evenly over the cumulative weights, shifting each round. */
+/**
+ * Weighted round robin: steps evenly over the cumulative weights, with a new offset for each pass.
+ */
 function roundRobin(): Policy {
   let step = -1;
   let offset: number | undefined;
@@ -162,8 +175,9 @@ function roundRobin(): Policy {
 }
 
 /**
- * The fewest requests in flight, counted in units of the smallest weight. Smooth weighted round
- * robin breaks ties, so that weights also hold when few requests are in flight.
+ * Picks the endpoint with the fewest requests in flight relative to its weight: the count is scaled
+ * to the smallest weight and rounded down. Smooth weighted round robin breaks ties, so that weights
+ * also hold when few requests are in flight.
  */
 function leastConnections({ endpoints }: WeightTable, ctx: PickContext): Endpoint | undefined {
   const { nowMs, mayUse } = ctx;

@@ -2,7 +2,7 @@
 import { ALL_IN_USE, MAX_IN_USE } from '../../lib/instances-in-use.ts';
 import type { WatchRequest } from '../../schema/gen/rollcall/v1/WatchRequest.ts';
 
-/** The instances that are out of rotation but that the watcher still has requests to. */
+/** Instances that are out of rotation but still have in-flight requests from this client. */
 export interface InstancesInUse {
   ids(): readonly string[];
   /** Calls `listener` whenever `ids` may have changed. Returns a function that unsubscribes. */

@@ -17,7 +17,10 @@ const newerFieldsOf = ({ http, grpc }: HealthCheck): readonly string[] =>
     .filter(([name, value]) => FIELDS.includes(name) && Boolean(value))
     .map(([name]) => name);
 
-/** Rejects unless every node knows all check fields of these instances. The level only rises. */
+/**
+ * Rejects unless every node knows all check fields of these instances. The command level never
+ * decreases, so a passed check stays valid.
+ */
 export async function requireCheckSupport(
   client: RegistryCalls,
   instances: readonly Instance[],

@@ -24,7 +24,10 @@ export class ClientError extends Error {
   readonly unreachable: boolean;
   /** True if the node's version does not implement the method. Another node may. */
   readonly unknownCall: boolean;
-  /** True if the node requires TLS and did not process the call. Others may not require it yet. */
+  /**
+   * True if the node requires TLS and did not process the call. Other nodes may still accept
+   * plaintext.
+   */
   readonly needsTls: boolean;
   /** The retry delay that the node requested, in milliseconds; undefined if none. */
   readonly retryAfterMs: number | undefined;

@@ -15,6 +15,7 @@ interface DrainResult {
 const WRITE_TIMEOUT_MS = 3000;
 /** The shortest drain that a node accepts. */
 const MIN_DRAIN_MS = 1000;
+/** The delay before the drain is retried on another node. */
 const PAUSE_MS = 100;
 /** The lowest `drain_max_ms` that a node can have. */
 const SAFE_DRAIN_MS = 15_000;

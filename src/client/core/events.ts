@@ -32,7 +32,10 @@ export type ClientEvent =
   | { readonly kind: 'registered-again'; readonly id: string; readonly generation: string }
   /** Another process has registered the id. */
   | { readonly kind: 'taken'; readonly id: string }
-  /** Deregistered. `pending` counts the watchers that may still use it; undefined if unknown. */
+  /**
+   * Deregistered. `pending` counts the watchers that may still use the instance; undefined if
+   * unknown.
+   */
   | { readonly kind: 'left'; readonly id: string; readonly pending: number | undefined }
   /** Shutdown aborted `requests` requests or connections; undefined if they cannot be counted. */
   | { readonly kind: 'aborted'; readonly id: string; readonly requests: number | undefined }

@@ -8,7 +8,7 @@ import type { RegistryClient } from './registry-client.ts';
 export interface GrantExpiry {
   /** The name of the grant. */
   readonly name: string;
-  /** Unix time in milliseconds. */
+  /** When the grant expires, as Unix time in milliseconds. */
   readonly endsAtMs: number;
   /** The warning, as one sentence without a full stop. */
   readonly sentence: string;
@@ -88,7 +88,10 @@ export async function otherExpiringGrants(client: RegistryClient): Promise<reado
   }
 }
 
-/** Empty if access control is off. Undefined if the call fails, which other calls will report. */
+/**
+ * Empty if access control is off. Undefined if the call fails; the client's other calls will report
+ * the cause.
+ */
 async function ownGrants(client: RegistryClient): Promise<readonly Grant__Output[] | undefined> {
   try {
     const own = await ownGrant(client, { signal: client.closed, timeoutMs: TIMEOUT_MS });

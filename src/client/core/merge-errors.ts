@@ -2,7 +2,7 @@
 
 interface EndpointError {
   readonly endpoint: string;
-  /** May contain the endpoint. */
+  /** The error message, which may contain the endpoint's address. */
   readonly problem: string;
 }
 

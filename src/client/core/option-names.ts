@@ -4,10 +4,12 @@ import { printable } from '../../lib/printable.ts';
 
 type Known<T> = Readonly<Record<keyof T, true>>;
 
-/** Each warning is emitted once, for at most this many names. */
+/** The maximum number of distinct warnings. Each is emitted once. */
 const MAX_WARNINGS = 100;
 const warned = new Set<string>();
-/** Earlier versions accepted names that resemble these options, so those must not throw. */
+/**
+ * A misspelling of one of these options only warns, because earlier versions accepted such names.
+ */
 const WARNING_ONLY: ReadonlySet<string> = new Set(['drainMs', 'minDrainMs', 'graceMs', 'affinity']);
 
 /** Throws a TypeError for a misspelled option, and warns of any other unknown one. */

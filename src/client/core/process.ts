@@ -32,8 +32,8 @@ export const readEnv = (
 };
 
 /**
- * Returns the one value of this name in the process, also when several copies of the SDK are
- * loaded. The copies may be of different versions: if the value's interface changes, rename it.
+ * Returns a process-wide singleton, shared even by several loaded copies of the SDK. The copies may
+ * be of different versions: if the value's interface changes, use a new `name`.
  */
 export function processSingleton<T>(name: string, create: () => T): T {
   const values = globalThis as unknown as Record<symbol, T | undefined>;

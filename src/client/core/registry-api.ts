@@ -28,7 +28,10 @@ type CallName =
   | 'history';
 
 export interface RegistryApi extends RegistryCalls {
-  /** Returns a static service's state synchronously. If absent, services are watched. */
+  /**
+   * Returns a static service's state synchronously. Without this method, the SDK watches the
+   * service.
+   */
   staticState?(service: string): readonly Change__Output[];
   close(): void;
   watch(options: WatchOptions): AsyncGenerator<WatchResponse__Output, void, undefined>;

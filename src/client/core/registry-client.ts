@@ -139,7 +139,10 @@ export class RegistryClient {
     return this.#callOnce(this.clusterStub(endpoint), endpoint, Status, {}, timeoutMs, undefined);
   }
 
-  /** Announces a new node or, if an incarnation is given, requests a join on its behalf. */
+  /**
+   * Announces a new node to the cluster or, if `member` has an incarnation, requests that this node
+   * join.
+   */
   addMember(member: Member, context?: CallContext): Promise<MembersResponse__Output> {
     return this.#adminCall(clusterMethods().AddMember, { member }, context);
   }
@@ -337,7 +340,7 @@ const tokenOptions = (token: TokenSource | undefined): ClientOptions =>
 
 const clusterMethods = (): ClusterDefinition => clientConstructors().Cluster.service;
 
-/** The explicit scheme keeps grpc-js from reading a host named `dns` or `unix` as one. */
+/** The explicit scheme keeps grpc-js from mistaking a host named `dns` or `unix` for a scheme. */
 const targetOf = (endpoint: string): string => `dns:${endpoint}`;
 
 function getOrCreate<T>(stubs: Map<string, T>, endpoint: string, create: () => T): T {

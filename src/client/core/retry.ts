@@ -11,7 +11,10 @@ const UNREACHABLE_MS = 2000;
 const FIRST_DELAY_MS = 25;
 const MAX_DELAY_MS = 1000;
 
-/** Rejections of the principal, which reveal nothing about the request's outcome. */
+/**
+ * Authentication and authorization errors, which do not show whether an earlier attempt was
+ * applied.
+ */
 const AUTH_ERRORS: ReadonlySet<string> = new Set(['UNAUTHENTICATED', 'PERMISSION_DENIED']);
 
 /** Exponential backoff with full jitter: uniform in [0, cap). */
@@ -63,7 +66,7 @@ export async function withFailover<T>(
       if (!(error instanceof ClientError)) throw error;
       // During a rolling upgrade, another node may implement the method.
       if (error.unknownCall && tried + 1 < endpoints.length) continue;
-      // Another node implements the method and may have applied the call.
+      // This node lacks the method, but an earlier attempt on another node may have been applied.
       const isInconclusive = error.unknownCall && maybeApplied;
       if (error.fate === 'final' && !isInconclusive) {
         // An authorization failure leaves the outcome of an earlier attempt unknown.
@@ -82,7 +85,7 @@ export async function withFailover<T>(
       const errors = [...failures.values()];
       const allNeedTls = errors.length === endpoints.length && errors.every((one) => one.needsTls);
       if (allNeedTls && !maybeApplied) throw error;
-      // Back off only after all endpoints have failed in this round.
+      // Back off only after each full pass over the endpoints.
       const roundOver = (tried + 1) % endpoints.length === 0;
       const round = Math.floor(tried / endpoints.length);
       const pauseMs = roundOver

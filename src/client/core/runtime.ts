@@ -9,6 +9,9 @@ export interface ClientRuntime {
   random(): number;
   /** Resolves after `delayMs`, or at once when the signal is aborted. */
   sleep(delayMs: number, signal?: AbortSignal): Promise<void>;
-  /** Keeps the process alive until the returned function is called. If absent, `sleep` does. */
+  /**
+   * Keeps the process alive until the returned function is called. A runtime without this method
+   * keeps the process alive during `sleep` instead.
+   */
   hold?(): () => void;
 }

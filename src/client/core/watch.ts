@@ -1,4 +1,5 @@
-// A watch that reconnects to the next endpoint and resumes with its token when a stream ends.
+// A watch that reconnects to the next endpoint and continues from its resume token when a stream
+// ends.
 import type { Consistency } from '../../schema/gen/rollcall/v1/Consistency.ts';
 import type { Selector } from '../../schema/gen/rollcall/v1/Selector.ts';
 import type { WatchResponse__Output } from '../../schema/gen/rollcall/v1/WatchResponse.ts';
@@ -27,7 +28,8 @@ export interface WatchOptions {
   readonly retryForever?: boolean;
   /**
    * Called when an established watch fails authentication, as after a token revocation; the watch
-   * then retries. It throws instead if this is unset or the token cannot be reloaded.
+   * then retries. The watch throws instead if this callback is unset or the access token cannot be
+   * reloaded.
    */
   readonly onRefused?: (reason: string) => void;
   /**
@@ -46,7 +48,7 @@ const REJECTED_BACKOFF_MS = 5000;
 
 /**
  * Yields messages until the signal is aborted. Throws ClientError on a final rejection (but see
- * `onRefused`) or, unless `retryForever`, if no first message arrives within the client's timeout. After
+ * `onRefused`) or, unless `retryForever`, if no message arrives within the client's timeout. After
  * the first message it retries indefinitely.
  */
 export async function* watch(

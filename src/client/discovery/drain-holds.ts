@@ -1,4 +1,5 @@
-// The instances that are out of rotation but still in use by this process. Their drains wait.
+// The instances that are out of rotation but still in use by this process. A hold on an instance
+// keeps its drain pending.
 import type { InstancesInUse } from '../core/acknowledger.ts';
 
 /** The holds on the instances of one service. */
@@ -30,7 +31,7 @@ export class DrainHolds implements InstancesInUse {
   }
 }
 
-/** The holds of several services, as the watch that they share reports them. */
+/** Merges the drain holds of the services that share one watch. */
 export function combineHolds(all: readonly InstancesInUse[]): InstancesInUse {
   return {
     ids: () => [...new Set(all.flatMap((holds) => holds.ids()))],

@@ -25,8 +25,8 @@ export interface Reason {
   readonly id: string;
   readonly status: Status;
   /**
-   * Why the instance does or does not receive traffic, the source and time of that finding, and
-   * what would change it.
+   * Why the instance does or does not receive traffic, what determined its status and when, and
+   * what would change that status.
    */
   readonly sentence: string;
 }

@@ -1,5 +1,5 @@
-// A view of a service filtered by tags and port. Lists the healthy instances, or those on probation
-// if none is healthy.
+// A view of a service filtered by tags and port. Lists the healthy instances or, if there are none,
+// recently failed instances as a last resort (`probation`).
 import { countEach, trafficSummary } from '../../lib/no-traffic-reason.ts';
 import type { Exclusion } from '../adapters/exclusions.ts';
 import type { ClientRuntime } from '../core/runtime.ts';
@@ -18,7 +18,7 @@ export class FilteredView implements ServiceView {
   readonly #service: WatchedService;
   readonly #filter: Filter;
   readonly #runtime: ClientRuntime;
-  /** Keeps the identity of remapped instances stable. */
+  /** Caches the copies that use the named port, so that their object identity is stable. */
   readonly #remapped = new WeakMap<Instance, Instance>();
   readonly #listeners = new Set<ListListener>();
   #instances: readonly Instance[] = [];

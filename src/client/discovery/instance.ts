@@ -31,7 +31,7 @@ export interface Instance {
   readonly generation: string;
   /** The revision of the instance's last change, as a decimal string. */
   readonly revision: string;
-  /** Unix time in milliseconds. */
+  /** When the instance was registered, as Unix time in milliseconds. */
   readonly registeredAtMs: number;
   /**
    * True if the instance missed heartbeats or failed a health check, but is used temporarily

@@ -24,7 +24,8 @@ export interface ReadyOptions {
 
 /**
  * Called synchronously with each new list. Once it returns, the change is acknowledged: the
- * listener must send no new requests to a removed instance, and `hold` those still in use.
+ * listener must send no new requests to a removed instance, and must call `hold` for each removed
+ * instance with requests in flight.
  */
 export type ListListener = (instances: readonly Instance[]) => void;
 
@@ -44,8 +45,9 @@ export interface ServiceView {
   /** Keeps drains of this instance pending until the returned function is called. */
   hold(instanceId: string): () => void;
   /**
-   * Reports a failed request. An instance on probation is dropped from the list; avoiding any other
-   * instance is up to the caller.
+   * Reports a failed request. An instance that was kept only as a last resort (`probation`) is
+   * dropped from the list. Any other instance stays listed, and the caller decides whether to avoid
+   * it.
    */
   reportFailure(instance: Instance): void;
   /**

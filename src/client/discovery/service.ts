@@ -89,9 +89,9 @@ export class Service {
   }
 
   /**
-   * Fetches, for each instance that receives no traffic, the cause, its start and the remedy.
-   * Includes instances that only this client excludes. Rejects with a ClientError if no node
-   * responds.
+   * Fetches an explanation for each instance that receives no traffic: why, since when, and the
+   * remedy. Includes instances that only this client excludes. Rejects with a ClientError if no
+   * node responds.
    */
   async explainInstances(options: AskOptions = {}): Promise<Explanation> {
     const { api, view, caller, closed } = this.#parts;

@@ -18,7 +18,10 @@ interface Stream extends Feed {
   readonly services: readonly WatchedService[];
   /** The streams to retire once this one has delivered a snapshot. */
   readonly replaces: readonly Stream[];
-  /** A merged stream has taken over. This one stays open only to hold drains. */
+  /**
+   * A merged stream has taken over. This stream stays open only to keep drains pending while their
+   * instances are in use.
+   */
   isReplaced: boolean;
   readonly inUse: InstancesInUse;
   readonly stop: AbortController;
@@ -28,9 +31,12 @@ interface Stream extends Feed {
   chunks: Change__Output[];
 }
 
-/** The limit of one selector. */
+/** The maximum number of services in one watch selector. */
 const SERVICES_PER_STREAM = 64;
-/** Merge at once at this count, well below the limit of 64 watches per connection. */
+/**
+ * With this many mergeable streams, merge without delay. Well below the limit of 64 watches per
+ * connection.
+ */
 const MERGE_THRESHOLD = 8;
 /**
  * The maximum number of streams awaiting their first snapshot. Further services are queued, and
@@ -203,7 +209,10 @@ export class WatchStreams {
     else if (!this.#isMergeScheduled) void this.#mergeLater();
   }
 
-  /** A drain that began during the merge may know only the old stream, so that one waits for it. */
+  /**
+   * Ends a replaced stream once none of its removed instances is in use, because a drain that began
+   * during the merge may be waiting only for this stream.
+   */
   #retire(stream: Stream): void {
     stream.isReplaced = true;
     const endIfIdle = (): void => {

@@ -1,4 +1,5 @@
-// The local cache of one watched service: all its records, and the instances on probation.
+// The local cache of one watched service: all its records, and the instances on probation (recently
+// failed, but usable as a last resort).
 import { noTrafficReason } from '../../lib/no-traffic-reason.ts';
 import type { Change__Output } from '../../schema/gen/rollcall/v1/Change.ts';
 import type { CheckResult__Output } from '../../schema/gen/rollcall/v1/CheckResult.ts';
@@ -29,11 +30,13 @@ interface Probation {
   readonly untilMs: number;
 }
 
-/** Long enough for heartbeats to resume after a network fault. */
+/**
+ * How long a failed instance stays usable: enough for heartbeats to resume after a network fault.
+ */
 const PROBATION_MS = 30_000;
 /** Removal reasons that indicate a failure. All others are deliberate. */
 const INVOLUNTARY = new Set(['ttl_expired', 'checks_failed', 'silent', 'forgotten']);
-/** The reason of a snapshot record, which is not a change. */
+/** Records in a snapshot carry no reason, because they are not changes. */
 const NO_REASON = '';
 /**
  * Reasons for an instance that is missing from a new snapshot. Normally it has drained and left
@@ -68,6 +71,7 @@ export class WatchedService {
   revision = -1;
   /** The error with which the registry rejected the watch, if any. */
   rejection: ClientError | undefined;
+  /** The instances that this process still uses, whose drains must wait. */
   readonly holds = new DrainHolds();
   readonly #runtime: ClientRuntime;
   readonly #closed: AbortSignal;
@@ -230,7 +234,10 @@ export class WatchedService {
   }
 }
 
-/** Revisions alone may repeat in a cluster that was restored from a backup. */
+/**
+ * Compares more than the revision, because revisions may repeat in a cluster that was restored from
+ * a backup.
+ */
 const isSame = (known: Instance, record: Instance__Output): boolean =>
   known.revision === record.revision &&
   known.generation === record.generation &&

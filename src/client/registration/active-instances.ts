@@ -1,4 +1,5 @@
-// The client's registrations, which share one heartbeat but have independent lifecycles.
+// The client's registrations, which share one batched heartbeat call but have independent
+// lifecycles.
 import { ClientError } from '../core/client-error.ts';
 import type { EmitEvent } from '../core/events.ts';
 import type { RegistryApi } from '../core/registry-api.ts';
@@ -63,7 +64,7 @@ export class ActiveInstances {
         await this.#restart();
         return true;
       }
-      // An attempt may still have been applied.
+      // Stopped before a response, but an attempt may have been applied, so deregister.
       await this.leave(active, 0, '');
       return false;
     } catch (error) {
@@ -86,8 +87,8 @@ export class ActiveInstances {
   }
 
   /**
-   * Resolves with the number of pending watchers. Undefined if the registry is unavailable, another
-   * process has the id, or `drainMs` is 0.
+   * Deregisters and drains the instance. Resolves with the number of watchers that may still use
+   * it. Undefined if the registry is unavailable, another process has the id, or `drainMs` is 0.
    */
   async leave(
     { instance, taken, group }: ActiveInstance,

@@ -17,13 +17,13 @@ export interface Check {
   readonly name?: string;
   /** Default: the instance's port. */
   readonly port?: number;
-  /** Milliseconds, default 10000. */
+  /** The time between probes, in milliseconds. Default: 10000. */
   readonly intervalMs?: number;
-  /** Milliseconds, default 2000. */
+  /** The timeout of one probe, in milliseconds. Default: 2000. */
   readonly timeoutMs?: number;
-  /** Consecutive failures, default 3. */
+  /** The consecutive failures that make the check unhealthy. Default: 3. */
   readonly failuresToUnhealthy?: number;
-  /** Consecutive successes, default 2. */
+  /** The consecutive successes that make the check healthy. Default: 2. */
   readonly successesToHealthy?: number;
   /** HTTP only: GET (the default), HEAD, OPTIONS or POST. */
   readonly method?: string;
@@ -35,7 +35,10 @@ export interface Check {
   readonly expectedStatuses?: number | string | readonly (number | string)[];
   /** HTTP only: text that the first 64 KiB of the body must contain. */
   readonly bodyContains?: string;
-  /** HTTP and gRPC. Default: true if the check targets the instance's port and it uses TLS. */
+  /**
+   * HTTP and gRPC. Default: true if the check targets the instance's port and the registered server
+   * uses TLS.
+   */
   readonly tls?: boolean;
   /** Verifies the certificate chain and the server name. Default: true only with `tlsCa`. */
   readonly tlsVerify?: boolean;

@@ -20,8 +20,8 @@ const SWEEP_INTERVAL_MS = 50;
 /** A client that has been idle this long is unlikely to send just as its connection closes. */
 const QUIET_MS = 500;
 /**
- * How long a busy connection pool, or a pending watcher, can postpone the closing of its idle
- * connections.
+ * The longest that the closing of idle connections is postponed for clients that keep sending, or
+ * for watchers that have not acknowledged the deregistration.
  */
 const MAX_POSTPONE_MS = 3000;
 
@@ -81,8 +81,9 @@ export class Connections {
 
   /**
    * Asks clients to close their connections, with `Connection: close` or GOAWAY, and closes idle
-   * ones. The server keeps serving. Returns a function that ends this. While `awaitsWatchers`
-   * holds, a watcher that lags may still send on an idle connection, or be reading from it.
+   * ones. The server keeps serving. Returns a function that ends the drain. Closing idle
+   * connections is postponed while `awaitsWatchers` returns true, because a lagging watcher may
+   * still send on one or be reading from it.
    */
   drain(awaitsWatchers: () => boolean): () => void {
     this.#awaitsWatchers = awaitsWatchers;
@@ -104,7 +105,10 @@ export class Connections {
     };
   }
 
-  /** Destroys all connections. Returns the number of requests, or of connections if greater. */
+  /**
+   * Destroys all connections. Returns the number of aborted requests or of closed connections,
+   * whichever is greater.
+   */
   async abort(): Promise<number> {
     const connections = await new Promise<number>((resolve) => {
       this.#server.getConnections((error, count) => resolve(error === null ? count : 0));

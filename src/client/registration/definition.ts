@@ -43,6 +43,7 @@ export interface DefinitionInput {
   readonly namespace: string;
   readonly service: string;
   readonly definition: Definition;
+  /** The default host and port, for a definition that omits them. */
   readonly bound: BoundAddress;
   /** The application's server. If it uses TLS, so do the checks of its port by default. */
   readonly server?: object;

@@ -71,7 +71,7 @@ export class OwnInstance {
 
   /**
    * Deregisters, drains, and closes the server unless it has other registrations. The options
-   * override those of `register`. Further calls return the result of the first.
+   * override those of `register`. Later calls return the result of the first call.
    */
   async leave(options: LeaveOptions = {}): Promise<Left> {
     return this.#parts.shutdown.leave(options);

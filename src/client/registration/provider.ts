@@ -115,7 +115,7 @@ export class Provider {
         return { instance, taken: new AbortController(), group };
       };
       let active = instanceAt(bound.host);
-      // A shutdown may begin while the registry is still being waited for.
+      // A shutdown may begin while the registration is still waiting for the registry.
       const stopping = new AbortController();
       const stop = AbortSignal.any([cancelled, stopping.signal]);
       const register = async (): Promise<boolean> => {

@@ -68,7 +68,7 @@ export type RenewOutcome = 'stopped' | 'taken';
 
 /** A failed heartbeat is retried early, so that an outage uses as little of the TTL as possible. */
 const RETRY_MS = 1000;
-/** Bounds of one heartbeat attempt: short TTLs must survive a stuck node, yet allow WAN latency. */
+/** A heartbeat attempt's timeout must allow for WAN latency, but fail over within a short TTL. */
 const MIN_ATTEMPT_MS = 1000;
 const MAX_ATTEMPT_MS = 3000;
 /** Call concurrency. Lower with a shared abort signal: Node warns above 10 listeners. */
@@ -144,7 +144,7 @@ export class Registrar {
       if (stop.aborted) break;
       const startedAtMs = runtime.now();
       const isDone = await this.#heartbeatRound(stop);
-      // An interrupted round stays due.
+      // An interrupted heartbeat stays due, so the next `renew` sends it at once.
       if (stop.aborted) break;
       this.#dueAtMs = isDone
         ? startedAtMs + this.#intervalMs()
@@ -203,7 +203,7 @@ export class Registrar {
       if (entry !== undefined)
         this.#entries.set(key, { ...entry, lastSeen: { lifecycle, revision } });
     };
-    // Until the write is applied, no record read from the registry may override it.
+    // Until the write is applied, no record read from the registry may override the lifecycle.
     setSeen(Number.POSITIVE_INFINITY);
     const requestId = this.#newRequestId();
     for (; !stop.aborted; await this.#client.runtime.sleep(RETRY_MS, stop)) {
@@ -231,7 +231,7 @@ export class Registrar {
     return Math.min(...[...this.#entries.values()].map((one) => one.intervalMs));
   }
 
-  /** Returns false to retry the round early, as after any error but a final rejection. */
+  /** Sends one batched heartbeat. Returns false after a non-final error, for an early retry. */
   async #heartbeatRound(stop: AbortSignal): Promise<boolean> {
     try {
       const revision = await this.#renew(stop);
@@ -340,8 +340,8 @@ export class Registrar {
   }
 
   /**
-   * Reads lifecycle changes made by any client, for use on re-registration. Spends at most half an
-   * interval, and continues in the next round.
+   * Reads lifecycle changes made by any client, for use on re-registration. Spends at most half a
+   * heartbeat interval, and continues after the next heartbeat.
    */
   async #readLifecycles(revision: string, stop: AbortSignal): Promise<void> {
     const { runtime } = this.#client;

@@ -25,8 +25,8 @@ export interface RegisterResult {
   /** The heartbeat interval, in milliseconds. */
   readonly intervalMs: number;
   /**
-   * Replaced instances that had the same id but another service or address. For a batch, only the
-   * first ones.
+   * Replaced instances that had the same id but another service or address. For a batch, the list
+   * may be truncated.
    */
   readonly replaced: readonly Holder[];
 }
@@ -119,13 +119,14 @@ export async function fetchRecord(
 }
 
 const CONCURRENT_LOOKUPS = 32;
-/** For all journal lookups together: they delay the registration. */
+/** The total timeout of all journal lookups, which delay the re-registration. */
 const LOOKUP_TIMEOUT_MS = 3000;
 
 /**
  * Returns the records with which to re-register lost instances, each with its last lifecycle.
- * Another client may have changed that after the last heartbeat, so the journal is consulted. If it
- * cannot be read or no longer has the removal, the lifecycle that was last seen is used.
+ * Another client may have changed the lifecycle after the last heartbeat, so the journal is
+ * consulted. If the journal cannot be read or no longer has the instance's removal, the lifecycle
+ * that was last seen is used.
  */
 export async function withLastLifecycle(
   client: RegistryCalls,

@@ -58,12 +58,12 @@ export interface ShutdownParts {
 export const TIMEOUT_OPTIONS = { drainMs: true, minDrainMs: true, graceMs: true } as const;
 
 const DRAIN_MS = 15_000;
-/** Together with the drain, within the 30 s that supervisors commonly allow. */
+/** DRAIN_MS plus GRACE_MS stays within the 30 s that supervisors commonly allow. */
 const GRACE_MS = 10_000;
 const MAX_TIMEOUT_MS = 3_600_000;
 /** The drain after the application has closed the server: the shortest that a node accepts. */
 const CLOSED_DRAIN_MS = 1000;
-/** For the cleanup that follows when aborted connections let a pending `close` continue. */
+/** Aborting the connections unblocks a pending `close`. It gets this long to finish its cleanup. */
 const AFTER_ABORT_MS = 1000;
 /** Under constant traffic there is never a moment without requests, so the wait is bounded. */
 const MAX_SETTLE_ROUNDS = 3;
@@ -111,7 +111,10 @@ export class Shutdown implements SignalParticipant, ServerRegistration {
     return this.#timeouts.graceMs ?? GRACE_MS;
   }
 
-  /** Resolves when the application continues the shutdown; never if the SDK ends the process. */
+  /**
+   * Resolves when the application takes over the shutdown. Never resolves if the SDK exits the
+   * process itself.
+   */
   get handedOver(): Promise<void> {
     return this.#handedOver.promise;
   }
@@ -137,7 +140,7 @@ export class Shutdown implements SignalParticipant, ServerRegistration {
   async settle(): Promise<void> {
     const { connections } = this.#server;
     if (connections === undefined) return;
-    // A worker receives its share of new connections until it closes.
+    // A node:cluster worker receives its share of new connections until it closes.
     const rounds = cluster.isWorker ? 1 : MAX_SETTLE_ROUNDS;
     for (let round = 0; round < rounds; round++) {
       await this.#waitUntil(() => connections.isQuiet);
@@ -147,7 +150,10 @@ export class Shutdown implements SignalParticipant, ServerRegistration {
     await this.#waitUntil(() => connections.isQuiet && !connections.isFlushing);
   }
 
-  /** Hands the server to the application's handlers; it no longer keeps the process alive. */
+  /**
+   * Leaves the server to the application's signal handlers, and unrefs it so that the process can
+   * exit.
+   */
   handOver(): void {
     const { server, id } = this.#parts;
     const requests = this.#server.connections?.requests.length ?? 0;
@@ -220,7 +226,10 @@ export class Shutdown implements SignalParticipant, ServerRegistration {
     return this.#drainStartMs + this.#drainMs;
   }
 
-  /** Requests that cannot be observed are assumed to exist only if `drainMs` is set. */
+  /**
+   * The requests of a non-HTTP server cannot be observed. It is assumed to have some only if the
+   * application has set `drainMs`.
+   */
   get #hasRequests(): boolean {
     const { connections } = this.#server;
     if (connections?.isHttp === true) return connections.requests.length > 0;
@@ -232,7 +241,8 @@ export class Shutdown implements SignalParticipant, ServerRegistration {
     const release = runtime.hold?.();
     this.#drainStartMs = now();
     let minDrain: Promise<void> | undefined;
-    // Before the wait for watchers: a TCP proxy holds the drain as long as a connection is open.
+    // Connections are drained before the wait for watchers, because a TCP proxy keeps the drain
+    // pending as long as it has a connection open.
     const onDeregistered = (): void => {
       if (minDrain !== undefined) return;
       const minDrainMs = this.#serverClosed === undefined ? (this.#timeouts.minDrainMs ?? 0) : 0;

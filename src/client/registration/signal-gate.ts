@@ -17,7 +17,10 @@ export class SignalGate {
   #isClosed = true;
   #isReplacing = false;
 
-  /** From now on the signal calls `onSignal` (once per listener) and no other listener. */
+  /**
+   * Until `open`, the signal calls `onSignal` (once per listener) instead of the application's
+   * listeners.
+   */
   constructor(signal: NodeJS.Signals, onSignal: (args: readonly unknown[]) => void) {
     this.#signal = signal;
     this.#onSignal = (...args) => onSignal(args);
@@ -48,7 +51,10 @@ export class SignalGate {
     return all.filter((listener) => listener !== this.#onSignal);
   }
 
-  /** 'newListener' precedes the addition. No signal is dispatched before a microtask. */
+  /**
+   * 'newListener' fires before the listener is added, so it is intercepted in a microtask. No
+   * signal can be dispatched in between.
+   */
   readonly #onNewListener = (event: unknown): void => {
     if (event !== this.#signal || this.#isReplacing) return;
     void Promise.resolve().then(() => this.#interceptListeners());
@@ -66,7 +72,10 @@ export class SignalGate {
     });
   }
 
-  /** Replaces all listeners, keeping their order. The SDK's listener keeps the signal caught. */
+  /**
+   * Replaces all listeners, keeping their order. The SDK's listener stays, so the signal never
+   * reverts to its default action.
+   */
   #replace(replacement: (listener: SignalListener) => SignalListener): void {
     const listeners = this.#listeners;
     this.#isReplacing = true;

@@ -22,7 +22,10 @@ export interface SignalParticipant {
 const SIGNALS = ['SIGTERM', 'SIGINT'] as const;
 type Signal = (typeof SIGNALS)[number];
 
-/** npm forwards a signal that the terminal has already sent to the whole process group. */
+/**
+ * A signal within this time of the first is a duplicate: npm forwards a signal that the terminal
+ * has already sent to the whole process group.
+ */
 const REPEAT_WINDOW_MS = 500;
 
 /** Includes the registration in the shutdown on a signal. Returns a function that removes it. */
@@ -84,11 +87,12 @@ class ProcessShutdown {
       if (isDrained && (await this.#completes(this.#runAll((one) => one.close())))) return exit();
       this.#openGates();
       process.kill(process.pid, signal);
-      // The first process of a container ignores signals that it does not handle.
+      // PID 1 in a container ignores signals that it does not handle.
       return exit(128 + constants.signals[signal]);
     }
-    // The handlers get the process without the SDK's listeners, so that they can re-raise the
-    // signal. A repeat of the first signal must therefore have passed.
+    // The SDK removes its listeners before it calls the application's handlers, so that they can
+    // re-raise the signal. It therefore first waits until no duplicate of the first signal can
+    // arrive.
     await this.#completes(repeatWindow.then(() => this.#runAll((one) => one.settle())));
     for (const participant of this.#participants) participant.handOver();
     // In a callback, so that an error in a handler stays an uncaught exception.

@@ -9,7 +9,10 @@ export interface ServerRegistration {
   onServerClosing(): Promise<void>;
 }
 
-/** How long the callback of `server.close()`, which often exits, waits for the deregistration. */
+/**
+ * The longest that the callback of `server.close()` is delayed for the deregistration. Such
+ * callbacks often exit the process.
+ */
 const CALLBACK_DELAY_MS = 1000;
 
 const trackedServers = (): WeakMap<object, TrackedServer> =>
@@ -56,7 +59,10 @@ export class TrackedServer {
     this.#unhook?.();
   }
 
-  /** The 'close' event is too late to deregister: it waits for the last connection to end. */
+  /**
+   * Wraps `server.close()` to start the deregistration. The 'close' event would be too late: it
+   * fires only after the last connection has ended.
+   */
   #hookClose(server: Server): () => void {
     // oxlint-disable-next-line typescript/unbound-method -- called with its server below
     const original = server.close;

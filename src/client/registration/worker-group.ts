@@ -1,6 +1,7 @@
 // Workers of node:cluster (or pm2) that register one id share a registration, which only the last
-// of them may deregister. The primary counts them: each listens on the same private loopback
-// address, and the primary keeps that address open while any of them does.
+// of them may deregister. The primary process acts as the reference count: each worker listens on
+// the same private loopback address, and the primary keeps that address open while any worker
+// listens on it.
 import cluster from 'node:cluster';
 import { createHash } from 'node:crypto';
 import { type AddressInfo, connect, createServer, type Server } from 'node:net';
@@ -8,9 +9,12 @@ import type { EmitEvent } from '../core/events.ts';
 import { finishesWithin, processRuntime } from '../core/process.ts';
 import { keyOf, type InstanceSpec } from './registration.ts';
 
-/** pm2 stops a worker as soon as its replacement listens, just before that one joins. */
+/**
+ * The delay before leaving the group. pm2 stops a worker as soon as its replacement listens, which
+ * is just before the replacement joins the group.
+ */
 const LINGER_MS = 200;
-/** For the primary, and for another worker, to respond. */
+/** How long to wait for a response from the primary or from another worker. */
 const RESPONSE_TIMEOUT_MS = 1000;
 const GREETING = 'rollcall\n';
 
@@ -43,7 +47,8 @@ export class WorkerGroup {
         this.#emit({ kind: 'shared-id', id, reason });
         resolve();
       });
-      // The primary would take this 'listening' event for one of the application's servers.
+      // The primary would mistake this 'listening' event for that of an application server, so it
+      // is suppressed.
       const emit = server.emit.bind(server);
       server.emit = (event: string, ...args: unknown[]) => {
         if (event !== 'listening') return emit(event, ...args);

@@ -41,7 +41,10 @@ export class MemoryJournal {
     }
   }
 
-  /** Newest first. The namespace `*` and other empty fields match everything. */
+  /**
+   * Newest first. The namespace `*` matches every namespace, and an empty id or service name
+   * matches any.
+   */
   find({ namespace, instanceId, serviceName }: Query): readonly PastChange[] {
     const isMatch = ({ before, after, ...change }: PastChange): boolean =>
       (namespace === '*' || change.namespace === namespace) &&

@@ -122,7 +122,7 @@ export class MemoryRegistry {
 
   /**
    * Waits up to `timeoutMs`, and returns the number of watchers that have not acknowledged the
-   * revision `change`.
+   * revision `change` or still use the instance.
    */
   async awaitDrain(instanceId: string, change: number, timeoutMs: number): Promise<number> {
     const untilMs = this.clock.now() + timeoutMs;
@@ -238,7 +238,10 @@ const put = (record: InstanceRecord, reason: string, actor: string): Change__Out
   actor,
 });
 
-/** Compares the states before and after, as a node does. */
+/**
+ * The changes that a watcher sees. Like a node, tests the filter on each record before and after
+ * its change.
+ */
 function visibleChanges(
   isWanted: (record: InstanceRecord) => boolean,
   group: ChangeGroup,

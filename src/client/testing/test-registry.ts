@@ -30,7 +30,8 @@ export interface TestRegistry {
   /** Deregisters an instance, as its owner would. */
   remove(id: string, how?: { readonly namespace?: string; readonly reason?: string }): void;
   /**
-   * Makes the instance's health checks fail with `output` (default `503`). They pass until then.
+   * Makes the instance's health checks fail with `output` (default `503`). Checks pass until this
+   * is called.
    */
   fail(id: string, output?: string, namespace?: string): void;
   /** Makes the instance's health checks pass again. */
@@ -39,6 +40,7 @@ export interface TestRegistry {
   readonly instances: readonly Instance[];
   /** Simulates an outage: no call succeeds and no change is delivered until `comeBack`. */
   goAway(): void;
+  /** Ends the simulated outage. */
   comeBack(): void;
   /**
    * Advances the clock of the registry and its clients by `byMs` milliseconds. Resolves after all
