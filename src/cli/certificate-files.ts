@@ -84,8 +84,8 @@ export function readCa(directory: string): CertificateAuthority {
 const commandError = (message: string): CommandFailed => new CommandFailed(message, EXIT.failed);
 
 /**
- * Errors thrown by `parse` are prefixed with the path, so their messages must complete that
- * sentence.
+ * Errors thrown by `parse` are prefixed with the path, so each message must be a phrase that can
+ * follow a file name.
  */
 function readPem<T>(path: string, parse: (pem: string) => T): T {
   const pem = withPathInErrors(path, () => decodePem(readFileSync(path)));

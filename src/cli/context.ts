@@ -26,8 +26,8 @@ export interface CliContext {
   /** Returns `bytes` random bytes as lower-case hex. */
   randomHex(bytes: number): string;
   /**
-   * Aborted when the reader of stdout closes the pipe. For commands that may be idle and would not
-   * see EPIPE.
+   * Aborted when the reader of stdout closes the pipe. For commands that may write nothing for a
+   * long time, and so would not get EPIPE.
    */
   outputClosed(): AbortSignal;
   /** Keeps the command running after stdout is closed. By default it exits on the next write. */

@@ -43,6 +43,7 @@ interface Page<Entry> {
   readonly revision: string;
   readonly entries: readonly Entry[];
   readonly next_page_token: string;
+  /** Unix time of the oldest retained history entry, or '0' if there is none. */
   readonly oldest_ms: string;
 }
 
@@ -73,8 +74,8 @@ export async function fetchHistory<Entry>(
     entries.push(...page.entries);
     page_token = page.next_page_token;
   } while (page_token !== '' && entries.length < limit);
-  // Not an error: the nodes' clocks, and so a time copied from a response, may be ahead of the
-  // local clock.
+  // A --since in the future is only a warning: it may have been copied from a response, and the
+  // nodes' clocks may be ahead of the local clock.
   const isFuture = entries.length === 0 && since_ms > nowMs;
   if (isFuture) context.warn(futureTimeMessage(since_ms, nowMs));
   return { page: { ...page, entries }, isFuture };

@@ -52,8 +52,8 @@ export async function keepRegistered(
   }
   onRegistered(registered);
   try {
-    // Losing every id is already logged and is not an error: a supervisor would restart a failed
-    // process, which would take the ids back.
+    // If other clients take over every id, that is logged and the command succeeds. After a
+    // failure, a supervisor would restart this process, which would take the ids over again.
     await registrar.renewThenLeave(stop);
   } catch (error) {
     if (error instanceof ClientError)

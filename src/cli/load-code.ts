@@ -2,9 +2,10 @@
 import { setFlagsFromString } from 'node:v8';
 
 /**
- * V8 grows the young generation, up to 32 MB, when many objects survive a collection, and reads
- * this factor each time. Loaded code always survives, and an idle process would keep the 32 MB.
- * After loading, it grows with the workload as usual.
+ * When many objects survive a garbage collection, V8 multiplies the young generation's size by the
+ * current value of this factor, up to 32 MB. Loaded code always survives, so loading would leave an
+ * idle process with the full 32 MB. A factor of 1 prevents that; resetting it to 2 afterwards lets
+ * the young generation grow with the workload as usual.
  */
 const setGrowthFactor = (factor: 1 | 2): void => {
   setFlagsFromString(`--semi-space-growth-factor=${factor}`);

@@ -6,7 +6,8 @@ import { processContext } from './process-context.ts';
 import { softwareVersion } from '../lib/software-version.ts';
 
 // By default SIGUSR1 opens Node's inspector, which runs any code for any local user, and SIGUSR2
-// terminates the process. Log rotation scripts send both. `run` adds listeners that forward them.
+// terminates the process. Log rotation scripts send both. `rollcall run` adds listeners that
+// forward them to its program.
 for (const signal of ['SIGUSR1', 'SIGUSR2']) process.on(signal, () => undefined);
 
 const { runProgram } = await loadCode(() => import('./program.ts'));

@@ -11,6 +11,7 @@ import { type CliContext, CommandFailed } from './context.ts';
 import { EXIT } from '../lib/exit-codes.ts';
 
 export interface CreatedCertificate extends CertificatePaths {
+  /** When the certificate expires. */
   readonly until: Date;
 }
 

@@ -42,7 +42,7 @@ function createProgram(context: CliContext, version: string, addCommands: AddCom
     .configureHelp({ showGlobalOptions: false, helpWidth: 110 })
     .configureOutput({
       writeOut: (text) => context.print(text.trimEnd()),
-      // runProgram reports these errors, in one line like all others.
+      // Discard Commander's error output: runProgram reports every error itself, in one line.
       writeErr: () => undefined,
     });
   addCommands(program, context);
@@ -84,8 +84,8 @@ export async function runProgram(
 }
 
 /**
- * Loads only the server command for a node, which would otherwise keep unused code in memory for
- * its lifetime.
+ * For `rollcall server`, loads no other command, so that a node does not keep unused code in memory
+ * for its lifetime.
  */
 async function commandsFor([first]: readonly string[]): Promise<AddCommands> {
   if (first === 'server') return addServer;
@@ -145,7 +145,10 @@ function misspelledOptionError(program: Command, args: readonly string[]): Confi
   return new ConfigError(`unknown option '${typo}' (Did you mean ${match}?)`);
 }
 
-/** Some commands take the service as an argument, and others as an option. */
+/**
+ * Adds a hint to a "too many arguments" error, because some commands take the service name as an
+ * argument and others as --service.
+ */
 function withServiceHint(error: CommanderError, program: Command): CommanderError {
   const [, name = ''] = /'(.*?)'/.exec(error.message) ?? [];
   const command = program.commands.find((known) => known.name() === name);

@@ -1,5 +1,5 @@
-// A new, owner-only file for a secret. It is created before the secret, which cannot be retrieved
-// again if saving it fails.
+// A new, owner-only file for a secret. The file is created before the secret is generated, because
+// a secret that could not be saved cannot be retrieved again.
 import { closeSync, fsyncSync, openSync, rmSync, writeSync } from 'node:fs';
 import { ConfigError } from '../config/config-error.ts';
 import { errorCode } from '../lib/errors.ts';

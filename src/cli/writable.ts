@@ -1,5 +1,5 @@
-// Waits until a cluster accepts writes, using a linearizable read as the probe. The read needs what
-// a write needs: a leader that has committed in its term and has just reached a majority.
+// Waits until a cluster accepts writes, using a linearizable read as the probe. Like a write, such
+// a read needs a leader that has committed an entry in its term and can currently reach a quorum.
 import { ClientError, type RegistryClient } from '../client/index.ts';
 
 const RETRY_INTERVAL_MS = 50;
@@ -22,7 +22,8 @@ export async function waitUntilWritable(
       return undefined;
     } catch (error) {
       if (!(error instanceof ClientError)) throw error;
-      // A node authenticates only once it can serve the read, so this error also proves readiness.
+      // A node checks credentials only once it can serve the read, so this error also proves
+      // readiness.
       if (error.status === 'UNAUTHENTICATED') return undefined;
       if (error.fate === 'final') throw error;
       const remainingMs = deadline - runtime.now();

@@ -48,7 +48,10 @@ export function initialMembers() {
   });
 }
 
-/** Client addresses of members. The member that responds forwards the request to the leader. */
+/**
+ * The --join list: client addresses of existing members. The member that responds forwards the join
+ * request to the leader.
+ */
 export function joinAddresses() {
   const usage = 'must be host:port,host:port,…';
   return z.string({ error: usage }).transform((text, context): readonly string[] => {

@@ -53,7 +53,9 @@ export interface NodeConfig {
   /** The gRPC implementation of the client port. */
   readonly grpcServer: ParsedConfig['grpc_server'];
   readonly allowRemoteAdmin: boolean;
+  /** As leader, do not raise the cluster's command level, so that a rollback stays possible. */
   readonly holdCommandLevel: boolean;
+  /** Remove instances gradually when many miss their heartbeats at once. */
   readonly expiryBrake: boolean;
   /** Allow-list for health check targets. If undefined, all but reserved addresses are allowed. */
   readonly checkTargets: readonly AddressRange[] | undefined;
@@ -61,8 +63,11 @@ export interface NodeConfig {
   readonly virtualRange: Ipv4Range;
   /** Action on a corrupt log (docs/adr/0018). */
   readonly repair: ParsedConfig['repair'];
+  /** Graceful shutdown timeout. */
   readonly shutdownMs: number;
+  /** Raft heartbeat interval. */
   readonly heartbeatMs: number;
+  /** Minimum Raft election timeout. */
   readonly electionMs: number;
   readonly logLevel: ParsedConfig['log_level'];
   /** If undefined: pretty on a terminal, otherwise json. */
@@ -126,8 +131,8 @@ function withoutOverriddenJoin(
 }
 
 /**
- * A node with an empty data directory needs either an initial member list that includes itself, or
- * --join, in which case the result is empty.
+ * Returns the initial members for a node with an empty data directory, or an empty list with
+ * --join. Throws ConfigError if neither is set, or if the members do not include this node.
  */
 export function requireInitialMembers(config: NodeConfig): readonly InitialMember[] {
   if (config.join !== undefined) return [];
@@ -289,8 +294,8 @@ function buildConfig(
       );
     }
   }
-  // Check only an explicit range: a node may be in the default range, where a collision with a
-  // service is unlikely.
+  // Check virtual_cidr only if it is set explicitly. A node's address may lie in the default range,
+  // where it is unlikely to collide with a service's virtual address.
   const conflict = settings.has('virtual_cidr')
     ? hostWithin(parsed.virtual_cidr, hostsOf(parsed))
     : undefined;

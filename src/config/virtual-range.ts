@@ -13,7 +13,8 @@ import { parseWholeNumber } from '../input/whole-number.ts';
 
 export const DEFAULT_VIRTUAL_CIDR = rangeText(DEFAULT_VIRTUAL_RANGE);
 /**
- * A /8 has 16 million addresses, over ten times what a cluster can use; a /28 has 14 usable ones.
+ * Allowed prefix lengths. A /8 has 16 million addresses, over ten times what a cluster can use; a
+ * /28 has 14 usable ones.
  */
 const MIN_BITS = 8;
 const MAX_BITS = 28;

@@ -133,7 +133,7 @@ export function readCheck(path: string, value: RawValue, address: CheckedAddress
 
 const isKeyword = (name: string): boolean => CHECK_KEYWORDS.has(name);
 
-/** Finds the check type. `- tcp:` with no value is a valid check. */
+/** Finds the check type. A key without a value, as in the YAML `- tcp:`, also counts. */
 function keywordOf(
   path: string,
   raw: Readonly<Record<string, RawValue>>,

@@ -1,5 +1,6 @@
 // Parses the health check shorthand: `http:/healthz`, `https:8443/up`, `tcp:9000`,
-// `grpc:my.Service`, or the instance's own address, as used by other registries.
+// `grpc:my.Service`, or a URL or host:port with the instance's own host, as other registries write
+// checks.
 import { isIP } from 'node:net';
 import type { HealthCheck } from '../schema/gen/rollcall/v1/HealthCheck.ts';
 import { DefinitionError } from './definition-error.ts';
@@ -47,8 +48,8 @@ export function parseShorthand(path: string, text: string, instance: CheckedAddr
 }
 
 /**
- * Parses the text after `http:`, or the value of the `http` field. `prefix` is the text to prepend in
- * suggestions.
+ * Parses the text after `http:`, or the value of the `http` field. `prefix` (such as `http:`) is
+ * prepended to the fixes that errors suggest.
  */
 export function parseTarget(
   path: string,
@@ -79,6 +80,7 @@ export function parseTarget(
 }
 
 interface CheckSpec extends CheckKeyword {
+  /** The field path for error messages, not the HTTP path. */
   readonly path: string;
   readonly text: string;
   readonly instance: CheckedAddress;

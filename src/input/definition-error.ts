@@ -1,5 +1,5 @@
-// A validation error in user input. The message quotes the input, so return it to the user and do
-// not log it.
+// A validation error in user input. The message quotes the input, so return the message to the user
+// but never log it.
 
 export class DefinitionError extends Error {
   override readonly name = 'DefinitionError';

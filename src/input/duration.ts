@@ -15,7 +15,7 @@ const UNITS: readonly (readonly [RegExp, number])[] = [
 
 /**
  * Maximum length of a duration or date, ignoring repeated spaces. Longer text is rejected before
- * matching.
+ * the parsing regular expressions run on it.
  */
 export const MAX_TIME_CHARACTERS = 128;
 
@@ -26,7 +26,7 @@ export const MAX_TIME_CHARACTERS = 128;
 export function parseDuration(text: string): number | undefined {
   const compact = text.replaceAll(' ', '');
   if (compact.length > MAX_TIME_CHARACTERS) return undefined;
-  // Reject M, which often means months: a token for 1M would expire after a minute.
+  // Reject M, which often means months: a token with the lifetime 1M would expire after one minute.
   if (/\dM(?![A-Za-z])/.test(compact)) return undefined;
   const plain = compact.toLowerCase();
   const parts = [...plain.matchAll(/(\d+(?:\.\d+)?)([a-z]+)/gy)];

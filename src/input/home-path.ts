@@ -3,9 +3,9 @@
 import { existsSync } from 'node:fs';
 
 /**
- * Expands `~` to `home`. A path that exists under a directory literally named ~ is used as is: an
- * earlier version did not expand it, and a node that missed its data would start empty. Throws if
- * the home directory is unknown.
+ * Expands `~` to `home`. A path that exists under a directory literally named ~ is not expanded: an
+ * earlier version may have stored data there, and a node that no longer found its data would start
+ * empty. Throws if the home directory is unknown.
  */
 export function expandHome(path: string, home: string | undefined): string {
   if (!path.startsWith('~')) return path;

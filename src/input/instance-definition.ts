@@ -191,7 +191,10 @@ export function readInstance(path: string, raw: RawValue): InstanceDefinition {
 
 /** The highest value of the server's `checks` limit. */
 const MAX_CHECKS = 8;
-/** Up to this count the server reports the limit that it is configured with. */
+/**
+ * Lists up to this length are parsed and left to the server, whose error states its configured
+ * limit. Longer lists are rejected while parsing.
+ */
 const MAX_CHECKS_READ = 64;
 
 function readChecks(

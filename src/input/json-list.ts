@@ -4,16 +4,22 @@ import type { Steps } from '../lib/time-slicing.ts';
 import { DefinitionError } from './definition-error.ts';
 import { isRawMap, parseRawJson, type RawValue } from './raw-value.ts';
 
-/** Text that is parsed in one step: an instance, or everything around the list. */
+/**
+ * Maximum length of the text that is parsed in one step: one instance, or all the JSON outside the
+ * list.
+ */
 export const MAX_VALUE_CHARACTERS = 128 * 1024;
 const SCAN_STEP_CHARACTERS = 32 * 1024;
-/** Characters per unit of time slice cost (one unit is about one record visit). */
+/**
+ * Converts characters to the cost that a step yields to the time slicer. One unit of cost is about
+ * the work of visiting one record.
+ */
 const CHARACTERS_PER_COST = 32;
 const LIST_KEY = /"instances"\s*:\s*\[/y;
 
 /**
- * Parses `[…]` or `{"instances": […]}` like `parseRawJson`. Throws
- * DefinitionError past a limit, and an Error of one line for invalid JSON.
+ * Parses `[…]` or `{"instances": […]}` like `parseRawJson`. Throws DefinitionError if a size or
+ * count limit is exceeded, and an Error with a one-line message for invalid JSON.
  */
 export function* parseJsonList(text: string, maxElements: number): Steps<RawValue> {
   const bounds = yield* findElements(text, maxElements);

@@ -55,8 +55,8 @@ function jsonDocument(text: string): readonly RawValue[] | undefined {
 
 /**
  * Parses JSON only, for API input: a YAML parser is too permissive, and slow on some input. Throws
- * a one-line Error with the position. If the text is part of a larger one, `positionOf` maps its
- * offsets to those of the whole.
+ * a one-line Error with the position. If `text` is a fragment of a larger document, `positionOf`
+ * maps an offset in the fragment to the offset in the document.
  */
 export function parseRawJson(text: string, positionOf = (at: number): number => at): RawValue {
   try {

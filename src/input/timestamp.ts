@@ -120,7 +120,7 @@ export function timestampProblem(raw: string): string {
   return dateProblem(text) ?? `is not a valid time: ${HINT}`;
 }
 
-/** Explains why a date is ambiguous. Returns undefined for any other text. */
+/** Explains why a date is ambiguous. Returns undefined if the text is not an ambiguous date. */
 export function dateProblem(raw: string): string | undefined {
   const text = normalize(raw);
   if (YEAR_LAST.test(yearFirst(text))) {

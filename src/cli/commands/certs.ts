@@ -151,7 +151,10 @@ async function issueLeaf(name: string, flags: IssueFlags, context: CliContext): 
   ]);
 }
 
-/** Returns undefined if the file is corrupt or missing, which may be why it is being replaced. */
+/**
+ * Reads the subject and hosts of the certificate to be replaced. Returns undefined if its file is
+ * corrupt or missing, which may be the reason for replacing it.
+ */
 function previousSubject(path: string): ReturnType<typeof subjectOf> {
   try {
     return subjectOf(readCertificate(path));
@@ -166,7 +169,10 @@ function checkedCluster({ clusterId }: Flags): string | undefined {
   throw new ConfigError(`--cluster-id: "${clusterId}" ${nameError(clusterId)}`);
 }
 
-/** A CA that belongs to a cluster issues certificates only for that cluster. */
+/**
+ * Chooses the cluster id of a new certificate. A CA that belongs to a cluster issues certificates
+ * only for that cluster.
+ */
 function clusterFor(
   flags: Flags,
   { certificate }: CertificateAuthority,

@@ -58,7 +58,7 @@ async function deregister(id: string, flags: DeregisterFlags, context: CliContex
   });
 }
 
-/** Warns that a process that still sends heartbeats will detect the removal and re-register. */
+/** Returns the warning that an instance re-registers if its process still sends heartbeats. */
 function reregisterWarning(id: string, flags: ClientFlags, context: CliContext): string {
   const { endpoints, namespace = '' } = flags;
   const cluster =

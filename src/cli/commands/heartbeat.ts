@@ -61,8 +61,8 @@ async function heartbeat(
 }
 
 /**
- * Returns undefined if the instance does not exist. A heartbeat for an existing instance can fail
- * only if it specifies a generation.
+ * Looks up the generation after a failed heartbeat. Returns undefined if the instance does not
+ * exist. Without --generation, that is the only possible cause, so the lookup is skipped.
  */
 async function currentGeneration(
   client: RegistryClient,

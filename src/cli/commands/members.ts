@@ -156,8 +156,8 @@ async function addLearner(
   flags: ClientFlags,
   context: CliContext,
 ): Promise<void> {
-  // Uses the members' advertised addresses: this command's endpoints may not be valid on the new
-  // host.
+  // The suggested --join list has the members' advertised addresses, because this command's
+  // endpoints may not be valid on the new node's host.
   const describe = ({ members }: MembersResponse__Output): string => {
     const joined = members.filter((member) => member.node_id !== id && member.incarnation !== '');
     const joinList = joined.map((member) => member.client_address).join(',');

@@ -50,10 +50,14 @@ const MAX_CONNECT_MS = 60_000;
 const MAX_CONNECTIONS = 10_000;
 const MAX_CONNECTION_LIMIT = 1_000_000;
 /**
- * TCP mode cannot distinguish idle from busy connections, and container engines kill after 10 s.
+ * Default of --drain-ms in TCP mode, which cannot distinguish idle from busy connections and so
+ * waits for all of them. Container engines send SIGKILL 10 s after SIGTERM.
  */
 const DRAIN_MS = 7000;
-/** HTTP mode closes idle connections, so it waits only for requests and tunnels. */
+/**
+ * Default of --drain-ms in HTTP mode, which closes idle connections and so waits only for requests
+ * and tunnels.
+ */
 const HTTP_DRAIN_MS = 30_000;
 const MAX_DRAIN_MS = 3_600_000;
 

@@ -82,13 +82,13 @@ async function register(flags: RegisterFlags, context: CliContext): Promise<void
   });
 }
 
-/** The response has no instance ids, and the CLI may have generated them. */
+/** The ids for --json output. The response omits them, and the CLI may have generated them. */
 function idFields(instances: readonly InstanceSpec[]): object {
   const ids = instances.map((instance) => instance.instance_id);
   return ids.length === 1 ? { instance_id: ids[0] } : { instance_ids: ids };
 }
 
-/** Further instances are only counted; --json lists them all. */
+/** The output names this many instances and counts the rest; --json lists them all. */
 const MAX_LISTED = 10;
 
 function describeResult(
@@ -107,8 +107,8 @@ function describeResult(
 }
 
 /**
- * Warns about each replaced instance. Its process may still be running, and is notified at its next
- * heartbeat.
+ * Returns a warning for each replaced instance. That instance's process may still be running, and
+ * learns of the replacement at its next heartbeat.
  */
 function replacedWarnings({ response, replaced }: RegisterResult): readonly string[] {
   const lines = replaced.slice(0, MAX_LISTED).map((previous) => {

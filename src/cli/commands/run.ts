@@ -30,12 +30,12 @@ interface RunFlags extends ClientFlags, DefinitionFlags {
 }
 
 /**
- * Container engines kill after 10 s, and the program needs part of that time. A disconnected
- * watcher delays the drain for 5 s.
+ * Default of --drain-ms. Container engines send SIGKILL 10 s after SIGTERM, and the program needs
+ * part of that time to shut down. A disconnected watcher delays the drain for 5 s.
  */
 const DRAIN_MS = 7000;
 const MAX_TIMEOUT_MS = 3_600_000;
-/** These suspend or resume a process. */
+/** Signals that suspend or resume a process, and so are invalid for --stop-signal. */
 const JOB_CONTROL = new Set(['SIGSTOP', 'SIGTSTP', 'SIGTTIN', 'SIGTTOU', 'SIGCONT']);
 
 export function addRun(program: Command, context: CliContext): void {
@@ -118,8 +118,8 @@ async function run(args: readonly string[], flags: RunFlags, context: CliContext
   // Validate the instances before starting anything.
   const initial = instancesFor('localhost');
   const work = async (client: RegistryClient): Promise<number> => {
-    // Default to the local address used to reach the registry, so that its clients can reach this
-    // host too.
+    // Default to the local address used to reach the registry, so that the registry's other clients
+    // can reach this host too.
     const instances = async (): Promise<readonly InstanceSpec[]> =>
       (file ?? host) ? initial : instancesFor(await advertisedHost('::', client));
     const ifAbsent = flags.ifAbsent === true;

@@ -10,7 +10,8 @@ import { loadCode } from '../load-code.ts';
 const SWITCHES = new Set(['allow_remote_admin']);
 
 /**
- * Units for which the help shows the unit and range, because the placeholder does not imply them.
+ * For a setting with one of these units, --help shows the unit and the allowed range, because the
+ * value's placeholder (such as `<n>`) does not imply them.
  */
 const UNITS_WITH_RANGE = new Set([
   'bytes',

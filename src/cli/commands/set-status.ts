@@ -1,5 +1,5 @@
 // `rollcall set-status` and `rollcall maintenance`: set an instance's self-reported status, and the
-// operator's override of it.
+// operator's override of that status.
 import { Argument, type Command } from 'commander';
 import type { SetStatusRequest } from '../../schema/gen/rollcall/v1/SetStatusRequest.ts';
 import { ConfigError } from '../../config/config-error.ts';

@@ -24,7 +24,10 @@ interface StatusFlags extends ClientFlags {
 
 const ATTEMPT_TIMEOUT_MS = 1000;
 const MAX_WAIT_SECONDS = 3600;
-/** Longer than the client's reconnect backoff after a refused connection. */
+/**
+ * How long unreachable nodes are retried after --wait. Longer than the client's reconnect backoff
+ * after a refused connection.
+ */
 const TIMEOUT_MS = 1500;
 
 export function addStatus(program: Command, context: CliContext): void {
@@ -114,7 +117,10 @@ function expiryBrakeLine(nodes: readonly StatusResponse[]): string | undefined {
   );
 }
 
-/** A client without full read permission receives no problems and no cluster-wide counts. */
+/**
+ * True if the node omitted its `problems` list and cluster-wide counts, because the client lacks
+ * the `read:*` permission.
+ */
 const isRedacted = ({ withheld }: StatusResponse): boolean => withheld.length > 0;
 
 /** Withheld counts become null, so that scripts do not mistake them for 0. */

@@ -161,7 +161,8 @@ function grantName(nameArg: string | undefined, { name = nameArg }: Partial<Crea
 async function bootstrapToken(flags: BootstrapFlags, context: CliContext): Promise<void> {
   const retryKeys = retryFields(context);
   const { dataDir } = flags;
-  // ROLLCALL_TOKEN may name the file that was lost, or the one that --out is about to write.
+  // Do not load a token: ROLLCALL_TOKEN may name a token file that was lost, or the file that --out
+  // is about to write.
   await createAndPrint({ ...flags, anonymous: true }, context, async (client) => {
     if (dataDir === undefined) {
       const response = await client.access.bootstrap(retryKeys);
@@ -189,6 +190,7 @@ const retryFields = (context: CliContext) => ({
 
 interface CreatedGrant {
   readonly result: GrantResponse__Output;
+  /** The success message for the user. */
   readonly done: string;
 }
 
@@ -213,6 +215,7 @@ async function createAndPrint(
   }
 }
 
+/** Length of the random value that proves write access to a node's data directory. */
 const PROOF_BYTES = 32;
 const SECRET_BYTES = 32;
 

@@ -96,8 +96,9 @@ export class NodeProcess {
   }
 
   /**
-   * Sends SIGTERM, then SIGKILL after `graceMs`. Resolves to the exit code, or to 0 if the process
-   * was not running or had not yet installed signal handlers or opened anything.
+   * Sends SIGTERM, then SIGKILL after `graceMs`. Resolves to the exit code. It is 0 if the process
+   * was not running, or if SIGTERM ended it during startup, before it had installed signal handlers
+   * or opened anything.
    */
   async stop(graceMs: number): Promise<number | 'killed'> {
     this.#stopping = true;

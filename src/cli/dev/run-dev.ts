@@ -97,7 +97,10 @@ function hangupSignal(context: CliContext): AbortSignal {
 
 const isLogFile = (name: string): boolean => name.startsWith('node.log');
 
-/** Fails early if the data belongs to a cluster of another size, which would never form. */
+/**
+ * Fails early if the existing data is from a cluster with a different number of nodes, because the
+ * new cluster would never form.
+ */
 function checkClusterSize(directory: string, nodes: number): void {
   let found: readonly string[] = [];
   try {

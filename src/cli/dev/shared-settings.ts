@@ -27,7 +27,7 @@ const EXCLUDED = new Set([
   ...fields.filter((field) => !sharedFields.includes(field)).map(({ variable }) => variable),
 ]);
 
-/** The environment for the nodes, without the shell's per-node settings. */
+/** The environment for the nodes, without inherited variables that hold per-node settings. */
 export const nodeVariables = (environment: CliContext['environment']): NodeJS.ProcessEnv => ({
   ...Object.fromEntries(Object.entries(environment).filter(([name]) => !EXCLUDED.has(name))),
   // Guards against DNS rebinding: a development cluster shares its host with a browser and has no

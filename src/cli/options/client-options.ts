@@ -42,7 +42,10 @@ export interface ClientFlags {
   readonly tlsCert?: string;
   readonly tlsKey?: string;
   readonly tokenFile?: string;
-  /** Set by commands that need no token: none is read, so a missing file is no error. */
+  /**
+   * Set by commands that need no token. No token is loaded, so a missing token file is not an
+   * error.
+   */
   readonly anonymous?: true;
   /** The file that defines the instances, if any. */
   readonly file?: string;
@@ -139,7 +142,10 @@ export function durationArg(
   };
 }
 
-/** Case-insensitive argument parser, applied after `choices`. */
+/**
+ * Case-insensitive argument parser. Set it after Commander's `choices()`, whose case-sensitive
+ * parser it replaces.
+ */
 export function choiceArg<const Word extends string>(
   words: readonly Word[],
 ): (text: string) => Word {
@@ -192,7 +198,8 @@ function loadTls(
 }
 
 /**
- * Returns undefined if no token is configured. Throws ConfigError if the source contains no token.
+ * Returns undefined if no token is configured. Throws ConfigError if the configured file or
+ * variable contains no token.
  */
 function loadToken(
   { tokenFile }: Pick<ClientFlags, 'tokenFile'>,
@@ -220,7 +227,10 @@ function loadToken(
   }
 }
 
-/** Opt-in, because a web proxy can rarely reach the registry. */
+/**
+ * Whether to connect through an HTTP proxy. Opt-in, because such a proxy can rarely reach the
+ * registry.
+ */
 function shouldUseProxy({ environment }: CliContext): boolean {
   const text = environment['ROLLCALL_USE_PROXY'] ?? 'false';
   if (text === 'true') return true;
@@ -242,7 +252,10 @@ export function parseEndpoint(sourceName: string, text: string): string {
   );
 }
 
-/** Reports something that needs action soon. `category` is machine-readable. */
+/**
+ * Reports a problem with the client's grant or certificate that needs action soon. `category` is
+ * machine-readable.
+ */
 export type Warn = (line: string, category: 'grant-ends' | 'certificate') => void;
 
 /**

@@ -15,8 +15,8 @@ const GLOBAL_OPTIONS: ReadonlyMap<string, boolean> = new Map([
 ]);
 
 /**
- * Moves global options to just after the command. An option repeated after the command comes later
- * and takes precedence.
+ * Moves global options to just after the command. If the user also gave the same option after the
+ * command, that occurrence takes precedence.
  */
 export function moveGlobalOptions(args: readonly string[], program: Command): readonly string[] {
   const path: string[] = [];
@@ -45,8 +45,9 @@ export function moveGlobalOptions(args: readonly string[], program: Command): re
 }
 
 /**
- * Connection options are dropped for commands that do not have them. --json is never dropped
- * silently.
+ * True if the global option should be passed to the command. Connection options are dropped if the
+ * command does not support them. --json is always passed, so that an unsupported --json is
+ * reported.
  */
 function appliesTo(command: Command, [arg = '']: readonly string[]): boolean {
   const name = arg.split('=')[0];

@@ -59,8 +59,9 @@ const randomIds =
     defaultInstanceId(instance, (bytes) => context.randomHex(bytes));
 
 /**
- * For registrations that no process keeps alive. An instance with checks and no TTL never expires,
- * so its id is derived from its address: registering it again updates it instead of adding another.
+ * Generates ids for `register` without --keep, where no process stays to send heartbeats. An
+ * instance with checks and no TTL never expires, so its id is derived from its address: registering
+ * it again updates it instead of adding a duplicate.
  */
 export function stableIds(context: Pick<CliContext, 'randomHex'>): IdSource {
   const occurrences = new Map<string, number>();
@@ -171,7 +172,8 @@ function warnOfZeroWeights(
 
 function readFile(path: string, context: CliContext): readonly InstanceDefinition[] {
   try {
-    // Only a warning, because release 0.1.0 ignored all keys at this level.
+    // An instance field next to `instances` is only a warning, because release 0.1.0 ignored all
+    // such top-level keys.
     return readInstanceDefinitions(context.readText(path), (key) => {
       const problem = 'is ignored here: set it inside an instance';
       context.warn(printable(`rollcall: warning: ${path}: ${key}: ${problem}`));
@@ -209,8 +211,8 @@ export const needsNoHeartbeat = ({ checks = [], ttl_ms: ttlMs = 0 }: Instance): 
   checks.length > 0 && ttlMs === 0;
 
 /**
- * Adds the default TTL to an instance that has only checks, so that it expires if the process that
- * sends its heartbeats dies.
+ * Adds the default TTL to an instance that has checks and no TTL, so that it expires if the process
+ * that sends its heartbeats dies.
  */
 export const withDefaultTtl = (instance: InstanceSpec): InstanceSpec =>
   needsNoHeartbeat(instance) ? { ...instance, ttl_ms: DEFAULT_TTL_MS } : instance;

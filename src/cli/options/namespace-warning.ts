@@ -1,5 +1,5 @@
-// ROLLCALL_NAMESPACE is read by the SDK only. Scripts rely on commands using `default`, so commands
-// keep doing that, and warn when the variable names another namespace.
+// ROLLCALL_NAMESPACE is read by the SDK only. CLI commands use the `default` namespace regardless,
+// because scripts rely on that, and warn when the variable names another namespace.
 import type { Command } from 'commander';
 import { unquote } from '../../lib/unquote.ts';
 import { DEFAULT_NAMESPACE } from '../../lib/label.ts';

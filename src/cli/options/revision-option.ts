@@ -16,7 +16,10 @@ export const revisionOption = (): Option =>
     throw new InvalidArgumentError(`It must be a whole number above 0${groupingHint(text)}.`);
   });
 
-/** An older node ignores the unknown field and returns its current state. */
+/**
+ * Throws unless the response is for the requested revision. An older node ignores `at_revision` and
+ * returns its current state.
+ */
 export function checkRevision(requested: string | undefined, returned: string): void {
   if (requested === undefined || Number(requested) === Number(returned)) return;
   throw new CommandFailed(

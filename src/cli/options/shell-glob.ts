@@ -2,12 +2,12 @@
 import { readdirSync } from 'node:fs';
 import { ConfigError } from '../../config/config-error.ts';
 
-/** With fewer files, the arguments could match them by coincidence. */
+/** In a directory with fewer files, the arguments could match the file names by coincidence. */
 const MIN_MATCHES = 3;
 
 /**
- * Returns an error if `args` contains the file names in `dir`, the shell's working directory.
- * One may be missing, because an option may have consumed it.
+ * Returns an error if `args` contains the file names in `dir`, the shell's working directory. One
+ * name may be missing from `args`, because an option may have consumed it as its value.
  */
 export function shellGlobError(args: readonly string[], dir = '.'): ConfigError | undefined {
   const files = visibleFiles(dir);

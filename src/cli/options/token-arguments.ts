@@ -1,9 +1,13 @@
 // Keeps tokens out of command lines, where they would be sent as names, printed in errors or used
-// as file names. Nodes of earlier releases store what they are sent, so the check is made here too.
+// as file names. The CLI repeats the server's check, because nodes of earlier releases lack it and
+// would store the token.
 import { ConfigError } from '../../config/config-error.ts';
 import { hasToken, TOKEN_AS_NAME } from '../../lib/token-text.ts';
 
-/** These options carry credentials for the checked service, or report their own error. */
+/**
+ * --check and --check-header may carry credentials for the health-checked service. --token-file
+ * reports a literal token with its own error.
+ */
 const EXEMPT = /^--(?:check|check-header|token-file)$/;
 
 /** Throws ConfigError if an argument contains a token. Arguments after `run --` are exempt. */

@@ -3,7 +3,7 @@
 import { type Grant, isExpired } from '../../registry/index.ts';
 import type { AccessSummary } from '../../storage/offline/access-summary.ts';
 
-/** The text lists this many grants. --json lists all of them. */
+/** The text output lists at most this many grants. --json lists all of them. */
 const MAX_LISTED = 50;
 
 const validGrants = ({ grants }: AccessSummary, nowMs: number): readonly Grant[] =>

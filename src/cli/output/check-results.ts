@@ -12,7 +12,10 @@ export function checkText(result: CheckResult__Output): string {
   return `${name}: ${status.toLowerCase()} since ${time}, checked by ${nodeId}${why}`;
 }
 
-/** Lists omit check results, so each instance that is out of rotation is fetched separately. */
+/**
+ * List responses omit check results, so each instance that is out of rotation is fetched
+ * separately, up to this many.
+ */
 const MAX_LOOKUPS = 100;
 const CONCURRENCY = 10;
 

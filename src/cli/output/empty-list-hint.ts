@@ -29,7 +29,10 @@ export async function warnOfEmptyList(
   if (reason !== '') context.warn(printable(reason));
 }
 
-/** Extends a NOT_FOUND error with how the instance was removed, or with a similar id. */
+/**
+ * Awaits `call`. If it fails with NOT_FOUND, the error explains how the instance was removed, or
+ * suggests a similar id.
+ */
 export async function explainNotFound<T>(
   client: RegistryClient,
   target: { readonly namespace: string; readonly instance_id: string },

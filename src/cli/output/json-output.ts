@@ -1,5 +1,5 @@
 // Formats responses in the API's JSON conventions: snake_case, 64-bit integers as strings,
-// lower-case enums, no omitted fields. Only the enums of decoded messages need converting.
+// lower-case enums, no omitted fields. Decoded gRPC messages already follow them, except for enums.
 import { jsonText } from '../../lib/json-text.ts';
 
 const ENUM_FIELDS = new Set(['status', 'lifecycle', 'role', 'kind']);

@@ -1,9 +1,13 @@
-// SIGHUP, which certificate renewal hooks send: the proxy reloads its files and keeps running.
+// On SIGHUP, which certificate renewal hooks send, the proxy reloads its TLS and token files and
+// keeps running.
 import type { RegistryClient } from '../../client/index.ts';
 import type { CliContext } from '../context.ts';
 import type { ProxyLog } from './proxy-log.ts';
 
-/** Handles SIGHUP from now on. Pass the registry client to the result once it exists. */
+/**
+ * Handles SIGHUP from now on. Returns a function to call with the registry client once that client
+ * has been created.
+ */
 export function reloadOnHangup(
   context: CliContext,
   log: ProxyLog,

@@ -47,7 +47,7 @@ export function proxyLog(context: CliContext, json: boolean): ProxyLog {
   return { report, write };
 }
 
-/** `payment`, `payment:metrics`, `payment in shop`. */
+/** Formats a route: `payment`, `payment:metrics` (named port) or `payment in shop` (namespace). */
 function nameOf({ namespace, service, port }: RouteName): string {
   const where = namespace === 'default' ? '' : ` in ${namespace}`;
   return `${service}${port === undefined ? '' : `:${port}`}${where}`;

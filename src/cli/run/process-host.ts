@@ -33,7 +33,7 @@ export const processHost: ProgramHost = {
   isInForeground,
 };
 
-/** The program gets a session of its own, so that Ctrl-C reaches it only after the drain. */
+/** The program runs in its own POSIX session, so that Ctrl-C reaches it only after the drain. */
 async function start(
   [file = '', ...args]: readonly string[],
   { onOrphans, warn }: ProgramEvents = {},
@@ -96,7 +96,10 @@ const isInPath = (file: string): boolean =>
     .split(delimiter)
     .some((directory) => existsSync(join(directory, file)));
 
-/** Closes with a FIN and reads what the server sends: a reset would crash some servers. */
+/**
+ * Probes a TCP port. Closes with a FIN and reads whatever the server sends, because a TCP reset
+ * would crash some servers.
+ */
 function canConnect(host: string, port: number): Promise<boolean> {
   const socket = connect({ host, port });
   const timeout = setTimeout(() => socket.destroy(), CONNECT_MS).unref();

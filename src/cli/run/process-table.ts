@@ -1,4 +1,4 @@
-// The live processes of a session, read from /proc (proc(5)).
+// The live processes of a POSIX session, read from /proc (proc(5)).
 import { readdirSync, readFileSync, readlinkSync } from 'node:fs';
 import { constants } from 'node:os';
 import { isatty } from 'node:tty';
@@ -6,6 +6,7 @@ import { isatty } from 'node:tty';
 export interface ProcessEntry {
   readonly pid: number;
   readonly parentPid: number;
+  /** The process group id. */
   readonly group: number;
   /** Bit masks of signals: bit 0 is signal 1. */
   readonly ignoredSignals: number;
@@ -13,7 +14,8 @@ export interface ProcessEntry {
 }
 
 /**
- * Zombies, which a container without an init accumulates, are left out. Undefined without /proc.
+ * Omits zombies, which accumulate in a container without an init process. Returns undefined if
+ * /proc is unavailable.
  */
 export function sessionProcesses(session: number): readonly ProcessEntry[] | undefined {
   try {
@@ -46,7 +48,8 @@ interface Stat extends Omit<ProcessEntry, 'pid'> {
 function readStat(pid: string): Stat | undefined {
   const text = readProcessFile(pid, 'stat');
   if (text === '') return undefined;
-  // The command name in parentheses may contain anything. The fields after it start at 3.
+  // The command name in parentheses may contain anything. The first field after it is number 3 in
+  // proc(5).
   const fields = text.slice(text.lastIndexOf(')') + 2).split(' ');
   const field = (position: number): number => Number(fields[position - 3]);
   return {

@@ -1,5 +1,5 @@
 // Stops a program and its descendants from the top down: a process gets the stop signal from its
-// parent, or from here once its parent has exited (ADR 0023).
+// parent, or from `rollcall run` once its parent has exited (ADR 0023).
 import { setTimeout as delay } from 'node:timers/promises';
 import {
   hasSignal,
@@ -10,16 +10,22 @@ import {
 } from './process-table.ts';
 
 const POLL_MS = 50;
-/** A parent that handled the signal may have forwarded it, and a second one often kills. */
+/**
+ * Delay before an orphan gets the stop signal. Its parent may already have forwarded the signal,
+ * and many programs exit abruptly on a second signal.
+ */
 const ORPHAN_DELAY_MS = 5000;
-/** A shell neither forwards these nor exits: it expects the terminal to signal its children. */
+/**
+ * On these signals, a shell neither exits nor forwards the signal: it expects the terminal to
+ * signal its children.
+ */
 const TERMINAL_SIGNALS: ReadonlySet<NodeJS.Signals> = new Set(['SIGINT', 'SIGQUIT', 'SIGWINCH']);
 
 export class ProcessTree {
   /** The program's pid, which is also its session and process group id. */
   readonly #pid: number;
   readonly #signalled = new Set<number>();
-  /** When a process gets the stop signal if it is an orphan by then. */
+  /** By pid, the time at which to send the stop signal, if the process is an orphan by then. */
   readonly #dueAtMs = new Map<number, number>();
   #stopSignal: NodeJS.Signals | undefined;
   #hasExited = false;
@@ -49,7 +55,10 @@ export class ProcessTree {
     return roots.map((root) => this.#signal(root, signal, processes)).every(Boolean);
   }
 
-  /** Signals the whole process group; SIGKILL, the whole session. False if not permitted. */
+  /**
+   * Signals the whole process group, or the whole POSIX session for SIGKILL. Returns false if that
+   * is not permitted.
+   */
   stopAll(signal: NodeJS.Signals): boolean {
     this.#stopSignal = signal;
     this.#signalled.add(-this.#pid);
@@ -62,7 +71,8 @@ export class ProcessTree {
 
   /**
    * Call when the program has exited. Passes the stop signal on to orphans, and resolves when none
-   * is left. A program that was killed by a signal has not forwarded it.
+   * is left. If a signal killed the program (`wasKilled`), it cannot have forwarded that signal, so
+   * its orphans are signalled without delay.
    */
   async reap(wasKilled: boolean): Promise<void> {
     this.#hasExited = true;
@@ -96,7 +106,10 @@ export class ProcessTree {
     return sendSignal(target.pid, isIgnored ? 'SIGTERM' : signal) !== 'EPERM';
   }
 
-  /** Signals the descendants of a process that will not forward the signal. */
+  /**
+   * If `parent` will not forward the signal, arranges for its descendants to get it: now, or as
+   * soon as they are orphans.
+   */
   #passThrough(parent: ProcessEntry, signal: NodeJS.Signals, all: readonly ProcessEntry[]): void {
     const children = all.filter(({ parentPid }) => parentPid === parent.pid);
     if (TERMINAL_SIGNALS.has(signal) && isShell(parent)) {

@@ -22,8 +22,8 @@ export interface RunningProgram {
    */
   readonly ended: Promise<number>;
   /**
-   * The default scope is `tree` for STOP_SIGNALS, else `program`. Returns false if this
-   * process lacks the permission. Does nothing once all have exited.
+   * The default scope is `tree` for STOP_SIGNALS, else `program`. Returns false if this process
+   * lacks the permission. Does nothing once the program and its descendants have exited.
    */
   kill(signal: NodeJS.Signals, scope?: SignalScope): boolean;
 }
@@ -36,13 +36,16 @@ export interface ProgramEvents {
 
 export interface ProgramHost {
   /**
-   * Starts a program on the standard streams of this process; it is killed if this process dies.
-   * Rejects with CommandFailed if it cannot be started.
+   * Starts a program that inherits the standard streams. The program is killed if this process
+   * dies. Rejects with CommandFailed if it cannot be started.
    */
   start(args: readonly string[], events?: ProgramEvents): Promise<RunningProgram>;
   /** True if this process is in the foreground of a terminal, where Ctrl-C reaches it. */
   isInForeground(): boolean;
-  /** Passes these signals to the listener instead of letting them terminate this process. */
+  /**
+   * Passes STOP_SIGNALS and FORWARDED_SIGNALS to the listener instead of letting them terminate
+   * this process.
+   */
   onSignal(listener: (signal: HandledSignal) => void): void;
   /** True if the address accepts TCP connections. */
   canConnect(host: string, port: number): Promise<boolean>;

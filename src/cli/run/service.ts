@@ -30,15 +30,18 @@ export interface LeaveOptions {
    * Minimum time to wait after deregistering, for clients that poll, in milliseconds. Default 0.
    */
   readonly minDrainMs?: number;
-  /** Cancels the wait. If absent, this is the final attempt and a failure is logged. */
+  /**
+   * Cancels the wait for the drain. If absent, the call is the final attempt to deregister, so a
+   * failure is logged.
+   */
   readonly cancel?: AbortSignal;
   /** Reported to watchers. */
   readonly reason?: string;
 }
 
 /**
- * After this timeout the program is registered anyway: its port may be reachable only from other
- * hosts.
+ * How long to wait for the program to accept connections. It is then registered anyway: its port
+ * may be reachable only from other hosts.
  */
 const LISTEN_MS = 30_000;
 const POLL_MS = 100;

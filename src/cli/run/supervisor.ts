@@ -10,13 +10,19 @@ export interface StopOptions {
   readonly minDrainMs: number;
   /** Default: the signal that this process received, or SIGTERM. */
   readonly stopSignal: NodeJS.Signals | undefined;
-  /** From the stop signal to SIGKILL. Default: see `DEFAULT_KILL_MS`. */
+  /** Delay between the stop signal and SIGKILL. Default: see `DEFAULT_KILL_MS`. */
   readonly killAfterMs: number | undefined;
 }
 
-/** npm forwards a signal that the terminal has already sent to the whole process group. */
+/**
+ * A signal within this time of the first is ignored as a duplicate: npm forwards a signal that the
+ * terminal has already sent to the whole process group.
+ */
 const REPEAT_WINDOW_MS = 500;
-/** A stop that was requested by a signal has no limit: its sender can follow up with SIGKILL. */
+/**
+ * Default delay before SIGKILL when this process decides to stop the program. A stop requested by a
+ * signal has no default timeout, because the signal's sender can follow up with SIGKILL.
+ */
 const DEFAULT_KILL_MS = 10_000;
 
 export class Supervisor {
@@ -95,7 +101,8 @@ export class Supervisor {
     const { stopSignal = received ?? 'SIGTERM' } = this.#options;
     const { killAfterMs = received === undefined ? DEFAULT_KILL_MS : undefined } = this.#options;
     const { host, runtime } = this.#context;
-    // Without this command, the terminal would have sent Ctrl-C to the whole process group.
+    // If the program had been started directly, the terminal would have sent Ctrl-C to the whole
+    // process group.
     const isCtrlC = received === 'SIGINT' && stopSignal === 'SIGINT' && host.isInForeground();
     await this.#kill(stopSignal, isCtrlC ? 'all' : 'tree');
     if (killAfterMs === undefined) return;

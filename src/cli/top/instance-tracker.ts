@@ -19,7 +19,9 @@ export interface ServiceRow {
 /** A change after the initial state. */
 export interface Event {
   readonly atMs: number;
+  /** `service/instance_id`. */
   readonly name: string;
+  /** The status change and its reason, such as `healthy > gone (ttl_expired)`. */
   readonly what: string;
 }
 

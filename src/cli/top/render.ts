@@ -12,6 +12,7 @@ export interface TopState {
   readonly mode: 'services' | 'instances';
   readonly sort: (typeof SORTS)[number];
   readonly filter: string;
+  /** True while key presses edit the filter. */
   readonly isTyping: boolean;
   /** Index of the first visible row. */
   readonly from: number;
@@ -123,6 +124,7 @@ export function renderFrame(
 const otherView = ({ mode }: TopState): string => (mode === 'services' ? 'instances' : 'services');
 
 interface Table {
+  /** The row count as text, such as `3 services`. */
   readonly count: string;
   readonly headings: readonly string[];
   readonly rows: readonly {

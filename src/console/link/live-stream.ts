@@ -13,7 +13,7 @@ export type Liveness =
       readonly kind: 'disconnected';
       readonly sinceMs: number;
       readonly problem: string;
-      /** Every node has been tried since then. */
+      /** True if every node has failed since the last message. */
       readonly allFailed: boolean;
     }
   /** Paused because the tab is hidden. */

@@ -1,4 +1,5 @@
-// The members' HTTP endpoints: the node that served the page, and those learned from its status.
+// The members' HTTP endpoints: the node that served the page, and the other members listed in its
+// status response.
 import type { NodeStatus } from '../model/messages.ts';
 
 export interface NodeEndpoint {
@@ -44,8 +45,9 @@ export class NodeEndpoints {
       .filter((member) => member.node_id !== nodeId)
       .flatMap(({ node_id, http_address: address }): readonly NodeEndpoint[] => {
         const known = this.byId(node_id);
-        // Keep the known URL if the address is '' (the node cannot reach that member), or for the
-        // page's origin, whose host name may differ from the advertised one.
+        // Keep a member's known URL if no address is reported (the current node cannot reach that
+        // member). Also keep it if it is the page's own URL, whose host name may differ from the
+        // advertised one.
         if (known !== undefined && (address === '' || known.url === this.#pageUrl)) return [known];
         const { protocol } = new URL(this.#pageUrl);
         return address === '' ? [] : [{ nodeId: node_id, url: `${protocol}//${address}/` }];

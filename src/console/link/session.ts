@@ -1,5 +1,5 @@
-// State shared by the views: the catalogue, the current node, and API calls. Listeners are notified
-// at most once per animation frame.
+// State shared by the console's views: the catalogue (the local copy of the registry), the current
+// node, and API calls. Listeners are notified at most once per animation frame.
 import { Catalogue } from '../model/catalogue.ts';
 import type { NodeStatus } from '../model/messages.ts';
 import { type Grants, type Rules, rulesOf } from '../model/permissions.ts';
@@ -16,12 +16,13 @@ export class Session {
   liveness: Liveness = { kind: 'connecting' };
   /** Status of the current node. Undefined until the first response. */
   status: NodeStatus | undefined;
+  /** The user's permissions. Undefined if access control is disabled, and until they are loaded. */
   rules: Rules;
   /** Incremented on each sign-in and sign-out. */
   authEpoch = 0;
   /** Incremented on each status poll, to refresh data that is not streamed. */
   pollCount = 0;
-  /** Incremented on every change. */
+  /** Incremented on every change of this state, so that views can memoize on it. */
   version = 0;
   #token = sessionStorage.getItem(TOKEN_KEY) ?? '';
   readonly #listeners = new Set<() => void>();

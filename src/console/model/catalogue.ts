@@ -9,9 +9,9 @@ export interface Entry {
   readonly instance: Instance;
   /** All searchable fields, in lower case. */
   readonly text: string;
-  /** By the browser's clock. 0 if unchanged since the page loaded. */
+  /** Time of the last change, by the browser's clock. 0 if unchanged since the page loaded. */
   readonly changedAtMs: number;
-  /** Undefined while the instance is registered. */
+  /** Set once the instance has been removed; undefined while it is registered. */
   readonly gone: { readonly reason: string } | undefined;
 }
 
@@ -63,8 +63,8 @@ export class Catalogue {
   readonly events: CatalogueEvent[] = [];
   #services = new Map<string, Service>();
   /**
-   * Each instance's service, by instance key. An ID is unique in its namespace and can move to
-   * another service.
+   * Each instance's service, by instance key. An instance ID is unique in its namespace, and the
+   * instance can move to another service.
    */
   readonly #serviceByKey = new Map<string, Service>();
   #sortedServices: readonly Service[] | undefined;
@@ -80,7 +80,7 @@ export class Catalogue {
     return this.#firstRevision !== undefined;
   }
 
-  /** Changes after this revision are in `events`. */
+  /** Revision of the first snapshot. Later changes are in `events`. */
   get firstRevision(): number {
     return this.#firstRevision ?? 0;
   }
@@ -211,7 +211,10 @@ export class Catalogue {
 }
 
 type Cause = Pick<CatalogueEvent, 'reason' | 'actor'>;
-/** For removals inferred from a snapshot after a disconnect. Only the history has their cause. */
+/**
+ * For removals inferred from a snapshot after a disconnect. Their cause is available only from the
+ * change history API.
+ */
 const UNKNOWN_CAUSE: Cause = { reason: '', actor: '' };
 
 const searchText = (instance: Instance): string =>

@@ -1,7 +1,9 @@
 // Merges each node's metrics for the last hour into cluster-wide time series.
 
 export interface NodeMetrics {
+  /** The sampling interval. Each series has one value per interval (step). */
   readonly step_ms: number;
+  /** Unix time at the end of the last step. */
   readonly ended_at_ms: string;
   readonly registrations: Series;
   readonly removals: Series;
@@ -33,11 +35,14 @@ export interface ClusterMetrics {
 }
 
 const HOUR_MS = 3_600_000;
-/** Minimum length of a series (five minutes), for a recently started cluster. */
+/** Minimum length of a series (five minutes). A recently started cluster's series are padded. */
 const MIN_STEPS = 30;
 type Merge = (a: number, b: number) => number;
 const sum: Merge = (a, b) => a + b;
-/** For values that are the same on every node, and commit latency, which only the leader has. */
+/**
+ * Merges values that are the same on every node, and also commit latency, which only the leader
+ * reports.
+ */
 const max: Merge = (a, b) => Math.max(a, b);
 
 export function mergeMetrics(perNode: readonly NodeMetrics[]): ClusterMetrics | undefined {

@@ -30,6 +30,7 @@ interface Change {
   readonly kind: 'put' | 'remove';
   readonly instance: Instance;
   readonly reason: string;
+  /** The principal that made the change. */
   readonly actor: string;
 }
 
@@ -38,7 +39,7 @@ export interface WatchMessage {
   readonly resume_token: string;
   /** This message starts a full snapshot, which may span several messages. */
   readonly reset: boolean;
-  /** Another part follows. */
+  /** True if the snapshot continues in the next message. */
   readonly more: boolean;
   readonly changes: readonly Change[];
 }
@@ -61,6 +62,7 @@ export interface Explanation {
   readonly reasons: readonly {
     readonly instance_id: string;
     readonly status: Status;
+    /** A readable explanation of why the instance does or does not get traffic. */
     readonly sentence: string;
   }[];
 }
@@ -69,6 +71,7 @@ export interface HistoryEntry {
   readonly revision: string;
   readonly at_ms: string;
   readonly actor: string;
+  /** The address of the client that made the change. */
   readonly from: string;
   readonly reason: string;
   readonly change: Change;

@@ -15,15 +15,15 @@ export interface Grants {
   /** Name of the grant that authorized this request. */
   readonly caller: string;
   /**
-   * The client's own grant, even if it is on another page. Older nodes do not paginate and omit
-   * this field.
+   * The client's own grant, even if this page of `grants` does not include it. Older nodes do not
+   * paginate and omit this field.
    */
   readonly own?: Grant | null;
 }
 
 export type Permission = 'register' | 'deregister' | 'operate';
 
-/** Undefined if access control is disabled. */
+/** The user's access rules. Undefined if access control is disabled. */
 export type Rules = readonly string[] | undefined;
 
 export const rulesOf = ({ closed, grants, caller, own }: Grants): Rules =>

@@ -1,5 +1,5 @@
-// Search over the catalogue. A service that matches by name is listed alone. Other services are
-// listed with their matching instances.
+// Searches the console's copy of the registry. A service that matches by name is listed without its
+// instances. Other services are listed with their matching instances.
 import type { Catalogue, Entry, Service } from './catalogue.ts';
 import { type DisplayStatus, displayStatus } from './display-status.ts';
 

@@ -49,6 +49,7 @@ interface ConfirmDialogProps {
   readonly session: Session;
   readonly action: Action;
   readonly id: string;
+  /** Called with the message to show on success, or with '' if the dialog is cancelled. */
   readonly onEnd: (result: string) => void;
 }
 

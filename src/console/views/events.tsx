@@ -1,4 +1,4 @@
-// A list of changes from the stream or the journal, newest first.
+// A list of changes from the watch stream or the journal (audit log), newest first.
 import type { VNode } from 'preact';
 import type { CatalogueEvent } from '../model/catalogue.ts';
 import { type DisplayStatus, displayStatus, LABELS } from '../model/display-status.ts';
@@ -11,6 +11,7 @@ export interface ChangeItem {
   readonly atMs: number;
   readonly instance: Instance;
   readonly variant: DisplayStatus | 'gone';
+  /** A summary of the change, such as `starting → healthy`. */
   readonly what: string;
   /** The reason, actor and source address, where known. */
   readonly details: readonly string[];

@@ -1,5 +1,5 @@
-// The change history from the journal. If the cluster records none, shows the changes received
-// since the page loaded.
+// The change history from the journal (audit log). If the cluster records no history, shows the
+// changes received since the page loaded.
 import type { VNode } from 'preact';
 import { useState } from 'preact/hooks';
 import type { Session } from '../link/session.ts';
@@ -9,7 +9,7 @@ import { isUnsupported, useResponse } from './use-response.ts';
 
 interface HistoryProps {
   readonly session: Session;
-  /** The scope. With only a namespace, it covers all instances in that namespace. */
+  /** The instances whose changes are shown. A namespace alone selects all its instances. */
   readonly scope: {
     readonly namespace: string;
     readonly service_name?: string;
@@ -61,7 +61,7 @@ export function HistoryList({ session, scope }: HistoryProps): VNode {
 
 const RECENT_COUNT = 40;
 
-/** Recent changes: those from the stream, followed by history from before the page loaded. */
+/** Recent changes from the watch stream, followed by history from before the page loaded. */
 export function RecentChanges({ session }: { readonly session: Session }): VNode {
   const { events, firstRevision } = session.catalogue;
   const query = `history?namespace=*&page_size=${RECENT_COUNT}`;

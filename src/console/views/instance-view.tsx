@@ -80,7 +80,10 @@ const Fact = ({ name, children }: FactProps): VNode => (
 
 interface FactsProps {
   readonly entry: Entry;
-  /** The leader's current record, needed because heartbeats are not streamed. */
+  /**
+   * The instance as just fetched from the leader. The watch stream does not report heartbeats, so
+   * `entry` may have an outdated last heartbeat time.
+   */
   readonly found: Instance | undefined;
 }
 

@@ -46,7 +46,10 @@ const Indicator = ({ variant, children }: IndicatorProps): VNode => (
   </span>
 );
 
-/** A banner shown once every node has failed. It links to each node while retries continue. */
+/**
+ * A banner shown once every node has failed. While the console keeps retrying, the banner links to
+ * the same page on each node.
+ */
 export function UnavailableNotice({ session }: { readonly session: Session }): VNode | undefined {
   const { liveness, nodes } = session;
   if (liveness.kind !== 'disconnected' || !liveness.allFailed) return undefined;

@@ -7,6 +7,7 @@ interface SignInProps {
   readonly session: Session;
   /** The node's error message. */
   readonly problem: string;
+  /** Called once a token has been submitted. */
   readonly onEnd: () => void;
 }
 
