@@ -13,6 +13,8 @@ import {
 export const checkLabel = ({ name, target }: HealthCheck): string =>
   target.kind === 'http' ? redactPath(target.path) : name;
 
-/** Returns the labels by check name, as used in the record's `health`. */
+/**
+ * Returns the labels keyed by check name, which is how the record's `health` identifies a check.
+ */
 export const checkLabels = ({ encoded }: InstanceRecord): ReadonlyMap<string, string> =>
   new Map(decodeInstance(encoded).checks.map((check) => [check.name, checkLabel(check)]));

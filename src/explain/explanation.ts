@@ -25,6 +25,7 @@ export interface Explanation {
 interface Reason {
   readonly instanceId: string;
   readonly status: Status;
+  /** The human-readable explanation of the instance's status. */
   readonly sentence: string;
 }
 
@@ -35,7 +36,7 @@ export interface ExplainSources {
   readonly view: View | undefined;
   /** Unix time in milliseconds. */
   readonly nowMs: number;
-  /** Runs an incremental search over many names. */
+  /** Runs long work, such as a search for a similar name, in time slices. */
   run<T>(steps: Steps<T>): Promise<T>;
   /** Returns journal entries, newest first, or none if the journal is unavailable. */
   changes(query: ChangeQuery, max: number): Promise<readonly PastChange[]>;
@@ -43,13 +44,14 @@ export interface ExplainSources {
   heartbeatMs(namespace: string, instanceId: string): Promise<number | undefined>;
 }
 
-/** Selects one instance or one service. The other name is ''. */
+/** Selects one instance or one service. Either `serviceName` or `instanceId` is ''. */
 type ChangeQuery = Pick<JournalQuery, 'namespace' | 'serviceName' | 'instanceId'>;
 
 /** Maximum number of journal entries searched for the cause of an instance's state. */
 const MAX_SCANNED = 100;
-/** Maximum numbers of a service's instances that are counted, and that are explained. */
+/** Of a service's instances without traffic, how many are counted in the summary. */
 const MAX_COUNTED = 1000;
+/** How many of the counted instances are explained individually. */
 const MAX_REASONS = 100;
 const OUT_OF_ROTATION: readonly Status[] = ['starting', 'unhealthy', 'draining'];
 

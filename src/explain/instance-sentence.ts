@@ -13,7 +13,7 @@ import { checkLabel } from './check-labels.ts';
 import { attributionText } from './change-text.ts';
 import { durationText, timeAgo } from '../lib/time-text.ts';
 
-/** The short reason for getting no traffic, worded as in clients that watch the service. */
+/** The short reason for getting no traffic, in the same words that the SDK uses. */
 export const shortReason = (record: InstanceRecord): string | undefined =>
   record.status === 'healthy' ? undefined : noTrafficReason(trafficStateOf(record));
 
@@ -101,7 +101,7 @@ function checkCauses(record: InstanceRecord, nowMs: number): readonly Cause[] {
     }
     if (known.status === 'healthy') return [];
     const checkedBy = `checked by ${known.nodeId} ${timeAgo(known.checkedAtMs, nowMs)}`;
-    // The check was already failing with a different output.
+    // True if the check was already failing, with a different output, before this result.
     const failedBefore = known.sinceMs < known.checkedAtMs;
     const before = failedBefore
       ? `, and has failed for ${durationText(nowMs - known.sinceMs)}`

@@ -1,4 +1,4 @@
-// CIDR ranges, such as 10.0.0.0/8 or 2001:db8::/32. A bare address is a range of one.
+// CIDR ranges, such as 10.0.0.0/8 or 2001:db8::/32. A bare address is a single-address range.
 import { BlockList, isIP, SocketAddress } from 'node:net';
 import { defined } from './assert.ts';
 

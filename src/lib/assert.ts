@@ -1,7 +1,7 @@
 // Assertions that stay enabled in production. A violated invariant stops the node with exit code
 // 13.
 
-/** A violated invariant: always a bug, never bad input. The composition root exits with code 13. */
+/** A violated invariant: always a bug, never bad input. The process exits with code 13. */
 export class InvariantError extends Error {
   override readonly name = 'InvariantError';
 }

@@ -1,5 +1,5 @@
-// Binding one ephemeral port on several sockets. The kernel picks a port that is free for the first
-// socket only, so it may be in use on another address or protocol.
+// Binds the same ephemeral port on several sockets. The kernel picks a port that is free for the
+// first socket only, so it may be in use on another address or protocol.
 import { errorCode } from './errors.ts';
 
 const MAX_ATTEMPTS = 20;

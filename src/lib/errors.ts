@@ -1,4 +1,4 @@
-// Accessors for caught values, and the errors that one folder throws and another handles.
+// Accessors for caught values, and the error classes that are shared between layers.
 
 export const messageOf = (error: unknown): string =>
   error instanceof Error ? error.message : String(error);

@@ -2,7 +2,7 @@
 // and clients.
 import { durationText } from './time-text.ts';
 
-/** Unix times in milliseconds. An `endsAtMs` of 0 means no expiry. */
+/** When a grant was created (`madeAtMs`) and expires (`endsAtMs`, 0 for never), in Unix ms. */
 export interface Validity {
   readonly madeAtMs: number;
   readonly endsAtMs: number;
@@ -12,7 +12,7 @@ const DAY_MS = 86_400_000;
 const MAX_WARNING_MS = 14 * DAY_MS;
 /**
  * The final fraction of the lifetime in which to warn. Short-lived tokens that are rotated
- * regularly are replaced earlier and cause no warning.
+ * regularly are replaced before that period and cause no warning.
  */
 const WARNING_FRACTION = 0.2;
 

@@ -1,5 +1,5 @@
 // Branded numbers and names, so that mixing a term with an index fails to compile. Arithmetic drops
-// the brand; the checking constructors put it back.
+// the brand; the constructors below validate the value and restore it.
 import { assert } from './assert.ts';
 
 declare const brand: unique symbol;

@@ -1,4 +1,5 @@
-// The contract of `PartialAcknowledgement.in_use`, shared by nodes and the client.
+// Constants for `PartialAcknowledgement.in_use`, in which a watcher lists the instances that it
+// still uses. Shared by nodes and the client.
 
 /** The maximum number of instance ids in one acknowledgement. */
 export const MAX_IN_USE = 256;

@@ -14,7 +14,7 @@ const STEP_WORDS = 512;
 export const nearestWord = (word: string, known: Iterable<string>): string | undefined =>
   runSteps(nearestWordInSteps(word, known));
 
-/** `nearestWord` for a large set. */
+/** A time-sliced `nearestWord`, for a large set of known words. */
 export function* nearestWordInSteps(
   word: string,
   known: Iterable<string>,

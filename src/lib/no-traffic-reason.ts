@@ -37,6 +37,7 @@ interface ServiceCounts {
   readonly registered: number;
   /** The number of instances for each reason. */
   readonly counts: ReadonlyMap<string, number>;
+  /** Extra notes appended to the summary, such as "more not counted". */
   readonly remarks: readonly string[];
 }
 

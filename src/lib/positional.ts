@@ -1,5 +1,6 @@
-// Encodes positional arrays with msgpackr, and validates decoded ones. msgpackr's records are not
-// used, because their definitions would be hidden state that all replicas must share.
+// Encodes positional arrays with msgpackr, and validates decoded ones. msgpackr's record extension
+// is not used, because its structure definitions would be hidden state that all replicas must
+// share.
 import { Packr, Unpackr } from 'msgpackr/pack';
 import { checkShape, MsgpackShapeError } from './msgpack-shape.ts';
 
@@ -21,7 +22,7 @@ export class MalformedArrayError extends Error {
   override readonly name = 'MalformedArrayError';
 }
 
-/** Encodes into a shared buffer. The view is valid until the next call; only hash or copy it. */
+/** Encodes into a shared buffer. Hash or copy the result before the next call overwrites it. */
 export function packView(fields: readonly unknown[]): Uint8Array {
   return packr.pack(fields);
 }

@@ -1,5 +1,5 @@
-// Seeded generator (sfc32). Every random decision of the pure core and of the simulator draws from
-// one of these, so the same seed and inputs give the same outputs on every machine.
+// Seeded generator (sfc32). Every random decision of the deterministic core and of the simulator
+// uses such a generator, so the same seed and inputs give the same outputs on every machine.
 
 /** A seeded source of uniform numbers. Not for secrets. */
 export interface Random {

@@ -1,6 +1,9 @@
 // A fast non-cryptographic hash for distributing keys.
 
-/** 32-bit FNV-1a, mixed. All versions must agree on it, so it must not change. */
+/**
+ * 32-bit FNV-1a followed by `mix`. All Rollcall versions must compute the same hash, so it must not
+ * change.
+ */
 export function hashText(text: string): number {
   let hash = 0x811c9dc5;
   for (let at = 0; at < text.length; at += 1) {

@@ -8,8 +8,8 @@
 export type Steps<T> = Generator<number, T, void>;
 
 /**
- * A queue with its own order, such as the watchers that have something to send. It works until
- * `shouldYield` returns true, at least one step, and returns whether it has more to do.
+ * A task that drains its own queue, such as the watchers that have something to send. It runs at
+ * least one step, continues until `shouldYield` returns true, and returns whether work remains.
  */
 export type SlicedTask = (shouldYield: () => boolean) => boolean;
 
@@ -18,9 +18,9 @@ interface SliceClock {
   defer(callback: () => void): void;
 }
 
-/** A slice ends after this time... */
+/** The time budget of one slice. */
 export const SLICE_MS = 5;
-/** ...or at this cost, which also applies on a simulated clock. */
+/** The cost budget of one slice (see `Steps`). Unlike SLICE_MS, it works on a simulated clock. */
 const SLICE_COST = 8192;
 /**
  * The number of jobs run round robin. Others wait in arrival order, which bounds the memory held by
@@ -30,13 +30,16 @@ const MAX_ACTIVE_JOBS = 8;
 /** Items that `mapInSteps` converts in one step. The largest instances take about 1 ms each. */
 const STEP_ITEMS = 8;
 
-/** Runs one step. Returns its cost, or undefined when the job has ended. */
+/**
+ * Work submitted with `Slicer.run`. Each call runs one step and returns its cost, or undefined when
+ * the job has ended.
+ */
 type Job = () => number | undefined;
 
 /**
  * Runs work on one shared budget, so that concurrent work does not add up to a long stall. Each
- * task gets an equal share of a slice. All jobs together count as one task, so a backlog of lists
- * does not hold up watches.
+ * task gets an equal share of a slice. All jobs together count as one task, so a backlog of list
+ * requests does not delay watches.
  */
 export class Slicer {
   readonly #clock: SliceClock;
@@ -109,7 +112,7 @@ export class Slicer {
     this.#spentCost = 0;
     const startMs = clock.now();
     for (const [index, task] of tasks.entries()) {
-      // Time that a task leaves unused goes to those after it.
+      // Time that a task leaves unused goes to the remaining tasks.
       const endMs = clock.now() + (SLICE_MS - this.#spentMs) / (tasks.length - index);
       if (task(() => clock.now() >= endMs)) this.schedule(task);
       this.#spentMs = clock.now() - startMs;

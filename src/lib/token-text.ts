@@ -26,10 +26,10 @@ export function hasToken(text: string): boolean {
   });
 }
 
-/** For error messages: replaces tokens, and the beginnings of tokens that a message has cut. */
+/** For error messages: replaces tokens, including truncated ones. */
 export const maskTokens = (text: string): string =>
   text.replaceAll(CANDIDATE, (word) => (hasToken(word) || /[A-Z]/.test(word) ? 'rct_…' : word));
 
-/** The validation error for a token in place of the name of a grant. */
+/** The validation error for a token that was given where a grant's name is expected. */
 export const TOKEN_AS_NAME =
   'is a token, but its name is expected, and nothing was changed: to see the name, run rollcall token list --json with ROLLCALL_TOKEN set to that token, and read "caller"';

@@ -26,7 +26,10 @@ export class UnknownFormatError extends Error {
     this.#known = known;
   }
 
-  /** Returns a copy of the error with a location that only the caller knows. */
+  /**
+   * Returns a copy of the error in which `what` names the data, for a caller that knows its
+   * location.
+   */
   in(what: string): UnknownFormatError {
     return new UnknownFormatError(what, this.#found, this.#known);
   }

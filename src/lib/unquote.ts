@@ -12,8 +12,8 @@ export function unquote(text: string): string {
 }
 
 /**
- * Returns the path unchanged if it exists. Otherwise strips it and expands a leading ~ or $HOME, as
- * a shell would have.
+ * Returns the path unchanged if it exists. Otherwise unquotes it and expands a leading ~ or $HOME,
+ * as a shell would have.
  */
 export function cleanPath(text: string): string {
   if (existsSync(text)) return text;

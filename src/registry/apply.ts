@@ -55,8 +55,11 @@ import {
 import type { Change, Health, InstanceRecord } from './types.ts';
 import { allocate, queueServices, updateAddresses, freeAddresses } from './virtual-addresses.ts';
 
-/** The command levels that introduced these behaviours (command-level.ts). */
+/**
+ * From this command level on (command-level.ts), maintenance survives the removal of an instance.
+ */
 const PERSISTENT_OVERRIDES_LEVEL = 2;
+/** From this command level on, a registration result lists the instances that it replaced. */
 const REPORT_REPLACED_LEVEL = 2;
 /** Limit per result, because the deduplication table retains up to 250,000 results. */
 const MAX_REPLACED_REPORTED = 20;
@@ -100,7 +103,7 @@ export function applyCommand(state: RegistryState, command: Command): ApplyOutco
   const applied = applyBody(state, header, body);
   const { result } = applied;
   // Do not record results for unauthenticated clients: one that guesses a request id must not
-  // displace the result of the client that owns it.
+  // displace the stored result of the client that really uses that id.
   if (result.kind !== 'unknownCaller')
     storeFirstResult(state, request, limits, { result, serviceName });
   return applied;
@@ -220,7 +223,7 @@ function registerOrHeartbeat(
 
 /**
  * Creates a registration with the command's revision as its generation. It inherits the maintenance
- * override of its predecessor, even of one that was removed.
+ * mode of the previous registration, even if that registration was removed.
  */
 function register(
   state: RegistryState,
@@ -255,7 +258,10 @@ function register(
   return putRecord(state, entry, record, item.body, { reason, actor: header.actor });
 }
 
-/** Ending maintenance ends it for the whole address, or a restarted instance would inherit it. */
+/**
+ * Applies a status change. Ending maintenance also ends it for the other instances at the same
+ * address (maintenance.ts); otherwise a restarted instance would inherit it from them.
+ */
 function setStatuses(
   state: RegistryState,
   header: CommandHeader,
@@ -321,7 +327,10 @@ function setHealth(
   return updateRecord(state, changed, { reason, actor: header.actor });
 }
 
-/** The reason for a change made by the cluster itself; '' if the status is unchanged. */
+/**
+ * The reason for a change made by the cluster itself; '' if the status is unchanged. `silent` means
+ * that the instance missed its TTL, and `heard` that its heartbeats resumed.
+ */
 function changeReason(before: InstanceRecord, after: InstanceRecord): string {
   if (hasMissedTtl(before) !== hasMissedTtl(after)) return hasMissedTtl(after) ? 'silent' : 'heard';
   if (before.status === after.status) return '';

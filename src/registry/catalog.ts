@@ -17,8 +17,9 @@ export interface InstanceEntry extends RecordHash {
 export interface ServiceEntry {
   readonly namespace: string;
   readonly name: string;
-  /** Lists are created on first use. */
+  /** The instances of each status, sorted by id. Lists are created on first use. */
   readonly byStatus: Map<Status, SortedList<InstanceEntry>>;
+  /** Number of instances, in any status. */
   total: number;
   /** Revision of the last change that touched the service. */
   revision: Revision;

@@ -1,7 +1,7 @@
 // Command levels version the set of commands and their semantics, because a state machine cannot
 // skip a command that it does not understand. A log entry raises the cluster's level once every
-// member supports the new one; it never decreases.
-// See "Command levels" in docs/reference/compatibility.md.
+// member supports the new level. The level never decreases. See "Command levels" in
+// docs/reference/compatibility.md.
 import { UnknownFormatError } from '../lib/unknown-format.ts';
 import type { Command, CommandBody, RegisterItem } from './command.ts';
 import type { HealthCheck } from './types.ts';
@@ -19,7 +19,7 @@ export const QUIESCENCE_LEVEL = 7;
 /** From this level on, grant changes are recorded in an audit log. */
 export const GRANT_CHANGES_LEVEL = 8;
 
-/** From this level on, a check can match the response and verify the certificate. */
+/** From this level on, a health check can match the response's status and body, and verify TLS. */
 const EXTENDED_CHECKS_LEVEL = 9;
 
 /** From this level on, an access rule can have the `dns` permission. */

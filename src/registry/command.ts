@@ -35,12 +35,12 @@ export interface CommandHeader {
   readonly actor: string;
   /**
    * The client's address as seen by the receiving listener. '' if unknown, or if the cluster itself
-   * issued the command. Since level 5.
+   * issued the command. Since command level 5.
    */
   readonly from: string;
   /**
-   * Number of the client's grant. Absent if it presented none, or if the cluster itself issued the
-   * command. Since level 6.
+   * Id of the client's grant (`Grant.number`). Absent if it presented none, or if the cluster
+   * itself issued the command. Since level 6.
    */
   readonly grant?: Revision | undefined;
   /**
@@ -63,7 +63,7 @@ export interface RegisterItem {
   readonly ttlMs: number;
   /** Names of the checks in the body. Absent if there are none. Since level 3. */
   readonly checks?: readonly string[];
-  /** A check in the body has fields that nodes below level 9 would skip. Since level 9. */
+  /** Set if a check in the body has fields that nodes below level 9 would skip. Since level 9. */
   readonly extendedChecks?: true;
   /** Canonical encoding of the InstanceBody. */
   readonly body: Uint8Array;
@@ -141,8 +141,9 @@ export interface MissedTtlItem extends RegistrationRef {
   readonly removeAtMs: number | undefined;
 }
 /**
- * Sets the virtual address range and assigns addresses to waiting services. Its timestamp also
- * frees the addresses of removed services. Proposed by the leader only. Since level 4.
+ * Sets the virtual address range and assigns addresses to waiting services. It also advances
+ * registry time, which frees the addresses of long-removed services. Proposed by the leader only.
+ * Since level 4.
  */
 export interface Allocate {
   readonly kind: 'allocate';
@@ -157,11 +158,15 @@ export interface MakeGrant {
   readonly rules: readonly Rule[];
   /** Expiry time (Unix); 0 means never. */
   readonly endsAtMs: number;
-  /** If the grant of this name was created with the same request id, its proof is replaced. */
+  /**
+   * If the grant of this name was created with the same request id, this command is a retry and
+   * replaces its credential.
+   */
   readonly requestId: string;
   /**
-   * `first` also enables access control, and is rejected if that is already enabled. `again`
-   * replaces the grant of this name.
+   * `make` creates an ordinary grant. `first` creates the bootstrap grant and enables access
+   * control; it is rejected if access control is already enabled. `again` repeats the bootstrap,
+   * replacing the grant of this name.
    */
   readonly purpose: 'make' | 'first' | 'again';
 }
@@ -203,7 +208,7 @@ export interface Command {
   readonly body: CommandBody;
 }
 
-/** The instance that has an id, or had it before being replaced. */
+/** The registration that occupies an instance id, or did until another one replaced it. */
 export interface Holder {
   readonly namespace: string;
   readonly instanceId: string;
@@ -229,8 +234,8 @@ export type ApplyResult =
       readonly revision: Revision;
       readonly generations: readonly Revision[];
       /**
-       * Replaced instances that had another service or address. Absent if there are none, and at
-       * level 1.
+       * Replaced instances that had another service or address. Absent if there are none or the
+       * command level is 1.
        */
       readonly replaced?: Replaced;
     }
@@ -240,8 +245,8 @@ export type ApplyResult =
   | { readonly kind: 'statusSet'; readonly revision: Revision }
   | { readonly kind: 'expired'; readonly revision: Revision; readonly count: number }
   /**
-   * For `verdict` and `silence` (level 3), `count` is the number of changed instances. For
-   * `allocate`, it is the number of services that got an address.
+   * For `verdict` (check results) and `silence` (missed TTL), both since level 3, `count` is the
+   * number of changed instances. For `allocate`, it is the number of services that got an address.
    */
   | { readonly kind: 'noted'; readonly revision: Revision; readonly count: number }
   | { readonly kind: 'notFound'; readonly revision: Revision }
@@ -266,7 +271,7 @@ export type ApplyResult =
     }
   /** The client presented no grant, or one that no longer exists. */
   | { readonly kind: 'unknownCaller'; readonly revision: Revision }
-  /** The grant lacks the permission. `what` is the resource, e.g. `payments/web`. */
+  /** The grant lacks the permission `right`. `what` is the resource, e.g. `payments/web`. */
   | {
       readonly kind: 'denied';
       readonly revision: Revision;

@@ -42,7 +42,7 @@ export interface VirtualAddress {
   readonly serviceName: string;
   /** For example 127.64.3.7. */
   readonly address: string;
-  /** The port of the first instance. */
+  /** The port of the service's first registered instance. */
   readonly port: number;
   /** Additional named ports, each with the number it was first registered with. */
   readonly ports: ReadonlyMap<string, number>;
@@ -104,7 +104,10 @@ export interface GrantTable {
   changes(query: GrantChangeQuery): readonly GrantChange[];
   /** Unix time of the oldest retained change; 0 if there is none. */
   readonly changesSinceMs: number;
-  /** Whether the grant has the permission. `number` is undefined for an unauthenticated client. */
+  /**
+   * Whether the grant has the permission. `number` is the grant's id, or undefined for an
+   * unauthenticated client.
+   */
   allow(
     number: Revision | undefined,
     right: Permission,
@@ -171,8 +174,8 @@ export interface JournalBlock {
 export interface JournalIndex {
   /**
    * Returns up to `limit` candidate positions < `beforePos`, newest first. The index has only
-   * hashes, so the caller must read each change to confirm the match. `isVisible` lets the caller skip
-   * positions by information that the index lacks.
+   * hashes, so the caller must read each change to confirm the match. `isVisible` is an extra
+   * filter, for conditions that the index cannot evaluate.
    */
   find(
     query: JournalQuery,
@@ -181,15 +184,18 @@ export interface JournalIndex {
     isVisible?: (position: number) => boolean,
   ): readonly number[];
   /**
-   * Maps each position to the next candidate change of the same instance. If there is none, the
+   * Maps each position to the next change with the same instance hash. If there is none, the
    * catalogue holds the state after the change.
    */
   next(positions: readonly number[]): ReadonlyMap<number, number>;
   /** Returns undefined if the block has been evicted. */
   block(position: number): JournalBlock | undefined;
-  /** Whether any instance has moved between services. The index does not record which services. */
+  /**
+   * Whether any retained change moved an instance between services. The index does not record which
+   * services.
+   */
   hasMoves(): boolean;
-  /** First positions of the oldest retained block and of the open block. */
+  /** First positions of the oldest retained block and of the block still being filled. */
   readonly retainedFrom: number;
   readonly openFrom: number;
   /** Unix time of the oldest retained change; 0 if there is none. */
@@ -234,9 +240,7 @@ export interface PageLimit {
 export interface RegistryImage {
   readonly appliedIndex: LogIndex;
   readonly meta: RegistryMeta;
-  /**
-   * Can be iterated once. Empty if the store already built `loaded` while verifying the records.
-   */
+  /** Iterable only once. Empty if the store already built `loaded` while verifying the records. */
   readonly records: Iterable<StoredRecord>;
   /** The built and verified state. If absent, it is built from `records`. */
   readonly loaded?: LoadedRegistry;

@@ -1,6 +1,6 @@
 // Deduplication table (guarantee G4). A retried request_id gets the first result, within a window
-// bounded by registry time and entry count. Eviction runs inside apply, oldest first, so it is
-// identical on all nodes.
+// bounded by registry time and entry count. Entries are evicted while commands are applied, oldest
+// first, so the table is identical on all nodes.
 import { assert } from '../lib/assert.ts';
 import type { RegistryLimits } from './command.ts';
 import {
@@ -69,8 +69,8 @@ export function storeResult(
 ): void {
   const outdated = table.byKey.get(key);
   if (outdated !== undefined) evict(table, tracker, outdated);
-  // Derived from the newest entry, because a separate counter would be lost on a restart with an
-  // empty table.
+  // Derived from the newest entry. A separate counter could not be restored after a restart with an
+  // empty table, so nodes would diverge.
   const sequence = (table.newest?.sequence ?? 0) + 1;
   const { fingerprint, grant, serviceName, result, registryTimeMs } = fields;
   const entry = { fingerprint, grant, serviceName, result, registryTimeMs, sequence };

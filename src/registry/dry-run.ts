@@ -167,7 +167,8 @@ function checkSetStatus(state: RegistryState, body: SetStatus): ApplyResult | un
 }
 
 /**
- * Whether the command only sets maintenance, for an instance that was removed while in maintenance.
+ * Whether the command changes only the maintenance mode of an instance that was removed while in
+ * maintenance (overrides.ts).
  */
 export function targetsOverride(state: RegistryState, body: SetStatus): boolean {
   const { namespace, instanceId, generation, lifecycle, maintenance } = body;

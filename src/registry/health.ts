@@ -16,8 +16,8 @@ import type { CheckState, Health, InstanceRecord } from './types.ts';
 const ALIVE: Health = { removeAtMs: undefined, checks: [], failingSinceMs: undefined };
 
 /**
- * A registration counts as a heartbeat. It keeps the previous results if the checks and the
- * address are unchanged.
+ * A registration counts as a heartbeat. The instance keeps its previous check results if the checks
+ * and the address are unchanged.
  */
 export function healthOfRegistration(
   before: InstanceRecord | undefined,

@@ -1,5 +1,5 @@
-// Searches the in-memory index of the journal. It holds hashes, which can collide, so callers must
-// read each change to confirm a match.
+// Searches the in-memory index of the journal. The index holds hashes, which can collide, so
+// callers must read each change to confirm a match.
 import type { JournalIndex, JournalQuery } from './contract.ts';
 import { BLOCK_CHANGES, findBlock, oldestRevisionOf, type Journal, oldestMs } from './journal.ts';
 import { instanceHash, NAMESPACE_UNIT, serviceHash } from './codec/journal-codec.ts';
@@ -29,6 +29,7 @@ export const journalIndex = (state: Pick<RegistryState, 'journal' | 'tracker'>):
   },
 });
 
+/** `serviceHash` has zero lower bits for a change that moved an instance between services. */
 const isMove = (service: number): boolean => service % NAMESPACE_UNIT === 0;
 
 interface BlockIndex {
@@ -114,7 +115,7 @@ function scopeFilter(view: View | undefined): (service: number) => boolean {
 }
 
 /**
- * Maps each position to the next candidate change of the same instance. If there is none, the
+ * Maps each position to the next change with the same instance hash. If there is none, the
  * catalogue holds the state after the change.
  */
 function nextChanges(journal: Journal, positions: readonly number[]): ReadonlyMap<number, number> {

@@ -1,7 +1,8 @@
 // The journal: an audit log of the last 100,000 instance changes in log order, each with its actor,
 // time, source address and reason (docs/adr/0031). Changes are grouped into blocks, one replicated
-// record each. A node keeps only the open block and an index of the others in memory. The journal
-// is written inside apply, so it is identical on all nodes. Requires command level 5.
+// record each. A node keeps in memory only the block that is being filled (the open block) and an
+// index of the others. The journal is written while commands are applied, so it is identical on all
+// nodes. Requires command level 5.
 import { assert } from '../lib/assert.ts';
 import { type Revision, revision } from '../lib/ids.ts';
 import type { CommandHeader } from './command.ts';
@@ -30,7 +31,7 @@ import { storedBytes } from './record-memory.ts';
 import { type Hash64, hashRecord } from './state-hash.ts';
 import type { Change, InstanceRecord } from './types.ts';
 
-/** These limits are part of the command semantics: changing one requires a new command level. */
+/** All nodes must apply the same limits, so changing any requires a new command level. */
 const RETAINED_CHANGES = 100_000;
 export const BLOCK_CHANGES = 64;
 const BLOCK_BYTES = 32 << 10;
@@ -42,9 +43,10 @@ interface Block extends BlockHead, RecordHash {
 /** The block that is being filled. */
 interface OpenBlock {
   readonly entries: JournalEntry[];
-  /** The search hashes, one per entry. */
+  /** The `instanceHash` and the `serviceHash` of each entry, for searches. */
   readonly instances: number[];
   readonly services: number[];
+  /** The most recently computed service hash, cached for the next entry. */
   last:
     | { readonly namespace: string; readonly serviceName: string; readonly hash: number }
     | undefined;
@@ -151,8 +153,8 @@ const isFull = ({ entries, bytes }: OpenBlock): boolean =>
   entries.length >= BLOCK_CHANGES || bytes >= BLOCK_BYTES;
 
 /**
- * Turns the open block into an ordinary record, then evicts old blocks while RETAINED_CHANGES
- * remain. Eviction can drop part of one command's changes.
+ * Turns the open block into an ordinary record, then evicts old blocks as long as at least
+ * RETAINED_CHANGES changes remain. Eviction can drop part of one command's changes.
  */
 function closeBlock({ journal, tracker }: JournalState): void {
   const { blocks, number, open } = journal;
@@ -233,7 +235,10 @@ export function findBlock(
 export const oldestMs = ({ blocks, open }: Journal): number =>
   blocks[0]?.oldestMs ?? open.entries[0]?.atMs ?? 0;
 
-/** After an eviction, the changes of the oldest revision may be incomplete. */
+/**
+ * Returns the oldest revision that the journal can reconstruct: the one before its first entry.
+ * After an eviction it is the first entry's own revision, whose changes may be incomplete.
+ */
 export function oldestRevisionOf({ blocks, open, number }: Journal): Revision | undefined {
   const first = blocks[0]?.revision ?? open.entries[0]?.revision;
   if (first === undefined) return undefined;

@@ -1,5 +1,5 @@
-// Maintenance follows the address of an instance with a generated id, because a restart gives the
-// program a new id. Instances with a fixed id are tracked by id alone (overrides.ts).
+// For an instance with a generated id, maintenance mode is tracked by address, because a restart
+// gives the program a new id. Instances with a fixed id are tracked by id alone (overrides.ts).
 import { compareBytewise } from './byte-order.ts';
 import { findInstance } from './catalog.ts';
 import type { RegisterItem, SetStatus } from './command.ts';
@@ -9,7 +9,10 @@ import type { RegistryState } from './registry-state.ts';
 import type { InstanceRecord } from './types.ts';
 
 const ADDRESS_LEVEL = 9;
-/** Bounds the changes of one command. Changing it requires a new command level. */
+/**
+ * Maximum number of other instances whose maintenance one command ends. Changing it requires a new
+ * command level.
+ */
 const MAX_RESTORED = 100;
 
 /** The address under which the maintenance of this instance is tracked; '' if only by id. */

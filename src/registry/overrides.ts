@@ -1,7 +1,7 @@
 // Maintenance overrides of removed instances. An override outlives the registration, so an instance
 // that expires or restarts during maintenance does not return to rotation by itself. Overrides are
-// evicted after a day of registry time, or oldest first beyond a size limit. Eviction runs inside
-// apply, so it is identical on all nodes. Requires command level 2.
+// evicted after a day of registry time, or oldest first beyond a size limit. Eviction runs while
+// commands are applied, so it is identical on all nodes. Requires command level 2.
 import { instanceKey, loadOverride, overrideKey, storeOverride } from './codec/record-codec.ts';
 import {
   type RecordHash,
@@ -11,7 +11,7 @@ import {
   deleteRecord,
 } from './record-tracker.ts';
 
-/** These limits are part of the command semantics: changing one requires a new command level. */
+/** All nodes must apply the same limits, so changing any requires a new command level. */
 const RETENTION_MS = 24 * 60 * 60 * 1000;
 const MAX_OVERRIDES = 10_000;
 /** Keeps a crash loop from evicting the overrides of other instances. */
@@ -25,7 +25,10 @@ interface Override extends RecordHash {
   /** When the instance was removed. */
   readonly registryTimeMs: number;
   readonly sequence: number;
-  /** New instances at this address inherit it (maintenance.ts); '': only the same id does. */
+  /**
+   * New instances at this address inherit the override (maintenance.ts). If '', only an instance
+   * with the same id does.
+   */
   readonly address: string;
 }
 
@@ -34,7 +37,10 @@ export interface Overrides {
   readonly byInstance: Map<string, Override>;
   /** The keys of `byInstance` by address, in the same order. */
   readonly byAddress: Map<string, Set<string>>;
-  /** Sequence number of the newest override, or 0. Not a counter, which a restart would reset. */
+  /**
+   * Sequence number of the newest existing override, or 0. Unlike a counter that only increases, it
+   * can be restored from the records after a restart.
+   */
   newest: number;
 }
 
@@ -63,7 +69,8 @@ export function putOverride(
   const hash = addRecord(tracker, key, stored);
   const override = { key, stored, registryTimeMs, sequence, address, ...hash };
   append(overrides, instanceKey(namespace, instanceId), override);
-  // The first one stays, because it has the id that the operator put into maintenance.
+  // The oldest override at the address stays, because it has the id that the operator put into
+  // maintenance.
   const [, ...later] = overrides.byAddress.get(address) ?? [];
   if (later[0] !== undefined && later.length >= MAX_PER_ADDRESS) evict(state, later[0]);
   for (const oldest of overrides.byInstance.keys()) {

@@ -10,8 +10,9 @@ import type { Change, ChangeGroup, InstanceRecord } from './types.ts';
 /** A revision that a query keeps reading while the catalogue changes. */
 export interface PinnedRevision {
   /**
-   * Returns the overlay that leads from the present back to the revision, or undefined if nothing
-   * has changed. It is valid until the next yield. Throws `behind` if the revision is gone.
+   * Returns the overlay that undoes all changes since the pinned revision, or undefined if nothing
+   * has changed. It is valid until the next yield. Throws a `behind` error if the revision is no
+   * longer available.
    */
   sync(): Steps<UndoOverlay | undefined>;
 }
@@ -36,7 +37,7 @@ export interface OverlayService {
   readonly records: SortedList<InstanceRecord>;
   /** Add these to the current counts to get the counts at the pinned revision. */
   readonly delta: { total: number; healthy: number; readonly tags: Map<string, number> };
-  /** The service's revision at the pinned revision; undefined if the changes do not carry it. */
+  /** The service's revision at the pinned revision; undefined if the changes did not record it. */
   readonly revision: Revision | undefined;
 }
 
@@ -133,7 +134,10 @@ function adjustCounts({ delta }: OverlayService, record: InstanceRecord, differe
   addTags(delta.tags, record, difference);
 }
 
-/** For a query that runs without yielding. `groups`: all later revisions, oldest first. */
+/**
+ * Pins a revision for a query that runs without yielding. `groups` holds all changes since that
+ * revision, oldest first.
+ */
 export function pinFromChanges(groups: readonly ChangeGroup[] = []): PinnedRevision {
   const overlay = groups.length === 0 ? undefined : new UndoOverlay();
   for (const { changes } of groups) for (const change of changes) overlay?.add(change);

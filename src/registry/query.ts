@@ -109,7 +109,7 @@ export function* listServices(
   const { drafts, more } = yield* collectServices(state, pinned, scope, after, limit);
   const services: ServiceSummary[] = [];
   for (const draft of drafts) {
-    // Sorting many tags takes a step of its own.
+    // Yield before sorting many tags, and after every STEP services.
     if (draft.tags.length >= STEP || services.length % STEP === STEP - 1) yield STEP;
     draft.tags.sort(compareBytewise);
     const serviceRevision = draft.revision ?? (yield* latestRevision(state, pinned, draft));
@@ -118,7 +118,9 @@ export function* listServices(
   return { services, more };
 }
 
-/** A summary with unsorted tags, and without a revision if the changes do not carry it. */
+/**
+ * An unfinished summary: tags are unsorted, and `revision` is undefined if the overlay lacks it.
+ */
 interface SummaryDraft extends Omit<ServiceSummary, 'tags' | 'revision'> {
   readonly tags: string[];
   readonly revision: Revision | undefined;
@@ -201,7 +203,7 @@ function tagsOf({ entry, past }: ServiceView): string[] {
 }
 
 /**
- * Fallback if the changes carry no service revision: the highest revision among the instances at
+ * Fallback if the overlay lacks the service's revision: the highest revision among the instances at
  * the pinned revision. Earlier removals are not reflected.
  */
 function* latestRevision(

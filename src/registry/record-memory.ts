@@ -44,7 +44,10 @@ export function storedBytes({ encoded, encodedFrom }: InstanceRecord): Uint8Arra
   return new Uint8Array(buffer, byteOffset - encodedFrom, encodedFrom + length);
 }
 
-/** Relocates the bytes. The record keeps its object identity and content. */
+/**
+ * Moves the record's bytes to a slab for long-lived records. The record keeps its object identity
+ * and content.
+ */
 function move(record: InstanceRecord): void {
   const stored = storedBytes(record);
   const target = allocateOn(longLived, stored.length);

@@ -18,8 +18,9 @@ export interface RecordTracker {
   /** Sum of the record hashes. */
   sum: Hash64;
   /**
-   * Accumulates every detected corruption and stays in the state hash for the life of the process.
-   * The node may have served the corrupt bytes before the record was replaced (guarantee G12).
+   * A hash of all corruption detected so far. It stays in the state hash until the process exits,
+   * because the node may have served the corrupt bytes before the record was replaced (guarantee
+   * G12).
    */
   corruption: Hash64;
 }
@@ -112,7 +113,7 @@ export function verifyRecord(
   if (actual.a === lastHash.hashA && actual.b === lastHash.hashB) return true;
   const difference = { a: actual.a - lastHash.hashA, b: actual.b - lastHash.hashB };
   tracker.sum = addHash(tracker.sum, difference);
-  // Use a separate hash, so that it cannot cancel out against the sum.
+  // Hash under a different key, so that this term cannot cancel the change to `sum`.
   tracker.corruption = addHash(tracker.corruption, hashRecord(`damage/${key}`, stored));
   setHash(lastHash, actual);
   return false;

@@ -60,7 +60,8 @@ export function createRegistryLoader(): RegistryLoader {
   const addresses = addressesLoader(state.addresses, state.tracker);
   const journal = journalLoader(state);
   /**
-   * Service records that arrived before the service's instances. Empty if records are in key order.
+   * Last-removal records (`s/` keys) that arrived before the service's instances. Empty if records
+   * are in key order.
    */
   const removals: RemovalRecord[] = [];
   let finished = false;

@@ -126,9 +126,9 @@ export function removeRecord(
 }
 
 /**
- * A service's revision is the maximum of its instances' revisions and its last removal. Only the
- * removal needs its own record, and only while the service has instances, since an empty service is
- * not listed.
+ * Records that an instance left the service at revision `at`. A service's revision is the maximum
+ * of its instances' revisions and its last removal. Only the removal needs its own record, and only
+ * while the service has instances, since an empty service is not listed.
  */
 function recordRemoval(state: RegistryState, service: ServiceEntry, at: Revision): void {
   const key = serviceKey(service.namespace, service.name);

@@ -1,4 +1,5 @@
-// The facade of the state machine for the node and the APIs. Starts empty or from a stored image.
+// The facade of the state machine for the node and the APIs. Starts empty or from a stored state
+// (an image).
 import { assert } from '../lib/assert.ts';
 import { runSteps, type Steps } from '../lib/time-slicing.ts';
 import type { Revision } from '../lib/ids.ts';
@@ -36,7 +37,7 @@ import type { View } from './access/view.ts';
 import { virtualAddressTable } from './virtual-address-table.ts';
 import { noopResult, findRecord, isUnchanged } from './dry-run.ts';
 
-/** Incremental queries of one revision, for catalogues of any size. */
+/** Time-sliced queries at one revision, for catalogues of any size. */
 interface SteppedQueries {
   list(selector: Selector, after: ListPosition | undefined, limit: PageLimit): Steps<Page>;
   allUnhealthy(selector: Selector): Steps<boolean>;
@@ -104,7 +105,10 @@ export interface Registry extends StateMachine {
     /** The client's visible scope. Default: everything. */
     view?: View,
   ): ServicePage;
-  /** Incremental versions of the three queries above. The catalogue may change between steps. */
+  /**
+   * Time-sliced versions of `list`, `allUnhealthy` and `services`, at a pinned revision. The
+   * catalogue may change between steps.
+   */
   at(pinned: PinnedRevision): SteppedQueries;
   readonly virtualIps: VirtualAddressTable;
   readonly grants: GrantTable;

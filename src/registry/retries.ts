@@ -58,7 +58,7 @@ function candidateKeys(
 }
 
 /**
- * Stores the first result of a write, whether applied or rejected. For `serviceName`, see
+ * Stores the first result of a write, whether applied or rejected. `serviceName` comes from
  * `targetService`.
  */
 export function storeFirstResult(
@@ -119,7 +119,8 @@ function tookEffect({ level }: RegistryState, result: ApplyResult): boolean {
 
 /**
  * The result for a retry under a different grant: the first result if that grant may see the
- * change. Otherwise the result that a new request would get, provided that it would not write.
+ * change. Otherwise the result that a new request would get, or `requestIdReused` if a new request
+ * would write.
  */
 function resultForOtherGrant(
   state: RegistryState,

@@ -1,4 +1,5 @@
-// Selectors filter instances for lists and watches. They are evaluated on state, never on events.
+// Selectors filter instances for lists and watches. They test an instance's record, never the kind
+// of change that produced it.
 import { sameBytes, scanBody, utf8 } from './codec/body-scan.ts';
 import { compareBytewise } from './byte-order.ts';
 import { metadataPair } from './codec/instance-codec.ts';

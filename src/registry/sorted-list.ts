@@ -7,7 +7,8 @@ const MAX_CHUNK = 512;
 /** Bounds the merge work that the next read has to do. */
 const MAX_PENDING = 1024;
 /**
- * If a chunk is this many times larger than its new items, insert them singly instead of merging.
+ * If a chunk has over this many times as many items as are being added, they are inserted one by
+ * one instead of merged.
  */
 const MERGE_RATIO = 16;
 
@@ -26,7 +27,7 @@ export interface SortedList<T> {
 
 /**
  * Returns the next item on each call, or undefined at the end. Any change to the list invalidates
- * it.
+ * the cursor.
  */
 export type Cursor<T> = () => T | undefined;
 

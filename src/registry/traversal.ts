@@ -11,9 +11,9 @@ import { visibleNamespaces, canSee, visibleServices, type View } from './access/
 export interface ServiceView {
   readonly namespace: string;
   readonly name: string;
-  /** Undefined if the service has no instances now. */
+  /** The current state. Undefined if the service has no instances now. */
   readonly entry: ServiceEntry | undefined;
-  /** Undefined if the service has not changed since the older revision. */
+  /** What differed at the older revision. Undefined if the service has not changed since. */
   readonly past: OverlayService | undefined;
 }
 

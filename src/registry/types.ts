@@ -61,11 +61,11 @@ export interface GrpcTarget extends TlsSettings {
 /** The result of one check of an instance, as determined by a node. */
 export interface RecordedResult {
   readonly status: 'healthy' | 'unhealthy';
-  /** Why, in a few words: `503`, `connection refused`. */
+  /** A short reason, such as `503`, `connection refused`. */
   readonly output: string;
   /** Unix time of the last status change. */
   readonly sinceMs: number;
-  /** Unix time of the deciding probe. */
+  /** Unix time of the probe that produced this result. */
   readonly checkedAtMs: number;
   /** The node that ran the probe. */
   readonly nodeId: string;
@@ -142,21 +142,23 @@ export interface InstanceRecord {
   /** Offset of `encoded` in the stored record. It runs to the end of that record. */
   readonly encodedFrom: number;
   /**
-   * Length of the client's canonical body at the start of `encoded`. An upsert compares this part.
+   * Length of the client's canonical body at the start of `encoded`. A repeated registration is
+   * compared with this part.
    */
   readonly bodyLength: number;
 }
 
 /**
- * A change to one instance. With `before` and `after`, any selector can be evaluated on state
- * rather than on events.
+ * A change to one instance. It holds the full record before and after, so that any selector can be
+ * tested against both.
  */
 export interface Change {
   readonly before: InstanceRecord | undefined;
   readonly after: InstanceRecord | undefined;
   /**
    * The client's reason, or `deregistered`, `ttl_expired`, `checks_failed`, `checks_passed`,
-   * `silent` or `heard`; '' for a put without a reason.
+   * `silent` (missed its TTL) or `heard` (heartbeats resumed); '' for a registration or update
+   * without a reason.
    */
   readonly reason: string;
   readonly actor: string;
@@ -191,6 +193,9 @@ export interface RegistryMeta {
    * that predate levels.
    */
   readonly level?: number;
-  /** 16 hex digits over all records (in any order), revision and registry time (guarantee G12). */
+  /**
+   * The state hash: 16 hex digits over all records (in any order), revision and registry time
+   * (guarantee G12).
+   */
   readonly hash: string;
 }

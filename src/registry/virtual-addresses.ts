@@ -1,6 +1,6 @@
 // Allocates a stable virtual address to each service (docs/adr/0024). The address is assigned on
 // the first registration and freed after a day of registry time without instances. Allocation runs
-// inside apply, so it is identical on all nodes. Requires command level 4.
+// while commands are applied, so it is identical on all nodes. Requires command level 4.
 import { type Revision, revision } from '../lib/ids.ts';
 import { type Ipv4Range, isWithin } from '../lib/ipv4.ts';
 import { hasNamedPorts, type Ports, portsOf } from './codec/body-scan.ts';
@@ -39,7 +39,7 @@ import { STATUSES } from './selector.ts';
 
 /** The command level that introduced virtual addresses. */
 const LEVEL = 4;
-/** These limits are part of the command semantics: changing one requires a new command level. */
+/** All nodes must apply the same limits, so changing any requires a new command level. */
 const RETENTION_MS = 24 * 60 * 60 * 1000;
 const FREED_PER_COMMAND = 64;
 const MAX_PORTS = 256;
@@ -93,7 +93,7 @@ export function emptyAddresses(): VirtualAddresses {
 /** Queues the existing services for an address after the command level has been raised. */
 export function queueServices(state: AddressState): void {
   const { addresses, catalog, level } = state;
-  // A non-empty queue was already built at an earlier level.
+  // If the queue is not empty, it was already built at an earlier level.
   if (level < LEVEL || addresses.waiting.size > 0) return;
   let services = 0;
   for (const namespace of catalog.namespaces.values()) services += namespace.services.size;

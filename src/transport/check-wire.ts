@@ -1,5 +1,5 @@
-// Wire encoding of the health check frames as positional arrays. Check results are encoded as the
-// body of the command that they will become.
+// Wire encoding of the health check frames as positional arrays. Check results are encoded like the
+// body of the `verdict` command, with which the leader records them in the log.
 import {
   uintAt,
   type Fields,

@@ -1,5 +1,6 @@
-// Wire encoding of peer frames as positional arrays: [frame number, ...]. Append-only; pinned by
-// test/unit/transport/golden.
+// Wire encoding of peer frames as positional arrays: [frame number, ...]. ports/peer-protocol.ts
+// documents each frame and field. The format is append-only, and the golden files in
+// test/unit/transport/golden verify it.
 import {
   bytesAt,
   uintAt,
@@ -44,6 +45,10 @@ import {
 import { requestFromFields, requestToFields } from './request-wire.ts';
 import { messageFromArray, messageToArray } from './raft-wire.ts';
 
+/**
+ * Frame numbers. `formation` bootstraps a cluster. `logHold` asks the receiver to retain its log
+ * after an index while the sender fetches a snapshot.
+ */
 const frameKinds = enumCodec<PeerFrame['kind']>({
   raft: 0,
   formation: 1,
@@ -201,6 +206,7 @@ export function frameFromArray(value: unknown): PeerFrame {
   }
 }
 
+/** `short` means that the sender is low on disk space. */
 function diskReportFromFields(fields: Fields): DiskReport {
   const kind = 'diskReport';
   return {
@@ -210,6 +216,7 @@ function diskReportFromFields(fields: Fields): DiskReport {
   };
 }
 
+/** `forMs` is how long the sender wants responses; 0 cancels the request. */
 function drainRequestFromFields(fields: Fields): DrainRequest {
   const kind = 'drainRequest';
   return {
@@ -240,6 +247,7 @@ function heartbeatRelayFromFields(fields: Fields): HeartbeatRelay {
   };
 }
 
+/** `from` is the client's address, and `grant` is the id of the client's grant. */
 function writeRequestFromFields(fields: Fields): WriteRequest {
   const kind = 'writeRequest';
   return {
@@ -281,6 +289,7 @@ function snapshotChunkFromFields(fields: Fields): SnapshotChunk {
   };
 }
 
+/** `known` lists the members that the sender has reached during cluster bootstrap. */
 function formationFromFields(fields: Fields): FormationFrame {
   const kind = 'formation';
   return {

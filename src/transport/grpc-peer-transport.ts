@@ -19,7 +19,8 @@ export interface GrpcPeerTransportOptions {
   readonly log: Logger;
   readonly clock: Clock;
   /**
-   * Raft heartbeat interval. A peer is reported gone if a dial gets no response for two of them.
+   * Raft heartbeat interval. A peer is reported unreachable if a dial gets no response for two
+   * intervals.
    */
   readonly heartbeatMs: number;
   /** Source of reconnect jitter. */

@@ -5,7 +5,7 @@ export interface PeerTransportLimits {
   /** Maximum unflushed messages per peer; send() returns false beyond it. Default 4096. */
   readonly maxQueuedMessages: number;
   /**
-   * Maximum bytes of those messages. Default 64 MiB; the Raft core keeps at most 8 MiB of entries
+   * Maximum unflushed bytes per peer. Default 64 MiB; the Raft core keeps at most 8 MiB of entries
    * in flight per peer.
    */
   readonly maxQueuedBytes: number;
@@ -19,9 +19,12 @@ export interface PeerTransportLimits {
    * Default 256 KiB.
    */
   readonly maxBatchBytes: number;
-  /** Maximum size of the first message, whose sender is still unknown. Default 16 KiB. */
+  /**
+   * Maximum size of a stream's first message (the hello), whose sender is still unknown. Default 16
+   * KiB.
+   */
   readonly maxHelloBytes: number;
-  /** An inbound connection without an accepted hello is closed after this. Default 5 s. */
+  /** An inbound connection without an accepted hello is closed after this long. Default 5 s. */
   readonly helloTimeoutMs: number;
   /** Maximum inbound connections without an accepted hello; the oldest is evicted. Default 32. */
   readonly maxPendingHellos: number;
@@ -41,13 +44,14 @@ export interface PeerTransportLimits {
   readonly pingIntervalMs: number;
   readonly pingTimeoutMs: number;
   /**
-   * Ping immediately after sending to a peer for this long without receiving anything from it.
-   * Longer than the heartbeat interval during quiescence. Default 600 ms.
+   * If a node has been sending to a peer for this long without receiving anything, it pings the
+   * peer at once. Longer than the heartbeat interval during quiescence. Default 600 ms.
    */
   readonly silenceMs: number;
   /**
-   * Keepalive for bulk and inbound streams, which also close with the urgent stream of their link.
-   * Longer, because a ping can queue behind bulk data. Default 30 s each.
+   * Keepalive for bulk and inbound streams, which also close when their link's urgent stream does.
+   * Longer than the urgent stream's keepalive, because a ping can queue behind bulk data. Default
+   * 30 s each.
    */
   readonly bulkPingIntervalMs: number;
   readonly bulkPingTimeoutMs: number;

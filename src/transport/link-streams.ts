@@ -1,5 +1,5 @@
 // The streams of a link to one peer: urgent and bulk, on separate connections to avoid head-of-line
-// blocking. They open and close together. Older peers use one stream for both.
+// blocking. They open and close together. Peers that run an older version use one stream for both.
 import type { Lane } from '../ports/ports.ts';
 import type { OutboundStream } from './outbound-stream.ts';
 
@@ -29,7 +29,7 @@ export class LinkStreams {
 
   /** Resolves once the peer has read all queued messages or has disconnected. */
   async finish(): Promise<void> {
-    // Bulk goes first, because the server closes it when the urgent stream ends.
+    // Finish the bulk stream first, because the server closes it when the urgent stream ends.
     await this.#bulk?.finish();
     await this.#urgent.finish();
   }

@@ -1,5 +1,5 @@
-// Wire encoding of members and membership requests as positional arrays. Append-only; pinned by
-// test/unit/transport/golden.
+// Wire encoding of members and membership requests as positional arrays. The format is append-only,
+// and the golden files in test/unit/transport/golden verify it.
 import type { NodeId } from '../lib/ids.ts';
 import {
   type Fields,
@@ -81,7 +81,7 @@ export function memberChangeFromFields(fields: Fields): MemberChange {
   }
 }
 
-/** Reads a list of lost incarnations. */
+/** Reads the former incarnations (data directory ids) of a node that lost its log. */
 export function incarnationsAt(fields: Fields, position: number, label: string): readonly string[] {
   const lost = asList(fields[position], label);
   if (lost.length > MAX_LOG_LOSSES) {

@@ -1,5 +1,5 @@
-// The bounded send queue of one stream. A message counts towards the limits until it is flushed,
-// not just written.
+// The bounded send queue of one stream. A message counts towards the limits until it has been
+// handed to the operating system (flushed), not just written to the stream.
 
 export interface OutboundQueueLimits {
   readonly maxQueuedMessages: number;

@@ -42,7 +42,7 @@ export class OutboundStream {
   /** The message that was written but is still blocked by backpressure. */
   #inFlight: MessageBatch | undefined;
   #isClosed = false;
-  /** Set by finish(). */
+  /** Resolves the promise of finish(). Undefined until finish() is called. */
   #onFinished: (() => void) | undefined;
   #cancelPing: () => void;
   /** When the last ping was sent. */

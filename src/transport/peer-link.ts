@@ -29,7 +29,7 @@ export interface TransportContext {
 interface Dialling {
   readonly kind: 'dialling';
   readonly stream: OutboundStream;
-  /** The link number sent in the hello. */
+  /** A random number, sent in the hello, that pairs the bulk stream with this stream. */
   readonly link: number;
   readonly sinceMs: number;
   readonly cancel: () => void;
@@ -61,10 +61,10 @@ export class PeerLink {
   #flaps = 0;
   /**
    * Duration of the last successful handshake (three round trips). The next dial is allowed this
-   * much extra time before the peer is reported gone.
+   * much extra time before the peer is reported unreachable.
    */
   #handshakeMs = 0;
-  /** Send time of the first frame since anything was last received from the peer. */
+  /** When this node first sent a frame after it last received one from the peer. */
   #silentSinceMs: number | undefined;
 
   /** Starts dialing `address` (host:port). */
@@ -101,7 +101,7 @@ export class PeerLink {
   onPeerDialed(): void {
     const state = this.#state;
     if (state.kind === 'connected') {
-      // The response may be unread, so process pending I/O first.
+      // A ping response may have arrived but not been read yet, so process pending I/O first.
       this.#context.clock.defer(() => {
         if (this.#state !== state || !state.streams.isPingOverdue(this.#goneAfterMs)) return;
         this.#onEnd(status.UNAVAILABLE, 'no response after the peer reconnected', false);
@@ -119,7 +119,7 @@ export class PeerLink {
     return stream.isConnecting && this.#context.clock.now() - sinceMs > this.#goneAfterMs;
   }
 
-  /** How long to wait for a response to a dial before reporting the peer gone. */
+  /** How long to wait for a response to a dial before reporting the peer unreachable. */
   get #goneAfterMs(): number {
     return 2 * this.#context.heartbeatMs + this.#handshakeMs;
   }

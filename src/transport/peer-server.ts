@@ -1,6 +1,6 @@
 // The server for inbound peer streams. It admits peers, receives their frames and sends only its
-// hello. A peer has an urgent stream and optionally a bulk stream, which ends with it. Each
-// connection carries one stream and closes with it.
+// hello. A peer's link consists of an urgent stream and optionally a bulk stream, which ends when
+// the urgent stream does. Each connection carries one stream and closes when that stream ends.
 import { createServer, type Server, type Socket } from 'node:net';
 import { TLSSocket } from 'node:tls';
 import { messageOf } from '../lib/errors.ts';
@@ -41,6 +41,7 @@ interface Connection {
 
 /** The streams of one link. */
 interface Inbound {
+  /** The urgent stream. */
   readonly call: Call;
   /** The link number from the hello. Older versions send none and use a single stream. */
   readonly link: number | undefined;
@@ -69,6 +70,7 @@ export class PeerServer {
   #listener: HostListener | undefined;
   /** Keyed by remote address and port, in order of arrival. */
   readonly #connections = new Map<string, Connection>();
+  /** Keys of the connections that have no accepted hello yet, oldest first. */
   readonly #pending = new Set<string>();
   /** The current link of each peer. */
   readonly #inbound = new Map<NodeId, Inbound>();
@@ -271,8 +273,8 @@ export class PeerServer {
   }
 
   /**
-   * Admits a bulk stream only if it belongs to the peer's current link, since it may have been
-   * delayed for a long time.
+   * Admits a bulk stream only if it belongs to the peer's current link, since a delayed bulk stream
+   * may belong to an earlier link.
    */
   #admitBulk(call: Call, key: string, { nodeId, link }: BulkHello): NodeId | undefined {
     if (!this.#verifyPeer(call, key, nodeId)) return undefined;

@@ -1,5 +1,6 @@
-// Wire encoding of Raft messages as positional arrays: [message number, term, ...]. Append-only;
-// pinned by test/unit/transport/golden.
+// Wire encoding of Raft messages as positional arrays: [message number, term, ...].
+// raft/messages.ts documents the fields, such as `session` and `round`. The format is append-only,
+// and the golden files in test/unit/transport/golden verify it.
 import type { LogIndex, Term } from '../lib/ids.ts';
 import {
   bytesAt,
@@ -37,7 +38,7 @@ export function messageToArray(message: Message): unknown[] {
     case 'preVote':
       return [...head, message.lastLogIndex, message.lastLogTerm];
     case 'requestVote': {
-      // Added within protocol version 1, so it is sent only when set.
+      // `transfer` was added without a new protocol version, so it is sent only when set.
       const transfer = message.transfer ? [true] : [];
       return [...head, message.lastLogIndex, message.lastLogTerm, ...transfer];
     }
@@ -63,7 +64,8 @@ export function messageToArray(message: Message): unknown[] {
         message.conflictIndex,
       ];
     case 'heartbeat': {
-      // Also added later. Quiescence is announced only to members known to support it.
+      // `quiesceTicks` was also added later. Quiescence is announced only to members known to
+      // support it.
       const quiesce = message.quiesceTicks > 0 ? [message.quiesceTicks] : [];
       return [...head, message.session, message.leaderCommit, message.round, ...quiesce];
     }

@@ -25,7 +25,7 @@ export function requestToFields(frame: RequestFrame): Fields {
     case 'lastHeartbeatRequest':
       return [frame.namespace, frame.instanceId];
     case 'lastHeartbeatResponse':
-      // The decoder accepts only integers.
+      // Rounded, because the decoder accepts only integers.
       return [frame.unixTimeMs && Math.round(frame.unixTimeMs)];
     case 'authRequest': {
       const { digest, actor, from } = frame.credentials;

@@ -47,6 +47,7 @@ export interface BulkHello {
 }
 
 const payloadKinds = enumCodec<Payload['kind']>({ hello: 0, refusal: 1, frames: 2, bulk: 3 });
+/** `copy`: another process is running with a copy of the same data directory. */
 const rejectionReasons = enumCodec<RejectionReason>({
   protocolVersion: 0,
   otherCluster: 1,
@@ -64,9 +65,9 @@ const MAX_HEADER_BYTES = 6;
 
 /**
  * The first ten fields have fixed positions in all protocol versions, so that a rejection can name
- * the peer's version. Later fields were added within version 1; older nodes ignore and omit them.
- * `link` numbers the stream so that a bulk stream can join it; a server that supports bulk streams
- * echoes it.
+ * the peer's version. Later fields were added without a new protocol version; older nodes neither
+ * read nor send them. `link` is a random number that pairs a bulk stream with this stream; a server
+ * that supports bulk streams echoes it.
  */
 export function encodeHello(hello: Hello, link?: number): Buffer {
   return encodePayload([

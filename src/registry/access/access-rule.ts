@@ -17,11 +17,15 @@ export interface RuleScope {
 }
 
 export interface Rule extends RuleScope {
-  /** Non-empty, in PERMISSIONS order. Every permission except `dns` implies `read`. */
+  /**
+   * The permissions: non-empty, in PERMISSIONS order. Every permission except `dns` implies `read`.
+   */
   readonly rights: readonly Permission[];
 }
 
-/** Whether the rule permits DNS answers and nothing else. Every other rule permits them too. */
+/**
+ * Whether the rule permits DNS answers and nothing else. Every other rule permits DNS answers too.
+ */
 export const isDnsRule = ({ rights }: Rule): boolean => rights.every((right) => right === 'dns');
 
 const WILDCARD: NamePattern = '*';

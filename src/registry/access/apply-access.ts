@@ -1,5 +1,5 @@
-// Applies the commands that create, change and revoke grants. Each effective command gets its own
-// revision, with no instance changes. Authorization is in authorize.ts.
+// Applies the commands that create, change and revoke grants. Each command that changes a grant
+// gets its own revision, with no instance changes. Authorization is in authorize.ts.
 import { assert } from '../../lib/assert.ts';
 import { nextRevision, type Revision } from '../../lib/ids.ts';
 import type {
@@ -22,7 +22,7 @@ export type AccessCommand = MakeGrant | ChangeGrant | RevokeGrant;
 export const isAccessCommand = (body: CommandBody): body is AccessCommand =>
   body.kind === 'makeGrant' || body.kind === 'changeGrant' || body.kind === 'revokeGrant';
 
-/** Part of the command semantics: changing it requires a new command level. */
+/** All nodes must apply the same limit, so changing it requires a new command level. */
 const MAX_GRANTS = 10_000;
 
 /** Returns the result of a command that changes nothing, or undefined if it would write. */

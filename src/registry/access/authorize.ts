@@ -46,8 +46,8 @@ export function checkAccess(
 }
 
 /**
- * Commands that need no grant: the cluster's own, and those that create the bootstrap grant or
- * replace a lost one, which the API layer authorizes by other means.
+ * Commands that the cluster itself issues need no grant. Neither do commands that create or replace
+ * the bootstrap grant, which the API layer authorizes by other means.
  */
 function needsNoGrant(body: CommandBody): boolean {
   switch (body.kind) {
@@ -135,7 +135,8 @@ function denyStatus(
     denyChange(state, grant, right, namespace, record),
   );
   if (denial !== undefined) return denial;
-  // The service of an unregistered instance is unknown, so the whole namespace must be permitted.
+  // The service of an unregistered instance is unknown, so the grant needs `operate` on the whole
+  // namespace.
   const isAbsent = record === undefined;
   const isOutOfScope = isAbsent && !allowsAllOf(grant, 'operate', { namespace, service: '*' });
   return isOutOfScope || isHidden(grant, record)
@@ -146,7 +147,10 @@ function denyStatus(
 const isHidden = ({ view }: Grant, record: InstanceRecord | undefined): boolean =>
   record !== undefined && !canSee(view, record.namespace, record.serviceName);
 
-/** Denies if the grant lacks the permission in the whole namespace, or for a visible instance. */
+/**
+ * Denies if the grant has the permission for no service in the namespace, or if the instance is
+ * visible and the grant lacks the permission for its service.
+ */
 function denyChange(
   state: RegistryState,
   grant: Grant,

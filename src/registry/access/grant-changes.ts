@@ -18,7 +18,7 @@ import {
   deleteRecord,
 } from '../record-tracker.ts';
 
-/** Both limits are part of the command semantics: changing one requires a new command level. */
+/** All nodes must apply the same two limits, so changing either requires a new command level. */
 const MAX_CHANGES = 10_000;
 const MAX_BYTES = 16 << 20;
 

@@ -23,8 +23,9 @@ export type Credential =
 export interface Grant {
   /** Unique. Recorded as the actor of each change that the principal makes. */
   readonly name: string;
-  /** The revision that created the grant. Never reused, even for a grant of the same name. */
+  /** The grant's id: the revision that created it. Never reused, even for the same name. */
   readonly number: Revision;
+  /** The credential that a client must present to use this grant. */
   readonly proof: Credential;
   readonly rules: readonly Rule[];
   /** What is visible through gRPC and HTTP; undefined: everything. */
@@ -33,22 +34,23 @@ export interface Grant {
   readonly madeAtMs: number;
   /** Expiry time (Unix); 0 means never. Enforced by the API layer. */
   readonly endsAtMs: number;
+  /** The principal that created the grant. */
   readonly madeBy: string;
-  /** Request id of the creating call. A retry carries a new secret, which replaces the first. */
+  /** Request id of the creating call. A retry carries a new token, which replaces the first. */
   readonly requestId: string;
 }
 
 export const isExpired = ({ endsAtMs }: Pick<Grant, 'endsAtMs'>, unixMs: number): boolean =>
   endsAtMs !== 0 && endsAtMs <= unixMs;
 
-/** The value of `Grant.view`. */
+/** Computes `Grant.view`: what the rules make visible through gRPC and HTTP. */
 export const apiViewOf = (rules: readonly Rule[]): View | undefined =>
   viewOf(rules.filter((rule) => !isDnsRule(rule)));
 
 /** What is visible through DNS; undefined: everything. */
 export const dnsViewOf = ({ rules }: Grant): View | undefined => viewOf(rules);
 
-/** Such a grant does not authenticate a gRPC or HTTP request. */
+/** A DNS-only grant does not authenticate a gRPC or HTTP request. */
 export const isDnsOnly = ({ rules }: Grant): boolean => rules.every(isDnsRule);
 
 export const allows = (

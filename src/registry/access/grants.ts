@@ -34,9 +34,10 @@ interface GrantEntry extends RecordHash {
 }
 
 export interface Grants {
-  /** Undefined while access control is off. */
+  /** The stored record that marks access control as enabled. Undefined while it is off. */
   access: (RecordHash & { readonly stored: Uint8Array }) | undefined;
   readonly byName: Map<string, GrantEntry>;
+  /** Grants by id (`Grant.number`). */
   readonly byNumber: Map<Revision, Grant>;
   /** Token grants by token digest. */
   readonly byDigest: Map<string, Grant>;
@@ -44,7 +45,7 @@ export interface Grants {
   networks: readonly Grant[] | undefined;
   /** Process-local change counter. */
   changes: number;
-  /** The audit log. */
+  /** The audit log of grant changes. */
   readonly auditLog: GrantChanges;
 }
 

@@ -16,7 +16,10 @@ interface Network {
  */
 const cache = new WeakMap<readonly Grant[], readonly Network[]>();
 
-/** Returns the best match, an expired grant if only those match, or undefined if none does. */
+/**
+ * Returns the unexpired grant with the longest matching prefix, otherwise a matching expired grant,
+ * otherwise undefined.
+ */
 export function networkGrant(
   grants: GrantTable,
   address: string,

@@ -14,9 +14,9 @@ import { canSee, type View, viewOf } from './view.ts';
 export const REDACTED = '[redacted]';
 
 /**
- * The services whose header values a principal may read; undefined: all, as without access control.
- * A selector narrows the result to the rules that matter for it, so that more clients get the same
- * key and share cached encodings.
+ * Returns the services whose check credentials a principal may read, or undefined for all services
+ * (as without access control). With a selector, only the rules that overlap it count, so that more
+ * clients get the same `View.key` and share cached encodings.
  */
 export function secretScope(grant: Grant | undefined, selector?: Selector): View | undefined {
   if (grant === undefined) return undefined;
@@ -31,7 +31,10 @@ export function secretScope(grant: Grant | undefined, selector?: Selector): View
   );
 }
 
-/** The record as a client with this secret scope receives it. For responses only. */
+/**
+ * Redacts the record's check credentials unless `scope`, from `secretScope`, covers its service.
+ * For responses only.
+ */
 export function redact(record: InstanceRecord, scope: View | undefined): InstanceRecord {
   const { health, namespace, serviceName } = record;
   if (health === undefined || canSee(scope, namespace, serviceName)) return record;

@@ -10,7 +10,10 @@ import {
   withoutCovered,
 } from './access-rule.ts';
 
-/** Scopes of which none covers another. A principal that can see everything has no view. */
+/**
+ * A list of visible scopes, without redundant ones. A principal that can see everything has no
+ * view.
+ */
 export interface View {
   readonly scopes: readonly RuleScope[];
   /** Identifies the view in cache keys and comparisons. */

@@ -38,6 +38,7 @@ export function scanBody(record: InstanceRecord, visit: Visit): void {
   }
 }
 
+/** TAGS, PORT and PORTS are field numbers in rollcall.v1.Instance. */
 const TAGS = 8;
 
 export function tagsOf(record: InstanceRecord): readonly string[] {

@@ -1,14 +1,14 @@
 // A protobuf writer that writes directly into a buffer. The protobufjs writer first allocates an
 // object per operation, which accounts for a third of a node's work under heavy registration load.
-// This one supports only what the canonical encodings need and produces identical bytes.
+// This writer supports only what the canonical encodings need and produces identical bytes.
 import protobuf from 'protobufjs/minimal.js';
 import { assert } from '../../lib/assert.ts';
 
 const { utf8 } = protobuf.util;
 
 /**
- * From this length on, protobufjs uses Node's UTF-8 encoder instead of its own. The two differ on
- * invalid input such as lone surrogates.
+ * For strings of at least this length, protobufjs uses Node's UTF-8 encoder instead of its own. The
+ * two differ on invalid input such as lone surrogates.
  */
 const SHORT_TEXT = 40;
 const MAX_VARINT_BYTES = 5;

@@ -32,6 +32,10 @@ import {
 import { LIFECYCLE_NUMBER, lifecycleFromNumber } from './lifecycle.ts';
 import { hashRecord, hashText } from '../state-hash.ts';
 
+/**
+ * Command numbers in the log. `verdict` records check results, `silence` marks instances that
+ * missed their TTL, and `allocate` assigns virtual addresses.
+ */
 const KIND = {
   register: 1,
   registerBatch: 2,
@@ -45,6 +49,7 @@ const KIND = {
   changeGrant: 10,
   revokeGrant: 11,
 } as const;
+/** Encodings for setStatus. UNCHANGED applies to both fields, ON and OFF to maintenance. */
 const UNCHANGED = 0;
 const ON = 1;
 const OFF = 2;

@@ -1,6 +1,6 @@
 // Storage format of the grant audit log: one positional array per change, under
-// `a/change/<revision>`. The grant before and after is encoded as in grant-codec.ts, without
-// secrets.
+// `a/change/<revision>`. The old and new versions of the grant are encoded as in grant-codec.ts,
+// without secrets.
 import { type Revision, revision } from '../../lib/ids.ts';
 import {
   bytesAt,
@@ -50,7 +50,9 @@ export const storeGrantChange = (change: GrantChange): Uint8Array =>
     change.after && storeGrant(withoutSecrets(change.after)),
   ]);
 
-/** Blanks the token digest and request id, so that neither outlives a revoked grant. */
+/**
+ * Blanks the token digest and request id, so that the audit log keeps neither after a revocation.
+ */
 function withoutSecrets(grant: GrantFields): GrantFields {
   const { proof } = grant;
   const redacted = proof.kind === 'token' ? { ...proof, digest: '' } : proof;

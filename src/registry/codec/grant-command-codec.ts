@@ -10,7 +10,7 @@ import {
 import type { AccessCommand } from '../access/apply-access.ts';
 import { decodeCredential, encodeCredential, rulesAt, ruleToArray } from './grant-codec.ts';
 
-/** Encoded by index: append only. */
+/** Create, bootstrap, and repeat bootstrap (`MakeGrant.purpose`). Encoded by index: append only. */
 const PURPOSES = ['make', 'first', 'again'] as const;
 
 export function accessCommandToFields(body: AccessCommand): readonly unknown[] {
@@ -21,7 +21,7 @@ export function accessCommandToFields(body: AccessCommand): readonly unknown[] {
       return [...head, requestId, PURPOSES.indexOf(purpose)];
     }
     case 'changeGrant':
-      // An empty list means unchanged.
+      // For both rules and expiry, an empty list means unchanged.
       return [body.name, (body.rules ?? []).map(ruleToArray), expiryToArray(body.endsAtMs)];
     case 'revokeGrant':
       return [body.name];

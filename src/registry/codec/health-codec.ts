@@ -12,7 +12,7 @@ import {
 import type { RegistrationRef, MissedTtlItem, CheckResultItem } from '../command.ts';
 import type { CheckState, RecordedResult, Health } from '../types.ts';
 
-/** Encodes an undefined `removeAtMs`. */
+/** Stands for an undefined `removeAtMs`: the instance has not missed its TTL. */
 const ALIVE = 0;
 const HEALTHY = 1;
 const UNHEALTHY = 2;
@@ -22,7 +22,7 @@ export function refToArray(ref: RegistrationRef): readonly unknown[] {
   return [ref.namespace, ref.instanceId, ref.generation];
 }
 
-/** Reads the first three fields. */
+/** Reads the namespace, instance id and generation from the first three fields. */
 export function refFromFields(fields: Fields): RegistrationRef {
   return {
     namespace: textAt(fields, 0, 'namespace'),

@@ -51,8 +51,8 @@ export function metadataPair(key: string, value: string): Uint8Array {
 
 /**
  * Encodes the client-supplied fields canonically: in field number order, with map keys sorted
- * bytewise. The result shares a slab with other bodies on their way to the log, so copy it to
- * retain it.
+ * bytewise. The result shares a memory slab with other short-lived bodies, so a caller that keeps
+ * it should copy it.
  */
 export function encodeBody(body: InstanceBody): Uint8Array {
   writer.begin();
@@ -79,8 +79,8 @@ export function encodeBody(body: InstanceBody): Uint8Array {
 }
 
 /**
- * Re-encodes the instance with a different last_heartbeat_ms (Unix milliseconds). The leader knows
- * of later heartbeats than the record does.
+ * Re-encodes the instance with a different last_heartbeat_ms (Unix milliseconds). Ordinary
+ * heartbeats are kept only in the leader's memory, so the record's own value may be older.
  */
 export function withLastHeartbeat(record: InstanceRecord, unixMs: number): Uint8Array {
   const body = record.encoded.subarray(0, record.bodyLength);

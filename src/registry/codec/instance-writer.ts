@@ -59,7 +59,7 @@ interface StoredBytes {
   readonly encodedFrom: number;
 }
 
-/** Encodes the stored form. `health` is packed by health-codec.ts. */
+/** Encodes the stored form. `health` has already been encoded by health-codec.ts. */
 export function writeStoredInstance(
   body: Uint8Array,
   fields: StoredFields,

@@ -29,6 +29,7 @@ export interface JournalEntry {
   readonly revision: Revision;
   /** Unix time on the leader's clock, for display. */
   readonly atMs: number;
+  /** The principal that requested the change, and its source address. */
   readonly actor: string;
   readonly from: string;
   /** See Change.reason. */
@@ -38,8 +39,8 @@ export interface JournalEntry {
   /** The service after the change; '' if the instance was removed. */
   readonly serviceName: string;
   /**
-   * The stored instance (record-codec.ts) before the change. The state after the change is in the
-   * instance's next entry or, failing that, in the catalogue.
+   * The stored instance (record-codec.ts) before the change. The state after the change is the
+   * `before` of the instance's next entry or, if there is none, the record in the catalogue.
    */
   readonly before: Uint8Array | undefined;
 }
@@ -68,7 +69,7 @@ export interface BlockHead {
   readonly oldestMs: number;
   /** The maximum time of any entry. Not always the last entry's, because leaders' clocks differ. */
   readonly newestMs: number;
-  /** The search hashes, one per entry. */
+  /** The `instanceHash` and the `serviceHash` of each entry, for searches. */
   readonly instances: Uint32Array;
   readonly services: Uint32Array;
 }
@@ -102,7 +103,7 @@ const baseline = ({ revision: at, oldestMs: atMs }: Pick<BlockHead, 'revision' |
 });
 type Baseline = ReturnType<typeof baseline>;
 
-/** Replaces a string that equals the previous entry's, which is the common case. */
+/** Stored instead of a string that is the same as in the previous entry (the common case). */
 const SAME = 0;
 
 const entryToArray = (entry: JournalEntry, previous: Baseline): readonly unknown[] => [

@@ -41,8 +41,8 @@ export function serviceKey(namespace: string, serviceName: string): string {
 }
 
 /**
- * `grant` scopes the key when another principal has already used the request id, so that a
- * collision does not reveal this.
+ * `grant` is passed if another principal has already used the request id. The key is then private
+ * to that grant, so the client cannot learn of the other principal's request.
  */
 export function deduplicationKey(
   kind: CommandKind,
@@ -154,7 +154,10 @@ export function loadInstance(
   };
 }
 
-/** Slow path through msgpackr for input that `readStoredInstance` declines. Reports all errors. */
+/**
+ * Slow path through msgpackr for input that `readStoredInstance` cannot read. Throws if it is
+ * invalid.
+ */
 function unpackInstance(value: Uint8Array): StoredInstance {
   const array = unpack(value);
   const hasHealth = Array.isArray(array) && array[0] === WITH_HEALTH;
@@ -236,7 +239,10 @@ interface StoredOverride {
   readonly registryTimeMs: number;
   /** Position in the eviction order. */
   readonly sequence: number;
-  /** The `maintenanceAddress` of the instance; '' if it had a fixed id, and below level 9. */
+  /**
+   * The `maintenanceAddress` of the instance; '' if it had a fixed id or the command level was
+   * below 9.
+   */
   readonly address: string;
 }
 

@@ -32,7 +32,7 @@ const KIND = {
   denied: 15,
 } as const satisfies Record<ApplyResult['kind'], number>;
 
-/** Encoded by index: append only. */
+/** Values of `why` in a `notGranted` result (command.ts). Encoded by index: append only. */
 const REASONS = ['closed', 'taken', 'full'] as const;
 
 /** Encodes [kind, revision, ...kind-specific fields]. */
