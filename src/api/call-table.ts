@@ -22,16 +22,19 @@ type Handler<Request, Response> = (
   caller: Caller,
 ) => Promise<Response>;
 
-/** OpenAPI summaries by method and path. `:name` sets the request's string field of that name. */
+/**
+ * OpenAPI summaries by method and path. A path parameter `:name` fills the request's string field
+ * of the same name.
+ */
 type HttpRoutes = Readonly<Record<`${'GET' | 'POST' | 'PUT' | 'DELETE'} /${string}`, string>>;
 
 export interface UnaryCall {
   readonly service: ServiceName;
   readonly rpc: keyof Rpcs;
-  /** Message names. */
+  /** The names of the request and response messages in the .proto files. */
   readonly request: keyof Protos;
   readonly response: keyof Protos;
-  /** `row` has checked its input and result against the messages. */
+  /** Loosely typed here, because `row()` has already type-checked it against both messages. */
   readonly handler: Handler<never, object>;
   readonly routes: HttpRoutes;
 }

@@ -1,5 +1,6 @@
 // Hooks into private members of grpc-js, for behavior that it has no option for. Each hook checks
-// that the member exists, so another grpc-js release can disable the hook but not break the client.
+// that the member exists, so a grpc-js release without the member only disables the hook and does
+// not break the client.
 import type { Socket } from 'node:net';
 import type { ChannelCredentials } from '@grpc/grpc-js';
 

@@ -1,5 +1,5 @@
-// Types that look up messages and RPCs by name in the generated code, and the form of a message in
-// the server.
+// Types that look up messages and RPCs by name in the generated code, and `Message`, the
+// representation of a response inside the server.
 import type { MessageTypeDefinition, MethodDefinition } from '@grpc/proto-loader';
 import type { ProtoGrpcType as AccessPackage } from './gen/access.ts';
 import type { ProtoGrpcType as ClusterPackage } from './gen/cluster.ts';
@@ -38,8 +38,9 @@ export type CamelCase<Name> = Name extends `${infer Head}_${infer Tail}`
 
 /**
  * A response as a handler returns it: camelCase names, 64-bit integers as numbers, enums as
- * lower-case names, and each Instance as its stored bytes. `Long` may add null for a withheld
- * number, which JSON reports as null and protobuf as 0.
+ * lower-case names, and each Instance as its stored bytes. `Long` is the type of 64-bit integers.
+ * It may include null for a number that the client may not see, which JSON reports as null and
+ * protobuf as 0.
  */
 export type Message<Proto, Long = number> = {
   readonly [Name in keyof Required<Proto> as CamelCase<Name>]: Value<Required<Proto>[Name], Long>;

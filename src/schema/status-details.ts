@@ -2,7 +2,7 @@
 // with ErrorInfo, RetryInfo and BadRequest.
 import protobuf from 'protobufjs';
 
-/** Name of the metadata key; the suffix makes it binary. */
+/** Name of the metadata key; gRPC treats keys that end in -bin as binary. */
 export const STATUS_DETAILS_KEY = 'grpc-status-details-bin';
 /** ErrorInfo.domain of all Rollcall errors. */
 const ERROR_DOMAIN = 'rollcall';
@@ -20,9 +20,9 @@ export interface StatusDetails {
   readonly message: string;
   /** ErrorInfo.reason: the word the status message starts with. */
   readonly reason: string;
-  /** RetryInfo, in milliseconds; absent: none. */
+  /** The retry delay from RetryInfo, if the status has one. */
   readonly retryAfterMs?: number;
-  /** BadRequest; absent: none. */
+  /** The invalid fields from BadRequest, if the status has any. */
   readonly violations?: readonly FieldViolation[];
 }
 

@@ -1,5 +1,6 @@
-// A non-blocking log destination that stops writing once the reader is gone. pino's own destination
-// retries a closed pipe forever on exit, which would keep the node from stopping.
+// A non-blocking log destination that stops writing once the reading process closes the pipe.
+// pino's own destination retries a closed pipe forever on exit, which would keep the node from
+// stopping.
 import { write as writeAsync, writeSync } from 'node:fs';
 
 /**
@@ -13,7 +14,7 @@ const RETRY_MS = 50;
 const FLUSH_TIMEOUT_MS = 500;
 
 export interface LogWriterOptions {
-  /** Open for writing; never closed here. */
+  /** A file descriptor that is open for writing. LogWriter never closes it. */
   readonly descriptor: number;
   /** Buffer limit for a slow reader. Further lines are dropped. */
   readonly maxBufferBytes: number;

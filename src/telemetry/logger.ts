@@ -54,9 +54,9 @@ async function prettyPrint(writer: LogWriter): Promise<Pick<LogWriter, 'write'>>
 }
 
 /**
- * With --enable-source-maps, applies source maps only while an error is logged. grpc-js captures a
- * stack for every failed call, and the first mapping takes tens of milliseconds, which would delay
- * the election after a leader dies.
+ * With --enable-source-maps, applies source maps only while an error is logged. Otherwise they
+ * would apply to the stack that grpc-js captures for every failed call. The first source map lookup
+ * takes tens of milliseconds, which would delay the election after a leader dies.
  */
 function errorSerializer(): { readonly err?: (error: Error) => object } {
   if (!process.sourceMapsEnabled) return {};

@@ -4,11 +4,14 @@ import type { Logger } from 'pino';
 
 const INTERVAL_MS = 60_000;
 /**
- * Lines per event and minute across all peers, so that a client cannot evade the limit by changing
- * its name.
+ * The limit on log lines per event per minute, across all peers, so that a client cannot evade the
+ * limit by changing its name.
  */
 const MAX_LINES = 32;
-/** Keys come from the network, so their number is bounded. The oldest is evicted first. */
+/**
+ * The limit on tracked (event, peer, reason) keys, which remote peers can influence. The oldest is
+ * evicted first.
+ */
 const MAX_KEYS = 256;
 
 interface Clock {
@@ -18,7 +21,7 @@ interface Clock {
 interface RateWindow {
   readonly sinceMs: number;
   lines: number;
-  /** Lines suppressed by MAX_LINES. */
+  /** The number of lines suppressed by MAX_LINES, reported as `others` in the next logged line. */
   others: number;
 }
 

@@ -1,5 +1,5 @@
-// Authentication and authorization errors. They are not RegistryErrors: the request never reached
-// the node, or the node only read the grants.
+// Authentication and authorization errors. They are not RegistryErrors, because the request failed
+// the access check and had no effect on the registry.
 
 import type { ApplyResult } from '../../registry/index.ts';
 

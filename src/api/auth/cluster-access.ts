@@ -1,6 +1,7 @@
 // Authorization of cluster-wide operations. With access control off, membership changes are
-// accepted from the node's own host, or from any host with --allow-remote-admin. With it on, they
-// require the operate permission on everything. A node that was added beforehand may always join.
+// accepted from the node's own host, or from any host with --allow-remote-admin. With access
+// control on, they require the `operate` permission on all services. A node that an operator has
+// already added as a member may always join.
 import { revision } from '../../lib/ids.ts';
 import type { Member, MemberChange } from '../../ports/peer-protocol.ts';
 import { allowsAllOf } from '../../registry/index.ts';
@@ -83,6 +84,7 @@ const notOperatorError = ({ name }: Principal): AccessError =>
 export const mayOperate = ({ grant }: Principal): boolean =>
   grant === undefined || allowsAllOf(grant, 'operate', EVERYTHING);
 
+/** True if the client's host may administer the cluster while access control is off. */
 export const isAdminHost = ({ allowRemoteAdmin }: CallContext, caller: Caller): boolean =>
   allowRemoteAdmin || isThisHost(caller.peer());
 

@@ -16,7 +16,10 @@ export const TOKEN_BYTES = 32;
 export const formatToken = (secret: Uint8Array): string =>
   TOKEN_PREFIX + Buffer.from(secret).toString('base64url');
 
-/** Derives a token that is the same for every attempt of a call and differs between calls. */
+/**
+ * Derives a token from the client's secret, so that a retry of a grant creation gets the same token
+ * and a different request gets a different one.
+ */
 export const deriveToken = (secret: string, name: string, requestId: string): string =>
   formatToken(
     createHmac('sha256', secret)

@@ -4,9 +4,10 @@ import { BlockList, isIP } from 'node:net';
 import { networkInterfaces } from 'node:os';
 
 /**
- * True for loopback and this host's own addresses. Traffic from those never leaves the host, and a
- * node bound only to such an address cannot be reached over loopback. `peer` is in grpc-js's
- * `address:port` format, with no brackets around IPv6. IPv4-mapped addresses count as IPv4.
+ * True for loopback and this host's own addresses. The host's own addresses count because their
+ * traffic never leaves the host, and a node that listens only on one of them cannot be reached over
+ * loopback. `peer` is in grpc-js's `address:port` format, with no brackets around IPv6. IPv4-mapped
+ * addresses count as IPv4.
  */
 export function isThisHost(peer: string, hostIps: readonly string[] = localIps()): boolean {
   const address = peer.replace(/:\d+$/, '');

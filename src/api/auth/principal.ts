@@ -1,6 +1,6 @@
-// Authentication and read authorization, shared by all APIs. A result is valid
-// only in the event loop iteration that produced it. Writes are authorized by the state machine
-// (registry/access/authorize.ts).
+// Authentication and read authorization, shared by all APIs. A Principal is valid only in the event
+// loop iteration that produced it, since grants may change afterwards. Writes are authorized by the
+// state machine (registry/access/authorize.ts).
 import type { ReadOptions, WriteOptions } from '../../ports/registry-node.ts';
 import { type Revision, revision } from '../../lib/ids.ts';
 import {
@@ -78,6 +78,7 @@ function unauthenticatedError(caller: Caller): AccessError {
 const ZERO = revision(0);
 
 export interface AuthorizedRead {
+  /** How stale the local state may be, in milliseconds. */
   readonly ageMs: number;
   readonly principal: Principal;
 }
@@ -112,9 +113,9 @@ export async function resolvePrincipal(context: CallContext, caller: Caller): Pr
 }
 
 /**
- * Re-authenticates after the leader denied a request or reported its target as unknown. A node that
- * is behind that response may have resolved the wrong principal, or may not know yet that access
- * control is enabled.
+ * Re-authenticates after the leader denied a request or reported its target as unknown. If this
+ * node has not applied `resultRevision` yet, it may have resolved the wrong principal, or may not
+ * know yet that access control is enabled.
  */
 export function principalAsOf(
   context: CallContext,
@@ -178,4 +179,5 @@ interface WriteIdentity extends Pick<WriteOptions, 'requestId' | 'fingerprint'> 
 export const hasNewGrant = ({ grant }: Principal, previous: Principal): boolean =>
   grant !== undefined && grant.number !== previous.grant?.number;
 
+/** The namespaces and services that the principal may read; undefined means all. */
 export const viewOf = ({ grant }: Principal): View | undefined => grant?.view;

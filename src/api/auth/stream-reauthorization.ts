@@ -17,8 +17,8 @@ const MAX_TIMER_MS = 2 ** 31 - 1;
 const noop = (): void => undefined;
 
 /**
- * Call in the loop iteration that authenticated the client. Returns an idempotent unsubscribe
- * function.
+ * Re-authorizes an open stream. Call it in the event loop iteration that authenticated the client.
+ * Returns an idempotent unsubscribe function.
  */
 export function reauthorizeStream(
   context: CallContext,
@@ -31,8 +31,8 @@ export function reauthorizeStream(
 }
 
 /**
- * For streams that return no catalogue data: the client's grant need not have reached this node
- * yet.
+ * Like `reauthorizeStream`, but accepts a client whose grant has not been replicated to this node
+ * yet. Use it only for streams that return no catalogue data.
  */
 export function whileAuthenticated(
   context: CallContext,
@@ -76,8 +76,8 @@ function subscribe(
       principal = principalOf(context, caller);
     } catch (error) {
       if (!(error instanceof AccessError)) throw error;
-      // A client that this node has already authenticated is rejected at once. For any other, ask
-      // the leader.
+      // If this node has already seen the client's grant, reject at once. Otherwise the grant may
+      // still be replicating, so ask the leader.
       if (mayLag) resolvePrincipal(context, caller).then(accept, reject);
       else reject(error);
       return;

@@ -4,7 +4,7 @@ import ipaddr from 'ipaddr.js';
 
 /** Returns 4 or 16 bytes, or undefined for a host name. Ignores an IPv6 zone index. */
 export function addressBytes(host: string): Buffer | undefined {
-  // Node validates, because ipaddr.js also accepts octal and short forms.
+  // Validate with Node's isIP(), because ipaddr.js also accepts octal and short forms.
   const family = isIP(host);
   if (family === 0) return undefined;
   if (family === 4) return Buffer.from(host.split('.').map(Number));

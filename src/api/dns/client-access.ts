@@ -5,6 +5,7 @@ import { dnsViewOf, type Grant, isDnsOnly, isExpired, type View } from '../../re
 
 /** The scope visible to clients in one address range. An undefined view is unrestricted. */
 export interface NetworkView {
+  /** The prefix length of `range`. */
   readonly bits: number;
   readonly range: string;
   readonly view: View | undefined;
@@ -34,8 +35,8 @@ export function networkViews(grants: readonly Grant[], unixMs: number): readonly
 }
 
 /**
- * A client's visible scope. `denied` matches no grant and gets REFUSED; undefined is
- * unrestricted.
+ * A client's visible scope. `denied`: the client matches no grant and gets REFUSED. Undefined: the
+ * client sees everything.
  */
 export type ClientScope = View | 'denied' | undefined;
 

@@ -51,7 +51,7 @@ export class EndpointSet {
     }
   }
 
-  /** Binary search for the first healthy endpoint whose id is not below this one. */
+  /** Binary search for the first healthy endpoint whose id is at least `id`. */
   #indexOf(id: string): number {
     let low = 0;
     let high = this.#healthy.length;

@@ -31,6 +31,7 @@ export function endpointOf(instance: EndpointFields, domain: string): Endpoint {
   return { id, healthy, label, target, address, port, ports, weight };
 }
 
+/** Represents a service's virtual address as an endpoint that is always healthy. */
 export function virtualEndpoint(entry: VirtualAddress, zone: Zone): Endpoint {
   const { namespace, serviceName, port, ports } = entry;
   const target = zone.virtualName(namespace, serviceName);
@@ -43,8 +44,8 @@ const LABEL_CHARACTERS = 11;
 
 /**
  * The label is short because SRV targets are not compressed (RFC 2782). It changes with the host,
- * so that a resolver cannot combine a new port with a cached old address. With 52 bits, one in 90
- * million services of 10,000 instances has a collision.
+ * so that a resolver cannot combine a new port with a cached old address. With 52 bits, a service
+ * of 10,000 instances has a 1 in 90 million chance of a collision.
  */
 function labelOf(instanceId: string, host: string): string {
   const digest = createHash('sha1').update(`${instanceId} ${host}`).digest('hex');

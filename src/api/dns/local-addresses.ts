@@ -10,9 +10,10 @@ export function interfaceAddresses(): readonly string[] {
 }
 
 /**
- * The IPv4 addresses that this host's connected UDP sockets send to at `port`, by `address:port`
- * of the sender. Linux answers at all of 127.0.0.0/8 but lists only 127.0.0.1, so this is the only
- * way to learn that a client has queried 127.0.0.2. Empty on other systems.
+ * For each connected UDP socket on this host whose remote port is `port`, maps its local
+ * `address:port` to its remote IPv4 address. Linux accepts packets for all of 127.0.0.0/8 but lists
+ * only 127.0.0.1, so this is the only way to learn that a client has queried 127.0.0.2. Empty on
+ * other systems.
  */
 export async function localDestinations(port: number): Promise<ReadonlyMap<string, string>> {
   const tables = await Promise.all(

@@ -10,7 +10,10 @@ export interface EdnsOptions {
 }
 
 export interface Question {
-  /** In wire format and lower case, so a dot or a NUL inside a label stays one of its bytes. */
+  /**
+   * In wire format and lower case, so a dot or a NUL inside a label is not mistaken for a
+   * separator.
+   */
   readonly name: string;
   readonly type: number;
   readonly class: number;
@@ -53,7 +56,7 @@ export function parseQuery(message: Buffer): ParsedQuery {
   return { question, edns };
 }
 
-/** Finds the OPT record among those that follow the question section, and skips the others. */
+/** Finds the OPT record after the question section, and skips all other records. */
 function readRecords(
   message: Buffer,
   start: number,

@@ -9,7 +9,7 @@ const SECOND_MS = 1000;
 /** Prefix lengths in bytes: /24 and /56. */
 const IPV4_BYTES = 3;
 const IPV6_BYTES = 7;
-/** Further networks share one counter. */
+/** The number of networks tracked per second. Any further networks share one counter. */
 const MAX_NETWORKS = 100_000;
 
 export type RateLimitAction = 'answer' | 'truncate' | 'drop';

@@ -1,5 +1,5 @@
-// Encodes the resource records that follow the question section. They are built once per state of a
-// service, and only up to the maximum message size.
+// Encodes the resource records that follow the question section. The records are built once and
+// reused until the service changes, and only up to the maximum message size.
 import type { Endpoint } from './endpoint.ts';
 import { CLASS_IN, MAX_POINTER_OFFSET, HEADER_BYTES, compressionPointer, RR_TYPE } from './wire.ts';
 
@@ -120,7 +120,8 @@ export function srvRecords(
   portName: string | undefined,
 ): Answer {
   /**
-   * Weights and ports by host name, to skip duplicates, which only host name targets can produce.
+   * The (weight, port) pairs already written for each host name, to skip duplicate records. An
+   * instance with an IP address has a unique target, so it needs no entry.
    */
   const seen = new Map<string, Set<number>>();
   for (const { target, address, weight, port: mainPort, ports } of endpoints) {

@@ -16,7 +16,7 @@ const EDNS_UDP_BYTES = 1232;
 /** The UDP size limit without EDNS (RFC 1035, section 4.2.1). */
 const PLAIN_UDP_BYTES = 512;
 const OPT_RECORD_BYTES = 11;
-/** Left free in a shortened TCP response, for what a forwarding resolver adds to it. */
+/** Headroom in a TCP response that omits records, for data that a forwarding resolver adds. */
 const FORWARDING_BYTES = 512;
 
 const FLAG_QR = 0x80;
@@ -59,9 +59,12 @@ const SOA_TIMES_BYTES = 20;
 
 export class ReplyWriter {
   readonly #zoneBytes: number;
-  /** The SOA record without its serial, its owner's pointer and the pointer that ends RNAME. */
+  /**
+   * A template of the SOA record. `#writeSoa` fills in the serial and two compression pointers: the
+   * owner name and the end of RNAME.
+   */
   readonly #soa: Buffer;
-  /** Offset in `#soa` of the zone's name, with which MNAME ends. */
+  /** Offset in `#soa` of the zone name, which is the suffix of MNAME. */
   readonly #zoneOffset: number;
 
   constructor(zone: Zone) {
@@ -96,7 +99,7 @@ export class ReplyWriter {
     const recordBytes = lengthOf(answer.records, records);
     const additional = isPartial ? 0 : countFitting(answer.additional, usable - recordBytes);
     const additionalBytes = lengthOf(answer.additional, additional);
-    // TC means "retry over TCP". Missing additional records are no reason (RFC 2181, section 9).
+    // TC means "retry over TCP". Omitted additional records do not set it (RFC 2181, section 9).
     const isTruncated = isPartial && transport === 'udp';
 
     const bytes = Buffer.allocUnsafe(end + recordBytes + soaBytes + additionalBytes + optBytes);

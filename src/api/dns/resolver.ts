@@ -17,7 +17,7 @@ import type { Lookup } from './thread-messages.ts';
 import { RCODE, HEADER_BYTES, RR_TYPE } from './wire.ts';
 import { reverseZoneBytes, type ParsedName, VIRTUAL_LABEL, type Zone } from './zone.ts';
 
-/** The query has to wait for the node. */
+/** A cache miss: the query has to wait until the node's main thread has served `lookup`. */
 export interface Pending {
   readonly lookup: Lookup;
 }
@@ -36,7 +36,10 @@ type ServiceName = Extract<ParsedName, { readonly namespace: string }>;
 interface CachedName {
   readonly qname: ServiceName;
   readonly lookup: Lookup;
-  /** The stamp of the cache entry that `byType` was built from. */
+  /**
+   * The `stamp` of the service's CacheEntry when `byType` was built. A new stamp invalidates
+   * `byType`.
+   */
   stamp: number | undefined;
   readonly byType: Map<number, Reply>;
 }
@@ -155,7 +158,10 @@ export class Resolver {
 const localAddressOf = ({ localAddress }: Query): string =>
   wireAddress(localAddress.replace(/^::ffff:(?=\d+\.)/i, '').split('%')[0] ?? '');
 
-/** The reply that does not depend on the registry's content; undefined if the name is visible. */
+/**
+ * The reply for a name outside the client's visible scope, or undefined if the name is visible. It
+ * ignores the registry's content, so that it reveals nothing.
+ */
 function hiddenReply(qname: ServiceName, view: View): Reply | undefined {
   const { namespace, service } = qname;
   const isVisible =
@@ -165,8 +171,9 @@ function hiddenReply(qname: ServiceName, view: View): Reply | undefined {
 }
 
 /**
- * Whether the name is a namespace, or its `virtual` label, of which the client sees only a part. It
- * always exists: NXDOMAIN would deny the visible names below it (RFC 8020), or reveal hidden ones.
+ * Whether the name is a namespace (or its `virtual` subdomain) in which the client may see only
+ * some services. Such a name is always reported as existing: NXDOMAIN would deny the visible names
+ * below it (RFC 8020), or reveal hidden ones.
  */
 function hasHiddenChildren(qname: ServiceName, view: View): boolean {
   const { namespace, service } = qname;

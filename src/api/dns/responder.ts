@@ -12,7 +12,10 @@ import { labelsOf, type Zone } from './zone.ts';
 /** The client and the transport of a query. */
 export interface QueryClient {
   readonly transport: 'udp' | 'tcp';
-  /** The record rotation, which is constant for a client address. */
+  /**
+   * The offset by which address records are rotated for load balancing; constant per client
+   * address.
+   */
   readonly rotation: number;
   /** The client exceeded the rate limit and must retry over TCP. */
   readonly limited: boolean;

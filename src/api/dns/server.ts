@@ -1,4 +1,5 @@
-// The node's side of the DNS server: supervises the DNS thread and feeds it services.
+// The node's side of the DNS server: supervises the DNS thread and sends it service data and access
+// rules.
 import type { Logger } from 'pino';
 import type { Address } from '../../lib/address.ts';
 import type { Clock } from '../../ports/ports.ts';
@@ -181,7 +182,7 @@ class DnsServer implements DnsListener {
   }
 }
 
-/** Instances are transferred, not copied. */
+/** The buffers of encoded instances are transferred to the thread instead of copied. */
 const transferListOf = (message: ToThread): ArrayBuffer[] =>
   message.kind === 'updates'
     ? message.updates.flatMap((update) =>

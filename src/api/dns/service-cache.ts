@@ -19,11 +19,17 @@ import type { Zone } from './zone.ts';
 export interface CacheEntry extends Pick<LookupResult, 'exists' | 'zoneOctets'> {
   readonly endpoints: EndpointSet;
   readonly virtual?: VirtualAddress | undefined;
-  /** Unique for each state of each entry; undefined while an update is partly applied. */
+  /**
+   * Changes with every update, so that replies built from older data can be discarded. Unique
+   * across entries. Undefined while an update is partly applied.
+   */
   stamp: number | undefined;
-  /** The version to release when this state is replaced. */
+  /**
+   * The node's version number for this data. When the data is replaced, the thread releases the
+   * version, so that drains waiting on it can finish.
+   */
   version?: number;
-  /** When an answer last listed instances of this state. */
+  /** When a DNS response last included instances from this version. */
   listedMs: number;
   queriedMs: number;
 }
@@ -39,15 +45,24 @@ type JobQueue = Map<string, Iterator<void>[]>;
 
 /** How long a LookupResult is used, since the node sends no updates for it. */
 const RESULT_TTL_MS = 50;
-/** Queries that wait for the node. Further ones are dropped, and their clients retry. */
+/**
+ * Limit on queries that wait for data from the node. Further queries are dropped, and their clients
+ * retry.
+ */
 const MAX_WAITING = 10_000;
 const MAX_WAITING_PER_KEY = 2000;
-/** A step updates one instance or answers one waiting query. Each key gets this many per round. */
+/**
+ * A step updates one instance or answers one waiting query. A key runs this many steps before the
+ * next key in the round-robin order.
+ */
 const STEPS_PER_ROUND = 16;
-/** A slice ends after this time, or this many rounds. Far shorter than the Slicer's slices. */
+/**
+ * A time slice ends after SLICE_MS or ROUNDS_PER_SLICE passes over the queues. It is far shorter
+ * than the time slices of the node's main thread.
+ */
 const SLICE_MS = 0.25;
 const ROUNDS_PER_SLICE = 16;
-/** An answer may be in flight, or in a cache that counts whole seconds. */
+/** Added to the TTL: an answer may be in flight, or in a cache that counts whole seconds. */
 const MARGIN_MS = 1000;
 export const ANSWER_LIFETIME_MS = TTL_SECONDS * 1000 + MARGIN_MS;
 const NEVER = Number.NEGATIVE_INFINITY;
@@ -62,7 +77,10 @@ export class ServiceCache {
   /** Lookups for which nothing has arrived yet. */
   readonly #requested = new Set<string>();
   readonly #waiting = new Map<string, (() => void)[]>();
-  /** Served round-robin, so that a flood of new names does not delay changes. */
+  /**
+   * Three queues: changes to cached services, initial loads and one-off lookup results. They are
+   * served round-robin, so that a flood of new names does not delay changes.
+   */
   readonly #changes: JobQueue = new Map();
   readonly #loads: JobQueue = new Map();
   readonly #results: JobQueue = new Map();

@@ -23,7 +23,10 @@ interface Replica {
   /** Progress of the initial load; undefined once it is complete. */
   load: { readonly after: ListPosition | undefined } | undefined;
   readonly changedIds: Set<string>;
-  /** Versions not released yet. More than one: the thread has not applied the last. */
+  /**
+   * The number of versions sent that the thread has not released. More than one means that the
+   * thread has not applied the latest version yet.
+   */
   versions: number;
 }
 
@@ -38,9 +41,9 @@ const BATCH_MS = 10;
 /** Limits of one message, which takes about a millisecond to build. */
 const BUDGET: Readonly<Budget> = { count: 2000, bytes: 2 << 20 };
 const LOOKUPS_PER_MESSAGE = 100;
-/** The fixed cost of a delta, in instances. */
+/** The overhead of a delta, charged to the budget as this many instances. */
 const DELTA_COST = 40;
-/** Beyond this, the oldest copy is dropped. */
+/** Limit on the services that the thread has a copy of. Beyond it, the oldest copy is dropped. */
 const MAX_COPIES = 20_000;
 /** A service that changes and has not been queried for this long is dropped. */
 const IDLE_MS = 60_000;
@@ -55,7 +58,9 @@ export class ServiceFeed {
   readonly #changed = new Set<Replica>();
   /** Copies being sent, in round-robin order. */
   readonly #sending = new Set<Replica>();
-  /** By version: a drain waits until the thread stops serving that version. */
+  /**
+   * One hold per version sent. It makes drains wait until the thread stops serving that version.
+   */
   readonly #holds = new Map<number, { hold: DrainHold; copy: Replica }>();
   #lookups: Lookup[] = [];
   #updates: Update[] = [];
@@ -106,7 +111,7 @@ export class ServiceFeed {
     });
   }
 
-  /** The thread looks the service up again on its next query. */
+  /** Discards the thread's copy of a service. The next query for the service reloads it. */
   #drop(copy: Replica): void {
     const { key, namespace, service } = copy;
     if (this.#copies.get(serviceKey(namespace, service)) !== copy) return;
@@ -120,7 +125,8 @@ export class ServiceFeed {
 
   /**
    * Sends one message and returns whether more is pending. The message is limited by size, not by
-   * time: a node that is starved of CPU would send only one service per loop iteration.
+   * time: with a time limit, a node that is starved of CPU would send only one service per loop
+   * iteration.
    */
   readonly #flush = (): boolean => {
     const { node, send } = this.#context;
@@ -203,6 +209,7 @@ export class ServiceFeed {
     return [...records];
   }
 
+  /** Allocates a version number, and makes drains wait until the thread releases it. */
   #hold(copy: Replica): number {
     copy.versions += 1;
     this.#holds.set(++this.#lastVersion, { hold: copy.subscription.hold(), copy });
@@ -228,7 +235,7 @@ function lookupResult(registry: Registry, lookup: Lookup): Result {
     case 'namespace':
       return { exists: hasNames(registry, lookup.namespace) };
     case 'service':
-      // The names of virtual addresses are below that of a service called virtual.
+      // virtual.NAMESPACE exists even without instances, as the parent of virtual address names.
       return { exists: lookup.service === VIRTUAL_LABEL && hasNames(registry, lookup.namespace) };
     case 'virtual': {
       const { namespace, service } = lookup;
@@ -246,7 +253,7 @@ function hasNames(registry: Registry, namespace: string): boolean {
   return registry.names(undefined).services(namespace)[Symbol.iterator]().next().done !== true;
 }
 
-/** Reverse zones end at an octet: 127.64.0.0/12 is 64.127.in-addr.arpa and 15 more. */
+/** Reverse zones are aligned to octets: 127.64.0.0/12 spans 16 zones, from 64.127.in-addr.arpa. */
 function addressResult({ virtualIps: table }: Registry, octets: readonly number[]): Result {
   const address = Array.from({ length: OCTETS }, (_, index) => octets[index] ?? 0).join('.');
   const virtual = octets.length === OCTETS ? table.at(address) : undefined;
@@ -254,7 +261,7 @@ function addressResult({ virtualIps: table }: Registry, octets: readonly number[
   const zoneOctets = Math.ceil((range?.bits ?? 0) / 8);
   const exists =
     range !== undefined && octets.length >= zoneOctets && isWithin(range, ipv4Number(address) ?? 0);
-  // An address from a former range is a zone of its own.
+  // An address assigned from a previously configured range gets a single-address reverse zone.
   return { exists, virtual, zoneOctets: exists ? zoneOctets : OCTETS };
 }
 

@@ -4,8 +4,8 @@ import type { QueryClient } from './responder.ts';
 import { type ListenerContext, rotationOf } from './udp-socket.ts';
 
 /**
- * The timeout from one query to the end of the next. It also closes a client that stops reading,
- * because backpressure pauses its queries.
+ * Idle timeout: the next complete query must arrive within this time. It also disconnects a client
+ * that stops reading, because backpressure pauses its queries.
  */
 const IDLE_MS = 10_000;
 const IDLE_CHECK_MS = 1000;

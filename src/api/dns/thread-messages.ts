@@ -3,7 +3,7 @@
 import type { VirtualAddress } from '../../registry/index.ts';
 import type { DnsAccess } from './client-access.ts';
 
-/** What the thread needs from the registry. `key` identifies it and is never parsed. */
+/** A request from the DNS thread for registry data. `key` is its opaque cache key. */
 export type Lookup = { readonly key: string } & (
   | { readonly kind: 'service' | 'virtual'; readonly namespace: string; readonly service: string }
   | { readonly kind: 'namespace'; readonly namespace: string }
@@ -45,18 +45,24 @@ export interface ServiceDelta {
   readonly key: string;
   readonly namespace: string;
   readonly service: string;
-  /** New and changed instances, encoded, each after its length in 4 bytes. */
+  /** New and changed instances, each encoded and prefixed with its 4-byte length. */
   readonly instances: Uint8Array<ArrayBuffer>;
   readonly removedIds: readonly string[];
-  /** Set if the deltas so far add up to the service's state at one revision. Unique. */
+  /**
+   * Set on the last delta of a batch, after which the thread's copy equals the service at one
+   * revision. Version numbers are unique across services.
+   */
   readonly version: number | undefined;
 }
 
-/** The result for anything but a service with instances. No updates follow it. */
+/** The one-off result of any lookup other than a service with instances. No updates follow it. */
 export interface LookupResult {
   readonly kind: 'result';
   readonly key: string;
-  /** Whether the name or any name below it exists; for an address, whether it is in the range. */
+  /**
+   * Whether the name or any name below it exists; for an address, whether it is in the virtual
+   * address range.
+   */
   readonly exists: boolean;
   readonly virtual?: VirtualAddress | undefined;
   /** For an address: how many of its octets name the reverse zone. */

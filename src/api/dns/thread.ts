@@ -24,6 +24,7 @@ type Listen = (
 export interface ThreadData {
   /** For example, cluster.local. */
   readonly zone: string;
+  /** The maximum number of concurrent TCP connections per listening address. */
   readonly connections: number;
   readonly counters: SharedArrayBuffer;
 }

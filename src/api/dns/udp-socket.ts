@@ -28,7 +28,7 @@ export interface UdpSocket {
 interface UdpOptions {
   readonly address: string;
   readonly port: number;
-  /** SO_REUSEADDR, which lets a wildcard socket and those of single addresses share the port. */
+  /** SO_REUSEADDR, which lets a wildcard socket and the per-address sockets share the port. */
   readonly reuseAddr?: boolean;
   /** Called for each query that is within the rate limit. */
   readonly onQuery?: (message: Buffer, sender: RemoteInfo) => void;
@@ -107,7 +107,10 @@ function bind(address: string, port: number, reuseAddr: boolean): Promise<Socket
   });
 }
 
-/** The rotation of a client's records. Neighbouring addresses get neighbouring values. */
+/**
+ * Hashes a client's address to the offset by which its address records are rotated. Neighbouring
+ * addresses get neighbouring values.
+ */
 export function rotationOf(address: string): number {
   let hash = 0;
   for (let index = 0; index < address.length; index++) {

@@ -1,6 +1,7 @@
 // UDP at 0.0.0.0 or ::. A response must come from the address that was queried (RFC 2181, section
 // 4.1), and Node has no IP_PKTINFO, so each local address gets a socket of its own, as in BIND. The
-// wildcard socket receives only queries to other addresses, which trigger a new scan.
+// wildcard socket receives only queries to other addresses, which trigger a rescan of the local
+// addresses.
 import type { RemoteInfo } from 'node:dgram';
 import { isIPv4 } from 'node:net';
 import { interfaceAddresses, localDestinations } from './local-addresses.ts';
@@ -17,7 +18,10 @@ const SCAN_MS = 10_000;
 const SCAN_PAUSE_MS = 100;
 const MAX_STRAY_QUERIES = 64;
 const MAX_INTERFACE_ADDRESSES = 256;
-/** The limit for addresses that no interface lists. The oldest is evicted. */
+/**
+ * The limit for addresses learned from stray queries, such as 127.0.0.2, which no interface lists.
+ * The oldest is evicted.
+ */
 const MAX_LEARNED_ADDRESSES = 64;
 /** If a stray query's destination is unknown, it is answered from up to this many new addresses. */
 const MAX_CANDIDATES = 4;
@@ -111,7 +115,8 @@ export class WildcardListener {
     for (const address of wanted) {
       if (this.#sockets.has(address) || this.#isClosed) continue;
       const options = { address, port: this.#port, reuseAddr: true };
-      // The next scan retries, as for an IPv6 address during duplicate address detection.
+      // If binding fails, the next scan retries. It fails, for example, for an IPv6 address during
+      // duplicate address detection.
       const socket = await openUdpSocket(this.#context, options).catch(() => undefined);
       if (socket === undefined) continue;
       if (this.#isClosed) socket.close();

@@ -1,9 +1,9 @@
-// Parses a QNAME. Kinds of names differ in the label directly below the apex or in their number of
-// labels, so no service name can make them ambiguous.
+// Parses a QNAME. The kind of a name follows from its number of labels and the label directly below
+// the zone apex, so no service name can make it ambiguous.
 import { LABEL } from '../../lib/label.ts';
 import { wireLabels } from './wire.ts';
 
-/** The label above the virtual addresses of a namespace. */
+/** The label that selects a virtual address, as in `SERVICE.virtual.NAMESPACE.svc.<zone>`. */
 export const VIRTUAL_LABEL = 'virtual';
 
 /** Service names are under `svc.<zone>`, instance names under `addr.<zone>`. */
@@ -110,7 +110,8 @@ function validateName(parsed: ParsedName): ParsedName {
 function parseServiceName([namespace, first, ...rest]: readonly string[]): ParsedName {
   if (namespace === undefined) return { kind: 'subzone' };
   if (first === undefined) return { kind: 'parent', namespace };
-  // Port labels of a service called virtual begin with an underscore; service names cannot.
+  // A service may itself be named "virtual". The next label tells the cases apart: `_tcp` begins
+  // with an underscore, and a service name cannot.
   const isVirtual = first === VIRTUAL_LABEL && rest[0] !== undefined && !rest[0].startsWith('_');
   const [service = '', protocol, port, ...others] = isVirtual ? rest : [first, ...rest];
   if (protocol === undefined) return { kind: 'service', namespace, service, isVirtual };

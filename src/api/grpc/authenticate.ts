@@ -1,5 +1,5 @@
 // Authenticates a call before its handler decodes anything. Handlers still authorize, and check the
-// credentials again as of the state that they read or change.
+// credentials again at the revision that they read or change.
 import type { Call, Method } from '../../net/grpc/call.ts';
 import { serviceNames } from '../../schema/service-names.ts';
 import { AccessError } from '../auth/access-error.ts';
@@ -9,7 +9,7 @@ import { callerOf, type HandlerContext, failCall } from './call.ts';
 /** The largest request that is decoded for an unauthenticated client. */
 export const MAX_ANONYMOUS_BYTES = 65_536;
 
-/** Needed without credentials: to probe a node, to join the cluster, and for the first token. */
+/** The methods that need no credentials: probing a node, joining, and creating the first token. */
 const allowsAnonymous = (path: string): boolean =>
   path.startsWith(`/${serviceNames.health}/`) ||
   path === `/${serviceNames.cluster}/Status` ||
@@ -52,7 +52,7 @@ function isAuthenticated(context: HandlerContext, call: Call): boolean {
   }
 }
 
-/** A grant that was just made may not have reached this node yet. */
+/** Authenticates through the leader, because a new grant may not have reached this node yet. */
 async function beginIfAllowed(
   context: HandlerContext,
   call: Call,

@@ -114,7 +114,7 @@ function cancelSignalOf(call: Call): AbortSignal {
 
 /**
  * Enforces the request size limit. The transport's limit is higher (see server.ts), so that an
- * oversized message gets this error instead.
+ * oversized message gets this error instead of the transport's.
  */
 export function checkMessageSize(context: HandlerContext, message: Buffer): Buffer {
   const limit = context.limits.messageInBytes;

@@ -18,7 +18,10 @@ const finish = (writer: Writer): Buffer => writer.finish() as Buffer;
 
 // The put functions omit default values.
 
-/** Writes a 64-bit value (revision, index, Unix time). All such values here are safe integers. */
+/**
+ * Writes a 64-bit value (revision, index, Unix time). The API's 64-bit values are all safe
+ * integers.
+ */
 function putLong(writer: Writer, field: number, value: number): void {
   if (value !== 0) writer.uint32(varintTag(field)).uint64(value);
 }

@@ -1,5 +1,6 @@
-// The grpc.health.v1 service. "" is SERVING from when this node has caught up until it stops, since
-// stale reads and watches need no leader. The Registry service also requires a known leader.
+// The grpc.health.v1 service. The overall status (service name "") is SERVING once this node has
+// caught up and until it stops, since stale reads and watches need no leader. The Registry service
+// is SERVING only if a leader is also known.
 import type { Call, Method } from '../../net/grpc/call.ts';
 import { RegistryError } from '../../lib/registry-error.ts';
 import { serviceNames } from '../../schema/service-names.ts';
@@ -21,7 +22,9 @@ const NAMES = ['', serviceNames.registry] as const;
 export class HealthService {
   readonly #context: HandlerContext;
   readonly #streams: OpenStreams;
-  /** Called on every possible status change; each watch skips duplicates itself. */
+  /**
+   * One callback per open Watch, run whenever the status may have changed. Each skips duplicates.
+   */
   readonly #watches = new Set<() => void>();
   #stopping = false;
 

@@ -10,7 +10,7 @@ import type { OpenStreams } from '../handlers/open-streams.ts';
 
 /**
  * Limit on in-flight request bytes per stream. A large message holds thousands of beats, so a few
- * are enough to sustain throughput.
+ * such messages are enough to sustain throughput.
  */
 const MAX_PENDING_BYTES = 512 * 1024;
 /** Reading pauses while this many response bytes are unsent. */

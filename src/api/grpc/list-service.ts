@@ -12,7 +12,7 @@ import { decoderOf } from './request-decoder.ts';
 const decodeListInstances = decoderOf('ListInstancesRequest');
 const decodeListServices = decoderOf('ListServicesRequest');
 
-/** The items are encoded already, so copying them is one step. */
+/** The items are encoded already, so joining them is fast and needs no time slicing. */
 const listEncoder =
   <T>(encoded: (item: T) => Uint8Array) =>
   (items: readonly T[]): Steps<Buffer> =>

@@ -14,7 +14,7 @@ import { type Reader, BYTES, VARINT, bytesTag, fieldTag } from './wire-reader.ts
 const ABSENT_VALUE = { text: '', uint32: 0, enum: 0, flag: false, revision: 0, time: 0 } as const;
 export type ValueKind = keyof typeof ABSENT_VALUE;
 
-/** Shared by all messages; the decoder replaces them before adding elements. */
+/** Empty defaults shared by all messages. The decoder replaces them before adding elements. */
 const NO_LIST: readonly unknown[] = [];
 const NO_MAP: ReadonlyMap<unknown, unknown> = new Map();
 
@@ -36,7 +36,8 @@ export interface FieldShape {
   /** Maximum number of elements in a request. */
   readonly limit: keyof ApiLimits | number;
   /**
-   * Multiple of the limit to keep while decoding, since duplicate strings and keys collapse later.
+   * The decoder keeps up to `limit` times `slack` elements, because duplicate strings and map keys
+   * are removed only later.
    */
   readonly slack: number;
   /** Default value if the field is absent. */
@@ -53,11 +54,12 @@ export interface MessageShape {
   readonly kind: string | undefined;
   /**
    * Fast path; returns undefined to fall back to the general decoder. Used only for list elements,
-   * because it does not merge split messages.
+   * because it cannot merge repeated occurrences of a singular message field, as protobuf requires.
    */
   readonly read: FastRead | undefined;
   /**
-   * Indexed by tag (field number and wire type), so a field with the wrong wire type is unknown.
+   * Indexed by tag (field number and wire type), so a field with the wrong wire type is treated as
+   * an unknown field.
    */
   readonly byKey: readonly (FieldShape | undefined)[];
   readonly fields: readonly FieldShape[];

@@ -14,8 +14,8 @@ import {
 const BEAT_FIELDS = 3;
 
 /**
- * Returns undefined, consuming nothing, if the beat has extra fields: the general decoder limits
- * those.
+ * Returns undefined, consuming nothing, if the beat has extra fields. The caller then falls back to
+ * the general decoder, which limits the number of unknown fields.
  */
 export function readBeat(reader: Reader, end: number): BeatInput | undefined {
   const start = reader.pos;

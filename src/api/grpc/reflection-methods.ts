@@ -20,8 +20,8 @@ export const reflectionMethods = (): ReadonlyMap<string, Method> =>
 async function begin(call: Call): Promise<void> {
   call.pause();
   try {
-    // The library needs grpc-js, which takes too long to load in one loop iteration. This module
-    // brings in two thirds of it.
+    // The reflection library needs grpc-js, which takes too long to load in one loop iteration.
+    // Loading channelz.js first splits the work: it pulls in two thirds of grpc-js.
     createRequire(import.meta.url)('@grpc/grpc-js/build/src/channelz.js');
     await nextIteration();
     await nextIteration();

@@ -37,7 +37,7 @@ async function buildMethods(): Promise<ReadonlyMap<string, ServedMethod>> {
       }
     },
   };
-  // The first wait may end in the loop iteration that loaded this module.
+  // Wait twice, because the first wait may end in the loop iteration that loaded this module.
   await nextIteration();
   await nextIteration();
   const fileDescriptorProtos = [publicSchema().root, errorDetailTypes.root].flatMap(describeFiles);
@@ -92,7 +92,7 @@ interface File {
 
 /**
  * Encodes the file descriptors, with map entry types named as by protoc. Go clients reject the
- * whole descriptor if it has protobufjs's names.
+ * whole descriptor if it keeps the names that protobufjs generates.
  */
 function describeFiles(root: Root): readonly Buffer[] {
   const described = root as unknown as { toDescriptor(syntax: string): { file: readonly File[] } };

@@ -3,7 +3,10 @@ import protobuf from 'protobufjs';
 import type { MessageOf, Protos } from '../../schema/messages.ts';
 import { parseProtos } from '../../schema/protos.ts';
 
-/** Adapts a schema to the `Message` type of schema/messages.ts. The wire format stays the same. */
+/**
+ * Adapts a schema to the `Message` type of schema/messages.ts: enum names become lower case, and
+ * Instance fields take pre-encoded bytes. The wire format stays the same.
+ */
 function adapt(node: protobuf.ReflectionObject): void {
   if (node instanceof protobuf.Enum) {
     const values = Object.entries(node.values);

@@ -49,8 +49,8 @@ export async function loadGrpcStack(name: GrpcStackName): Promise<GrpcStack> {
 /** Keepalive interval. Half-open connections and their watches are closed within four intervals. */
 const KEEPALIVE_MS = 10_000;
 /**
- * The slowest read rate at which a client is not considered dead while a ping is queued behind its
- * data.
+ * A keepalive ping may be queued behind response data. A client that reads at least this fast is
+ * not considered dead while the ping waits.
  */
 const MIN_READ_BYTES_PER_SECOND = 32 * 1024;
 /** Idle timeout. The client reconnects for its next call. */
@@ -70,8 +70,8 @@ const WINDOW_BYTES = 1 << 20;
  */
 const MAX_UNREAD_BYTES = 256 << 20;
 /**
- * Flood protection token bucket. It is large so that a client that cancels many calls keeps the
- * watches on the same connection.
+ * Flood protection token bucket. It is large so that a client that cancels many calls does not lose
+ * the connection and the watches on it.
  */
 const FLOOD_LIMITS = { burst: 100_000, perSecond: 10_000 } as const;
 

@@ -1,5 +1,5 @@
-// Protobuf encoding and gRPC framing of watch messages. The hub encodes each change once for all
-// watchers; a message is a header followed by those bytes.
+// Protobuf encoding and gRPC framing of watch messages. The watch hub encodes each change once for
+// all watchers; a message is a header followed by the encoded changes.
 import protobuf from 'protobufjs/minimal.js';
 import type { ProjectedChange, WatchFormat, WatchMessage } from '../../ports/watch-hub.ts';
 import { frameParts } from '../../net/grpc/message-reader.ts';

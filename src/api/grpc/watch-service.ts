@@ -1,5 +1,6 @@
-// The gRPC Watch method. The first message selects what to watch; a hub cursor then drives the
-// stream. The client may half-close after its first message and keep reading. Stream states:
+// The gRPC Watch method. The first message selects what to watch; a cursor of the watch hub then
+// drives the stream. The client may half-close after its first message and keep reading. Stream
+// states:
 //
 // waiting --first message--> opening --read permitted--> open --client, hub or error--> closed
 import type { CallFailure } from '../../net/grpc/response-headers.ts';
@@ -135,6 +136,7 @@ class WatchStream {
     this.#call.fail(failure);
   }
 
+  /** `broken`: the client did not choose to end the stream, so it is expected to resume. */
   #close(cause?: 'broken'): void {
     const previous = this.#state;
     if (previous.kind === 'closed') return;

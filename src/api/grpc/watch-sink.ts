@@ -1,12 +1,13 @@
-// Backpressure between a hub cursor and a gRPC stream. The stream buffers writes without limit, so
-// the sink tracks unsent data and pauses the cursor before the buffer grows large.
+// Backpressure between a cursor of the watch hub and a gRPC stream. The stream buffers writes
+// without limit, so the sink tracks unsent data and pauses the cursor before the buffer grows
+// large.
 import type { Call } from '../../net/grpc/call.ts';
 import type { RegistryError } from '../../lib/registry-error.ts';
 import type { WatchSink } from '../../ports/watch-hub.ts';
 
 /**
- * High-water mark for bytes held back by HTTP/2 flow control. Above it, the cursor waits for a full
- * drain.
+ * High-water mark for bytes held back by HTTP/2 flow control. Above it, the cursor pauses until the
+ * buffer is empty.
  */
 const PENDING_BYTES = 128 * 1024;
 /** High-water mark in messages: a lagging watcher is better served by one merged message. */

@@ -19,8 +19,8 @@ export interface Secrets {
   /** Returns cryptographically secure random bytes. */
   random(bytes: number): Uint8Array;
   /**
-   * Reads the value that an operator placed in this node's data directory to prove write access, or
-   * '' if there is none.
+   * Reads the secret that an operator placed in this node's data directory, or '' if there is none.
+   * A client that knows it has proved write access to the directory.
    */
   bootstrapSecret(): Promise<string>;
 }
@@ -31,8 +31,9 @@ export interface Caller {
   /** The client's certificate name and address. */
   origin(): ClientOrigin;
   /**
-   * Options for operations that the node bounds to a few seconds (writes, linearizable reads). An
-   * abort signal per call would cost more than briefly keeping a cancelled call.
+   * Options for operations that the node bounds to a few seconds (writes, linearizable reads). They
+   * carry no abort signal: creating one per call would cost more than letting a cancelled call
+   * finish.
    */
   readonly deadlineOnly: CallOptions;
   /**

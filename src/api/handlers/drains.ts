@@ -24,7 +24,9 @@ export function parseDrain(drain: DrainInput | undefined, limits: ApiLimits): nu
   return timeoutMs;
 }
 
-/** Rejects a drain that leaves the instance in rotation, since watchers would never release it. */
+/**
+ * Rejects a drain that leaves the instance in rotation, since watchers would never stop using it.
+ */
 export function checkDrainable({ lifecycle, maintenance }: SetStatus): void {
   if (maintenance === true || lifecycle === 'draining' || lifecycle === 'starting') return;
   throw invalidArgument(
@@ -39,8 +41,9 @@ export interface DrainRequest {
 }
 
 /**
- * Applies the change, then waits for the drain if one was requested. A retry waits for the same
- * change. `watchersPending` counts the watchers that may still consider the instance healthy.
+ * Applies the change, then waits for the drain if one was requested. A retried request waits for
+ * the drain of the original change. `watchersPending` counts the watchers that may still consider
+ * the instance healthy.
  */
 export async function withDrain<Result extends { readonly revision: Revision }>(
   context: CallContext,

@@ -21,7 +21,10 @@ export type FailureStatus =
 
 export interface Failure {
   readonly status: FailureStatus;
-  /** The reason: more specific than the status where possible, otherwise equal to it. */
+  /**
+   * The machine-readable reason: more specific than the status where possible, otherwise equal to
+   * it.
+   */
   readonly reason: string;
   /** Starts with the reason, or with the field path for invalid_argument. */
   readonly message: string;
@@ -31,6 +34,7 @@ export interface Failure {
   readonly retryAfterMs?: number;
 }
 
+/** The status and reason of each error code. `behind`: this node lags the cluster. */
 const STATUS_BY_CODE = {
   invalidArgument: ['invalid_argument'],
   notFound: ['not_found'],

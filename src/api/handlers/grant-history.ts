@@ -58,6 +58,6 @@ export async function grantHistory(
 const bytesOf = ({ before, after }: GrantChange): number =>
   ENTRY_BYTES + rulesBytes(before) + rulesBytes(after);
 
-/** Size of a grant's rules, including framing. */
+/** Size of a grant's rules in a response, including protobuf tags and lengths. */
 export const rulesBytes = (grant: GrantFields | undefined): number =>
   (grant?.rules ?? []).reduce((bytes, rule) => bytes + ruleText(rule).length + 8, 0);

@@ -1,5 +1,5 @@
-// The paginated list of grants, ordered by name. A client without the operate permission on
-// everything sees only its own grant.
+// The paginated list of grants, ordered by name. A client without the `operate` permission on all
+// services sees only its own grant.
 import { decodePageToken, encodePageToken } from '../../ports/page-token.ts';
 import { digestOf } from '../../ports/watch-token.ts';
 import type { Grant } from '../../registry/index.ts';

@@ -46,14 +46,14 @@ export const grantMessage = (grant: GrantFields): MessageOf<'Grant'> => ({
   createdBy: grant.madeBy,
 });
 
-/** Name of the first grant and of its replacements. */
+/** Name of the admin grant that bootstrapping creates, or recreates if its token is lost. */
 const BOOTSTRAP_NAME = 'bootstrap';
 const EVERYTHING: Rule = {
   rights: ['read', 'register', 'deregister', 'operate'],
   namespace: '*',
   service: '*',
 };
-/** How long to wait for unavailable members. */
+/** How long a grant change waits for all members to apply it. */
 const APPLY_WAIT_MS = 1000;
 
 export async function bootstrap(
@@ -88,7 +88,8 @@ export async function changeGrant(
   const change = parseGrantChange(input, context.limits, context.clock.unixNow());
   requireAdminHost(context, caller);
   if (change.rules?.some(isDnsRule)) {
-    // Only a principal that may change grants learns which kind this one is.
+    // Only a principal that may change grants may learn from the error whether this is a network
+    // grant.
     const { grant } = await resolvePrincipal(context, caller);
     const mayChange = grant === undefined || allowsAllOf(grant, 'operate', EVERYTHING);
     const known = context.node.registry.grants.byName(change.name);
@@ -144,8 +145,8 @@ async function create(
   const generated = secret === '' ? randomToken() : deriveToken(secret, name, requestId);
   const token = request.proof === undefined ? generated : '';
   const proof = request.proof ?? tokenProof(digestOfToken(token));
-  // The first attempt wins and a late one has no effect. The command therefore has no request_id,
-  // which would let another proof replace the first.
+  // The first attempt wins and a late one has no effect. The command's `requestId` is therefore
+  // empty: a matching id would let a retry replace the grant's token.
   const command = { kind: 'makeGrant', proof, ...fields, requestId: '' } as const;
   // Values that are generated or computed per attempt are excluded from the fingerprint.
   const fixed = { purpose: 'make', endsAtMs: rawExpiry(request) } as const;
@@ -203,7 +204,10 @@ async function waitForMembers({ node, clock }: CallContext, revision: Revision):
   await node.drains.wait(barrier, { untilMs: clock.now() + APPLY_WAIT_MS });
 }
 
-/** Uses a linearizable read: replacing a lost token relies on access control being enabled. */
+/**
+ * Uses a linearizable read, because the result decides between a first bootstrap and replacing a
+ * lost token.
+ */
 async function isAccessEnabled({ node }: CallContext, caller: Caller): Promise<boolean> {
   await node.read({ ...staleRead(), consistency: 'linearizable', ...caller.deadlineOnly });
   return node.registry.grants.enabled;
@@ -218,6 +222,7 @@ function requireAdminHost(context: CallContext, caller: Caller): void {
   );
 }
 
+/** Rejects unless `proof` equals the bootstrap secret in this node's data directory. */
 async function checkProof({ secrets }: CallContext, proof: string): Promise<void> {
   const [given, expected] = [proof, await secrets.bootstrapSecret()].map((one) =>
     Buffer.from(digestOfToken(one)),

@@ -11,13 +11,16 @@ import type { ApiLimits } from '../validation/limits.ts';
 import type { BeatInput } from '../validation/request-types.ts';
 import { parseBeat } from '../validation/request.ts';
 
-/** A message with up to this many beats never queues behind other requests' time slices. */
+/**
+ * Beats validated per step. A message with no more than this bypasses time slicing, so it never
+ * queues behind other requests.
+ */
 const STEP_BEATS = 1024;
 
 export interface HeartbeatOutcome {
   /** Failures by position, in request order. */
   readonly result: HeartbeatResult;
-  /** The beats in a form that is safe to echo in the response. */
+  /** The request's beats, safe to echo in the response: no tokens and no overlong ids. */
   readonly beats: readonly BeatInput[];
 }
 

@@ -78,8 +78,8 @@ function entryOf(entry: PastChange & { readonly what: string }): MessageOf<'Hist
 }
 
 /**
- * Rejects the call below the command level that records history. An empty result would wrongly
- * imply that nothing changed.
+ * Throws if the cluster's command level is below `level`, at which it starts to record this
+ * history. An empty result would wrongly imply that nothing changed.
  */
 export function requireLevel({ node }: CallContext, level: number): void {
   if (node.registry.level >= level) return;

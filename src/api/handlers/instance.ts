@@ -89,7 +89,8 @@ async function getAtRevision(
 }
 
 /**
- * Only the leader holds the exact last heartbeat time, in memory. Falls back to the stored time.
+ * Encodes the instance with its exact last heartbeat time, which only the leader has, in memory.
+ * Falls back to the stored time.
  */
 async function withExactHeartbeat(
   { node }: CallContext,

@@ -1,5 +1,6 @@
 // LRU cache of encoded lists. An entry subscribes to its services and is dropped when one changes.
-// Changes outside the client's visible scope keep it: a miss would reveal them through timing.
+// A change outside the client's visible scope does not drop the entry, because the slower response
+// after a cache miss would reveal that change.
 import type { Revision } from '../../lib/ids.ts';
 import type { ServiceScope, Subscription, WatchHub } from '../../ports/watch-hub.ts';
 
@@ -18,8 +19,8 @@ interface Entry<Page> {
 }
 
 /**
- * Call it once, with the built page or with undefined if there is none. The page is stored unless
- * its scope has changed meanwhile.
+ * Call it once, with the built page or with undefined if there is none. The page is stored unless a
+ * service that it covers has changed meanwhile.
  */
 export type FinishBuild<Page> = (page: Page | undefined) => void;
 

@@ -39,8 +39,8 @@ export class ListResponses {
   }
 
   /**
-   * Call it in the loop iteration that opened the list. `encodeItems` must not depend on the
-   * format.
+   * Returns the encoded page, from the cache if possible. Call it in the event loop iteration that
+   * opened the list. `encodeItems` must not depend on the format.
    */
   encode<T>(
     list: OpenList<T>,

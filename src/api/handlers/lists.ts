@@ -37,7 +37,7 @@ import {
 
 /** The age_ms of a page whose revision is no longer current. */
 const UNKNOWN_AGE_MS = 4_294_967_295;
-/** Size allowance for a page's revision, age, token and flag. */
+/** Size allowance for a page's revision, age, next page token and `all_unhealthy` flag. */
 const PAGE_META_BYTES = 2048;
 /** Size of one item's tag and length prefix. */
 const ITEM_PREFIX_BYTES = 5;
@@ -85,6 +85,7 @@ interface PageSlice<T> {
 /** A paginated query, independent of the principal. Page tokens are bound to it. */
 interface Pagination<T> {
   readonly digest: () => Uint8Array;
+  /** The number of strings in a page token's position: 2 for services, 3 for instances. */
   readonly positionParts: 2 | 3;
   /** The list for a principal with this grant, which is undefined while access control is off. */
   readonly listing: (grant: Grant | undefined) => Listing<T>;
@@ -92,7 +93,7 @@ interface Pagination<T> {
 
 /** One kind of list: its scope, and how to read a page of it. */
 interface Listing<T> {
-  /** Valid only in the loop iteration that reads it. */
+  /** May depend on registry state, so use it in the event loop iteration in which it was read. */
   readonly cacheKey: string;
   readonly scope: OpenList<T>['scope'];
   /** The items that follow `after`. */
@@ -226,7 +227,7 @@ function instanceListing(
       const hasHealthy = records.some(({ status }) => status === 'healthy');
       const allUnhealthy = !hasHealthy && (yield* queries.allUnhealthy(selector));
       if (secrets === undefined) return { items: records, more, allUnhealthy };
-      // The placeholder may be longer than the value that it replaces.
+      // Check the size again: the redaction placeholder may be longer than the value it replaces.
       const redacted = yield* mapInSteps(records, (record) => redact(record, secrets));
       const sizes = redacted.map(({ encoded }) => encoded.length);
       const items = redacted.slice(0, countFitting(sizes, limit.bytes));
@@ -263,7 +264,7 @@ function serviceListing(
   };
 }
 
-/** Returns how many leading items fit into `maxBytes`; the first always counts. */
+/** Returns how many leading items fit into `maxBytes`. The first is included even if too large. */
 export function countFitting(sizes: readonly number[], maxBytes: number): number {
   let bytes = 0;
   for (const [index, size] of sizes.entries()) {

@@ -56,8 +56,8 @@ async function change(
 }
 
 /**
- * Timeout for the new leader's first heartbeat. After it, the response reports this node's current
- * view.
+ * Timeout for the new leader's first heartbeat. After it, the response reports whichever leader
+ * this node knows.
  */
 const LEADER_WAIT_MS = 1000;
 

@@ -15,6 +15,7 @@ export interface StatusContext extends CallContext {
 /** `withheld` names the hidden fields, so that a client does not mistake their defaults for data. */
 export type VisibleStatus = MessageOf<'StatusResponse', number | null>;
 
+/** The registry-wide figures. `held` describes the removals that the expiry brake delays. */
 const GLOBAL_FIELDS = [
   'state_hash',
   'instances',

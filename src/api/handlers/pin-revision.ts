@@ -1,5 +1,6 @@
 // Pins a revision for reading: from the in-memory ring buffer if it is recent enough, otherwise
-// from the journal. An error for a revision that is no longer kept names the oldest one that is.
+// from the journal. An error for a revision that is no longer kept names the oldest readable
+// revision.
 import type { Revision } from '../../lib/ids.ts';
 import { RegistryError } from '../../lib/registry-error.ts';
 import type { ReadOptions } from '../../ports/registry-node.ts';
@@ -47,7 +48,8 @@ export async function pinRevision(
     if (oldest === undefined || oldest > at) throw tooOld(field, at, oldest ?? registry.revision);
     const pinned = await node.pinFromJournal(at, scope);
     authorized = await authorizeRead(context, { ...options, ...staleRead() }, caller);
-    // The overlay covers only what the principal could see when it was built.
+    // The pinned state covers only what the principal could see when it was read from the journal,
+    // so start over if the visible scope has changed.
     if (viewOf(authorized.principal)?.key === scope.view?.key) return { ...authorized, pinned };
   }
 }

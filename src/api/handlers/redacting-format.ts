@@ -1,9 +1,12 @@
-// Watch formats that redact check headers. The hub caches encodings by format object, so watchers
-// with the same secret scope share them, and watchers with different scopes never do.
+// Watch formats that redact health check headers. The watch hub caches encodings by format object,
+// so watchers share encodings only if they may read the headers of the same services.
 import type { WatchFormat } from '../../ports/watch-hub.ts';
 import { redact, type View } from '../../registry/index.ts';
 
-/** Per API. An evicted format stays correct; only new watchers stop sharing its encodings. */
+/**
+ * Limit on cached formats per base format. An evicted format stays correct; only new watchers stop
+ * sharing its encodings.
+ */
 const MAX_FORMATS = 1024;
 
 const formats = new WeakMap<WatchFormat, Map<string, WatchFormat>>();

@@ -176,5 +176,5 @@ function toError(result: ApplyResult, principal: Principal): Error {
   }
 }
 
-/** Capacity is freed only as fast as TTLs expire. */
+/** A long retry delay, because capacity is freed only as fast as TTLs expire. */
 const TOO_MANY_INSTANCES_RETRY_MS = 10_000;

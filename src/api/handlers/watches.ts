@@ -39,7 +39,7 @@ export async function openWatch(
   const selector = parseSelector(input.selector ?? defaultSelector, limits);
   const requested = parseCurrentRead(input.read);
   // A stale read is enough when resuming: the token records what the watcher has seen, and a node
-  // that is behind it waits.
+  // that lags the token waits until it has caught up.
   const read = resumeToken === '' ? requested : staleRead(requested.minRevision);
   const options = caller.cancellable();
   const { principal } = await authorizeRead(context, { ...read, ...options }, caller);

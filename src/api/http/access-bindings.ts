@@ -33,6 +33,7 @@ const expiryFields = (expiry: Expiry | undefined) => ({
   expires_at_ms: expiry?.expiresAtMs,
 });
 
+/** The authentication methods of a grant, which the API calls its `proof`. */
 const PROOFS = ['TOKEN', 'CERTIFICATE', 'NETWORK'] as const;
 
 const permissionFields = (context: HandlerContext) => ({

@@ -1,4 +1,4 @@
-// The interface for calls whose HTTP parameters differ from their request message.
+// A binding maps HTTP parameters to a call's request message, for calls where the two differ.
 import type { Rpcs } from '../../schema/messages.ts';
 import type { Call, HandlerContext, Route, RouteResponse } from './call.ts';
 import type { Fields } from './decode.ts';

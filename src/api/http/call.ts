@@ -74,7 +74,7 @@ export interface Route<Query = unknown, Body = unknown> {
 /** Infers a route's types from its schemas. */
 export const route = <Query, Body = undefined>(one: Route<Query, Body>): Route => one;
 
-/** What differs between HTTP APIs in the handling of a call. */
+/** The parts of request handling that each HTTP API supplies itself. */
 export interface HttpApiOptions {
   readonly context: HandlerContext;
   /** Parses a body; undefined means that there is none. It runs in time slices. */
@@ -94,8 +94,9 @@ const COMMON_HEADERS = {
 };
 
 /**
- * Rejects with AccessError. It runs before the body is read or the query parsed, so that an
- * unauthenticated client cannot make the node buffer or parse anything. Handlers still authorize.
+ * Authenticates the client, or rejects with AccessError. Runs before the body is read or the query
+ * parsed, so that an unauthenticated client cannot make the node buffer or parse anything. Handlers
+ * still authorize.
  */
 export async function authenticate(
   options: HttpApiOptions,

@@ -15,6 +15,7 @@ import {
 import { objectSchema, customSchema } from './schema.ts';
 import { HttpError } from './status.ts';
 
+/** The API index for clients that accept neither HTML nor JSON. */
 const TEXT = `Rollcall, a service registry. Open this address in a browser for the web console.
 
   /v1/services                    list services

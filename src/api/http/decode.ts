@@ -14,7 +14,7 @@ export const STATUS_NAMES = ['STARTING', 'HEALTHY', 'UNHEALTHY', 'DRAINING'] as 
  */
 export type Fields<Proto> = { readonly [Name in keyof Proto]?: Readonly<Proto[Name]> | undefined };
 
-/** Yields between the elements of the message's lists, for time slicing. */
+/** Converts a message to a handler input. Yields between list elements, for time slicing. */
 // oxlint-disable-next-line no-generated-empty-object-type -- some requests have no fields
 type Converter<Name extends keyof Protos> = (fields: Fields<Protos[Name]>) => Steps<InputOf<Name>>;
 

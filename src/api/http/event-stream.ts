@@ -40,7 +40,7 @@ export class EventStream implements WatchSink {
   }
 
   /**
-   * Ends the stream; the client reconnects to any node with its last event id. This is an arrow
+   * Ends the stream; the client reconnects to any node with its last event id. `end` is an arrow
    * function because it is passed as a callback.
    */
   readonly end = (error: Error): void => {

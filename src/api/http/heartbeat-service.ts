@@ -21,7 +21,7 @@ import { objectSchema, customSchema } from './schema.ts';
 interface HeartbeatBody {
   readonly generation: number;
   readonly record: RawValue | undefined;
-  /** Must match the id in the path, as `namespace` must match the query string. */
+  /** If set, must match the id in the path. Likewise, `namespace` must match the query string. */
   readonly instanceId: string | undefined;
   readonly namespace: string | undefined;
 }

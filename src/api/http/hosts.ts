@@ -45,8 +45,9 @@ function hostName(authority: string): string {
 
 /**
  * A same-origin GET over plain HTTP has neither Origin nor Sec-Fetch-*, and a script can suppress
- * Referer and, in Firefox, replace User-Agent. It cannot remove Accept-Language. Node's fetch sends
- * that header too, as `*` and with Sec-Fetch-Mode, which a script cannot add.
+ * Referer and, in Firefox, replace User-Agent. A script cannot remove Accept-Language, which
+ * therefore identifies a browser. The exception is Node's fetch, which sends `Accept-Language: *`
+ * together with Sec-Fetch-Mode, a header that a script cannot add.
  */
 function isFromBrowser(headers: IncomingHttpHeaders): boolean {
   const { origin, referer, 'accept-language': language, 'sec-fetch-mode': mode } = headers;

@@ -51,7 +51,8 @@ export function readBatchItem(element: RawValue, index: number): InstanceDefinit
 }
 
 /**
- * The limit for top-level keys. Each key other than `instances` is compared with every field name.
+ * The limit for top-level keys. It bounds CPU time, because each key other than `instances` is
+ * compared with every field name.
  */
 const MAX_KEYS = 64;
 
@@ -85,7 +86,7 @@ function rawInstances(raw: RawValue | undefined): readonly RawValue[] {
   return extractInstances(raw);
 }
 
-/** Requires an instance id, because the client would not know one generated here. */
+/** Requires an instance id, because the client would not learn an id that the server generated. */
 function requireId(instance: InstanceDefinition, path: string): InstanceDefinition {
   if (instance.instance_id !== undefined) return instance;
   throw new DefinitionError(`${path}instance_id`, 'is missing: set a unique instance id');

@@ -25,6 +25,7 @@ const INSTANCES: ListFormat = {
 const SERVICES: ListFormat = {
   encodePage: (items, meta) => encodePage('services', items, meta),
 };
+/** A plain JSON array without the page envelope, for paths without the /v1 prefix. */
 const BARE: ListFormat = {
   encodePage: (items) => Buffer.concat([Buffer.from('['), items, Buffer.from(']\n')]),
 };

@@ -1,5 +1,5 @@
-// Exposes externally collected durations as a Prometheus histogram. The library's Histogram can
-// only report its own observations.
+// Exposes externally collected durations as a Prometheus histogram. The metrics library's Histogram
+// can report only values passed to its `observe`.
 import {
   Gauge,
   type GaugeConfiguration,

@@ -29,7 +29,8 @@ export function checkOrigin(
   { allowed, members }: OriginRules,
 ): void {
   if (allowed.includes(origin)) return;
-  // An on-path attacker can forge an http:// page, which would use the browser's certificate.
+  // With TLS, accept only https:// origins: an on-path attacker could forge an http:// page, and
+  // its requests would carry the browser's client certificate.
   const pattern = socket instanceof TLSSocket ? /^https:\/\/(.+)$/ : /^https?:\/\/(.+)$/;
   const page = pattern.exec(origin)?.[1] ?? '';
   // Allow same-origin requests, as through a published port or a tunnel, but only for localhost and

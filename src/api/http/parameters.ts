@@ -44,7 +44,7 @@ export const PAGE = {
   page_token: [readText, 'The next_page_token of the previous page.'],
 } as const;
 
-/** Also accepts 0, the default in gRPC. */
+/** Reads a timestamp. Also accepts 0, which means all history, as in gRPC. */
 const readSince = reader<Timestamp>(readTimestamp.schema ?? {}, (path, value) =>
   value === '0' ? { kind: 'at', ms: 0 } : readTimestamp(path, value),
 );

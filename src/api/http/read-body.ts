@@ -11,14 +11,14 @@ import { parseRawJson, type RawValue } from '../../input/raw-value.ts';
 import { HttpError } from './status.ts';
 
 const FORM = /^\s*[\w.[\]%-]+=/;
-/** Far more than an instance has, and few enough to parse in one step. */
+/** Far more fields than an instance has, and few enough to parse without time slicing. */
 const MAX_FORM_FIELDS = 1000;
-/** JSON up to this length is parsed in one step. */
+/** JSON up to this length is parsed without time slicing. */
 const MAX_SMALL_CHARACTERS = 64 * 1024;
 
 /**
- * Undefined for a missing or blank body. A list may have `maxElements`. Throws DefinitionError, or
- * HttpError for a compressed body.
+ * Returns undefined for a missing or blank body. `maxElements` limits the length of a JSON list.
+ * Throws DefinitionError, or HttpError for a compressed body.
  */
 export function* readBody(
   bytes: Buffer | undefined,

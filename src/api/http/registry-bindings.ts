@@ -148,7 +148,7 @@ export const registryBindings: Bindings = {
         });
       },
     }),
-  // The path names either the instance or the service, so the other is not a parameter.
+  // The path names either the instance or the service, so neither is a query parameter.
   Explain: (invoke) =>
     bind({
       query: objectSchema({ ...NAMESPACE, ...READ_OPTIONS }),

@@ -133,7 +133,8 @@ function checkBeforeBody(
     if (headers.expect !== undefined) reply.raw.writeContinue();
     done();
   };
-  // With nothing to parse, the handler's own authentication comes first anyway.
+  // Without a body or query string there is nothing to parse, so leave authentication to the
+  // handler.
   const hasInput = length > 0 || headers['transfer-encoding'] !== undefined || url.includes('?');
   if (!hasInput || isPublic === true) return checkSize();
   authenticate(options, request, reply.raw).then(checkSize, (error: unknown) => {

@@ -18,8 +18,8 @@ export type Parsed<M extends FieldSpecs> = {
 export type Schema<T> = z.ZodType<T>;
 
 /**
- * A schema for an object with only these fields, under any accepted name. `aliases` maps
- * alternative names to field names.
+ * A schema for an object with only the fields in `specs`. `aliases` maps alternative names to field
+ * names.
  */
 export function objectSchema<const M extends FieldSpecs>(
   specs: M,

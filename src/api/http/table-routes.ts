@@ -1,5 +1,5 @@
-// Serves the call table over HTTP. Unless a call has a binding, its query parameters are the fields
-// of its request message.
+// Serves the call table over HTTP. Unless a call has a custom parameter mapping (see binding.ts),
+// its query parameters are the fields of its request message.
 import type protobuf from 'protobufjs';
 import { type FieldReader, readBoolean, readText } from '../../input/fields.ts';
 import { defined } from '../../lib/assert.ts';

@@ -1,5 +1,5 @@
 // Encodes watch messages as server-sent events (WHATWG HTML, "Server-sent events"). The id is the
-// resume token and the data is one WatchResponse. The hub encodes each change once for all
+// resume token and the data is one WatchResponse. The watch hub encodes each change once for all
 // watchers.
 import type { ProjectedChange, WatchFormat, WatchMessage } from '../../ports/watch-hub.ts';
 import { jsonText } from '../../lib/json-text.ts';

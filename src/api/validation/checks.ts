@@ -31,7 +31,7 @@ const FAILURES_TO_UNHEALTHY = 3;
 const SUCCESSES_TO_HEALTHY = 2;
 const MAX_PORT = 65_535;
 const MAX_STATUSES_BYTES = 128;
-/** Before whitespace is removed. */
+/** The limit for `expected_statuses` before whitespace is removed. */
 const MAX_RAW_STATUSES_BYTES = 1024;
 const MAX_BODY_TEXT_BYTES = 1024;
 const MAX_CA_BYTES = 8 * 1024;
@@ -202,7 +202,7 @@ function parseHttp(path: string, target: HttpTarget, limits: ApiLimits): HttpTar
 function checkPath(field: string, path: string, limit: number): void {
   if (path === '') return;
   checkSize(field, path, limit);
-  // Only the query string is redacted on reads.
+  // Only the query string may contain a token, because reads do not redact the rest of the path.
   rejectToken(field, redactPath(path));
   if (path.endsWith(`?${REDACTED}`)) {
     throw invalidArgument(

@@ -13,7 +13,7 @@ import { checkCount, checkSize, checkText, rejectToken } from './text.ts';
 
 const NAME_BYTES = 128;
 const MAX_RULES = 64;
-/** Total size of `allow`: three times what the longest rules need. */
+/** Total size of `allow`: three times the size of MAX_RULES rules of maximum length. */
 const MAX_ALLOW_BYTES = 32 * 1024;
 const MAX_NETWORKS = 16;
 const MAX_NETWORK_BYTES = 256;
@@ -141,7 +141,7 @@ function parseExpiryMs(
 const TOKEN = 1;
 const CERTIFICATE = 2;
 const NETWORK = 3;
-/** The names that can be read from a client certificate. */
+/** A certificate grant's name must match this, like every name read from a client certificate. */
 const CERTIFICATE_NAME = /^[a-z0-9-]+$/;
 
 function parseProof({ proof, networks }: CreateGrantInput, name: string): Credential | undefined {

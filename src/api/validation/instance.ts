@@ -116,7 +116,7 @@ function checkNamedPorts(
   }
 }
 
-/** Rewrites an error to name a map entry in its message, since field paths do not include keys. */
+/** Adds the map key (`subject`) to an error's message, since field paths do not include keys. */
 function withSubject(error: unknown, field: string, subject: string): unknown {
   if (!(error instanceof RegistryError)) return error;
   const problem = error.message.slice(`${field}: `.length);

@@ -2,6 +2,10 @@
 // in config/record-limits.ts for instance fields. node/ enforces the node's own limits.
 import type { LimitName, Limits } from '../../config/limits.ts';
 
+/**
+ * The limits that only node/ enforces. `maxRememberedAnswers` and `rememberAnswersMs` bound the
+ * deduplication table, and `ringChanges` is the size of the ring buffer for watches.
+ */
 type NodeOnly =
   | 'maxInstances'
   | 'maxRememberedAnswers'

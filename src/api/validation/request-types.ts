@@ -6,7 +6,8 @@ import type { CamelCase, Protos } from '../../schema/messages.ts';
 
 /**
  * A request as a handler receives it: camelCase names, enums as numbers, and absent fields as 0, ''
- * or empty. An absent message is undefined, except that `read` has its defaults.
+ * or empty. An absent message field is undefined, except for `read`, which gets the default read
+ * options.
  */
 export type Input<Proto> = {
   readonly [Name in keyof Required<Proto> as CamelCase<Name>]: Name extends 'read'

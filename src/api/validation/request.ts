@@ -62,8 +62,8 @@ export function* parseRegisterBatch(
   const items: RegisterItem[] = [];
   for (const [position, instance] of input.instances.entries()) {
     const item = parseInstance(`instances[${position}]`, instance, limits);
-    // Skips concatenation for the default namespace, the common case. Ids contain no spaces, so
-    // keys cannot collide.
+    // The key for duplicate detection omits the default namespace, the common case, to save a
+    // concatenation. Ids contain no spaces, so keys cannot collide.
     const { namespace, instanceId } = item;
     const id = namespace === DEFAULT_NAMESPACE ? instanceId : `${namespace} ${instanceId}`;
     if (seen.has(id)) {
