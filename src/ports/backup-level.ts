@@ -1,7 +1,8 @@
-// Lets `snapshot save` of releases 0.1.0 and 0.2.0 save backups of later command levels. They
-// verify the header, the record count and the hash, and reject a level that they do not know. So
-// such a backup states no level in its header, and carries it in a marker record instead. The
-// marker also keeps these releases from restoring content that they would misread.
+// Lets `snapshot save` of releases 0.1.0 and 0.2.0 save backups of later command levels. These
+// releases verify the header, the record count and the hash, and reject a level that they do not
+// know. A backup of a later level therefore has no level in its header, and stores the level in an
+// extra record, the marker. The marker also keeps these releases from restoring content that they
+// would misread.
 import { stateHasher, requireKnownLevel, type StoredRecord } from '../registry/index.ts';
 import { type ChunkContent, SnapshotFormatError, type StreamHeader } from './snapshot-stream.ts';
 
@@ -15,7 +16,9 @@ const markerOf = (level: number): StoredRecord => ({
   value: Buffer.from(String(level)),
 });
 
-/** Converts the chunks of one backup, in order, in one direction. */
+/**
+ * Adds or removes the marker record. Use one object per backup, and pass it the chunks in order.
+ */
 export class LevelMarker {
   #markers = 0;
 

@@ -1,6 +1,7 @@
 // The backup file format (docs/internals/protocol.md, "Backups"): a magic line followed by blocks.
 // The first block records when and on which node the backup was made; the others hold snapshot
-// chunks. Chained checksums detect corrupt, missing, duplicate and foreign blocks.
+// chunks. Chained checksums detect corrupt, missing and duplicate blocks, and blocks from another
+// backup.
 import { crc32 } from 'node:zlib';
 import { UnknownFormatError } from '../lib/unknown-format.ts';
 import type { StoredRecord } from '../registry/index.ts';

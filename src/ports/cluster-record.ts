@@ -1,7 +1,7 @@
 // Encoding of the cluster record (identity and membership) in the log. The bootstrap record is
 // identical on every node: its members are sorted and its uuid is a digest of its content, so equal
 // uuids imply the same members and incarnations. Later membership records keep the uuid and mark
-// each member as voter or learner.
+// each member as a voter or a learner.
 import { createHash } from 'node:crypto';
 import { Packr } from 'msgpackr/pack';
 import { assert } from '../lib/assert.ts';
@@ -24,7 +24,7 @@ const packr = new Packr({ useRecords: false, moreTypes: false, copyBuffers: true
 const BOOTSTRAP = 1;
 /** Format of a membership record. */
 const MEMBERSHIP = 2;
-/** Format of a membership record above the first command level. */
+/** Format of a membership record that also stores a command level above the first. */
 const WITH_LEVEL = 3;
 const LEARNER = 'learner';
 const VOTER = 'voter';
@@ -76,7 +76,7 @@ export function withLevel(record: ClusterRecord, level: number): ClusterRecord {
   return level === clusterLevel(record) ? record : { ...record, level };
 }
 
-/** The command level of a configuration; defaults to the first. */
+/** The command level of a configuration; defaults to FIRST_LEVEL. */
 export function clusterLevel(record: { readonly level?: number | undefined } | undefined): number {
   return record?.level ?? FIRST_LEVEL;
 }
@@ -170,8 +170,8 @@ function tryUnpack(bytes: Uint8Array): unknown {
 /**
  * Returns the voters and learners of a configuration for the Raft core on node `self`. Raft
  * identifies nodes by id only, so a former incarnation of this node in an old configuration is
- * given an unused id. Otherwise this node could become leader with votes that were not its own
- * (guarantee G14).
+ * given an id that no node has. Otherwise this node could become leader by counting votes as if it
+ * were that former incarnation (guarantee G14).
  */
 export function membershipOf(
   payload: Uint8Array,

@@ -7,7 +7,7 @@ import { decodeClusterRecord, clusterLevel } from './cluster-record.ts';
 export const isConfiguration = ({ kind }: LogEntry): boolean =>
   kind === 'bootstrap' || kind === 'membership';
 
-/** The command level that applies from the next entry on; 0 if unchanged. */
+/** The command level that applies after this entry; 0 if it is not a configuration entry. */
 export const entryLevel = (entry: LogEntry): number =>
   isConfiguration(entry) ? clusterLevel(decodeClusterRecord(entry.payload)) : 0;
 

@@ -12,15 +12,18 @@ export interface FormerIdentity {
 }
 
 export type LogLossPlan =
-  /** The data directory becomes `incarnation`; the former incarnation is never used again. */
+  /**
+   * The data directory gets the new id `incarnation`; the former incarnation is never used again.
+   */
   | { readonly kind: 'lost'; readonly incarnation: string; readonly lost: LostLog }
   /** The node cannot rejoin. `reason` explains why in one sentence. */
   | { readonly kind: 'final'; readonly reason: string };
 
 /**
- * Keeps all former incarnations until the newest is a member according to its own log, because the
- * cluster may know any of them. `members` are the currently known peers, which are merged with
- * those known at earlier losses. `incarnation` is the new incarnation.
+ * Decides whether and how the node rejoins. The plan lists every incarnation lost since the node
+ * was last a member according to its own log, because the cluster may still have any of them as a
+ * member. `members` are the currently known peers, which are merged with those known at earlier
+ * losses. `incarnation` is the new incarnation.
  */
 export function planLogLoss(
   former: FormerIdentity,

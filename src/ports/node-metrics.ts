@@ -26,7 +26,10 @@ export interface CertificateExpiry {
   readonly certificate: 'node' | 'ca';
   /** Unix time. */
   readonly expiresAtMs: number;
-  /** It has expired, or is in the last fifth of its lifetime and within two weeks of expiry. */
+  /**
+   * A warning is due: the certificate has expired, or is in the last fifth of its lifetime and
+   * within two weeks of expiry.
+   */
   readonly isDue: boolean;
 }
 
@@ -44,6 +47,7 @@ export interface IntervalStats {
   readonly slowestCommitMs: number | undefined;
 }
 
+/** The start of a period with one leader, or with none. */
 export interface Leadership {
   /** Unix time. */
   readonly sinceMs: number;
@@ -82,7 +86,9 @@ export interface NodeMetrics {
   readonly checks: {
     readonly run: Readonly<Record<CheckTarget['kind'], number>>;
     readonly failed: Readonly<Record<CheckTarget['kind'], number>>;
+    /** Probes that started more than a second after they were due. */
     readonly late: number;
+    /** Checks that are currently due and queued. */
     readonly overdue: number;
   };
   /** Work that is currently pending. */
@@ -95,7 +101,7 @@ export interface NodeMetrics {
   };
   /** Usage of the virtual address range, and the services still without an address. */
   readonly virtual: Pick<VirtualAddressTable, 'taken' | 'capacity' | 'waiting'>;
-  /** 0 unless this node is the leader. */
+  /** The number of instance leases; 0 unless this node is the leader. */
   readonly leases: number;
   readonly watches: {
     /** Watchers with undelivered changes. */

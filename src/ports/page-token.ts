@@ -1,6 +1,6 @@
-// Pagination tokens, which hold the position in a list and the revision of all its pages. Opaque to
-// clients: base64url of a version, the cluster uuid, a digest of the query, the revision, the
-// position and a checksum.
+// Pagination tokens, which hold the position in a list and the revision at which all its pages are
+// read. Opaque to clients: base64url of a version, the cluster uuid, a digest of the query, the
+// revision, the position and a checksum.
 import { crc32 } from 'node:zlib';
 import { type Revision, revision } from '../lib/ids.ts';
 import { invalidArgument, RegistryError } from '../lib/registry-error.ts';
@@ -48,8 +48,9 @@ export function encodePageToken(scope: PaginationScope, point: PagePoint): strin
 
 /**
  * Throws invalidArgument (`page_token`) if the token is malformed or belongs to another list, and
- * failedPrecondition if it is from another cluster. `parts` is 3 for instances, 2 for services and
- * 1 for the journal. Use `WatchHub.pin` to check that the revision is still available.
+ * failedPrecondition if it is from another cluster. `parts` is the expected length of the position:
+ * 3 for instances, 2 for services and 1 for the journal. Use `WatchHub.pin` to check that the
+ * revision is still available.
  */
 export function decodePageToken(text: string, scope: PaginationScope, parts: 1 | 2 | 3): PagePoint {
   if (text.length > MAX_TOKEN_CHARACTERS) throw malformed();

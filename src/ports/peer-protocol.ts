@@ -29,7 +29,8 @@ export interface MemberIdentity {
 export interface Member extends MemberIdentity {
   /**
    * A non-voting member. An incarnation of '' marks a learner that an operator added but that has
-   * not joined yet; the first empty node with that id takes the slot.
+   * not joined yet; the first node to join with that id and an empty data directory becomes that
+   * learner.
    */
   readonly learner: boolean;
   /** host:port of its HTTP listener, from its hello. Never persisted; absent if disconnected. */
@@ -45,7 +46,7 @@ export interface ClusterRecord {
   readonly members: readonly Member[];
   /** Members rejoining after log loss (docs/adr/0018), by node id. Older versions omit it. */
   readonly replacing?: readonly PendingRejoin[];
-  /** The command level, which every member supports. Absent: the first. */
+  /** The command level, which every member supports. Absent means the first level. */
   readonly level?: number;
 }
 
@@ -72,7 +73,7 @@ export interface LostLog {
   readonly clusterUuid: string;
   /** The peers to contact: the last known members and their peer addresses. */
   readonly members: readonly { readonly nodeId: NodeId; readonly peerAddress: string }[];
-  /** The problem that was found, as one sentence without a full stop. */
+  /** The problem that made the log unusable, as one sentence without a full stop. */
   readonly found: string;
 }
 
@@ -97,9 +98,12 @@ export interface Hello extends MemberIdentity {
    * or the sender is already a member according to its log.
    */
   readonly replaces?: readonly string[];
-  /** Highest frame number supported. Absent (old nodes): 12, `memberResponse`. */
+  /** Highest frame number supported. Old nodes omit it and support up to 12 (`memberResponse`). */
   readonly newestFrame?: number;
-  /** Highest command level supported (registry/command-level.ts). Absent (old nodes): the first. */
+  /**
+   * Highest command level supported (registry/command-level.ts). Old nodes omit it and support only
+   * the first level.
+   */
   readonly commandLevel?: number;
   /** host:port of the sender's HTTP listener, if it has one. */
   readonly httpAddress?: string;
@@ -119,10 +123,16 @@ export interface Rejection {
   readonly message: string;
 }
 
-/** Cluster bootstrap: the members that the sender has reached and the record it would write. */
+/**
+ * Cluster bootstrap: the members that the sender has reached and the bootstrap record that it would
+ * write.
+ */
 export interface FormationFrame {
   readonly kind: 'formation';
-  /** Members reached, including the sender, that have an empty data directory or this record. */
+  /**
+   * The members reached so far, including the sender. Each has an empty data directory or the same
+   * bootstrap record.
+   */
   readonly known: readonly MemberIdentity[];
   /** Uuid of the record that the sender computed once it knew all members; '' until then. */
   readonly proposedUuid: string;
@@ -140,7 +150,9 @@ export interface WriteRequest {
   readonly actor: string;
   /** The client's address; sent only if the cluster's command level supports it. */
   readonly from: string;
-  /** Number of the client's grant; absent if there is none, as always without access control. */
+  /**
+   * The number that identifies the client's grant. Absent if it has none or access control is off.
+   */
   readonly grant?: Revision | undefined;
 }
 export interface WriteResponse {
@@ -156,17 +168,20 @@ export type WriteOutcome =
       readonly message: string;
       /**
        * With `resourceExhausted`, the resource that the cluster lacks. Omitted for transient
-       * overload, and to and from members that do not support disk reports.
+       * overload, and if either member does not support disk reports.
        */
       readonly exhausted?: 'diskSpace';
     };
 
+/** One instance's heartbeat, which renews its lease. */
 export interface Beat {
   readonly namespace: string;
   readonly instanceId: string;
   /** 0 matches the current generation. */
   readonly generation: Revision;
-  /** Number of the sender's grant; absent if there is none, as always without access control. */
+  /**
+   * The number that identifies the sender's grant. Absent if it has none or access control is off.
+   */
   readonly grant?: Revision | undefined;
 }
 export interface BeatFailure {
@@ -222,7 +237,7 @@ export interface AuthRequest {
 export interface AuthResponse {
   readonly kind: 'authResponse';
   readonly id: number;
-  /** As of a quorum round that began after the request; undefined if not the leader. */
+  /** The result as of a quorum round that began after the request; undefined if not the leader. */
   readonly authentication: Authentication | undefined;
 }
 
@@ -241,7 +256,10 @@ export interface DiskReport {
   readonly kind: 'diskReport';
   /** 0 if unknown. */
   readonly freeBytes: number;
-  /** Free space is below the reserve, or a write failed for lack of space. */
+  /**
+   * The node is low on disk space: free space is below the reserve, or a write failed for lack of
+   * space.
+   */
   readonly short: boolean;
 }
 
@@ -264,11 +282,11 @@ export interface CheckAssignment {
   readonly number: number;
   /** Sorted. */
   readonly checkers: readonly NodeId[];
-  /** No checker can reach any instance, so their results count regardless. */
+  /** No checker can reach any instance. Their results count anyway. */
   readonly allPartitioned: boolean;
   readonly reportedMs: number;
 }
-/** A member's check results for the instances that it had under assignment `number`. */
+/** A member's check results for the instances that it owned under check assignment `number`. */
 export interface CheckResults {
   readonly kind: 'checkResults';
   readonly term: number;
@@ -358,6 +376,7 @@ export interface DrainRequest {
 export interface DrainResponse {
   readonly kind: 'drainResponse';
   readonly id: number;
+  /** The number of the member's watchers that may still consider the instance healthy. */
   readonly pending: number;
 }
 

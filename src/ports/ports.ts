@@ -50,9 +50,9 @@ export interface LogStore {
   /** Size on disk, including preallocated space. Log compaction bounds it. */
   readonly bytes: number;
   /**
-   * Out-of-space state, which is recoverable because nothing was written. `spare`: the next segment
-   * could not be preallocated, but the current one has space. `appends`: the current segment is
-   * full too, and appends are waiting.
+   * Out-of-space state, which is recoverable because nothing was written. `spare`: the next log
+   * segment could not be preallocated, but the current one has space. `appends`: the current
+   * segment is full too, and appends are waiting.
    */
   readonly outOfSpace: 'no' | 'spare' | 'appends';
   /** Retries the work that is blocked on disk space. */
@@ -74,7 +74,7 @@ export interface StateBatch {
   readonly records: readonly StoredRecord[];
   readonly appliedIndex: LogIndex;
   readonly appliedTerm: number;
-  /** In effect at appliedIndex. */
+  /** The cluster configuration in effect at appliedIndex. */
   readonly configuration: Configuration;
   readonly meta: RegistryMeta;
 }
@@ -82,7 +82,10 @@ export interface StateBatch {
 /** The contents of a state store when it was opened, or of the snapshot that replaced them. */
 export interface StateImage extends RegistryImage {
   readonly appliedTerm: number;
-  /** Undefined if written by a version that did not store it; the uncompacted log then has it. */
+  /**
+   * Undefined if written by a version that did not store it; the log is then uncompacted and
+   * contains the configuration.
+   */
   readonly configuration: Configuration | undefined;
 }
 
@@ -116,7 +119,7 @@ export interface SnapshotStage {
   add(records: readonly StoredRecord[]): Promise<void>;
   /**
    * Verifies the complete snapshot against the header's hash and makes it durable. After a crash,
-   * the next open installs it if its index is the log's compaction point. Rejects with
+   * the next open installs the snapshot if its index is the log's compaction point. Rejects with
    * SnapshotMismatch.
    */
   seal(): Promise<void>;
@@ -149,14 +152,14 @@ export interface StateStore {
   read(keys: readonly string[]): Promise<readonly (Uint8Array | undefined)[]>;
   /**
    * Syncs the directory entries of all files and resolves with an applied index that survives power
-   * loss. The log may be compacted up to that index and no further.
+   * loss. The Raft log may be compacted up to that index and no further.
    */
   sync(): Promise<LogIndex>;
   /** Approximate size on disk, including staged and sealed content. */
   bytes(): Promise<number>;
   /** Opens a point-in-time view. Rejects if 5 are already open. */
   snapshot(): Promise<StateSnapshot>;
-  /** Starts staging a snapshot and discards any staged earlier. One at a time. */
+  /** Starts staging a snapshot and discards any snapshot staged earlier. One at a time. */
   stage(header: SnapshotHeader): Promise<SnapshotStage>;
   close(): Promise<void>;
 }

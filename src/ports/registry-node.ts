@@ -43,18 +43,19 @@ export interface NodeOptions {
   readonly initialMembers: readonly { readonly nodeId: NodeId; readonly peerAddress: string }[];
   /**
    * From --join. Asks the cluster to add this node as a learner and resolves with the members.
-   * Called while the log is empty, and retried on rejection. Undefined if the node bootstraps from
-   * initialMembers or already belongs to a cluster.
+   * Called while the log is empty, and retried if the promise rejects. Undefined if the node
+   * bootstraps from initialMembers or already belongs to a cluster.
    */
   readonly join?: (self: MemberIdentity) => Promise<readonly MemberIdentity[]>;
   /**
    * Set if the data directory lost its log and has a new incarnation that is not a member yet. The
-   * node then asks to replace the former one (docs/adr/0018) instead of calling `join`.
+   * node then asks the cluster to replace the former incarnation (docs/adr/0018) instead of calling
+   * `join`.
    */
   readonly replaces?: LostLog;
   /**
    * Called once, when a committed configuration lists this node as a member that is not waiting to
-   * regain its vote.
+   * be promoted back to voter after a log loss.
    */
   readonly restored?: () => void;
   /** An open store. Empty until the node joins a cluster; entry 1 is the ClusterRecord. */
@@ -75,7 +76,7 @@ export interface NodeOptions {
   readonly clock: Clock;
   readonly log: Logger;
   readonly fatal: Fatal;
-  /** Seeds the Raft core's PRNG and this node's tokens. Random in production. */
+  /** Seeds the Raft core's PRNG and this node's request ids. Random in production. */
   readonly seed: number;
   /** Heartbeat interval (50 ms) and election timeout (300 ms, randomized in [n, 2n)). */
   readonly heartbeatMs: number;
@@ -110,7 +111,7 @@ export interface RetentionLimits {
   readonly logBytes: number;
   /**
    * Maximum log size retained for a snapshot transfer or a member that is catching up. Status warns
-   * about such a member from half this size. Default 1 GiB.
+   * about such a member once the retained log reaches half this size. Default 1 GiB.
    */
   readonly logBytesForTransfer: number;
   /** Approximate size of a snapshot chunk. Default 256 KiB. */
@@ -136,11 +137,13 @@ export type RaftLimits = Pick<
 /** Defaults and ranges: config/limits.ts. */
 export interface NodeLimits {
   readonly maxInstances: number;
+  /** Capacity of the deduplication table, which stores write results by request id. */
   readonly maxRememberedAnswers: number;
+  /** The deduplication window: how long a write's result stays in that table. */
   readonly rememberAnswersMs: number;
   /**
-   * Capacity of the watch ring buffer in changes; a group counts as its number of changes. Default
-   * 100 000. The ring also has its own byte limit.
+   * Capacity of the watch ring buffer in changes; a revision with several changes counts once for
+   * each. Default 100 000. The ring also has its own byte limit.
    */
   readonly ringChanges: number;
   readonly maxWatches: number;
@@ -180,7 +183,7 @@ export interface WriteOptions extends CallOptions {
   readonly actor: string;
   /** The client's address; '' if unknown. */
   readonly from: string;
-  /** The number of the client's grant, if it has one. */
+  /** The number that identifies the client's grant, if it has one. */
   readonly grant?: Revision | undefined;
 }
 
@@ -192,7 +195,7 @@ export interface ReadOptions extends CallOptions {
    * 10 s. 0: do not wait.
    */
   readonly minRevision: Revision;
-  /** For bounded reads. The default is already applied (0 became 1000). */
+  /** For bounded reads. The caller has already replaced 0 with the default of 1000. */
   readonly maxStalenessMs: number;
 }
 /** The read barrier has passed: read the catalog synchronously, in this event loop iteration. */
@@ -226,8 +229,11 @@ export interface HeldInstances {
     readonly serviceName: string;
     readonly count: number;
   }[];
+  /** The number of further services with held instances. */
   readonly moreServices: number;
-  /** Unix time by which all of them will have recovered or been removed, if no others expire. */
+  /**
+   * Unix time by which all held instances will have recovered or been removed, if no others expire.
+   */
   readonly untilMs: number;
 }
 
@@ -275,7 +281,8 @@ export interface NodeStatus {
   readonly held: HeldInstances | undefined;
   /**
    * This node has caught up with the commit index once, or has replayed its log and found no leader
-   * for 2 s. Never reverts. The gRPC health service "" reports it until shutdown.
+   * for 2 s. Never reverts. Until shutdown, it is the overall status (service name "") of the gRPC
+   * health service.
    */
   readonly caughtUp: boolean;
   readonly stopping: boolean;
@@ -300,7 +307,7 @@ export interface DrainBarrier {
   admit(): void;
   /**
    * Resolves with 0 once no watcher can still consider the instance healthy. On timeout or
-   * shutdown, resolves with the number that still can. Never rejects.
+   * shutdown, resolves with the number of watchers that still can. Never rejects.
    */
   wait(
     target: DrainTarget,
@@ -329,12 +336,14 @@ export interface RegistryNode {
   read(options: ReadOptions): Promise<ReadBarrierResult>;
   /**
    * Returns up to `max` journal changes before `beforePosition` (Infinity for the latest). Rejects
-   * with resourceExhausted if there are too many concurrent queries, or with behind.
+   * with `resourceExhausted` if there are too many concurrent queries, or with `behind` if the
+   * journal on disk lags.
    */
   history(query: JournalQuery, beforePosition: number, max: number): Promise<HistoryPage>;
   /**
    * Like `WatchHub.pin`, for a revision that only the journal still covers. Rejects with
-   * resourceExhausted if too much has changed since, or with behind.
+   * `resourceExhausted` if too much has changed since that revision, or with the retryable
+   * `behind`.
    */
   pinFromJournal(at: Revision, scope: PinScope): Promise<PinnedRevision>;
   /** Returns the exact time of the last heartbeat from the leader, or undefined on timeout. */

@@ -26,7 +26,7 @@ export class SnapshotFormatError extends Error {
 export interface ChunkContent {
   /** Present iff the chunk is the first one. */
   readonly header: StreamHeader | undefined;
-  /** The values are views on the chunk. */
+  /** The record values share memory with the chunk. */
   readonly records: readonly StoredRecord[];
   /** Number of records in the whole snapshot; present iff the chunk is the last one. */
   readonly total: number | undefined;

@@ -32,7 +32,9 @@ export type ProjectedChange =
 export interface WatchMessage {
   readonly revision: Revision;
   readonly resumeToken: string;
+  /** This message starts a full state, which replaces the watcher's state. */
   readonly reset: boolean;
+  /** Further parts of the full state follow. */
   readonly more: boolean;
   /** Encoded by WatchFormat.encodeChange, in order. */
   readonly changes: readonly Uint8Array[];
@@ -76,8 +78,9 @@ export interface WatchCursor {
   /** Signals that the sink can accept more messages. */
   drained(): void;
   /**
-   * Records the highest revision that the watcher has applied; one that was not sent is ignored.
-   * `inUse` replaces the ids of the instances that it still has requests to.
+   * Records the highest revision that the watcher has applied; a revision that was not sent yet is
+   * ignored. `inUse` lists the instances to which the watcher still has requests in flight, and
+   * replaces the previous list.
    */
   acknowledge(revision: Revision, inUse?: readonly string[]): void;
   /**
@@ -110,17 +113,20 @@ export interface Subscriber {
   reset(): void;
 }
 
-/** A state that clients may still act on, for example from a DNS cache. */
+/** Delays drains while clients may still act on a state, for example from a DNS cache. */
 export interface DrainHold {
   /**
-   * Marks the state as no longer served. Clients may keep using it for `usedForMs`; 0 if none does.
-   * Call only once.
+   * Marks the state as no longer served. Clients may keep using it for `usedForMs`; pass 0 if no
+   * client will. Call only once.
    */
   release(usedForMs: number): void;
 }
 
 export interface Subscription {
-  /** Makes drains wait until the scope's current state is released. It outlives `close`. */
+  /**
+   * Makes drains wait until the scope's current state is released. The hold remains in effect after
+   * `close`.
+   */
   hold(): DrainHold;
   close(): void;
 }

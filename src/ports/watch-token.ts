@@ -1,7 +1,7 @@
 // Resume tokens, which hold a watcher's position and are valid on every node of the cluster. Opaque
-// to clients: base64url of a version, the cluster uuid (its epoch), the selector digest, a flag,
-// the revision and a checksum. Version 2 adds a digest of the visible scope before the checksum,
-// for watchers with restricted access.
+// to clients: base64url of a version, the cluster uuid (which identifies the epoch), the selector
+// digest, a flag, the revision and a checksum. Version 2 adds a digest of the visible scope before
+// the checksum, for watchers with restricted access.
 import { createHash } from 'node:crypto';
 import { crc32 } from 'node:zlib';
 import { type Revision, revision } from '../lib/ids.ts';

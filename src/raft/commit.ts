@@ -44,8 +44,8 @@ export function trimCache(state: RaftState): void {
 }
 
 /**
- * Evicts all delivered, durable entries. They are cached for lagging peers, and no peer lags
- * during quiescence.
+ * Evicts all delivered, durable entries. Such entries are cached only for lagging peers, and no
+ * peer lags during quiescence.
  */
 export function clearCache(state: RaftState): void {
   evict(state.log, evictableIndex(state), 0);

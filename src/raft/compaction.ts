@@ -47,8 +47,8 @@ export function handleCompactedPeer(state: RaftState, progress: Progress): void 
 }
 
 /**
- * Moves the peer to the snapshot state in a new session, so that a response about an earlier
- * snapshot is ignored.
+ * Moves the peer to the snapshot state in a new replication session, so that a response about an
+ * earlier snapshot is ignored.
  */
 export function becomeSnapshot(state: RaftState, progress: Progress): void {
   state.lastSession += 1;
@@ -73,7 +73,7 @@ export function resetToSnapshot(
   const matches = termAt(log, index) === term;
   const lastIndexBefore = log.lastIndex;
   if (!matches) {
-    // The snapshot includes everything committed here, so the disk is valid up to that index.
+    // Entries on disk up to commitIndex stay valid: the snapshot covers them.
     const validTo = state.commitIndex;
     assert(index > validTo, 'a snapshot must match the committed entries');
     dropLog(log, index, term, validTo);

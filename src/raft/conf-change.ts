@@ -69,9 +69,9 @@ function difference(a: readonly NodeId[], b: readonly NodeId[]): readonly NodeId
 }
 
 /**
- * A new node catches up as a learner, because a voter with an empty log could stall commits. It
- * must also have the latest configuration: until it acknowledges its own membership, its caller may
- * let it restart with empty state (guarantee G14).
+ * A new node catches up as a learner, because a voter with an empty log could stall commits. The
+ * learner must also have acknowledged the latest configuration, because until it has stored its own
+ * membership, it is allowed to restart with empty state (guarantee G14).
  */
 function isCaughtUp(state: RaftState, leader: Leader, id: NodeId): boolean {
   const progress = leader.progress.find(({ peer }) => peer === id);

@@ -1,6 +1,6 @@
 // The configurations in the log, oldest first (dissertation 4.1). The current membership is always
-// the last one. It is derived from the compaction point and the log, so it cannot outlive its
-// entry.
+// the last one. The list is derived from the compaction point and the log, so a configuration
+// disappears if its entry is truncated.
 import { assert } from '../lib/assert.ts';
 import type { LogIndex, NodeId } from '../lib/ids.ts';
 import type { Configuration, LogEntry, Membership } from './types.ts';

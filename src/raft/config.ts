@@ -33,7 +33,10 @@ export interface RaftConfig {
   readonly maxUncommittedBytes: number;
   /** Limit on pending reads; further reads are rejected as overloaded. Default 100 000. */
   readonly maxPendingReads: number;
-  /** Timeout of a forwarded read, equal to the caller's longest wait for one. Default 200 (2 s). */
+  /**
+   * Timeout of a forwarded read, equal to the longest time that the caller waits for a read.
+   * Default 200 (2 s).
+   */
   readonly readTimeoutTicks: number;
   /**
    * Bytes of applied, durable entries cached for lagging peers. Older entries are read from
@@ -50,7 +53,7 @@ export interface RaftConfig {
   readonly diskPatienceTicks: number;
   /**
    * PRNG seed. Must differ per node and per start, so that election timeouts differ between nodes
-   * and a restarted node does not reuse read contexts.
+   * and a restarted node does not reuse the ids (`context`) of its ReadIndex requests.
    */
   readonly seed: number;
 }

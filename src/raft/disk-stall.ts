@@ -24,7 +24,10 @@ function isLate({ ticks, config }: RaftState, { startTick }: PendingBatch): bool
   return ticks - startTick >= config.diskPatienceTicks;
 }
 
-/** Records when batches commit. If still pending here, they are durable on a quorum of peers. */
+/**
+ * Records when batches commit. A committed batch that is still pending on this node is durable on a
+ * quorum of peers.
+ */
 function markCommitted(state: RaftState): void {
   for (const batch of state.outstanding) {
     if (batch.stableTo > state.commitIndex) return;
@@ -33,9 +36,10 @@ function markCommitted(state: RaftState): void {
 }
 
 /**
- * True if a quorum persisted the batch without this disk in a fraction of the time. If the peers
- * are equally slow, an election would only add writes and produce no better leader. After a very
- * long stall the leader steps down anyway, so that clients learn there is no quorum.
+ * True if a quorum of peers persisted the batch in a fraction of the time that this node's write
+ * has taken. If the peers are equally slow, an election would only add writes and produce no better
+ * leader. After a very long stall the leader steps down anyway, so that clients learn there is no
+ * quorum.
  */
 function lagsQuorum(state: RaftState, { startTick, committedAtTick }: PendingBatch): boolean {
   const ageTicks = state.ticks - startTick;
@@ -49,8 +53,8 @@ const MAX_STALL_FACTOR = 8;
 
 /**
  * Resets the age of pending writes after a process pause, during which no completion could be
- * reported. Only once per write: a hung disk may cause repeated pauses and would otherwise never be
- * detected.
+ * reported. The age is reset only once per write: a hung disk may cause repeated pauses and would
+ * otherwise never be detected.
  */
 export function resetDiskAges(state: RaftState): void {
   for (const batch of state.outstanding) {

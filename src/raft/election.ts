@@ -71,9 +71,9 @@ function requestVotes(state: RaftState, { ballot }: Candidate, transfer: boolean
 
 /**
  * True while no voter has rejected this candidate, so the missing votes may be waiting on slow
- * disks. A new term would require every vote to be written again, and elections shorter than a disk
- * write would never finish. Retries are bounded because messages may be lost and the other nodes
- * may elect a leader without this one.
+ * disks. A new term would require every vote to be written again, and no election would finish if a
+ * disk write takes longer than the election timeout. Retries are bounded because messages may be
+ * lost and the other nodes may elect a leader without this one.
  */
 function canStillWin({ ballot, retries }: Candidate): boolean {
   return retries < MAX_RETRIES && ![...ballot.values()].includes(false);
@@ -101,8 +101,9 @@ export function countOwnVote(state: RaftState): void {
 }
 
 /**
- * Changes no term, vote or timer, and therefore runs before the term check. A rejection carries
- * this node's term, so that a stale pre-candidate catches up instead of retrying forever.
+ * Responds to a pre-vote. This changes no term, vote or timer, and therefore runs before the term
+ * check. A rejection carries this node's term, so that a stale pre-candidate catches up instead of
+ * retrying forever.
  */
 export function handlePreVote(state: RaftState, from: NodeId, request: PreVote): void {
   const voteGranted =
@@ -116,7 +117,7 @@ export function handlePreVote(state: RaftState, from: NodeId, request: PreVote):
 
 /**
  * True if this node is part of an election in progress, either as a candidate that can still win or
- * with a vote that is being persisted. A new election would only displace that one.
+ * with a vote that is being persisted. A new election would only disrupt the one in progress.
  */
 function awaitsVote(state: RaftState): boolean {
   const { role } = state;
@@ -180,7 +181,7 @@ export function handleRequestVoteResponse(
 
 /**
  * Leader stickiness: true if this node is in contact with a live leader and so ignores campaigns.
- * Also true for the leader itself, except after a clock gap until a quorum has responded.
+ * Also true for the leader itself, except after a process pause until a quorum has responded.
  */
 export function hasLeaderContact(state: RaftState): boolean {
   const role = state.role;
@@ -285,7 +286,7 @@ function countVotes(state: RaftState, role: Candidate): void {
   }
 }
 
-/** Counts only voters of the current configuration. That also applies to this node's own vote. */
+/** Counts only voters of the current configuration, so this node's own vote may not count. */
 function tallyVotes(state: RaftState, ballot: Ballot): VoteResult {
   const { voters } = state.members.membership;
   let granted = 0;

@@ -93,9 +93,10 @@ function rejectEntries(state: RaftState, to: NodeId, request: AppendEntries): vo
 }
 
 /**
- * Responds to a stale leader with the current term, so that it steps down. The response carries no
- * session: session and round numbers start over after a restart, so a sender that has since
- * restarted and won the current term could mistake its old numbers for new ones and confirm a read.
+ * Responds to a stale leader with the current term, so that it steps down. The response omits the
+ * request's replication session and read round. These numbers start over after a restart, so a
+ * sender that has since restarted and won the current term could mistake its old numbers for new
+ * ones and confirm a read.
  */
 export function rejectStaleLeader(
   state: RaftState,
@@ -123,8 +124,8 @@ export function rejectStaleLeader(
 const MAX_QUIESCENCE_ELECTIONS = 10;
 
 /**
- * The response only asserts that this node had not promised a later term, so it is sent without
- * waiting for the disk, even if this heartbeat raised the term.
+ * The response only asserts that this node had not voted in or adopted a later term, so it is sent
+ * without waiting for the disk, even if this heartbeat raised the term.
  */
 export function handleHeartbeat(state: RaftState, from: NodeId, request: Heartbeat): void {
   assert(request.term === state.term, 'the term check must run first');

@@ -1,4 +1,5 @@
-// Idle sleep: computes how long the caller can defer ticks while there is no other input.
+// Idle sleep: computes how long the caller of the Raft core can defer ticks while there is no other
+// input.
 import { isStateMissing } from './compaction.ts';
 import { hasQuorum, isReplicating, quiescenceTicksLeft, ticksToHeartbeat } from './leadership.ts';
 import type { Follower, RaftState } from './state.ts';

@@ -59,7 +59,7 @@ export function clearInflight(inflight: Inflight): void {
   inflight.bytes = 0;
 }
 
-/** Recomputes `bytes` from the ring, for invariant checks. Linear in the window size. */
+/** Recomputes `bytes` from `sizes`, for invariant checks. Linear in the window size. */
 export function countBytes(inflight: Inflight): number {
   let bytes = 0;
   for (let offset = 0; offset < inflight.count; offset++) {

@@ -19,7 +19,7 @@ export type Input =
   | { readonly kind: 'propose'; readonly proposals: readonly Proposal[] }
   /**
    * Appends a membership entry (dissertation 4.1). `payload` is a configuration that adds, promotes
-   * or removes at most one member. As for a proposal, the result is in Ready.appended, or in
+   * or removes at most one member. As with `propose`, the result is in Ready.appended, or in
    * Ready.rejected with the violated rule.
    */
   | { readonly kind: 'proposeMembership'; readonly token: Token; readonly payload: Uint8Array }
@@ -31,7 +31,7 @@ export type Input =
   | { readonly kind: 'transferLeadership'; readonly target: NodeId | undefined }
   /**
    * A fetched snapshot is verified and on stable storage, but not yet installed. Results in
-   * Ready.install, unless the log has already moved past it.
+   * Ready.install, unless the log has already moved past the snapshot's index.
    */
   | {
       readonly kind: 'snapshotReceived';
@@ -70,5 +70,8 @@ export type Input =
   | { readonly kind: 'peerDisconnected'; readonly peer: NodeId }
   /** A request on this node is waiting for the leader. Ends quiescence. */
   | { readonly kind: 'unquiesce' }
-  /** The process was paused for this many ticks. Discards what was inferred from elapsed time. */
+  /**
+   * The process was paused for this many ticks. Contact with peers from before the pause no longer
+   * counts as recent.
+   */
   | { readonly kind: 'clockGap'; readonly ticks: number };

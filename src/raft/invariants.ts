@@ -15,7 +15,7 @@ export interface PreviousState {
   term: Term;
   votedFor: NodeId | undefined;
   commitIndex: LogIndex;
-  /** The history when it was last checked; undefined before the first check. */
+  /** The configuration history when it was last checked; undefined before the first check. */
   history: ConfigHistory | undefined;
 }
 
@@ -133,7 +133,10 @@ function lastConfiguration(log: RaftLog): Configuration | undefined {
   return entry && configurationOf(entry);
 }
 
-/** An accounting error persists, so it is enough to recount the window when it is nearly empty. */
+/**
+ * An accounting error persists, so it is enough to recount the inflight window when it is nearly
+ * empty.
+ */
 const MAX_RECOUNT = 4;
 
 function checkLeader(state: RaftState, leader: Leader): void {

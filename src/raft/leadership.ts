@@ -81,7 +81,7 @@ export function quiescenceTicksLeft(state: RaftState, leader: Leader): number {
 
 /**
  * Ticks until quiescence ends early because a peer, which may be down, has not promptly
- * acknowledged it. Undefined if all peers have.
+ * acknowledged the heartbeat that announced it. Undefined if all peers have acknowledged.
  */
 function ackTicksLeft({ config }: RaftState, leader: Leader): number | undefined {
   if (leader.progress.every((progress) => progress.heartbeatAcked)) return undefined;
@@ -184,7 +184,7 @@ function quorum(state: RaftState): number {
   return quorumSize(state.members.membership.voters.length);
 }
 
-/** Records a response from the peer in the current term and session. */
+/** Records a response from the peer in the current term and replication session. */
 export function markActive(state: RaftState, leader: Leader, progress: Progress): void {
   progress.active = true;
   const { activeSinceGap } = leader;
@@ -198,9 +198,10 @@ export function markActive(state: RaftState, leader: Leader, progress: Progress)
  * Handles a process pause of `ticks` on the leader. The peers may have elected another leader, so
  * stickiness is suspended until a quorum responds, and a heartbeat is sent at once.
  *
- * The pause counts towards a CheckQuorum window in which a quorum has already responded. It neither
- * ends nor extends any other window: responses could not be received during the pause, but repeated
- * pauses must not keep an isolated leader in office.
+ * The pause counts towards a CheckQuorum window in which a quorum has already responded. If no
+ * quorum has responded yet, the pause neither ends nor extends the window: responses could not be
+ * received during the pause, but repeated pauses must not keep an isolated leader from stepping
+ * down.
  *
  * Read rounds are kept. They are confirmed by responses to messages sent after the round began,
  * independent of clocks.
@@ -219,7 +220,10 @@ export function handleLeaderPause(state: RaftState, leader: Leader, ticks: numbe
   leader.fastBeatTicks = fastBeatPeriod(state);
 }
 
-/** Starts a new session: messages in flight may be lost, and late responses must be ignored. */
+/**
+ * Starts a new replication session: messages in flight may be lost, and late responses must be
+ * ignored.
+ */
 export function restartSession(state: RaftState, progress: Progress): void {
   state.lastSession += 1;
   renewSession(progress, state.lastSession);

@@ -7,6 +7,7 @@ import type { LogEntry, CompactionPoint, TermRun } from './types.ts';
 /** Bytes charged per entry in addition to its payload, so that empty entries count too. */
 const ENTRY_OVERHEAD_BYTES = 32;
 
+/** Minimum number of evicted slots before the cache array is copied without them. */
 const COMPACT_AT = 1024;
 
 export interface LogSlice {
@@ -250,8 +251,8 @@ export function advanceCompactionPoint(log: RaftLog, index: LogIndex): void {
 }
 
 /**
- * Discards the whole log and restarts it after `index`, an entry that it does not contain. The disk
- * remains valid only up to `validTo`.
+ * Discards the whole log and restarts it after `index`, for a snapshot whose last entry is not in
+ * the log. The entries on disk remain valid only up to `validTo`.
  */
 export function dropLog(log: RaftLog, index: LogIndex, entryTerm: Term, validTo: LogIndex): void {
   log.cached = [];

@@ -64,14 +64,15 @@ export function rollBackMembership(state: RaftState, after: LogIndex): void {
     setHistory(state, truncateHistory(state.history, after));
 }
 
-/** Trims the history after compaction. The current configuration does not change. */
+/** Trims the configuration history after compaction. The current configuration does not change. */
 export function compactMembership(state: RaftState, compactedIndex: LogIndex): void {
   setHistory(state, compactHistory(state.history, compactedIndex));
 }
 
 /**
- * Restarts the history from a snapshot's configuration. Later configurations are kept only if their
- * entries are still in the log, so that an uncommitted one does not outlive its entry.
+ * Restarts the configuration history from a snapshot's configuration. Later configurations are kept
+ * only if their entries are still in the log, so that an uncommitted configuration does not outlive
+ * its entry.
  */
 export function replaceMembership(
   state: RaftState,
@@ -96,8 +97,8 @@ function setHistory(state: RaftState, history: ConfigHistory): void {
 }
 
 /**
- * Keeps the Progress of remaining peers. An added peer gets a new session, even if it was a member
- * before, so that responses from its earlier membership are ignored.
+ * Keeps the Progress of remaining peers. An added peer gets a new replication session, even if it
+ * was a member before, so that responses from its earlier membership are ignored.
  */
 export function syncProgress(
   state: RaftState,

@@ -24,8 +24,8 @@ export interface PreVote {
   readonly lastLogTerm: Term;
 }
 /**
- * A rejection carries the receiver's term, which the pre-candidate adopts. A grant echoes the
- * requested term.
+ * A rejection carries the receiver's term, which the pre-candidate adopts. A granted pre-vote
+ * echoes the requested term.
  */
 export interface PreVoteResponse {
   readonly kind: 'preVoteResponse';
@@ -49,8 +49,8 @@ export interface RequestVoteResponse {
   readonly voteGranted: boolean;
 }
 /**
- * The transport must deliver these to each peer in order, including empty ones, because reordering
- * looks like a gap in the log.
+ * The transport must deliver AppendEntries messages to each peer in order, including empty ones,
+ * because reordering looks like a gap in the log.
  */
 export interface AppendEntries {
   readonly kind: 'appendEntries';
@@ -87,7 +87,10 @@ export interface Heartbeat {
   readonly session: Session;
   /** min(commitIndex, the receiver's matchIndex), so never beyond the receiver's log. */
   readonly leaderCommit: LogIndex;
-  /** Highest read round to confirm; 0 for none. Never reused within a term. */
+  /**
+   * The number of the latest ReadIndex round awaiting confirmation; 0 for none. Never reused within
+   * a term.
+   */
   readonly round: number;
   /**
    * Quiescence: the leader sends nothing for this many ticks unless there is activity. The
@@ -102,8 +105,8 @@ export interface HeartbeatResponse {
   readonly round: number;
 }
 /**
- * A follower's request for a read index. The follower chooses `context` and never reuses it while
- * it runs.
+ * A follower's request for a read index. `context` is the request id. The follower chooses it and
+ * never reuses it while it runs.
  */
 export interface ReadIndexRequest {
   readonly kind: 'readIndexRequest';

@@ -51,10 +51,10 @@ export type ImmediateMessage =
   | TimeoutNow;
 
 /**
- * Messages that assert persisted state: a vote, or stored entries or snapshots. One queued in an
- * earlier term of the same Ready remains valid once the batch with the later term is durable. The
- * later term prevents a second vote, and the earlier leader can no longer commit an entry that a
- * later leader truncated on this node.
+ * Messages that assert persisted state: a vote, or stored entries or snapshots. If the term
+ * increases after such a message is queued but within the same Ready, the message may still be sent
+ * once the batch with the later term is durable. The later term prevents a second vote, and the
+ * earlier leader can no longer commit an entry that a later leader truncated on this node.
  */
 export type DurableMessage =
   | RequestVote

@@ -57,9 +57,9 @@ export function takePersist(state: RaftState): PersistBatch | undefined {
 
 /**
  * Records that all batches up to `sequence` are durable, and returns the latest of them if it was
- * submitted in the current term. An older term's completion does not advance the persisted index;
- * the later batch with the current term does so for the entries still in the log. A duplicate
- * completion is a no-op.
+ * submitted in the current term. A batch from an older term does not advance the persisted index.
+ * Those of its entries that are still in the log count as persisted once a batch of the current
+ * term completes. A duplicate completion is a no-op.
  */
 export function completePersist(
   state: RaftState,

@@ -16,10 +16,16 @@ import type { Session } from './messages.ts';
 /** The peer's last matching index is unknown, so the leader sends one probe at a time. */
 interface Probing {
   readonly kind: 'probe';
-  /** A probe is in flight. The next waits for its response or for that of a later heartbeat. */
+  /**
+   * A probe is in flight. The next probe is sent once the peer responds to this one or to a later
+   * heartbeat.
+   */
   inFlight: boolean;
   heartbeatSinceSent: boolean;
-  /** This probe already carried entries. Retries omit them: a peer with a slow disk has them. */
+  /**
+   * This probe already carried entries. Retries omit the entries, because a peer that is only slow
+   * to persist them has already received them.
+   */
   sentEntries: boolean;
 }
 /**
@@ -107,9 +113,9 @@ export function becomeProbing(progress: Progress, nextIndex: LogIndex): void {
 
 /**
  * Starts a new replication session, so that responses still in flight are ignored. matchIndex and
- * ackedRound are kept because they cannot be revoked within a term; the flow state is reset. A
- * learner's matchIndex is reset too, because it may have restarted with an empty data directory
- * before it learned of its membership (guarantee G14).
+ * ackedRound are kept because acknowledgements remain valid for the whole term; the flow state is
+ * reset. A learner's matchIndex is reset too, because it may have restarted with an empty data
+ * directory before it learned of its membership (guarantee G14).
  */
 export function renewSession(progress: Progress, session: Session): void {
   progress.session = session;

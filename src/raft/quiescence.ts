@@ -1,7 +1,7 @@
-// Quiescence. The leader of an idle cluster announces a pause in heartbeats, and all nodes
-// suspend their timers for its duration. Any activity on a node ends quiescence there and prompts
-// the leader to respond. A request therefore waits no longer than usual for a new leader if the old
-// one failed during quiescence.
+// Quiescence. The leader of an idle cluster announces a pause in heartbeats, and all nodes suspend
+// their timers for its duration. Any activity on a node ends quiescence on that node and prompts
+// the leader to respond. So if the leader fails during quiescence, a request waits no longer than
+// usual for a new one.
 import type { Input } from './input.ts';
 import { sendReads } from './read-index.ts';
 import type { Follower, Leader, RaftState } from './state.ts';

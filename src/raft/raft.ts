@@ -185,7 +185,7 @@ function handleClockGap(state: RaftState, ticks: number): void {
     handleLeaderPause(state, role, ticks);
     return;
   }
-  // A long pause restarts the timer. A short one is just not counted.
+  // A long pause restarts the election timer. A short pause leaves it unchanged.
   if (ticks >= state.config.electionTicks && !role.timer.pauseReset) {
     role.timer.elapsedTicks = 0;
     role.timer.pauseReset = true;

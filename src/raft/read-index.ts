@@ -59,7 +59,7 @@ export function handleReadIndexRequest(
 /**
  * A follower that sends a request in this term had not voted in a later one, and neither has this
  * node. If the two form a quorum, no other leader was elected before the request was sent, so every
- * write acknowledged by then is committed here.
+ * write acknowledged by then is covered by this node's commit index.
  */
 function formsQuorum(state: RaftState, requester: NodeId): boolean {
   const { voters } = state.members.membership;
@@ -73,8 +73,9 @@ export function rejectRead(state: RaftState, to: NodeId, context: number): void 
 }
 
 /**
- * The leader confirmed the index after the request was sent, so it is valid even if this node has
- * since lost contact. It also covers all earlier requests, which makes up for lost responses.
+ * The leader confirmed the index after the request was sent, so the index is valid even if this
+ * node has since lost contact with the leader. It also covers all earlier requests, which makes up
+ * for lost responses.
  */
 export function handleReadIndexResponse(
   state: RaftState,
@@ -117,7 +118,7 @@ export function onResponsesLost(state: RaftState, peer: NodeId): void {
   for (const context of waiting.keys()) rejectWaiting(state, context);
 }
 
-/** Drops forwarded reads that the caller no longer waits for. The caller decides the timeout. */
+/** Rejects forwarded reads after `readTimeoutTicks`, by when the caller has stopped waiting. */
 export function tickReads(state: RaftState): void {
   for (const [context, wait] of state.forwarded.waiting) {
     wait.ageTicks += 1;
@@ -133,8 +134,9 @@ export function hasReadsToStart(state: RaftState): boolean {
 }
 
 /**
- * Forwards the reads queued since the last Ready under one context. Contexts are never reused, so
- * an earlier response cannot be mistaken for this one.
+ * Forwards the reads queued since the last Ready as one request, identified by its `context`.
+ * Contexts are never reused, so the response to an earlier request cannot be mistaken for the
+ * response to this one.
  */
 export function sendReads(state: RaftState, leader: NodeId): void {
   const { forwarded, term } = state;
@@ -147,7 +149,9 @@ export function sendReads(state: RaftState, leader: NodeId): void {
   sendNow(state.outbox, leader, { kind: 'readIndexRequest', term, context });
 }
 
-/** Starts one round for all reads queued since the last Ready. The caller sends the heartbeats. */
+/**
+ * Starts one read round for all reads queued since the last Ready. The caller sends the heartbeats.
+ */
 export function openRound(state: RaftState, leader: Leader): void {
   const { reads } = leader;
   reads.lastRound += 1;

@@ -65,6 +65,7 @@ export type RaftEvent =
     }
   | { readonly kind: 'leaderChanged'; readonly leader: NodeId | undefined; readonly term: Term }
   | { readonly kind: 'truncated'; readonly after: LogIndex; readonly term: Term }
+  /** The log was compacted: the compaction point has advanced to `index`. */
   | { readonly kind: 'floorRaised'; readonly index: LogIndex }
   | { readonly kind: 'logReplaced'; readonly index: LogIndex; readonly lastIndexBefore: LogIndex }
   | { readonly kind: 'snapshotNeeded'; readonly peer: NodeId }
@@ -84,10 +85,12 @@ export interface Ready {
   readonly sendAfterPersist: readonly Envelope[];
   /**
    * Once `persist` is durable, the caller installs the snapshot it reported with `snapshotReceived`
-   * and steps `applied` with this index. No committed entries are delivered until then.
+   * and passes the `applied` input with this index. No committed entries are delivered until then.
    */
   readonly install: SnapshotInstall | undefined;
-  /** Fetch a snapshot from this peer, unless already doing so. Repeated while one is needed. */
+  /**
+   * Fetch a snapshot from this peer, unless already doing so. Repeated while a snapshot is needed.
+   */
   readonly pullSnapshotFrom: NodeId | undefined;
   /**
    * The current configuration, if an append, truncation or snapshot changed it since the last

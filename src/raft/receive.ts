@@ -48,8 +48,9 @@ const MAX_TERM_JUMP = 2 ** 40;
 
 /**
  * Requests are accepted from any sender, because it may be a member of a configuration that this
- * node has not received and otherwise might never receive (dissertation 4.1). The caller has
- * checked that the sender belongs to this cluster. Responses count only from peers that were asked.
+ * node has not received yet. Ignoring the sender could keep this node from ever receiving it
+ * (dissertation 4.1). The caller has checked that the sender belongs to this cluster. Responses
+ * count only from peers that were asked.
  */
 export function receive(state: RaftState, from: NodeId, message: Message): void {
   if (from === state.id || message.term - state.term > MAX_TERM_JUMP) return undefined;
@@ -146,8 +147,9 @@ function dispatch(state: RaftState, from: NodeId, message: Message): void {
 }
 
 /**
- * Accepts a response only in the session of its request. An older one may refer to messages that
- * were since resent, or confirm a read round that the peer never saw.
+ * Accepts a response only in the replication session of its request. A response from an older
+ * session may refer to messages that were since resent, or confirm a read round that the peer never
+ * saw.
  */
 function handleReply(
   state: RaftState,

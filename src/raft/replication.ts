@@ -124,7 +124,10 @@ function sendAppendEntries(
   recordSent(progress, entries.length, bytes);
 }
 
-/** Sends evicted entries read back by the caller, or drops them if the peer has moved on. */
+/**
+ * Sends evicted entries read back by the caller, or drops them if the peer's replication state has
+ * changed since the fetch.
+ */
 export function sendFetched(
   state: RaftState,
   leader: Leader,
@@ -158,7 +161,7 @@ export function handleAppendEntriesResponse(
 ): void {
   const { log } = state;
   const { matchIndex } = response;
-  // No entries are sent in a snapshot session, so only a faulty peer responds like this.
+  // No entries are sent to a peer that awaits a snapshot, so only a faulty peer responds like this.
   if (progress.flow.kind === 'snapshot') return;
   if (!response.success) {
     const moved = backtrack(progress, matchIndex, backtrackIndex(state, response));

@@ -1,5 +1,4 @@
-// Role transitions. All go through `enterRole`, which cleans up after the old role so that none of its
-// flags or queues outlive it.
+// Role transitions. All go through `enterRole`, which discards the old role's flags and queues.
 import { assert } from '../lib/assert.ts';
 import type { NodeId, Term } from '../lib/ids.ts';
 import { abandonReads } from './read-index.ts';

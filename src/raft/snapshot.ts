@@ -1,6 +1,6 @@
-// Pull-based snapshot transfer (section 7). The leader signals that a snapshot is needed, and the
-// follower's caller fetches, verifies and persists it before reporting back. The data never passes
-// through the core.
+// Pull-based snapshot transfer (section 7). The leader signals that a snapshot is needed, and on
+// the follower, the caller of the Raft core fetches, verifies and persists it before reporting
+// back. The data never passes through the core.
 import { assert } from '../lib/assert.ts';
 import { type LogIndex, logIndex, type NodeId } from '../lib/ids.ts';
 import { commitTo } from './commit.ts';
@@ -22,7 +22,7 @@ export function handleInstallSnapshot(
 ): void {
   assert(request.term === state.term, 'the term check must run first');
   const follower = followLeader(state, from);
-  // Session numbers increase, so a later request has superseded this one.
+  // Session numbers increase, so a lower one means that a later request has superseded this one.
   if (request.session < follower.snapshotSession) return undefined;
   follower.snapshotSession = request.session;
   // A retry sent before the response reached the leader. Do not fetch the snapshot again.
@@ -82,7 +82,10 @@ export function tickSnapshot(state: RaftState, follower: Follower): void {
   sendNow(state.outbox, follower.leader, { kind: 'snapshotWanted', term: state.term });
 }
 
-/** Leaves replication unchanged: the sender lacks only its state, and its log may be intact. */
+/**
+ * Responds to a follower's SnapshotRequest with InstallSnapshot. Replication is unaffected: the
+ * follower lacks only its state machine, and its log may be intact.
+ */
 export function handleSnapshotRequest(state: RaftState, from: NodeId): void {
   const leader = state.role;
   if (leader.kind !== 'leader') return;

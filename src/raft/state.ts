@@ -36,8 +36,8 @@ export interface ElectionTimer {
    */
   failoverTicks: number;
   /**
-   * The timer was restarted after a long process pause. Allowed once until next leader contact, so
-   * that repeated pauses cannot postpone an election forever.
+   * The timer was restarted after a long process pause. Allowed only once between contacts with a
+   * leader, so that repeated pauses cannot postpone an election forever.
    */
   pauseReset: boolean;
 }
@@ -47,9 +47,9 @@ export interface ElectionTimer {
  * a response still in flight remains valid.
  */
 export interface ForwardedReads {
-  /** Waiting for the next Ready, which sends them under one context. */
+  /** Waiting for the next Ready, which sends them as one ReadIndex request. */
   queued: Token[];
-  /** Keyed by context, ascending (insertion order). */
+  /** Keyed by the request id (`context`), ascending (insertion order). */
   readonly waiting: Map<number, { readonly tokens: readonly Token[]; ageTicks: number }>;
   /** Tokens in `queued` and `waiting` together. */
   pending: number;
@@ -68,8 +68,9 @@ export interface Follower {
    * Remaining ticks of quiescence announced by the leader, during which the timers are suspended.
    */
   quiesceTicks: number;
-  /** Sessions of the latest InstallSnapshot received and answered; 0 for none. */
+  /** The replication session of the latest InstallSnapshot received; 0 for none. */
   snapshotSession: Session;
+  /** The replication session of the latest InstallSnapshot answered; 0 for none. */
   ackedSession: Session;
 }
 
@@ -90,7 +91,7 @@ export interface Candidate {
   retries: number;
 }
 
-/** A read that waits for a round: a token of this node, or a follower's context. */
+/** A read that waits for a read round: a local one, or a follower's ReadIndex request. */
 export type ReadRequest =
   | { readonly kind: 'local'; readonly token: Token }
   | { readonly kind: 'remote'; readonly from: NodeId; readonly context: number };
@@ -129,7 +130,7 @@ export interface Leader {
   transfer: Transfer | undefined;
   readonly reads: LeaderReads;
   heartbeatElapsedTicks: number;
-  /** Remaining ticks during which the normal heartbeat interval is enforced. */
+  /** Remaining ticks before the heartbeat interval may be lengthened (see `ticksToHeartbeat`). */
   fastBeatTicks: number;
   /** Ticks since the last input other than ticks and heartbeat traffic. */
   idleTicks: number;
@@ -138,8 +139,8 @@ export interface Leader {
   /** Ticks into the current CheckQuorum window. */
   windowTicks: number;
   /**
-   * The voters that have responded since a clock gap. Reset to undefined once they form a quorum;
-   * until then, leader stickiness is suspended.
+   * The voters that have responded since a process pause. Reset to undefined once they form a
+   * quorum; until then, leader stickiness is suspended.
    */
   activeSinceGap: Set<NodeId> | undefined;
   /** True once an entry of this leader's own term is committed. */
@@ -209,6 +210,7 @@ export interface RaftState {
   submittedTerm: Term;
   submittedVote: NodeId | undefined;
   submittedCompaction: LogIndex;
+  /** The last ids issued for persist batches, sessions, ReadIndex requests and log fetches. */
   lastSequence: number;
   lastSession: number;
   lastContext: number;

@@ -1,5 +1,5 @@
-// Leadership transfer (dissertation 3.10). Its state lives in the leader's role object so that it
-// cannot outlive the term; a stale flag would reject all writes in a later term.
+// Leadership transfer (dissertation 3.10). The transfer's state lives in the leader's role object
+// so that it cannot outlive the term; a stale flag would reject all writes in a later term.
 import type { NodeId } from '../lib/ids.ts';
 import { isVoter } from './membership.ts';
 import { sendNow } from './outbox.ts';

@@ -31,8 +31,8 @@ export interface Configuration {
 
 /**
  * The compaction point. The log starts after it; everything up to it is in the state machine's
- * store or came in a snapshot. It includes the configuration in effect there, so that membership
- * can always be derived from the compaction point and the log.
+ * store or came in a snapshot. The compaction point includes the configuration in effect at its
+ * index, so that membership can always be derived from the compaction point and the log.
  */
 export interface CompactionPoint {
   /** 0 for an uncompacted log. */
@@ -75,8 +75,8 @@ export interface PersistBatch {
   /** Incremented for each batch and echoed by the `persisted` input. */
   readonly sequence: number;
   /**
-   * The term under which the batch was submitted; an older term's completion must not mark entries
-   * stable.
+   * The term under which the batch was submitted; completing a batch from an older term must not
+   * mark entries as persisted.
    */
   readonly term: Term;
   readonly hardState: HardState;

@@ -19,14 +19,15 @@ interface Context extends Pick<Environment, 'self' | 'clock'> {
 }
 
 /**
- * The frame type number of the report (docs/internals/protocol.md). A peer that supports it also
- * supports the `checkAssignment` and `checkResults` frames.
+ * The type number of the `checkReport` frame (docs/internals/protocol.md). A peer that supports it
+ * also supports the `checkAssignment` and `checkResults` frames.
  */
 const CHECK_REPORT = 16;
 /** Short enough that a few reports can be lost before a lease expires. */
 export const REPORT_MS = 200;
 
 export class AssignmentDispatcher {
+  /** This node's own lease on the check assignment. */
   readonly current = new HeldAssignment();
   readonly #node: Context;
   #leases: { readonly term: number; readonly table: AssignmentLeases } | undefined;
@@ -66,7 +67,7 @@ export class AssignmentDispatcher {
 
   /**
    * Whether the node's result counts: it must own the instance, and have probed it under the
-   * current assignment.
+   * current assignment. `instance` is the result of `instanceHash`.
    */
   isOwner(node: NodeId, spec: Pick<AssignmentSpec, 'term' | 'number'>, instance: number): boolean {
     const assignment: Assignment | undefined = this.#leases?.table.assignment;

@@ -10,7 +10,9 @@ export const ASSIGNMENT_LEASE_MS = 800;
 interface Reporter {
   lastContactMs: number;
   canProbe: boolean;
-  /** The time of the last report on the member's own clock, from which it counts its lease. */
+  /**
+   * The time of the last report on the member's own clock, from which the member counts its lease.
+   */
   reportedMs: number;
 }
 

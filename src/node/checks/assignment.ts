@@ -8,7 +8,10 @@ export interface AssignmentSpec {
   /** Increases with each change within the term. */
   readonly number: number;
   readonly checkers: readonly NodeId[];
-  /** No checker can reach any instance. There is no better node, so their results count anyway. */
+  /**
+   * No checker can reach any instance. Their results count anyway, because no other node could do
+   * better.
+   */
   readonly allPartitioned: boolean;
 }
 

@@ -1,6 +1,6 @@
-// Records check results (`recorded` commands). Members send results to the leader, which proposes
-// those from each instance's current owner. A lost result is produced again by the probe a second
-// later.
+// Records check results in the Raft log (`verdict` commands). Members send results to the leader,
+// which proposes a result only if its sender currently owns the instance in the check assignment. A
+// lost result is produced again by the probe a second later.
 import type { NodeId } from '../../lib/ids.ts';
 import type { CheckResults } from '../../ports/peer-protocol.ts';
 import type { CheckResultItem } from '../../registry/index.ts';
@@ -99,8 +99,9 @@ export class CheckResultQueue {
   }
 
   /**
-   * Whether the result differs from the recorded one. The sender may not have applied that one yet,
-   * so a new output counts only if its `sinceMs` shows that it has.
+   * Whether the result differs from the recorded one. The sender may not have applied the recorded
+   * result yet, so a change of the output alone counts only if both results have the same
+   * `sinceMs`.
    */
   #isNewResult({ namespace, instanceId, generation, check, ...result }: CheckResultItem): boolean {
     const record = this.#node.registry.get(namespace, instanceId);

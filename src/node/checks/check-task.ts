@@ -10,7 +10,7 @@ export interface CheckedInstance {
   readonly port: number;
   /** Determines which node checks the instance. */
   readonly hash: number;
-  /** 0 means never. */
+  /** How long the checks must fail before the instance is removed; 0 means never. */
   deregisterAfterMs: number;
   /** The time that the checks need to detect that the instance has recovered. */
   readonly recoveryMs: number;
@@ -37,7 +37,7 @@ export interface FailureReason {
   output: string;
   /** The number of consecutive failures with this output. */
   repeats: number;
-  /** The last output that was reported to replace an earlier one. */
+  /** The last output reported to the leader as a change of the failure reason. */
   reported: string;
   /** When the rate limit for output changes regains its full burst. */
   refilledAtMs: number;
@@ -52,10 +52,16 @@ export const emptyReason = (): FailureReason => ({
 
 type CheckStatus = RecordedResult['status'];
 
-/** The time from the last successful probe to the log, including time spent queued. */
+/**
+ * The time allowed for the last successful probe's result to reach the Raft log, including time
+ * spent queued.
+ */
 const REPORT_DELAY_MS = 1000;
 
-/** The probe interval while no status is recorded, or while the log disagrees with the probes. */
+/**
+ * The probe interval while no status is recorded, or while the probes call for a different status
+ * than the recorded one.
+ */
 const FAST_INTERVAL_MS = 1000;
 
 /**
@@ -91,8 +97,8 @@ export function resetCounts(task: CheckTask): void {
 }
 
 /**
- * Returns the status that the consecutive results call for, or undefined if it matches the log or
- * no threshold is reached.
+ * Returns the status that the consecutive results call for, or undefined if that status is already
+ * recorded or no threshold is reached.
  */
 export function nextStatus(task: CheckTask): CheckStatus | undefined {
   const { successesToHealthy, failuresToUnhealthy } = task.check;
@@ -111,7 +117,7 @@ export function hasNewReason(task: CheckTask, nowMs: number): boolean {
   const recorded = recordedResult(task);
   if (recorded?.status !== 'unhealthy' || recorded.output === reason.output) return false;
   if (reason.repeats < check.failuresToUnhealthy) return false;
-  // The earlier report may have been lost.
+  // This output was reported before, but may have been lost. A resend is not rate limited.
   if (reason.reported === reason.output) return true;
   const refilledAtMs = Math.max(reason.refilledAtMs, nowMs) + REASON_INTERVAL_MS;
   if (refilledAtMs > nowMs + REASON_BURST * REASON_INTERVAL_MS) return false;

@@ -1,5 +1,5 @@
 // Active health checks, run by the members (docs/adr/0022). Every node tracks all instances with
-// checks and their schedule, and probes those assigned to it.
+// checks and their schedule, and probes the instances assigned to it.
 import { defined } from '../../lib/assert.ts';
 import { plural } from '../../lib/plural.ts';
 import type { NodeId } from '../../lib/ids.ts';
@@ -45,8 +45,8 @@ interface Context extends Pick<Environment, 'options' | 'clock' | 'log' | 'self'
 }
 
 /**
- * Limits for one 10 ms tick of a full scan. Most records have no checks; only those with checks are
- * decoded.
+ * Limits for one 10 ms tick of a full scan. Only records with checks are decoded, and most records
+ * have none.
  */
 const MAX_SCANNED = 2000;
 const MAX_DECODED = 100;
@@ -156,8 +156,8 @@ export class Checks implements Component {
   }
 
   /**
-   * Called on an unchanged re-registration. Returns false if the instance is about to be removed
-   * anyway.
+   * Called on an unchanged re-registration. Restarts the instance's `deregister_after_ms`
+   * countdown. Returns false if its removal was already proposed.
    */
   renew(namespace: string, instanceId: string): boolean {
     const entry = this.#entries.get(keyOf({ namespace, instanceId }));
@@ -276,7 +276,8 @@ export class Checks implements Component {
   }
 
   /**
-   * Re-evaluated periodically: members change, and announce their addresses only once connected.
+   * Whether probes may target loopback addresses. Re-evaluated periodically, because the membership
+   * changes and a member announces its addresses only once it is connected.
    */
   #allowsLoopback(): boolean {
     const { clock, peers } = this.#node;

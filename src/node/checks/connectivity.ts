@@ -1,7 +1,7 @@
 // Detects whether this node is partitioned from the instances. An unresponsive host may be down, or
-// this node may be cut off from all instances while it still reaches the other members. Before it
-// reports such a failure, the node must have reached another host, and probes a few (witnesses) if
-// necessary.
+// this node may be cut off from all instances while it still reaches the other members. So the node
+// reports a host as unreachable only after it has reached another host. If necessary, it probes a
+// few other hosts, called witnesses, to find out.
 import type { Random } from '../../lib/random.ts';
 import type { ProbeOutcome } from '../../ports/prober.ts';
 import { type CheckTask, recordedStatus } from './check-task.ts';
@@ -12,8 +12,8 @@ type Context = Pick<Environment, 'clock' | 'log'>;
 
 const WITNESSES = 5;
 /**
- * Fewer other hosts give no basis for comparison: if one of two hosts is down, the other may be
- * too.
+ * With fewer witnesses, a failure is attributed to the host. A single witness proves nothing,
+ * because it may be down too.
  */
 const MIN_WITNESSES = 2;
 /** The number of checks scanned to find witnesses. */
@@ -44,8 +44,8 @@ export class Connectivity {
   }
 
   /**
-   * Whether this node reaches no instance, although the log listed them as healthy. Any response
-   * clears this, healthy or not.
+   * Whether this node reaches no instance, although some were recorded as healthy. A response from
+   * any instance, healthy or not, clears the flag.
    */
   get isCutOff(): boolean {
     return this.#isCutOff;
@@ -98,7 +98,8 @@ export class Connectivity {
   }
 
   /**
-   * Picks healthy instances on distinct hosts. With `anyStatus`, adds others if too few.
+   * Picks healthy instances on distinct hosts. With `anyStatus`, adds instances of any status if
+   * too few are healthy.
    */
   #witnesses(except: string | undefined, fallback?: 'anyStatus'): readonly CheckTask[] {
     const healthy = new Map<string, CheckTask>();

@@ -1,12 +1,12 @@
 // Detects a cluster that is local to one machine, such as `rollcall dev` creates. Its instances are
-// on loopback too, and may be checked there.
+// on loopback too, so health checks may target loopback addresses.
 import { splitAddress } from '../../lib/address.ts';
 import { isLoopback } from '../../lib/address-range.ts';
 import type { Member } from '../../ports/peer-protocol.ts';
 
 /**
- * Every listener of every member must be on loopback: a remote client that can register must not
- * reach loopback services through checks (SSRF).
+ * True only if every listener of every member is on loopback: a remote client that can register
+ * must not reach loopback services through checks (SSRF).
  */
 export function areOnLoopback(members: readonly Member[]): boolean {
   const addresses = members.flatMap(({ peerAddress, clientAddress, httpAddress }) => [

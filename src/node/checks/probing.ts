@@ -1,5 +1,5 @@
 // Probes this node's assigned instances when they are due, with bounded concurrency, and reports
-// results that differ from the log.
+// results that differ from those recorded in the Raft log.
 import type { ProbeOutcome } from '../../ports/prober.ts';
 import type { CheckTarget } from '../../registry/index.ts';
 import {
@@ -49,8 +49,8 @@ const MAX_IN_FLIGHT = 1000;
 const MAX_STARTS = 10;
 const LATE_MS = 1000;
 /**
- * A check that was due within this time on a node that has since left is run by its new owner.
- * Longer than it takes to detect that the node left.
+ * After a reassignment, the new owner runs the checks that were due within this time, because the
+ * previous owner may have missed them. Longer than it takes to detect that an owner has left.
  */
 const MISSED_MS = 2000;
 

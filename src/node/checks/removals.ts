@@ -1,6 +1,6 @@
 // The leader removes instances whose checks have failed for their `deregister_after_ms`. Every node
-// counts the time, so that a leader change does not reset it. Time during which no node could probe
-// does not count.
+// runs the countdown, so that a leader change does not reset it. Time during which no node could
+// probe does not count.
 import type { Revision } from '../../lib/ids.ts';
 import type { CheckedInstance } from './check-task.ts';
 import type { Environment } from '../runtime/environment.ts';
@@ -18,7 +18,7 @@ const INTERVAL_MS = 200;
  * instance may not have been probed.
  */
 const MAX_TICK_GAP_MS = 1000;
-/** A gap in the assignment up to this long, as during a leader change, still counts. */
+/** The countdown continues for this long without a check assignment, as during a leader change. */
 const HANDOVER_MS = 5000;
 /** The maximum number of removals in one log entry. */
 const MAX_ITEMS = 1000;
@@ -36,9 +36,9 @@ export class Removals {
   /** The total time for which this node was running and instances were being probed. */
   #activeMs = 0;
   #lastTickMs: number | undefined;
-  /** When an assignment was last in effect. */
+  /** When a check assignment was last in effect. */
   #assignedMs = Number.NEGATIVE_INFINITY;
-  /** Since when instances could be probed, on the `#activeMs` clock. */
+  /** The start of the current period in which instances can be probed, on the `#activeMs` clock. */
   #probedFromMs = 0;
   #nextMs = Number.NEGATIVE_INFINITY;
   /** The term of the proposal in flight, and the generations that it removes. */
@@ -55,14 +55,14 @@ export class Removals {
     const sinceMs = record.health?.failingSinceMs;
     if (deregisterAfterMs === 0 || sinceMs === undefined) return this.forget(instance);
     if (this.#failing.get(instance)?.sinceMs === sinceMs) return;
-    // The log accounts for part of the failing time that this node did not observe.
+    // This node may not have seen the failure begin, so count the registry time since then.
     const loggedMs = this.#node.registry.registryTimeMs - sinceMs;
     this.#failing.set(instance, { sinceMs, fromMs: this.#activeMs - loggedMs });
   }
 
   /**
-   * Restarts the countdown on an unchanged re-registration, as a logged registration would. Returns
-   * false if the removal is already in the log.
+   * Restarts the countdown on an unchanged re-registration, as a registration written to the Raft
+   * log would. Returns false if the removal was already proposed.
    */
   renew(instance: CheckedInstance): boolean {
     const failing = this.#failing.get(instance);

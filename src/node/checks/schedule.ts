@@ -1,6 +1,6 @@
 // Schedules each check at a fixed offset in its interval, derived from its name and the wall clock.
-// Checks are thus spread evenly, are due at the same time on every node with a correct clock, and
-// keep their schedule across restarts and reassignments.
+// Checks are therefore spread evenly, are due at the same time on every node with a correct clock,
+// and keep their schedule across restarts and reassignments.
 import type { Clock } from '../../ports/ports.ts';
 import { LeaseWheel } from '../leases/lease-wheel.ts';
 
@@ -74,7 +74,7 @@ export class CheckSchedule<Task extends Scheduled> {
 
   /**
    * Visits the tasks that may be due. A task far in the future is visited early, so `visit` must
-   * check the time and re-arm it.
+   * check the time and re-arm the task.
    */
   advance(nowMs: number, visit: (task: Task) => void): void {
     this.#wheel.advance(nowMs, (slot) => {

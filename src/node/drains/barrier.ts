@@ -1,4 +1,4 @@
-// The drain barrier: waits until no watcher on any node can still consider a departed instance
+// The drain barrier: waits until no watcher on any node can still consider a drained instance
 // healthy. Each member counts its own watchers (pending-watchers.ts). Nothing is written to the
 // log, and nothing depends on which node leads.
 import type { NodeId } from '../../lib/ids.ts';
@@ -28,7 +28,7 @@ interface PendingDrain {
   readonly id: number;
   readonly departure: DrainTarget;
   readonly untilMs: number;
-  /** The latest count from each member. */
+  /** The latest count of pending watchers from each member. */
   readonly counts: Map<NodeId, number>;
   readonly done: (pending: number) => void;
   resendAtMs: number;
@@ -41,7 +41,10 @@ const POLL_MS = 50;
 const RESEND_MS = 500;
 const MAX_WAITING = 10_000;
 const RETRY_AFTER_MS = 1000;
-/** The count assumed for a member that has not responded, since it may have watchers. */
+/**
+ * The number of pending watchers assumed for a member that has not responded, since it may have
+ * watchers.
+ */
 const ASSUMED_PENDING = 1;
 
 export class Barrier implements DrainBarrier, Component {
@@ -56,7 +59,10 @@ export class Barrier implements DrainBarrier, Component {
     this.#nextId = node.firstId;
   }
 
-  /** Call before writing anything. Throws if the drain could not be awaited. */
+  /**
+   * Call before the write that takes the instance out of rotation. Throws if a connected member
+   * does not support drains, or if too many drains are waiting.
+   */
   admit(): void {
     const { peers } = this.#node;
     const outdated = this.#members().filter(
@@ -73,8 +79,8 @@ export class Barrier implements DrainBarrier, Component {
   }
 
   /**
-   * Resolves with 0 once no watcher holds the instance. On timeout or shutdown, resolves with the
-   * number that still may.
+   * Resolves with 0 once no watcher can still consider the instance healthy. On timeout or
+   * shutdown, resolves with the number of watchers that still can.
    */
   wait(
     target: DrainTarget,
@@ -102,8 +108,8 @@ export class Barrier implements DrainBarrier, Component {
   }
 
   /**
-   * A drain of an instance outside the principal's visible scope waits as long as one of a
-   * nonexistent instance. No real id is empty.
+   * Replaces the id of an instance outside the principal's visible scope with '', which no instance
+   * has. The drain then takes as long as for a nonexistent instance.
    */
   #scoped(target: DrainTarget): DrainTarget {
     const { namespace, instanceId, revision, view } = target;
@@ -143,7 +149,7 @@ export class Barrier implements DrainBarrier, Component {
 
   /**
    * The members that may have watchers, including this node. Excludes removed members and those
-   * that were announced but never joined.
+   * that an operator added but that have not joined.
    */
   #members(): readonly NodeId[] {
     const { membership, self } = this.#node;
@@ -159,7 +165,9 @@ export class Barrier implements DrainBarrier, Component {
     for (const member of this.#members()) this.#query(drain, member, forMs);
   }
 
-  /** A `forMs` of 0 cancels the request. */
+  /**
+   * Requests the member's count of pending watchers for the next `forMs`; 0 cancels the request.
+   */
   #query({ id, departure: target }: PendingDrain, member: NodeId, forMs: number): void {
     const { self, pendingWatchers, outbox } = this.#node;
     const { namespace, instanceId, revision } = target;

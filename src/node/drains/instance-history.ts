@@ -25,8 +25,8 @@ interface PastState {
 }
 
 /**
- * A frequently changing instance can have a history that fills the ring buffer. Older states are
- * unknown.
+ * Limit on the past states collected, because a frequently changing instance can fill the ring
+ * buffer. Older states count as unknown.
  */
 const MAX_STATES = 64;
 
@@ -39,7 +39,7 @@ export class InstanceHistory {
   readonly #knownFrom: number;
   /** The services that the instance is known to have been in; empty if unknown. */
   readonly #services: ReadonlySet<string>;
-  /** Cached, because thousands of watchers share a selector. */
+  /** The cached results of `healthyUntil`, because thousands of watchers share a selector. */
   readonly #healthyUntil = new Map<Selector, number>();
 
   constructor(
@@ -56,8 +56,8 @@ export class InstanceHistory {
   }
 
   /**
-   * A watcher acting on a state before the returned revision may consider the instance healthy. 0:
-   * no watcher with this selector does.
+   * A watcher acting on a state before the returned revision may consider the instance healthy.
+   * Returns 0 if no watcher with this selector can.
    */
   healthyUntil(selector: Selector): number {
     const known = this.#healthyUntil.get(selector);
@@ -71,8 +71,8 @@ export class InstanceHistory {
   }
 
   /**
-   * Whether the selector may have matched an unknown state. Any status, tag or zone is possible
-   * there, but a different service is unlikely.
+   * Whether the selector may have matched the instance in one of its unknown states. It may have
+   * had any status, tag or zone then, but is unlikely to have been in another service.
    */
   mayMatch({ namespace, services, view }: Selector): boolean {
     if (namespace !== '*' && namespace !== this.#namespace) return false;

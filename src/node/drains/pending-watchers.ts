@@ -1,6 +1,6 @@
 // Counts this node's watchers that may still consider an instance healthy as of a revision. Reports
-// once the node has applied that revision, and again when the count drops to zero or rises from
-// zero.
+// the count once the node has applied that revision, and again when the count drops to zero or
+// rises from zero.
 import type { Revision } from '../../lib/ids.ts';
 import { ALL_IN_USE } from '../../lib/instances-in-use.ts';
 import type { StateHolder, StateHolders } from '../watches/holders.ts';
@@ -35,8 +35,8 @@ interface PendingQuery {
 }
 
 /**
- * Limit across all requesting nodes. Further requests get no response, so their drains keep
- * waiting.
+ * Limit on open drain requests from all nodes together. Further requests get no response, so their
+ * drains keep waiting.
  */
 const MAX_QUERIES = 50_000;
 /** Interval between sweeps for expired requests. */
@@ -91,8 +91,8 @@ export class PendingWatchers implements Component {
     let checks = 0;
     for (const request of this.#requests.values()) {
       checks += this.#check(request);
-      // Continue in the next iteration, when requests that were already answered cost one check
-      // each.
+      // Continue in the next iteration of the event loop. It starts over, but a request that was
+      // already answered costs only one check.
       if (checks > MAX_CHECKS) return this.changed();
     }
   }
@@ -119,7 +119,10 @@ export class PendingWatchers implements Component {
     return 1 + before - pending.length;
   }
 
-  /** Only a resumed watcher can hold a state older than what this node has applied. */
+  /**
+   * Adds a new watcher to the requests that must wait for it. Only a resumed watcher can hold a
+   * state older than the one this node has applied.
+   */
   joined(holder: StateHolder): void {
     for (const request of this.#requests.values()) {
       if (!this.#isPending(request, holder)) continue;
@@ -166,7 +169,10 @@ export class PendingWatchers implements Component {
 const isBehind = ({ history }: PendingQuery, holder: StateHolder): boolean =>
   history !== undefined && holder.heldSince < history.healthyUntil(holder.selector);
 
-/** Whether the holder reports requests to the instance. It can only hold what it watches. */
+/**
+ * Whether the holder reports in-flight requests to the instance. The report counts only if the
+ * holder's selector may match the instance.
+ */
 const uses = ({ history, query }: PendingQuery, { inUse, selector }: StateHolder): boolean =>
   inUse !== undefined &&
   (inUse.has(query.instanceId) || inUse.has(ALL_IN_USE)) &&

@@ -59,13 +59,16 @@ export class History {
 
   /**
    * Returns up to `max` changes before `beforePosition`, newest first. Throws `resourceExhausted`,
-   * or `behind` if a block has left memory but is not on disk.
+   * or `behind` if a journal block was evicted from memory but is not on disk yet.
    */
   read(query: JournalQuery, beforePosition: number, max: number): Promise<HistoryPage> {
     return this.#withReadLimit(() => this.#read(query, beforePosition, max));
   }
 
-  /** See RegistryNode.pinFromJournal. Later pages of a listing reuse the overlay of the first. */
+  /**
+   * See RegistryNode.pinFromJournal. Later pages of a listing reuse the undo overlay built for the
+   * first page.
+   */
   async pin(at: Revision, scope: PinScope): Promise<PinnedRevision> {
     return this.#node.hub.pins.cached(at, scope) ?? this.#withReadLimit(() => this.#pin(at, scope));
   }
@@ -170,7 +173,8 @@ export class History {
     let unresolved = found.filter(({ entry }) => entry.serviceName !== '');
     /** The position at which the search continues, for each unresolved change. */
     let cursors = new Map(unresolved.map(({ position }) => [position, position]));
-    // Runs atomically: if a change has no successor now, the registry holds its result now.
+    // Runs synchronously, so if the journal has no later change of the instance, the registry's
+    // current record is the state after this change.
     const advance = (): readonly FoundEntry[] => {
       const next = registry.journal.next([...cursors.values()]);
       const superseded = unresolved.filter(({ position, entry }) => {
@@ -207,7 +211,7 @@ export class History {
     );
   }
 
-  /** Loads the entries at those positions that are still retained. */
+  /** Loads the entries at the given positions, omitting any that the journal no longer retains. */
   async #load(positions: readonly number[]): Promise<ReadonlyMap<number, JournalEntry>> {
     const { registry, flusher, stateStore, slicer } = this.#node;
     const blocks = new Map(

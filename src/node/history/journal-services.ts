@@ -1,7 +1,8 @@
 // Maps journal positions to service names, for access control. The in-memory index uses hashes of
 // full names, which cannot match a prefix and do not exist for an instance that moved between
-// services. When that matters for a restricted client, the node scans all changes once, regardless
-// of the query. Hidden changes are then never read, which avoids a timing side channel.
+// services. If a restricted client's view has a prefix or the journal has such a move, the node
+// scans all changes once, regardless of the query. A query then never reads changes hidden from its
+// client, which avoids a timing side channel.
 import {
   BLOCK_CHANGES,
   type Hash64,
@@ -46,9 +47,9 @@ export class JournalServices {
   }
 
   /**
-   * Returns a predicate for whether the client may see the change at a position. A change added
-   * later counts as visible until it is read. Returns undefined if the hashes suffice for this
-   * view.
+   * Returns a predicate for whether the client may see the change at a position. For a change added
+   * after this call it returns true, so the caller must check the entry itself. Returns undefined
+   * if the index's hashes suffice for this view.
    */
   async visibleTo(view: View | undefined): Promise<((position: number) => boolean) | undefined> {
     if (view === undefined) return undefined;
@@ -75,7 +76,7 @@ export class JournalServices {
     };
   }
 
-  /** The open block is rescanned whenever it has changed. */
+  /** Returns the services of the open (not yet full) block, rescanning it if it has changed. */
   async #scanOpen(openFrom: number): Promise<readonly Services[]> {
     const hash = this.#registry.journal.block(openFrom)?.hash;
     if (hash === undefined) return [];

@@ -30,6 +30,7 @@ export class LastHour implements Component {
   #leaderships: readonly Leadership[] = [];
   #beganMs = Number.NaN;
   #endedAtMs = 0;
+  /** The counter totals at the start of the current step. */
   #before: Totals;
 
   constructor(node: Context) {
@@ -60,7 +61,8 @@ export class LastHour implements Component {
       slowestCommitMs: commits === 0 ? undefined : counters.commits.takeSlowest(),
     };
     this.#before = now;
-    // The process was paused during the earlier steps.
+    // If more than one step has elapsed, the process was paused, and the earlier steps have no
+    // data.
     const missed = Array<undefined>(Math.min(elapsed, STEPS) - 1).fill(undefined);
     this.#steps = [...this.#steps, ...missed, step].slice(-STEPS);
   }

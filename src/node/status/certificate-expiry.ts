@@ -1,4 +1,4 @@
-// The expiry of this node's TLS certificates, as problems and as metrics.
+// Reports the expiry of this node's TLS certificates, in the problems of Status and in metrics.
 import { utcMinute, warnAtMs } from '../../lib/grant-expiry.ts';
 import type { CertificateExpiry } from '../../ports/node-metrics.ts';
 import type { Environment } from '../runtime/environment.ts';

@@ -16,7 +16,10 @@ interface Context extends Pick<Environment, 'fatal'> {
 
 const HUB_TICK_MS = 1000;
 
-/** Ends the node once its data directory turns out to be a copy of another node's. */
+/**
+ * Stops the node with a fatal error once its data directory turns out to be a copy of another
+ * node's.
+ */
 export function copyDetector({ peers, fatal }: Context): Component {
   return {
     tick() {

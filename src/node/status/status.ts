@@ -1,4 +1,5 @@
-// This node's current status, for Cluster.Status and the API servers. Never forwarded.
+// This node's current status, for Cluster.Status and the API servers. Status requests are never
+// forwarded to the leader.
 import type { NodeStatus } from '../../ports/registry-node.ts';
 import type { Checks } from '../checks/checks.ts';
 import type { Environment } from '../runtime/environment.ts';

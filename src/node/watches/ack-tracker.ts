@@ -2,16 +2,19 @@
 // sent, the client may keep using its previous state until it acknowledges, and a drain has to wait
 // that long.
 
-/** Nothing has been sent yet. */
+/**
+ * Higher than every revision. As `#oldest`, it means that nothing has been sent yet. As `#unacked`,
+ * it means that no acknowledgement can clear the field.
+ */
 const NO_STATE = Number.POSITIVE_INFINITY;
 /**
- * The watcher holds a state with no revision here: from another cluster, or from an interrupted
- * reset.
+ * The watcher's state matches no revision of this cluster: it is from another cluster, or the
+ * transfer of a full state was interrupted.
  */
 export const UNKNOWN_STATE = -1;
 
 export class AckTracker {
-  /** The oldest state that the watcher may still act on, among those up to the last one sent. */
+  /** The oldest revision that the watcher may still use, as of the last message sent. */
   #oldest: number;
   /**
    * The last revision sent, until the watcher acknowledges it or a later one; 0 if no
@@ -29,17 +32,17 @@ export class AckTracker {
   }
 
   /**
-   * The oldest state that the watcher may still act on, or Infinity if it has none. `sentUpTo` is a
-   * revision up to which all matching changes were sent. With no acknowledgement outstanding, the
-   * watcher holds exactly that state.
+   * The oldest revision that the watcher may still use, or Infinity if it has no state. `sentUpTo`
+   * is a revision up to which all matching changes were sent. With no acknowledgement outstanding,
+   * the watcher holds exactly the state at `sentUpTo`.
    */
   since(sentUpTo: number): number {
     return this.#unacked === 0 ? Math.max(this.#oldest, sentUpTo) : this.#oldest;
   }
 
   /**
-   * Records that changes or a state are being sent. `complete` is false for all but the last part
-   * of a state, because a partial state must not be acted on.
+   * Records that changes or a full state are being sent. `complete` is false for all but the last
+   * part of a full state, because the watcher must not act on a partial one.
    */
   sent(sentUpTo: number, revision: number, complete: boolean): void {
     this.#oldest = Math.min(this.since(sentUpTo), revision);

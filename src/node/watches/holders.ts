@@ -1,5 +1,6 @@
 // Tracks this node's acknowledging watchers, which a drain may have to wait for. A watcher whose
-// connection broke may keep acting on what it received, so it counts for a grace period.
+// connection broke may keep acting on what it received, so drains wait for it during a grace
+// period.
 import type { DrainHold, ServiceScope } from '../../ports/watch-hub.ts';
 import { selectAll, type Selector } from '../../registry/index.ts';
 import { UNKNOWN_STATE } from './ack-tracker.ts';
@@ -8,12 +9,13 @@ import type { Environment } from '../runtime/environment.ts';
 
 type Context = Pick<Environment, 'clock' | 'registry'>;
 
+/** A watcher, or a cache such as that of DNS clients, that may still act on an old state. */
 export interface StateHolder {
   readonly selector: Selector;
-  /** The oldest state that it may still act upon (AckTracker.since). */
+  /** The oldest revision that the holder may still use (see AckTracker). */
   readonly heldSince: number;
   /**
-   * Ids of the instances that it has requests in flight to, regardless of its acknowledged
+   * Ids of the instances to which the holder has requests in flight, regardless of its acknowledged
    * revision.
    */
   readonly inUse?: ReadonlySet<string> | undefined;
@@ -40,7 +42,7 @@ export interface HoldersListener {
 export class StateHolders implements Component {
   readonly #node: Context;
   readonly #connected = new Set<StateHolder>();
-  /** Holders in their grace period, with its end. */
+  /** Holders in their grace period, each with the time at which the period ends. */
   readonly #inGrace = new Map<StateHolder, number>();
   /** No grace period ends before this time. */
   #nextExpiryMs = Number.POSITIVE_INFINITY;
@@ -76,11 +78,12 @@ export class StateHolders implements Component {
     if (this.#connected.delete(holder)) this.#listener?.changed();
   }
 
-  /** Its connection broke, or this node ended the stream. */
+  /** The holder's connection broke, or this node ended the stream. Starts the grace period. */
   broken(holder: StateHolder): void {
     if (this.#connected.delete(holder)) this.#startGrace(holder, GRACE_MS);
   }
 
+  /** Makes drains wait until the scope's current state is released (`Subscription.hold`). */
   hold({ namespace, services, view }: ServiceScope): DrainHold {
     const selector = { ...selectAll(namespace), services, view };
     const holder: StateHolder = { selector, heldSince: this.#node.registry.revision };

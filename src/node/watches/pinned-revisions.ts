@@ -1,5 +1,6 @@
-// Revisions that queries read across loop iterations. The overlay of a revision and scope is built
-// once, extended from the ring buffer of recent changes, and shared by all pages and queries.
+// Revisions that queries read across loop iterations. An undo overlay holds the earlier records of
+// the instances that have changed since a revision. It is built once per revision and scope,
+// extended from the ring buffer of recent changes, and shared by all pages and queries.
 import { nextRevision, type Revision } from '../../lib/ids.ts';
 import { RegistryError } from '../../lib/registry-error.ts';
 import type { Steps } from '../../lib/time-slicing.ts';
@@ -38,7 +39,7 @@ export class PinnedRevisions {
     this.#clock = clock;
   }
 
-  /** Undefined unless the ring reaches the revision. */
+  /** Pins the revision `at`. Returns undefined if it is outside the ring buffer's range. */
   pin(at: Revision, scope: PinScope): PinnedRevision | undefined {
     const ring = this.#ring;
     return at < ring.evictedRevision || at > ring.last
@@ -46,7 +47,7 @@ export class PinnedRevisions {
       : this.#pinned(at, scope, undefined);
   }
 
-  /** The revision from the cache, which may reach further back than the ring. */
+  /** Pins `at` with a cached overlay, if a usable one exists. `at` may be older than the ring. */
   cached(at: Revision, scope: PinScope): PinnedRevision | undefined {
     const overlay = this.#overlays.get(keyOf(at, scope));
     const isUsable = overlay !== undefined && overlay.upTo >= this.#ring.evictedRevision;
@@ -58,7 +59,10 @@ export class PinnedRevisions {
     return this.#pinned(at, scope, this.#use(keyOf(at, scope), { undo, upTo, usedAtMs: 0 }));
   }
 
-  /** Drops overlays that are idle or exceed the limits. The most recent one may have any size. */
+  /**
+   * Drops overlays that are idle or exceed the limits. The most recently used overlay is exempt
+   * from the size limit.
+   */
   evict(): void {
     let instances = 0;
     for (const { undo } of this.#overlays.values()) instances += undo.size;
@@ -97,7 +101,8 @@ export class PinnedRevisions {
 }
 
 /**
- * Several queries may interleave this on one overlay, because progress is stored in the overlay.
+ * Extends the overlay to the ring's last revision. Several queries may run this concurrently on one
+ * overlay, because progress is stored in the overlay.
  */
 function* catchUp(
   ring: WatchRing,

@@ -1,5 +1,5 @@
-// Finds the watchers or subscribers of a service, so that a change costs nothing for those of other
-// services.
+// Finds the watchers or subscribers of a service, so that a change costs nothing for the watchers
+// of other services.
 import type { ServiceScope } from '../../ports/watch-hub.ts';
 import type { InstanceRecord } from '../../registry/index.ts';
 
@@ -30,7 +30,10 @@ export class ServiceIndex<T> {
     }
   }
 
-  /** Visits the items whose scope covers the record's service. Their views may still hide it. */
+  /**
+   * Visits the items whose scope covers the record's service. An item's view may still hide that
+   * service.
+   */
   forEach({ namespace, serviceName }: InstanceRecord, visit: (item: T) => void): void {
     for (const inNamespace of [namespace, ANY]) {
       for (const inService of [serviceName, ANY]) {

@@ -5,7 +5,7 @@ import { type ChangeGroup, type InstanceRecord, canSee } from '../../registry/in
 import type { StateHolders } from './holders.ts';
 import { ServiceIndex } from './service-index.ts';
 
-/** Subscribers with the same scope share one check of the view. */
+/** Subscribers with the same scope share one visibility check per change. */
 interface Group {
   readonly scope: ServiceScope;
   readonly subscribers: Set<Subscriber>;

@@ -37,12 +37,14 @@ export interface WatchSource {
   readonly messages: WatchMessages;
   /** Target size in bytes of a message that can be split: a state part or a merged message. */
   readonly partBytes: number;
-  /** How many matching groups a watcher may lag after backpressure before merging starts. */
+  /** How many matching change groups a watcher may lag after backpressure before merging starts. */
   readonly mergeBehind: number;
 }
 
 type Position =
-  /** The token was newer than this node: nothing is sent until `until` is applied here. */
+  /**
+   * The resume token is ahead of this node. Nothing is sent until this node has applied `until`.
+   */
   | { readonly kind: 'waiting'; readonly until: ResumeFrom }
   /** The watcher needs the full state, which is read once the sink has capacity. */
   | { readonly kind: 'unset' }
@@ -56,7 +58,10 @@ type Position =
 /** The position in a valid resume token of this cluster. */
 export interface ResumeFrom {
   readonly revision: Revision;
-  /** Only part of that state was sent, so the watcher needs a full one that is no older. */
+  /**
+   * Only part of the state at `revision` was sent, so the watcher needs a full state at that
+   * revision or a later one.
+   */
   readonly more: boolean;
 }
 
@@ -67,7 +72,10 @@ export interface WatcherOptions {
   readonly sink: WatchSink;
   /** If undefined, the watch starts with the full state. */
   readonly resumeAt: ResumeFrom | undefined;
-  /** The token is from another cluster, whose state the watcher uses until it is reset. */
+  /**
+   * The resume token is from another cluster. The watcher uses that cluster's state until it
+   * receives a full state.
+   */
   readonly hasForeignState: boolean;
 }
 
@@ -90,9 +98,9 @@ export class Watcher implements WatchCursor, StateHolder {
   #blocked = false;
   /** Set when backpressure left the watcher behind, cleared once it has caught up. */
   #wasBlocked = false;
-  /** Once it lags it gets merged messages until it has caught up. */
+  /** The watcher lags, and gets merged messages until it has caught up. */
   #merging = false;
-  /** The number of unsent matching groups up to `upTo`. Determines when merging starts. */
+  /** The number of unsent matching change groups up to `upTo`. Determines when merging starts. */
   #backlog = { upTo: revision(0), groups: 0 };
   /** True while a part of the state is being read incrementally. */
   #isReading = false;
@@ -209,7 +217,9 @@ export class Watcher implements WatchCursor, StateHolder {
     if (!this.#blocked) this.#source.hub.schedule(this);
   }
 
-  /** The node has applied up to `last`. Wakes a watcher whose token was newer than the node. */
+  /**
+   * The node has applied up to `last`. Wakes a watcher whose resume token was ahead of the node.
+   */
   onRevision(last: Revision): void {
     if (this.#position.kind !== 'waiting' || this.#position.until.revision > last) return;
     this.#position = this.#start(this.#position.until);
@@ -353,7 +363,8 @@ export class Watcher implements WatchCursor, StateHolder {
   }
 
   /**
-   * Counts the next batch. Returns true once the count is complete or enough to decide on merging.
+   * Counts the matching change groups in the next batch of the backlog. Returns true once the count
+   * is complete or enough to decide on merging.
    */
   #countBacklog(from: Revision): boolean {
     const { ring, messages, mergeBehind } = this.#source;
@@ -386,7 +397,7 @@ export class Watcher implements WatchCursor, StateHolder {
   }
 }
 
-/** The groups from `from` on, until they hold `maxChanges`. */
+/** Yields the change groups from revision `from` on, until they contain `maxChanges` changes. */
 function* groupsFrom(
   ring: WatchRing,
   from: Revision,

@@ -1,6 +1,6 @@
 // Caches the encoded messages of the newest change groups. A change is encoded once per format, and
-// a message once per format and watcher group. The caches are bounded in groups and bytes; evicted
-// entries are rebuilt on demand.
+// a message once per format and watcher group. The caches are bounded in change groups and bytes;
+// evicted entries are rebuilt on demand.
 import type { Revision } from '../../lib/ids.ts';
 import type { ChangeGroup } from '../../registry/index.ts';
 import type { WatcherGroup } from './watcher-group.ts';
@@ -97,20 +97,20 @@ export class WatchMessages {
     return encodeResumeToken({ clusterUuid, selectorDigest, revision, more, viewDigest });
   }
 
-  /** Records the newest group. */
+  /** Records the revision of the newest change group. */
   begin(group: ChangeGroup): void {
     this.#newest = group.revision;
   }
 
-  /** Drops all caches, once no earlier group will be requested again. */
+  /** Drops all caches, when none of the cached change groups will be requested again. */
   clear(): void {
     this.#caches.clear();
     this.#cachedBytes = 0;
   }
 
   /**
-   * Returns undefined if the group is too old to be widely requested. Created lazily, because most
-   * changes match no watcher.
+   * Returns the change group's cache, or undefined if the group is too old for many watchers to
+   * need it. The cache is created lazily, because most changes match no watcher.
    */
   #cacheOf({ revision: at }: ChangeGroup): GroupCache | undefined {
     const found = this.#caches.get(at);

@@ -10,7 +10,10 @@ import {
 } from '../../registry/index.ts';
 import type { ProjectedChange } from '../../ports/watch-hub.ts';
 
-/** Returns no change, one, or two for a move within the selection (the removal first). */
+/**
+ * Returns zero, one or two changes. A move between two selected services yields a removal followed
+ * by a put.
+ */
 export function projectChange(selector: Selector, change: Change): readonly ProjectedChange[] {
   const { before, after, reason, actor } = change;
   const matched = before !== undefined && matches(selector, before);
@@ -31,11 +34,13 @@ export function asPut(record: InstanceRecord): ProjectedChange {
   return { kind: 'put', record, reason: '', actor: '' };
 }
 
-/** Several groups merged: for each instance, the difference between its first and last state. */
+/**
+ * Several change groups merged: for each instance, the difference between its first and last state.
+ */
 export interface MergedGroups {
-  /** The last group included. */
+  /** The revision of the last group included. */
   readonly reached: Revision;
-  /** The last included group that matches the selector, if any. */
+  /** The revision of the last included group that matches the selector, if any. */
   readonly revision: Revision | undefined;
   readonly changes: readonly Change[];
 }
@@ -88,8 +93,8 @@ function keyOf({ before, after }: Change): string {
 }
 
 /**
- * Names, framing and, for a move, both a removal and a put; UTF-8 takes at most three bytes per
- * UTF-16 unit.
+ * Fixed overhead per change: names and framing, for both the removal and the put of a move.
+ * `estimateBytes` adds three bytes per UTF-16 unit of text, the maximum in UTF-8.
  */
 const CHANGE_BYTES = 640;
 

@@ -34,23 +34,23 @@ interface Context extends Pick<Environment, 'registry' | 'clock' | 'log' | 'slic
 }
 
 export interface WatchLimits {
-  /** Changes the ring keeps. */
+  /** The number of changes that the ring buffer keeps. */
   readonly ringChanges: number;
   /** Maximum open watches. Further ones are rejected with resourceExhausted. */
   readonly maxWatches: number;
   /**
-   * Maximum encoded size of a message. Only a single larger revision exceeds it, because revisions
-   * are never split. Default and maximum: 512 KiB.
+   * Maximum encoded size of a message. A message exceeds it only if one revision alone is larger,
+   * because revisions are never split. Default and maximum: 512 KiB.
    */
   readonly messageOutBytes?: number;
   /**
-   * How many matching groups a watcher may lag after backpressure and still get one message for
-   * each. Default 100.
+   * How many matching change groups a watcher may lag after backpressure and still get one message
+   * for each. Default 100.
    */
   readonly mergeBehind?: number;
 }
 
-/** Limit on the records that the ring keeps alive. */
+/** Limit on the total size of the records that the ring keeps alive. */
 const RING_BYTES = 128 * 1024 * 1024;
 const DEFAULT_MERGE_BEHIND = 100;
 /** Below the message size limit, so that a stalled watcher holds well under 1 MiB. */
@@ -75,7 +75,7 @@ export class Hub implements WatchHub, WatchPublisher {
   readonly #subscriptions: Subscriptions;
   readonly #source: WatchSource;
   readonly #watchers = new Set<Watcher>();
-  /** Watchers whose token is newer than this node. */
+  /** Watchers whose resume token is ahead of this node's revision. */
   readonly #waiting = new Set<Watcher>();
   /** Watchers that have something to send. */
   #ready = new Set<Watcher>();

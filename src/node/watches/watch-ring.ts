@@ -7,7 +7,7 @@ import type { RecentChanges } from '../../ports/watch-hub.ts';
 import type { ChangeGroup } from '../../registry/index.ts';
 
 export interface WatchRingOptions {
-  /** The registry's revision when the ring is created, and its initial oldest state. */
+  /** The registry's revision when the ring is created: the oldest state that it can rebuild. */
   readonly evictedRevision: Revision;
   /** Maximum changes kept, summed over all groups. The newest group is always kept. */
   readonly maxChanges: number;
@@ -18,8 +18,8 @@ export interface WatchRingOptions {
 /** Approximate memory cost of a change, excluding its records. */
 const CHANGE_OVERHEAD_BYTES = 200;
 /**
- * Evicted groups leave a gap at the front of the array. It is compacted once it reaches this length
- * and half the array.
+ * Evicted groups leave a gap at the front of the array. The array is compacted once the gap has
+ * this length and takes up at least half of it.
  */
 const COMPACT_AT = 1024;
 

@@ -27,8 +27,9 @@ const CHANGE_OVERHEAD_BYTES = 24;
 /** Most states fit into the first part. */
 const FIRST_PART_INSTANCES = 2048;
 /**
- * The buffers of a small part are freed by minor garbage collections. Those of large parts outlive
- * them, and a long state then causes major collections, which stall the event loop.
+ * The buffers of a small part are freed by minor garbage collections. The buffers of large parts
+ * survive these, so sending a large state would cause major collections, which stall the event
+ * loop.
  */
 const LATER_PART_INSTANCES = 256;
 
@@ -54,7 +55,7 @@ export function pinState(
   return { at, after: undefined, pinned };
 }
 
-/** Undefined if the revision was lost while the part was read. */
+/** Returns undefined if the pinned revision became unavailable while the part was read. */
 export function* readStatePart(
   { node: { registry }, messages, partBytes }: Source,
   watcherGroup: MessageGroup,

@@ -7,8 +7,9 @@ import { ServiceIndex } from './service-index.ts';
 /** All watchers (`R`) with the same selector. They share encoded messages. */
 export interface WatcherGroup<R> {
   readonly selector: Selector;
+  /** The selector's canonical text, which identifies the group. */
   readonly canonical: string;
-  /** The digest of the selector as requested. */
+  /** The digest of the selector as the client requested it, without the visible scope. */
   readonly digest: Uint8Array;
   /** The digest of the visible scope; undefined if unrestricted. */
   readonly viewDigest: Uint8Array | undefined;
@@ -48,7 +49,10 @@ export class WatcherGroupIndex<R> {
     this.#byService.delete(watcherGroup.selector, watcherGroup);
   }
 
-  /** The watcher groups of the services in this change group: a superset of those that match. */
+  /**
+   * The watcher groups of the services in this change group: a superset of the watcher groups that
+   * match it.
+   */
   candidates(group: ChangeGroup): Set<WatcherGroup<R>> {
     const found = new Set<WatcherGroup<R>>();
     if (this.#byService.isEmpty) return found;
