@@ -65,7 +65,10 @@ export function assemble(options: NodeOptions): NodeParts {
   return node;
 }
 
-/** What lower components call on higher ones. No constructor may make these calls. */
+/**
+ * The methods of higher-layer components that lower layers call. No constructor may make these
+ * calls.
+ */
 interface Upcalls {
   readonly reads: Pick<Reads, 'refresh'>;
   readonly hashes: Pick<HashReports, 'reportOwn'>;
@@ -219,7 +222,7 @@ function withLoop(base: ReturnType<typeof withRequests>, up: Upcalls) {
   return { ...loopParts, loop, supervisor: new Supervisor({ ...loopParts, loop }) };
 }
 
-/** The one list of components. Ticks and leader changes run in this order, `stop` in reverse. */
+/** Lists all components. Their tick and leadership hooks run in this order, `stop` in reverse. */
 function componentOrder(node: ReturnType<typeof withRequests>): readonly Component[] {
   const { leases, flusher, lifecycle } = node;
   return [
@@ -233,7 +236,8 @@ function componentOrder(node: ReturnType<typeof withRequests>): readonly Compone
     },
     node.rounds,
     node.router,
-    // Not stopped with the others: a graceful shutdown flushes the state afterwards.
+    // The flusher has no `stop` hook here, because a graceful shutdown flushes the state
+    // afterwards.
     { needsRaft: true, tick: () => flusher.tick() },
     node.snapshotPull,
     node.snapshotSource,

@@ -1,5 +1,5 @@
-// Compares this node's free disk space with the configured reserve. It is polled periodically,
-// never on the write path (docs/adr/0019).
+// Compares this node's free disk space with the configured reserve. Free space is polled
+// periodically, never on the write path (docs/adr/0019).
 import type { Component } from '../runtime/component.ts';
 import type { Environment } from '../runtime/environment.ts';
 import type { StateFlusher } from '../state/state-flusher.ts';
@@ -11,7 +11,7 @@ interface Context extends Pick<Environment, 'options' | 'limits' | 'logStore' | 
 export const RESERVE_SETTING = 'disk_reserve_bytes';
 
 const INTERVAL_MS = 1000;
-/** Hysteresis: the shortage ends only at 125% of the reserve, so that the state does not flap. */
+/** Hysteresis: the shortage ends only at 125% of the reserve, so that `isLow` does not flap. */
 const RECOVERY_FACTOR = 1.25;
 /**
  * The log retries allocating a segment only when this fraction of the reserve is free, because an

@@ -32,7 +32,7 @@ export class DiskSpaceReports implements Component {
   readonly #lowOnSpace = new Set<NodeId>();
   #reportedMs = Number.NEGATIVE_INFINITY;
   #reportedLow = false;
-  /** The stream, identified by its hello, on which each peer was last sent a report. */
+  /** For each peer, the handshake (`Hello`) of the stream on which it was last sent a report. */
   readonly #reportedOn = new Map<NodeId, Hello>();
 
   constructor(node: Context) {
@@ -75,7 +75,7 @@ export class DiskSpaceReports implements Component {
   /**
    * Returns why writes that need space are rejected, or undefined while a majority of the voters is
    * reachable and above its reserve. An unreachable voter counts as full only if another voter is
-   * full, because a quorum would then depend on the full one.
+   * full, because a quorum would then depend on that full voter.
    */
   shortage(): string | undefined {
     const { self, reserve, membership, peers } = this.#node;
@@ -101,8 +101,8 @@ export class DiskSpaceReports implements Component {
 }
 
 /**
- * Whether the command grows the state or can wait. The others remove something, and are accepted as
- * long as any space is left.
+ * Whether the command is rejected during a disk shortage, because it grows the state or can wait.
+ * The other commands remove something, and are accepted as long as any space is left.
  */
 export function needsDiskSpace(body: CommandBody): boolean {
   switch (body.kind) {

@@ -1,5 +1,5 @@
-// The disk usage of this node's data, for Status. Sampled periodically, because measuring it scans
-// a directory.
+// The disk usage of this node's data, for the Status RPC. Sampled periodically, because measuring
+// it scans a directory.
 import type { Component } from '../runtime/component.ts';
 import type { Environment } from '../runtime/environment.ts';
 

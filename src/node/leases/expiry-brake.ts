@@ -1,8 +1,9 @@
-// Mass-expiry protection (lease rule 6), as in Eureka. When many instances miss their
-// heartbeats at once, a network failure is more likely than their death. All of them leave
-// rotation, but the excess is held for a while as "silent" and becomes healthy with its next
-// heartbeat. Each hold deadline is stored in the record, so a new leader continues where the last
-// one stopped.
+// Mass-expiry protection (ARCHITECTURE.md, lease rule 6), as in Eureka. When many instances miss
+// their heartbeats at once, a network failure is more likely than a crash of them all. All of them
+// leave rotation, but only a limited number is removed at once. The rest are "held" (also called
+// "silent"): they stay registered as unhealthy for a while, and their next heartbeat makes them
+// healthy again. Each removal time is stored in the instance's record, so a new leader continues
+// the schedule.
 import type { HeldInstances } from '../../ports/registry-node.ts';
 import { type Change, type InstanceRecord, hasMissedTtl } from '../../registry/index.ts';
 import { RecentCounts } from './recent-counts.ts';
@@ -49,9 +50,9 @@ export class ExpiryBrake {
   /** Held instances by service. */
   readonly #held = new Map<string, HeldService>();
   #heldCount = 0;
-  /** The registry time at which the last held instance is due. */
+  /** The registry time at which the last held instance is due for removal. */
   #lastDueMs = 0;
-  /** Counted since the brake engaged. */
+  /** Held instances that were removed, and that recovered, since the brake engaged. */
   #removed = 0;
   #recovered = 0;
   #nextLogMs = Number.POSITIVE_INFINITY;
@@ -90,7 +91,7 @@ export class ExpiryBrake {
     return Math.max(0, (health?.removeAtMs ?? 0) - this.#node.registryTime.now());
   }
 
-  /** Called for every applied change, and initially with every record as a put. */
+  /** Called for every applied change, and once for every existing record, as if it were new. */
   applied({ before, after }: Pick<Change, 'before' | 'after'>): void {
     if (after === undefined && before !== undefined) {
       this.#removals.add(keyOf(before), 1, this.#node.clock.now());
@@ -115,7 +116,7 @@ export class ExpiryBrake {
     };
   }
 
-  /** Monotonic milliseconds. */
+  /** Logs the brake's state when a log line is due. `nowMs` is monotonic. */
   tick(nowMs: number): void {
     if (nowMs < this.#nextLogMs) return;
     const { log } = this.#node;

@@ -1,7 +1,8 @@
-// Heartbeat calls on the leader. Each is acknowledged only after a quorum round that began after it
-// arrived (lease rule 1). At low rates every call gets a round immediately. At higher rates calls
-// share rounds, down to one per 100 ms, because rounds dominate the cost and heartbeat latency does
-// not matter. A call for an instance with a proposed expiry waits for the outcome (rule 3).
+// Handles heartbeat calls on the leader. A call carries one beat (lease renewal) per instance. Each
+// is acknowledged only after a quorum round that began after it arrived (ARCHITECTURE.md, lease
+// rule 1). At low rates every call gets a round immediately. At higher rates calls share rounds,
+// down to one per 100 ms, because rounds dominate the cost and heartbeat latency does not matter. A
+// call for an instance with a proposed expiry waits for the outcome (rule 3).
 import type { LeaseHandle, LeaseSlots } from './lease-slots.ts';
 import type { LeaseTime } from './lease-time.ts';
 import { RecentCounts } from './recent-counts.ts';
@@ -25,8 +26,8 @@ interface LeaseAccess {
   readonly time: LeaseTime;
   readonly find: (namespace: string, instanceId: string) => number | undefined;
   /**
-   * Handles a heartbeat for a silent instance: proposes its recovery and calls `release` on the
-   * outcome.
+   * Handles a heartbeat for an instance that the expiry brake holds: proposes its recovery, and
+   * calls `HeartbeatRounds.release` once the proposal has an outcome.
    */
   readonly revive: (slot: number) => void;
 }
@@ -49,7 +50,7 @@ const ROUND_GAP_MS = 100;
 /** Up to this many calls per second, rounds start without delay. */
 const BATCHING_RATE = 20;
 
-/** The heartbeats of one leadership; `stop` ends it. */
+/** Serves heartbeats while this node leads in one term. Call `stop` when it steps down. */
 export class HeartbeatRounds {
   readonly #node: Context;
   readonly #slots: LeaseSlots;
@@ -57,6 +58,7 @@ export class HeartbeatRounds {
   readonly #findSlot: LeaseAccess['find'];
   readonly #revive: (slot: number) => void;
   readonly #limits: LeaseLimits;
+  /** Calls that wait for the next quorum round to begin. */
   #arriving: Call[] = [];
   // All unanswered calls, in arrival order.
   readonly #pending = new Set<Call>();
@@ -189,12 +191,13 @@ export class HeartbeatRounds {
       const record = this.#slots.record(slot);
       const { generation, ttlMs } = record;
       if (beat.generation !== 0 && beat.generation !== generation) {
-        // A future generation was issued by a cluster whose state has since been lost. Reporting it
-        // as unknown makes the client register again.
+        // A generation above the stored one was issued by a cluster whose state has since been
+        // lost. Reporting it as unknown makes the client register again.
         failures.push({ position, reason: beat.generation > generation ? 'unknown' : 'fenced' });
         continue;
       }
-      // An acknowledged instance must be healthy again, under every later leader too.
+      // Before the heartbeat of an instance that missed its TTL is acknowledged, its recovery must
+      // be in the log, so that every later leader sees it as healthy too.
       if (hasMissedTtl(record) && !this.#slots.undecided(slot)) this.#revive(slot);
       if (this.#slots.undecided(slot)) {
         undecided = true;
@@ -231,8 +234,8 @@ export class HeartbeatRounds {
   }
 
   /**
-   * An acknowledged lease lasts a full TTL from the call's arrival (guarantee G7), even if it was
-   * created after that.
+   * An acknowledged lease lasts a full TTL from the call's arrival (guarantee G7), even if the
+   * lease was created after the call arrived.
    */
   #renew(slot: number, ttlMs: number, call: Call): void {
     const deadlineMs = call.arrivedMs + ttlMs;

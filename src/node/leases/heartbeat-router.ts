@@ -1,7 +1,7 @@
-// Routes heartbeats to the leader; runs on every node. A leader passes beats to its own leases. A
-// follower batches the calls of one event loop iteration into one frame and splits the response
-// (ARCHITECTURE.md, "Life of a heartbeat").
-// Only the leader's quorum round acknowledges a heartbeat, and resending one is harmless. Calls
+// Routes heartbeats to the leader; runs on every node. A leader passes the beats (one lease renewal
+// each) to its own lease table. A follower batches the calls of one event loop iteration into one
+// frame and splits the response (ARCHITECTURE.md, "Life of a heartbeat"). A heartbeat is
+// acknowledged only after the leader's quorum round, and resending a heartbeat is harmless. Calls
 // therefore wait through an election and are resent if their response can no longer arrive.
 import type { ErrorCode } from '../../lib/registry-error.ts';
 import { heartbeatInterval } from '../../registry/index.ts';
@@ -119,7 +119,7 @@ export class HeartbeatRouter implements Component {
     this.#sent.clear();
   }
 
-  /** Handles the leader's response. Ignores one that is no longer awaited. */
+  /** Handles the leader's response. Ignores a response that is no longer awaited. */
   onResponse({ id, outcome }: HeartbeatRelayResponse): void {
     const calls = this.#sent.get(id);
     if (calls === undefined) return;
@@ -187,8 +187,8 @@ export class HeartbeatRouter implements Component {
   }
 
   /**
-   * Extracts one call's part of a frame's response. The frame's interval reflects the smallest TTL
-   * of all its calls, so the call's own interval is recomputed.
+   * Extracts one call's part of a frame's response. The response's heartbeat interval reflects the
+   * smallest TTL of all its calls, so the call's own interval is recomputed.
    */
   #outcomeFor(call: Call, from: number, outcome: HeartbeatOutcome): HeartbeatOutcome {
     if (outcome.kind === 'failed') return outcome;

@@ -1,7 +1,8 @@
-// Turns overdue leases into log entries (lease rule 2): only after a quorum round that began after
-// the deadline, with at most 1000 leases per entry and a few entries in flight. A lease either
-// expires or is held as silent by the brake. Also proposes the recovery of silent instances. All
-// state is discarded when the leadership ends.
+// Turns overdue leases into log entries (ARCHITECTURE.md, lease rule 2): only after a quorum round
+// that began after the deadline, with at most 1000 leases per entry and a few entries in flight. An
+// overdue instance is either removed, or kept as unhealthy ("silent") by the expiry brake. Also
+// proposes the recovery of silent instances that send a heartbeat again. All state is discarded
+// when the leadership ends.
 import { assert } from '../../lib/assert.ts';
 import type { Revision } from '../../lib/ids.ts';
 import type { Expire, MarkMissedTtl, MissedTtlItem } from '../../registry/index.ts';
@@ -23,7 +24,10 @@ export interface LeaseState {
   readonly wheel: LeaseWheel;
   readonly rounds: HeartbeatRounds;
   readonly brake: ExpiryBrake;
-  /** The slot of an instance. While leases are still being granted, its lease is granted now. */
+  /**
+   * Returns the lease slot of an instance. If a new leader has not yet granted that instance's
+   * lease, grants it first.
+   */
   readonly find: (namespace: string, instanceId: string) => number | undefined;
 }
 
@@ -39,8 +43,8 @@ interface OverdueLease {
   readonly handle: LeaseHandle;
   readonly roundBeganMs: number;
   /**
-   * The last log index at that time. A registration up to it may renew this lease, but only once it
-   * is applied.
+   * The last log index when the round began. An entry up to this index may be a registration that
+   * renews the lease, so the expiry waits until this index is applied.
    */
   readonly logEnd: number;
 }
@@ -53,14 +57,16 @@ const MAX_ITEMS_PER_ENTRY = 1000;
 const MAX_ENTRIES_IN_FLIGHT = 4;
 
 /**
- * The expiries of one leadership; `stop` ends it. Every suspect is a lease, so the table's size
- * bounds the lists.
+ * Proposes expiries while this node leads in one term. Call `stop` when it steps down. Each list
+ * element is a lease, so the size of the lease table bounds the lists.
  */
 export class LeaseExpirer {
   readonly #node: Context;
   readonly #leadership: LeaseState;
   readonly #slots: LeaseSlots;
+  /** Overdue leases that wait for a quorum round. */
   #suspects: LeaseHandle[] = [];
+  /** Overdue leases whose quorum round has succeeded, waiting to be proposed. */
   #confirmed: OverdueLease[] = [];
   /** Silent instances that have sent a heartbeat again. */
   #revived: LeaseHandle[] = [];
@@ -75,13 +81,17 @@ export class LeaseExpirer {
   }
 
   /**
-   * Takes an overdue slot that has left the wheel. It is re-armed if it turns out to be renewed.
+   * Queues an overdue slot that has left the timing wheel. The slot is re-armed if its lease turns
+   * out to have been renewed.
    */
   suspect(slot: number): void {
     this.#suspects.push(this.#slots.handle(slot));
   }
 
-  /** A silent instance has sent a heartbeat, and a round has begun since. */
+  /**
+   * Proposes the recovery of a silent instance. Call once a quorum round has begun after its
+   * heartbeat.
+   */
   revive(slot: number): void {
     this.#slots.setUndecided(slot, true);
     this.#revived.push(this.#slots.handle(slot));

@@ -12,8 +12,8 @@ const SLOT_SPAN = 2 ** 24;
 const REUSE_SPAN = 2 ** 29;
 
 /**
- * The table of one leadership. Deadlines are in lease time (monotonic minus pauses), last
- * heartbeats in Unix milliseconds.
+ * The leases that this node tracks while it leads in one term. Deadlines are in lease time
+ * (monotonic minus pauses), last heartbeats in Unix milliseconds.
  */
 export class LeaseSlots {
   readonly #wheel: Pick<LeaseWheel, 'grow'>;
@@ -112,7 +112,8 @@ export class LeaseSlots {
   }
 
   /**
-   * True while a proposal to expire this lease, mark it silent or mark it as recovered is pending.
+   * True while a proposal is pending that expires this lease, marks its instance as having missed
+   * its TTL, or marks the instance as recovered.
    */
   undecided(slot: number): boolean {
     return this.#undecided[slot] === 1;

@@ -62,7 +62,8 @@ export class Leases {
 
   /**
    * Called once this leader has applied its own no-op. Gives every lease a full TTL (rule 4), in
-   * steps if there are many. `nowMs` is monotonic and ends before any unaccounted process stall.
+   * steps if there are many. `nowMs` is monotonic time, and excludes any process pause that has not
+   * been reported yet.
    */
   onElected(nowMs: number): void {
     this.stepDown();
@@ -74,7 +75,10 @@ export class Leases {
     if (steps.next().done !== true) void this.#node.slicer.run(steps);
   }
 
-  /** Instances that change or send a heartbeat meanwhile get their lease at that moment. */
+  /**
+   * Instances that change or send a heartbeat meanwhile get their lease at the time of that change
+   * or heartbeat.
+   */
   *#grantAll(leadership: Leadership, startMs: number): Steps<void> {
     let fromMs = startMs;
     let visited = 0;
@@ -104,7 +108,7 @@ export class Leases {
     return this.#current !== undefined;
   }
 
-  /** Leases held; 0 on a node that does not lead. */
+  /** The number of leases; 0 on a node that does not lead. */
   get size(): number {
     return this.#current?.slots.size ?? 0;
   }
@@ -114,7 +118,10 @@ export class Leases {
     return this.#current?.rounds.waiting ?? 0;
   }
 
-  /** The instances that the brake holds; undefined if there are none or this node does not lead. */
+  /**
+   * The instances whose removal the expiry brake is delaying; undefined if there are none or this
+   * node does not lead.
+   */
   get held(): HeldInstances | undefined {
     return this.#current?.brake.held;
   }
@@ -139,7 +146,7 @@ export class Leases {
   }
 
   /**
-   * Renews the lease for an unchanged registration that is to be acknowledged after a round.
+   * Renews the lease for an unchanged registration that is to be acknowledged after a quorum round.
    * Returns false if an expiry of this registration is already in the log (rule 3). The
    * acknowledgement would then be wrong, so the caller must propose the registration instead.
    */
@@ -172,9 +179,10 @@ export class Leases {
   }
 
   /**
-   * Advances the wheel. Call within `idleMs`, after pending input has been read (rule 5). `nowMs`
-   * is the monotonic time up to which all pauses have been reported. A later time would advance the
-   * wheel across a pause, and nothing would expire until lease time caught up (guarantee G8).
+   * Advances the timing wheel. Call within `idleMs`, after pending input has been read (rule 5).
+   * `nowMs` is the monotonic time up to which all pauses have been reported. A later time would
+   * advance the wheel across a pause, and nothing would expire until lease time caught up
+   * (guarantee G8).
    */
   tick(nowMs: number): void {
     const nowLeaseMs = this.#time.reportedUpTo(nowMs);
@@ -206,8 +214,8 @@ export class Leases {
   }
 
   /**
-   * Reports a pause of this process. Every deadline moves by its length in O(1), unless it was
-   * short enough for clients to wait out. Call before the next tick.
+   * Reports a pause of this process. Every deadline moves by its length in O(1), unless the pause
+   * was short enough for clients to wait out. Call before the next tick.
    */
   pause(lengthMs: number, sleptMs = 0): void {
     this.#time.pause(lengthMs, sleptMs);
@@ -238,14 +246,17 @@ const NOT_LEADING: HeartbeatOutcome = {
   message: 'this node is not the leader; nothing was acknowledged',
 };
 
-/** For an instance that was registered before this leadership. */
+/** Grants a lease to an instance registered before this leadership, unless it already has one. */
 function grantOnce(leadership: Leadership, record: InstanceRecord, fromMs: number): void {
   if (leadership.slots.find(record.namespace, record.instanceId) !== undefined) return;
   grant(leadership, record, fromMs);
   leadership.brake.applied({ before: undefined, after: record });
 }
 
-/** Gives a registration its full TTL, or a silent instance its remaining hold time. */
+/**
+ * Gives a registration its full TTL, or an instance held by the expiry brake the time left until
+ * its removal.
+ */
 function grant(leadership: Leadership, record: InstanceRecord, fromMs: number): void {
   const { slots } = leadership;
   const slot = slots.put(record);
@@ -254,7 +265,7 @@ function grant(leadership: Leadership, record: InstanceRecord, fromMs: number): 
   arm(leadership, slot, fromMs);
 }
 
-/** The lease of an instance without a TTL never expires. */
+/** Sets the lease's deadline and schedules it on the wheel. A lease without a TTL never expires. */
 function arm({ slots, wheel, brake }: Leadership, slot: number, fromMs: number): void {
   const record = slots.record(slot);
   if (hasMissedTtl(record)) slots.setDeadline(slot, fromMs + brake.holdLeftMs(record));

@@ -1,17 +1,20 @@
 // Lease time: monotonic milliseconds minus this node's long pauses, so that no lease expires
-// because the registry was unavailable (lease rule 5).
+// because the registry was unavailable (ARCHITECTURE.md, lease rule 5).
 import type { Environment } from '../runtime/environment.ts';
 
 type Context = Pick<Environment, 'clock'>;
 
 /**
- * Pauses up to this length do not move deadlines. A heartbeat sent during one is read before the
- * wheel advances, so no lease is lost, and on a host that pauses repeatedly deadlines would
- * otherwise move forever. Twice the default election timeout: a node paused for longer loses its
- * leadership, unless the others were paused too.
+ * Pauses up to this length do not move deadlines. A heartbeat sent during such a pause is read
+ * before the timing wheel advances, so no lease is lost. If short pauses moved deadlines, nothing
+ * would expire on a host that pauses repeatedly. The value is twice the default election timeout: a
+ * node paused for longer loses its leadership, unless the others were paused too.
  */
 const SHORT_PAUSE_MS = 600;
-/** How much of the time since the node was last seen running may have elapsed after the pause. */
+/**
+ * The part of a long gap between two clock readings that counts as running time, because the
+ * process may have resumed this long before the second reading.
+ */
 const AWAKE_MS = 200;
 /**
  * A node not seen running for longer than this is resuming from a long pause that is about to be
@@ -54,8 +57,8 @@ export class LeaseTime {
   }
 
   /**
-   * A long pause may have begun at any point of the preceding idle sleep, so that sleep is excluded
-   * too.
+   * Records a process pause. A long pause may have begun at any point of the preceding idle sleep,
+   * so that sleep is excluded too.
    */
   pause(lengthMs: number, sleptMs: number): void {
     if (lengthMs > SHORT_PAUSE_MS) this.#pausedMs += lengthMs + sleptMs;
@@ -63,10 +66,10 @@ export class LeaseTime {
   }
 
   /**
-   * When a paused process resumes, input is handled before the pause is reported. A long pause is
-   * excluded here already, or deadlines would end up too late by its length (guarantee G8). Time
-   * spent reading the backlog is not a pause: the last heartbeat read gets as long a lease as the
-   * first (guarantee G7).
+   * Returns the current lease time. When a paused process resumes, input is handled before the
+   * pause is reported. This method therefore excludes a long pause itself; otherwise new deadlines
+   * would be too late by the pause's length (guarantee G8). Time spent reading the backlog is not a
+   * pause: the last heartbeat read gets as long a lease as the first (guarantee G7).
    */
   now(): number {
     const nowMs = this.#node.clock.now();

@@ -6,7 +6,8 @@ export interface LeaseWheelOptions {
   /** Slots are numbered from 0 to capacity - 1. */
   readonly capacity: number;
   /**
-   * Bucket width: the maximum delay of a visit, on top of the caller's tick interval. Default 50.
+   * Bucket width: how late a due slot may be visited, in addition to the caller's tick interval.
+   * Default 50.
    */
   readonly bucketMs?: number;
   /**
@@ -42,7 +43,8 @@ export class LeaseWheel {
 
   /**
    * Schedules a visit of `slot` at the first `advance` at or after `atMs`. Beyond the horizon the
-   * visit comes early, and the visitor must re-arm it. Moves a slot that is already armed.
+   * visit comes early, and the `visit` callback must re-arm the slot. Moves a slot that is already
+   * armed.
    */
   arm(slot: number, atMs: number): void {
     this.disarm(slot);
@@ -71,7 +73,7 @@ export class LeaseWheel {
 
   /**
    * Disarms and then visits every slot whose bucket has passed; `visit` may arm any slot again.
-   * Time never goes back.
+   * `nowMs` must not decrease.
    */
   advance(nowMs: number, visit: (slot: number) => void): void {
     const target = Math.floor(nowMs / this.#bucketMs);

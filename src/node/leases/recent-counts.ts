@@ -18,7 +18,7 @@ export class RecentCounts {
     this.#windowMs = windowMs;
   }
 
-  /** A negative `count` undoes an earlier one. `nowMs` must not decrease. */
+  /** A negative `count` undoes an earlier `add`. `nowMs` must not decrease. */
   add(name: string, count: number, nowMs: number): void {
     this.#evict(nowMs);
     let slice = this.#slices.at(-1);

@@ -33,7 +33,10 @@ export function logMismatch(
 /** A join or rejoin request, retried until the log lists this node as a member. */
 export type JoinMode = JoinRequest | RejoinRequest;
 
-/** Returns undefined if the node neither joins nor rejoins: it has a cluster, or forms one. */
+/**
+ * Returns undefined if the node neither joins nor rejoins: it already belongs to a cluster, or
+ * bootstraps a new one.
+ */
 export function createJoinMode(node: Context): JoinMode | undefined {
   const { join, replaces } = node.options;
   if (replaces !== undefined) return new RejoinRequest(node, replaces);

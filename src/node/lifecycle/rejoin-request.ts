@@ -1,6 +1,6 @@
-// Rejoins a node that lost its log (docs/adr/0018). Under a new incarnation, it asks the known
-// members in turn to replace its previous incarnation, until its log lists it as a member. The
-// request is idempotent.
+// Rejoins a node that lost its log (docs/adr/0018). Under a new incarnation (data directory id), it
+// asks the known members in turn to replace its previous incarnation, until its log lists it as a
+// member. The request is idempotent.
 import { EXIT } from '../../lib/exit-codes.ts';
 import type { NodeId } from '../../lib/ids.ts';
 import { shortId, NEW_EPOCH_ADVICE } from '../peers/admission.ts';
@@ -29,6 +29,7 @@ export class RejoinRequest {
   #failure = '';
   #attempts = 0;
   #responded = true;
+  /** When a member was last reachable, in monotonic time. */
   #reachedMs: number;
   #cancel = (): void => undefined;
   #stopped = false;
@@ -118,7 +119,8 @@ export class RejoinRequest {
   }
 
   /**
-   * A rejecting peer names only its own cluster, so this adds the one that this node belonged to.
+   * Returns advice that names this node's former cluster, because a peer's rejection names only the
+   * peer's cluster.
    */
   #epochAdvice(): string {
     const { clusterUuid } = this.#lostLog;

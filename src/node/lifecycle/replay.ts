@@ -77,8 +77,9 @@ async function applyUpTo(committed: LogIndex, node: Context): Promise<boolean> {
 }
 
 /**
- * At or above the compaction point, the term and configuration at an index follow from that point
- * and the log. Below it, only the state store has them.
+ * Returns the position from which replay starts. At or above the compaction point, the term and
+ * configuration at an index follow from the compaction point and the log. Below the compaction
+ * point, only the state store has them.
  */
 function startingPoint(
   { compacted, runs, configurations }: LogImage,

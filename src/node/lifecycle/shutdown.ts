@@ -70,7 +70,7 @@ export async function shutDown(
 
 /**
  * Resolves once another node leads and has had time for the pending writes, or the transfer times
- * out. Meanwhile, writes queued here are forwarded to the new leader.
+ * out. Meanwhile, writes queued on this node are forwarded to the new leader.
  */
 function transferLeadership(node: Context, endMs: number): Promise<void> {
   const { core, clock, options } = node;
@@ -85,7 +85,7 @@ function transferLeadership(node: Context, endMs: number): Promise<void> {
       const now = clock.now();
       successorAtMs = hasSuccessor(node) ? Math.min(successorAtMs, now) : Number.POSITIVE_INFINITY;
       // Stay one extra heartbeat interval, so that the writes that waited for the new leader commit
-      // while this node's disk still counts and no stream is broken.
+      // while this node still counts towards the quorum and no stream is broken.
       if (now >= successorAtMs + heartbeatMs || now >= untilMs) return resolve();
       if (core.view?.role === 'leader' && !inTransfer && now >= requestedMs + RESEND_MS) {
         requestedMs = now;
@@ -99,8 +99,8 @@ function transferLeadership(node: Context, endMs: number): Promise<void> {
 
 /**
  * Whether another node leads and has committed an entry of its term. Until then the commit may
- * depend on this node's copy: leaving right after the election would make the others wait for the
- * slower of their disks.
+ * depend on this node's copy of the log: stopping right after the election would make the other
+ * nodes wait for the slower of their disks.
  */
 function hasSuccessor({ core, applier }: Context): boolean {
   const { view } = core;

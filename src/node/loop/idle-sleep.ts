@@ -25,8 +25,8 @@ export class IdleSleep {
   }
 
   /**
-   * Returns the number of ticks until the next one that must be on time. `coreTicks` is Raft's own
-   * limit.
+   * Returns how many ticks the node may sleep before work is due. `coreTicks` is the maximum that
+   * the Raft core allows.
    */
   ticks(coreTicks: number): number {
     if (coreTicks === 1) return 1;

@@ -64,15 +64,18 @@ interface Context
 /** Frame type numbers, used to check that a peer's version supports the frame. */
 const AUTH_REQUEST = 19;
 const DRAIN_REQUEST = 14;
-/** Drains number their requests from `firstId` too, and stay far below this offset. */
+/**
+ * Separates the request ids of `awaitApplied` from those of drains, which use the same frame type.
+ * Drain ids start at `firstId` and stay far below this offset.
+ */
 const APPLIED_ID_OFFSET = 2 ** 31;
 
 export class PeerDispatcher implements Component {
   readonly #node: Context;
   /**
-   * Incremented when the stream to a peer breaks, because a response is only valid for the process
-   * that sent the request. Not incremented when a stream opens: the peer admitted it earlier and
-   * may have sent requests since.
+   * A counter per peer, incremented when the stream to that peer breaks, because a response is only
+   * valid for the process that sent the request. Not incremented when a stream opens: the peer
+   * accepted the stream before this node learned of it, and may already have sent requests.
    */
   readonly #sessions = new Map<NodeId, number>();
   readonly #heartbeats: PeerRequests<number>;
@@ -151,7 +154,7 @@ export class PeerDispatcher implements Component {
     this.#applied.failAllTo(peer);
   }
 
-  /** Resolves a request that could not be sent with undefined. */
+  /** Called for a request that could not be sent. Resolves it with undefined. */
   notSent({ kind, id }: LastHeartbeatRequest | AuthRequest): void {
     const requests = kind === 'authRequest' ? this.#authRequests : this.#heartbeats;
     requests.resolve(id, undefined);
@@ -204,7 +207,8 @@ export class PeerDispatcher implements Component {
       case 'authResponse':
         return this.#authRequests.resolve(frame.id, frame.authentication);
       // These frames can mark a node as diverged, stop writes or take instances out of rotation, so
-      // they are ignored from another incarnation under a member's id (guarantees G12, G14).
+      // they are ignored if the sender has a member's id but not its incarnation (guarantees G12,
+      // G14).
       case 'stateHash':
         if (!peers.isFromMember(from)) return;
         return hashes.onReport(from, frame.index, frame.hash);
@@ -241,8 +245,8 @@ export class PeerDispatcher implements Component {
   }
 
   /**
-   * Raft messages are accepted only from a member's current incarnation (guarantee G14).
-   * See `Peers.trusted`.
+   * Raft messages are accepted only from a member's current incarnation (guarantee G14). See
+   * `Peers.isTrusted`.
    */
   #isTrusted(peer: NodeId): boolean {
     const { peers, core } = this.#node;

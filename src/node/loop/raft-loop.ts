@@ -64,9 +64,15 @@ interface Context
   readonly supervisor: ConfigurationListener;
 }
 
-/** Maximum Readies per iteration (applying one can produce another). The rest wait for the next. */
+/**
+ * Maximum Readies per iteration (applying one can produce another). The rest wait for the next
+ * iteration.
+ */
 const MAX_READIES = 8;
-/** A longer gap is logged and reported to the leases (ARCHITECTURE.md, lease rule 5). */
+/**
+ * A process pause longer than this is logged and reported to the lease table (ARCHITECTURE.md,
+ * lease rule 5).
+ */
 const PAUSE_MS = 100;
 
 export class RaftLoop {
@@ -76,6 +82,7 @@ export class RaftLoop {
   #timePassed = false;
   /** The time up to which process pauses have been accounted for. */
   #accountedMs = 0;
+  /** Whether committed entries are still waiting to be applied. */
   #backlog = false;
 
   constructor(node: Context) {
@@ -262,7 +269,7 @@ export class RaftLoop {
     components.tick(nowMs, atMs);
   }
 
-  /** Admits exactly the members of the applied configuration. */
+  /** Records the applied configuration, and updates the peer streams if it has changed. */
   #syncMembers(): void {
     const { membership, applier, streams } = this.#node;
     if (membership.setApplied(applier.point.configuration)) streams.connect();

@@ -1,6 +1,6 @@
 // Executes a Ready in its documented order: start the disk write, then send the messages that do
-// not depend on it. Messages that do are sent only once that batch and all earlier ones are durable
-// and the data directory has recorded its membership (guarantee G14).
+// not depend on it. Messages that depend on the write are sent only once its batch and all earlier
+// ones are durable and the data directory has recorded its membership (guarantee G14).
 import { assert } from '../../lib/assert.ts';
 import { EXIT } from '../../lib/exit-codes.ts';
 import type {
@@ -25,7 +25,7 @@ import type { SnapshotInstaller } from '../snapshots/snapshot-install.ts';
 import type { SnapshotPull } from '../snapshots/snapshot-pull.ts';
 
 export interface ConfigurationListener {
-  /** Another configuration is in effect. It may be neither committed nor durable yet. */
+  /** A new Raft configuration is in effect. It may be neither committed nor durable yet. */
   onConfiguration(configuration: Configuration): void;
 }
 
@@ -51,8 +51,8 @@ export class ReadyRunner {
   readonly #node: Context;
   readonly #gate: MarkerGate;
   /**
-   * Messages and installs held until their batch is durable and Raft has been notified, in batch
-   * order.
+   * Messages and snapshot installs, in batch order, that wait until their batch is reported to Raft
+   * as durable.
    */
   readonly #held: HeldOutput[] = [];
   /** Sequence numbers of the last batch submitted, made durable, and reported to Raft. */
@@ -102,8 +102,9 @@ export class ReadyRunner {
   }
 
   /**
-   * Reports that this batch and all earlier ones are durable, once the gate allows it. Not called
-   * for every batch that became durable while the membership marker was being written.
+   * Reports that this batch and all earlier ones are durable, once `MarkerGate` allows it. Of the
+   * batches that became durable while the membership marker was being written to the data
+   * directory, only the newest is reported.
    */
   onDurable({ sequence, term }: PersistBatch): void {
     this.#node.core.push({ kind: 'persisted', sequence, term });
@@ -141,7 +142,7 @@ export class ReadyRunner {
   }
 
   /**
-   * Releases what was held for batches up to `sequence`, which Raft has been notified are durable.
+   * Sends the output held for batches up to `sequence`. Raft already knows that they are durable.
    */
   #release(sequence: number): void {
     this.#reported = sequence;

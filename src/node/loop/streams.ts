@@ -37,12 +37,12 @@ const EVICTION_POLL_MS = 100;
 
 export class Streams implements Component {
   readonly #node: Context;
-  /** When the core was last notified that a peer's queue is full. */
+  /** When the Raft core was last notified that a peer's queue is full. */
   readonly #overflowMs = new Map<NodeId, number>();
   /**
-   * Responses buffered while there is no stream. A peer that admits this node again treats earlier
-   * responses as lost and resends its requests, which may arrive before this node learns that it
-   * was admitted.
+   * Responses buffered while there is no stream to the peer. When a peer accepts this node's new
+   * stream, it treats earlier responses as lost and resends its requests. These requests may arrive
+   * before this node learns that the stream is open.
    */
   readonly #unsent = new Map<NodeId, PeerFrame[]>();
   #connectDeferred = false;
@@ -160,8 +160,8 @@ export class Streams implements Component {
   }
 
   /**
-   * When an empty node connects under an announced id, the leader binds that member to its
-   * incarnation.
+   * An announced member is one that an operator added before it first started. When an empty node
+   * connects under such a member's id, the leader records that node's incarnation for the member.
    */
   #bindAnnounced(hello: Hello): void {
     const { membership, members, core } = this.#node;

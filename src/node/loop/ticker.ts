@@ -12,8 +12,8 @@ interface Context extends Pick<Environment, 'clock' | 'options' | 'counters'> {
 
 export const TICK_MS = 10;
 /**
- * If the node is awake anyway, components are ticked after this long, which saves a separate
- * wakeup.
+ * If the node is awake anyway and the timer last fired this long ago, it fires early, which saves a
+ * separate wakeup.
  */
 const POLL_MS = 80;
 
@@ -21,11 +21,12 @@ export class Ticker {
   readonly #node: Context;
   /** Ticks have been delivered up to this time. */
   #deliveredMs = 0;
-  /** The latest end of the idle sleep. Only its last tick can have work due. */
+  /** When the idle sleep ends at the latest. Work can be due only in the sleep's last tick. */
   #dueMs = 0;
   #firedMs = 0;
   /**
-   * The clock was read, and the ticks will be delivered after the input that had arrived by then.
+   * True from reading the clock until the ticks are delivered. Delivery is deferred, so that input
+   * that has already arrived is handled first.
    */
   #delivering = false;
   #stopped = true;

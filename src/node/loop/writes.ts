@@ -74,7 +74,8 @@ export class Writes implements Writer, Component {
     const { signal, requestId, actor, grant } = options;
     // The fingerprint is only compared for writes with a request_id.
     const { fingerprint = requestId === '' ? '' : fingerprintOf(body) } = options;
-    // Once this node is at that command level, every member can decode the field.
+    // `from` is the client's address. Every member can decode it once this node is at
+    // `JOURNAL_LEVEL`.
     const from = registry.level < JOURNAL_LEVEL ? '' : options.from;
     return new Promise((resolve, reject) => {
       const cancel = this.submit({
@@ -196,8 +197,8 @@ export class Writes implements Writer, Component {
   }
 
   /**
-   * The round has finished and all earlier log entries are applied. Checks again that the write
-   * changes nothing.
+   * The quorum round has finished and all earlier log entries are applied. Checks again that the
+   * write changes nothing.
    */
   #afterRound(write: Write, outcome: RoundOutcome): void {
     if (!this.tracker.has(write)) return;
@@ -221,7 +222,8 @@ export class Writes implements Writer, Component {
   /**
    * Handles a write that must not be appended because disk space is low. A retry of a completed
    * write is answered from the deduplication table: reporting that nothing was written would be
-   * false (guarantees G3, G4), and appending every retry would use the space reserved for votes.
+   * false (guarantees G3, G4), and appending every retry would use up the disk space reserved for
+   * persisting Raft votes.
    */
   #onDiskFull(write: Write, shortage: string): void {
     const { body, requestId, fingerprint, grant } = write.call;
@@ -247,7 +249,7 @@ export class Writes implements Writer, Component {
   /**
    * Renews the registrations in `body`. Returns false if the expiry or removal of any of them is
    * already in the log; the others are still renewed. A registration that is rejected or differs
-   * from the stored one does not count as a heartbeat for it (guarantee G10).
+   * from the stored one does not count as a heartbeat for the stored instance (guarantee G10).
    */
   #renew(body: CommandBody, grant: Revision | undefined): boolean {
     const { registry, leases, checks } = this.#node;

@@ -1,5 +1,6 @@
-// Waits until the target of a leadership transfer has applied what the leader has. A new leader
-// accepts no write before it has worked off its backlog, whereas the old one still does meanwhile.
+// Waits until the target of a leadership transfer has applied everything that the leader has
+// applied. A new leader accepts no writes until it has applied its backlog, whereas the old leader
+// keeps accepting writes during this wait.
 import type { NodeId, Revision } from '../../lib/ids.ts';
 import type { Environment } from '../runtime/environment.ts';
 import type { Peers } from '../peers/peers.ts';
@@ -18,15 +19,20 @@ interface Context extends Pick<Environment, 'clock' | 'options' | 'registry'> {
 }
 
 /**
- * After this many rounds, the delay is assumed to be network latency, which waiting cannot reduce.
+ * After this many catch-up rounds, the remaining delay is assumed to be network latency, which
+ * waiting cannot reduce.
  */
 const MAX_QUICK_ROUNDS = 5;
-/** A target that was paused has a backlog and a broken link. Longer than the redial backoff. */
+/**
+ * How long to wait for the target to reconnect, because a target that was paused has a broken
+ * stream as well as a backlog. Longer than the redial backoff.
+ */
 const RECONNECT_MS = 1500;
 
 /**
- * Resolves with `target`, or if that is '' with the first voter to catch up. Also resolves for a
- * target that stays unreachable or does not support the probe, and once `isNeeded` turns false.
+ * Resolves with `target` once it has caught up or, if `target` is '', with the first voter to catch
+ * up. Also resolves with `target` if it stays unreachable or does not support the probe, and once
+ * `isNeeded` turns false.
  */
 export async function caughtUpTarget(
   node: Context,

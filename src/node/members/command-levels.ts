@@ -27,7 +27,8 @@ interface Context extends Pick<Environment, 'self' | 'registry' | 'log' | 'optio
 
 const INTERVAL_MS = 200;
 /**
- * A proposal with no outcome by then will never get one: the engine stopped while it was pending.
+ * A proposal with no outcome after this long will never get one: the Raft loop stopped while it was
+ * pending.
  */
 const PROPOSAL_TIMEOUT_MS = 30_000;
 
@@ -72,8 +73,8 @@ export class CommandLevels implements Component {
   }
 
   /**
-   * Returns why the command cannot be submitted to the leader, '' if it can be shortly, or
-   * undefined if it can be now.
+   * Returns why the command cannot be submitted to the leader. Returns '' if the required level is
+   * about to be enabled, so the caller should retry, and undefined if nothing blocks the command.
    */
   whyBlocked(body: CommandBody, leader: NodeId): string | undefined {
     const level = requiredLevel(body);
@@ -92,7 +93,10 @@ export class CommandLevels implements Component {
     return Math.min(NEWEST_LEVEL, ...levels);
   }
 
-  /** Only a currently open stream counts, because a peer may reconnect with a different version. */
+  /**
+   * The highest command level that the member supports, if known. Only a currently open stream
+   * counts, because a peer may reconnect with a different version.
+   */
   #levelOf({ nodeId, incarnation }: MemberIdentity): number | undefined {
     const hello = this.#node.peers.helloOf(nodeId);
     return hello?.incarnation === incarnation ? peerLevel(hello) : undefined;

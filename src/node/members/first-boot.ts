@@ -1,5 +1,5 @@
 // Cluster bootstrap: writes the first cluster record once formation.ts allows it, and builds the
-// frame that lets late members adopt it.
+// frame that lets slower members adopt that record.
 import { assert } from '../../lib/assert.ts';
 import { EXIT } from '../../lib/exit-codes.ts';
 import { logIndex, type NodeId, term } from '../../lib/ids.ts';
@@ -129,7 +129,7 @@ function firstImage(payload: Uint8Array): LogImage {
   };
 }
 
-/** The frame that a member which has written the record sends to one that has not. */
+/** Builds the frame that passes the written cluster record to a member that lacks it. */
 export function formedFrame(record: ClusterRecord): FormationFrame {
   return {
     kind: 'formation',

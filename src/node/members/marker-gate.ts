@@ -1,6 +1,6 @@
-// Holds back log durability notifications until the membership marker is written (guarantee G14).
-// The gate is open before the entry that makes this node a member, and permanently once the marker
-// is written.
+// Holds back log durability notifications until the membership marker, the data directory's record
+// that this node is a member, is written (guarantee G14). Notifications pass freely for batches
+// before the entry that makes this node a member, and for all batches once the marker is written.
 import { defined } from '../../lib/assert.ts';
 import { EXIT } from '../../lib/exit-codes.ts';
 import type { PersistBatch } from '../../raft/index.ts';
@@ -35,8 +35,9 @@ export class MarkerGate {
   }
 
   /**
-   * Called when this batch and all earlier ones are durable. Returns true if that may be reported
-   * now. Otherwise the runner is called back later with this batch or a newer one.
+   * Called when this batch and all earlier ones are durable. Returns true if their durability may
+   * be reported to Raft now. Otherwise the runner is called back later with this batch or a newer
+   * one.
    */
   allows(batch: PersistBatch): boolean {
     if (this.#memberSequence === undefined || batch.sequence < this.#memberSequence) return true;

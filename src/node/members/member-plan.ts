@@ -1,5 +1,5 @@
-// Pure functions that plan a membership change against the current record. The result is a no-op, a
-// new record to propose, or a rejection with its reason.
+// Pure functions that plan a membership change against the current cluster record. The result is a
+// no-op, a new record to propose, or a rejection with its reason.
 import type { ErrorCode } from '../../lib/registry-error.ts';
 import { withMembers, withRejoins } from '../../ports/cluster-record.ts';
 import type {
@@ -53,7 +53,8 @@ function planAdd(record: ClusterRecord, member: Member): MemberPlan {
   }
   const moved = existing.peerAddress !== peerAddress || existing.clientAddress !== clientAddress;
   if (same && !moved) return DONE;
-  // An announced member has joined, or a member reports a new address. Its role does not change.
+  // A member that an operator added in advance has joined, or a member reports a new address. Its
+  // role does not change.
   return propose(record, { ...member, learner: existing.learner });
 }
 
@@ -104,8 +105,8 @@ function planRemove(record: ClusterRecord, nodeId: string): MemberPlan {
 
 /**
  * Removes the lost incarnation and records its replacement. Only an incarnation that the requesting
- * node itself had may be removed this way, because an operator may since have given the name to
- * another machine or removed it permanently.
+ * node itself had may be removed this way, because an operator may since have given the node id to
+ * another machine, or removed the member permanently.
  */
 function planReplace(
   record: ClusterRecord,

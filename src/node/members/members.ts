@@ -1,6 +1,6 @@
 // Membership changes and leadership transfers: the leader's checks before it proposes them.
-// request-tracker.ts tracks each request to its outcome. All are idempotent, so a request whose
-// response was lost is retried.
+// request-tracker.ts tracks each request to its outcome. All these requests are idempotent, so a
+// request whose response was lost is retried.
 import type { NodeId } from '../../lib/ids.ts';
 import type { RejectReason } from '../../raft/index.ts';
 import {
@@ -34,7 +34,7 @@ type Change = PendingRequest<MemberCall>;
 
 interface MemberCall extends TrackedCall<Done> {
   readonly change: MemberChange;
-  /** When the core was asked to transfer leadership; undefined while the target catches up. */
+  /** When the Raft core was asked to transfer leadership; undefined while the target catches up. */
   transferAtMs: number | undefined;
   /** Counts the catch-up waits, so that a wait from an earlier leadership has no effect. */
   attempt: number;
@@ -52,11 +52,14 @@ interface Context
 }
 
 /**
- * By then the core has processed the request, so having no transfer target means that the transfer
- * has ended.
+ * This long after a transfer request, the Raft core has processed it. If the core then has no
+ * transfer target, the transfer has ended.
  */
 const TRANSFER_START_MS = 50;
-/** Shorter than the 10 s for which a follower awaits the outcome of a request that it forwarded. */
+/**
+ * How long a transfer waits for its target to catch up. Shorter than the 10 s for which a follower
+ * awaits the outcome of a request that it forwarded.
+ */
 const CATCH_UP_MS = 8000;
 const MAX_PENDING = 64;
 

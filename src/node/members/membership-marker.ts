@@ -1,6 +1,6 @@
-// Records in the data directory that this incarnation is a member (guarantee G14). Until this
-// marker is durable, the data directory may start over under the same incarnation, so the node must
-// not send anything in its role as a member.
+// The membership marker: records in the data directory that this node's incarnation is a member
+// (guarantee G14). Until this marker is durable, the node may restart with an empty log under the
+// same incarnation, so the node must not send anything in its role as a member.
 import type { LogIndex } from '../../lib/ids.ts';
 import type { Environment } from '../runtime/environment.ts';
 import type { MembershipView } from '../runtime/membership.ts';
@@ -27,7 +27,7 @@ export class MembershipMarker {
     return this.#state !== 'written' && record !== undefined && selfStatus !== 'outside';
   }
 
-  /** Undefined unless the marker is being written. */
+  /** A message for the node's status. Undefined unless the marker is being written. */
   get problem(): string | undefined {
     if (this.#state !== 'writing') return undefined;
     return 'this node is recording its membership in the data directory: until then it neither votes nor acknowledges entries';
@@ -42,8 +42,8 @@ export class MembershipMarker {
   }
 
   /**
-   * Call only once the membership entry is durable. Otherwise a crash in between would leave a
-   * member whose log lacks that entry.
+   * Call only once the membership entry is durable. Otherwise a crash between the two writes would
+   * leave a member whose log lacks that entry.
    */
   async write(): Promise<void> {
     const { record } = this.#node.membership;

@@ -58,7 +58,7 @@ export class Reachability implements Component {
     );
   }
 
-  /** An announced member that has never started does not count as unreachable. */
+  /** A member that was added in advance and has never started does not count as unreachable. */
   #isInactive({ peer, active }: PeerView): boolean {
     return !active && this.#node.membership.member(peer, '') === undefined;
   }

@@ -19,13 +19,15 @@ interface Context extends Pick<Environment, 'self' | 'log' | 'options'> {
 /** The retry interval for a learner that has not caught up yet. */
 const RETRY_MS = 200;
 /**
- * A proposal with no outcome by then will never get one: the engine stopped while it was pending.
+ * A proposal with no outcome after this long will never get one: the Raft loop stopped while it was
+ * pending.
  */
 const PROPOSAL_TIMEOUT_MS = 30_000;
 
 export class Readmission implements Component {
   readonly #node: Context;
   #nextMs = Number.NEGATIVE_INFINITY;
+  /** Selects the pending readmissions round-robin. */
   #cursor = 0;
   #restored = false;
 

@@ -1,5 +1,5 @@
-// Peer admission: accepts or rejects a peer's hello, on both inbound and outbound streams. Each
-// rejection message says how to fix the problem.
+// Peer admission: accepts or rejects a peer's handshake (`Hello`), on both inbound and outbound
+// streams. Each rejection message says how to fix the problem.
 import type { LogIndex, NodeId, Term } from '../../lib/ids.ts';
 import { peerLevel, clusterLevel } from '../../ports/cluster-record.ts';
 import {
@@ -16,8 +16,8 @@ export interface AdmissionRules {
   /** The nodes of --initial-members, which are admitted before the cluster has formed. */
   readonly listed: readonly NodeId[];
   /**
-   * Configurations whose members count, newest first (membership.ts). Empty if this node knows of
-   * no cluster yet.
+   * The configurations whose members are admitted, newest first (runtime/membership.ts). Empty if
+   * this node knows of no cluster yet.
    */
   readonly records: readonly ClusterRecord[];
   /** The log index of the newest configuration, or 0 if there is none. */
@@ -98,7 +98,8 @@ export function hasNewerLog(
 
 /**
  * Whether the peer lost its log and is requesting readmission (docs/adr/0018), or has been accepted
- * but is not a member yet. It is admitted for that request only; its Raft messages are ignored.
+ * but is not a member yet. Such a peer is admitted only to request readmission; its Raft messages
+ * are ignored.
  */
 export function mayRejoin(hello: Hello, records: readonly ClusterRecord[]): boolean {
   const { nodeId, incarnation, replaces = [] } = hello;
@@ -167,8 +168,9 @@ function memberAdmission(
   }
   if (hasNewerLog(hello, rules) || mayRejoin(hello, records)) return undefined;
   const existing = record.members.find(({ nodeId }) => nodeId === hello.nodeId);
-  // A member announced by an operator is claimed by the first node with that id and an empty disk.
-  // The exception is a node that is rejoining automatically after the operator removed it.
+  // A member that an operator added in advance has no incarnation yet, and is claimed by the first
+  // node with that id and an empty disk. The exception is a node that is rejoining automatically
+  // after the operator removed it.
   const isNew = hello.clusterUuid === '' && hello.replaces === undefined;
   if (existing?.incarnation === '' && isNew) return undefined;
   return rejectNonMember(hello, record, existing);
@@ -209,7 +211,8 @@ export function shortId(hex: string): string {
 }
 
 /**
- * Advice for a node that still looks for the old cluster after a new epoch began (docs/adr/0017).
+ * Advice for a node that still looks for the old cluster after `snapshot restore` or `recover`
+ * began a new epoch (docs/adr/0017).
  */
 export const NEW_EPOCH_ADVICE =
   'if one of them was made by rollcall snapshot restore or recover since, start the nodes that should belong to it with an empty data directory and --join';

@@ -15,8 +15,8 @@ interface Context extends Pick<Environment, 'transport'> {
 }
 
 /**
- * A message is closed at this size, so that it stays under gRPC's 4 MiB limit even with the largest
- * AppendEntries added.
+ * No more frames are added to a message of this size, so that it stays under gRPC's 4 MiB limit
+ * even with the largest AppendEntries added.
  */
 const MESSAGE_BYTES = 1 << 20;
 const MESSAGE_FRAMES = 1024;
@@ -73,7 +73,8 @@ const SMALL_WRITE_BYTES = 16 << 10;
 /**
  * The bulk lane carries frames that can occupy the link for a long time. All frames that depend on
  * log order share it, whatever their size, because a peer rejects an entry that arrives before its
- * predecessor. Unacknowledged writes have no order among themselves.
+ * predecessor. Forwarded writes may use either lane, because unacknowledged writes have no defined
+ * order.
  */
 function laneOf(frame: PeerFrame): Lane {
   switch (frame.kind) {

@@ -38,23 +38,23 @@ interface RecentRejection {
   readonly sinceMs: number;
 }
 
-/** A rejection recurs at each redial, so one this old no longer applies. */
+/** A rejection recurs at each redial, so a rejection older than this no longer applies. */
 const REJECTION_TTL_MS = 15_000;
 /**
- * Longer than any peer takes to detect a vanished host, so that a node restarted elsewhere is
- * admitted before it would exit as a copy.
+ * Longer than any peer takes to detect a vanished host, so that a node that restarted at another
+ * address is admitted before it concludes that its data directory is a copy and exits.
  */
 const COPY_GRACE_MS = 10_000;
 /**
- * The maximum number of node ids remembered, including non-members. Those are rejected, so there
- * are few.
+ * The maximum number of node ids remembered, including non-members. Non-members are rejected, so
+ * there are few of them.
  */
 const MAX_TRACKED = 256;
 
 export class Peers {
   readonly #node: Context;
   readonly #connected = new Map<NodeId, Hello>();
-  /** The last admitted hello for each node id. */
+  /** The last accepted handshake (`Hello`) for each node id. */
   readonly #admitted = new Map<NodeId, Hello>();
   readonly #rejections = new Map<NodeId, RecentRejection>();
   #joining: JoinState | undefined;
@@ -291,8 +291,8 @@ export class Peers {
   }
 
   /**
-   * Keeps a disconnected member's last HTTP address: a web page that it served outlives it, and the
-   * other nodes must still accept that origin.
+   * Keeps a disconnected member's last HTTP address: a web page that the member served may still be
+   * open in a browser, and the other nodes must still accept that origin.
    */
   #withLastAddress(member: Member): Member {
     const last = this.#admitted.get(member.nodeId);

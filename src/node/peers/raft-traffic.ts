@@ -25,8 +25,14 @@ const TRAFFIC: Readonly<Record<Message['kind'], Traffic>> = {
   timeoutNow: 'request',
 };
 
-/** Whether the message's result is counted under the receiver's id. */
+/**
+ * Whether the message asks for a vote or for replication, so that only the receiver's configured
+ * incarnation may get it.
+ */
 export const isRequest = ({ kind }: Message): boolean => TRAFFIC[kind] === 'request';
 
-/** Whether the message is counted under the sender's id. */
+/**
+ * Whether Raft counts the message as coming from a member, so that only the sender's configured
+ * incarnation may send it.
+ */
 export const isResponse = ({ kind }: Message): boolean => TRAFFIC[kind] === 'response';

@@ -1,6 +1,6 @@
 // Tracks a leader's proposals from command to outcome. A proposal is applied iff the entry applied
-// at its index has its term. A different term at that index is the only evidence that it never will
-// be.
+// at its index has its term. An applied entry with a different term at that index is the only
+// evidence that the proposal will never be applied.
 import { assert } from '../../lib/assert.ts';
 import type { LogIndex, Term } from '../../lib/ids.ts';
 import type { Appended, Proposal, Rejection, RejectReason, Token } from '../../raft/index.ts';
@@ -22,7 +22,9 @@ export type WriteResult = { readonly kind: 'applied'; readonly result: ApplyResu
 /** The outcome of an internal proposal (one that the node made itself). */
 export type ProposalOutcome = { readonly kind: 'applied' } | NotApplied;
 
-/** The outcome of a write goes to `Writes`, that of an internal proposal to `done`. */
+/**
+ * A write's outcome is reported to `Writes`; an internal proposal's outcome is passed to `done`.
+ */
 interface PendingProposal {
   readonly write: Write | undefined;
   readonly done: ((outcome: ProposalOutcome) => void) | undefined;

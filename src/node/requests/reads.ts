@@ -1,6 +1,6 @@
-// The read barrier (docs/adr/0008): linearizable after a quorum round, bounded while the last
-// round is recent enough, stale immediately. Its result is valid only in the event loop iteration
-// that produced it.
+// The read barrier (docs/adr/0008): a linearizable read waits for a quorum round, a bounded read
+// proceeds if the last round is recent enough, and a stale read proceeds immediately. The barrier's
+// result is valid only in the event loop iteration that produced it.
 import { type ErrorCode, RegistryError } from '../../lib/registry-error.ts';
 import type { ReadOptions, ReadBarrierResult } from '../../ports/registry-node.ts';
 import { SuspendDetector } from '../runtime/suspend-detector.ts';
@@ -23,7 +23,7 @@ interface PendingRead {
   readonly revisionByMs: number;
   stage: 'round' | 'retry' | 'revision';
   retryAtMs: number;
-  /** Set once a round has confirmed this particular read. */
+  /** The start time of the quorum round that confirmed this read; undefined until then. */
   begunMs: number | undefined;
   readonly resolve: (result: ReadBarrierResult) => void;
   readonly reject: (error: RegistryError) => void;
@@ -31,7 +31,9 @@ interface PendingRead {
 
 const REVISION_TIMEOUT_MS = 10_000;
 const RETRY_MS = 20;
-/** A stale read older than this starts a background round, to keep staleness low. */
+/**
+ * A stale read of state older than this starts a background quorum round, to keep staleness low.
+ */
 const REFRESH_MS = 500;
 /** How long background rounds continue after the last bounded read, and their minimum interval. */
 const RENEW_FOR_MS = 5000;
@@ -48,7 +50,10 @@ export class Reads implements Component {
   readonly #retrying = new Set<PendingRead>();
   readonly #awaitingRevision = new Set<PendingRead>();
   #refreshing = false;
-  /** After recent bounded reads: until when background rounds run, and at what age one starts. */
+  /**
+   * Set by bounded reads: until when background rounds keep running, and the age of the state at
+   * which the next round starts.
+   */
   #renewUntilMs = Number.NEGATIVE_INFINITY;
   #renewAgeMs = 0;
 

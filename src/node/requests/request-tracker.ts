@@ -11,7 +11,7 @@ import type { QuorumDiagnosis } from '../runtime/request-error.ts';
 /** A request from a client of this node, or forwarded by a peer for one of its clients. */
 export interface TrackedCall<Success> {
   readonly origin: 'caller' | 'peer';
-  /** Monotonic milliseconds; Infinity: none. */
+  /** Monotonic milliseconds, or Infinity if there is no deadline. */
   readonly deadlineMs: number;
   /** The node to forward to while no leader is known. Default: none. */
   readonly via?: NodeId | undefined;
@@ -23,6 +23,7 @@ export interface Failure {
   readonly kind: 'failed';
   readonly code: ErrorCode;
   readonly message: string;
+  /** Set on `resourceExhausted` if the cause is a lack of disk space. */
   readonly exhausted?: 'diskSpace';
 }
 
@@ -34,8 +35,8 @@ export interface RetryPolicy<Call> {
   readonly isUndecided: (call: Call) => boolean;
   readonly bytesOf: (call: Call) => number;
   /**
-   * After the leader is lost, the fraction of the quorum timeout to wait for its entries to appear
-   * under the next leader.
+   * After the leader is lost, how long to wait for the next leader to commit its entries, as a
+   * fraction of the quorum timeout.
    */
   readonly lostLeaderWait: number;
   /** Error messages for an unknown outcome, and for a leader change with nothing written. */
@@ -58,7 +59,8 @@ export interface PendingRequest<Call> {
   /** The deadline while the request is definitely not in any log. */
   timeoutAtMs: number;
   /**
-   * Deadlines once it may be in a log: `maxExpiryMs` under a live leader, `expiryMs` the one in effect.
+   * The deadlines once the request may be in a log. `expiryMs` is the one in effect: it equals
+   * `maxExpiryMs` unless the loss of the leader has shortened it.
    */
   readonly maxExpiryMs: number;
   expiryMs: number;
@@ -70,8 +72,8 @@ interface Context extends Pick<Environment, 'clock' | 'self' | 'quorumMs' | 'fir
 }
 
 /**
- * With a quorum, an appended entry takes as long as the disks do. After this timeout its outcome is
- * reported as unknown.
+ * With a quorum, the time to commit an appended entry depends on the disks. After this timeout its
+ * outcome is reported as unknown.
  */
 const APPENDED_TIMEOUT_MS = 10_000;
 export const RETRY_MS = 20;
@@ -182,8 +184,8 @@ export class RequestTracker<Call extends TrackedCall<Success>, Success> {
   }
 
   /**
-   * The request is definitely not in any log, because another node leads or is about to. Retries a
-   * client's request; a peer retries its own.
+   * The request is definitely not in any log, because another node leads or is about to. A client's
+   * request is retried. A request that a peer forwarded fails, and that peer retries it.
    */
   redirect(request: PendingRequest<Call>, delayMs = 0): void {
     request.rejection = {

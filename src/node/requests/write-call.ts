@@ -9,11 +9,13 @@ export type Applied = Extract<WriteOutcome, { readonly kind: 'applied' }>;
 export interface WriteCall extends TrackedCall<Applied> {
   readonly body: CommandBody;
   readonly requestId: string;
+  /** Identifies the body, to detect a request_id that is reused for another write. */
   readonly fingerprint: string;
+  /** The principal that made the write, for the audit log. */
   readonly actor: string;
   /** The client's address; '' if unknown. */
   readonly from: string;
-  /** The number of the client's grant, if it has one. */
+  /** The id of the client's access grant, if it has one. */
   readonly grant?: Revision | undefined;
   /**
    * Called once. `execute` uses it to respond to the client, `PeerDispatcher` to the peer.

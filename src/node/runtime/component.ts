@@ -7,7 +7,7 @@ export interface LeaderChange {
   /** May be this node. undefined: no leader is known. */
   readonly leader: NodeId | undefined;
   readonly term: Term;
-  /** A leader is known, and it is not the last one that was known. */
+  /** A leader is known, and it differs from the previously known leader. */
   readonly isNew: boolean;
 }
 
@@ -17,7 +17,10 @@ export interface Component {
   readonly needsRaft?: boolean;
   /** Something is waiting for a response or a timeout, so the node must not sleep. */
   readonly busy?: boolean;
-  /** Time has passed. Process pauses are accounted for up to `accountedMs`. Both are monotonic. */
+  /**
+   * Called as time passes. Process pauses have been reported up to `accountedMs`. Both arguments
+   * are monotonic times.
+   */
   tick?(nowMs: number, accountedMs: number): void;
   /** This node has lost its leadership. Precedes `onLeaderChange`. */
   onStepDown?(): void;

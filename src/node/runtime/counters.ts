@@ -38,7 +38,10 @@ export class NodeCounters {
   readonly logWrites = new Histogram();
   /** Event loop delay, measured as timer lateness. */
   readonly lateTimers = new Histogram();
-  /** Series that alerts watch start at 0; otherwise their first increase would be missed. */
+  /**
+   * Client writes by outcome. The outcomes used in alerts start at 0; otherwise an alert would miss
+   * their first increase.
+   */
   readonly writes = new Map<'applied' | ErrorCode, number>([
     ['applied', 0],
     ['noQuorum', 0],

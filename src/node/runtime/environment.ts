@@ -23,7 +23,7 @@ export interface Environment
   /** The first id of peer requests. Differs after a restart, so that old responses do not match. */
   readonly firstId: number;
   readonly counters: NodeCounters;
-  /** Runs long request work in time slices. */
+  /** Runs long work for requests in time slices, so that it does not block the event loop. */
   readonly slicer: Slicer;
   readonly registry: Registry;
   readonly lifecycle: Lifecycle;

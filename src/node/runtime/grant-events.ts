@@ -1,5 +1,5 @@
-// Notifies the API servers of grant changes in the same loop iteration, before any watcher receives
-// a later change.
+// Notifies the API servers of changes to access grants. This happens in the loop iteration that
+// applies the change, before any watcher receives a later change.
 import type { Environment } from './environment.ts';
 
 type Context = Pick<Environment, 'registry'>;

@@ -3,8 +3,8 @@
 import type { Input, Raft } from '../../raft/index.ts';
 
 /**
- * Maximum peer inputs between two iterations. An iteration follows immediately, so this bounds one
- * burst.
+ * Maximum peer inputs between two iterations. Any input schedules an iteration at once, so this
+ * only limits a single burst.
  */
 const MAX_QUEUED = 65_536;
 

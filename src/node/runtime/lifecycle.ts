@@ -3,6 +3,7 @@ import type { NodeId } from '../../lib/ids.ts';
 import type { FormationFrame, Hello } from '../../ports/peer-protocol.ts';
 
 interface Bootstrap {
+  /** Describes what the bootstrap is waiting for. */
   readonly problem: string;
   tick(): void;
   connected(hello: Hello): void;
@@ -18,7 +19,10 @@ interface JoinAttempt {
 
 export class Lifecycle {
   phase: 'forming' | 'replaying' | 'running' | 'ended' = 'replaying';
-  /** Forms the cluster and helps late members. Set only if this process began by forming one. */
+  /**
+   * Forms the cluster and helps slower members to do so. Set only if this process began by forming
+   * a cluster.
+   */
   firstBoot: Bootstrap | undefined;
   /** Asks a cluster to add or readmit this node. undefined once the node is a member. */
   joinAttempt: JoinAttempt | undefined;

@@ -1,5 +1,5 @@
 // This node's view of the membership: the configuration in effect, which is used as soon as it is
-// appended, and the last applied one. While they differ, the members of both count,
+// appended, and the last applied one. While they differ, the members of both are accepted as peers,
 // because the newer one may still be rolled back (Raft dissertation, 4.1).
 import { type LogIndex, logIndex, type NodeId } from '../../lib/ids.ts';
 import type { Configuration } from '../../raft/index.ts';
@@ -47,7 +47,8 @@ export class MembershipView {
   }
 
   /**
-   * The configurations whose members count: the one in effect, then the applied one if it differs.
+   * The configurations whose members are accepted as peers: the one in effect, then the applied one
+   * if it differs.
    */
   get records(): readonly ClusterRecord[] {
     return this.#records;

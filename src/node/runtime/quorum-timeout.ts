@@ -11,7 +11,7 @@ const QUORUM_MS = 2000;
  */
 const ROUND_TRIPS = 4;
 
-/** Milliseconds. */
+/** Derives the quorum timeout from the election timeout. Both are in milliseconds. */
 export function quorumTimeoutMs(electionMs: number): number {
   return Math.max(QUORUM_MS, ROUND_TRIPS * electionMs);
 }

@@ -42,7 +42,7 @@ export class RaftHandle {
     return this.#stopped;
   }
 
-  /** The log is replayed; stays true when the node ends. */
+  /** Whether the log has been replayed and Raft has started. Stays true after the node stops. */
   get running(): boolean {
     return this.#raft !== undefined;
   }
@@ -96,7 +96,7 @@ export class RaftHandle {
     if (!this.#stopped && this.inputs.push(input)) return this.wake();
     this.#node.log.debug({ event: 'input_dropped' });
     if (input.kind !== 'message' || input.message.kind !== 'readIndexRequest') return;
-    // The sender waits only for a response, so reject the dropped request explicitly.
+    // The sender keeps waiting until it gets a response, so reject the dropped request explicitly.
     const { term, context } = input.message;
     const rejection = { kind: 'readIndexResponse', term, context, readIndex: undefined } as const;
     this.#node.loop.send({ to: input.from, message: rejection });

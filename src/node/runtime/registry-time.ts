@@ -1,6 +1,6 @@
-// Registry time, the state machine's clock. It follows the leader's monotonic clock from the last
-// time in the log, so it never goes back on a leader change. It does not advance while the leader
-// is paused.
+// Registry time, the state machine's clock. It starts from the last timestamp in the log and
+// advances with the leader's monotonic clock, so it never goes back on a leader change. It does not
+// advance while the leader is paused.
 import type { Environment } from './environment.ts';
 
 type Context = Pick<Environment, 'clock'>;

@@ -1,6 +1,6 @@
 // Quorum rounds (ReadIndex, dissertation 6.4). All requests of one loop iteration share a round and
-// complete once its read index is applied locally. A round that has started is never reused for a
-// later request. Raft resolves every round, with a failure once no response can arrive.
+// complete once its read index is applied locally. A request never joins a round that has already
+// started. Raft resolves every round, with a failure once no response can arrive.
 import type { LogIndex } from '../../lib/ids.ts';
 import type { ReadConfirmed, Rejection, Token } from '../../raft/index.ts';
 import type { Component } from './component.ts';
@@ -31,7 +31,10 @@ interface LogWaiter {
   readonly fail: () => void;
 }
 
-/** Maximum rounds in flight. Further requests wait for one to finish and share the next. */
+/**
+ * Maximum rounds in flight. Further requests wait for a round to finish, and then share the next
+ * round.
+ */
 const MAX_IN_FLIGHT = 64;
 
 export class QuorumRounds implements Component {
@@ -55,7 +58,7 @@ export class QuorumRounds implements Component {
 
   /**
    * Like `join`, on a leader, but also waits until everything in its log at that point is applied.
-   * This orders abandoned earlier writes before the current request.
+   * Earlier writes whose clients stopped waiting thus take effect before the current request.
    */
   joinAfterLog(done: Done): void {
     this.join((outcome) => {

@@ -12,7 +12,7 @@ interface ClockJump {
 const MIN_JUMP_MS = 5;
 const MAX_JUMPS = 16;
 
-/** Setting the wall clock forward also counts, because callers need an upper bound. */
+/** Setting the wall clock forward also counts as a suspend, because callers need an upper bound. */
 export class SuspendDetector {
   readonly #clock: Clock;
   /** Wall time minus monotonic time at the last check. */
@@ -40,7 +40,10 @@ export class SuspendDetector {
     this.#jumps = [...kept, { atMs: nowMs, byMs }];
   }
 
-  /** Returns an upper bound on the milliseconds missing from `now() - sinceMs`. */
+  /**
+   * Returns an upper bound on the time spent suspended since the monotonic time `sinceMs`, which
+   * `now() - sinceMs` does not include.
+   */
   suspendedMs(sinceMs: number): number {
     this.poll();
     let missingMs = 0;

@@ -1,6 +1,6 @@
 // Streams a backup of the replicated state from a point-in-time view of the state store, with
-// backpressure. It contains every write acknowledged before the request, and is verified against
-// the state hash.
+// backpressure. The backup contains every write acknowledged before the request, and is verified
+// against the state hash.
 import { messageOf } from '../../lib/errors.ts';
 import { EXIT } from '../../lib/exit-codes.ts';
 import { revision } from '../../lib/ids.ts';
@@ -143,7 +143,10 @@ export class Backups {
   }
 }
 
-/** Closes the view of an idle backup, because an open view blocks the state store's cleanup. */
+/**
+ * Closes an idle backup's point-in-time view of the state store, because an open view blocks the
+ * state store's cleanup.
+ */
 class IdleGuard {
   readonly #node: Pick<Environment, 'clock'>;
   readonly #view: StateSnapshot;

@@ -1,6 +1,6 @@
 // Log compaction: deletes entries that the state store covers, so that the log never fills the
-// disk. Both entry count and size trigger it, because either alone can trigger too late or never.
-// It polls on the tick, so no trigger has to be re-armed.
+// disk. There are limits on both entry count and size, because either limit alone may be reached
+// too late or never. The limits are polled on the tick, so no trigger has to be re-armed.
 import { EXIT } from '../../lib/exit-codes.ts';
 import { type LogIndex, logIndex, type NodeId } from '../../lib/ids.ts';
 import { OutOfSpace } from '../../lib/errors.ts';
@@ -41,7 +41,10 @@ export class LogRetention implements Component {
   readonly needsRaft = true;
   readonly #node: Context;
   readonly #limits: Limits;
-  /** Peers that pull a snapshot from another node, and when each hold expires. */
+  /**
+   * Peers that are pulling a snapshot from another node and have asked this node to retain its log,
+   * each with the time at which that request expires.
+   */
   readonly #holds = new Map<NodeId, RetainedPeer & { readonly untilMs: number }>();
   #polledMs = Number.NEGATIVE_INFINITY;
   #compacting = false;
@@ -65,8 +68,8 @@ export class LogRetention implements Component {
   }
 
   /**
-   * Retains the log after `index` for a peer that pulls a snapshot, as the snapshot's source does,
-   * and for as long: until `snapshot_idle_ms` after the last renewal.
+   * Retains the log after `index` for a peer that is pulling a snapshot from another node. As on
+   * the snapshot's source, retention ends `snapshot_idle_ms` after the peer's last request.
    */
   hold(peer: NodeId, index: LogIndex): void {
     const untilMs = this.#node.clock.now() + this.#limits.idleSnapshotMs;

@@ -1,5 +1,5 @@
-// Keeps a snapshot transfer useful across leader changes: the receiver stays with its source, and
-// the other members keep the log that follows the snapshot.
+// Keeps a snapshot transfer useful across leader changes: the receiver keeps pulling from the same
+// source, and the other members retain the log entries after the snapshot's index.
 import type { LogIndex, NodeId } from '../../lib/ids.ts';
 import type { PeerOutbox } from '../peers/peer-outbox.ts';
 import type { Peers } from '../peers/peers.ts';
@@ -13,8 +13,9 @@ const WAIT_FACTOR = 5;
 /**
  * How long a source may be unresponsive once another node leads. A paused source is
  * indistinguishable from a partitioned one, and the new leader may have no quorum without this
- * node, so the timeout grows with the work that a restart would discard. After one such restart it
- * is the maximum, which keeps leaders that pause in turn from starving the transfer.
+ * node, so the timeout grows with the work that a restart would discard. After one change of source
+ * the timeout is `STALLED_MS`, so that successive leaders that each pause cannot starve the
+ * transfer.
  */
 export function switchTimeoutMs(transferredForMs: number, hasSwitched: boolean): number {
   if (hasSwitched) return STALLED_MS;
@@ -30,6 +31,7 @@ interface Context {
   readonly outbox: PeerOutbox;
 }
 
+/** Asks the other members to retain their logs while this node pulls a snapshot. */
 export class LogHolds {
   readonly #node: Context;
   #index: LogIndex | undefined;

@@ -1,5 +1,6 @@
-// Replaces this node's state with a pulled snapshot. The snapshot is offered to the core, accepted
-// by it, and installed on disk and in memory once the log is durably compacted to its index.
+// Replaces this node's state with a pulled snapshot. The snapshot is first offered to the Raft
+// core. If the core accepts it, it is installed on disk and in memory once the log is durably
+// compacted to its index.
 import { assert } from '../../lib/assert.ts';
 import { EXIT } from '../../lib/exit-codes.ts';
 import type { Raft, SnapshotInstall } from '../../raft/index.ts';
@@ -39,8 +40,8 @@ export class SnapshotInstaller {
     const header = this.#node.snapshotPull.offer();
     if (header === undefined) return;
     const { index, term, configuration } = header;
-    // The source is in a term that this node has not seen yet. The snapshot is pulled again once it
-    // has.
+    // The source is in a term that this node has not seen yet. The snapshot is pulled again once
+    // this node reaches that term.
     if (term > raft.view().term) return;
     raft.step({ kind: 'snapshotReceived', index, term, configuration });
   }
@@ -52,8 +53,8 @@ export class SnapshotInstaller {
   }
 
   /**
-   * Called once the log durably records the snapshot. From here on it is this node's state, even
-   * after a crash.
+   * Called once the log durably records the snapshot. From then on the snapshot is this node's
+   * state, even after a crash.
    */
   install({ index }: SnapshotInstall): void {
     const { snapshotPull, flusher, fatal, crash } = this.#node;

@@ -1,6 +1,6 @@
 // Pulls one snapshot at a time from a peer, staging it on disk and in memory concurrently. Chunks
 // are pipelined, verified, and requested again if corrupt or lost. The staged data is not used
-// until the core accepts it (Ready.install).
+// until the Raft core accepts it (Ready.install).
 import { assert, InvariantError } from '../../lib/assert.ts';
 import { UnknownFormatError } from '../../lib/unknown-format.ts';
 import type { NodeId } from '../../lib/ids.ts';
@@ -53,11 +53,13 @@ interface Pull {
   /** The disk write of the previous chunk, which overlaps with loading the next into memory. */
   staged: Promise<void>;
   pulled: PulledSnapshot | undefined;
+  /** `offering`: ready to be offered to the Raft core. `taken`: accepted by the core. */
   phase: 'pulling' | 'offering' | 'offered' | 'taken';
   records: number;
   bytes: number;
   /** When a chunk was last staged. */
   progressMs: number;
+  /** Whether received chunks are being staged. */
   working: boolean;
   /** The source timed out or was disconnected, and the request was resent. */
   wasStalled: boolean;
@@ -76,7 +78,7 @@ export class SnapshotPull implements Component {
   readonly needsRaft = true;
   readonly #node: Context;
   #pull: Pull | undefined;
-  /** Pending work on the previous stage. The next stage starts after it. */
+  /** Pending work on the previous pull's staging area. The next pull starts staging after it. */
   #stageWork: Promise<void> = Promise.resolve();
   #notBeforeMs = Number.NEGATIVE_INFINITY;
   #neededMs = Number.NEGATIVE_INFINITY;
@@ -163,7 +165,10 @@ export class SnapshotPull implements Component {
     if (pull.window.linkChanged()) pull.wasStalled = true;
   }
 
-  /** The peer refuses connections. It may be back before another source is named. */
+  /**
+   * Called when the peer refuses connections. The pull continues, because the peer may be back
+   * before the Raft core names another source.
+   */
   peerGone(peer: NodeId): void {
     if (this.#pull?.source === peer) this.#pull.sourceGone = true;
   }
@@ -176,7 +181,10 @@ export class SnapshotPull implements Component {
     return pull.header;
   }
 
-  /** The core accepted it as this node's state. It is installed once the log on disk agrees. */
+  /**
+   * Called when the core accepts the offered snapshot as this node's state. The snapshot is
+   * installed once the log on disk records it.
+   */
   onAccepted({ index, term }: SnapshotInstall): void {
     const pull = this.#pull;
     assert(pull?.phase === 'offered', 'only an offered snapshot is accepted');
@@ -293,7 +301,8 @@ export class SnapshotPull implements Component {
     if (content.header !== undefined) {
       this.#checkCluster(content.header);
       pull.header = content.header;
-      // This node has already applied that index. Skip the transfer and let the core report that.
+      // This node has already applied that index. Skip the transfer and offer only the header, so
+      // that the core reports this node's progress.
       if (content.header.index <= this.#node.applier.index) return this.#offer(pull);
       pull.stage = await this.#node.stateStore.stage(content.header);
       if (this.#pull !== pull) return;

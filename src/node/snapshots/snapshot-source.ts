@@ -53,7 +53,10 @@ interface Client {
  * them.
  */
 const MAX_QUEUED = 16;
-/** A snapshot of which only the beginning was requested is reused as the newest for this long. */
+/**
+ * For this long after a transfer opens, a repeated request for the newest snapshot reuses it,
+ * provided that the peer has not read past the first chunk.
+ */
 const FRESH_MS = 5000;
 
 export class SnapshotSource implements Component {
@@ -93,7 +96,10 @@ export class SnapshotSource implements Component {
     if (!client.working) void this.#work(from, client);
   }
 
-  /** The open snapshots. Their receivers need the log after each index next. */
+  /**
+   * Returns the peer and snapshot index of each open transfer. The peer will next need the log
+   * entries after that index.
+   */
   open(): readonly { readonly peer: NodeId; readonly index: LogIndex }[] {
     return [...this.#clients].flatMap(([peer, { transfer }]) =>
       transfer === undefined || transfer.view.ended
@@ -216,8 +222,8 @@ export class SnapshotSource implements Component {
 
   /**
    * Whether to reuse the transfer, because the request may be a resend from before the first
-   * response arrived. If the log is compacted beyond the snapshot, the peer already has it and
-   * needs a newer one.
+   * response arrived. If the log is compacted beyond the snapshot's index, the peer already has
+   * this snapshot and needs a newer one.
    */
   #isFresh({ starts, openedMs, view }: Transfer): boolean {
     const { clock, core } = this.#node;

@@ -36,8 +36,8 @@ export type ChunkStatus =
 /** Chunks in flight: 4 MiB per round trip. */
 const WINDOW = 16;
 /**
- * The initial and maximum retransmission timeout. It doubles each time, because a slow link may be
- * the only cause and would then carry the chunk twice.
+ * The initial and maximum retransmission timeout. It doubles each time, because the link may merely
+ * be slow, in which case a resend makes it carry the chunk twice.
  */
 const TIMEOUT_MS = 500;
 const MAX_TIMEOUT_MS = 4000;
@@ -56,7 +56,8 @@ export class ChunkWindow {
   #next = 0;
   #last = Number.POSITIVE_INFINITY;
   /**
-   * When a chunk last arrived. The timeout counts from here, because later chunks queue behind it.
+   * When a chunk last arrived. The retransmission timeout counts from this time, because later
+   * chunks were queued behind that chunk.
    */
   #receivedMs = Number.NEGATIVE_INFINITY;
   #timeoutMs = TIMEOUT_MS;

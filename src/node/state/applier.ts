@@ -69,13 +69,13 @@ export const SLICE_ENTRIES = 2048;
  */
 const SLICE_MS = 10;
 /**
- * A slice may also run this many times as long as all other work since the last slice. Otherwise a
- * node that serves many clients would fall ever further behind.
+ * A slice may exceed `SLICE_MS`, up to this multiple of the time spent on other work since the last
+ * slice. Otherwise a node that serves many clients would fall ever further behind.
  */
 const WORK_RATIO = 2;
 /**
- * Limit for a leader's slice plus its other work since the last iteration. It sends no heartbeats
- * while applying, so another node could be elected.
+ * Limit for a leader's slice plus its other work since the last iteration. A leader sends no Raft
+ * heartbeats while applying, so another node could be elected.
  */
 const MAX_STALL_MS = 200;
 /** Cap on the time counted as other work, because a long process pause is not work. */
@@ -92,8 +92,8 @@ export class Applier {
   #sliceEndedMs: number | undefined;
 
   /**
-   * `start` is the registry's current position. Its content is reported with this index from
-   * construction on.
+   * `start` is the position that the registry's content already reflects, so that `index` is
+   * correct from construction on.
    */
   constructor(node: Context, start: AppliedPoint) {
     this.#node = node;

@@ -1,6 +1,6 @@
 // The queue of committed entries waiting to be applied. Only a limited number of bytes stays in
 // memory; the rest is read back from the log later. A lagging node can therefore keep accepting
-// entries that the leader needs a quorum for.
+// entries and still count towards the leader's quorum.
 import { type LogIndex, logIndex } from '../../lib/ids.ts';
 import type { LogEntry } from '../../raft/index.ts';
 import { readFailureCode } from '../runtime/read-failure.ts';
@@ -29,7 +29,7 @@ export class EntryQueue {
    */
   #lastIndex: LogIndex;
   #committedIndex: LogIndex;
-  /** Identifies the log read in flight. A read that no longer matches is discarded. */
+  /** Identifies the log read in flight. The result of any other read is discarded. */
   #read: object | undefined;
 
   constructor(node: Context, after: LogIndex) {

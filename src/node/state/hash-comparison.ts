@@ -12,7 +12,7 @@ interface Context extends Pick<Environment, 'self'> {
 
 export type ComparisonResult =
   | { readonly kind: 'nothing' }
-  /** A peer's state differs, and this node's is not outvoted. */
+  /** A peer's state differs from this node's, but no majority agrees on another state. */
   | { readonly kind: 'differs'; readonly index: LogIndex; readonly peers: readonly NodeId[] }
   /** A majority of the voters agrees on a state that differs from this node's. */
   | { readonly kind: 'outvoted'; readonly index: LogIndex; readonly peers: readonly NodeId[] };
@@ -21,7 +21,7 @@ export type ComparisonResult =
 export const HASH_INTERVAL = 1024;
 /**
  * How many intervals ahead of this node a report may be. A node further ahead is compared at later
- * indexes. The bound keeps bogus future indexes from evicting all the current ones.
+ * indexes. The bound keeps bogus future indexes from evicting the reports for current indexes.
  */
 const MAX_AHEAD = 64;
 /** How many of the newest indexes are kept. A node that lags further is compared at later ones. */

@@ -1,4 +1,5 @@
-// Broadcasts this node's state hashes and acts on a mismatch with its peers' (guarantee G12).
+// Broadcasts this node's state hashes and acts on a mismatch with its peers' hashes (guarantee
+// G12).
 import { EXIT } from '../../lib/exit-codes.ts';
 import type { LogIndex, NodeId } from '../../lib/ids.ts';
 import { HashComparison, type ComparisonResult } from './hash-comparison.ts';

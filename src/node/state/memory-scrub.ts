@@ -16,6 +16,7 @@ const SCRUB_PAUSE_MS = 1000;
 export class MemoryScrub implements Component {
   readonly needsRaft = true;
   readonly #node: Context;
+  /** The monotonic time from which the next tick's record budget accrues. */
   #fromMs = 0;
 
   constructor(node: Context) {

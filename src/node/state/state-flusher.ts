@@ -60,7 +60,10 @@ export class StateFlusher {
     return this.#outOfSpace;
   }
 
-  /** Returns those of the records that have left the registry but may not be on disk yet. */
+  /**
+   * Returns the values of those `keys` that are in the staged or in-flight batch, and so may not be
+   * on disk yet.
+   */
   unwritten(keys: ReadonlySet<string>): ReadonlyMap<string, Uint8Array> {
     const found = new Map<string, Uint8Array>();
     for (const batch of [this.#inFlight, this.#staged]) {

@@ -1,6 +1,6 @@
 // Reads the state on disk in the background and verifies its hash, so that corruption is found
-// while other copies exist, and not when this one is needed (docs/adr/0019). Requests are served
-// from memory, which has its own scrub.
+// while other nodes still have intact copies, and not only when this node's copy is needed
+// (docs/adr/0019). Requests are served from memory, which has its own scrub.
 import { EXIT } from '../../lib/exit-codes.ts';
 import { type StateHasher, stateHasher } from '../../registry/index.ts';
 import { readFailureCode } from '../runtime/read-failure.ts';
@@ -25,6 +25,7 @@ interface Pass {
   readonly view: StateSnapshot;
   readonly hasher: StateHasher;
   readonly beganMs: number;
+  /** The key of the last record read; '' at the start. */
   after: string;
 }
 
@@ -32,7 +33,7 @@ export const UNREADABLE = 'the state on disk cannot be read back';
 
 /**
  * Describes the corruption of the state with this `header`, or returns undefined if it is intact.
- * `hasher` must have been given all of its `records` as read from disk.
+ * `hasher` must have been given every record as read from disk, and `records` is their number.
  */
 export function findCorruption(
   { index, meta }: SnapshotHeader,
