@@ -31,10 +31,10 @@ type Elements = unknown[] | Map<unknown, unknown>;
 type Discards = number[];
 
 /**
- * Maximum fields decoded or skipped without yielding, per request or per step of a batch. The
- * largest valid request, 10,000 beats, has 40,000; a 4 MiB message can hold two million.
+ * Maximum fields decoded or skipped without yielding: per request, or per step of a sliced one.
+ * Any message of 64 KiB is within it; one of 4 MiB can hold two million.
  */
-const MAX_FIELDS = 131_072;
+const MAX_FIELDS = 32_768;
 const STEP_BYTES = 16 * 1024;
 /** Approximate number of instances in STEP_BYTES. */
 const STEP_COST = 64;

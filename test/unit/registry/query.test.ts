@@ -3,6 +3,7 @@
 import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { seededRandom } from '../../../src/lib/random.ts';
+import { singleStep } from '../../../src/lib/time-slicing.ts';
 import {
   type ChangeGroup,
   decodeInstance,
@@ -12,6 +13,7 @@ import {
   type Registry,
   type Selector,
   type ServiceSummary,
+  UndoOverlay,
 } from '../../../src/registry/index.ts';
 import { forAll } from '../../support/properties.ts';
 import { history, NAMESPACES, SERVICES, WINDOW_MS } from './arbitrary-command.ts';
@@ -187,6 +189,31 @@ describe('a service’s revision', () => {
       ['payments', 6],
     ]);
   });
+});
+
+test('the summary of a large service from the journal reads few records in each step', () => {
+  const { apply, registry } = sessionOf();
+  for (let n = 0; n < 2000; n++) apply(register({ instanceId: `i${n}` }));
+  const { revision } = registry;
+  apply(register({ instanceId: 'later' }));
+  // The journal does not store the revisions of services.
+  const overlay = new UndoOverlay();
+  let reads = 0;
+  for (const record of registry.records()) {
+    const { revision: value, instanceId } = record;
+    if (instanceId === 'later') overlay.add({ before: undefined, after: record });
+    Object.defineProperty(record, 'revision', { get: () => (reads++, value) });
+  }
+  const steps = registry
+    .at({ sync: () => singleStep(() => overlay) })
+    .services('default', undefined, 1);
+  let step = steps.next();
+  for (; step.done !== true; step = steps.next()) {
+    expect(reads).toBeLessThan(600);
+    reads = 0;
+  }
+  expect(reads).toBeLessThan(600);
+  expect(step.value.services).toMatchObject([{ total: 2000, revision }]);
 });
 
 describe('pages', () => {

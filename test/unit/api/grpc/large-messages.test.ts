@@ -13,7 +13,7 @@ const within = (inner: Buffer): Buffer =>
   Buffer.concat([Buffer.from([0x0a, 0x80, 0x80, 0x40]), inner]);
 
 test('a decoder stops at its field limit at any nesting level', () => {
-  const tooMany = 'request: has too many fields, limit 131072';
+  const tooMany = 'request: has too many fields, limit 32768';
   expect(() => decode.deregister(flood(0x0a), defaultLimits)).toThrow(tooMany);
   expect(() => decode.register(within(flood(0x0a)), defaultLimits)).toThrow(tooMany);
   expect(() => decode.heartbeat(within(flood(0x0a)), defaultLimits)).toThrow(tooMany);

@@ -183,6 +183,14 @@ describe('a watcher that lags (G17)', () => {
 describe('a state of several parts', () => {
   const messageOutBytes = 2000;
 
+  test('has a large first part and small later ones', () => {
+    const env = new WatchFixture();
+    env.publish(env.catalogue.register(...ids(2600)));
+    const watcher = env.watch();
+    env.clock.flush();
+    expect(watcher.received.map(({ changes }) => changes.length)).toEqual([2048, 256, 256, 40]);
+  });
+
   test('is pulled as the sink drains, all of one revision, with `more` on all parts but the last', () => {
     const env = new WatchFixture({ messageOutBytes });
     env.publish(env.catalogue.register(...ids(100)));
