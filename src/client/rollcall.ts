@@ -174,7 +174,7 @@ export class Rollcall {
           credentials: credentials as ChannelCredentials,
           options: given,
           caller,
-          hold: () => this.#api.runtime.hold?.(),
+          hold: () => this.#api.runtime.keepAlive?.(),
         }) as never;
       },
     };
@@ -230,7 +230,7 @@ export class Rollcall {
     const parts = { fate: 'final', status: 'CANCELLED' } as const;
     this.#closed.abort(new ClientError('this client is closed', parts));
     this.#streams.close();
-    const release = this.#api.runtime.hold?.();
+    const release = this.#api.runtime.keepAlive?.();
     try {
       await this.#provider.close();
     } finally {

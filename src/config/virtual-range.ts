@@ -16,8 +16,8 @@ export const DEFAULT_VIRTUAL_CIDR = rangeText(DEFAULT_VIRTUAL_RANGE);
  * Allowed prefix lengths. A /8 has 16 million addresses, over ten times what a cluster can use; a
  * /28 has 14 usable ones.
  */
-const MIN_BITS = 8;
-const MAX_BITS = 28;
+const MIN_PREFIX = 8;
+const MAX_PREFIX = 28;
 
 const USAGE = `use an IPv4 range, such as ${DEFAULT_VIRTUAL_CIDR}`;
 
@@ -48,9 +48,9 @@ function parseRange(text: string): Ipv4Range | string {
   const bits = /^\d+$/.test(prefix) ? parseWholeNumber(prefix) : undefined;
   if (bits === undefined || bits > 32)
     return `needs a prefix length of 0 to 32 after the slash: ${USAGE}`;
-  const limits = `use /${MIN_BITS} to /${MAX_BITS}, such as ${DEFAULT_VIRTUAL_CIDR}`;
-  if (bits > MAX_BITS) return `has too few addresses (${rangeSize({ bits })}): ${limits}`;
-  if (bits < MIN_BITS) return `has too many addresses: ${limits}`;
+  const limits = `use /${MIN_PREFIX} to /${MAX_PREFIX}, such as ${DEFAULT_VIRTUAL_CIDR}`;
+  if (bits > MAX_PREFIX) return `has too few addresses (${rangeSize({ bits })}): ${limits}`;
+  if (bits < MIN_PREFIX) return `has too many addresses: ${limits}`;
   const range = { first: number - (number % rangeSize({ bits })), bits };
   if (range.first !== number) {
     return `does not start at a /${bits} boundary: use ${rangeText(range)}`;

@@ -101,7 +101,8 @@ function AuthButton({ session, onSignIn }: AuthButtonProps): VNode | undefined {
       </button>
     );
   }
-  if (session.rules === undefined || session.liveness.kind === 'unauthorized') return undefined;
+  if (session.accessRules === undefined || session.liveness.kind === 'unauthorized')
+    return undefined;
   return (
     <button type="button" onClick={onSignIn}>
       Sign in

@@ -7,8 +7,11 @@ import { checkLabels } from './check-labels.ts';
 
 /** Returns, for example, "by ann from 10.0.0.7 12 min ago (19:20:01 UTC)". */
 function actorText({ actor, from, atMs }: PastChange, nowMs: number): string {
-  const who = [...(actor === '' ? [] : [`by ${actor}`]), ...(from === '' ? [] : [`from ${from}`])];
-  return [...who, timeAgo(atMs, nowMs)].join(' ');
+  const actorParts = [
+    ...(actor === '' ? [] : [`by ${actor}`]),
+    ...(from === '' ? [] : [`from ${from}`]),
+  ];
+  return [...actorParts, timeAgo(atMs, nowMs)].join(' ');
 }
 
 /** Returns the quoted reason, or '' if none was given. */

@@ -10,7 +10,7 @@ import {
 import { checkLabel, checkLabels } from './check-labels.ts';
 
 const MAX_VALUE_LENGTH = 60;
-const MAX_LENGTH = 500;
+const MAX_DIFF_LENGTH = 500;
 
 export function describeDiff(
   before: InstanceRecord | undefined,
@@ -25,7 +25,7 @@ export function describeDiff(
   ];
   if (after.status !== before.status) all.push(`now ${after.status}`);
   // An identical re-registration changes only the generation.
-  return all.length === 0 ? 'registered again' : truncate(all.join(', '), MAX_LENGTH);
+  return all.length === 0 ? 'registered again' : truncate(all.join(', '), MAX_DIFF_LENGTH);
 }
 
 const addressOf = (record: InstanceRecord): string => formatAddress(decodeInstance(record.encoded));
@@ -51,7 +51,7 @@ const SCALAR_FIELDS = [
   'ttlMs',
   'deregisterAfterMs',
 ] as const;
-const LABELS: Readonly<Record<string, string>> = {
+const API_FIELD_NAMES: Readonly<Record<string, string>> = {
   ttlMs: 'ttl_ms',
   deregisterAfterMs: 'deregister_after_ms',
 };
@@ -63,7 +63,7 @@ function definitionChanges(before: DecodedInstance, after: DecodedInstance): rea
   };
   compare('address', `${before.host}:${before.port}`, `${after.host}:${after.port}`);
   for (const field of SCALAR_FIELDS) {
-    compare(LABELS[field] ?? field, String(before[field]), String(after[field]));
+    compare(API_FIELD_NAMES[field] ?? field, String(before[field]), String(after[field]));
   }
   const added = after.tags.filter((one) => !before.tags.includes(one));
   const removed = before.tags.filter((one) => !after.tags.includes(one));
@@ -102,10 +102,10 @@ const checksText = (checks: readonly HealthCheck[]): string =>
 
 /** Describes the checks whose status or output changed. */
 function checkChanges(before: InstanceRecord, after: InstanceRecord): readonly string[] {
-  const known = new Map(before.health?.checks.map(({ name, result }) => [name, result]));
+  const oldResults = new Map(before.health?.checks.map(({ name, result }) => [name, result]));
   const labels = checkLabels(after);
   return (after.health?.checks ?? []).flatMap(({ name, result }) => {
-    const oldValue = known.get(name);
+    const oldValue = oldResults.get(name);
     if (
       result === undefined ||
       (oldValue?.status === result.status && oldValue.output === result.output)

@@ -48,7 +48,7 @@ export interface ExplainSources {
 type ChangeQuery = Pick<JournalQuery, 'namespace' | 'serviceName' | 'instanceId'>;
 
 /** Maximum number of journal entries searched for the cause of an instance's state. */
-const MAX_SCANNED = 100;
+const MAX_JOURNAL_SCAN = 100;
 /** Of a service's instances without traffic, how many are counted in the summary. */
 const MAX_COUNTED = 1000;
 /** How many of the counted instances are explained individually. */
@@ -72,7 +72,7 @@ export async function explainInstance(
     return { revision, summary: removal === undefined ? notFoundText : `${removal}.`, reasons: [] };
   }
   const isSetByClient = record.maintenance || record.lifecycle !== 'serving';
-  const changes = isSetByClient ? await sources.changes(query, MAX_SCANNED) : [];
+  const changes = isSetByClient ? await sources.changes(query, MAX_JOURNAL_SCAN) : [];
   const heartbeatMs = (await sources.heartbeatMs(namespace, instanceId)) ?? record.lastHeartbeatMs;
   const sentence = describeInstance(record, { nowMs, heartbeatMs, changes });
   const { status } = record;

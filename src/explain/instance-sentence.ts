@@ -27,8 +27,8 @@ function trafficStateOf(record: InstanceRecord): TrafficState {
   return { status, maintenance, silent: hasMissedTtl(record), checks };
 }
 
-const failureOf = (verdict: RecordedResult | undefined): string | undefined =>
-  verdict?.status === 'unhealthy' ? verdict.output : undefined;
+const failureOf = (result: RecordedResult | undefined): string | undefined =>
+  result?.status === 'unhealthy' ? result.output : undefined;
 
 interface Cause {
   readonly why: string;
@@ -118,9 +118,10 @@ function checkCauses(record: InstanceRecord, nowMs: number): readonly Cause[] {
 /** Returns a CLI command that the user can copy. */
 function commandFor(record: InstanceRecord, verb: string, argument?: string): string {
   const { namespace, instanceId } = record;
-  const where = namespace === DEFAULT_NAMESPACE ? '' : ` --namespace ${namespace}`;
+  const namespaceFlag = namespace === DEFAULT_NAMESPACE ? '' : ` --namespace ${namespace}`;
   return (
-    ['rollcall', verb, instanceId, ...(argument === undefined ? [] : [argument])].join(' ') + where
+    ['rollcall', verb, instanceId, ...(argument === undefined ? [] : [argument])].join(' ') +
+    namespaceFlag
   );
 }
 

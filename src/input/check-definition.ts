@@ -137,9 +137,9 @@ const isKeyword = (name: string): boolean => CHECK_KEYWORDS.has(name);
 function keywordOf(
   path: string,
   raw: Readonly<Record<string, RawValue>>,
-  common: readonly string[],
+  fieldNames: readonly string[],
 ): string {
-  const named = common.filter(isKeyword);
+  const named = fieldNames.filter(isKeyword);
   const words = named.length > 0 ? named : Object.keys(raw).map(protoName).filter(isKeyword);
   const [word, other] = words;
   if (word === undefined || (named.length === 0 && other !== undefined)) {

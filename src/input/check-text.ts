@@ -43,7 +43,7 @@ export function parseShorthand(path: string, text: string, instance: CheckedAddr
     return parseTarget(path, word, rest, instance, `${word}:`);
   const known = [...CHECK_KEYWORDS.keys()].join('|');
   if (new RegExp(`^(?:${known})\\b.*[\\s,](?:${known})\\b`, 'is').test(plain))
-    throw tooManyError(path);
+    throw multipleChecksError(path);
   throw new DefinitionError(path, `${quoted(text)} is not a valid check: use ${CHECK_EXAMPLES}`);
 }
 
@@ -95,7 +95,7 @@ interface Address {
   readonly tail: string;
 }
 
-const tooManyError = (path: string): DefinitionError =>
+const multipleChecksError = (path: string): DefinitionError =>
   new DefinitionError(path, 'contains several checks: specify each one separately');
 
 /** Parses `8080/healthz`, `//localhost:8080/healthz`, `/healthz` or `my.Service`. */
@@ -105,7 +105,7 @@ function parseAddress(spec: CheckSpec): Address {
   if (/^(?:true|yes|on)?$/i.test(text)) return { ...noAddress, tail: '' };
   const separator = /[\s,]+(\w*)/.exec(text);
   if (separator !== null && CHECK_KEYWORDS.has((separator[1] ?? '').toLowerCase()))
-    throw tooManyError(path);
+    throw multipleChecksError(path);
   if (/\s/.test(text)) {
     const fix = kind === 'http' ? `use ${prefix}${text.replaceAll(/\s/g, '%20')}` : 'remove it';
     throw new DefinitionError(path, `${quoted(text)} contains a space: ${fix}`);

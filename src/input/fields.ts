@@ -25,9 +25,9 @@ export interface FieldSchema {
 export const reader = <T>(schema: FieldSchema, read: FieldReader<T>): FieldReader<T> =>
   Object.assign(read, { schema });
 
-const TEXT = { type: 'string' } as const;
+const STRING_SCHEMA = { type: 'string' } as const;
 
-export const readText = reader<string>(TEXT, (path, value) => {
+export const readText = reader<string>(STRING_SCHEMA, (path, value) => {
   if (typeof value === 'string') return value;
   throw new DefinitionError(
     path,
@@ -38,9 +38,9 @@ export const readText = reader<string>(TEXT, (path, value) => {
 });
 
 /** Trims the value, because names never start or end with whitespace. */
-export const readName = reader(TEXT, (path, value) => readText(path, value).trim());
+export const readName = reader(STRING_SCHEMA, (path, value) => readText(path, value).trim());
 
-export const readHost = reader(TEXT, (path, value) => {
+export const readHost = reader(STRING_SCHEMA, (path, value) => {
   const clean = cleanHost(readText(path, value));
   if (clean.kind === 'host') return clean.host;
   throw new DefinitionError(path, clean.problem);

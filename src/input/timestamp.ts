@@ -17,7 +17,7 @@ export type Timestamp =
 const DAY_MS = 86_400_000;
 const DATE =
   /^(\d{4})[-/.](\d{2})[-/.](\d{2})(?:(?:T|,? )(\d{1,2}:\d{2}(?::\d{2}(?:[.,]\d+)?)?))? ?(Z|UTC|GMT|[+-]\d{2}(?::?\d{2})?)?$/i;
-const CLOCK = /^(\d{1,2}):(\d{2})(?::(\d{2}))?(?: ?(?:Z|UTC|GMT))?$/i;
+const TIME_OF_DAY = /^(\d{1,2}):(\d{2})(?::(\d{2}))?(?: ?(?:Z|UTC|GMT))?$/i;
 const NAMED_DAY = /^(today|yesterday|tomorrow)(?:,? (?:at )?(.+))?$/i;
 const DAYS_AGO: Readonly<Record<string, number>> = { yesterday: DAY_MS, tomorrow: -DAY_MS };
 
@@ -31,7 +31,7 @@ export function parseTimestamp(raw: string): Timestamp | undefined {
   if (/^\d{13}$/.test(text)) return { kind: 'at', ms: Number(text) };
   if (/^\d{10}$/.test(text)) return { kind: 'at', ms: Number(text) * 1000 };
   const [, day, time = '0:00'] = NAMED_DAY.exec(text) ?? [];
-  const ms = parseClock(day === undefined ? text : time);
+  const ms = parseTimeOfDay(day === undefined ? text : time);
   if (day !== undefined) {
     const agoMs = DAYS_AGO[day.toLowerCase()] ?? 0;
     return ms === undefined ? undefined : { kind: 'day', agoMs, ms };
@@ -47,8 +47,8 @@ const normalize = (raw: string): string =>
     .replaceAll(/\s+/g, ' ')
     .replaceAll(/[\u2010-\u2015\u2212]/g, '-');
 
-function parseClock(text: string): number | undefined {
-  const [, hours, minutes, seconds = '0'] = CLOCK.exec(text) ?? [];
+function parseTimeOfDay(text: string): number | undefined {
+  const [, hours, minutes, seconds = '0'] = TIME_OF_DAY.exec(text) ?? [];
   if (hours === undefined) return undefined;
   const ms = ((Number(hours) * 60 + Number(minutes)) * 60 + Number(seconds)) * 1000;
   return ms < DAY_MS && Number(minutes) < 60 && Number(seconds) < 60 ? ms : undefined;

@@ -32,8 +32,8 @@ function asIpv4(range: AddressRange): AddressRange {
   return inner === undefined ? range : { address: inner, bits: bits - MAPPED_BITS };
 }
 
-const mapped = new BlockList();
-mapped.addSubnet('::ffff:0:0', MAPPED_BITS, 'ipv6');
+const mappedRange = new BlockList();
+mappedRange.addSubnet('::ffff:0:0', MAPPED_BITS, 'ipv6');
 
 /**
  * Returns a predicate for membership in any of the ranges. An IPv4-mapped address (::ffff:10.0.0.1)
@@ -49,7 +49,7 @@ export function rangeMatcher(ranges: readonly AddressRange[]): (address: string)
   }
   return (address) => {
     if (isIP(address) === 4) return ipv4.check(address, 'ipv4');
-    return (mapped.check(address, 'ipv6') ? ipv4 : ipv6).check(address, 'ipv6');
+    return (mappedRange.check(address, 'ipv6') ? ipv4 : ipv6).check(address, 'ipv6');
   };
 }
 
@@ -57,7 +57,7 @@ export function rangeMatcher(ranges: readonly AddressRange[]): (address: string)
 export const parseCidrs = (texts: readonly string[]): readonly AddressRange[] =>
   texts.map((text) => defined(parseAddressRange(text), `${text} is a valid CIDR range`));
 
-const onLoopback = rangeMatcher(parseCidrs(['127.0.0.0/8', '::1']));
+const inLoopbackRange = rangeMatcher(parseCidrs(['127.0.0.0/8', '::1']));
 
 /** `host` is a listen or dial address without its port. */
-export const isLoopback = (host: string): boolean => host === 'localhost' || onLoopback(host);
+export const isLoopback = (host: string): boolean => host === 'localhost' || inLoopbackRange(host);

@@ -17,14 +17,14 @@ export type NodeId = Brand<string, 'NodeId'>;
  */
 export type Revision = Brand<number, 'Revision'>;
 
-function counter(value: number, what: string): number {
+function checkedUint(value: number, what: string): number {
   assert(Number.isSafeInteger(value) && value >= 0, `${what} is not a safe non-negative integer`);
   return value;
 }
 
-export const term = (value: number): Term => counter(value, 'term') as Term;
-export const logIndex = (value: number): LogIndex => counter(value, 'log index') as LogIndex;
-export const revision = (value: number): Revision => counter(value, 'revision') as Revision;
+export const term = (value: number): Term => checkedUint(value, 'term') as Term;
+export const logIndex = (value: number): LogIndex => checkedUint(value, 'log index') as LogIndex;
+export const revision = (value: number): Revision => checkedUint(value, 'revision') as Revision;
 export const nodeId = (value: string): NodeId => {
   assert(value.length > 0, 'node id is empty');
   return value as NodeId;

@@ -5,7 +5,7 @@ import { runSteps, type Steps } from './time-slicing.ts';
 const MAX_EDITS = 2;
 /** Maximum number of words compared. */
 const MAX_SCANNED = 200_000;
-const STEP_WORDS = 512;
+const WORDS_PER_STEP = 512;
 
 /**
  * Returns the closest known word within two edits, ignoring case. Returns undefined if there is
@@ -26,7 +26,7 @@ export function* nearestWordInSteps(
   for (const candidate of known) {
     if (minEdits === 0 || ++scanned > MAX_SCANNED) break;
     // The set may change during the yield. Missing a word is harmless for a hint.
-    if (scanned % STEP_WORDS === 0) yield STEP_WORDS;
+    if (scanned % WORDS_PER_STEP === 0) yield WORDS_PER_STEP;
     if (Math.abs(candidate.length - word.length) >= minEdits) continue;
     const edits = editDistance(wanted, candidate.toLowerCase());
     if (edits >= minEdits) continue;

@@ -28,7 +28,7 @@ const SLICE_COST = 8192;
  */
 const MAX_ACTIVE_JOBS = 8;
 /** Items that `mapInSteps` converts in one step. The largest instances take about 1 ms each. */
-const STEP_ITEMS = 8;
+const ITEMS_PER_STEP = 8;
 
 /**
  * Work submitted with `Slicer.run`. Each call runs one step and returns its cost, or undefined when
@@ -149,7 +149,7 @@ export function* mapInSteps<T, U>(
 ): Steps<U[]> {
   const results: U[] = [];
   for (const item of items) {
-    if (results.length > 0 && results.length % STEP_ITEMS === 0) yield STEP_ITEMS;
+    if (results.length > 0 && results.length % ITEMS_PER_STEP === 0) yield ITEMS_PER_STEP;
     results.push(convert(item, results.length));
   }
   return results;

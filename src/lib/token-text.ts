@@ -7,7 +7,7 @@
 export const tokensIn = (text: string): readonly string[] =>
   text.match(/rct_[\w-]{43}(?![\w-])/g) ?? [];
 
-const CANDIDATE = /rct_[\w-]{8,}/g;
+const TOKEN_LIKE = /rct_[\w-]{8,}/g;
 const TOKEN_LENGTH = 47;
 /** A token that lost a few characters when it was copied can still be guessed. */
 const MIN_PARTIAL_LENGTH = 36;
@@ -18,7 +18,7 @@ const isMixedCase = (word: string): boolean => /[A-Z]/.test(word) && /[a-z]/.tes
 /** Whether the text contains a token, even one that is slightly truncated or has a suffix. */
 export function hasToken(text: string): boolean {
   if (text.length < MIN_PARTIAL_LENGTH || !text.includes('rct_')) return false;
-  return [...text.matchAll(CANDIDATE)].some(({ 0: word, index }) => {
+  return [...text.matchAll(TOKEN_LIKE)].some(({ 0: word, index }) => {
     if (word.length === TOKEN_LENGTH) return true;
     // In the middle of a word, the prefix is more likely a part of other base64 data.
     const startsWord = !/[A-Za-z\d]/.test(text[index - 1] ?? '');
@@ -28,8 +28,8 @@ export function hasToken(text: string): boolean {
 
 /** For error messages: replaces tokens, including truncated ones. */
 export const maskTokens = (text: string): string =>
-  text.replaceAll(CANDIDATE, (word) => (hasToken(word) || /[A-Z]/.test(word) ? 'rct_…' : word));
+  text.replaceAll(TOKEN_LIKE, (word) => (hasToken(word) || /[A-Z]/.test(word) ? 'rct_…' : word));
 
 /** The validation error for a token that was given where a grant's name is expected. */
-export const TOKEN_AS_NAME =
+export const TOKEN_AS_NAME_ERROR =
   'is a token, but its name is expected, and nothing was changed: to see the name, run rollcall token list --json with ROLLCALL_TOKEN set to that token, and read "caller"';

@@ -20,7 +20,7 @@ export function cleanPath(text: string): string {
   return unquote(text).replace(/^(?:~|\$HOME|\$\{HOME\})(?=\/)/, () => homedir());
 }
 
-const PROBLEMS: Readonly<Record<string, string>> = {
+const FILE_ERROR_TEXTS: Readonly<Record<string, string>> = {
   ENOENT: 'no such file',
   EISDIR: 'it is a directory',
   EACCES: 'permission denied',
@@ -29,5 +29,5 @@ const PROBLEMS: Readonly<Record<string, string>> = {
 /** Describes a common file read error. Returns undefined for other errors. */
 export function fileErrorText(error: unknown): string | undefined {
   const code = errorCode(error);
-  return PROBLEMS[code];
+  return FILE_ERROR_TEXTS[code];
 }

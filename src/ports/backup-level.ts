@@ -26,7 +26,7 @@ export class LevelMarker {
   add(chunk: ChunkContent): ChunkContent {
     const { header, records } = chunk;
     const level = header?.meta.level ?? 0;
-    if (header === undefined || level <= MAX_HEADER_LEVEL) return this.#recount(chunk, 1);
+    if (header === undefined || level <= MAX_HEADER_LEVEL) return this.#adjustTotal(chunk, 1);
     this.#markers = 1;
     const { level: _, ...stamp } = header.meta;
     const hash = addLanes(stamp.hash, hashShift(header, level), 1);
@@ -36,7 +36,7 @@ export class LevelMarker {
       header: { ...header, meta },
       records: [markerOf(level), ...records],
     };
-    return this.#recount(marked, 1);
+    return this.#adjustTotal(marked, 1);
   }
 
   /**
@@ -44,17 +44,20 @@ export class LevelMarker {
    */
   remove(chunk: ChunkContent): ChunkContent {
     const { header, records } = chunk;
-    if (header === undefined || records[0]?.key !== MARKER_KEY) return this.#recount(chunk, -1);
+    if (header === undefined || records[0]?.key !== MARKER_KEY) return this.#adjustTotal(chunk, -1);
     const text = Buffer.from(records[0].value ?? []).toString();
     if (!/^[1-9]\d{0,8}$/.test(text)) throw new SnapshotFormatError('invalid command level');
     const level = requireKnownLevel(Number(text), 'the snapshot');
     this.#markers = 1;
     const hash = addLanes(header.meta.hash, hashShift(header, level), -1);
     const meta = { ...header.meta, hash, level };
-    return this.#recount({ ...chunk, header: { ...header, meta }, records: records.slice(1) }, -1);
+    return this.#adjustTotal(
+      { ...chunk, header: { ...header, meta }, records: records.slice(1) },
+      -1,
+    );
   }
 
-  #recount(chunk: ChunkContent, sign: 1 | -1): ChunkContent {
+  #adjustTotal(chunk: ChunkContent, sign: 1 | -1): ChunkContent {
     const { total } = chunk;
     return total === undefined ? chunk : { ...chunk, total: total + sign * this.#markers };
   }

@@ -11,7 +11,7 @@ export const systemLookup: Lookup = async (host) =>
 
 interface CacheEntry {
   readonly addresses: Promise<readonly string[]>;
-  readonly untilMs: number;
+  readonly expiresAtMs: number;
 }
 
 const CACHE_TTL_MS = 30_000;
@@ -31,11 +31,11 @@ export class HostAddresses {
   find(host: string): Promise<readonly string[]> {
     const nowMs = this.#clock.now();
     const cached = this.#cache.get(host);
-    if (cached !== undefined && nowMs < cached.untilMs) return cached.addresses;
+    if (cached !== undefined && nowMs < cached.expiresAtMs) return cached.addresses;
     const addresses = this.#lookup(host);
     addresses.catch(() => this.#forget(host, addresses));
     this.#cache.delete(host);
-    this.#cache.set(host, { addresses, untilMs: nowMs + CACHE_TTL_MS });
+    this.#cache.set(host, { addresses, expiresAtMs: nowMs + CACHE_TTL_MS });
     const [oldest] = this.#cache.keys();
     if (this.#cache.size > MAX_CACHED && oldest !== undefined) this.#cache.delete(oldest);
     return addresses;

@@ -55,7 +55,7 @@ const RESERVED: readonly ReservedRange[] = [
  */
 export function createTargetRules(ranges?: readonly AddressRange[]): TargetRules {
   const isListed = ranges && rangeMatcher(ranges);
-  const allowed = new Map(
+  const exceptions = new Map(
     RESERVED.map((one) => [
       one,
       rangeMatcher((ranges ?? []).filter((range) => isWithin(range, one))),
@@ -64,7 +64,7 @@ export function createTargetRules(ranges?: readonly AddressRange[]): TargetRules
   return (address, loopback) => {
     const reserved = RESERVED.find(({ contains }) => contains(address));
     if (isListed?.(address) === false) return `${address} is not in check_targets`;
-    if (reserved === undefined || allowed.get(reserved)?.(address) === true) return undefined;
+    if (reserved === undefined || exceptions.get(reserved)?.(address) === true) return undefined;
     if (reserved === LOOPBACK && loopback && ranges === undefined) return undefined;
     return `${address} is ${reserved.label}, not opened by check_targets`;
   };

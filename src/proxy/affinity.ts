@@ -58,13 +58,13 @@ export function sourceKey(address: string): string {
 
 export function sessionOf(
   affinity: Affinity | undefined,
-  caller: ServiceCaller,
+  balancer: ServiceCaller,
   address: string,
   fields: Fields,
 ): Session {
   if (affinity === undefined) return NO_SESSION;
   if (affinity.kind === 'source') return { key: sourceKey(address), responseLines: '' };
-  const key = caller.keyOf((name) => fields.get(name, name === 'cookie' ? '; ' : ', '));
+  const key = balancer.keyOf((name) => fields.get(name, name === 'cookie' ? '; ' : ', '));
   if (key !== undefined || affinity.kind === 'header' || !affinity.isIssued) {
     return { key, responseLines: '' };
   }

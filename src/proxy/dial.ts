@@ -22,12 +22,12 @@ const LOCAL_ERRORS = new Set(['EMFILE', 'ENFILE', 'EADDRNOTAVAIL', 'ENOBUFS', 'E
 
 /** Rejects with a NoInstanceError if no instance gets traffic, otherwise with the last error. */
 export async function dial(
-  caller: ServiceCaller,
+  balancer: ServiceCaller,
   connectMs: number,
   key?: string,
 ): Promise<DialResult> {
-  const attempts = caller.tries(MAX_OTHER_INSTANCES, key);
-  let picked = attempts.note(await caller.first(undefined, key));
+  const attempts = balancer.tries(MAX_OTHER_INSTANCES, key);
+  let picked = attempts.note(await balancer.first(undefined, key));
   for (;;) {
     const options = { allowHalfOpen: true, noDelay: true, ...KEEP_ALIVE };
     const socket = new UpstreamSocket(options);

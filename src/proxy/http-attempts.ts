@@ -38,10 +38,10 @@ export class Attempts {
     this.#parts = parts;
     this.#isRetryable = isRetryable;
     this.#notify = notify;
-    const { caller } = parts.route;
-    this.#attempts = caller.tries(MAX_OTHER_INSTANCES, key);
-    const picked = caller.picker.pick(undefined, key);
-    if (picked === undefined) this.#notifyAfter(this.#waitForInstance(caller, key));
+    const { balancer } = parts.route;
+    this.#attempts = balancer.tries(MAX_OTHER_INSTANCES, key);
+    const picked = balancer.picker.pick(undefined, key);
+    if (picked === undefined) this.#notifyAfter(this.#waitForInstance(balancer, key));
     else this.#begin(this.#attempts.note(picked));
   }
 
@@ -85,8 +85,8 @@ export class Attempts {
     this.picked = undefined;
   }
 
-  async #waitForInstance(caller: ServiceCaller, key: string | undefined): Promise<void> {
-    const picked = await caller.first(undefined, key);
+  async #waitForInstance(balancer: ServiceCaller, key: string | undefined): Promise<void> {
+    const picked = await balancer.first(undefined, key);
     if (this.#isCancelled) picked.cancel();
     else this.#begin(this.#attempts.note(picked));
   }

@@ -67,7 +67,7 @@ export class Exchange {
     this.#request = request;
     this.#head = head;
     this.#parts = parts;
-    this.#session = sessionOf(parts.affinity, parts.route.caller, client.address, head.fields);
+    this.#session = sessionOf(parts.affinity, parts.route.balancer, client.address, head.fields);
     const isRetryable = this.#isRetryable && (request.isComplete || !head.isChunked);
     this.#attempts = new Attempts(parts, this.#session.key, isRetryable, client.advance);
   }

@@ -11,7 +11,7 @@ const MAX_IDLE_MS = 4000;
  */
 const SAFE_IDLE_MS = 500;
 /** How long the pool remembers a shorter idle timeout observed on an instance. */
-const REMEMBER_MS = 60_000;
+const LEARNED_TTL_MS = 60_000;
 const MAX_IDLE_PER_INSTANCE = 256;
 const SWEEP_MS = 100;
 
@@ -31,7 +31,7 @@ export class Pool {
   readonly #now: () => number;
   /** One entry for each current instance that has been used. */
   readonly #entries = new Map<string, Entry>();
-  #known: readonly ListenAddress[] = [];
+  #lastInstances: readonly ListenAddress[] = [];
   /** The address of each current instance, so that no request has to format and hash one. */
   #addresses: ReadonlyMap<ListenAddress, string> = new Map();
   #timer: NodeJS.Timeout | undefined;
@@ -49,7 +49,7 @@ export class Pool {
     if (entry === undefined || upstream === undefined) return undefined;
     if (!isRetryable) {
       const nowMs = this.#now();
-      const limitMs = nowMs - entry.learnedAtMs < REMEMBER_MS ? entry.safeIdleMs : SAFE_IDLE_MS;
+      const limitMs = nowMs - entry.learnedAtMs < LEARNED_TTL_MS ? entry.safeIdleMs : SAFE_IDLE_MS;
       if (nowMs - (upstream.idleSinceMs ?? 0) >= limitMs) return undefined;
     }
     return entry.idle.pop();
@@ -98,8 +98,8 @@ export class Pool {
 
   #removeStale(): void {
     const instances = this.#instances();
-    if (instances === this.#known) return;
-    this.#known = instances;
+    if (instances === this.#lastInstances) return;
+    this.#lastInstances = instances;
     this.#addresses = new Map(instances.map((one) => [one, addressOf(one)]));
     const current = new Set(this.#addresses.values());
     for (const address of this.#entries.keys()) {

@@ -12,7 +12,7 @@ export class HttpServer extends Server {
 
   constructor(route: Route, { connections, connectMs, affinity }: ServerParts, now: () => number) {
     super({ allowHalfOpen: true, noDelay: true, ...KEEP_ALIVE });
-    this.#pool = new Pool(() => route.caller.picker.instances, now);
+    this.#pool = new Pool(() => route.balancer.picker.instances, now);
     const parts = { route, connectMs, affinity, pool: this.#pool };
     this.on('connection', (socket) => {
       if (!connections.admit(socket)) return;

@@ -66,7 +66,7 @@ export class Proxy {
     };
     const route = new Route(name, () => client.caller(service, lbOptions), emit);
     // Start the watch now, so that the instances are known if the registry becomes unavailable.
-    if (this.#listeners.size < MAX_WATCHED) route.caller.explain();
+    if (this.#listeners.size < MAX_WATCHED) route.balancer.explain();
     const create = (): Server => this.#serverFor(route);
     const onClose = (): void => void this.#listeners.delete(listener);
     const onOpen = (): void => this.#opened.resolve();
@@ -87,7 +87,7 @@ export class Proxy {
     if (listeners.length > 0 && !signal.aborted) await this.#opened.promise;
     const watched = listeners.slice(0, MAX_WATCHED);
     try {
-      await Promise.all(watched.map(({ route }) => route.caller.ready({ min: 0, signal })));
+      await Promise.all(watched.map(({ route }) => route.balancer.ready({ min: 0, signal })));
     } catch (error) {
       if (!signal.aborted) throw error;
     }

@@ -5,8 +5,8 @@ import type { RouteName, EmitEvent } from './events.ts';
 export class Route {
   readonly name: RouteName;
   readonly #emit: EmitEvent;
-  readonly #createCaller: () => ServiceCaller;
-  #caller: ServiceCaller | undefined;
+  readonly #createBalancer: () => ServiceCaller;
+  #balancer: ServiceCaller | undefined;
   #isFailing = false;
   /** Client connections accepted since the proxy started. */
   connections = 0;
@@ -17,16 +17,16 @@ export class Route {
   /** Retries after a failed attempt. HTTP mode only. */
   repeated = 0;
 
-  constructor(name: RouteName, createCaller: () => ServiceCaller, emit: EmitEvent) {
+  constructor(name: RouteName, createBalancer: () => ServiceCaller, emit: EmitEvent) {
     this.name = name;
-    this.#createCaller = createCaller;
+    this.#createBalancer = createBalancer;
     this.#emit = emit;
   }
 
   /** The service's load balancer and retry budget. The first access starts the service's watch. */
-  get caller(): ServiceCaller {
-    this.#caller ??= this.#createCaller();
-    return this.#caller;
+  get balancer(): ServiceCaller {
+    this.#balancer ??= this.#createBalancer();
+    return this.#balancer;
   }
 
   recordSuccess(): void {

@@ -37,8 +37,8 @@ const keyOf = ({ namespace, service_name: name }: ServiceId): string => `${names
 export class ServiceTracker {
   readonly #parts: TrackerParts;
   /** Port names by service. */
-  #known: ReadonlyMap<string, ReadonlySet<string>> = new Map();
-  #hasReported = false;
+  #knownPorts: ReadonlyMap<string, ReadonlySet<string>> = new Map();
+  #skipOutageReport = false;
   #hasListed = false;
   /** Aborted when the watch reports an unknown service or port. */
   #changeSignal = new AbortController();
@@ -84,8 +84,8 @@ export class ServiceTracker {
       retryForever: true,
       signal,
       onReconnect: (reason, _endpoint, allFailed) => {
-        if (allFailed && !this.#hasReported) this.#parts.onOutage(reason);
-        this.#hasReported ||= allFailed;
+        if (allFailed && !this.#skipOutageReport) this.#parts.onOutage(reason);
+        this.#skipOutageReport ||= allFailed;
       },
     })) {
       const isNew = changes.some(
@@ -96,7 +96,7 @@ export class ServiceTracker {
   }
 
   #isNew(instance: ServiceId & { readonly ports: Readonly<Record<string, number>> }): boolean {
-    const ports = this.#known.get(keyOf(instance));
+    const ports = this.#knownPorts.get(keyOf(instance));
     return ports === undefined || Object.keys(instance.ports).some((name) => !ports.has(name));
   }
 
@@ -109,9 +109,9 @@ export class ServiceTracker {
         (one) => services.length === 0 || services.includes(one.service_name),
       );
       if (wanted !== undefined) {
-        this.#hasReported = true;
+        this.#skipOutageReport = true;
         this.#hasListed = true;
-        this.#known = new Map(
+        this.#knownPorts = new Map(
           wanted.map((one) => [keyOf(one), new Set(Object.keys(one.virtual_ports))]),
         );
         onList(wanted);

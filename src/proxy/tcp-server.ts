@@ -28,7 +28,7 @@ async function forward(socket: Socket, route: Route, parts: ServerParts): Promis
   socket.on('error', () => undefined);
   try {
     const key = parts.affinity === undefined ? undefined : sourceKey(clientAddress(socket));
-    const { socket: instance, picked } = await dial(route.caller, parts.connectMs, key);
+    const { socket: instance, picked } = await dial(route.balancer, parts.connectMs, key);
     instance.once('close', () => picked[Symbol.dispose]());
     route.recordSuccess();
     if (socket.destroyed) reset(instance);

@@ -24,7 +24,7 @@ export interface VirtualListenersParts {
  * How long a listener outlives its service. A service that is being replaced, or whose instances
  * all expired, may return. Until then its last known instances can still be tried.
  */
-const KEEP_MS = 60_000;
+const KEEP_LISTENER_MS = 60_000;
 
 export class VirtualListeners {
   readonly #parts: VirtualListenersParts;
@@ -42,11 +42,11 @@ export class VirtualListeners {
     );
     for (const [key, open] of this.#listeners) {
       const next = wanted.get(key);
-      if (next !== undefined && isSame(next.name, open.name)) open.missingSinceMs = undefined;
+      if (next !== undefined && isSameRoute(next.name, open.name)) open.missingSinceMs = undefined;
       else {
         open.missingSinceMs ??= nowMs;
         // Close immediately if the address now belongs to another service.
-        if (next === undefined && nowMs - open.missingSinceMs < KEEP_MS) continue;
+        if (next === undefined && nowMs - open.missingSinceMs < KEEP_LISTENER_MS) continue;
         open.listener.close();
         this.#listeners.delete(key);
       }
@@ -83,5 +83,5 @@ function listenAddresses(
   });
 }
 
-const isSame = (one: RouteName, other: RouteName): boolean =>
+const isSameRoute = (one: RouteName, other: RouteName): boolean =>
   one.namespace === other.namespace && one.service === other.service && one.port === other.port;

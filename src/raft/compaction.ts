@@ -30,7 +30,7 @@ export function compact(state: RaftState, upTo: LogIndex): void {
   if (index <= log.compactedIndex) return;
   advanceCompactionPoint(log, index);
   compactMembership(state, index);
-  state.outbox.events.push({ kind: 'floorRaised', index });
+  state.outbox.events.push({ kind: 'logCompacted', index });
   if (state.role.kind !== 'leader') return;
   for (const progress of state.role.progress) handleCompactedPeer(state, progress);
 }
@@ -83,7 +83,7 @@ export function resetToSnapshot(
     state.outbox.events.push({ kind: 'logReplaced', index, lastIndexBefore });
   } else if (index > log.compactedIndex) {
     advanceCompactionPoint(log, index);
-    state.outbox.events.push({ kind: 'floorRaised', index });
+    state.outbox.events.push({ kind: 'logCompacted', index });
   }
   replaceMembership(state, configuration, matches ? { after: index } : undefined);
 }

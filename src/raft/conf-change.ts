@@ -20,7 +20,7 @@ export function proposeMembership(
   payload: Uint8Array,
 ): void {
   const { outbox, term } = state;
-  const reason = validate(state, leader, payload);
+  const reason = rejectReason(state, leader, payload);
   if (reason !== undefined) {
     outbox.rejected.push({ token, reason });
     return;
@@ -35,7 +35,11 @@ export function proposeMembership(
   advanceCommit(state, leader);
 }
 
-function validate(state: RaftState, leader: Leader, payload: Uint8Array): RejectReason | undefined {
+function rejectReason(
+  state: RaftState,
+  leader: Leader,
+  payload: Uint8Array,
+): RejectReason | undefined {
   if (leader.transfer !== undefined) return 'transferring';
   // Leaders of different terms could each change the same configuration differently and end up with
   // disjoint quorums. Committing an entry in the current term rules that out (Ongaro 2015).

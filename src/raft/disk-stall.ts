@@ -10,17 +10,17 @@ export function tickDisk(state: RaftState): void {
   const { role, outstanding } = state;
   if (role.kind === 'leader') markCommitted(state);
   const [oldest] = outstanding;
-  if (!oldest || !isLate(state, oldest) || otherVoters(state).length === 0) return;
+  if (!oldest || !isOverdue(state, oldest) || otherVoters(state).length === 0) return;
   // Check every batch: the oldest may be a write that no peer has to make.
   const lagging = (batch: PendingBatch): boolean =>
-    isLate(state, batch) && lagsQuorum(state, batch);
+    isOverdue(state, batch) && lagsQuorum(state, batch);
   if (role.kind === 'leader' && !outstanding.some(lagging)) return;
   state.diskStalled = true;
   if (role.kind !== 'leader') return;
   becomeFollower(state, state.term, undefined, 'disk writes have stalled');
 }
 
-function isLate({ ticks, config }: RaftState, { startTick }: PendingBatch): boolean {
+function isOverdue({ ticks, config }: RaftState, { startTick }: PendingBatch): boolean {
   return ticks - startTick >= config.diskPatienceTicks;
 }
 

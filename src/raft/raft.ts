@@ -18,7 +18,7 @@ import {
   confirmRounds,
   hasReadsToStart,
   onResponsesLost,
-  openRound,
+  startReadRound,
   requestRead,
   sendReads,
   tickReads,
@@ -235,7 +235,7 @@ function takeReady(state: RaftState): Ready {
 function startReads(state: RaftState): void {
   const role = state.role;
   if (role.kind === 'leader') {
-    openRound(state, role);
+    startReadRound(state, role);
     broadcastHeartbeat(state, role);
     // A sole voter is its own quorum.
     confirmRounds(state, role);

@@ -88,12 +88,13 @@ export function handleReadIndexResponse(
   if (readIndex === undefined) return rejectWaiting(state, context);
   for (const earlier of forwarded.waiting.keys()) {
     if (earlier > context) break;
-    for (const token of endWait(forwarded, earlier)) outbox.reads.push({ token, index: readIndex });
+    for (const token of takeWaiting(forwarded, earlier))
+      outbox.reads.push({ token, index: readIndex });
   }
 }
 
 /** Removes and returns the tokens waiting under `context`. */
-function endWait(forwarded: ForwardedReads, context: number): readonly Token[] {
+function takeWaiting(forwarded: ForwardedReads, context: number): readonly Token[] {
   const tokens = forwarded.waiting.get(context)?.tokens ?? [];
   forwarded.waiting.delete(context);
   forwarded.pending -= tokens.length;
@@ -101,7 +102,7 @@ function endWait(forwarded: ForwardedReads, context: number): readonly Token[] {
 }
 
 function rejectWaiting(state: RaftState, context: number): void {
-  rejectReads(state, endWait(state.forwarded, context));
+  rejectReads(state, takeWaiting(state.forwarded, context));
 }
 
 function rejectReads(state: RaftState, tokens: readonly Token[]): void {
@@ -152,7 +153,7 @@ export function sendReads(state: RaftState, leader: NodeId): void {
 /**
  * Starts one read round for all reads queued since the last Ready. The caller sends the heartbeats.
  */
-export function openRound(state: RaftState, leader: Leader): void {
+export function startReadRound(state: RaftState, leader: Leader): void {
   const { reads } = leader;
   reads.lastRound += 1;
   reads.rounds.push({ round: reads.lastRound, index: state.commitIndex, requests: reads.queued });

@@ -66,7 +66,7 @@ export type RaftEvent =
   | { readonly kind: 'leaderChanged'; readonly leader: NodeId | undefined; readonly term: Term }
   | { readonly kind: 'truncated'; readonly after: LogIndex; readonly term: Term }
   /** The log was compacted: the compaction point has advanced to `index`. */
-  | { readonly kind: 'floorRaised'; readonly index: LogIndex }
+  | { readonly kind: 'logCompacted'; readonly index: LogIndex }
   | { readonly kind: 'logReplaced'; readonly index: LogIndex; readonly lastIndexBefore: LogIndex }
   | { readonly kind: 'snapshotNeeded'; readonly peer: NodeId }
   | { readonly kind: 'transferStarted'; readonly target: NodeId }

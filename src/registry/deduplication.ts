@@ -105,7 +105,7 @@ export interface DeduplicationLoader {
 // Entries arrive in key order but must be linked in sequence order. Sequence numbers are nearly
 // contiguous, so a bucket sort with blocks of this size orders a full table in a few milliseconds.
 // A comparison sort would block the event loop.
-const BLOCK = 1024;
+const BUCKET_SIZE = 1024;
 
 export function deduplicationLoader(
   table: DeduplicationTable,
@@ -119,13 +119,13 @@ export function deduplicationLoader(
       const { hashA, hashB } = trackStored(tracker, key, stored);
       const links = { older: undefined, newer: undefined };
       const entry = { key, stored, registryTimeMs, sequence, hashA, hashB, ...links };
-      const number = Math.floor(sequence / BLOCK);
+      const number = Math.floor(sequence / BUCKET_SIZE);
       let block = blocks.get(number);
       if (block === undefined) {
         block = [];
         blocks.set(number, block);
       }
-      const at = sequence % BLOCK;
+      const at = sequence % BUCKET_SIZE;
       assert(block[at] === undefined, 'a sequence number must occur only once');
       block[at] = entry;
       table.byKey.set(key, entry);

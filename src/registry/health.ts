@@ -13,7 +13,7 @@ import type {
 import type { RegistryState } from './registry-state.ts';
 import type { CheckState, Health, InstanceRecord } from './types.ts';
 
-const ALIVE: Health = { removeAtMs: undefined, checks: [], failingSinceMs: undefined };
+const EMPTY_HEALTH: Health = { removeAtMs: undefined, checks: [], failingSinceMs: undefined };
 
 /**
  * A registration counts as a heartbeat. The instance keeps its previous check results if the checks
@@ -29,7 +29,7 @@ export function healthOfRegistration(
   if (before !== undefined && known !== undefined && sameChecks(before, item.body)) {
     return { ...restartRemovalTimer(known, registryTimeMs), removeAtMs: undefined };
   }
-  return { ...ALIVE, checks: item.checks.map((name) => ({ name, result: undefined })) };
+  return { ...EMPTY_HEALTH, checks: item.checks.map((name) => ({ name, result: undefined })) };
 }
 
 /** Restarts the removal timer of an instance with failing checks. */
@@ -67,7 +67,7 @@ export function missedTtlChanges(state: RegistryState, { items }: MarkMissedTtl)
   const changes = new Map<InstanceRecord, Health | undefined>();
   for (const [record, removeAtMs] of last) {
     if (record.health?.removeAtMs === removeAtMs) continue;
-    const { health = ALIVE } = record;
+    const { health = EMPTY_HEALTH } = record;
     changes.set(
       record,
       removeAtMs === undefined ? afterHeartbeat(health) : { ...health, removeAtMs },
@@ -108,7 +108,7 @@ function applyCheckResult(health: Health, item: CheckResultItem, registryTimeMs:
 }
 
 /** Field numbers of host, port and checks in rollcall.v1.Instance. */
-const PROBED = new Set([4, 5, 14]);
+const PROBED_FIELDS = new Set([4, 5, 14]);
 const NO_BYTES = new Uint8Array();
 
 /** True when the new registration has the same checks, at the same host and port. */
@@ -128,7 +128,7 @@ function probedFields(body: Uint8Array): readonly Uint8Array[] {
     const start = reader.pos;
     const key = reader.uint32();
     reader.skipType(key & 7);
-    if (PROBED.has(key >>> 3)) fields.push(body.subarray(start, reader.pos));
+    if (PROBED_FIELDS.has(key >>> 3)) fields.push(body.subarray(start, reader.pos));
   }
   return fields;
 }

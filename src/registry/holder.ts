@@ -3,8 +3,8 @@ import protobuf from 'protobufjs/minimal.js';
 import type { Holder } from './command.ts';
 import type { Change, InstanceRecord } from './types.ts';
 
-const HOST = 4;
-const PORT = 5;
+const HOST_FIELD = 4;
+const PORT_FIELD = 5;
 
 /** Decodes only the leading fields of the body, up to host and port. */
 export function holderOf(record: InstanceRecord): Holder {
@@ -19,9 +19,9 @@ function hostAndPort(encoded: Uint8Array): Pick<Holder, 'host' | 'port'> {
   let port = 0;
   while (reader.pos < reader.len) {
     const key = reader.uint32();
-    if (key >>> 3 > PORT) break;
-    if (key >>> 3 === HOST) host = reader.string();
-    else if (key >>> 3 === PORT) port = reader.uint32();
+    if (key >>> 3 > PORT_FIELD) break;
+    if (key >>> 3 === HOST_FIELD) host = reader.string();
+    else if (key >>> 3 === PORT_FIELD) port = reader.uint32();
     else reader.skipType(key & 7);
   }
   return { host, port };

@@ -179,10 +179,10 @@ function closeBlock({ journal, tracker }: JournalState): void {
   }
 }
 
-const NONE = revision(0);
+const NO_REVISION = revision(0);
 
 const headOf = ({ entries, newestMs, instances, services }: OpenBlock): OpenHead => ({
-  revision: entries[0]?.revision ?? NONE,
+  revision: entries[0]?.revision ?? NO_REVISION,
   oldestMs: entries[0]?.atMs ?? 0,
   newestMs,
   instances,

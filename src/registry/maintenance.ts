@@ -8,7 +8,7 @@ import { addressOfOverride, hasOverrideAt } from './overrides.ts';
 import type { RegistryState } from './registry-state.ts';
 import type { InstanceRecord } from './types.ts';
 
-const ADDRESS_LEVEL = 9;
+const BY_ADDRESS_LEVEL = 9;
 /**
  * Maximum number of other instances whose maintenance one command ends. Changing it requires a new
  * command level.
@@ -17,14 +17,14 @@ const MAX_RESTORED = 100;
 
 /** The address under which the maintenance of this instance is tracked; '' if only by id. */
 export const trackedAddress = ({ level }: RegistryState, record: InstanceRecord): string =>
-  level < ADDRESS_LEVEL ? '' : maintenanceAddress(record, record.encoded);
+  level < BY_ADDRESS_LEVEL ? '' : maintenanceAddress(record, record.encoded);
 
 /** Whether a new instance replaces one that is in maintenance, or was when it was removed. */
 export function inheritsMaintenance(state: RegistryState, item: RegisterItem): boolean {
   const { inMaintenance } = state.catalog;
   // Fast path: this runs for every registration, and most clusters have nothing in maintenance.
   if (inMaintenance.size + state.overrides.byAddress.size === 0) return false;
-  if (state.level < ADDRESS_LEVEL) return false;
+  if (state.level < BY_ADDRESS_LEVEL) return false;
   const address = maintenanceAddress(item, item.body);
   return inMaintenance.has(address) || hasOverrideAt(state, address);
 }

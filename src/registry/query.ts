@@ -25,7 +25,7 @@ const STEP = 256;
 /** Sorts after every instance id, because ids are ASCII. */
 const AFTER_ALL_IDS = '\uffff';
 const NOT_HEALTHY: readonly Status[] = STATUSES.filter((status) => status !== 'healthy');
-const NONE = revision(0);
+const NO_REVISION = revision(0);
 
 interface Search {
   readonly selector: Selector;
@@ -187,7 +187,7 @@ function draftOf({ addresses }: State, view: ServiceView): SummaryDraft {
     healthy: healthy + (past?.delta.healthy ?? 0),
     total: instanceCount(view),
     tags: tagsOf(view),
-    revision: past === undefined ? (entry?.revision ?? NONE) : past.revision,
+    revision: past === undefined ? (entry?.revision ?? NO_REVISION) : past.revision,
     virtualAddress: findVirtualAddress(addresses, namespace, serviceName),
   };
 }
@@ -211,7 +211,7 @@ function* latestRevision(
   pinned: PinnedRevision,
   { namespace, serviceName }: ServicePosition,
 ): Steps<Revision> {
-  let latest = NONE;
+  let latest = NO_REVISION;
   const isLast = (record: InstanceRecord): boolean => {
     if (record.revision > latest) latest = record.revision;
     return false;

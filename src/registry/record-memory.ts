@@ -13,8 +13,8 @@ interface Slab {
 }
 
 /** Separate slabs for new records and for compacted ones, which tend to be long-lived. */
-const current: Slab = { buffer: new ArrayBuffer(0), used: 0 };
-const longLived: Slab = { buffer: new ArrayBuffer(0), used: 0 };
+const currentSlab: Slab = { buffer: new ArrayBuffer(0), used: 0 };
+const longLivedSlab: Slab = { buffer: new ArrayBuffer(0), used: 0 };
 /** For short-lived bodies, which are copied into a record when their command is applied. */
 const transientSlab: Slab = { buffer: new ArrayBuffer(0), used: 0 };
 
@@ -30,7 +30,7 @@ function allocateOn(slab: Slab, length: number): Uint8Array {
 }
 
 /** Allocates zeroed bytes for a record. */
-export const allocateRecord = (length: number): Uint8Array => allocateOn(current, length);
+export const allocateRecord = (length: number): Uint8Array => allocateOn(currentSlab, length);
 
 /** Allocates zeroed bytes for an instance body that will be appended to the log. */
 export const allocateTransient = (length: number): Uint8Array => allocateOn(transientSlab, length);
@@ -50,7 +50,7 @@ export function storedBytes({ encoded, encodedFrom }: InstanceRecord): Uint8Arra
  */
 function move(record: InstanceRecord): void {
   const stored = storedBytes(record);
-  const target = allocateOn(longLived, stored.length);
+  const target = allocateOn(longLivedSlab, stored.length);
   target.set(stored);
   (record as { encoded: Uint8Array }).encoded = target.subarray(record.encodedFrom);
 }
@@ -75,7 +75,7 @@ export function slabCompactor(): SlabCompactor {
     endPass() {
       const found = new Set<ArrayBufferLike>();
       for (const [buffer, bytes] of inUse) {
-        const isFilling = buffer === current.buffer || buffer === longLived.buffer;
+        const isFilling = buffer === currentSlab.buffer || buffer === longLivedSlab.buffer;
         if (!isFilling && bytes * 2 < buffer.byteLength) found.add(buffer);
       }
       sparse = found;

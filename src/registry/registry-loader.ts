@@ -30,7 +30,7 @@ interface RemovalRecord {
 }
 
 /** Maps each LoadedRegistry handle to its state, until `takeLoadedState` removes the entry. */
-const contents = new WeakMap<LoadedRegistry, RegistryState>();
+const loadedStates = new WeakMap<LoadedRegistry, RegistryState>();
 
 export function emptyState(): RegistryState {
   return {
@@ -102,7 +102,7 @@ export function createRegistryLoader(): RegistryLoader {
       addresses.link(state);
       if (currentHash(state) !== meta.hash) return undefined;
       const loaded = { instanceCount: state.catalog.instanceCount } as LoadedRegistry;
-      contents.set(loaded, state);
+      loadedStates.set(loaded, state);
       return loaded;
     },
   };
@@ -110,9 +110,9 @@ export function createRegistryLoader(): RegistryLoader {
 
 /** Returns the state behind a handle. Can be called once per handle. */
 export function takeLoadedState(loaded: LoadedRegistry): RegistryState {
-  const state = contents.get(loaded);
+  const state = loadedStates.get(loaded);
   assert(state !== undefined, 'a loaded registry can be taken only once');
-  contents.delete(loaded);
+  loadedStates.delete(loaded);
   return state;
 }
 

@@ -29,7 +29,7 @@ import { addHash, stateHash, type MetaWithoutHash } from './state-hash.ts';
 import type { Change, InstanceRecord } from './types.ts';
 import type { VirtualAddresses } from './virtual-addresses.ts';
 
-const NONE = revision(0);
+const NO_REVISION = revision(0);
 
 /** One object for the life of a registry. Installing a snapshot replaces its fields. */
 export interface RegistryState {
@@ -88,9 +88,9 @@ export function putRecord(
     before === undefined || before.serviceName === serviceName
       ? undefined
       : findService(catalog, namespace, before.serviceName);
-  const afterServiceRevision = service?.revision ?? NONE;
+  const afterServiceRevision = service?.revision ?? NO_REVISION;
   const beforeServiceRevision =
-    before === undefined ? NONE : (oldService?.revision ?? afterServiceRevision);
+    before === undefined ? NO_REVISION : (oldService?.revision ?? afterServiceRevision);
   const { after, stored } = storeInstance(record, body);
   let newService: ServiceEntry;
   if (entry === undefined) {

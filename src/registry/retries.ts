@@ -35,13 +35,13 @@ export function deduplicatedResult(
   for (const key of candidateKeys(state, request)) {
     const first = findResult(state.dedup, limits, key, state.registryTimeMs);
     if (first === undefined) continue;
-    const isOwn = first.grant === grant;
-    const isSame = first.fingerprint === fingerprint;
-    if (isSame && isOwn) return first.result;
+    const isSameGrant = first.grant === grant;
+    const isSameBody = first.fingerprint === fingerprint;
+    if (isSameBody && isSameGrant) return first.result;
     // Do not reapply a write just because the client has switched to another token.
-    if (isSame && tookEffect(state, first.result))
+    if (isSameBody && tookEffect(state, first.result))
       return resultForOtherGrant(state, request, first, limits);
-    if (isOwn) return { kind: 'requestIdReused', revision: state.revision };
+    if (isSameGrant) return { kind: 'requestIdReused', revision: state.revision };
   }
   return undefined;
 }

@@ -30,11 +30,11 @@ interface RequiredField {
   readonly content: Uint8Array;
 }
 
-const METADATA = 7;
-const TAGS = 8;
-const VERSION = 9;
-const REGION = 10;
-const ZONE = 11;
+const METADATA_FIELD = 7;
+const TAGS_FIELD = 8;
+const VERSION_FIELD = 9;
+const REGION_FIELD = 10;
+const ZONE_FIELD = 11;
 export const STATUSES: readonly Status[] = ['starting', 'healthy', 'unhealthy', 'draining'];
 
 /** Selects everything in a namespace, or in all namespaces with `*`. */
@@ -96,12 +96,14 @@ function compileSelector(selector: Selector): readonly RequiredField[] {
   if (known !== undefined) return known;
   const wanted: RequiredField[] = [];
   for (const [key, value] of selector.metadata) {
-    wanted.push({ field: METADATA, content: metadataPair(key, value) });
+    wanted.push({ field: METADATA_FIELD, content: metadataPair(key, value) });
   }
-  for (const label of new Set(selector.tags)) wanted.push({ field: TAGS, content: utf8(label) });
-  if (selector.version !== '') wanted.push({ field: VERSION, content: utf8(selector.version) });
-  if (selector.region !== '') wanted.push({ field: REGION, content: utf8(selector.region) });
-  if (selector.zone !== '') wanted.push({ field: ZONE, content: utf8(selector.zone) });
+  for (const label of new Set(selector.tags))
+    wanted.push({ field: TAGS_FIELD, content: utf8(label) });
+  if (selector.version !== '')
+    wanted.push({ field: VERSION_FIELD, content: utf8(selector.version) });
+  if (selector.region !== '') wanted.push({ field: REGION_FIELD, content: utf8(selector.region) });
+  if (selector.zone !== '') wanted.push({ field: ZONE_FIELD, content: utf8(selector.zone) });
   // Sort in encoding order, so that a scan can stop early.
   wanted.sort((left, right) => left.field - right.field);
   wantedFields.set(selector, wanted);

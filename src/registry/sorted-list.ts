@@ -71,15 +71,21 @@ function mergePending<T>(list: SortedList<T>): void {
     const highest = defined(pending[end - 1], 'a pending item');
     const position = Math.min(chunkFor(list, keyOf(highest)), chunks.length - 1);
     const chunk = defined(chunks[position], 'a list with pending items has a chunk');
-    const below = chunks[position - 1]?.at(-1);
-    const start = below === undefined ? 0 : positionIn(list, pending, keyOf(below), end);
-    putInto(list, position, chunk, pending.slice(start, end));
+    const previousLast = chunks[position - 1]?.at(-1);
+    const start =
+      previousLast === undefined ? 0 : positionIn(list, pending, keyOf(previousLast), end);
+    addToChunk(list, position, chunk, pending.slice(start, end));
     end = start;
   }
 }
 
 /** `items` must be sorted and all belong in this chunk. */
-function putInto<T>(list: SortedList<T>, position: number, chunk: T[], items: readonly T[]): void {
+function addToChunk<T>(
+  list: SortedList<T>,
+  position: number,
+  chunk: T[],
+  items: readonly T[],
+): void {
   let all = chunk;
   if (items.length * MERGE_RATIO < chunk.length) {
     for (const item of items) chunk.splice(positionIn(list, chunk, list.keyOf(item)), 0, item);

@@ -38,7 +38,7 @@ import { recordCursor } from './traversal.ts';
 import { STATUSES } from './selector.ts';
 
 /** The command level that introduced virtual addresses. */
-const LEVEL = 4;
+const VIRTUAL_IP_LEVEL = 4;
 /** All nodes must apply the same limits, so changing any requires a new command level. */
 const RETENTION_MS = 24 * 60 * 60 * 1000;
 const FREED_PER_COMMAND = 64;
@@ -94,7 +94,7 @@ export function emptyAddresses(): VirtualAddresses {
 export function queueServices(state: AddressState): void {
   const { addresses, catalog, level } = state;
   // If the queue is not empty, it was already built at an earlier level.
-  if (level < LEVEL || addresses.waiting.size > 0) return;
+  if (level < VIRTUAL_IP_LEVEL || addresses.waiting.size > 0) return;
   let services = 0;
   for (const namespace of catalog.namespaces.values()) services += namespace.services.size;
   // Common case: every service has an address, so startup and snapshots skip the full scan.
@@ -119,7 +119,7 @@ export function updateAddresses(
   changes: readonly Change[],
   at: Revision,
 ): void {
-  if (state.level < LEVEL) return;
+  if (state.level < VIRTUAL_IP_LEVEL) return;
   let last: InstanceRecord | undefined;
   for (const { before, after } of changes) {
     if (before !== undefined && before.serviceName !== after?.serviceName)
@@ -157,18 +157,19 @@ function onRegistered(state: AddressState, record: InstanceRecord): void {
     insert(addresses.waiting, key);
     return;
   }
-  if (addresses.vacant.delete(alloc)) updateAllocation(state, alloc, { emptyMs: 0, emptyAt: NONE });
+  if (addresses.vacant.delete(alloc))
+    updateAllocation(state, alloc, { emptyMs: 0, emptyAt: NO_REVISION });
   // Most instances have no named ports.
   if (!hasNamedPorts(record)) return;
   const { ports } = alloc.service;
-  const all = withPorts(ports, portsOf(record));
+  const all = mergePorts(ports, portsOf(record));
   if (all.size > ports.size) updateAllocation(state, alloc, { ports: all });
 }
 
-const NONE = revision(0);
+const NO_REVISION = revision(0);
 
 /** Adds new named ports. A known name keeps its first port number. */
-function withPorts(
+function mergePorts(
   known: ReadonlyMap<string, number>,
   { ports }: Ports,
 ): ReadonlyMap<string, number> {
@@ -187,8 +188,8 @@ function assignAddress(state: AddressState, key: string, instances: readonly Por
   const address = findFreeAddress(addresses, key);
   const [first] = instances;
   if (address === undefined || first === undefined) return false;
-  const ports = instances.reduce(withPorts, new Map<string, number>());
-  const service = { address, port: first.port, ports, emptyMs: 0, emptyAt: NONE };
+  const ports = instances.reduce(mergePorts, new Map<string, number>());
+  const service = { address, port: first.port, ports, emptyMs: 0, emptyAt: NO_REVISION };
   const hash = addRecord(tracker, key, storeVirtualService(service));
   addAllocation(addresses, { key, service, ...hash });
   return true;
@@ -250,7 +251,7 @@ function updateAllocation(
  */
 export function freeAddresses({ addresses, tracker, registryTimeMs }: AddressState): void {
   let freed = 0;
-  let last = NONE;
+  let last = NO_REVISION;
   for (const alloc of addresses.vacant) {
     const { address, emptyMs, emptyAt } = alloc.service;
     if (registryTimeMs - emptyMs < RETENTION_MS || (freed >= FREED_PER_COMMAND && emptyAt !== last))

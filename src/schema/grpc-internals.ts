@@ -64,12 +64,12 @@ function withConnector(
   const name = '_createSecureConnector';
   const make = privateMember(credentials, name);
   if (typeof make !== 'function') return credentials;
-  const changed: MakeConnector = (...parts) => {
+  const patched: MakeConnector = (...parts) => {
     const connector = (make as MakeConnector).apply(credentials, parts);
     change(connector);
     return connector;
   };
-  return Object.assign(credentials, { [name]: changed });
+  return Object.assign(credentials, { [name]: patched });
 }
 
 function privateMember(owner: unknown, name: string): unknown {

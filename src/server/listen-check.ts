@@ -89,7 +89,7 @@ async function bindTcp({ address, name }: ListenSpec, conflict: string): Promise
   }
 }
 
-const REASONS: Readonly<Record<string, string>> = {
+const BIND_ERROR_TEXTS: Readonly<Record<string, string>> = {
   EADDRINUSE: 'is already in use',
   EADDRNOTAVAIL: 'is not an address of this machine',
   EACCES: 'requires privileges that this process lacks',
@@ -99,5 +99,5 @@ const REASONS: Readonly<Record<string, string>> = {
 
 /** Describes a bind error, as a phrase that follows the address. */
 export function listenProblem(error: unknown): string {
-  return REASONS[errorCode(error)] ?? `cannot be bound: ${messageOf(error)}`;
+  return BIND_ERROR_TEXTS[errorCode(error)] ?? `cannot be bound: ${messageOf(error)}`;
 }

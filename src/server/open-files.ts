@@ -9,7 +9,7 @@ const MAX_DNS_CONNECTIONS = 500;
  * How far the open file limit should exceed the connection limit, as recommended in
  * docs/reference/configuration.md.
  */
-const ADVISED_FILES = 1000;
+const FILE_HEADROOM = 1000;
 
 export interface FileBudget {
   /** Maximum concurrent connections across all client listeners. */
@@ -36,7 +36,7 @@ export function fileBudget(wanted: number, openFiles: number | undefined, forDns
   const connections = Math.max(openFiles - reserved, openFiles >>> 1);
   const message =
     `the open file limit of ${openFiles} allows only ${connections} client connections, not the ${wanted} of ` +
-    `--limit-connections: raise the limit to ${wanted + ADVISED_FILES} (\`ulimit -n\`, systemd: LimitNOFILE), or ` +
+    `--limit-connections: raise the limit to ${wanted + FILE_HEADROOM} (\`ulimit -n\`, systemd: LimitNOFILE), or ` +
     'lower --limit-connections';
   const fields = { event: 'open_file_limit', open_files: openFiles, limit_connections: wanted };
   return { connections, shortage: { fields: { ...fields, connections }, message } };

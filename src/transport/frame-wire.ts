@@ -307,9 +307,9 @@ function writeOutcomeToArray(outcome: WriteOutcome): readonly unknown[] {
     case 'applied':
       return [writeOutcomes.numberOf('applied'), applyResultToArray(outcome.result)];
     case 'failed': {
-      const how = outcome.exhausted === 'diskSpace' ? 'lacksDiskSpace' : 'failed';
+      const wireKind = outcome.exhausted === 'diskSpace' ? 'lacksDiskSpace' : 'failed';
       const { code, message } = outcome;
-      return [writeOutcomes.numberOf(how), errorCodes.numberOf(code), message];
+      return [writeOutcomes.numberOf(wireKind), errorCodes.numberOf(code), message];
     }
   }
 }

@@ -19,14 +19,14 @@ import {
 import { errorCodes, failureFromFields } from './failure-wire.ts';
 import { nodeIdAt, enumCodec } from './fields.ts';
 
-const changes = enumCodec<MemberChange['kind']>({
+const changeKinds = enumCodec<MemberChange['kind']>({
   add: 0,
   promote: 1,
   remove: 2,
   transfer: 3,
   replace: 4,
 });
-const outcomes = enumCodec<MemberOutcome['kind']>({ done: 0, failed: 1 });
+const outcomeKinds = enumCodec<MemberOutcome['kind']>({ done: 0, failed: 1 });
 
 export const memberToArray = (member: MemberIdentity): readonly unknown[] => [
   member.nodeId,
@@ -43,18 +43,21 @@ export const memberAt = (fields: Fields, position: number, label: string): Membe
   clientAddress: textAt(fields, position + 3, `${label}.clientAddress`),
 });
 
-const rowOf = (member: Member): readonly unknown[] => [...memberToArray(member), member.learner];
+const memberToRow = (member: Member): readonly unknown[] => [
+  ...memberToArray(member),
+  member.learner,
+];
 
-function memberOf(value: unknown): Member {
+function memberFromRow(value: unknown): Member {
   const fields = asFields(value, 5, 'member');
   return { ...memberAt(fields, 0, 'member'), learner: flagAt(fields, 4, 'member.learner') };
 }
 
 export function memberChangeToArray(change: MemberChange): readonly unknown[] {
-  const number = changes.numberOf(change.kind);
+  const number = changeKinds.numberOf(change.kind);
   switch (change.kind) {
     case 'add':
-      return [number, rowOf(change.member)];
+      return [number, memberToRow(change.member)];
     case 'promote':
     case 'remove':
     case 'transfer':
@@ -65,10 +68,10 @@ export function memberChangeToArray(change: MemberChange): readonly unknown[] {
 }
 
 export function memberChangeFromFields(fields: Fields): MemberChange {
-  const kind = changes.nameAt(asFields(fields, 2, 'change'), 0, 'change kind');
+  const kind = changeKinds.nameAt(asFields(fields, 2, 'change'), 0, 'change kind');
   switch (kind) {
     case 'add':
-      return { kind, member: memberOf(fields[1]) };
+      return { kind, member: memberFromRow(fields[1]) };
     case 'promote':
     case 'remove':
       return { kind, nodeId: nodeIdAt(fields, 1, `${kind}.nodeId`) };
@@ -91,22 +94,22 @@ export function incarnationsAt(fields: Fields, position: number, label: string):
 }
 
 export function memberOutcomeToArray(outcome: MemberOutcome): readonly unknown[] {
-  const number = outcomes.numberOf(outcome.kind);
+  const number = outcomeKinds.numberOf(outcome.kind);
   switch (outcome.kind) {
     case 'done':
-      return [number, outcome.members.map(rowOf)];
+      return [number, outcome.members.map(memberToRow)];
     case 'failed':
       return [number, errorCodes.numberOf(outcome.code), outcome.message];
   }
 }
 
 export function memberOutcomeFromFields(fields: Fields): MemberOutcome {
-  const kind = outcomes.nameAt(fields, 0, 'outcome kind');
+  const kind = outcomeKinds.nameAt(fields, 0, 'outcome kind');
   switch (kind) {
     case 'done':
       return {
         kind,
-        members: asList(asFields(fields, 2, kind)[1], `${kind}.members`).map(memberOf),
+        members: asList(asFields(fields, 2, kind)[1], `${kind}.members`).map(memberFromRow),
       };
     case 'failed':
       return failureFromFields(fields);

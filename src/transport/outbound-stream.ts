@@ -30,7 +30,7 @@ export interface OutboundStreamOptions {
 
 /** Token bucket for flood protection. The server sends only its hello and window updates. */
 const FLOOD_LIMITS = { burst: 1000, perSecond: 100 } as const;
-const HEADER_BYTES = 16_384;
+const MAX_HEADER_BYTES = 16_384;
 
 export class OutboundStream {
   readonly #options: OutboundStreamOptions;
@@ -60,7 +60,7 @@ export class OutboundStream {
     socket.on('close', () => this.#end(status.UNAVAILABLE, this.#closeReason()));
     this.#connection = new ClientConnection(socket, {
       limits: {
-        headerBytes: HEADER_BYTES,
+        headerBytes: MAX_HEADER_BYTES,
         windowBytes: limits.maxHelloBytes,
         floodLimits: FLOOD_LIMITS,
       },

@@ -103,7 +103,7 @@ export class PeerLink {
     if (state.kind === 'connected') {
       // A ping response may have arrived but not been read yet, so process pending I/O first.
       this.#context.clock.defer(() => {
-        if (this.#state !== state || !state.streams.isPingOverdue(this.#goneAfterMs)) return;
+        if (this.#state !== state || !state.streams.isPingOverdue(this.#unreachableMs)) return;
         this.#onEnd(status.UNAVAILABLE, 'no response after the peer reconnected', false);
       });
       return;
@@ -116,11 +116,11 @@ export class PeerLink {
 
   /** True if the TCP connection was not established in the expected time. */
   #isTimedOut({ stream, sinceMs }: Dialling): boolean {
-    return stream.isConnecting && this.#context.clock.now() - sinceMs > this.#goneAfterMs;
+    return stream.isConnecting && this.#context.clock.now() - sinceMs > this.#unreachableMs;
   }
 
   /** How long to wait for a response to a dial before reporting the peer unreachable. */
-  get #goneAfterMs(): number {
+  get #unreachableMs(): number {
     return 2 * this.#context.heartbeatMs + this.#handshakeMs;
   }
 
@@ -162,7 +162,7 @@ export class PeerLink {
     const { clock, handlers, heartbeatMs, limits, random } = this.#context;
     const link = 1 + Math.floor(random.next() * MAX_LINK_NUMBER);
     const hello = encodeHello({ ...handlers.hello(), target: this.#peer }, link);
-    let reportedGone = false;
+    let wasReported = false;
     const options = {
       address: this.address,
       secure: this.#security(plaintextReason),
@@ -171,22 +171,22 @@ export class PeerLink {
     };
     const stream = new OutboundStream(options, hello, {
       onMessage: (message) => this.#onMessage(message),
-      onEnd: (code, details) => this.#onEnd(code, details, reportedGone),
+      onEnd: (code, details) => this.#onEnd(code, details, wasReported),
     });
-    const cancelGone = clock.after(this.#goneAfterMs, () => {
+    const cancelReport = clock.after(this.#unreachableMs, () => {
       // If this process was delayed, the response may be unread, so process pending I/O first.
       clock.defer(() => {
         if (this.#state.kind !== 'dialling' || this.#state.stream !== stream) return;
-        reportedGone = true;
+        wasReported = true;
         handlers.onUnreachable(this.#peer, 'unanswered');
       });
     });
     const timeoutMs = Math.max(limits.dialTimeoutMs, 4 * heartbeatMs, 2 * this.#handshakeMs);
     const cancelAttempt = clock.after(timeoutMs, () => {
-      this.#onEnd(status.DEADLINE_EXCEEDED, NO_RESPONSE, reportedGone);
+      this.#onEnd(status.DEADLINE_EXCEEDED, NO_RESPONSE, wasReported);
     });
     const cancel = (): void => {
-      cancelGone();
+      cancelReport();
       cancelAttempt();
     };
     return { kind: 'dialling', stream, link, sinceMs: clock.now(), cancel, plaintextReason };
@@ -266,7 +266,7 @@ export class PeerLink {
     this.#context.handlers.onRejected(this.#peer, rejection);
   }
 
-  #onEnd(code: number, details: string, reportedGone: boolean): void {
+  #onEnd(code: number, details: string, wasReported: boolean): void {
     const { clock, handlers, tls, warn } = this.#context;
     const state = this.#state;
     if (state.kind === 'connected') {
@@ -289,7 +289,7 @@ export class PeerLink {
       this.#failures += 1;
       // Skip the backoff after a TCP connect timeout: the timeout has already delayed the retry.
       this.#redialLater(isTimedOut ? 0 : this.#failures);
-      if (!reportedGone) handlers.onUnreachable(this.#peer, 'failed');
+      if (!wasReported) handlers.onUnreachable(this.#peer, 'failed');
     }
   }
 

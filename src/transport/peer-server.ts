@@ -50,7 +50,7 @@ interface Inbound {
 
 /** Allowance for framing on top of the largest batch. */
 const MESSAGE_SLACK_BYTES = 64 * 1024;
-const HEADER_BYTES = 16_384;
+const MAX_HEADER_BYTES = 16_384;
 /** Token bucket for flood protection. Pings are the only overhead frames that a peer sends. */
 const FLOOD_LIMITS = { burst: 1000, perSecond: 100 } as const;
 
@@ -66,12 +66,12 @@ export class PeerServer {
   readonly #events: PeerServerEvents;
   readonly #grpc: GrpcServer;
   /** The TLS server, which is handed its connections and does not listen. Undefined: plaintext. */
-  readonly #secure: Server | undefined;
+  readonly #tlsServer: Server | undefined;
   #listener: HostListener | undefined;
   /** Keyed by remote address and port, in order of arrival. */
   readonly #connections = new Map<string, Connection>();
   /** Keys of the connections that have no accepted hello yet, oldest first. */
-  readonly #pending = new Set<string>();
+  readonly #awaitingHello = new Set<string>();
   /** The current link of each peer. */
   readonly #inbound = new Map<NodeId, Inbound>();
   #stopped = false;
@@ -93,7 +93,7 @@ export class PeerServer {
         messageOut: limits.maxMessageBytes,
         // No limit is needed: there are few peers, with one call each.
         bufferedBytes: Number.POSITIVE_INFINITY,
-        headerBytes: HEADER_BYTES,
+        headerBytes: MAX_HEADER_BYTES,
         windowBytes: limits.receiveWindowBytes,
         floodLimits: FLOOD_LIMITS,
       },
@@ -104,8 +104,8 @@ export class PeerServer {
     });
     if (tls === undefined) return;
     const accept = (socket: Socket): void => this.#grpc.accept(socket);
-    this.#secure = createTlsServer(tls.files, limits.helloTimeoutMs, accept);
-    createAcceptor(this.#secure, this.#acceptorRules(tls));
+    this.#tlsServer = createTlsServer(tls.files, limits.helloTimeoutMs, accept);
+    createAcceptor(this.#tlsServer, this.#acceptorRules(tls));
   }
 
   /** Resolves with the port. Rejects if the address cannot be bound. */
@@ -153,7 +153,7 @@ export class PeerServer {
     for (const peer of this.#inbound.keys())
       this.#drop(peer, status.UNAVAILABLE, 'node is stopping');
     // Closing the server unsubscribes it from certificate reloads.
-    this.#secure?.close();
+    this.#tlsServer?.close();
     for (const { socket, cancelDeadline } of this.#connections.values()) {
       cancelDeadline();
       socket.destroy();
@@ -172,7 +172,7 @@ export class PeerServer {
     if (inbound === undefined) return;
     this.#inbound.delete(peer);
     for (const call of [inbound.call, inbound.bulk])
-      if (call !== undefined) end(call, code, details);
+      if (call !== undefined) endCall(call, code, details);
   }
 
   #onConnection(socket: Socket): void {
@@ -180,24 +180,24 @@ export class PeerServer {
     const { clock, limits, warn } = this.#context;
     // An error is always followed by close, and a connection reset is not worth logging.
     socket.on('error', () => {});
-    const [oldest] = this.#pending;
-    if (this.#pending.size >= limits.maxPendingHellos && oldest !== undefined) {
+    const [oldest] = this.#awaitingHello;
+    if (this.#awaitingHello.size >= limits.maxPendingHellos && oldest !== undefined) {
       warn('too many connections without a hello', remoteHost(oldest), {
         limit: limits.maxPendingHellos,
       });
       this.#close(oldest);
-      this.#pending.delete(oldest);
+      this.#awaitingHello.delete(oldest);
     }
     const cancelDeadline = clock.after(limits.helloTimeoutMs, () => {
       warn('hello timed out', remoteHost(key), { limitMs: limits.helloTimeoutMs });
       this.#close(key);
     });
-    this.#pending.add(key);
+    this.#awaitingHello.add(key);
     const connection: Connection = { socket, cancelDeadline, skipWarning: false };
     this.#connections.set(key, connection);
     socket.once('close', () => {
       cancelDeadline();
-      this.#pending.delete(key);
+      this.#awaitingHello.delete(key);
       // Deferred, because TLS reports its reason for rejecting only after the close.
       clock.defer(() => {
         if (!connection.skipWarning && !this.#stopped) {
@@ -206,8 +206,8 @@ export class PeerServer {
         if (this.#connections.get(key) === connection) this.#connections.delete(key);
       });
     });
-    if (this.#secure === undefined) this.#grpc.accept(socket);
-    else this.#secure.emit('connection', socket);
+    if (this.#tlsServer === undefined) this.#grpc.accept(socket);
+    else this.#tlsServer.emit('connection', socket);
   }
 
   /** Closes a connection. The caller has already logged the reason. */
@@ -244,7 +244,7 @@ export class PeerServer {
         ended = true;
         const peer = from ?? remoteHost(key);
         this.#context.warn('peer sent an invalid frame', peer, { details: error.message });
-        end(call, status.INVALID_ARGUMENT, error.message);
+        endCall(call, status.INVALID_ARGUMENT, error.message);
         finish();
       }
     };
@@ -256,7 +256,8 @@ export class PeerServer {
     if (inbound?.bulk === call) inbound.bulk = undefined;
     if (inbound?.call !== call) return;
     this.#inbound.delete(peer);
-    if (inbound.bulk !== undefined) end(inbound.bulk, status.ABORTED, 'the urgent stream ended');
+    if (inbound.bulk !== undefined)
+      endCall(inbound.bulk, status.ABORTED, 'the urgent stream ended');
   }
 
   /** Handles the first message of a stream. Returns the peer's node id if it is admitted. */
@@ -280,7 +281,7 @@ export class PeerServer {
     if (!this.#verifyPeer(call, key, nodeId)) return undefined;
     const inbound = this.#inbound.get(nodeId);
     if (inbound?.link !== link || inbound.bulk !== undefined) {
-      end(call, status.FAILED_PRECONDITION, 'the urgent stream has ended');
+      endCall(call, status.FAILED_PRECONDITION, 'the urgent stream has ended');
       return undefined;
     }
     this.#clearPending(key);
@@ -290,7 +291,7 @@ export class PeerServer {
 
   #clearPending(key: string): void {
     this.#connections.get(key)?.cancelDeadline();
-    this.#pending.delete(key);
+    this.#awaitingHello.delete(key);
   }
 
   #admit(call: Call, key: string, { hello, link }: HelloPayload): NodeId | undefined {
@@ -331,7 +332,7 @@ export class PeerServer {
     if (problem === undefined) return true;
     const message = `its certificate ${problem}`;
     warn('rejected a peer', name, { reason: 'certificate', message, address: remoteHost(key) });
-    end(call, status.UNAUTHENTICATED, '');
+    endCall(call, status.UNAUTHENTICATED, '');
     return false;
   }
 
@@ -345,7 +346,7 @@ export class PeerServer {
 }
 
 /** Ends a call and its dedicated connection. */
-function end(call: Call, code: Status, details: string): void {
+function endCall(call: Call, code: Status, details: string): void {
   call.fail({ code, details });
   call.connection.shutdown();
 }

@@ -109,7 +109,7 @@ export function encodeRejection({ reason, message }: Rejection): Buffer {
  */
 export function encodeFrames(frames: readonly PeerFrame[], maxBytes: number): readonly Buffer[] {
   const packed = packView([payloadKinds.numberOf('frames'), ...frames.map(frameToArray)]);
-  if (packed.length + MAX_HEADER_BYTES <= maxBytes) return [wrap(packed)];
+  if (packed.length + MAX_HEADER_BYTES <= maxBytes) return [toPeerMessage(packed)];
   assert(frames.length > 1, `a peer frame of ${packed.length} bytes exceeds ${maxBytes}`);
   const half = frames.length >>> 1;
   return [
@@ -204,10 +204,10 @@ function addedInV1(
   };
 }
 
-const encodePayload = (fields: readonly unknown[]): Buffer => wrap(packView(fields));
+const encodePayload = (fields: readonly unknown[]): Buffer => toPeerMessage(packView(fields));
 
 /** Prefixes the payload with tag and length. Copies it, because the packer reuses its buffer. */
-function wrap(payload: Uint8Array): Buffer {
+function toPeerMessage(payload: Uint8Array): Buffer {
   const header = [PAYLOAD_TAG];
   for (let rest = payload.length; ; rest >>>= 7) {
     if (rest < 0x80) {

@@ -11,7 +11,7 @@ import { type Principal, principalOf, authorizeRead } from './principal.ts';
 import { reauthorizeStream } from './stream-reauthorization.ts';
 import { isThisHost } from './local-client.ts';
 
-const EVERYTHING = { namespace: '*', service: '*' } as const;
+const ALL_SERVICES = { namespace: '*', service: '*' } as const;
 /**
  * The state machine does not authorize cluster-wide operations, so they need a linearizable read: a
  * lagging node may not know that a permission was revoked or that access control is enabled.
@@ -82,7 +82,7 @@ const notOperatorError = ({ name }: Principal): AccessError =>
   new AccessError('permission_denied', `${name} has no permission to operate *`);
 
 export const mayOperate = ({ grant }: Principal): boolean =>
-  grant === undefined || allowsAllOf(grant, 'operate', EVERYTHING);
+  grant === undefined || allowsAllOf(grant, 'operate', ALL_SERVICES);
 
 /** True if the client's host may administer the cluster while access control is off. */
 export const isAdminHost = ({ allowRemoteAdmin }: CallContext, caller: Caller): boolean =>

@@ -75,7 +75,7 @@ function unauthenticatedError(caller: Caller): AccessError {
   );
 }
 
-const ZERO = revision(0);
+const NO_MIN_REVISION = revision(0);
 
 export interface AuthorizedRead {
   /** How stale the local state may be, in milliseconds. */
@@ -109,7 +109,7 @@ export async function resolvePrincipal(context: CallContext, caller: Caller): Pr
   } catch (error) {
     if (!(error instanceof AccessError)) throw error;
   }
-  return queryLeader(context, caller);
+  return authenticateOnLeader(context, caller);
 }
 
 /**
@@ -123,15 +123,19 @@ export function principalAsOf(
   resultRevision: Revision,
 ): Promise<Principal> {
   const isBehind = context.node.registry.revision < resultRevision;
-  return isBehind ? queryLeader(context, caller) : resolvePrincipal(context, caller);
+  return isBehind ? authenticateOnLeader(context, caller) : resolvePrincipal(context, caller);
 }
 
-async function queryLeader(context: CallContext, caller: Caller): Promise<Principal> {
+async function authenticateOnLeader(context: CallContext, caller: Caller): Promise<Principal> {
   const auth = await context.node.authenticate(credentialsOf(caller), caller.deadlineOnly);
   if (auth !== undefined) return toPrincipal(context, caller, auth);
   // This node is the leader, or the leader's version does not support the request. Fall back to a
   // linearizable read.
-  const options = { consistency: 'linearizable', minRevision: ZERO, maxStalenessMs: 0 } as const;
+  const options = {
+    consistency: 'linearizable',
+    minRevision: NO_MIN_REVISION,
+    maxStalenessMs: 0,
+  } as const;
   return (await authorizeRead(context, { ...options, ...caller.deadlineOnly }, caller)).principal;
 }
 

@@ -25,8 +25,8 @@ export function reauthorizeStream(
   caller: Caller,
   listener: ReauthorizationListener,
 ): () => void {
-  const { armExpiry, stop } = subscribe(context, caller, listener, false);
-  armExpiry(principalOf(context, caller));
+  const { armExpiry: scheduleExpiry, stop } = subscribe(context, caller, listener, false);
+  scheduleExpiry(principalOf(context, caller));
   return stop;
 }
 
@@ -62,7 +62,7 @@ function subscribe(
   };
   const accept = (principal: Principal): void => {
     if (isStopped) return;
-    armExpiry(principal);
+    scheduleExpiry(principal);
     listener.onChanged?.(principal);
   };
   const reject = (error: Error): void => {
@@ -85,7 +85,7 @@ function subscribe(
     mayLag &&= principal.grant === undefined;
     accept(principal);
   };
-  const armExpiry = ({ grant }: Principal): void => {
+  const scheduleExpiry = ({ grant }: Principal): void => {
     cancelTimer();
     const endsAtMs = grant?.endsAtMs ?? 0;
     if (endsAtMs === 0) return;
@@ -93,5 +93,5 @@ function subscribe(
     cancelTimer = clock.after(Math.min(leftMs, MAX_TIMER_MS), check);
   };
   const unsubscribe = node.onGrantsChange(check);
-  return { check, stop, armExpiry };
+  return { check, stop, armExpiry: scheduleExpiry };
 }

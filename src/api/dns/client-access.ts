@@ -40,7 +40,7 @@ export function networkViews(grants: readonly Grant[], unixMs: number): readonly
  */
 export type ClientScope = View | 'denied' | undefined;
 
-const MAX_ADDRESSES = 10_000;
+const MAX_CACHED_ADDRESSES = 10_000;
 
 export class DnsClients {
   #isEnabled = false;
@@ -64,7 +64,7 @@ export class DnsClients {
     if (this.#scopes.has(address)) return this.#scopes.get(address);
     const network = this.#networks.find(({ contains }) => contains(address));
     const scope = network === undefined ? 'denied' : network.view;
-    if (this.#scopes.size >= MAX_ADDRESSES) this.#scopes.clear();
+    if (this.#scopes.size >= MAX_CACHED_ADDRESSES) this.#scopes.clear();
     this.#scopes.set(address, scope);
     return scope;
   }

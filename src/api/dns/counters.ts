@@ -12,7 +12,7 @@ const TYPE_OFFSETS: ReadonlyMap<number, number> = new Map([
   [RR_TYPE.soa, 4],
   [RR_TYPE.any, 5],
 ]);
-const OTHER = 6;
+const OTHER_TYPE_OFFSET = 6;
 const RCODES: readonly (readonly [code: number, name: string])[] = [
   [RCODE.noError, 'NOERROR'],
   [RCODE.formatError, 'FORMERR'],
@@ -47,7 +47,9 @@ export class DnsCounters {
   }
 
   countResponse(type: number, code: number): void {
-    this.#add((TYPE_OFFSETS.get(type) ?? OTHER) * RCODES.length + (RCODE_OFFSETS[code] ?? 0));
+    this.#add(
+      (TYPE_OFFSETS.get(type) ?? OTHER_TYPE_OFFSET) * RCODES.length + (RCODE_OFFSETS[code] ?? 0),
+    );
   }
 
   countTruncated(): void {

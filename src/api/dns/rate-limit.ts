@@ -16,13 +16,13 @@ export type RateLimitAction = 'answer' | 'truncate' | 'drop';
 
 export class ResponseRateLimiter {
   readonly #counts = new Map<string, number>();
-  #untilMs = 0;
+  #windowEndMs = 0;
 
   actionFor(address: string, nowMs: number): RateLimitAction {
     if (isLocalClient(address)) return 'answer';
-    if (nowMs >= this.#untilMs) {
+    if (nowMs >= this.#windowEndMs) {
       this.#counts.clear();
-      this.#untilMs = nowMs + SECOND_MS;
+      this.#windowEndMs = nowMs + SECOND_MS;
     }
     const network = this.#counts.size < MAX_NETWORKS ? networkOf(address) : '';
     const count = (this.#counts.get(network) ?? 0) + 1;

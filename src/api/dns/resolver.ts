@@ -44,7 +44,7 @@ interface CachedName {
   readonly byType: Map<number, Reply>;
 }
 
-const MAX_NAMES = 50_000;
+const MAX_CACHED_NAMES = 50_000;
 /** QTYPE and QCLASS, which follow QNAME in the question section. */
 const TYPE_AND_CLASS_BYTES = 4;
 const CACHED_TYPES: ReadonlySet<number> = new Set([RR_TYPE.a, RR_TYPE.aaaa, RR_TYPE.srv]);
@@ -125,7 +125,7 @@ export class Resolver {
   }
 
   #cache(name: string, cached: CachedName): void {
-    if (this.#names.size >= MAX_NAMES) this.#names.clear();
+    if (this.#names.size >= MAX_CACHED_NAMES) this.#names.clear();
     this.#names.set(name, cached);
   }
 

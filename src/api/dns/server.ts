@@ -58,7 +58,7 @@ class DnsServer implements DnsListener {
   readonly #options: DnsListenerOptions;
   readonly #unsubscribes: (() => void)[];
   #thread: DnsThread | undefined;
-  #ended: Promise<void> = Promise.resolve();
+  #threadExited: Promise<void> = Promise.resolve();
   #cancelRestart: () => void = () => undefined;
   #cancelExpiry: () => void = () => undefined;
   /** The access state last sent to the thread. */
@@ -94,7 +94,7 @@ class DnsServer implements DnsListener {
     this.#cancelExpiry();
     this.#cancelRestart();
     this.#thread?.postMessage({ kind: 'stop' }, []);
-    await this.#ended;
+    await this.#threadExited;
   }
 
   /** `onBound` receives the bound port, or the reason why binding failed. */
@@ -112,7 +112,7 @@ class DnsServer implements DnsListener {
       if (message.kind === 'listening') port = message.port;
       this.#onThreadMessage(message, feed, onBound);
     });
-    this.#ended = new Promise((resolve) => {
+    this.#threadExited = new Promise((resolve) => {
       thread.onEnd((error) => {
         this.#thread = undefined;
         feed.stop(ANSWER_LIFETIME_MS);
@@ -169,10 +169,12 @@ class DnsServer implements DnsListener {
       { kind: 'access', enabled, networks: networkViews(networks, unixMs) },
       [],
     );
-    const ends = networks.map(({ endsAtMs }) => endsAtMs).filter((endsAtMs) => endsAtMs > unixMs);
+    const expiryTimes = networks
+      .map(({ endsAtMs }) => endsAtMs)
+      .filter((endsAtMs) => endsAtMs > unixMs);
     this.#cancelExpiry();
-    if (ends.length === 0) return;
-    const nextMs = Math.min(Math.min(...ends) - unixMs, MAX_TIMER_MS);
+    if (expiryTimes.length === 0) return;
+    const nextMs = Math.min(Math.min(...expiryTimes) - unixMs, MAX_TIMER_MS);
     this.#cancelExpiry = clock.after(nextMs, () => this.#sendAccess());
   }
 

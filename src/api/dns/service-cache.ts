@@ -63,8 +63,8 @@ const STEPS_PER_ROUND = 16;
 const SLICE_MS = 0.25;
 const ROUNDS_PER_SLICE = 16;
 /** Added to the TTL: an answer may be in flight, or in a cache that counts whole seconds. */
-const MARGIN_MS = 1000;
-export const ANSWER_LIFETIME_MS = TTL_SECONDS * 1000 + MARGIN_MS;
+const TTL_MARGIN_MS = 1000;
+export const ANSWER_LIFETIME_MS = TTL_SECONDS * 1000 + TTL_MARGIN_MS;
 const NEVER = Number.NEGATIVE_INFINITY;
 const LENGTH_BYTES = 4;
 const NO_ENDPOINTS = new EndpointSet();

@@ -15,7 +15,7 @@ interface Context {
 }
 
 /** A service that the thread has a copy of. */
-interface Replica {
+interface ServiceCopy {
   readonly key: string;
   readonly namespace: string;
   readonly service: string;
@@ -53,15 +53,15 @@ const OCTETS = 4;
 export class ServiceFeed {
   readonly #context: Context;
   /** By `serviceKey`. */
-  readonly #copies = new Map<string, Replica>();
+  readonly #copies = new Map<string, ServiceCopy>();
   /** Copies with changes that wait for the next batch. */
-  readonly #changed = new Set<Replica>();
+  readonly #changed = new Set<ServiceCopy>();
   /** Copies being sent, in round-robin order. */
-  readonly #sending = new Set<Replica>();
+  readonly #sending = new Set<ServiceCopy>();
   /**
    * One hold per version sent. It makes drains wait until the thread stops serving that version.
    */
-  readonly #holds = new Map<number, { hold: DrainHold; copy: Replica }>();
+  readonly #holds = new Map<number, { hold: DrainHold; copy: ServiceCopy }>();
   #lookups: Lookup[] = [];
   #updates: Update[] = [];
   #lastVersion = 0;
@@ -112,7 +112,7 @@ export class ServiceFeed {
   }
 
   /** Discards the thread's copy of a service. The next query for the service reloads it. */
-  #drop(copy: Replica): void {
+  #drop(copy: ServiceCopy): void {
     const { key, namespace, service } = copy;
     if (this.#copies.get(serviceKey(namespace, service)) !== copy) return;
     this.#copies.delete(serviceKey(namespace, service));
@@ -163,20 +163,28 @@ export class ServiceFeed {
     );
     const load = { after: undefined };
     const changedIds = new Set<string>();
-    const copy: Replica = { key, namespace, service, subscription, load, changedIds, versions: 0 };
+    const copy: ServiceCopy = {
+      key,
+      namespace,
+      service,
+      subscription,
+      load,
+      changedIds,
+      versions: 0,
+    };
     this.#copies.get(serviceKey(namespace, service))?.subscription.close();
     this.#copies.set(serviceKey(namespace, service), copy);
     this.#sending.add(copy);
   }
 
-  #markChanged(copy: Replica, instanceId: string): void {
+  #markChanged(copy: ServiceCopy, instanceId: string): void {
     copy.changedIds.add(instanceId);
     this.#changed.add(copy);
     this.#scheduleBatch();
   }
 
   /** Pages and changes both carry current records, so their order does not matter. */
-  #sendDelta(copy: Replica, budget: Budget): void {
+  #sendDelta(copy: ServiceCopy, budget: Budget): void {
     const { registry } = this.#context.node;
     const { key, namespace, service, changedIds } = copy;
     if (registry.countOf(namespace, service) === 0) return this.#drop(copy);
@@ -194,12 +202,12 @@ export class ServiceFeed {
     const isComplete = copy.load === undefined && changedIds.size === 0;
     if (isComplete) this.#changed.delete(copy);
     else this.#sending.add(copy);
-    const version = isComplete ? this.#hold(copy) : undefined;
+    const version = isComplete ? this.#holdNewVersion(copy) : undefined;
     const instances = concatRecords(records);
     this.#updates.push({ kind: 'delta', key, namespace, service, instances, removedIds, version });
   }
 
-  #nextPage(copy: Replica, budget: Budget): InstanceRecord[] {
+  #nextPage(copy: ServiceCopy, budget: Budget): InstanceRecord[] {
     const { namespace, service, load } = copy;
     if (load === undefined) return [];
     const selector = { ...selectAll(namespace), services: [service] };
@@ -210,7 +218,7 @@ export class ServiceFeed {
   }
 
   /** Allocates a version number, and makes drains wait until the thread releases it. */
-  #hold(copy: Replica): number {
+  #holdNewVersion(copy: ServiceCopy): number {
     copy.versions += 1;
     this.#holds.set(++this.#lastVersion, { hold: copy.subscription.hold(), copy });
     return this.#lastVersion;

@@ -22,7 +22,7 @@ export class TcpListener {
 
   constructor(context: ListenerContext) {
     this.#context = context;
-    this.#sweep();
+    this.#closeIdle();
   }
 
   /** Creates the server for one listening address. */
@@ -45,11 +45,11 @@ export class TcpListener {
     for (const connection of this.#connections) connection.end();
   }
 
-  #sweep(): void {
+  #closeIdle(): void {
     const { clock } = this.#context;
     const nowMs = clock.now();
     for (const connection of this.#connections) connection.closeIfIdle(nowMs);
-    this.#cancelSweep = clock.after(IDLE_CHECK_MS, () => this.#sweep());
+    this.#cancelSweep = clock.after(IDLE_CHECK_MS, () => this.#closeIdle());
   }
 }
 
@@ -58,7 +58,7 @@ class Connection {
   readonly #socket: Socket;
   readonly #client: QueryClient;
   #received: Buffer = Buffer.alloc(0);
-  #lastMs: number;
+  #lastQueryMs: number;
   /** Set while waiting for the node, for the client to read, or for the next loop iteration. */
   #paused = false;
   /** The client has half-closed the connection. */
@@ -75,7 +75,7 @@ class Connection {
       address,
       localAddress,
     };
-    this.#lastMs = context.clock.now();
+    this.#lastQueryMs = context.clock.now();
     socket.on('data', (bytes) => {
       this.#received = this.#received.length === 0 ? bytes : Buffer.concat([this.#received, bytes]);
       this.#respondAll();
@@ -89,7 +89,7 @@ class Connection {
   }
 
   closeIfIdle(nowMs: number): void {
-    if (nowMs - this.#lastMs >= IDLE_MS) this.end();
+    if (nowMs - this.#lastQueryMs >= IDLE_MS) this.end();
   }
 
   end(): void {
@@ -110,7 +110,7 @@ class Connection {
     if (this.#paused || this.#socket.destroyed) return;
     this.#socket.cork();
     for (let count = 0; !this.#paused; count++) {
-      const query = this.#next();
+      const query = this.#peekQuery();
       if (query === undefined) break;
       if (count === QUERIES_PER_ITERATION) {
         this.#pause();
@@ -126,7 +126,7 @@ class Connection {
   }
 
   /** Returns the next complete query without consuming it. */
-  #next(): Buffer | undefined {
+  #peekQuery(): Buffer | undefined {
     const received = this.#received;
     if (received.length < LENGTH_BYTES) return undefined;
     const length = received.readUInt16BE(0);
@@ -148,7 +148,7 @@ class Connection {
       services.whenReady(reply.lookup, () => this.#resumeReading());
       return;
     }
-    this.#lastMs = clock.now();
+    this.#lastQueryMs = clock.now();
     this.#received = this.#received.subarray(LENGTH_BYTES + query.length);
     if (reply === undefined) return;
     const length = Buffer.allocUnsafe(LENGTH_BYTES);

@@ -37,7 +37,7 @@ interface UdpOptions {
 /**
  * The socket receive buffer. Datagrams queue here while the thread is busy; overflow is dropped.
  */
-const RECEIVE_BYTES = 4 << 20;
+const RECEIVE_BUFFER_BYTES = 4 << 20;
 
 export const isWildcard = (address: string): boolean => address === '0.0.0.0' || address === '::';
 
@@ -101,7 +101,7 @@ function bind(address: string, port: number, reuseAddr: boolean): Promise<Socket
       socket.off('error', fail);
       // A response that could not be sent is like one that was lost: the client retries.
       socket.on('error', () => undefined);
-      socket.setRecvBufferSize(RECEIVE_BYTES);
+      socket.setRecvBufferSize(RECEIVE_BUFFER_BYTES);
       resolve(socket);
     });
   });

@@ -32,8 +32,8 @@ export class ConnectionWatches {
   }
 
   #release(peer: string): void {
-    const left = (this.#byPeer.get(peer) ?? 1) - 1;
-    if (left > 0) this.#byPeer.set(peer, left);
+    const remaining = (this.#byPeer.get(peer) ?? 1) - 1;
+    if (remaining > 0) this.#byPeer.set(peer, remaining);
     else this.#byPeer.delete(peer);
   }
 }

@@ -17,7 +17,7 @@ const encodeHealth = encoderOf('HealthCheckResponse');
 const encodeHealthList = encoderOf('HealthListResponse');
 
 /** The service names that have a health status. */
-const NAMES = ['', serviceNames.registry] as const;
+const HEALTH_SERVICE_NAMES = ['', serviceNames.registry] as const;
 
 export class HealthService {
   readonly #context: HandlerContext;
@@ -48,7 +48,9 @@ export class HealthService {
         return encodeHealth({ status: state });
       }),
       List: unary(this.#context, async () => {
-        const statuses = NAMES.map((name) => [name, { status: this.#stateOf(name) }] as const);
+        const statuses = HEALTH_SERVICE_NAMES.map(
+          (name) => [name, { status: this.#stateOf(name) }] as const,
+        );
         return encodeHealthList({ statuses: Object.fromEntries(statuses) });
       }),
       Watch: this.#watch(),
@@ -77,34 +79,34 @@ export class HealthService {
         cleanUp();
         failCall(this.#context, call, error);
       };
-      const notifyWatchers = (): void => {
+      const sendStatus = (): void => {
         const state = this.#stateOf(name);
         if (state === lastSent) return;
         // Backpressure: a slow client gets only the latest status, once it resumes reading.
-        if (call.pendingBytes > 0) return call.whenFlushed(notifyWatchers);
+        if (call.pendingBytes > 0) return call.whenFlushed(sendStatus);
         lastSent = state;
         call.write(encodeHealth({ status: state }));
       };
       const cleanUp = (): void => {
-        this.#watches.delete(notifyWatchers);
+        this.#watches.delete(sendStatus);
         this.#streams.remove(fail);
       };
       try {
         name = decodeCheck(checkMessageSize(this.#context, request), this.#context.limits).service;
-        this.#admit();
+        this.#checkWatchLimit();
       } catch (error) {
         fail(error);
         return;
       }
-      this.#watches.add(notifyWatchers);
+      this.#watches.add(sendStatus);
       call.onCancel = cleanUp;
-      notifyWatchers();
+      sendStatus();
       this.#streams.add(fail);
     };
     return { requests: 'one', begin };
   }
 
-  #admit(): void {
+  #checkWatchLimit(): void {
     const limit = this.#context.limits.healthWatches;
     if (this.#watches.size >= limit) {
       throw new RegistryError(

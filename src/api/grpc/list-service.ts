@@ -4,7 +4,7 @@ import { singleStep, type Steps } from '../../lib/time-slicing.ts';
 import type { Method } from '../../net/grpc/call.ts';
 import type { InstanceRecord, ServiceSummary } from '../../registry/index.ts';
 import { ListResponses } from '../handlers/list-responses.ts';
-import { openInstances, openServices } from '../handlers/lists.ts';
+import { openInstanceList, openServiceList } from '../handlers/lists.ts';
 import { type HandlerContext, unary, type UnaryHandler } from './call.ts';
 import { encodeItems, encodePage, encodeServiceSummary } from './encode.ts';
 import { decoderOf } from './request-decoder.ts';
@@ -27,7 +27,7 @@ export function listHandlers(context: HandlerContext) {
   const framed = (handler: UnaryHandler): Method => unary(context, handler, { isFramed: true });
   return {
     ListInstances: framed(async (bytes, caller) => {
-      const list = await openInstances(context, decodeListInstances(bytes, limits), caller);
+      const list = await openInstanceList(context, decodeListInstances(bytes, limits), caller);
       return (await responses.encode(list, encodeInstances, format)).bytes;
     }),
     ListServices: framed(async (bytes, caller) => {
@@ -37,7 +37,12 @@ export function listHandlers(context: HandlerContext) {
         encoded.set(summary, item);
         return item.length;
       };
-      const list = await openServices(context, decodeListServices(bytes, limits), caller, measure);
+      const list = await openServiceList(
+        context,
+        decodeListServices(bytes, limits),
+        caller,
+        measure,
+      );
       const encodeServices = listEncoder((one: ServiceSummary) =>
         defined(encoded.get(one), 'summary must be encoded'),
       );

@@ -15,8 +15,8 @@ const ABSENT_VALUE = { text: '', uint32: 0, enum: 0, flag: false, revision: 0, t
 export type ValueKind = keyof typeof ABSENT_VALUE;
 
 /** Empty defaults shared by all messages. The decoder replaces them before adding elements. */
-const NO_LIST: readonly unknown[] = [];
-const NO_MAP: ReadonlyMap<unknown, unknown> = new Map();
+const EMPTY_LIST: readonly unknown[] = [];
+const EMPTY_MAP: ReadonlyMap<unknown, unknown> = new Map();
 
 export interface FieldShape {
   readonly number: number;
@@ -86,7 +86,7 @@ const LIMITS: Readonly<Record<string, keyof ApiLimits | number>> = {
   'CreateGrantRequest.networks': 16,
   'ChangeGrantRequest.allow': 64,
 };
-const SLACK = 16;
+const DUPLICATE_SLACK = 16;
 
 /** The members of a oneof share one property, whose `kind` identifies the member. */
 const ONEOFS: Readonly<Record<string, string>> = { 'HealthCheck.kind': 'target' };
@@ -162,10 +162,17 @@ function fieldShape(field: protobuf.Field, message: string): FieldShape {
   const limit = defined(LIMITS[path], `no entry in LIMITS for ${path}`);
   if (field.map) {
     const entry = messageShape([singular(1, 'key', '', 'text'), singular(2, 'value', '', value)]);
-    return { ...single, value: entry, cardinality: 'map', limit, slack: SLACK, absent: NO_MAP };
+    return {
+      ...single,
+      value: entry,
+      cardinality: 'map',
+      limit,
+      slack: DUPLICATE_SLACK,
+      absent: EMPTY_MAP,
+    };
   }
-  const slack = typeof value === 'object' ? 1 : SLACK;
-  return { ...single, cardinality: 'list', limit, slack, absent: NO_LIST };
+  const slack = typeof value === 'object' ? 1 : DUPLICATE_SLACK;
+  return { ...single, cardinality: 'list', limit, slack, absent: EMPTY_LIST };
 }
 
 function valueTypeOf(field: protobuf.Field, path: string): FieldShape['value'] {

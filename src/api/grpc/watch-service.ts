@@ -45,7 +45,7 @@ class WatchStream {
   /** The last acknowledgement that arrived while the stream was opening. */
   #pendingAck: ReturnType<typeof parseAcknowledgement> | undefined;
   #cancelTimer: () => void = () => {};
-  #release: () => void = () => {};
+  #releaseSlot: () => void = () => {};
 
   constructor(services: WatchServices, call: Call) {
     this.#services = services;
@@ -65,7 +65,7 @@ class WatchStream {
     };
     call.onCancel = () => this.#close(call.connection.isOpen ? undefined : 'broken');
     try {
-      this.#release = connections.admit(call.connection.peer);
+      this.#releaseSlot = connections.admit(call.connection.peer);
     } catch (error) {
       this.#fail(error);
       return;
@@ -142,7 +142,7 @@ class WatchStream {
     if (previous.kind === 'closed') return;
     this.#state = { kind: 'closed' };
     this.#cancelTimer();
-    this.#release();
+    this.#releaseSlot();
     this.#services.streams.remove(this.#fail);
     this.#controller.abort();
     if (previous.kind === 'open') previous.cursor.close(cause);

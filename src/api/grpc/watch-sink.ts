@@ -9,9 +9,9 @@ import type { WatchSink } from '../../ports/watch-hub.ts';
  * High-water mark for bytes held back by HTTP/2 flow control. Above it, the cursor pauses until the
  * buffer is empty.
  */
-const PENDING_BYTES = 128 * 1024;
+const MAX_PENDING_BYTES = 128 * 1024;
 /** High-water mark in messages: a lagging watcher is better served by one merged message. */
-const PENDING_MESSAGES = 16;
+const MAX_PENDING_MESSAGES = 16;
 
 export interface WatchSinkOptions {
   readonly call: Pick<Call, 'hasEnded' | 'pendingBytes' | 'whenFlushed' | 'writeFramed'>;
@@ -34,7 +34,8 @@ export function createWatchSink({ call, drained, ended }: WatchSinkOptions): Wat
       if (call.pendingBytes === 0) pendingMessages = 0;
       pendingMessages += 1;
       const hasCapacity =
-        pendingMessages < PENDING_MESSAGES && call.pendingBytes + message.length <= PENDING_BYTES;
+        pendingMessages < MAX_PENDING_MESSAGES &&
+        call.pendingBytes + message.length <= MAX_PENDING_BYTES;
       call.writeFramed(message);
       // Only the last write before a pause needs a drain callback; most writes go to an empty
       // buffer.

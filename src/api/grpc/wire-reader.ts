@@ -42,7 +42,7 @@ export function endOfValue(reader: Reader): number {
   return end;
 }
 
-const REPLACEMENT = '\ufffd';
+const REPLACEMENT_CHARACTER = '\ufffd';
 
 /** The reader must be backed by a Buffer. */
 export function readText(reader: Reader, label: string): string {
@@ -51,7 +51,7 @@ export function readText(reader: Reader, label: string): string {
   const bytes = reader.buf as Buffer;
   const text = bytes.toString('utf8', from, end);
   reader.pos = end;
-  if (text.includes(REPLACEMENT) && !isUtf8(bytes.subarray(from, end))) {
+  if (text.includes(REPLACEMENT_CHARACTER) && !isUtf8(bytes.subarray(from, end))) {
     throw new FieldError(label, 'is not valid UTF-8');
   }
   return text;

@@ -8,7 +8,7 @@ import type { MessageOf } from '../../schema/messages.ts';
 import type { CallContext, Caller } from './caller.ts';
 import { describeGrantChange } from './grant-difference.ts';
 import { grantMessage } from './grants.ts';
-import { DEFAULT_PAGE, requireLevel } from './history.ts';
+import { DEFAULT_PAGE_SIZE, requireCommandLevel } from './history.ts';
 import { countFitting } from './lists.ts';
 import type { InputOf } from '../validation/request-types.ts';
 import { parseGrantName } from '../validation/grant.ts';
@@ -25,9 +25,12 @@ export async function grantHistory(
   const { node, limits } = context;
   const { sinceMs, pageToken } = input;
   const name = input.name === '' ? '' : parseGrantName(input.name);
-  const pageSize = parsePageSize(input.pageSize || Math.min(DEFAULT_PAGE, limits.pageSize), limits);
+  const pageSize = parsePageSize(
+    input.pageSize || Math.min(DEFAULT_PAGE_SIZE, limits.pageSize),
+    limits,
+  );
   await authorizeOperator(context, caller);
-  requireLevel(context, GRANT_CHANGES_LEVEL);
+  requireCommandLevel(context, GRANT_CHANGES_LEVEL);
   const { revision, grants } = node.registry;
   const tokenScope = {
     clusterUuid: node.status().clusterUuid,

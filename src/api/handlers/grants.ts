@@ -48,7 +48,7 @@ export const grantMessage = (grant: GrantFields): MessageOf<'Grant'> => ({
 
 /** Name of the admin grant that bootstrapping creates, or recreates if its token is lost. */
 const BOOTSTRAP_NAME = 'bootstrap';
-const EVERYTHING: Rule = {
+const ADMIN_RULE: Rule = {
   rights: ['read', 'register', 'deregister', 'operate'],
   namespace: '*',
   service: '*',
@@ -64,9 +64,9 @@ export async function bootstrap(
   const { proof } = input;
   checkIdempotency(input, context.limits);
   if (proof === '') requireAdminHost(context, caller);
-  else await checkProof(context, proof);
+  else await checkBootstrapSecret(context, proof);
   const purpose = proof !== '' && (await isAccessEnabled(context, caller)) ? 'again' : 'first';
-  const fields = { name: BOOTSTRAP_NAME, rules: [EVERYTHING], endsAtMs: 0, purpose } as const;
+  const fields = { name: BOOTSTRAP_NAME, rules: [ADMIN_RULE], endsAtMs: 0, purpose } as const;
   return create(context, fields, { ...input, expiresInMs: 0, proof: undefined }, caller);
 }
 
@@ -91,7 +91,7 @@ export async function changeGrant(
     // Only a principal that may change grants may learn from the error whether this is a network
     // grant.
     const { grant } = await resolvePrincipal(context, caller);
-    const mayChange = grant === undefined || allowsAllOf(grant, 'operate', EVERYTHING);
+    const mayChange = grant === undefined || allowsAllOf(grant, 'operate', ADMIN_RULE);
     const known = context.node.registry.grants.byName(change.name);
     if (mayChange && known !== undefined) checkDnsRules(change.rules, known.proof);
   }
@@ -223,7 +223,7 @@ function requireAdminHost(context: CallContext, caller: Caller): void {
 }
 
 /** Rejects unless `proof` equals the bootstrap secret in this node's data directory. */
-async function checkProof({ secrets }: CallContext, proof: string): Promise<void> {
+async function checkBootstrapSecret({ secrets }: CallContext, proof: string): Promise<void> {
   const [given, expected] = [proof, await secrets.bootstrapSecret()].map((one) =>
     Buffer.from(digestOfToken(one)),
   );

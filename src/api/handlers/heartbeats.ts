@@ -15,7 +15,7 @@ import { parseBeat } from '../validation/request.ts';
  * Beats validated per step. A message with no more than this bypasses time slicing, so it never
  * queues behind other requests.
  */
-const STEP_BEATS = 1024;
+const BEATS_PER_STEP = 1024;
 
 export interface HeartbeatOutcome {
   /** Failures by position, in request order. */
@@ -36,7 +36,7 @@ export async function heartbeat(
   const principal = await resolvePrincipal(context, caller);
   const filtering = filterValid(beats, limits);
   const { valid, positions } =
-    beats.length > STEP_BEATS ? await node.slicer.run(filtering) : runSteps(filtering);
+    beats.length > BEATS_PER_STEP ? await node.slicer.run(filtering) : runSteps(filtering);
   const send = ({ grant }: Principal): Promise<HeartbeatResult> => {
     const batch = grant === undefined ? valid : valid.map((beat) => withGrant(grant.number, beat));
     return node.heartbeat(batch, caller.deadlineOnly);
@@ -72,7 +72,7 @@ function* filterValid(
   const valid: BeatInput[] = [];
   const positions: number[] = [];
   for (const [position, beat] of beats.entries()) {
-    if (position % STEP_BEATS === STEP_BEATS - 1) yield STEP_BEATS;
+    if (position % BEATS_PER_STEP === BEATS_PER_STEP - 1) yield BEATS_PER_STEP;
     const parsed = parseBeat(beat, limits);
     if (parsed === undefined) continue;
     valid.push(parsed);

@@ -13,7 +13,7 @@ import type { InputOf } from '../validation/request-types.ts';
 import { parsePageSize, parseCurrentRead, parseNamespaceOrAll } from '../validation/request.ts';
 import { checkInstanceId, checkLabel } from '../validation/text.ts';
 
-export const DEFAULT_PAGE = 100;
+export const DEFAULT_PAGE_SIZE = 100;
 /** Size allowance for an entry's text fields, excluding the instance. */
 const ENTRY_BYTES = 4096;
 
@@ -27,7 +27,10 @@ export async function history(
   const namespace = parseNamespaceOrAll('namespace', input.namespace, limits);
   if (serviceName !== '') checkLabel('service_name', serviceName, limits.labelBytes);
   if (instanceId !== '') checkInstanceId('instance_id', instanceId, limits.instanceIdBytes);
-  const pageSize = parsePageSize(input.pageSize || Math.min(DEFAULT_PAGE, limits.pageSize), limits);
+  const pageSize = parsePageSize(
+    input.pageSize || Math.min(DEFAULT_PAGE_SIZE, limits.pageSize),
+    limits,
+  );
   const { principal } = await authorizeRead(
     context,
     readOptions(parseCurrentRead(input.read), caller),
@@ -36,7 +39,7 @@ export async function history(
   const view = viewOf(principal);
   const { registry } = node;
   const { revision } = registry;
-  requireLevel(context, JOURNAL_LEVEL);
+  requireCommandLevel(context, JOURNAL_LEVEL);
   const query = { namespace, serviceName, instanceId, sinceMs, view };
   const tokenScope = {
     clusterUuid: node.status().clusterUuid,
@@ -81,7 +84,7 @@ function entryOf(entry: PastChange & { readonly what: string }): MessageOf<'Hist
  * Throws if the cluster's command level is below `level`, at which it starts to record this
  * history. An empty result would wrongly imply that nothing changed.
  */
-export function requireLevel({ node }: CallContext, level: number): void {
+export function requireCommandLevel({ node }: CallContext, level: number): void {
   if (node.registry.level >= level) return;
   const reasons = node.status().commandLevelAwaits.join('; ');
   throw new RegistryError(

@@ -107,7 +107,7 @@ interface Listing<T> {
 /** Returns a summary's encoded size in the API's format, limited to `maxBytes` bytes. */
 export type SummaryBytes = (summary: ServiceSummary, maxBytes: number) => number;
 
-export function openInstances(
+export function openInstanceList(
   context: CallContext,
   input: InputOf<'ListInstancesRequest'>,
   caller: Caller,
@@ -128,7 +128,7 @@ export function openInstances(
   return open(context, query, input, caller);
 }
 
-export function openServices(
+export function openServiceList(
   context: CallContext,
   input: InputOf<'ListServicesRequest'>,
   caller: Caller,

@@ -13,21 +13,21 @@ export const addMember = (
   { member }: InputOf<'AddMemberRequest'>,
   caller: Caller,
 ): Promise<MessageOf<'MembersResponse'>> =>
-  change(context, { kind: 'add', member: parseAddMember(member) }, caller);
+  changeMembers(context, { kind: 'add', member: parseAddMember(member) }, caller);
 
 export const promoteMember = (
   context: CallContext,
   { nodeId }: InputOf<'MemberRequest'>,
   caller: Caller,
 ): Promise<MessageOf<'MembersResponse'>> =>
-  change(context, { kind: 'promote', nodeId: parseMemberId(nodeId) }, caller);
+  changeMembers(context, { kind: 'promote', nodeId: parseMemberId(nodeId) }, caller);
 
 export const removeMember = (
   context: CallContext,
   { nodeId }: InputOf<'MemberRequest'>,
   caller: Caller,
 ): Promise<MessageOf<'MembersResponse'>> =>
-  change(context, { kind: 'remove', nodeId: parseMemberId(nodeId) }, caller);
+  changeMembers(context, { kind: 'remove', nodeId: parseMemberId(nodeId) }, caller);
 
 /**
  * An empty node id selects the most up-to-date follower. Resolves once this node knows the new
@@ -40,12 +40,12 @@ export async function transferLeadership(
 ): Promise<VisibleStatus> {
   const nodeId = input.nodeId === '' ? '' : parseMemberId(input.nodeId);
   const { leaderId: oldLeader } = context.node.status();
-  await change(context, { kind: 'transfer', nodeId }, caller);
+  await changeMembers(context, { kind: 'transfer', nodeId }, caller);
   if (nodeId !== oldLeader) await waitForLeader(context, oldLeader);
   return statusFor(context, caller);
 }
 
-async function change(
+async function changeMembers(
   context: CallContext,
   request: MemberChange,
   caller: Caller,

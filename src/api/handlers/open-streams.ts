@@ -5,28 +5,28 @@ import { RegistryError } from '../../lib/registry-error.ts';
 export type EndStream = (error: RegistryError) => void;
 
 export class OpenStreams {
-  readonly #ends = new Set<EndStream>();
+  readonly #endCallbacks = new Set<EndStream>();
   #stopping = false;
 
   get count(): number {
-    return this.#ends.size;
+    return this.#endCallbacks.size;
   }
 
   /** A stream that opens during shutdown is ended at once. */
   add(end: EndStream): void {
     if (this.#stopping) end(shuttingDown());
-    else this.#ends.add(end);
+    else this.#endCallbacks.add(end);
   }
 
   remove(end: EndStream): void {
-    this.#ends.delete(end);
+    this.#endCallbacks.delete(end);
   }
 
   /** Ends all current and future streams. */
   endAll(): void {
     this.#stopping = true;
-    for (const end of this.#ends) end(shuttingDown());
-    this.#ends.clear();
+    for (const end of this.#endCallbacks) end(shuttingDown());
+    this.#endCallbacks.clear();
   }
 }
 

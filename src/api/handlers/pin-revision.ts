@@ -45,7 +45,8 @@ export async function pinRevision(
     const recent = watches.pin(at, scope);
     if (recent !== undefined) return { ...authorized, pinned: recent };
     const { oldestRevision: oldest } = registry.journal;
-    if (oldest === undefined || oldest > at) throw tooOld(field, at, oldest ?? registry.revision);
+    if (oldest === undefined || oldest > at)
+      throw revisionTooOldError(field, at, oldest ?? registry.revision);
     const pinned = await node.pinFromJournal(at, scope);
     authorized = await authorizeRead(context, { ...options, ...staleRead() }, caller);
     // The pinned state covers only what the principal could see when it was read from the journal,
@@ -54,7 +55,11 @@ export async function pinRevision(
   }
 }
 
-function tooOld(field: PinRequest['field'], at: Revision, oldest: Revision): RegistryError {
+function revisionTooOldError(
+  field: PinRequest['field'],
+  at: Revision,
+  oldest: Revision,
+): RegistryError {
   const problem =
     field === 'page_token'
       ? 'the revision of this paginated list is no longer retained, restart from the first page'

@@ -19,7 +19,7 @@ export interface ConsoleFile {
 export type ConsoleFiles = ReadonlyMap<string, ConsoleFile>;
 
 export const PAGE_FILE = 'index.html';
-const TYPES: Readonly<Record<string, string>> = {
+const CONTENT_TYPES: Readonly<Record<string, string>> = {
   '.html': 'text/html; charset=utf-8',
   '.js': 'text/javascript; charset=utf-8',
   '.mjs': 'text/javascript; charset=utf-8',
@@ -36,14 +36,14 @@ export async function readConsoleFiles(): Promise<ConsoleFiles> {
   if (folder === undefined) return new Map();
   const names = await readdir(folder, { recursive: true });
   const files = names.map(async (name): Promise<readonly [string, ConsoleFile][]> => {
-    const type = TYPES[extname(name)];
+    const type = CONTENT_TYPES[extname(name)];
     if (type === undefined) return [];
     const body = await readFile(join(folder, name));
-    const smaller = await promisify(gzip)(body, { level: 9 });
+    const compressed = await promisify(gzip)(body, { level: 9 });
     const file = {
       type,
       body,
-      gzip: smaller.length < body.length ? smaller : undefined,
+      gzip: compressed.length < body.length ? compressed : undefined,
       digest: sha256(body),
     };
     return [[name.replaceAll('\\', '/'), file]];

@@ -16,7 +16,7 @@ import { objectSchema, customSchema } from './schema.ts';
 import { HttpError } from './status.ts';
 
 /** The API index for clients that accept neither HTML nor JSON. */
-const TEXT = `Rollcall, a service registry. Open this address in a browser for the web console.
+const API_INDEX_TEXT = `Rollcall, a service registry. Open this address in a browser for the web console.
 
   /v1/services                    list services
   /v1/services/NAME/instances     list the instances of a service
@@ -51,7 +51,7 @@ export function consoleRoutes(context: HandlerContext): readonly Route[] {
         }
         if (!accepted.includes('json')) {
           return {
-            body: TEXT,
+            body: API_INDEX_TEXT,
             headers: { ...headers, 'content-type': 'text/plain; charset=utf-8' },
           };
         }

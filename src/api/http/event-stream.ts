@@ -10,7 +10,7 @@ const HEADERS = {
   'x-accel-buffering': 'no',
 };
 /** The browser's reconnection delay in milliseconds. */
-const RETRY = 'retry: 1000\n\n';
+const RETRY_FIELD = 'retry: 1000\n\n';
 
 export class EventStream implements WatchSink {
   readonly #response: ServerResponse;
@@ -32,7 +32,7 @@ export class EventStream implements WatchSink {
     // written to every watcher without framing.
     response.removeHeader('transfer-encoding');
     response.writeHead(200, HEADERS);
-    response.write(RETRY);
+    response.write(RETRY_FIELD);
   }
 
   write(message: Uint8Array): boolean {

@@ -27,7 +27,7 @@ interface HeartbeatBody {
 }
 
 /** The fields of a Beat. A body with any other field is an instance record. */
-const BEAT = new Set(['instance_id', 'namespace', 'generation']);
+const BEAT_FIELDS = new Set(['instance_id', 'namespace', 'generation']);
 
 const heartbeatBody = customSchema<HeartbeatBody>(
   (raw) => {
@@ -42,7 +42,7 @@ const heartbeatBody = customSchema<HeartbeatBody>(
     };
     return {
       generation: readRevision('generation', fields.get('generation') ?? '0'),
-      record: [...fields.keys()].every((name) => BEAT.has(name)) ? undefined : body,
+      record: [...fields.keys()].every((name) => BEAT_FIELDS.has(name)) ? undefined : body,
       instanceId: text('instance_id'),
       namespace: text('namespace'),
     };

@@ -2,7 +2,7 @@
 import { mapInSteps, type Steps } from '../../lib/time-slicing.ts';
 import type { InstanceRecord, ServiceSummary } from '../../registry/index.ts';
 import { ListResponses, type ListFormat } from '../handlers/list-responses.ts';
-import { openInstances, openServices } from '../handlers/lists.ts';
+import { openInstanceList, openServiceList } from '../handlers/lists.ts';
 import { type RouteResponse, type Call, type HandlerContext, type Route, route } from './call.ts';
 import { encodeInstance, encodePage, encodeServiceSummary } from './encode.ts';
 import { NAMESPACE, PAGE, READ_OPTIONS, readInput } from './parameters.ts';
@@ -43,7 +43,7 @@ export function listRoutes(context: HandlerContext): readonly Route[] {
         const { path, query, caller } = call;
         const selector = selectorInput(path['service_name'] ?? '', query);
         const input = { selector, read: readInput(query), ...pageInput(query) };
-        const list = await openInstances(context, input, caller);
+        const list = await openInstanceList(context, input, caller);
         const { meta, bytes } = await responses.encode(
           list,
           encodeInstances,
@@ -64,7 +64,7 @@ export function listRoutes(context: HandlerContext): readonly Route[] {
           read: readInput(query),
           ...pageInput(query),
         };
-        const list = await openServices(context, input, caller, bytesOf);
+        const list = await openServiceList(context, input, caller, bytesOf);
         return { body: (await responses.encode(list, encodeServices, SERVICES)).bytes };
       },
     }),

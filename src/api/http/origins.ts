@@ -32,12 +32,12 @@ export function checkOrigin(
   // With TLS, accept only https:// origins: an on-path attacker could forge an http:// page, and
   // its requests would carry the browser's client certificate.
   const pattern = socket instanceof TLSSocket ? /^https:\/\/(.+)$/ : /^https?:\/\/(.+)$/;
-  const page = pattern.exec(origin)?.[1] ?? '';
+  const pageHost = pattern.exec(origin)?.[1] ?? '';
   // Allow same-origin requests, as through a published port or a tunnel, but only for localhost and
   // IP addresses. Other names are open to DNS rebinding.
-  if (page === host && /^(?:localhost|[\d.]+|\[[\da-f:.]+\])(?::\d+)?$/i.test(page)) return;
+  if (pageHost === host && /^(?:localhost|[\d.]+|\[[\da-f:.]+\])(?::\d+)?$/i.test(pageHost)) return;
   const normalized = normalizedOrigin(
-    page.includes(':', page.lastIndexOf(']') + 1) ? page : `${page}:80`,
+    pageHost.includes(':', pageHost.lastIndexOf(']') + 1) ? pageHost : `${pageHost}:80`,
   );
   if (
     normalized !== undefined &&

@@ -6,7 +6,7 @@ import { jsonText } from '../../lib/json-text.ts';
 import { mapInSteps } from '../../lib/time-slicing.ts';
 import { decodeInstance, type InstanceRecord } from '../../registry/index.ts';
 import type { Caller } from '../handlers/caller.ts';
-import { openInstances } from '../handlers/lists.ts';
+import { openInstanceList } from '../handlers/lists.ts';
 import { authorizeStats } from '../handlers/node-status.ts';
 import { defaultRead, defaultSelector } from '../validation/request-types.ts';
 import { readName } from '../../input/fields.ts';
@@ -16,7 +16,7 @@ import { objectSchema } from './schema.ts';
 
 /** Matches the default timeout of Prometheus. */
 const TIMEOUT_MS = 60_000;
-const TEXT = 'text/plain; version=0.0.4; charset=utf-8';
+const METRICS_CONTENT_TYPE = 'text/plain; version=0.0.4; charset=utf-8';
 
 export const prometheusRoutes = (context: HandlerContext): readonly Route[] => [
   route({
@@ -60,7 +60,10 @@ export function metricsRoute(context: HandlerContext): Route {
     responseType: {},
     async handle({ caller }) {
       await authorizeStats(context, caller);
-      return { body: (await metrics()).trimEnd(), headers: { 'content-type': TEXT } };
+      return {
+        body: (await metrics()).trimEnd(),
+        headers: { 'content-type': METRICS_CONTENT_TYPE },
+      };
     },
   });
 }
@@ -75,7 +78,7 @@ async function* targetChunks(
   let pageToken = '';
   do {
     const input = { selector, read: defaultRead, pageSize: 0, pageToken };
-    const page = await slicer.run((await openInstances(context, input, caller)).read());
+    const page = await slicer.run((await openInstanceList(context, input, caller)).read());
     yield (await slicer.run(mapInSteps(page.items, targetOf))).join(',');
     pageToken = page.nextPageToken;
   } while (pageToken !== '');

@@ -10,11 +10,11 @@ import { protoName } from '../../input/named-fields.ts';
 import { parseRawJson, type RawValue } from '../../input/raw-value.ts';
 import { HttpError } from './status.ts';
 
-const FORM = /^\s*[\w.[\]%-]+=/;
+const FORM_PATTERN = /^\s*[\w.[\]%-]+=/;
 /** Far more fields than an instance has, and few enough to parse without time slicing. */
 const MAX_FORM_FIELDS = 1000;
 /** JSON up to this length is parsed without time slicing. */
-const MAX_SMALL_CHARACTERS = 64 * 1024;
+const MAX_UNSLICED_CHARACTERS = 64 * 1024;
 
 /**
  * Returns undefined for a missing or blank body. `maxElements` limits the length of a JSON list.
@@ -36,7 +36,7 @@ export function* readBody(
   }
   const text = decodeBody(bytes, request);
   if (text.trim() === '') return undefined;
-  if (FORM.test(text)) return parseForm(text.trim());
+  if (FORM_PATTERN.test(text)) return parseForm(text.trim());
   if (/^\s*--/.test(text)) {
     throw new DefinitionError('', 'multipart forms are not supported: send JSON, as in {"a": "b"}');
   }
@@ -47,7 +47,7 @@ export function* readBody(
     );
   }
   try {
-    if (text.length <= MAX_SMALL_CHARACTERS) return parseRawJson(text);
+    if (text.length <= MAX_UNSLICED_CHARACTERS) return parseRawJson(text);
     return yield* parseJsonList(text, maxElements);
   } catch (cause) {
     throw inputError(cause);

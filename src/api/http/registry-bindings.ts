@@ -46,11 +46,11 @@ const readStatus = reader(STATUS.schema ?? {}, (path, value) =>
 );
 
 const MAINTENANCE = ['UNCHANGED', 'ON', 'OFF'] as const;
-const SWITCH: Readonly<Record<string, string>> = { true: 'on', false: 'off' };
+const ON_OFF_BY_BOOLEAN: Readonly<Record<string, string>> = { true: 'on', false: 'off' };
 
 /** Also accepts true and false, which is how reads report the field. */
 const readMaintenance = reader(oneOf(MAINTENANCE).schema ?? {}, (path, value) =>
-  oneOf(MAINTENANCE)(path, SWITCH[readText(path, value)] ?? value),
+  oneOf(MAINTENANCE)(path, ON_OFF_BY_BOOLEAN[readText(path, value)] ?? value),
 );
 
 /** Also accepts the gRPC form, `{"timeout_ms": 5000}`. */

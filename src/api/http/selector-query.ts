@@ -26,7 +26,7 @@ const SELECTOR = {
   ...READ_OPTIONS,
 } as const;
 
-const METADATA = 'metadata.';
+const METADATA_PREFIX = 'metadata.';
 
 export function selectorQuery<const M extends FieldSpecs>(
   others: M,
@@ -35,16 +35,17 @@ export function selectorQuery<const M extends FieldSpecs>(
   return z.preprocess(gatherMetadata, members);
 }
 
-const isPair = ([key]: readonly [string, unknown]): boolean => key.startsWith(METADATA);
+const isMetadataParam = ([key]: readonly [string, unknown]): boolean =>
+  key.startsWith(METADATA_PREFIX);
 
 /** Collects metadata.a=1&metadata.b=2 into one map. */
 function gatherMetadata(query: unknown): unknown {
   const entries = Object.entries((query ?? {}) as Readonly<Record<string, unknown>>);
-  const pairs = entries.filter(isPair);
+  const pairs = entries.filter(isMetadataParam);
   if (pairs.length === 0) return query;
-  const metadata = pairs.map(([key, value]) => [key.slice(METADATA.length), value]);
+  const metadata = pairs.map(([key, value]) => [key.slice(METADATA_PREFIX.length), value]);
   return Object.fromEntries([
-    ...entries.filter((entry) => !isPair(entry)),
+    ...entries.filter((entry) => !isMetadataParam(entry)),
     ['metadata', Object.fromEntries(metadata)],
   ]);
 }

@@ -25,8 +25,8 @@ import {
   rejectToken,
 } from './text.ts';
 
-const INTERVAL_MS = 10_000;
-const TIMEOUT_MS = 2_000;
+const DEFAULT_INTERVAL_MS = 10_000;
+const DEFAULT_TIMEOUT_MS = 2_000;
 const FAILURES_TO_UNHEALTHY = 3;
 const SUCCESSES_TO_HEALTHY = 2;
 const MAX_PORT = 65_535;
@@ -93,7 +93,7 @@ function assignNames(
 
 function parseInterval(field: string, intervalMs: number, limits: ApiLimits): number {
   const { checkIntervalMinMs: min, checkIntervalMaxMs: max } = limits;
-  if (intervalMs === 0) return Math.min(Math.max(INTERVAL_MS, min), max);
+  if (intervalMs === 0) return Math.min(Math.max(DEFAULT_INTERVAL_MS, min), max);
   if (intervalMs < min) throw invalidArgument(field, `${intervalMs} ms is too short`, min);
   if (intervalMs > max) throw invalidArgument(field, `${intervalMs} ms is too long`, max);
   return intervalMs;
@@ -106,7 +106,7 @@ function parseTimeout(
   limits: ApiLimits,
 ): number {
   const { checkTimeoutMinMs: min } = limits;
-  if (timeoutMs === 0) return Math.min(Math.max(TIMEOUT_MS, min), intervalMs);
+  if (timeoutMs === 0) return Math.min(Math.max(DEFAULT_TIMEOUT_MS, min), intervalMs);
   if (timeoutMs < min) throw invalidArgument(field, `${timeoutMs} ms is too short`, min);
   if (timeoutMs <= intervalMs) return timeoutMs;
   throw invalidArgument(field, `${timeoutMs} ms is longer than the interval`, intervalMs);
@@ -226,7 +226,7 @@ function checkPath(field: string, path: string, limit: number): void {
 }
 
 /** Headers that control message framing or the connection. */
-const FRAMING = new Set([
+const FRAMING_HEADERS = new Set([
   'connection',
   'content-length',
   'expect',
@@ -262,7 +262,7 @@ function headerProblem(field: string, name: string, value: string): RegistryErro
   const badInName = invalidCharacter(name, /[a-z0-9!#$%&'*+.^_`|~-]/);
   if (badInName !== undefined) return invalidArgument(field, `a header name has ${badInName}`);
   if (name === 'host') return invalidArgument(field, 'must not include Host: use the host field');
-  if (FRAMING.has(name)) {
+  if (FRAMING_HEADERS.has(name)) {
     return invalidArgument(field, `must not include ${name}, which the check sets itself`);
   }
   if (value.trim() === REDACTED) {

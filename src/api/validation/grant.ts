@@ -2,7 +2,7 @@
 import { parseAddressRange } from '../../lib/address-range.ts';
 import { utcMinute } from '../../lib/grant-expiry.ts';
 import { invalidArgument } from '../../lib/registry-error.ts';
-import { hasToken, TOKEN_AS_NAME } from '../../lib/token-text.ts';
+import { hasToken, TOKEN_AS_NAME_ERROR } from '../../lib/token-text.ts';
 import { isDnsRule, type MakeGrant, type Credential, type Rule } from '../../registry/index.ts';
 import { parseRules } from '../../input/access-rules.ts';
 import { DefinitionError } from '../../input/definition-error.ts';
@@ -90,7 +90,7 @@ export function parseGrantChange(
 
 export function parseGrantName(text: string): string {
   if (text === '') throw invalidArgument('name', 'is empty');
-  if (hasToken(text)) throw invalidArgument('name', TOKEN_AS_NAME);
+  if (hasToken(text)) throw invalidArgument('name', TOKEN_AS_NAME_ERROR);
   checkText('name', text, NAME_BYTES);
   const invalid = invalidCharacter(text, /[A-Za-z0-9._:@-]/);
   if (text.startsWith('-')) {

@@ -25,13 +25,13 @@ export function rejectToken(field: string, text: string): void {
   );
 }
 
-const MAX_QUOTED = 40;
+const MAX_QUOTED_LENGTH = 40;
 
 /** A map key for an error message: shortened, in printable ASCII, and never a token. */
 export function quoted(key: string): string {
   if (hasToken(key)) return '"…"';
-  const start = key.slice(0, MAX_QUOTED).replaceAll(/[^ -~]/g, '?');
-  return `"${start}${key.length > MAX_QUOTED ? '…' : ''}"`;
+  const start = key.slice(0, MAX_QUOTED_LENGTH).replaceAll(/[^ -~]/g, '?');
+  return `"${start}${key.length > MAX_QUOTED_LENGTH ? '…' : ''}"`;
 }
 
 /** Rejects text of more than `limit` bytes, and text with an access token. Empty text is fine. */

@@ -12,17 +12,17 @@ interface CommandSpec {
   readonly subcommands: readonly { readonly name: string; readonly summary: string }[];
 }
 
-const SHELLS = { bash: bashScript, zsh: zshScript, fish: fishScript } as const;
+const SCRIPT_BUILDERS = { bash: bashScript, zsh: zshScript, fish: fishScript } as const;
 
 export function addCompletion(program: Command, context: CliContext): void {
-  const shells = Object.keys(SHELLS);
+  const shells = Object.keys(SCRIPT_BUILDERS);
   const shellArg = new Argument('<shell>', 'shell').choices(shells).argParser(choiceArg(shells));
   program
     .command('completion')
     .summary('print a shell completion script')
     .description('Print a shell completion script. Example: source <(rollcall completion bash)')
     .addArgument(shellArg)
-    .action((shell: keyof typeof SHELLS) => {
+    .action((shell: keyof typeof SCRIPT_BUILDERS) => {
       const commands = program.commands.map(
         (command): CommandSpec => ({
           name: command.name(),
@@ -34,7 +34,7 @@ export function addCompletion(program: Command, context: CliContext): void {
           })),
         }),
       );
-      context.print(SHELLS[shell](commands));
+      context.print(SCRIPT_BUILDERS[shell](commands));
     });
 }
 

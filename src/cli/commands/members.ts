@@ -65,7 +65,7 @@ export function addMember(program: Command, context: CliContext): void {
       durationArg('seconds', 1, MAX_WAIT_SECONDS),
     );
   addClientOptions(promote, { namespace: false }).action((id: string, flags: PromoteFlags) =>
-    runChange(
+    changeMembership(
       () => `${id} is now a voter`,
       flags,
       context,
@@ -77,7 +77,7 @@ export function addMember(program: Command, context: CliContext): void {
     .summary('permanently remove a node from the cluster')
     .argument('<id>', 'node id', normalizeName);
   addClientOptions(remove, { namespace: false }).action((id: string, flags: ClientFlags) =>
-    runChange(
+    changeMembership(
       () => `${id} is removed`,
       flags,
       context,
@@ -163,12 +163,12 @@ async function addLearner(
     const joinList = joined.map((member) => member.client_address).join(',');
     return `${id} is added: start it with an empty data directory and --join ${joinList}; once it has caught up: rollcall member promote ${id}`;
   };
-  await runChange(describe, flags, context, (client) =>
+  await changeMembership(describe, flags, context, (client) =>
     client.addMember({ node_id: id, peer_address: peer, client_address: address }),
   );
 }
 
-async function runChange(
+async function changeMembership(
   describe: (response: MembersResponse__Output) => string,
   flags: ClientFlags,
   context: CliContext,

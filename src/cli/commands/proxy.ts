@@ -45,15 +45,15 @@ interface ProxyFlags extends ClientFlags {
   readonly metrics?: string;
 }
 
-const CONNECT_MS = 2000;
+const CONNECT_TIMEOUT_MS = 2000;
 const MAX_CONNECT_MS = 60_000;
-const MAX_CONNECTIONS = 10_000;
+const DEFAULT_MAX_CONNECTIONS = 10_000;
 const MAX_CONNECTION_LIMIT = 1_000_000;
 /**
  * Default of --drain-ms in TCP mode, which cannot distinguish idle from busy connections and so
  * waits for all of them. Container engines send SIGKILL 10 s after SIGTERM.
  */
-const DRAIN_MS = 7000;
+const TCP_DRAIN_MS = 7000;
 /**
  * Default of --drain-ms in HTTP mode, which closes idle connections and so waits only for requests
  * and tunnels.
@@ -98,17 +98,17 @@ export function addProxy(program: Command, context: CliContext): void {
     .addOption(
       new Option('--connect-ms <n>', 'connect timeout per instance')
         .argParser(durationArg('milliseconds', 1, MAX_CONNECT_MS))
-        .default(CONNECT_MS),
+        .default(CONNECT_TIMEOUT_MS),
     )
     .addOption(
       new Option('--max-connections <n>', 'maximum concurrent connections')
         .argParser(integerArg(1, MAX_CONNECTION_LIMIT))
-        .default(MAX_CONNECTIONS),
+        .default(DEFAULT_MAX_CONNECTIONS),
     )
     .addOption(
       new Option(
         '--drain-ms <n>',
-        `time allowed for connections to close after SIGTERM (default: ${DRAIN_MS}, with --http ${HTTP_DRAIN_MS})`,
+        `time allowed for connections to close after SIGTERM (default: ${TCP_DRAIN_MS}, with --http ${HTTP_DRAIN_MS})`,
       ).argParser(durationArg('milliseconds', 1, MAX_DRAIN_MS)),
     );
   command.option(
@@ -130,7 +130,7 @@ async function run(flags: ProxyFlags, context: CliContext): Promise<void> {
   const affinity = affinityOf(flags);
   const addresses = await listenAddressesOf(flags);
   const listen = flags.metrics === undefined ? [] : [flags.metrics];
-  const [addr] = await checkBindable(listen, '--metrics');
+  const [metricsAddr] = await checkBindable(listen, '--metrics');
   context.ignoreClosedOutput();
   const stop = context.interruption();
   const log = proxyLog(context, json);
@@ -150,8 +150,8 @@ async function run(flags: ProxyFlags, context: CliContext): Promise<void> {
         const options = { http, policy, affinity, zone, connectMs, maxConnections };
         const proxy = new Proxy({ ...options, client, runtime, emit: log.report });
         // Imported lazily: prom-client costs memory and start-up time.
-        const exporter = addr && (await import('../../proxy/metrics.ts'));
-        const metrics = exporter?.metricsServer(proxy).listen(addr).unref();
+        const exporter = metricsAddr && (await import('../../proxy/metrics.ts'));
+        const metrics = exporter?.metricsServer(proxy).listen(metricsAddr).unref();
         const ready = async (): Promise<void> => {
           await proxy.ready(stop);
           for (const reason of await missingWarnings(registry, names))
@@ -178,7 +178,7 @@ async function run(flags: ProxyFlags, context: CliContext): Promise<void> {
           await proxy.shutDown(0);
           throw error;
         }
-        const cut = await proxy.shutDown(flags.drainMs ?? (http ? HTTP_DRAIN_MS : DRAIN_MS));
+        const cut = await proxy.shutDown(flags.drainMs ?? (http ? HTTP_DRAIN_MS : TCP_DRAIN_MS));
         metrics?.close();
         const subject = cut === 1 ? '1 connection was' : `${cut} connections were`;
         const end = cut === 0 ? 'ended' : `ended, ${subject} closed forcibly`;

@@ -7,7 +7,7 @@ import { parseEndpoint } from '../options/client-options.ts';
 import { type CliContext, CommandFailed } from '../context.ts';
 import { EXIT } from '../../lib/exit-codes.ts';
 import { runOffline } from '../offline.ts';
-import { aboveRevision } from '../options/node-options.ts';
+import { aboveRevisionOption } from '../options/node-options.ts';
 import { printable } from '../../lib/printable.ts';
 
 interface Flags {
@@ -33,7 +33,7 @@ export function addRecover(program: Command, context: CliContext): void {
     .requiredOption('--data-dir <dir>', 'data directory of the most up-to-date surviving node')
     .option('--advertise-client <addr>', 'new client address, if it has changed')
     .option('--advertise-peer <addr>', 'new peer address, if it has changed')
-    .option(...aboveRevision)
+    .option(...aboveRevisionOption)
     .option('--yes-i-accept-data-loss', 'skip the confirmation prompt')
     .option('--json', 'print the new cluster as JSON')
     .action((flags: Flags) => recover(flags, context));

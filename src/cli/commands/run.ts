@@ -90,8 +90,8 @@ export function addRun(program: Command, context: CliContext): void {
 function signalName(text: string): NodeJS.Signals {
   const wanted = text.trim().toUpperCase();
   const [name] =
-    Object.entries(constants.signals).find(([initial, number]) =>
-      [initial, initial.slice(3), String(number)].includes(wanted),
+    Object.entries(constants.signals).find(([fullName, number]) =>
+      [fullName, fullName.slice(3), String(number)].includes(wanted),
     ) ?? [];
   if (name !== undefined && !JOB_CONTROL.has(name)) return name as NodeJS.Signals;
   throw new InvalidArgumentError('It must be a signal that stops a program, such as SIGTERM.');

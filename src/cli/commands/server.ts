@@ -7,7 +7,7 @@ import { explicitFlags } from '../options/explicit-flags.ts';
 import { loadCode } from '../load-code.ts';
 
 /** Boolean flags, whose value is optional and defaults to true. All other flags require a value. */
-const SWITCHES = new Set(['allow_remote_admin']);
+const BOOLEAN_FLAGS = new Set(['allow_remote_admin']);
 
 /**
  * For a setting with one of these units, --help shows the unit and the allowed range, because the
@@ -33,7 +33,7 @@ export function addServer(program: Command, context: CliContext): void {
     .option('--config <file>', 'configuration file, YAML or JSON');
   for (const field of fields) {
     command.optionsGroup(field.key.startsWith('limits.') ? 'Limits:' : 'Options:');
-    const value = SWITCHES.has(field.key)
+    const value = BOOLEAN_FLAGS.has(field.key)
       ? ' [bool]'
       : ` <${field.notes.placeholder.toLowerCase()}>`;
     command.option(`${field.flag}${value}`, describeField(field));

@@ -8,7 +8,7 @@ import { addClientOptions, type ClientFlags, withClient } from '../options/clien
 import type { CliContext } from '../context.ts';
 import { expandPath } from '../options/home-expansion.ts';
 import { runOffline } from '../offline.ts';
-import { aboveRevision, addNodeOptions, loadNodeTarget } from '../options/node-options.ts';
+import { aboveRevisionOption, addNodeOptions, loadNodeTarget } from '../options/node-options.ts';
 import { formatBytes } from '../output/table.ts';
 import { printable } from '../../lib/printable.ts';
 
@@ -49,7 +49,7 @@ function addRestore(snapshot: Command, context: CliContext): void {
     )
     .argument('<file>', 'backup file');
   addNodeOptions(restore)
-    .option(...aboveRevision)
+    .option(...aboveRevisionOption)
     .option('--json', 'print the new cluster as JSON')
     .action((file: string, flags: RestoreFlags) => restoreSnapshot(restore, file, flags, context));
 }

@@ -28,7 +28,7 @@ const MAX_WAIT_SECONDS = 3600;
  * How long unreachable nodes are retried after --wait. Longer than the client's reconnect backoff
  * after a refused connection.
  */
-const TIMEOUT_MS = 1500;
+const RETRY_WINDOW_MS = 1500;
 
 export function addStatus(program: Command, context: CliContext): void {
   const command = program
@@ -51,9 +51,9 @@ async function showStatus(flags: StatusFlags, context: CliContext): Promise<void
     flags.wait === undefined ? Infinity : ATTEMPT_TIMEOUT_MS,
   );
   await withClient({ ...flags, timeoutMs }, context, 'read', async (client) => {
-    if (flags.wait !== undefined) await wait(client, flags.wait);
+    if (flags.wait !== undefined) await waitForWrites(client, flags.wait);
     // During --wait, nodes that were still starting may have refused connections.
-    const retryMs = flags.wait === undefined ? 0 : TIMEOUT_MS;
+    const retryMs = flags.wait === undefined ? 0 : RETRY_WINDOW_MS;
     const endpoints = endpointsOf(flags, context);
     const responses = await queryNodes(client, endpoints, flags.timeoutMs, retryMs);
     const nodes = responses.flatMap((response) => response.status ?? []);
@@ -85,7 +85,7 @@ async function showStatus(flags: StatusFlags, context: CliContext): Promise<void
   });
 }
 
-async function wait(client: RegistryClient, seconds: number): Promise<void> {
+async function waitForWrites(client: RegistryClient, seconds: number): Promise<void> {
   const problem = await waitUntilWritable(client, seconds * 1000);
   if (problem === undefined) return;
   const message = `the cluster did not accept writes within ${seconds} s: ${problem}`;

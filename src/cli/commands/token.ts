@@ -50,12 +50,12 @@ interface CreateFlags extends PermissionFlags {
   readonly network?: readonly string[];
 }
 
-const ALLOW =
+const ALLOW_HELP =
   'PERMISSIONS:NAMESPACE/SERVICE, such as register,deregister:payments/*. Permissions are ' +
   'read, register, deregister, operate, all and, for a network, dns (DNS queries only); ' +
   'read:* covers all namespaces; may be repeated';
-const EXPIRES = 'lifetime (90d) or expiry date (2027-06-30) (default: never expires)';
-const OUT = 'write the token to a new file that only you can read';
+const EXPIRES_HELP = 'lifetime (90d) or expiry date (2027-06-30) (default: never expires)';
+const OUT_HELP = 'write the token to a new file that only you can read';
 
 export function addToken(program: Command, context: CliContext): void {
   const token = program
@@ -75,7 +75,7 @@ export function addToken(program: Command, context: CliContext): void {
       '--data-dir <dir>',
       'data directory of a node running on this host; use it to replace a lost token',
     )
-    .option('--out <file>', OUT);
+    .option('--out <file>', OUT_HELP);
   addClientOptions(bootstrap, { namespace: false }).action((flags: BootstrapFlags) =>
     bootstrapToken(flags, context),
   );
@@ -89,9 +89,9 @@ export function addToken(program: Command, context: CliContext): void {
       'name of the principal, recorded with each change it makes',
       normalizeName,
     )
-    .option('--allow <rules>', ALLOW, collect)
+    .option('--allow <rules>', ALLOW_HELP, collect)
     .option('--like <name>', 'copy the permissions of this grant', normalizeName)
-    .option('--expires <time>', EXPIRES)
+    .option('--expires <time>', EXPIRES_HELP)
     .option(
       '--certificate',
       'grant access to the client certificate with this name instead of creating a token',
@@ -101,7 +101,7 @@ export function addToken(program: Command, context: CliContext): void {
       'grant access to clients in this range (10.0.0.0/8, or any), including DNS clients',
       collect,
     )
-    .option('--out <file>', OUT);
+    .option('--out <file>', OUT_HELP);
   addClientOptions(create, { namespace: false })
     .allowExcessArguments()
     .action((nameArg: string | undefined, flags: CreateFlags) => {
@@ -112,7 +112,7 @@ export function addToken(program: Command, context: CliContext): void {
     .command('change')
     .summary('change the permissions or expiry of a grant, effective immediately')
     .argument('<name>', 'grant name', normalizeName)
-    .option('--allow <rules>', `replaces all current rules: ${ALLOW}`, collect)
+    .option('--allow <rules>', `replaces all current rules: ${ALLOW_HELP}`, collect)
     .option('--expires <time>', 'new lifetime from now (90d) or expiry date (2027-06-30)');
   addClientOptions(change, { namespace: false })
     .allowExcessArguments()

@@ -26,7 +26,7 @@ import {
 import type { Screen } from '../top/screen.ts';
 
 /** Minimum interval between redraws. */
-const DRAW_MS = 100;
+const MIN_REDRAW_MS = 100;
 
 export function addTop(program: Command, context: CliContext): void {
   const command = program
@@ -47,16 +47,16 @@ async function top(flags: ReadFlags, context: CliContext): Promise<void> {
   let screen: Screen | undefined;
   /** Warnings deferred until the full-screen view closes. */
   const deferred: string[] = [];
-  let [state, isScheduled, source, isLive] = [INITIAL_STATE, false, '', true];
+  let [state, isScheduled, statusText, isLive] = [INITIAL_STATE, false, '', true];
   const draw = (): void => {
     if (isScheduled || screen === undefined) return;
     isScheduled = true;
-    void context.runtime.sleep(DRAW_MS).then(() => {
+    void context.runtime.sleep(MIN_REDRAW_MS).then(() => {
       isScheduled = false;
       if (screen === undefined || end.signal.aborted) return;
       const { columns, rows } = screen;
       const hasColour = (context.environment['NO_COLOR'] ?? '') === '';
-      screen.draw(renderFrame(tracker, state, { columns, rows, hasColour, source, isLive }));
+      screen.draw(renderFrame(tracker, state, { columns, rows, hasColour, statusText, isLive }));
     });
   };
   const update = (next: TopState | undefined): void => {
@@ -76,17 +76,17 @@ async function top(flags: ReadFlags, context: CliContext): Promise<void> {
           consistency: readOptions(flags).consistency,
           signal: AbortSignal.any([context.interruption(), end.signal]),
           onRefused(reason) {
-            [source, isLive] = [`not live: ${reason}`, false];
+            [statusText, isLive] = [`not live: ${reason}`, false];
             draw();
           },
           onReconnect(reason, endpoint) {
-            [source, isLive] = [`not live: ${reason}; trying ${endpoint}`, false];
+            [statusText, isLive] = [`not live: ${reason}; trying ${endpoint}`, false];
             draw();
           },
         });
         for await (const message of messages) {
           tracker.apply(message, context.runtime.unixNow());
-          [source, isLive] = [`revision ${message.revision}`, true];
+          [statusText, isLive] = [`revision ${message.revision}`, true];
           if (isOnce && tracker.isComplete) return printOnce(tracker, flags, context);
           if (!isOnce) {
             screen ??= context.openScreen({

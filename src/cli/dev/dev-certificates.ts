@@ -85,10 +85,13 @@ export function withTlsFlags(plan: PlannedNode, { ca, nodes }: DevCertificates):
   return { ...plan, arguments: [...plan.arguments, ...files] };
 }
 
-const file = (from: string): TlsFile => ({ sourceName: '--data-dir', from });
+const tlsFile = (from: string): TlsFile => ({ sourceName: '--data-dir', from });
 
 export function tlsPathsOf({ ca, client }: DevCertificates): TlsPaths {
-  return { ca: file(ca), keyPair: { cert: file(client.certificate), key: file(client.key) } };
+  return {
+    ca: tlsFile(ca),
+    keyPair: { cert: tlsFile(client.certificate), key: tlsFile(client.key) },
+  };
 }
 
 /** A shell `export` line that configures TLS for client commands. */

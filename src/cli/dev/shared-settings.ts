@@ -22,14 +22,16 @@ export const sharedFields = fields.filter(
   ({ key }) => !PER_NODE_KEYS.some((prefix) => key.startsWith(prefix)),
 );
 
-const EXCLUDED = new Set([
+const PER_NODE_VARIABLES = new Set([
   'ROLLCALL_CONFIG',
   ...fields.filter((field) => !sharedFields.includes(field)).map(({ variable }) => variable),
 ]);
 
 /** The environment for the nodes, without inherited variables that hold per-node settings. */
 export const nodeVariables = (environment: CliContext['environment']): NodeJS.ProcessEnv => ({
-  ...Object.fromEntries(Object.entries(environment).filter(([name]) => !EXCLUDED.has(name))),
+  ...Object.fromEntries(
+    Object.entries(environment).filter(([name]) => !PER_NODE_VARIABLES.has(name)),
+  ),
   // Guards against DNS rebinding: a development cluster shares its host with a browser and has no
   // access control.
   ROLLCALL_HTTP_HOST_CHECK: environment['ROLLCALL_HTTP_HOST_CHECK'] || 'browsers',

@@ -231,7 +231,7 @@ function loadToken(
  * Whether to connect through an HTTP proxy. Opt-in, because such a proxy can rarely reach the
  * registry.
  */
-function shouldUseProxy({ environment }: CliContext): boolean {
+function usesHttpProxy({ environment }: CliContext): boolean {
   const text = environment['ROLLCALL_USE_PROXY'] ?? 'false';
   if (text === 'true') return true;
   if (text === 'false' || text === '') return false;
@@ -273,7 +273,7 @@ export async function withClient<T>(
     endpoints: endpointsOf(flags, context),
     timeoutMs: flags.timeoutMs,
     runtime: context.runtime,
-    useProxy: shouldUseProxy(context),
+    useProxy: usesHttpProxy(context),
     tls: loadTls(
       flags,
       context,

@@ -15,7 +15,7 @@ export interface NodeTarget {
   readonly clientAddress: string;
 }
 
-const KEYS = [
+const SETTING_KEYS = [
   'node_id',
   'cluster_id',
   'data_dir',
@@ -28,7 +28,7 @@ const KEYS = [
 export function addNodeOptions(command: Command): Command {
   command.option('--config <file>', 'server configuration file, YAML or JSON');
   for (const { key, flag, notes, defaultText } of fields) {
-    if (!KEYS.includes(key)) continue;
+    if (!SETTING_KEYS.includes(key)) continue;
     const help = defaultText === undefined ? notes.help : `${notes.help} (default: ${defaultText})`;
     command.option(`${flag} <${notes.placeholder.toLowerCase()}>`, help);
   }
@@ -38,7 +38,7 @@ export function addNodeOptions(command: Command): Command {
 /** Throws the same ConfigError as the server. */
 export function loadNodeTarget(command: Command, context: CliContext): NodeTarget {
   const flags = new Map<string, string>();
-  for (const name of ['config', ...KEYS.map((key) => key.replaceAll('_', '-'))]) {
+  for (const name of ['config', ...SETTING_KEYS.map((key) => key.replaceAll('_', '-'))]) {
     const option = command.options.find((known) => known.name() === name);
     const value: unknown = option && command.getOptionValue(option.attributeName());
     if (typeof value === 'string') flags.set(name, value);
@@ -64,7 +64,7 @@ function advertisedAddr(address: Address, listener: string): string {
 }
 
 /** Option shared by the commands that start a new cluster epoch. */
-export const aboveRevision = [
+export const aboveRevisionOption = [
   '--above-revision <n>',
   'start the new cluster above this revision, such as the highest that a client has seen',
   (text: string): number => {

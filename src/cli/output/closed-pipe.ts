@@ -4,7 +4,7 @@
 //   (module
 //     (import "wasi_snapshot_preview1" "poll_oneoff" (func (param i32 i32 i32 i32) (result i32)))
 //     (memory (export "memory") 1) (export "poll" (func 0)))
-const MODULE =
+const WASM_BASE64 =
   'AGFzbQEAAAABCQFgBH9/f38BfwImARZ3YXNpX3NuYXBzaG90X3ByZXZpZXcxC3BvbGxfb25lb2ZmAAAFAwEAAQcRAgZtZW1vcnkCAARwb2xsAAA=';
 
 const STDOUT = 1;
@@ -51,7 +51,7 @@ async function openPoller(): Promise<Poller> {
     const { WASI } = await import('node:wasi');
     const wasi = new WASI({ version: 'preview1' });
     const imports = { wasi_snapshot_preview1: wasi.wasiImport };
-    const { instance } = await WebAssembly.instantiate(Buffer.from(MODULE, 'base64'), imports);
+    const { instance } = await WebAssembly.instantiate(Buffer.from(WASM_BASE64, 'base64'), imports);
     wasi.initialize(instance);
     return instance;
   } finally {
@@ -60,7 +60,7 @@ async function openPoller(): Promise<Poller> {
 }
 
 // Memory offsets: two 48-byte subscriptions, two 32-byte events and the event count.
-const TIMER = 48;
+const TIMER_OFFSET = 48;
 const EVENTS = 128;
 const EVENT_COUNT = 256;
 const FD_READ = 1;
@@ -72,8 +72,8 @@ function pollStdout({ exports }: Poller): 'open' | 'closed' | 'other' {
   memory.setUint8(8, FD_READ);
   memory.setUint32(16, STDOUT, true);
   // The second subscription is a timeout on the monotonic clock.
-  memory.setUint32(TIMER + 16, 1, true);
-  memory.setBigUint64(TIMER + 24, 1_000_000n, true);
+  memory.setUint32(TIMER_OFFSET + 16, 1, true);
+  memory.setBigUint64(TIMER_OFFSET + 24, 1_000_000n, true);
   if (exports.poll(0, EVENTS, 2, EVENT_COUNT) !== 0) return 'other';
   for (let at = EVENTS; at < EVENTS + 32 * memory.getUint32(EVENT_COUNT, true); at += 32) {
     const error = memory.getUint16(at + 8, true);

@@ -1,6 +1,6 @@
 // Maps request field names in server errors to the flags and arguments that the user typed.
 
-const INSTANCE: Readonly<Record<string, string>> = {
+const INSTANCE_FLAGS: Readonly<Record<string, string>> = {
   namespace: '--namespace',
   service_name: '--service',
   instance_id: '--id',
@@ -18,7 +18,7 @@ const INSTANCE: Readonly<Record<string, string>> = {
   deregister_after_ms: '--deregister-after-ms',
 };
 
-const REQUEST: Readonly<Record<string, string>> = {
+const REQUEST_FLAGS: Readonly<Record<string, string>> = {
   namespace: '--namespace',
   instance_id: 'id',
   service_name: '--service',
@@ -42,7 +42,7 @@ const REQUEST: Readonly<Record<string, string>> = {
 };
 
 /** The check fields that have a flag of their own. */
-const CHECK: Readonly<Record<string, string>> = {
+const CHECK_FLAGS: Readonly<Record<string, string>> = {
   name: '--check-name',
   interval_ms: '--check-interval-ms',
   timeout_ms: '--check-timeout-ms',
@@ -73,10 +73,10 @@ export function withFlagName(message: string, file: string | undefined): string 
     return `--file: ${file}: ${message.replace(/^instance(?:\.|: )/, '')}`;
   }
   const field = path.startsWith('instance.') ? path.slice('instance.'.length) : undefined;
-  const flag = field === undefined ? REQUEST[path] : INSTANCE[field];
+  const flag = field === undefined ? REQUEST_FLAGS[path] : INSTANCE_FLAGS[field];
   if (flag === undefined) return message;
   const [, checkField = '', problem = ''] = /^\[\d+\]\.(?:\w+\.)?(\w+)([ :].*)$/s.exec(rest) ?? [];
-  const checkFlag = field === 'checks' ? CHECK[checkField] : undefined;
+  const checkFlag = field === 'checks' ? CHECK_FLAGS[checkField] : undefined;
   if (checkFlag !== undefined) return checkFlag + problem;
   // For `[0].http.path: …`, keep the subfield, because --check has no field names. For a repeated
   // flag, give the position unless it is the first.

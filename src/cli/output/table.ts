@@ -13,7 +13,7 @@ export function formatTable(
     ...rows.map((row) => row.map((cell) => printable(String(cell)))),
   ];
   const widths = headings.map(() => 0);
-  const sizes = lines.map((line) => line.map(columns));
+  const sizes = lines.map((line) => line.map(displayWidth));
   for (const line of sizes) {
     for (const [column, width] of line.entries()) {
       widths[column] = Math.max(widths[column] ?? 0, width);
@@ -32,14 +32,15 @@ export function formatTable(
 }
 
 /** Display width in terminal columns: CJK characters and emoji take two. ASCII has a fast path. */
-const columns = (text: string): number => (/^[ -~]*$/.test(text) ? text.length : stringWidth(text));
+const displayWidth = (text: string): number =>
+  /^[ -~]*$/.test(text) ? text.length : stringWidth(text);
 
 /** Truncates a line to `width` terminal columns. */
 export function truncateLine(line: string, width: number): string {
-  if (columns(line) <= width) return line;
+  if (displayWidth(line) <= width) return line;
   let [cut, used] = ['', 0];
   for (const character of line) {
-    used += columns(character);
+    used += displayWidth(character);
     if (used > width) break;
     cut += character;
   }

@@ -41,7 +41,7 @@ export function proxyLog(context: CliContext, json: boolean): ProxyLog {
     const fields = { ...route, address };
     if (kind === 'listening') return write('info', kind, `${address} forwards to ${name}`, fields);
     if (kind === 'closed') return write('info', kind, `${address} is closed`, fields);
-    const problem = `${address} ${listenProblem(event.error)}${hint(event.error, event.at.host)}`;
+    const problem = `${address} ${listenProblem(event.error)}${loopbackHint(event.error, event.at.host)}`;
     write('warn', kind, `${name} is not served, retrying: ${problem}`, fields);
   };
   return { report, write };
@@ -54,7 +54,7 @@ function nameOf({ namespace, service, port }: RouteName): string {
 }
 
 /** Linux routes all of 127.0.0.0/8 to loopback; macOS needs an alias for each extra address. */
-function hint(error: unknown, host: string): string {
+function loopbackHint(error: unknown, host: string): string {
   const isMissing = errorCode(error) === 'EADDRNOTAVAIL';
   if (!isMissing || !host.startsWith('127.')) return '';
   return `: add the address, for example with "sudo ifconfig lo0 alias ${host}" on macOS, or use --service and --listen`;

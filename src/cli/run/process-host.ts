@@ -21,7 +21,7 @@ import { startWatchdog } from './watchdog.ts';
 /** Shell exit codes for a program that is missing or not executable. */
 const NOT_FOUND = 127;
 const NOT_EXECUTABLE = 126;
-const CONNECT_MS = 1000;
+const CONNECT_TIMEOUT_MS = 1000;
 
 export const processHost: ProgramHost = {
   start,
@@ -102,7 +102,7 @@ const isInPath = (file: string): boolean =>
  */
 function canConnect(host: string, port: number): Promise<boolean> {
   const socket = connect({ host, port });
-  const timeout = setTimeout(() => socket.destroy(), CONNECT_MS).unref();
+  const timeout = setTimeout(() => socket.destroy(), CONNECT_TIMEOUT_MS).unref();
   return new Promise((resolve) => {
     socket.once('connect', () => {
       const isAccepted = !isSelfConnection(socket);

@@ -99,7 +99,7 @@ export class ProcessTree {
   }
 
   #signal(target: ProcessEntry, signal: NodeJS.Signals, all: readonly ProcessEntry[]): boolean {
-    this.#passThrough(target, signal, all);
+    this.#signalChildren(target, signal, all);
     this.#signalled.add(target.pid);
     // A shell starts its background jobs with SIGINT and SIGQUIT ignored.
     const isIgnored = target.pid !== this.#pid && hasSignal(target.ignoredSignals, signal);
@@ -110,14 +110,18 @@ export class ProcessTree {
    * If `parent` will not forward the signal, arranges for its descendants to get it: now, or as
    * soon as they are orphans.
    */
-  #passThrough(parent: ProcessEntry, signal: NodeJS.Signals, all: readonly ProcessEntry[]): void {
+  #signalChildren(
+    parent: ProcessEntry,
+    signal: NodeJS.Signals,
+    all: readonly ProcessEntry[],
+  ): void {
     const children = all.filter(({ parentPid }) => parentPid === parent.pid);
     if (TERMINAL_SIGNALS.has(signal) && isShell(parent)) {
       for (const child of children) this.#signal(child, signal, all);
     } else if (!hasSignal(parent.caughtSignals, signal) || isPackageManager(parent)) {
       for (const child of children) {
         this.#dueAtMs.set(child.pid, 0);
-        this.#passThrough(child, signal, all);
+        this.#signalChildren(child, signal, all);
       }
     }
   }

@@ -43,7 +43,7 @@ export interface LeaveOptions {
  * How long to wait for the program to accept connections. It is then registered anyway: its port
  * may be reachable only from other hosts.
  */
-const LISTEN_MS = 30_000;
+const PORT_WAIT_MS = 30_000;
 const POLL_MS = 100;
 const RETRY_MS = 1000;
 /** Deregistration timeout, sufficient for a healthy registry. */
@@ -146,7 +146,7 @@ export class ServiceLifecycle {
     const { host = '', port = 0, checks = [] } = instance;
     const { context, log } = this.#options;
     const stop = this.#stop.signal;
-    const untilMs = context.runtime.now() + LISTEN_MS;
+    const untilMs = context.runtime.now() + PORT_WAIT_MS;
     while (checks.length === 0 && !stop.aborted) {
       if (await context.host.canConnect(host, port)) return;
       if (context.runtime.now() >= untilMs) {

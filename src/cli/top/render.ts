@@ -15,7 +15,7 @@ export interface TopState {
   /** True while key presses edit the filter. */
   readonly isTyping: boolean;
   /** Index of the first visible row. */
-  readonly from: number;
+  readonly firstRow: number;
 }
 
 export const INITIAL_STATE: TopState = {
@@ -23,7 +23,7 @@ export const INITIAL_STATE: TopState = {
   sort: 'name',
   filter: '',
   isTyping: false,
-  from: 0,
+  firstRow: 0,
 };
 
 /** Applies a key press. `page` is the number of visible rows. Returns undefined to quit. */
@@ -37,28 +37,28 @@ export function applyKey(
   if (state.isTyping && (name.length <= 1 || name === 'space')) return appendFilter(state, text);
   switch (name) {
     case 'backspace':
-      return { ...state, filter: state.filter.slice(0, -1), from: 0 };
+      return { ...state, filter: state.filter.slice(0, -1), firstRow: 0 };
     case 'return':
     case 'enter':
       return { ...state, isTyping: false };
     case 'escape':
-      return { ...state, isTyping: false, filter: '', from: 0 };
+      return { ...state, isTyping: false, filter: '', firstRow: 0 };
     case 'q':
       return undefined;
     case 's':
       return { ...state, sort: SORTS[(SORTS.indexOf(state.sort) + 1) % SORTS.length] ?? 'name' };
     case 'i':
     case 'tab':
-      return { ...state, mode: state.mode === 'services' ? 'instances' : 'services', from: 0 };
+      return { ...state, mode: state.mode === 'services' ? 'instances' : 'services', firstRow: 0 };
   }
   if (text === '/') return { ...state, isTyping: true };
-  return moved === undefined ? state : { ...state, from: Math.max(0, state.from + moved) };
+  return moved === undefined ? state : { ...state, firstRow: Math.max(0, state.firstRow + moved) };
 }
 
 const appendFilter = (state: TopState, text: string): TopState => ({
   ...state,
   filter: state.filter + text,
-  from: 0,
+  firstRow: 0,
 });
 
 interface Frame {
@@ -66,7 +66,7 @@ interface Frame {
   readonly rows: number;
   readonly hasColour: boolean;
   /** Status text: the current revision, or why the view is not live. */
-  readonly source: string;
+  readonly statusText: string;
   readonly isLive: boolean;
 }
 
@@ -82,17 +82,17 @@ export function renderFrame(
   state: TopState,
   frame: Frame,
 ): readonly string[] {
-  const { columns, hasColour, source, isLive } = frame;
+  const { columns, hasColour, statusText, isLive } = frame;
   const paint = (style: Parameters<typeof styleText>[0], text: string): string =>
     hasColour ? styleText(style, text, { validateStream: false }) : text;
   const clip = (line: string): string => truncateLine(line, columns);
   const found = [...tracker.instances.values()].filter((one) => matches(one, state.filter));
   const table = buildTable(tracker, found, state);
   const page = pageSize(frame);
-  const from = Math.min(state.from, Math.max(0, table.rows.length - page));
+  const firstRow = Math.min(state.firstRow, Math.max(0, table.rows.length - page));
   const [headings = '', ...rows] = formatTable(
     table.headings,
-    table.rows.slice(from, from + page).map(({ cells }) => cells),
+    table.rows.slice(firstRow, firstRow + page).map(({ cells }) => cells),
   ).split('\n');
   const counts = STATES.map(
     (name) => `${found.filter((one) => stateOf(one) === name).length} ${name}`,
@@ -104,11 +104,11 @@ export function renderFrame(
   });
   const blank = Array<string>(Math.max(0, page - rows.length)).fill('');
   return [
-    paint(isLive ? 'bold' : ['bold', 'red'], clip(`rollcall top  ${source}`)),
+    paint(isLive ? 'bold' : ['bold', 'red'], clip(`rollcall top  ${statusText}`)),
     clip(`${table.count}: ${counts.join(', ')}${filter}${state.isTyping ? '_' : ''}`),
     paint('inverse', clip(headings.padEnd(columns))),
     ...rows.map((row, position) =>
-      table.rows[from + position]?.isOk === false ? paint('red', clip(row)) : clip(row),
+      table.rows[firstRow + position]?.isOk === false ? paint('red', clip(row)) : clip(row),
     ),
     ...blank,
     ...(frame.rows >= 20

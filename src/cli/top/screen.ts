@@ -17,11 +17,11 @@ export interface ScreenEvents {
   resized(): void;
 }
 
-const ENTER = '\u001b[?1049h\u001b[?25l';
-const LEAVE = '\u001b[?25h\u001b[?1049l';
+const ENTER_ALT_SCREEN = '\u001b[?1049h\u001b[?25l';
+const LEAVE_ALT_SCREEN = '\u001b[?25h\u001b[?1049l';
 const HOME = '\u001b[H';
-const END_OF_LINE = '\u001b[K';
-const END_OF_SCREEN = '\u001b[J';
+const ERASE_LINE = '\u001b[K';
+const ERASE_BELOW = '\u001b[J';
 
 /** Returns undefined unless both stdin and stdout are terminals. */
 export function openScreen(events: ScreenEvents): Screen | undefined {
@@ -36,11 +36,11 @@ export function openScreen(events: ScreenEvents): Screen | undefined {
   const close = (): void => {
     process.off('exit', close);
     stdin.off('keypress', onKey).setRawMode(false).pause();
-    stdout.off('resize', onResize).write(LEAVE);
+    stdout.off('resize', onResize).write(LEAVE_ALT_SCREEN);
   };
   emitKeypressEvents(stdin);
   stdin.on('keypress', onKey).setRawMode(true).resume();
-  stdout.on('resize', onResize).write(ENTER);
+  stdout.on('resize', onResize).write(ENTER_ALT_SCREEN);
   process.on('exit', close);
   return {
     get columns() {
@@ -51,7 +51,7 @@ export function openScreen(events: ScreenEvents): Screen | undefined {
     },
     draw(lines) {
       const shown = lines.slice(0, stdout.rows);
-      stdout.write(HOME + shown.join(`${END_OF_LINE}\r\n`) + END_OF_LINE + END_OF_SCREEN);
+      stdout.write(HOME + shown.join(`${ERASE_LINE}\r\n`) + ERASE_LINE + ERASE_BELOW);
     },
     close,
   };

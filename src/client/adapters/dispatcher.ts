@@ -20,12 +20,12 @@ const CURRENT_GLOBAL = Symbol.for('undici.globalDispatcher.2');
 /** Under Jest, `globalThis` is a sandbox, and `fetch` uses the global object of the process. */
 const processGlobal = runInThisContext('globalThis') as object;
 
-const globalAt = (key: symbol): Dispatcher | undefined =>
+const dispatcherAt = (key: symbol): Dispatcher | undefined =>
   (Reflect.get(globalThis, key) ?? Reflect.get(processGlobal, key)) as Dispatcher | undefined;
 
 /** The global dispatcher that understands this handler. */
 export function globalDispatcher(handler: FetchHandler): Dispatcher {
-  const [legacy, current] = [globalAt(LEGACY_GLOBAL), globalAt(CURRENT_GLOBAL)];
+  const [legacy, current] = [dispatcherAt(LEGACY_GLOBAL), dispatcherAt(CURRENT_GLOBAL)];
   const found = isControllerHandler(handler) ? (current ?? legacy) : (legacy ?? current);
   if (found === undefined) throw new Error('this version of Node.js has no global dispatcher');
   return found;
@@ -75,7 +75,7 @@ export function honouringNoProxy(
   serviceOrigin: string,
   dispatch: () => boolean,
 ): boolean {
-  const agent = given ?? globalAt(CURRENT_GLOBAL) ?? globalAt(LEGACY_GLOBAL);
+  const agent = given ?? dispatcherAt(CURRENT_GLOBAL) ?? dispatcherAt(LEGACY_GLOBAL);
   if (agent?.constructor?.name !== 'EnvHttpProxyAgent' || types.isProxy(agent)) return dispatch();
   // The agent has no API to test a name against `no_proxy`, so its private members are used. If
   // they are missing, only the instance's address is tested.
@@ -86,7 +86,7 @@ export function honouringNoProxy(
   if (direct === undefined || http === undefined || https === undefined) return dispatch();
   const [yes, no] = [{ dispatch: () => true }, { dispatch: () => false }];
   const isExempt = withPatched(agent, { [direct]: yes, [http]: no, [https]: no }, () =>
-    agent.dispatch({ origin: serviceOrigin, headers: {} }, PROBE_HANDLER),
+    agent.dispatch({ origin: serviceOrigin, headers: {} }, DUMMY_HANDLER),
   );
   if (!isExempt) return dispatch();
   const directAgent: unknown = Reflect.get(agent, direct);
@@ -98,7 +98,7 @@ const ignore = (): void => undefined;
  * The handler of the dummy request that tests `no_proxy`. It is called only if the agent is closed,
  * and the real request then fails with the same error.
  */
-const PROBE_HANDLER: FetchHandler = {
+const DUMMY_HANDLER: FetchHandler = {
   onRequestStart: ignore,
   onResponseStart: ignore,
   onResponseData: ignore,

@@ -50,7 +50,7 @@ export const observeHandler = (handler: FetchHandler, observer: Observer): Fetch
  * the last chunk, undici reports it as an error if the server closes the idle connection, which a
  * draining server does.
  */
-function isComplete(error: unknown, headers: unknown, bodyBytes: number): boolean {
+function isBodyComplete(error: unknown, headers: unknown, bodyBytes: number): boolean {
   if (bodyBytes === 0 || Reflect.get(Object(error), 'code') !== 'UND_ERR_SOCKET') return false;
   // Alternating names and values up to undici 7, an object in undici 8.
   const fields: unknown[] = Array.isArray(headers)
@@ -99,7 +99,7 @@ class LegacyWrapper implements LegacyHandler {
   }
 
   onError(error: unknown): unknown {
-    if (isComplete(error, this.#headers, this.#bodyBytes)) return this.onComplete([]);
+    if (isBodyComplete(error, this.#headers, this.#bodyBytes)) return this.onComplete([]);
     return this.#observer.onFailure(error) ? undefined : this.#handler.onError(error);
   }
 }
@@ -146,7 +146,7 @@ class ControllerWrapper implements ControllerHandler {
   }
 
   onResponseError(controller: unknown, error: unknown): unknown {
-    if (isComplete(error, this.#headers, this.#bodyBytes))
+    if (isBodyComplete(error, this.#headers, this.#bodyBytes))
       return this.onResponseEnd(controller, {});
     return this.#observer.onFailure(error)
       ? undefined

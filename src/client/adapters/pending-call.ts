@@ -30,7 +30,7 @@ export class PendingCall implements ChannelCall {
   #listener: Listener | undefined;
   /** The status, if the call ended before the underlying call was attached. */
   #finalStatus: StatusObject | undefined;
-  readonly #waiting = new AbortController();
+  readonly #cancelWait = new AbortController();
   readonly #timer: NodeJS.Timeout | undefined;
 
   readonly #release: () => void;
@@ -57,7 +57,7 @@ export class PendingCall implements ChannelCall {
     if (this.#finalStatus !== undefined) return this.#emitStatus(this.#finalStatus);
     this.#runOrQueue((call) => call.start(metadata, listener));
     const { pick, begin } = this.#parts;
-    pick(this.#waiting.signal, metadata)
+    pick(this.#cancelWait.signal, metadata)
       .then((picked) => {
         if (this.#finalStatus === undefined) this.#attach(begin(picked));
         else picked.cancel();
@@ -113,7 +113,7 @@ export class PendingCall implements ChannelCall {
     if (this.#finalStatus !== undefined || this.#call !== undefined) return;
     this.#stopWaiting();
     this.#finalStatus = { code, details, metadata: this.#parts.trailers };
-    this.#waiting.abort();
+    this.#cancelWait.abort();
     this.#emitStatus(this.#finalStatus);
   }
 

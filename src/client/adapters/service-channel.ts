@@ -156,7 +156,7 @@ export class ServiceChannel implements ChannelInterface {
       const state = channel.getConnectivityState(true);
       if (state === connectivityState.READY) return { ready: picked, connecting };
       if (state === connectivityState.TRANSIENT_FAILURE) {
-        picked.fail(UNREACHABLE);
+        picked.fail(UNREACHABLE_ERROR);
         picked[Symbol.dispose]();
       } else {
         picked.cancel();
@@ -178,7 +178,7 @@ export class ServiceChannel implements ChannelInterface {
       if (ready === undefined && connecting.length === 0) return fallback;
       fallback.cancel();
       if (ready !== undefined) return ready;
-      await Promise.race(connecting.map(stateChange));
+      await Promise.race(connecting.map(nextStateChange));
       signal.throwIfAborted();
     }
   }
@@ -238,12 +238,12 @@ const POLL_MS = 50;
 /** Caps the reconnect backoff, which is up to two minutes by default in grpc-js. */
 const MAX_BACKOFF_MS = 5000;
 
-const stateChange = ({ channel, state }: Connecting): Promise<void> =>
+const nextStateChange = ({ channel, state }: Connecting): Promise<void> =>
   new Promise((resolve) =>
     channel.watchConnectivityState(state, Number.POSITIVE_INFINITY, () => resolve()),
   );
 
-const UNREACHABLE = Object.assign(new Error('no connection'), { code: 'ECONNREFUSED' });
+const UNREACHABLE_ERROR = Object.assign(new Error('no connection'), { code: 'ECONNREFUSED' });
 
 function reportStatus(picked: Picked, { code }: StatusObject): void {
   if (code === status.CANCELLED) picked.cancel();

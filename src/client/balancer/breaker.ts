@@ -4,14 +4,14 @@ import { OutcomeWindow } from './outcome-window.ts';
 
 const MAX_FAILURES_IN_A_ROW = 3;
 const MIN_SUCCESS_RATE = 0.8;
-const FIRST_PAUSE_MS = 10_000;
-const MAX_PAUSE_MS = 300_000;
+const FIRST_COOLDOWN_MS = 10_000;
+const MAX_COOLDOWN_MS = 300_000;
 
 export class Breaker {
   /** Undefined while the breaker is closed. */
   #openedAtMs: number | undefined;
   /** The cooldown between opening and the next probe. Doubles each time the breaker reopens. */
-  #pauseMs = 0;
+  #cooldownMs = 0;
   /** When the half-open probe began. */
   #probedAtMs: number | undefined;
   #failuresInARow = 0;
@@ -25,13 +25,13 @@ export class Breaker {
   allowsRequest(nowMs: number): boolean {
     if (this.#openedAtMs === undefined) return true;
     // One probe at a time, but a probe that never ends must not block the next.
-    return nowMs >= (this.#probedAtMs ?? this.#openedAtMs) + this.#pauseMs;
+    return nowMs >= (this.#probedAtMs ?? this.#openedAtMs) + this.#cooldownMs;
   }
 
   /** The time until the next probe. */
-  pauseLeftMs(nowMs: number): number {
+  cooldownLeftMs(nowMs: number): number {
     const sinceMs = this.#probedAtMs ?? this.#openedAtMs;
-    return sinceMs === undefined ? 0 : Math.max(0, sinceMs + this.#pauseMs - nowMs);
+    return sinceMs === undefined ? 0 : Math.max(0, sinceMs + this.#cooldownMs - nowMs);
   }
 
   /** Records the start of a request. Returns true if it is the half-open probe. */
@@ -68,15 +68,15 @@ export class Breaker {
   }
 
   open(nowMs: number): void {
-    const doubled = Math.min(this.#pauseMs * 2, MAX_PAUSE_MS);
-    this.#pauseMs = Math.max(doubled, FIRST_PAUSE_MS);
+    const doubled = Math.min(this.#cooldownMs * 2, MAX_COOLDOWN_MS);
+    this.#cooldownMs = Math.max(doubled, FIRST_COOLDOWN_MS);
     this.#openedAtMs = nowMs;
     this.#probedAtMs = undefined;
   }
 
   #close(): void {
     this.#openedAtMs = undefined;
-    this.#pauseMs = 0;
+    this.#cooldownMs = 0;
     this.#probedAtMs = undefined;
     this.#failuresInARow = 0;
     this.#outcomes = undefined;

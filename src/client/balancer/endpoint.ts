@@ -5,7 +5,7 @@ import { Breaker } from './breaker.ts';
 import { Latency } from './latency.ts';
 
 /** Slow start: a new instance's share grows from 10% to 100% over this time. */
-const RAMP_MS = 10_000;
+const SLOW_START_MS = 10_000;
 const INITIAL_WEIGHT_FRACTION = 0.1;
 /** How long a failed request counts against an instance. */
 const PENALTY_MS = 5000;
@@ -82,6 +82,6 @@ export class Endpoint {
   /** The slow start factor, up to 1. */
   slowStartFactor(nowMs: number): number {
     const ageMs = nowMs - this.#addedAtMs;
-    return ageMs >= RAMP_MS ? 1 : Math.max(INITIAL_WEIGHT_FRACTION, ageMs / RAMP_MS);
+    return ageMs >= SLOW_START_MS ? 1 : Math.max(INITIAL_WEIGHT_FRACTION, ageMs / SLOW_START_MS);
   }
 }

@@ -28,7 +28,7 @@ export class Picked implements Disposable {
   /** The circuit breaker at pick time. The endpoint replaces it when the generation changes. */
   readonly #breaker: Breaker;
   readonly #isProbe: boolean;
-  #isOpen = true;
+  #isInFlight = true;
   #isWaiting = true;
   #hasFailed = false;
 
@@ -75,7 +75,7 @@ export class Picked implements Disposable {
    * application cancelled, use `cancel`.
    */
   fail(error?: unknown): void {
-    if (!this.#isOpen || this.#hasFailed) return;
+    if (!this.#isInFlight || this.#hasFailed) return;
     this.#hasFailed = true;
     this.#stopWaiting();
     if (this.#breaker !== this.#endpoint.breaker) return;
@@ -107,8 +107,8 @@ export class Picked implements Disposable {
   }
 
   #end(): void {
-    if (!this.#isOpen) return;
-    this.#isOpen = false;
+    if (!this.#isInFlight) return;
+    this.#isInFlight = false;
     this.#endpoint.inFlight -= 1;
     if (this.#isProbe) this.#breaker.endProbe();
     if (this.#endpoint.inFlight === 0) this.#listener.idle(this.#endpoint);

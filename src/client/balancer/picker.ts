@@ -30,7 +30,7 @@ export class Picker {
   readonly #random = (): number => this.#parts.runtime.random();
   #endpoints = new Map<string, Endpoint>();
   /** For each endpoint whose drain this client delays, the function that ends the delay. */
-  readonly #holds = new Map<Endpoint, () => void>();
+  readonly #drainHolds = new Map<Endpoint, () => void>();
   #tables: ZoneTables;
 
   constructor(parts: PickerParts) {
@@ -78,14 +78,14 @@ export class Picker {
       .filter(({ breaker }) => breaker.isOpen)
       .map(({ instance, breaker }) => ({
         instance,
-        why: breakerReason(breaker.pauseLeftMs(nowMs)),
+        why: breakerReason(breaker.cooldownLeftMs(nowMs)),
       }));
   }
 
   readonly #listener = {
     now: (): number => this.#parts.runtime.now(),
     idle: (endpoint: Endpoint): void => {
-      if (this.#holds.has(endpoint)) this.#updateHold(endpoint);
+      if (this.#drainHolds.has(endpoint)) this.#updateHold(endpoint);
     },
     failed: (endpoint: Endpoint, { refused, wasProbe }: Failure): void => {
       const nowMs = this.#parts.runtime.now();
@@ -147,10 +147,10 @@ export class Picker {
   #updateHold(endpoint: Endpoint): void {
     const { instance, inFlight } = endpoint;
     const isListed = this.#endpoints.get(keyOf(instance)) === endpoint;
-    const release = this.#holds.get(endpoint);
+    const release = this.#drainHolds.get(endpoint);
     if (isListed ? instance.probation : inFlight > 0) {
-      if (release === undefined) this.#holds.set(endpoint, this.#parts.view.hold(instance.id));
-    } else if (this.#holds.delete(endpoint)) release?.();
+      if (release === undefined) this.#drainHolds.set(endpoint, this.#parts.view.hold(instance.id));
+    } else if (this.#drainHolds.delete(endpoint)) release?.();
   }
 
   /** Applies a new list. Remaining instances keep their state. */
@@ -168,7 +168,7 @@ export class Picker {
     const removed = [...before].flatMap(([key, one]) => (this.#endpoints.has(key) ? [] : one));
     for (const endpoint of removed) this.#updateHold(endpoint);
     for (const endpoint of this.#endpoints.values()) {
-      if (endpoint.instance.probation || this.#holds.has(endpoint)) this.#updateHold(endpoint);
+      if (endpoint.instance.probation || this.#drainHolds.has(endpoint)) this.#updateHold(endpoint);
       // The credits must sum to zero, so reset them when an endpoint is removed.
       if (removed.length > 0) endpoint.credit = 0;
     }

@@ -115,7 +115,10 @@ function isWorse(one: Endpoint, other: Endpoint, { nowMs, random: draw }: PickCo
   const loadRatio = (one.inFlight + 1) / (other.inFlight + 1);
   // Scales the load of `other` by its relative latency, so that load does not push requests to a
   // slow instance.
-  const otherSlowdown = Math.max(1, timeMs(other, nowMs) / (averageMs || Number.POSITIVE_INFINITY));
+  const otherSlowdown = Math.max(
+    1,
+    latencyMs(other, nowMs) / (averageMs || Number.POSITIVE_INFINITY),
+  );
   if (one.inFlight > 1 && loadRatio > TOLERANCE * weightRatio * otherSlowdown) return true;
   // An instance with more weight has a longer queue, so allow it proportionally more latency.
   const queueing = Math.max(1, Math.min(weightRatio, loadRatio));
@@ -127,10 +130,10 @@ function isWorse(one: Endpoint, other: Endpoint, { nowMs, random: draw }: PickCo
   return one.isWaiting || draw() * (Math.max(0, one.credit) + PROBE_ONE_IN) > 1;
 }
 
-const timeMs = (endpoint: Endpoint, nowMs: number): number =>
+const latencyMs = (endpoint: Endpoint, nowMs: number): number =>
   Math.max(endpoint.latency.fastestMs, endpoint.stalledMs(nowMs));
 
-const MAX_STEPS = 8;
+const MAX_SCAN_STEPS = 8;
 
 /** The endpoint at `position`, or the next one after it that may be used. */
 function usableAt(
@@ -141,7 +144,7 @@ function usableAt(
 ): Endpoint | undefined {
   const { size, endpoints } = table;
   const start = table.indexAt(position);
-  for (let step = 0; step < Math.min(size, MAX_STEPS); step += 1) {
+  for (let step = 0; step < Math.min(size, MAX_SCAN_STEPS); step += 1) {
     const endpoint = endpoints[(start + step) % size];
     if (endpoint !== undefined && endpoint !== excluded && mayUse(endpoint)) return endpoint;
   }

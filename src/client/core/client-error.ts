@@ -111,7 +111,7 @@ export function clientErrorFrom(
   });
 }
 
-const UNREACHABLE: readonly (readonly [RegExp, string])[] = [
+const UNREACHABLE_REASONS: readonly (readonly [RegExp, string])[] = [
   [/ECONNREFUSED/, 'refused the connection'],
   [/^Name resolution failed/, 'cannot be resolved: unknown host name'],
   [/Last error: Protocol error/, 'does not serve gRPC: use the port set with --listen-client'],
@@ -129,7 +129,7 @@ function describe(
   if (unreachable) {
     const tlsMessage = explainTlsError(error.details, endpoint, ownCert);
     if (tlsMessage !== undefined) return tlsMessage;
-    const [, reason] = UNREACHABLE.find(([pattern]) => pattern.test(error.details)) ?? [];
+    const [, reason] = UNREACHABLE_REASONS.find(([pattern]) => pattern.test(error.details)) ?? [];
     return `${endpoint} ${reason ?? 'cannot be reached'}`;
   }
   if (isUnknownCall(error)) {

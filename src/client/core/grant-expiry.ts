@@ -48,7 +48,7 @@ function expiringSoon(grants: readonly Grant__Output[], nowMs: number): readonly
  */
 export function watchGrantExpiry(
   client: RegistryClient,
-  notify: (end: GrantExpiry) => void,
+  notify: (expiry: GrantExpiry) => void,
 ): Promise<void> {
   const { runtime, closed } = client;
   let notifiedKey = '';

@@ -15,7 +15,7 @@ export const processRuntime: ClientRuntime = {
     delay(delayMs, undefined, { ref: false, ...(signal === undefined ? {} : { signal }) }).catch(
       () => undefined,
     ),
-  hold() {
+  keepAlive() {
     const timer = setInterval(() => undefined, MAX_TIMER_MS);
     return () => clearInterval(timer);
   },

@@ -108,7 +108,7 @@ export async function withFailover<T>(
 }
 
 /** Adds another node's no_quorum error to a timeout, which explains little by itself. */
-function withReason(primary: ClientError, failures: readonly ClientError[]): string {
+function withQuorumError(primary: ClientError, failures: readonly ClientError[]): string {
   const reason = failures.find(({ message }) => message.startsWith('no_quorum'));
   const isTimeout = primary.status === 'DEADLINE_EXCEEDED' && reason !== undefined;
   return isTimeout
@@ -132,7 +132,7 @@ function finalError(
     ? mergeErrors(
         [...byEndpoint].map(([endpoint, { message: problem }]) => ({ endpoint, problem })),
       )
-    : withReason(primary, failures);
+    : withQuorumError(primary, failures);
   return new ClientError(message, {
     fate: maybeApplied ? 'unknown' : 'retry',
     status: primary.status,

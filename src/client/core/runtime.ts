@@ -13,5 +13,5 @@ export interface ClientRuntime {
    * Keeps the process alive until the returned function is called. A runtime without this method
    * keeps the process alive during `sleep` instead.
    */
-  hold?(): () => void;
+  keepAlive?(): () => void;
 }

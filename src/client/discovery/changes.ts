@@ -76,7 +76,7 @@ export async function* streamChanges(
   };
   let chunks: Change__Output[] = [];
   let prevToken = from;
-  const release = api.runtime.hold?.();
+  const release = api.runtime.keepAlive?.();
   try {
     for await (const message of api.watch(watchOptions)) {
       if (message.reset) chunks = [];

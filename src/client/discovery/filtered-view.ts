@@ -53,7 +53,7 @@ export class FilteredView implements ServiceView {
   async ready({ signal, min = 1 }: ReadyOptions = {}): Promise<void> {
     signal?.throwIfAborted();
     if (this.#isReady(min)) return;
-    const release = this.#runtime.hold?.();
+    const release = this.#runtime.keepAlive?.();
     try {
       await this.#wait(min, signal);
     } finally {
@@ -89,7 +89,7 @@ export class FilteredView implements ServiceView {
     if (others > 0) allRemarks.push(`${others} without ${this.#requirementText}`);
     const { live, ageMs } = this.freshness;
     if (!live)
-      allRemarks.push(`as of ${Math.round(ageMs / 1000)} s ago, the registry is unavailable`);
+      allRemarks.push(`the registry is unavailable, last updated ${Math.round(ageMs / 1000)} s ago`);
     return trafficSummary({
       service: name,
       namespace,

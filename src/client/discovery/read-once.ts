@@ -30,7 +30,7 @@ export async function readOnce<T>(
   }
   const signal = given === undefined ? closed : AbortSignal.any([closed, given]);
   signal.throwIfAborted();
-  const release = runtime.hold?.();
+  const release = runtime.keepAlive?.();
   try {
     const read = { consistency: CONSISTENCIES[consistency] };
     return await call(read, { signal });

@@ -178,7 +178,7 @@ export class WatchStreams {
     stream: Stream,
     revision: number,
     changes: readonly Change__Output[],
-    state: { readonly isFirst: boolean } | undefined,
+    snapshot: { readonly isFirst: boolean } | undefined,
   ): void {
     const byName = new Map<string, Change__Output[]>();
     for (const change of changes) {
@@ -189,14 +189,14 @@ export class WatchStreams {
     }
     for (const service of stream.services) {
       // While two streams cover a service, one may lag behind the other.
-      const isStale = revision < service.revision && state?.isFirst !== false;
+      const isStale = revision < service.revision && snapshot?.isFirst !== false;
       const own = byName.get(service.name) ?? [];
       service.feed = stream;
       service.markOnline();
       if (isStale) continue;
       if (service.rejection !== undefined)
         this.#emit({ kind: 'told-again', service: service.name });
-      if (state !== undefined) service.applySnapshot(revision, own);
+      if (snapshot !== undefined) service.applySnapshot(revision, own);
       else if (own.length > 0 && revision > service.revision) service.apply(revision, own);
       else service.revision = revision;
     }

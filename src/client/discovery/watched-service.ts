@@ -35,7 +35,7 @@ interface Probation {
  */
 const PROBATION_MS = 30_000;
 /** Removal reasons that indicate a failure. All others are deliberate. */
-const INVOLUNTARY = new Set(['ttl_expired', 'checks_failed', 'silent', 'forgotten']);
+const FAILURE_REASONS = new Set(['ttl_expired', 'checks_failed', 'silent', 'forgotten']);
 /** Records in a snapshot carry no reason, because they are not changes. */
 const NO_REASON = '';
 /**
@@ -166,7 +166,7 @@ export class WatchedService {
 
   #put(record: Instance__Output, reason: string): void {
     const before = this.#records.get(record.instance_id);
-    const isUnchanged = before !== undefined && isSame(before.instance, record);
+    const isUnchanged = before !== undefined && isSameRecord(before.instance, record);
     const instance = isUnchanged ? before.instance : instanceFrom(record);
     const { id, status } = instance;
     const silent = reason === 'silent';
@@ -200,7 +200,7 @@ export class WatchedService {
   #remove(id: string, reason: string): void {
     const before = this.#records.get(id);
     this.#records.delete(id);
-    const hasFailed = INVOLUNTARY.has(reason);
+    const hasFailed = FAILURE_REASONS.has(reason);
     if (!hasFailed) this.#probations.delete(id);
     else if (before?.instance.status === 'healthy') this.#startProbation(before.instance);
   }
@@ -238,7 +238,7 @@ export class WatchedService {
  * Compares more than the revision, because revisions may repeat in a cluster that was restored from
  * a backup.
  */
-const isSame = (known: Instance, record: Instance__Output): boolean =>
+const isSameRecord = (known: Instance, record: Instance__Output): boolean =>
   known.revision === record.revision &&
   known.generation === record.generation &&
   known.registeredAtMs === Number(record.registered_at_ms) &&

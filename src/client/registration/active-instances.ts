@@ -23,7 +23,7 @@ interface HeartbeatLoop {
 }
 
 /** Added to the drain timeout, in case the registry does not respond. */
-const LEAVE_MS = 5000;
+const DEREGISTER_MS = 5000;
 /** The shortest drain that a node accepts. */
 const CLOSE_DRAIN_MS = 1000;
 
@@ -33,7 +33,7 @@ export class ActiveInstances {
   readonly #emit: EmitEvent;
   readonly #registrar: Registrar;
   readonly #active = new Map<string, ActiveInstance>();
-  readonly #pending = new Map<string, number | undefined>();
+  readonly #pendingWatchers = new Map<string, number | undefined>();
   #loop: HeartbeatLoop | undefined;
   #isRejected = false;
 
@@ -61,7 +61,7 @@ export class ActiveInstances {
       const result = await this.#registrar.register([instance], stop);
       if (result !== undefined) {
         this.#onRecovered();
-        await this.#restart();
+        await this.#restartHeartbeats();
         return true;
       }
       // Stopped before a response, but an attempt may have been applied, so deregister.
@@ -100,25 +100,27 @@ export class ActiveInstances {
     if (!this.#active.has(key) || taken.signal.aborted) return undefined;
     const isShared = (await group?.leave()) === true;
     // An in-flight heartbeat could re-register the instance.
-    await this.#pause();
+    await this.#pauseHeartbeats();
     if (isShared) {
       this.#registrar.forget(instance);
       this.#active.delete(key);
-      this.#resume();
+      this.#resumeHeartbeats();
       return undefined;
     }
     const timeout = new AbortController();
     const finished = new AbortController();
-    void this.#api.runtime.sleep(drainMs + LEAVE_MS, finished.signal).then(() => timeout.abort());
+    void this.#api.runtime
+      .sleep(drainMs + DEREGISTER_MS, finished.signal)
+      .then(() => timeout.abort());
     const leaving = this.#registrar.leave({
-      timeoutMs: LEAVE_MS,
+      timeoutMs: DEREGISTER_MS,
       ...(drainMs === 0 ? {} : { drainMs }),
       reason,
       signal: timeout.signal,
       only: instance,
       onDeregistered,
     });
-    this.#resume();
+    this.#resumeHeartbeats();
     try {
       await leaving;
     } catch (error) {
@@ -128,8 +130,8 @@ export class ActiveInstances {
       finished.abort();
       this.#active.delete(key);
     }
-    const pending = this.#pending.get(key);
-    this.#pending.delete(key);
+    const pending = this.#pendingWatchers.get(key);
+    this.#pendingWatchers.delete(key);
     return drainMs === 0 ? undefined : pending;
   }
 
@@ -138,21 +140,21 @@ export class ActiveInstances {
     await Promise.all(
       [...this.#active.values()].map((active) => this.leave(active, CLOSE_DRAIN_MS, '')),
     );
-    await this.#pause();
+    await this.#pauseHeartbeats();
   }
 
-  async #restart(): Promise<void> {
-    await this.#pause();
-    this.#resume();
+  async #restartHeartbeats(): Promise<void> {
+    await this.#pauseHeartbeats();
+    this.#resumeHeartbeats();
   }
 
-  async #pause(): Promise<void> {
+  async #pauseHeartbeats(): Promise<void> {
     const loop = this.#loop;
     loop?.stop.abort();
     await loop?.ended;
   }
 
-  #resume(): void {
+  #resumeHeartbeats(): void {
     if (this.#loop?.stop.signal.aborted === false) return;
     const stop = new AbortController();
     this.#loop = { stop, ended: this.#registrar.renew(stop.signal) };
@@ -190,7 +192,7 @@ export class ActiveInstances {
       }
       case 'left': {
         const { instance, watchersPending: pending } = event;
-        this.#pending.set(keyOf(instance), pending);
+        this.#pendingWatchers.set(keyOf(instance), pending);
         return this.#emit({ kind: 'left', id: instance.instance_id, pending });
       }
     }

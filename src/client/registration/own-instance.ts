@@ -60,7 +60,7 @@ export class OwnInstance {
     }
     const signals = signal === undefined ? [this.signal] : [this.signal, signal];
     const stop = AbortSignal.any(signals);
-    const release = runtime.hold?.();
+    const release = runtime.keepAlive?.();
     try {
       await instances.setLifecycle(active, lifecycle, stop);
     } finally {

@@ -97,7 +97,7 @@ export class Provider {
     const cancelled = AbortSignal.any([this.#closed, ...(signal === undefined ? [] : [signal])]);
     const { runtime } = this.#api;
     const [instances, emit] = [this.#instances, this.#emit];
-    const release = runtime.hold?.();
+    const release = runtime.keepAlive?.();
     let shutdown: Shutdown | undefined;
     try {
       const bound = await untilListening(server);

@@ -234,7 +234,7 @@ export class Registrar {
   /** Sends one batched heartbeat. Returns false after a non-final error, for an early retry. */
   async #heartbeatRound(stop: AbortSignal): Promise<boolean> {
     try {
-      const revision = await this.#renew(stop);
+      const revision = await this.#sendHeartbeat(stop);
       if (this.#outage !== undefined) this.#report({ kind: 'outageOver' });
       this.#outage = undefined;
       await this.#readLifecycles(revision, stop);
@@ -254,7 +254,7 @@ export class Registrar {
   }
 
   /** Returns the revision of the node that responded. */
-  async #renew(stop: AbortSignal): Promise<string> {
+  async #sendHeartbeat(stop: AbortSignal): Promise<string> {
     const beats = this.#renewableKeys().flatMap((key) => {
       const entry = this.#entries.get(key);
       if (entry === undefined) return [];

@@ -66,7 +66,7 @@ const CLOSED_DRAIN_MS = 1000;
 /** Aborting the connections unblocks a pending `close`. It gets this long to finish its cleanup. */
 const AFTER_ABORT_MS = 1000;
 /** Under constant traffic there is never a moment without requests, so the wait is bounded. */
-const MAX_SETTLE_ROUNDS = 3;
+const MAX_SETTLE_PASSES = 3;
 const POLL_MS = 10;
 
 /** Returns the timeouts that are set in `options`. Throws a TypeError for an invalid one. */
@@ -141,7 +141,7 @@ export class Shutdown implements SignalParticipant, ServerRegistration {
     const { connections } = this.#server;
     if (connections === undefined) return;
     // A node:cluster worker receives its share of new connections until it closes.
-    const rounds = cluster.isWorker ? 1 : MAX_SETTLE_ROUNDS;
+    const rounds = cluster.isWorker ? 1 : MAX_SETTLE_PASSES;
     for (let round = 0; round < rounds; round++) {
       await this.#waitUntil(() => connections.isQuiet);
       const awaited = new Set(connections.requests);
@@ -238,7 +238,7 @@ export class Shutdown implements SignalParticipant, ServerRegistration {
 
   async #drain(reason: string, drainMs: number): Promise<number | undefined> {
     const { runtime, deregister } = this.#parts;
-    const release = runtime.hold?.();
+    const release = runtime.keepAlive?.();
     this.#drainStartMs = now();
     let minDrain: Promise<void> | undefined;
     // Connections are drained before the wait for watchers, because a TCP proxy keeps the drain
@@ -269,7 +269,7 @@ export class Shutdown implements SignalParticipant, ServerRegistration {
   }
 
   async #leave(reason: string | undefined): Promise<Left> {
-    const release = this.#parts.runtime.hold?.();
+    const release = this.#parts.runtime.keepAlive?.();
     try {
       const pending = await this.drain(reason);
       const aborted = this.#server.release(this) ? await this.#closeServer() : 0;

@@ -26,7 +26,7 @@ type Signal = (typeof SIGNALS)[number];
  * A signal within this time of the first is a duplicate: npm forwards a signal that the terminal
  * has already sent to the whole process group.
  */
-const REPEAT_WINDOW_MS = 500;
+const DUPLICATE_WINDOW_MS = 500;
 
 /** Includes the registration in the shutdown on a signal. Returns a function that removes it. */
 export function shutDownOnSignal(participant: SignalParticipant): () => void {
@@ -65,7 +65,7 @@ class ProcessShutdown {
     if (this.#signalAtMs === undefined) {
       this.#signalAtMs = processRuntime.now();
       void this.#shutDown(signal, gate, args);
-    } else if (processRuntime.now() - this.#signalAtMs > REPEAT_WINDOW_MS) {
+    } else if (processRuntime.now() - this.#signalAtMs > DUPLICATE_WINDOW_MS) {
       this.#secondSignal.resolve();
     }
   }
@@ -80,8 +80,8 @@ class ProcessShutdown {
   }
 
   async #shutDown(signal: Signal, gate: SignalGate, args: readonly unknown[]): Promise<void> {
-    const release = processRuntime.hold?.();
-    const repeatWindow = processRuntime.sleep(REPEAT_WINDOW_MS);
+    const release = processRuntime.keepAlive?.();
+    const repeatWindow = processRuntime.sleep(DUPLICATE_WINDOW_MS);
     const isDrained = await this.#completes(this.#runAll((one) => one.drain()));
     if (!gate.hasHandlers) {
       if (isDrained && (await this.#completes(this.#runAll((one) => one.close())))) return exit();
@@ -119,7 +119,7 @@ class ProcessShutdown {
     };
     process.once('beforeExit', () => void closeServers());
     await processRuntime.sleep(graceMs);
-    processRuntime.hold?.();
+    processRuntime.keepAlive?.();
     participants[0]?.report({ kind: 'forced-exit', graceMs });
     await closeServers();
     await this.#runAll((one) => one.abort());

@@ -126,9 +126,9 @@ export class MemoryRegistry {
    */
   async awaitDrain(instanceId: string, change: number, timeoutMs: number): Promise<number> {
     const untilMs = this.clock.now() + timeoutMs;
-    const holds = ({ acknowledges, acknowledged, inUse }: Watcher): boolean =>
+    const delaysDrain = ({ acknowledges, acknowledged, inUse }: Watcher): boolean =>
       acknowledges && (acknowledged < change || inUse?.ids().includes(instanceId) === true);
-    const pending = (): number => [...this.#watchers].filter(holds).length;
+    const pending = (): number => [...this.#watchers].filter(delaysDrain).length;
     while (pending() > 0 && this.clock.now() < untilMs) await this.#nextEvent(untilMs);
     return pending();
   }

@@ -36,7 +36,7 @@ const IDLE_TIMEOUT_MS = 8000;
  * Hidden tabs disconnect after this time, because a browser allows only six connections per node
  * across all tabs.
  */
-const HIDDEN_MS = 30_000;
+const HIDDEN_TAB_TIMEOUT_MS = 30_000;
 const BACKOFF_MS = [250, 1000, 2000, 4000] as const;
 
 export class LiveStream {
@@ -81,7 +81,7 @@ export class LiveStream {
       this.#hideTimer = setTimeout(() => {
         this.#isActive = false;
         this.restart();
-      }, HIDDEN_MS);
+      }, HIDDEN_TAB_TIMEOUT_MS);
     }
   }
 
@@ -110,8 +110,8 @@ export class LiveStream {
       const allFailed = this.#failures >= nodes.all.length;
       onState({ kind: 'disconnected', sinceMs: this.#lastMessageMs, problem: reason, allFailed });
       if (this.#failures % nodes.all.length > 0) continue;
-      const round = this.#failures / nodes.all.length - 1;
-      await pause(BACKOFF_MS[Math.min(round, BACKOFF_MS.length - 1)] ?? 0, signal);
+      const backoffStep = this.#failures / nodes.all.length - 1;
+      await pause(BACKOFF_MS[Math.min(backoffStep, BACKOFF_MS.length - 1)] ?? 0, signal);
     }
   }
 

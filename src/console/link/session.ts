@@ -2,7 +2,7 @@
 // node, and API calls. Listeners are notified at most once per animation frame.
 import { Catalogue } from '../model/catalogue.ts';
 import type { NodeStatus } from '../model/messages.ts';
-import { type Grants, type Rules, rulesOf } from '../model/permissions.ts';
+import { type Grants, type AccessRules, rulesOf } from '../model/permissions.ts';
 import { type Call, request, ApiError } from './request.ts';
 import { type Liveness, LiveStream } from './live-stream.ts';
 import { NodeEndpoints } from './node-endpoints.ts';
@@ -17,7 +17,7 @@ export class Session {
   /** Status of the current node. Undefined until the first response. */
   status: NodeStatus | undefined;
   /** The user's permissions. Undefined if access control is disabled, and until they are loaded. */
-  rules: Rules;
+  accessRules: AccessRules;
   /** Incremented on each sign-in and sign-out. */
   authEpoch = 0;
   /** Incremented on each status poll, to refresh data that is not streamed. */
@@ -100,9 +100,9 @@ export class Session {
   #refresh(): void {
     void this.#pollStatus();
     const { authEpoch } = this;
-    void this.#readRules().then((rules) => {
+    void this.#readRules().then((accessRules) => {
       if (authEpoch !== this.authEpoch) return;
-      this.rules = rules;
+      this.accessRules = accessRules;
       this.#notify();
     });
   }
@@ -118,12 +118,12 @@ export class Session {
       // The stream reports node failures.
     }
     this.pollCount++;
-    this.catalogue.sweep(Date.now());
+    this.catalogue.purgeRemoved(Date.now());
     this.#notify();
   }
 
   /** A node without the tokens API has no access control. */
-  async #readRules(): Promise<Rules> {
+  async #readRules(): Promise<AccessRules> {
     try {
       return rulesOf(await this.get<Grants>('tokens'));
     } catch (error) {

@@ -129,7 +129,7 @@ export class Catalogue {
   }
 
   /** Drops instances that were removed at least KEEP_REMOVED_MS ago. True if there were any. */
-  sweep(nowMs: number): boolean {
+  purgeRemoved(nowMs: number): boolean {
     let found = false;
     for (const service of this.#services.values()) {
       if (service.entries.size === totalOf(service.counts)) continue;
@@ -163,12 +163,12 @@ export class Catalogue {
     if (isLive) this.#addEvent({ atMs: nowMs, instance, before: last, isGone: false, ...cause });
   }
 
-  #remove(key: string, from: string | undefined, cause: Cause, nowMs: number): void {
+  #remove(key: string, serviceName: string | undefined, cause: Cause, nowMs: number): void {
     const service = this.#serviceByKey.get(key);
     const before = service?.entries.get(key);
     if (service === undefined || before === undefined || before.gone !== undefined) return;
     // The instance moved to another service, and that change arrived first.
-    if (from !== undefined && from !== service.name) return;
+    if (serviceName !== undefined && serviceName !== service.name) return;
     const { instance } = before;
     this.#count(service, instance, -1);
     service.entries.set(key, { ...before, changedAtMs: nowMs, gone: { reason: cause.reason } });

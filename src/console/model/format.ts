@@ -44,7 +44,7 @@ export function formatBytes(bytes: number): string {
   return `${value >= 100 || power === 0 ? Math.round(value) : value.toFixed(1)} ${SIZES[power]}`;
 }
 
-const short = new Intl.NumberFormat('en', { notation: 'compact', maximumSignificantDigits: 3 });
+const compact = new Intl.NumberFormat('en', { notation: 'compact', maximumSignificantDigits: 3 });
 
 /** Formats a compact number, such as 1.24K. */
-export const shortCount = (count: number): string => short.format(count);
+export const shortCount = (count: number): string => compact.format(count);

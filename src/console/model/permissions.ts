@@ -24,13 +24,13 @@ export interface Grants {
 export type Permission = 'register' | 'deregister' | 'operate';
 
 /** The user's access rules. Undefined if access control is disabled. */
-export type Rules = readonly string[] | undefined;
+export type AccessRules = readonly string[] | undefined;
 
-export const rulesOf = ({ closed, grants, caller, own }: Grants): Rules =>
+export const rulesOf = ({ closed, grants, caller, own }: Grants): AccessRules =>
   closed ? ((own ?? grants.find(({ name }) => name === caller))?.allow ?? []) : undefined;
 
 export const can = (
-  rules: Rules,
+  rules: AccessRules,
   permission: Permission,
   namespace: string,
   service: string,

@@ -19,7 +19,7 @@ export function Actions({ session, instance }: ActionsProps): VNode | undefined 
   const { namespace, service_name: service } = instance;
   const all = actionsFor(instance, session.catalogue.service(namespace, service));
   const allowed = all.filter(({ permission }) =>
-    can(session.rules, permission, namespace, service),
+    can(session.accessRules, permission, namespace, service),
   );
   if (allowed.length === 0) return undefined;
   return (

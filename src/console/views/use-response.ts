@@ -11,7 +11,7 @@ interface FetchState<T> {
 }
 
 const EMPTY = { value: undefined, problem: undefined };
-const PAUSE_MS = 1000;
+const MIN_INTERVAL_MS = 1000;
 
 /** Refetches whenever `refreshKey` changes. */
 export function useResponse<T>(session: Session, path: string, refreshKey: unknown): FetchState<T> {
@@ -21,7 +21,7 @@ export function useResponse<T>(session: Session, path: string, refreshKey: unkno
   useEffect(() => {
     let isActive = true;
     const isNewPath = state.path !== path;
-    const pauseMs = isNewPath ? 0 : Math.max(0, sentAtMs.current + PAUSE_MS - Date.now());
+    const pauseMs = isNewPath ? 0 : Math.max(0, sentAtMs.current + MIN_INTERVAL_MS - Date.now());
     const timer = setTimeout(() => {
       sentAtMs.current = Date.now();
       session.get<T>(path).then(

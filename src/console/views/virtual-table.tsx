@@ -29,9 +29,16 @@ const DEFAULT_VIEWPORT_HEIGHT = 1200;
 
 export function VirtualTable<Row>(props: TableProps<Row>): VNode {
   const { name, label, headings, rows, keyOf, atMsOf, classOf, children } = props;
-  const { scroller, from, height, scrolled, setAnchor, clearAnchor } = useScrollAnchor(props);
-  const first = Math.max(0, Math.floor(from / ROW_HEIGHT) - OVERSCAN);
-  const end = Math.min(rows.length, Math.ceil((from + height) / ROW_HEIGHT) + OVERSCAN);
+  const {
+    scroller,
+    from: scrollTop,
+    height,
+    scrolled,
+    setAnchor,
+    clearAnchor,
+  } = useScrollAnchor(props);
+  const first = Math.max(0, Math.floor(scrollTop / ROW_HEIGHT) - OVERSCAN);
+  const end = Math.min(rows.length, Math.ceil((scrollTop + height) / ROW_HEIGHT) + OVERSCAN);
   return (
     <div
       ref={scroller}
@@ -93,12 +100,12 @@ function useScrollAnchor<Row>({ name, rows, query, keyOf }: TableProps<Row>) {
   const isSame = last.query === query;
   const shift =
     isSame && last.rows !== rows ? anchorShift(last.rows, rows, keyOf, top, last.key) : 0;
-  const from = isSame ? Math.max(0, top + shift) : 0;
+  const scrollTop = isSame ? Math.max(0, top + shift) : 0;
   useLayoutEffect(() => {
     anchor.current = { ...anchor.current, query, rows };
-    if (scroller.current === null || from === top) return;
-    scroller.current.scrollTop = from;
-    setTop(from);
+    if (scroller.current === null || scrollTop === top) return;
+    scroller.current.scrollTop = scrollTop;
+    setTop(scrollTop);
   });
   useLayoutEffect(() => {
     if (scroller.current !== null) scroller.current.scrollTop = top;
@@ -112,7 +119,7 @@ function useScrollAnchor<Row>({ name, rows, query, keyOf }: TableProps<Row>) {
   }, []);
   return {
     scroller,
-    from,
+    from: scrollTop,
     height,
     scrolled: () => {
       const at = scroller.current?.scrollTop ?? 0;

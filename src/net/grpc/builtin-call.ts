@@ -66,7 +66,7 @@ export class BuiltinCall implements Call, StreamEvents, BufferOwner {
    */
   #backlog: ByteQueue | undefined;
   /** A framed message that waits for the half-close, or to be decompressed. */
-  #pending: Buffer | undefined;
+  #pendingMessage: Buffer | undefined;
   /** The bytes that this call has reported to the server-wide limit (`parts.buffers`). */
   #countedBytes = 0;
   /** The client has half-closed, and the handler has not been notified yet. */
@@ -188,10 +188,10 @@ export class BuiltinCall implements Call, StreamEvents, BufferOwner {
 
   consumeMessage(framed: Buffer): boolean {
     if (this.#parts.method.requests === 'one') {
-      if (this.#pending === undefined) this.#pending = framed;
+      if (this.#pendingMessage === undefined) this.#pendingMessage = framed;
       else this.#abort(wrongRequestCount('a second', this.path));
     } else if (isCompressed(framed)) {
-      this.#pending = framed;
+      this.#pendingMessage = framed;
       this.#enqueue(() => this.#deliverPending());
     } else {
       this.onMessage(framed.subarray(MESSAGE_PREFIX_BYTES));
@@ -206,7 +206,7 @@ export class BuiltinCall implements Call, StreamEvents, BufferOwner {
   /** Processes the next piece of received input, unless the call is blocked. */
   #advance(): void {
     if (this.hasEnded || this.#isBlocked) return;
-    if (this.#pending !== undefined && this.#parts.method.requests === 'many') {
+    if (this.#pendingMessage !== undefined && this.#parts.method.requests === 'many') {
       this.#enqueue(() => this.#deliverPending());
     } else if (this.#backlog !== undefined) {
       this.#enqueue(() => this.#parseBacklog());
@@ -250,15 +250,15 @@ export class BuiltinCall implements Call, StreamEvents, BufferOwner {
     if (this.#reader.partialCapacity > 0) {
       this.#abort({ code: status.INTERNAL, details: 'the request stream ended inside a message' });
     } else if (this.#parts.method.requests === 'many') this.onHalfClosed();
-    else if (this.#pending === undefined) this.#abort(wrongRequestCount('no', this.path));
-    else if (isCompressed(this.#pending)) this.#enqueue(() => this.#deliverPending());
+    else if (this.#pendingMessage === undefined) this.#abort(wrongRequestCount('no', this.path));
+    else if (isCompressed(this.#pendingMessage)) this.#enqueue(() => this.#deliverPending());
     else this.#deliverPending();
   }
 
   #deliverPending(): void {
-    const framed = this.#pending;
+    const framed = this.#pendingMessage;
     if (framed === undefined) return;
-    this.#pending = undefined;
+    this.#pendingMessage = undefined;
     this.#trackMemory();
     const { method, limits } = this.#parts;
     let message: Buffer;
@@ -276,7 +276,7 @@ export class BuiltinCall implements Call, StreamEvents, BufferOwner {
   /** Returns false if the server has no capacity for what this call buffers. */
   #trackMemory(): boolean {
     const before = this.#countedBytes;
-    const waiting = (this.#pending?.length ?? 0) + (this.#backlog?.length ?? 0);
+    const waiting = (this.#pendingMessage?.length ?? 0) + (this.#backlog?.length ?? 0);
     this.#countedBytes = this.#reader.partialCapacity + waiting;
     return this.#parts.buffers.update(this, this.#countedBytes, before);
   }
@@ -333,7 +333,7 @@ export class BuiltinCall implements Call, StreamEvents, BufferOwner {
   #end(): void {
     this.hasEnded = true;
     // The stream may live on until the client has read the response.
-    this.#pending = undefined;
+    this.#pendingMessage = undefined;
     this.#backlog = undefined;
     this.#reader.discard();
     this.#trackMemory();

@@ -2,29 +2,29 @@
 
 export class ByteQueue {
   #bytes = Buffer.alloc(0);
-  #from = 0;
-  #to = 0;
+  #start = 0;
+  #end = 0;
 
   get length(): number {
-    return this.#to - this.#from;
+    return this.#end - this.#start;
   }
 
   /** Copies the chunk. */
   push(chunk: Buffer): void {
-    if (this.#to + chunk.length > this.#bytes.length) {
+    if (this.#end + chunk.length > this.#bytes.length) {
       const grown = Buffer.allocUnsafe(2 * this.length + chunk.length);
-      this.#to = this.#bytes.copy(grown, 0, this.#from, this.#to);
-      this.#from = 0;
+      this.#end = this.#bytes.copy(grown, 0, this.#start, this.#end);
+      this.#start = 0;
       this.#bytes = grown;
     }
-    this.#to += chunk.copy(this.#bytes, this.#to);
+    this.#end += chunk.copy(this.#bytes, this.#end);
   }
 
   peek(maxBytes: number): Buffer {
-    return this.#bytes.subarray(this.#from, Math.min(this.#to, this.#from + maxBytes));
+    return this.#bytes.subarray(this.#start, Math.min(this.#end, this.#start + maxBytes));
   }
 
   drop(bytes: number): void {
-    this.#from += bytes;
+    this.#start += bytes;
   }
 }

@@ -24,7 +24,7 @@ export interface OpenCall {
  * GOAWAY. The server sends a graceful GOAWAY well below those limits, so that watches continue and
  * new calls reconnect.
  */
-const CANCELS = { burst: 200, perSecond: 10 } as const;
+const CANCEL_LIMITS = { burst: 200, perSecond: 10 } as const;
 /** Allowances for received bytes that are not messages: headers, window updates and pings. */
 const OVERHEAD = { perCall: 512, perMessage: 64, perSecond: 16, shareOfPayload: 1 / 256 } as const;
 /** Sending less than this between two sweeps is not progress: pings alone can account for it. */
@@ -36,7 +36,7 @@ export class GrpcJsConnection implements Connection, MonitoredConnection {
   wasUsed = false;
   readonly #clock: Clock;
   readonly #calls = new Set<OpenCall>();
-  readonly #cancels: TokenBucket;
+  readonly #cancelBucket: TokenBucket;
   #session: ServerHttp2Session | undefined;
   #isClosing = false;
   /** Received bytes that grpc-js is known, or assumed, not to buffer. */
@@ -49,7 +49,7 @@ export class GrpcJsConnection implements Connection, MonitoredConnection {
     this.socket = socket;
     this.peer = peerAddressOf(socket);
     this.#clock = clock;
-    this.#cancels = new TokenBucket(CANCELS, () => clock.now());
+    this.#cancelBucket = new TokenBucket(CANCEL_LIMITS, () => clock.now());
     this.#sweptAtMs = clock.now();
     this.#progressAtMs = this.#sweptAtMs;
   }
@@ -122,7 +122,7 @@ export class GrpcJsConnection implements Connection, MonitoredConnection {
 
   onCallClosed(call: OpenCall, isCancel: boolean): void {
     this.#calls.delete(call);
-    if (isCancel && !this.#cancels.spend(1)) this.shutdown();
+    if (isCancel && !this.#cancelBucket.spend(1)) this.shutdown();
   }
 
   countReceived(messageBytes: number): void {

@@ -3,7 +3,7 @@ import type { Http2Server, IncomingHttpHeaders, ServerHttp2Session } from 'node:
 import { Server as NetServer, type Socket } from 'node:net';
 import { Duplex } from 'node:stream';
 import { type ConnectionInjector, type Server, ServerCredentials } from '@grpc/grpc-js';
-import { isGrpcType } from './response-headers.ts';
+import { isGrpcContentType } from './response-headers.ts';
 import { MAX_TIMEOUT_MS, timeoutMs } from './deadline.ts';
 import { decompress, MessageError } from './message-reader.ts';
 import { status } from './status.ts';
@@ -57,7 +57,7 @@ export function sendKeepalive(session: ServerHttp2Session): void {
 /** Rewrites the headers that grpc-js would mishandle, before it reads them. */
 function adjustHeaders(headers: IncomingHttpHeaders): void {
   // grpc-js accepts gRPC-Web, whose clients cannot read its responses.
-  if (!isGrpcType(headers['content-type'] ?? '')) delete headers['content-type'];
+  if (!isGrpcContentType(headers['content-type'] ?? '')) delete headers['content-type'];
   // grpc-js truncates a timeout to 32 bits, so a 30-day timeout would expire at once.
   if (timeoutMs(String(headers['grpc-timeout'])) > MAX_TIMEOUT_MS) delete headers['grpc-timeout'];
   // grpc-js decompresses all requests concurrently: 1 MB of input can expand to 1 GB.

@@ -79,7 +79,7 @@ export class MessageReader {
   read(chunk: Buffer): number {
     let at = 0;
     while (at < chunk.length) {
-      const partial = (this.#partial ??= this.#begin(this.#firstBytes(chunk, at)));
+      const partial = (this.#partial ??= this.#begin(this.#initialSize(chunk, at)));
       const copied = chunk.copy(partial, this.#partialBytes, at);
       at += copied;
       this.#partialBytes += copied;
@@ -104,7 +104,7 @@ export class MessageReader {
    * The size to expect for a new message: its full size if the chunk contains the prefix, so that
    * most messages are copied once, and otherwise the prefix size.
    */
-  #firstBytes(chunk: Buffer, at: number): number {
+  #initialSize(chunk: Buffer, at: number): number {
     return chunk.length - at < MESSAGE_PREFIX_BYTES
       ? MESSAGE_PREFIX_BYTES
       : this.#checkedSize(chunk.readUInt32BE(at + 1));

@@ -33,7 +33,8 @@ export const OK_TRAILERS: readonly HeaderField[] = [
  * Rejects other content types that start with `application/grpc`, such as gRPC-Web, whose clients
  * cannot read the response.
  */
-export const isGrpcType = (type: string): boolean => /^application\/grpc(?:$|[+; ])/.test(type);
+export const isGrpcContentType = (type: string): boolean =>
+  /^application\/grpc(?:$|[+; ])/.test(type);
 
 export const UNSUPPORTED_TYPE: readonly HeaderField[] = [indexableField(':status', '415')];
 

@@ -3,7 +3,7 @@ import type { Socket } from 'node:net';
 import type { HeaderField } from '../http2/header-field.ts';
 import { ServerConnection } from '../http2/server-connection.ts';
 import type { Stream } from '../http2/stream.ts';
-import { failureFields, isGrpcType, UNSUPPORTED_TYPE } from './response-headers.ts';
+import { failureFields, isGrpcContentType, UNSUPPORTED_TYPE } from './response-headers.ts';
 import { BuiltinCall } from './builtin-call.ts';
 import { type Clock, type Connection, peerAddressOf } from './call.ts';
 import { ConnectionMonitor } from './connection-monitor.ts';
@@ -61,7 +61,7 @@ export class GrpcServer implements SocketServer {
       return;
     }
     const path = headerValue(fields, ':path') ?? '';
-    if (!isGrpcType(headerValue(fields, 'content-type') ?? '')) {
+    if (!isGrpcContentType(headerValue(fields, 'content-type') ?? '')) {
       // The stream stays open until the request ends, so that its frames are still validated.
       stream.writeHeaders(UNSUPPORTED_TYPE, stream.remoteEnded);
       stream.events = { ...stream.events, onEnd: () => stream.end([]) };

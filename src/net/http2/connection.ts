@@ -71,7 +71,7 @@ export abstract class Connection implements StreamTransport {
   readonly #now: () => number;
   /** When reading must yield; undefined if nothing was read in this loop iteration. */
   #sliceEndMs: number | undefined;
-  #hasSettings = false;
+  #hasPeerSettings = false;
   #hasSentPreface = false;
   /** DATA bytes received since the last connection-level WINDOW_UPDATE. */
   #unackedBytes = 0;
@@ -159,7 +159,7 @@ export abstract class Connection implements StreamTransport {
   }
 
   protected onRemoteEnd(stream: Stream): void {
-    if ((stream.declaredLength ?? 0) !== 0) return this.resetOnError(stream, ERROR_CODE.protocol);
+    if ((stream.expectedBytes ?? 0) !== 0) return this.resetOnError(stream, ERROR_CODE.protocol);
     stream.remoteEnded = true;
     stream.events.onEnd();
   }
@@ -243,7 +243,7 @@ export abstract class Connection implements StreamTransport {
     const from = at + FRAME_HEADER_BYTES;
     const payload = bytes.subarray(from, from + length);
     this.#headers.checkOrder(type, id);
-    if (!this.#hasSettings && type !== FRAME_TYPE.settings) {
+    if (!this.#hasPeerSettings && type !== FRAME_TYPE.settings) {
       throw new ConnectionError(ERROR_CODE.protocol, 'the first frame must be SETTINGS');
     }
     switch (type) {
@@ -307,9 +307,9 @@ export abstract class Connection implements StreamTransport {
     const body = (flags & FLAG.padded) === 0 ? payload : withoutPadding(payload);
     if (stream === undefined) return this.onLateFrame(id);
     if (stream.remoteEnded) return this.resetOnError(stream, ERROR_CODE.streamClosed);
-    if (stream.declaredLength !== undefined) {
-      stream.declaredLength -= body.length;
-      const isWrong = endStream ? stream.declaredLength !== 0 : stream.declaredLength < 0;
+    if (stream.expectedBytes !== undefined) {
+      stream.expectedBytes -= body.length;
+      const isWrong = endStream ? stream.expectedBytes !== 0 : stream.expectedBytes < 0;
       if (isWrong) return this.resetOnError(stream, ERROR_CODE.protocol);
     }
     this.releaseWindow(stream, payload.length);
@@ -332,7 +332,7 @@ export abstract class Connection implements StreamTransport {
     const isValid = isAck ? payload.length === 0 : payload.length % SETTING_BYTES === 0;
     assertProtocol(isValid, ERROR_CODE.frameSize, 'invalid SETTINGS frame length');
     if (isAck) return;
-    this.#hasSettings = true;
+    this.#hasPeerSettings = true;
     this.sendPreface();
     let window = this.sender.streamWindow;
     for (let at = 0; at < payload.length; at += SETTING_BYTES) {

@@ -12,7 +12,7 @@ const COPY_THRESHOLD_BYTES = 8192;
 export class FrameWriter {
   #buffer: Buffer = EMPTY_BUFFER;
   /** Offsets in `#buffer`: the end of the bytes already in `#parts`, and the write position. */
-  #from = 0;
+  #partStart = 0;
   #at = 0;
   #parts: Uint8Array[] = [];
   /** The next buffer starts at the size that the last flush needed, instead of growing in steps. */
@@ -64,7 +64,7 @@ export class FrameWriter {
     this.#parts = [];
     this.#initialBytes = Math.max(INITIAL_BUFFER_BYTES, this.#at);
     this.bytes = 0;
-    this.#from = 0;
+    this.#partStart = 0;
     this.#at = 0;
     if (parts.length > 1) to.cork();
     for (const part of parts) to.write(part);
@@ -75,19 +75,19 @@ export class FrameWriter {
 
   #ensureCapacity(bytes: number): void {
     if (this.#buffer.length - this.#at >= bytes) return;
-    const pending = this.#buffer.subarray(this.#from, this.#at);
+    const pending = this.#buffer.subarray(this.#partStart, this.#at);
     const size = Math.max(this.#initialBytes, 2 * (pending.length + bytes));
     // Existing parts still reference the old buffer.
     this.#buffer = Buffer.allocUnsafeSlow(size);
     this.#buffer.set(pending);
-    this.#from = 0;
+    this.#partStart = 0;
     this.#at = pending.length;
   }
 
   #endPart(): void {
-    if (this.#from === this.#at) return;
-    this.#parts.push(this.#buffer.subarray(this.#from, this.#at));
-    this.#from = this.#at;
+    if (this.#partStart === this.#at) return;
+    this.#parts.push(this.#buffer.subarray(this.#partStart, this.#at));
+    this.#partStart = this.#at;
   }
 }
 

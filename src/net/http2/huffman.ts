@@ -69,7 +69,7 @@ const IS_INVALID = 1 << 17;
 function transitionTable(): { readonly steps: Int32Array; readonly mayEnd: readonly boolean[] } {
   const root = codeTree();
   const states = [root];
-  const numbers = new Map([[root, 0]]);
+  const stateIds = new Map([[root, 0]]);
   const steps: number[] = [];
   for (const state of states) {
     for (let bits = 0; bits < 16; bits++) {
@@ -88,12 +88,12 @@ function transitionTable(): { readonly steps: Int32Array; readonly mayEnd: reado
         steps.push(IS_INVALID);
         continue;
       }
-      let number = numbers.get(node);
-      if (number === undefined) {
-        number = states.push(node) - 1;
-        numbers.set(node, number);
+      let stateId = stateIds.get(node);
+      if (stateId === undefined) {
+        stateId = states.push(node) - 1;
+        stateIds.set(node, stateId);
       }
-      steps.push(output | number);
+      steps.push(output | stateId);
     }
   }
   return { steps: Int32Array.from(steps), mayEnd: states.map(({ mayEnd }) => mayEnd) };

@@ -5,7 +5,7 @@ import type { HeaderField } from './header-field.ts';
 const PSEUDO_HEADERS = new Map(
   [':method', ':scheme', ':path', ':authority'].map((name, at) => [name, 1 << at]),
 );
-const REQUIRED = 0b111;
+const REQUIRED_MASK = 0b111;
 /** Connection-specific fields, which belong to HTTP/1. */
 const CONNECTION_FIELDS = new Set([
   'connection',
@@ -27,18 +27,19 @@ export function isValidRequest(fields: readonly HeaderField[]): boolean {
     if (field.name.charCodeAt(0) === COLON) {
       const bit = PSEUDO_HEADERS.get(field.name) ?? 0;
       if (bit === 0 || hasRegularField || (seen & bit) !== 0) return false;
-      if (!isValue(field.value) || (field.value === '' && (bit & REQUIRED) !== 0)) return false;
+      if (!isValidValue(field.value) || (field.value === '' && (bit & REQUIRED_MASK) !== 0))
+        return false;
       seen |= bit;
     } else {
       hasRegularField = true;
-      if (!isRegularField(field)) return false;
+      if (!isValidField(field)) return false;
     }
   }
-  return (seen & REQUIRED) === REQUIRED;
+  return (seen & REQUIRED_MASK) === REQUIRED_MASK;
 }
 
 export const areValidTrailers = (fields: readonly HeaderField[]): boolean =>
-  fields.every(isRegularField);
+  fields.every(isValidField);
 
 /** The declared length of the body: undefined if there is none, NaN if it is invalid. */
 export function contentLength(fields: readonly HeaderField[]): number | undefined {
@@ -52,13 +53,13 @@ export function contentLength(fields: readonly HeaderField[]): number | undefine
   return length;
 }
 
-function isRegularField({ name, value }: HeaderField): boolean {
+function isValidField({ name, value }: HeaderField): boolean {
   if (name === 'te') return value === 'trailers';
   if (name === '' || INVALID_IN_NAME.test(name) || CONNECTION_FIELDS.has(name)) return false;
-  return isValue(value);
+  return isValidValue(value);
 }
 
-const isValue = (value: string): boolean =>
+const isValidValue = (value: string): boolean =>
   !INVALID_IN_VALUE.test(value) &&
   !isBlank(value.charCodeAt(0)) &&
   !isBlank(value.charCodeAt(value.length - 1));

@@ -93,7 +93,7 @@ export class Sender {
   /** Sends as much of the queued body as flow control allows. The rest follows automatically. */
   body(stream: Stream): void {
     while (this.#sendPart(stream));
-    this.#finish(stream);
+    this.#finishBody(stream);
   }
 
   notifyFlushed(stream: Stream): void {
@@ -160,7 +160,7 @@ export class Sender {
     this.#onLocalEnd(stream);
   }
 
-  #finish(stream: Stream): void {
+  #finishBody(stream: Stream): void {
     if (stream.pendingBytes > 0) return;
     if (stream.hasFlushListener) this.notifyFlushed(stream);
     const { trailers } = stream;
@@ -179,7 +179,7 @@ export class Sender {
         continue;
       }
       if (stream.pendingBytes > 0) this.#blocked.add(stream);
-      else this.#finish(stream);
+      else this.#finishBody(stream);
     }
   }
 

@@ -96,7 +96,7 @@ export class ServerConnection extends Connection {
     ) {
       return this.resetOnError(stream, ERROR_CODE.protocol);
     }
-    stream.declaredLength = length;
+    stream.expectedBytes = length;
     this.wasUsed = true;
     this.openStreams.set(id, stream);
     // Set before `onStream`, which may respond synchronously.

@@ -40,7 +40,7 @@ export class Stream {
   /** END_STREAM was received. */
   remoteEnded = false;
   /** Body bytes still expected according to content-length; undefined without that header. */
-  declaredLength: number | undefined;
+  expectedBytes: number | undefined;
   /** Body bytes queued and not yet sent. */
   pendingBytes = 0;
   readonly #pending: Uint8Array[] = [];

@@ -20,19 +20,19 @@ export class ConnectionLimit {
       this.#count(server, 1);
       socket.once('close', () => this.#count(server, -1));
     });
-    this.#distribute();
+    this.#updateLimits();
   }
 
   #count(server: Server, change: 1 | -1): void {
     this.#open.set(server, (this.#open.get(server) ?? 0) + change);
     this.#total += change;
-    this.#distribute();
+    this.#updateLimits();
   }
 
   /**
    * Sets each server's `maxConnections` to its open connections plus the unused shared capacity.
    */
-  #distribute(): void {
+  #updateLimits(): void {
     for (const [server, open] of this.#open) {
       // Node.js 20 treats 0 as unlimited.
       server.maxConnections = this.#max - this.#total + open || -1;

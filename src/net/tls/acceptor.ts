@@ -7,7 +7,7 @@ import { rejectionReason } from './rejection.ts';
 import type { TlsFiles } from './tls-files.ts';
 
 /** The content type of a TLS handshake record. */
-const HANDSHAKE = 0x16;
+const HANDSHAKE_RECORD = 0x16;
 
 /** The TLS configuration of a node's listeners. */
 export interface NodeTls {
@@ -80,7 +80,7 @@ export function createAcceptor(server: Server, rules: AcceptorRules): TlsAccepto
         return;
       }
       socket.unshift(first);
-      if (first[0] !== HANDSHAKE) rules.onPlaintext(socket);
+      if (first[0] !== HANDSHAKE_RECORD) rules.onPlaintext(socket);
       else for (const listener of tlsHandlers) listener.call(server, socket);
     });
   });

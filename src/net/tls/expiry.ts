@@ -50,8 +50,10 @@ export class ExpiryWatch {
       if (issuerCertificate !== undefined) chain.add(issuerCertificate);
     }
     // An issuer that has expired already is not on the path that the handshake just verified.
-    const ends = [...chain].map((one) => Date.parse(one.valid_to)).filter((ms) => ms > Date.now());
-    const earliest = Math.min(leafMs, ...ends);
+    const expiries = [...chain]
+      .map((one) => Date.parse(one.valid_to))
+      .filter((ms) => ms > Date.now());
+    const earliest = Math.min(leafMs, ...expiries);
     if (earliest < leafMs) this.#issuerExpiry.set(leaf.fingerprint256, earliest);
     else this.#issuerExpiry.delete(leaf.fingerprint256);
     return earliest;

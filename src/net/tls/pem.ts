@@ -9,7 +9,7 @@ const BLOCK = /-----BEGIN ([A-Z0-9 ]+)-----((?:(?!-----BEGIN )[^])*?)-----END \1
  */
 const STRAY_CHARACTERS = /\\+[nrt]?|[^A-Za-z0-9+/=]+/g;
 /** Base64-encoded PEM, as in Kubernetes secrets. */
-const ENCODED = /^[\s"'`]*LS0tLS1CRUdJTi/;
+const BASE64_PEM = /^[\s"'`]*LS0tLS1CRUdJTi/;
 /** Matches intact or corrupt PEM, with or without leading text. */
 const INLINE_PEM =
   /[-\u2010-\u2015]{2}\s?(?:BEGIN|Begin)[\s%]|[\r\n]|^(?:M[A-Z]|LS0t)[A-Za-z0-9+/=]{40,}$/;
@@ -20,7 +20,7 @@ const CERTIFICATE = /^(?:X509 |TRUSTED )?CERTIFICATE$/;
  * mistaken for one.
  */
 export const isInlinePem = (text: string): boolean =>
-  ENCODED.test(text) || INLINE_PEM.test(unquote(text));
+  BASE64_PEM.test(text) || INLINE_PEM.test(unquote(text));
 
 /** Normalizes the contents of a file to PEM that OpenSSL accepts. */
 export function decodePem(bytes: Buffer): string {
@@ -30,7 +30,7 @@ export function decodePem(bytes: Buffer): string {
 
 /** Returns only the PEM blocks, normalized. Text without blocks is returned as is. */
 export function normalizePem(input: string): string {
-  const text = ENCODED.test(input) ? Buffer.from(input, 'base64').toString('latin1') : input;
+  const text = BASE64_PEM.test(input) ? Buffer.from(input, 'base64').toString('latin1') : input;
   const blocks = [...text.matchAll(BLOCK)].map(([block, label, body = '']) => {
     // Legacy encrypted keys start with headers.
     if (body.includes(':')) return block;

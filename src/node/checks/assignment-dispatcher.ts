@@ -22,9 +22,9 @@ interface Context extends Pick<Environment, 'self' | 'clock'> {
  * The type number of the `checkReport` frame (docs/internals/protocol.md). A peer that supports it
  * also supports the `checkAssignment` and `checkResults` frames.
  */
-const CHECK_REPORT = 16;
+const CHECK_REPORT_FRAME = 16;
 /** Short enough that a few reports can be lost before a lease expires. */
-export const REPORT_MS = 200;
+export const REPORT_INTERVAL_MS = 200;
 
 export class AssignmentDispatcher {
   /** This node's own lease on the check assignment. */
@@ -87,13 +87,14 @@ export class AssignmentDispatcher {
   #report(nowMs: number, canProbe: boolean): void {
     const { core, self, peers, outbox } = this.#node;
     const { leader } = core;
-    const isDue = nowMs >= this.#reportedMs + REPORT_MS || canProbe !== this.#reportedCanProbe;
+    const isDue =
+      nowMs >= this.#reportedMs + REPORT_INTERVAL_MS || canProbe !== this.#reportedCanProbe;
     if (!isDue || leader === undefined || !this.#isVoter(self.nodeId)) return;
     this.#reportedMs = nowMs;
     this.#reportedCanProbe = canProbe;
     const reportedMs = Math.floor(nowMs);
     if (leader !== self.nodeId) {
-      if (!peers.supports(leader, CHECK_REPORT)) return;
+      if (!peers.supports(leader, CHECK_REPORT_FRAME)) return;
       outbox.add(leader, { kind: 'checkReport', canProbe, reportedMs });
       return;
     }

@@ -28,7 +28,7 @@ export class CheckResultQueue {
   /** This node's results, buffered until the end of the tick. */
   #results: CheckResult[] = [];
   /** Results that the leader has yet to propose, by instance and check. The latest wins. */
-  readonly #waiting = new Map<string, CheckResultItem>();
+  readonly #unproposed = new Map<string, CheckResultItem>();
   /** The term of the proposal in flight, if there is one. */
   #proposedTerm: number | undefined;
 
@@ -43,21 +43,23 @@ export class CheckResultQueue {
 
   /** Whether the next tick has something to send or propose. */
   get busy(): boolean {
-    return this.#results.length > 0 || (this.#waiting.size > 0 && this.#proposedTerm === undefined);
+    return (
+      this.#results.length > 0 || (this.#unproposed.size > 0 && this.#proposedTerm === undefined)
+    );
   }
 
   tick(nowMs: number): void {
     this.#sendToLeader(nowMs);
     const { core } = this.#node;
-    if (!core.leading) this.#waiting.clear();
-    else if (this.#waiting.size > 0 && this.#proposedTerm !== core.view?.term) this.#propose();
+    if (!core.leading) this.#unproposed.clear();
+    else if (this.#unproposed.size > 0 && this.#proposedTerm !== core.view?.term) this.#propose();
   }
 
   onResults(from: NodeId, { items, ...spec }: CheckResults): void {
     for (const item of items) {
       const isOwner = this.#dispatcher.isOwner(from, spec, instanceHash(item));
       if (isOwner && item.nodeId === from && this.#isNewResult(item)) {
-        this.#waiting.set(`${item.namespace}/${item.instanceId}/${item.check}`, item);
+        this.#unproposed.set(`${item.namespace}/${item.instanceId}/${item.check}`, item);
       }
     }
   }
@@ -114,8 +116,8 @@ export class CheckResultQueue {
 
   #propose(): void {
     const { core, proposals } = this.#node;
-    const batch = [...this.#waiting].slice(0, MAX_ITEMS);
-    for (const [key] of batch) this.#waiting.delete(key);
+    const batch = [...this.#unproposed].slice(0, MAX_ITEMS);
+    for (const [key] of batch) this.#unproposed.delete(key);
     const items = batch.map(([, item]) => item);
     this.#proposedTerm = core.view?.term;
     proposals.propose({ kind: 'verdict', items }, () => {

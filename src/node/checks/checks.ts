@@ -24,7 +24,7 @@ import { areOnLoopback } from './loopback.ts';
 import { type CheckCounts, ProbeRunner } from './probing.ts';
 import { Removals } from './removals.ts';
 import { hashKey, instanceHash, type Assignment } from './assignment.ts';
-import { REPORT_MS, AssignmentDispatcher } from './assignment-dispatcher.ts';
+import { REPORT_INTERVAL_MS, AssignmentDispatcher } from './assignment-dispatcher.ts';
 import { CheckSchedule } from './schedule.ts';
 import type { Component } from '../runtime/component.ts';
 import type { Environment } from '../runtime/environment.ts';
@@ -76,7 +76,7 @@ export class Checks implements Component {
   #scan: Iterator<InstanceRecord> | undefined;
   #isScanned = false;
   /** Counts added and removed instances. */
-  #changes = 0;
+  #changeCount = 0;
   #countCache = { assignment: undefined as Assignment | undefined, changes: 0, owned: 0 };
   /** The cached result of `areOnLoopback`. */
   #onLoopback = { value: false, untilMs: Number.NEGATIVE_INFINITY };
@@ -116,7 +116,7 @@ export class Checks implements Component {
   get instances(): number {
     const { clock, self } = this.#node;
     const assignment = this.#dispatcher.current.at(clock.now());
-    const changes = this.#changes;
+    const changes = this.#changeCount;
     if (assignment !== this.#countCache.assignment || changes !== this.#countCache.changes) {
       let owned = 0;
       for (const { instance } of this.#entries.values()) {
@@ -142,7 +142,7 @@ export class Checks implements Component {
 
   /** Called when the registry's state has been replaced. */
   restart(): void {
-    for (const key of this.#entries.keys()) this.#drop(key);
+    for (const key of this.#entries.keys()) this.#untrack(key);
     this.#scan = undefined;
     this.#isScanned = false;
   }
@@ -152,7 +152,7 @@ export class Checks implements Component {
     // The scan has not started yet, and will see this change.
     if (this.#scan === undefined) return;
     if (after !== undefined && hasChecks(after)) this.#track(after);
-    else if (before !== undefined && hasChecks(before)) this.#drop(keyOf(before));
+    else if (before !== undefined && hasChecks(before)) this.#untrack(keyOf(before));
   }
 
   /**
@@ -168,7 +168,7 @@ export class Checks implements Component {
   idleMs(nowMs: number, maxMs: number): number {
     if (!this.#isScanned || this.#results.busy || this.#runner.backlog(nowMs).count > 0) return 0;
     // A node that runs checks must report again before its check assignment expires.
-    const capMs = this.#entries.size > 0 ? Math.min(maxMs, REPORT_MS) : maxMs;
+    const capMs = this.#entries.size > 0 ? Math.min(maxMs, REPORT_INTERVAL_MS) : maxMs;
     return this.#schedule.idleMs(nowMs, capMs);
   }
 
@@ -230,12 +230,12 @@ export class Checks implements Component {
       known.instance.deregisterAfterMs = deregisterAfterMs;
       return this.#removals.track(known.instance);
     }
-    this.#drop(key);
+    this.#untrack(key);
     const hash = instanceHash(record);
     const recoveryMs = recoveryTimeMs(checks);
     const instance = { record, host, port, hash, deregisterAfterMs, recoveryMs };
     const tasks = checks.map((check) => this.#addTask(instance, check));
-    this.#changes++;
+    this.#changeCount++;
     this.#entries.set(key, { instance, tasks, signature: signatureOf(host, port, checks) });
     this.#removals.track(instance);
   }
@@ -256,11 +256,11 @@ export class Checks implements Component {
     return task;
   }
 
-  #drop(key: string): void {
+  #untrack(key: string): void {
     const entry = this.#entries.get(key);
     if (entry === undefined) return;
     this.#entries.delete(key);
-    this.#changes++;
+    this.#changeCount++;
     this.#removals.forget(entry.instance);
     for (const task of entry.tasks) {
       this.#schedule.remove(task);

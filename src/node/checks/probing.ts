@@ -46,13 +46,13 @@ export interface CheckCounts {
 /** The maximum number of concurrent probes, and thus of connections for checks. */
 const MAX_IN_FLIGHT = 1000;
 /** Probes started per 10 ms tick, so that a burst of due checks does not block the event loop. */
-const MAX_STARTS = 10;
+const STARTS_PER_TICK = 10;
 const LATE_MS = 1000;
 /**
  * After a reassignment, the new owner runs the checks that were due within this time, because the
  * previous owner may have missed them. Longer than it takes to detect that an owner has left.
  */
-const MISSED_MS = 2000;
+const MISSED_WINDOW_MS = 2000;
 
 export class ProbeRunner {
   readonly #node: Context;
@@ -99,7 +99,7 @@ export class ProbeRunner {
       if (assignment !== undefined) this.#queueMissed(nowMs);
     }
     schedule.advance(nowMs, (task) => this.#visit(task, nowMs));
-    if (nowMs >= this.#prunedMs + MISSED_MS) this.#prune(nowMs);
+    if (nowMs >= this.#prunedMs + MISSED_WINDOW_MS) this.#pruneSkipped(nowMs);
     this.#probeNext(nowMs);
   }
 
@@ -133,15 +133,15 @@ export class ProbeRunner {
    * failed before running them.
    */
   #queueMissed(nowMs: number): void {
-    this.#prune(nowMs);
+    this.#pruneSkipped(nowMs);
     for (const task of this.#skipped) if (this.#isOwned(task)) this.#waiting.add(task);
   }
 
-  #prune(nowMs: number): void {
+  #pruneSkipped(nowMs: number): void {
     const { schedule } = this.#parts;
     this.#prunedMs = nowMs;
     this.#skipped = this.#skipped.filter(
-      (task) => task.dueMs > nowMs - MISSED_MS && schedule.has(task),
+      (task) => task.dueMs > nowMs - MISSED_WINDOW_MS && schedule.has(task),
     );
   }
 
@@ -153,7 +153,7 @@ export class ProbeRunner {
     const assignment = this.#assignment;
     let started = 0;
     for (const task of this.#waiting) {
-      if (started === MAX_STARTS || this.#inFlight === MAX_IN_FLIGHT) return;
+      if (started === STARTS_PER_TICK || this.#inFlight === MAX_IN_FLIGHT) return;
       // The previous probe has taken longer than an interval, which means that this process is
       // lagging.
       if (task.inFlight) continue;

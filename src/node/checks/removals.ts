@@ -40,7 +40,7 @@ export class Removals {
   #assignedMs = Number.NEGATIVE_INFINITY;
   /** The start of the current period in which instances can be probed, on the `#activeMs` clock. */
   #probedFromMs = 0;
-  #nextMs = Number.NEGATIVE_INFINITY;
+  #nextPollMs = Number.NEGATIVE_INFINITY;
   /** The term of the proposal in flight, and the generations that it removes. */
   #proposedTerm: number | undefined;
   #removing: ReadonlyMap<CheckedInstance, Revision> = new Map();
@@ -56,8 +56,8 @@ export class Removals {
     if (deregisterAfterMs === 0 || sinceMs === undefined) return this.forget(instance);
     if (this.#failing.get(instance)?.sinceMs === sinceMs) return;
     // This node may not have seen the failure begin, so count the registry time since then.
-    const loggedMs = this.#node.registry.registryTimeMs - sinceMs;
-    this.#failing.set(instance, { sinceMs, fromMs: this.#activeMs - loggedMs });
+    const failingForMs = this.#node.registry.registryTimeMs - sinceMs;
+    this.#failing.set(instance, { sinceMs, fromMs: this.#activeMs - failingForMs });
   }
 
   /**
@@ -80,8 +80,9 @@ export class Removals {
   tick(nowMs: number, isAssigned: boolean): void {
     this.#advanceClock(nowMs, isAssigned);
     const { core } = this.#node;
-    if (nowMs < this.#nextMs || this.#failing.size === 0 || !core.leading || !isAssigned) return;
-    this.#nextMs = nowMs + INTERVAL_MS;
+    if (nowMs < this.#nextPollMs || this.#failing.size === 0 || !core.leading || !isAssigned)
+      return;
+    this.#nextPollMs = nowMs + INTERVAL_MS;
     if (this.#proposedTerm === core.view?.term) return;
     const due = [...this.#failing].filter((one) => this.#isDue(...one)).slice(0, MAX_ITEMS);
     if (due.length > 0) this.#remove(due.map(([instance]) => instance));

@@ -47,7 +47,7 @@ export class DiskReserve implements Component {
     if (this.#polling || nowMs < this.#polledMs + INTERVAL_MS) return;
     this.#polledMs = nowMs;
     const { freeSpace } = this.#node.options;
-    if (freeSpace === undefined) return this.#resume();
+    if (freeSpace === undefined) return this.#resumeLogWrites();
     this.#polling = true;
     freeSpace().then(
       (bytes) => this.#onMeasured(bytes),
@@ -97,7 +97,7 @@ export class DiskReserve implements Component {
     if (isBelow && !this.#belowReserve) log.warn({ event: 'disk_reserve_reached', ...fields });
     if (!isBelow && this.#belowReserve) log.info({ event: 'disk_space_back', ...fields });
     this.#belowReserve = isBelow;
-    if (bytes >= reserveBytes * RETRY_FRACTION) this.#resume();
+    if (bytes >= reserveBytes * RETRY_FRACTION) this.#resumeLogWrites();
   }
 
   /** A failed measurement keeps the last value. */
@@ -105,10 +105,10 @@ export class DiskReserve implements Component {
     this.#polling = false;
     if (!this.#pollFailed) this.#node.log.warn({ event: 'disk_space_unknown', err: error });
     this.#pollFailed = true;
-    this.#resume();
+    this.#resumeLogWrites();
   }
 
-  #resume(): void {
+  #resumeLogWrites(): void {
     if (this.#node.logStore.outOfSpace !== 'no') this.#node.logStore.resume();
   }
 }

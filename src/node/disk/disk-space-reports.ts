@@ -45,8 +45,9 @@ export class DiskSpaceReports implements Component {
   }
 
   onReport(from: NodeId, isLow: boolean): void {
-    const known = this.#node.membership.record?.members.some((one) => one.nodeId === from) === true;
-    if (isLow && known) this.#lowOnSpace.add(from);
+    const isMember =
+      this.#node.membership.record?.members.some((one) => one.nodeId === from) === true;
+    if (isLow && isMember) this.#lowOnSpace.add(from);
     else this.#lowOnSpace.delete(from);
   }
 

@@ -26,7 +26,7 @@ interface Context extends Pick<Environment, 'clock' | 'self' | 'firstId' | 'regi
 
 interface PendingDrain {
   readonly id: number;
-  readonly departure: DrainTarget;
+  readonly target: DrainTarget;
   readonly untilMs: number;
   /** The latest count of pending watchers from each member. */
   readonly counts: Map<NodeId, number>;
@@ -35,7 +35,7 @@ interface PendingDrain {
 }
 
 /** The frame number of a drain request (docs/internals/protocol.md). */
-const DRAIN_REQUEST = 14;
+const DRAIN_REQUEST_FRAME = 14;
 const POLL_MS = 50;
 /** Resend interval. A request or response may be lost, and a restarted node has forgotten both. */
 const RESEND_MS = 500;
@@ -66,7 +66,7 @@ export class Barrier implements DrainBarrier, Component {
   admit(): void {
     const { peers } = this.#node;
     const outdated = this.#members().filter(
-      (member) => peers.isConnected(member) && !peers.supports(member, DRAIN_REQUEST),
+      (member) => peers.isConnected(member) && !peers.supports(member, DRAIN_REQUEST_FRAME),
     );
     if (outdated.length > 0) {
       const message = `drain: requires a newer version on ${outdated.join(', ')}: upgrade first, or omit drain`;
@@ -91,7 +91,7 @@ export class Barrier implements DrainBarrier, Component {
       const finish = (): void => this.#finish(drain);
       const drain: PendingDrain = {
         id,
-        departure: this.#scoped(target),
+        target: this.#hideIfInvisible(target),
         untilMs,
         counts: new Map(),
         resendAtMs: 0,
@@ -111,7 +111,7 @@ export class Barrier implements DrainBarrier, Component {
    * Replaces the id of an instance outside the principal's visible scope with '', which no instance
    * has. The drain then takes as long as for a nonexistent instance.
    */
-  #scoped(target: DrainTarget): DrainTarget {
+  #hideIfInvisible(target: DrainTarget): DrainTarget {
     const { namespace, instanceId, revision, view } = target;
     if (view === undefined) return target;
     const { registry, hub } = this.#node;
@@ -123,7 +123,7 @@ export class Barrier implements DrainBarrier, Component {
     const drain = this.#waiting.get(id);
     if (drain === undefined) return;
     drain.counts.set(from, pending);
-    if (this.#pending(drain) === 0) this.#finish(drain);
+    if (this.#pendingCount(drain) === 0) this.#finish(drain);
   }
 
   /** A drain is waiting for a response or a timeout. */
@@ -136,7 +136,7 @@ export class Barrier implements DrainBarrier, Component {
     this.#nextPollMs = nowMs + POLL_MS;
     for (const drain of this.#waiting.values()) {
       // The last pending member may have been removed.
-      if (nowMs >= drain.untilMs || this.#pending(drain) === 0) this.#finish(drain);
+      if (nowMs >= drain.untilMs || this.#pendingCount(drain) === 0) this.#finish(drain);
       else if (nowMs >= drain.resendAtMs) this.#queryAll(drain);
     }
   }
@@ -168,7 +168,7 @@ export class Barrier implements DrainBarrier, Component {
   /**
    * Requests the member's count of pending watchers for the next `forMs`; 0 cancels the request.
    */
-  #query({ id, departure: target }: PendingDrain, member: NodeId, forMs: number): void {
+  #query({ id, target }: PendingDrain, member: NodeId, forMs: number): void {
     const { self, pendingWatchers, outbox } = this.#node;
     const { namespace, instanceId, revision } = target;
     const query: DrainQuery = { namespace, instanceId, revision, forMs };
@@ -180,7 +180,7 @@ export class Barrier implements DrainBarrier, Component {
     );
   }
 
-  #pending({ counts }: PendingDrain): number {
+  #pendingCount({ counts }: PendingDrain): number {
     let pending = 0;
     for (const member of this.#members()) pending += counts.get(member) ?? ASSUMED_PENDING;
     return pending;
@@ -189,6 +189,6 @@ export class Barrier implements DrainBarrier, Component {
   #finish(drain: PendingDrain): void {
     if (!this.#waiting.delete(drain.id)) return;
     for (const member of this.#members()) this.#query(drain, member, 0);
-    drain.done(this.#pending(drain));
+    drain.done(this.#pendingCount(drain));
   }
 }

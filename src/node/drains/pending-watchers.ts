@@ -133,7 +133,7 @@ export class PendingWatchers implements Component {
   /** Re-adds a watcher that had stopped counting as pending but now uses the instance. */
   onInUseAdded(holder: StateHolder): void {
     for (const request of this.#requests.values()) {
-      if (!uses(request, holder) || isBehind(request, holder)) continue;
+      if (!usesInstance(request, holder) || isBehind(request, holder)) continue;
       if (this.#isPending(request, holder) && !request.pending.includes(holder))
         this.#add(request, holder);
     }
@@ -160,7 +160,8 @@ export class PendingWatchers implements Component {
   #isPending(request: PendingQuery, holder: StateHolder | undefined): boolean {
     if (holder === undefined) return false;
     return (
-      (isBehind(request, holder) || uses(request, holder)) && this.#node.holders.isTracked(holder)
+      (isBehind(request, holder) || usesInstance(request, holder)) &&
+      this.#node.holders.isTracked(holder)
     );
   }
 }
@@ -173,7 +174,10 @@ const isBehind = ({ history }: PendingQuery, holder: StateHolder): boolean =>
  * Whether the holder reports in-flight requests to the instance. The report counts only if the
  * holder's selector may match the instance.
  */
-const uses = ({ history, query }: PendingQuery, { inUse, selector }: StateHolder): boolean =>
+const usesInstance = (
+  { history, query }: PendingQuery,
+  { inUse, selector }: StateHolder,
+): boolean =>
   inUse !== undefined &&
   (inUse.has(query.instanceId) || inUse.has(ALL_IN_USE)) &&
   history?.mayMatch(selector) === true;

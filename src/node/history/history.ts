@@ -50,7 +50,7 @@ interface FoundEntry {
 export class History {
   readonly #node: Context;
   readonly #services: JournalServices;
-  #reading = 0;
+  #activeReads = 0;
 
   constructor(node: Context) {
     this.#node = node;
@@ -74,15 +74,15 @@ export class History {
   }
 
   async #withReadLimit<T>(read: () => Promise<T>): Promise<T> {
-    if (this.#reading >= MAX_CONCURRENT) {
+    if (this.#activeReads >= MAX_CONCURRENT) {
       const problem = `concurrent journal reads on this node, limit ${MAX_CONCURRENT}`;
       throw new RegistryError('resourceExhausted', problem, { retryAfterMs: RETRY_MS });
     }
-    this.#reading++;
+    this.#activeReads++;
     try {
       return await read();
     } finally {
-      this.#reading--;
+      this.#activeReads--;
     }
   }
 
@@ -196,7 +196,7 @@ export class History {
       unresolved = superseded.filter(({ position, entry }) => {
         const successor = entries.get(cursors.get(position) ?? 0);
         // A rare hash collision with another instance: keep searching.
-        if (successor === undefined || !isSame(successor, entry)) return true;
+        if (successor === undefined || !isSameInstance(successor, entry)) return true;
         after.set(position, instanceBefore(successor));
         return false;
       });
@@ -272,7 +272,7 @@ function isAnyVisible({ namespace, serviceName, view }: JournalQuery): boolean {
   return serviceName === '' ? canSeeAnyIn(view, namespace) : canSee(view, namespace, serviceName);
 }
 
-const isSame = (one: JournalEntry, other: JournalEntry): boolean =>
+const isSameInstance = (one: JournalEntry, other: JournalEntry): boolean =>
   one.namespace === other.namespace && one.instanceId === other.instanceId;
 
 /** Matches by the actual names, because the hashes in the index can give false positives. */

@@ -34,9 +34,9 @@ export class JournalServices {
   readonly #blocks = new Map<number, readonly Services[]>();
   readonly #interned = new Map<string, Services>();
   /** The position at which the unscanned blocks begin. */
-  #end = 0;
+  #scannedUpTo = 0;
   #catchingUp: Promise<void> | undefined;
-  #open: { readonly hash: Hash64; readonly services: readonly Services[] } = {
+  #openBlock: { readonly hash: Hash64; readonly services: readonly Services[] } = {
     hash: { a: 0, b: 0 },
     services: [],
   };
@@ -62,7 +62,7 @@ export class JournalServices {
     });
     await this.#catchingUp;
     const { openFrom } = this.#registry.journal;
-    const open = await this.#scanOpen(openFrom);
+    const open = await this.#scanOpenBlock(openFrom);
     const cache = new Map<Services, boolean>();
     return (position) => {
       const first = position - (position % BLOCK_CHANGES);
@@ -77,28 +77,31 @@ export class JournalServices {
   }
 
   /** Returns the services of the open (not yet full) block, rescanning it if it has changed. */
-  async #scanOpen(openFrom: number): Promise<readonly Services[]> {
+  async #scanOpenBlock(openFrom: number): Promise<readonly Services[]> {
     const hash = this.#registry.journal.block(openFrom)?.hash;
     if (hash === undefined) return [];
-    const { a, b } = this.#open.hash;
+    const { a, b } = this.#openBlock.hash;
     if (hash.a !== a || hash.b !== b) {
-      this.#open = { hash, services: this.#servicesOf(await this.#load([openFrom]), openFrom) };
+      this.#openBlock = {
+        hash,
+        services: this.#servicesOf(await this.#load([openFrom]), openFrom),
+      };
     }
-    return this.#open.services;
+    return this.#openBlock.services;
   }
 
   async #catchUp(): Promise<void> {
     const { journal } = this.#registry;
     // A snapshot has replaced the journal since the last scan.
-    if (journal.openFrom < this.#end) this.#forgetBelow(Infinity);
+    if (journal.openFrom < this.#scannedUpTo) this.#forgetBelow(Infinity);
     this.#forgetBelow(journal.retainedFrom);
-    for (let from = Math.max(this.#end, journal.retainedFrom); from < journal.openFrom; ) {
+    for (let from = Math.max(this.#scannedUpTo, journal.retainedFrom); from < journal.openFrom; ) {
       const to = Math.min(from + BLOCKS_PER_STEP * BLOCK_CHANGES, journal.openFrom);
       const starts: number[] = [];
       for (let first = from; first < to; first += BLOCK_CHANGES) starts.push(first);
       const entries = await this.#load(starts);
       for (const first of starts) this.#blocks.set(first, this.#servicesOf(entries, first));
-      this.#end = to;
+      this.#scannedUpTo = to;
       from = to;
     }
   }
@@ -110,7 +113,7 @@ export class JournalServices {
     }
     if (this.#blocks.size > 0) return;
     this.#interned.clear();
-    this.#end = 0;
+    this.#scannedUpTo = 0;
   }
 
   #servicesOf(entries: ReadonlyMap<number, JournalEntry>, first: number): readonly Services[] {

@@ -28,29 +28,29 @@ export class LastHour implements Component {
   /** Oldest first. */
   #steps: readonly (IntervalStats | undefined)[] = [];
   #leaderships: readonly Leadership[] = [];
-  #beganMs = Number.NaN;
+  #stepStartMs = Number.NaN;
   #endedAtMs = 0;
   /** The counter totals at the start of the current step. */
-  #before: Totals;
+  #stepStartTotals: Totals;
 
   constructor(node: Context) {
     this.#node = node;
-    this.#before = this.#totals();
+    this.#stepStartTotals = this.#totals();
   }
 
   tick(nowMs: number): void {
     const { clock, counters, hub, health } = this.#node;
     // Entries replayed at startup are not current activity.
-    if (!health.caughtUp || Number.isNaN(this.#beganMs)) {
-      this.#beganMs = nowMs;
-      this.#before = this.#totals();
+    if (!health.caughtUp || Number.isNaN(this.#stepStartMs)) {
+      this.#stepStartMs = nowMs;
+      this.#stepStartTotals = this.#totals();
       return;
     }
-    const elapsed = Math.floor((nowMs - this.#beganMs) / STEP_MS);
+    const elapsed = Math.floor((nowMs - this.#stepStartMs) / STEP_MS);
     if (elapsed === 0) return;
-    this.#beganMs += elapsed * STEP_MS;
-    this.#endedAtMs = Math.round(clock.unixNow() - (nowMs - this.#beganMs));
-    const [before, now] = [this.#before, this.#totals()];
+    this.#stepStartMs += elapsed * STEP_MS;
+    this.#endedAtMs = Math.round(clock.unixNow() - (nowMs - this.#stepStartMs));
+    const [before, now] = [this.#stepStartTotals, this.#totals()];
     const commits = now.commits - before.commits;
     const step: IntervalStats = {
       registrations: now.registrations - before.registrations,
@@ -60,7 +60,7 @@ export class LastHour implements Component {
       commitMs: commits === 0 ? undefined : (now.commitMs - before.commitMs) / commits,
       slowestCommitMs: commits === 0 ? undefined : counters.commits.takeSlowest(),
     };
-    this.#before = now;
+    this.#stepStartTotals = now;
     // If more than one step has elapsed, the process was paused, and the earlier steps have no
     // data.
     const missed = Array<undefined>(Math.min(elapsed, STEPS) - 1).fill(undefined);

@@ -27,7 +27,7 @@ const SERVICE_MIN = 4;
  * Held instances are removed at 1% of the cluster's instances per second, and at least one per
  * second.
  */
-const FULL_REMOVAL_MS = 100_000;
+const REMOVE_ALL_MS = 100_000;
 const MAX_STEP_MS = 1000;
 /** The first command level that supports silent instances. */
 const SILENCE_LEVEL = 3;
@@ -68,11 +68,11 @@ export class ExpiryBrake {
   holdUntil(record: InstanceRecord): number | undefined {
     const { registry, registryTime } = this.#node;
     if (!this.#isOn || registry.level < SILENCE_LEVEL || hasMissedTtl(record)) return undefined;
-    if (this.#heldCount === 0 && !this.#isExcess(record)) {
+    if (this.#heldCount === 0 && !this.#exceedsLimit(record)) {
       this.#expiries.add(keyOf(record), 1, this.#node.clock.now());
       return undefined;
     }
-    const stepMs = Math.min(MAX_STEP_MS, FULL_REMOVAL_MS / this.#size);
+    const stepMs = Math.min(MAX_STEP_MS, REMOVE_ALL_MS / this.#clusterSize);
     this.#lastDueMs = Math.max(this.#lastDueMs, registryTime.now()) + stepMs;
     return Math.ceil(this.#lastDueMs);
   }
@@ -96,11 +96,11 @@ export class ExpiryBrake {
     if (after === undefined && before !== undefined) {
       this.#removals.add(keyOf(before), 1, this.#node.clock.now());
     }
-    if (after !== undefined && hasMissedTtl(after)) this.#hold(after, 1);
+    if (after !== undefined && hasMissedTtl(after)) this.#countHeld(after, 1);
     if (before === undefined || !hasMissedTtl(before)) return;
     if (after === undefined) this.#removed++;
     else if (!hasMissedTtl(after)) this.#recovered++;
-    this.#hold(before, -1);
+    this.#countHeld(before, -1);
   }
 
   /** undefined if no instance is held. */
@@ -148,23 +148,23 @@ export class ExpiryBrake {
    * The cluster size including instances removed within the window, so that deregistrations do not
    * make the brake more sensitive.
    */
-  get #size(): number {
+  get #clusterSize(): number {
     const { clock, registry } = this.#node;
     return registry.instanceCount + this.#removals.total(clock.now());
   }
 
-  #isExcess(record: InstanceRecord): boolean {
+  #exceedsLimit(record: InstanceRecord): boolean {
     const nowMs = this.#node.clock.now();
     const { namespace, serviceName } = record;
     const key = keyOf(record);
     const total = this.#expiries.total(nowMs) + 1;
-    if (total >= CLUSTER_MIN && total > this.#size * CLUSTER_FRACTION) return true;
+    if (total >= CLUSTER_MIN && total > this.#clusterSize * CLUSTER_FRACTION) return true;
     const size =
       this.#node.registry.countOf(namespace, serviceName) + this.#removals.countOf(key, nowMs);
     return size >= SERVICE_MIN && this.#expiries.countOf(key, nowMs) + 1 > size * SERVICE_FRACTION;
   }
 
-  #hold(record: InstanceRecord, difference: 1 | -1): void {
+  #countHeld(record: InstanceRecord, difference: 1 | -1): void {
     const key = keyOf(record);
     const { namespace, serviceName } = record;
     const service = this.#held.get(key) ?? { namespace, serviceName, count: 0 };

@@ -36,10 +36,10 @@ interface Context
 }
 
 /** Tick interval while work is in flight. */
-const BUSY_MS = 100;
+const BUSY_TICK_MS = 100;
 
 /** Leases that a new leader grants in one step. */
-const STEP_LEASES = 2048;
+const LEASES_PER_STEP = 2048;
 
 const DEFAULT_LIMITS: LeaseLimits = { maxPendingBeats: 200_000 };
 
@@ -84,8 +84,8 @@ export class Leases {
     let visited = 0;
     for (const record of this.#node.registry.records()) {
       grantOnce(leadership, record, fromMs);
-      if (++visited % STEP_LEASES !== 0) continue;
-      yield STEP_LEASES;
+      if (++visited % LEASES_PER_STEP !== 0) continue;
+      yield LEASES_PER_STEP;
       if (this.#current !== leadership) return;
       fromMs = this.#time.now();
     }
@@ -204,7 +204,8 @@ export class Leases {
   idleMs(nowMs: number, maxMs: number): number {
     if (this.#current === undefined) return maxMs;
     const { rounds, expirer, wheel } = this.#current;
-    if (this.#isGranting || rounds.waiting > 0 || expirer.busy) return Math.min(maxMs, BUSY_MS);
+    if (this.#isGranting || rounds.waiting > 0 || expirer.busy)
+      return Math.min(maxMs, BUSY_TICK_MS);
     return wheel.idleMs(this.#time.at(nowMs), maxMs);
   }
 

@@ -20,7 +20,7 @@ interface Context extends Pick<Environment, 'self' | 'clock' | 'log' | 'fatal'> 
 const REQUEST_TIMEOUT_MS = 3000;
 const RETRY_MS = 300;
 /** If no member is reachable for this long, the node exits and an operator must intervene. */
-const TIMEOUT_MS = 30_000;
+const GIVE_UP_MS = 30_000;
 
 export class RejoinRequest {
   readonly #node: Context;
@@ -61,7 +61,7 @@ export class RejoinRequest {
     const members = peers.connectedPeers.toSorted();
     const now = clock.now();
     if (members.length > 0 || peers.incarnationErrors.length > 0) this.#reachedMs = now;
-    if (now >= this.#reachedMs + TIMEOUT_MS) return this.#abandon();
+    if (now >= this.#reachedMs + GIVE_UP_MS) return this.#abandon();
     const via = members[this.#attempts % Math.max(1, members.length)];
     this.#cancel = clock.after(RETRY_MS, () => this.request());
     if (via === undefined || !this.#responded) return;
@@ -113,7 +113,7 @@ export class RejoinRequest {
       return `the members do not support the request (${rejection}). If they run an older version, upgrade them. ${this.#epochAdvice()}`;
     }
     const [problem] = this.#node.peers.problems();
-    const note = `after ${TIMEOUT_MS / 1000} s this node exits with code 11`;
+    const note = `after ${GIVE_UP_MS / 1000} s this node exits with code 11`;
     if (problem === undefined) return `of the known members (${names}), none is reachable; ${note}`;
     return `of the known members (${names}), none admits this node: ${problem}. ${this.#epochAdvice()}; ${note}`;
   }
@@ -137,7 +137,7 @@ export class RejoinRequest {
         : ` Last rejection: ${rejection}. ${this.#epochAdvice()}. Otherwise:`;
     this.#node.fatal(
       EXIT.damagedData,
-      `${this.#lostLog.found}, and for ${TIMEOUT_MS / 1000} s no member of the cluster was available to readmit this node (known members: ${names}).${detail} Start it again once a majority of them is available; if they are lost, see docs/operations/recovery.md`,
+      `${this.#lostLog.found}, and for ${GIVE_UP_MS / 1000} s no member of the cluster was available to readmit this node (known members: ${names}).${detail} Start it again once a majority of them is available; if they are lost, see docs/operations/recovery.md`,
     );
   }
 }

@@ -38,7 +38,7 @@ interface Context
 const REJECTION = { kind: 'failed', code: 'shuttingDown', message: STOPPING } as const;
 const POLL_INTERVAL_MS = 5;
 /** Retry interval for a leadership transfer that did not succeed. */
-const RESEND_MS = 50;
+const TRANSFER_RETRY_MS = 50;
 
 export async function shutDown(
   node: Context,
@@ -87,7 +87,7 @@ function transferLeadership(node: Context, endMs: number): Promise<void> {
       // Stay one extra heartbeat interval, so that the writes that waited for the new leader commit
       // while this node still counts towards the quorum and no stream is broken.
       if (now >= successorAtMs + heartbeatMs || now >= untilMs) return resolve();
-      if (core.view?.role === 'leader' && !inTransfer && now >= requestedMs + RESEND_MS) {
+      if (core.view?.role === 'leader' && !inTransfer && now >= requestedMs + TRANSFER_RETRY_MS) {
         requestedMs = now;
         core.push({ kind: 'transferLeadership', target: pickSuccessor(node) });
       }

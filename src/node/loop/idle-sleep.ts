@@ -15,7 +15,7 @@ interface Context extends Pick<Environment, 'clock'> {
  * Longer than the interval between the leader's messages, so that they wake a follower before its
  * own timer does. Shorter than what leases treat as a pause (leases/lease-time.ts).
  */
-const MAX_MS = 700;
+const MAX_SLEEP_MS = 700;
 
 export class IdleSleep {
   readonly #node: Context;
@@ -32,7 +32,7 @@ export class IdleSleep {
     if (coreTicks === 1) return 1;
     if (this.#node.components.busy) return 1;
     const nowMs = this.#node.clock.now();
-    const maxMs = this.#node.leases.idleMs(nowMs, Math.min(coreTicks * TICK_MS, MAX_MS));
+    const maxMs = this.#node.leases.idleMs(nowMs, Math.min(coreTicks * TICK_MS, MAX_SLEEP_MS));
     return Math.max(1, Math.floor(this.#node.checks.idleMs(nowMs, maxMs) / TICK_MS));
   }
 }

@@ -77,16 +77,16 @@ export class PeerDispatcher implements Component {
    * valid for the process that sent the request. Not incremented when a stream opens: the peer
    * accepted the stream before this node learned of it, and may already have sent requests.
    */
-  readonly #sessions = new Map<NodeId, number>();
+  readonly #streamBreaks = new Map<NodeId, number>();
   readonly #heartbeats: PeerRequests<number>;
   readonly #authRequests: PeerRequests<Authentication>;
-  readonly #applied: PeerRequests<true>;
+  readonly #appliedProbes: PeerRequests<true>;
 
   constructor(node: Context) {
     this.#node = node;
     this.#heartbeats = new PeerRequests(node.firstId);
     this.#authRequests = new PeerRequests(node.firstId);
-    this.#applied = new PeerRequests(node.firstId + APPLIED_ID_OFFSET);
+    this.#appliedProbes = new PeerRequests(node.firstId + APPLIED_ID_OFFSET);
   }
 
   receive(from: NodeId, frames: readonly PeerFrame[]): void {
@@ -95,7 +95,7 @@ export class PeerDispatcher implements Component {
   }
 
   streamBroken(peer: NodeId): void {
-    this.#sessions.set(peer, this.#session(peer) + 1);
+    this.#streamBreaks.set(peer, this.#breakCount(peer) + 1);
   }
 
   /**
@@ -139,7 +139,7 @@ export class PeerDispatcher implements Component {
     const { outbox, quorumMs: forMs } = this.#node;
     // A peer responds to a drain request with no instance as soon as it has applied the revision.
     const emptyDrain = { kind: 'drainRequest', namespace: '', instanceId: '' } as const;
-    const applied = await this.#applied.request(peer, this.#deadline(Infinity), (id) =>
+    const applied = await this.#appliedProbes.request(peer, this.#deadline(Infinity), (id) =>
       outbox.add(peer, { ...emptyDrain, id, revision, forMs }),
     );
     return applied === true;
@@ -151,7 +151,7 @@ export class PeerDispatcher implements Component {
   responsesLost(peer: NodeId): void {
     this.#heartbeats.failAllTo(peer);
     this.#authRequests.failAllTo(peer);
-    this.#applied.failAllTo(peer);
+    this.#appliedProbes.failAllTo(peer);
   }
 
   /** Called for a request that could not be sent. Resolves it with undefined. */
@@ -168,7 +168,7 @@ export class PeerDispatcher implements Component {
   tick(nowMs: number): void {
     this.#heartbeats.tick(nowMs);
     this.#authRequests.tick(nowMs);
-    this.#applied.tick(nowMs);
+    this.#appliedProbes.tick(nowMs);
   }
 
   stop(): void {
@@ -239,7 +239,7 @@ export class PeerDispatcher implements Component {
       case 'drainRequest':
         return this.#serveDrain(from, frame);
       case 'drainResponse':
-        this.#applied.resolve(frame.id, true);
+        this.#appliedProbes.resolve(frame.id, true);
         return barrier.onResponse(from, frame);
     }
   }
@@ -253,8 +253,8 @@ export class PeerDispatcher implements Component {
     return peers.isTrusted(peer, core.leader);
   }
 
-  #session(peer: NodeId): number {
-    return this.#sessions.get(peer) ?? 0;
+  #breakCount(peer: NodeId): number {
+    return this.#streamBreaks.get(peer) ?? 0;
   }
 
   /**
@@ -262,9 +262,9 @@ export class PeerDispatcher implements Component {
    * peer restarts its request ids.
    */
   #reply(to: NodeId): (frame: PeerFrame) => void {
-    const session = this.#session(to);
+    const breakCount = this.#breakCount(to);
     return (frame) => {
-      if (session === this.#session(to)) this.#node.outbox.add(to, frame);
+      if (breakCount === this.#breakCount(to)) this.#node.outbox.add(to, frame);
     };
   }
 

@@ -83,7 +83,7 @@ export class RaftLoop {
   /** The time up to which process pauses have been accounted for. */
   #accountedMs = 0;
   /** Whether committed entries are still waiting to be applied. */
-  #backlog = false;
+  #hasBacklog = false;
 
   constructor(node: Context) {
     this.#node = node;
@@ -149,8 +149,8 @@ export class RaftLoop {
         // Running a Ready may have stopped the node.
         if (core.stopped) return;
       }
-      this.#finish(raft);
-      if (this.#backlog || raft.hasReady()) core.wake();
+      this.#endIteration(raft);
+      if (this.#hasBacklog || raft.hasReady()) core.wake();
       if (raft.quiescent && components.busy) core.push({ kind: 'unquiesce' });
       const ticks = idleSleep.ticks(raft.sleepTicks());
       leases.sleepUntil(clock.now() + ticks * TICK_MS);
@@ -164,7 +164,7 @@ export class RaftLoop {
   /** Steps the local requests made since the last iteration. */
   #stepRequests(raft: Raft): void {
     const { snapshotInstaller, writes, proposals, rounds, clock } = this.#node;
-    if (this.#backlog) this.#apply(raft);
+    if (this.#hasBacklog) this.#apply(raft);
     snapshotInstaller.offerTo(raft);
     writes.routeDue();
     const batch = proposals.takeBatch();
@@ -174,7 +174,7 @@ export class RaftLoop {
   }
 
   /** Ends the iteration: responses, timeouts and frames to peers. */
-  #finish(raft: Raft): void {
+  #endIteration(raft: Raft): void {
     this.#node.leadership.observe(raft.view());
     this.#syncMembers();
     this.#node.snapshotPull.iterationEnded();
@@ -188,13 +188,14 @@ export class RaftLoop {
   committed(entries: readonly LogEntry[]): void {
     this.#node.applier.committed(entries);
     // With a backlog, this iteration has already applied its slice.
-    if (entries.length > 0 && !this.#backlog && this.#raft !== undefined) this.#apply(this.#raft);
+    if (entries.length > 0 && !this.#hasBacklog && this.#raft !== undefined)
+      this.#apply(this.#raft);
   }
 
   #apply(raft: Raft): void {
     const { applier } = this.#node;
     const before = applier.index;
-    this.#backlog = applier.runSlice();
+    this.#hasBacklog = applier.runSlice();
     if (applier.index > before) this.#onApplied(raft, applier.index);
   }
 
@@ -242,14 +243,14 @@ export class RaftLoop {
   snapshotInstalled(index: LogIndex): void {
     if (this.#raft === undefined) return;
     this.#onApplied(this.#raft, index);
-    this.#backlog = true;
+    this.#hasBacklog = true;
     this.#node.core.wake();
   }
 
   /** Committed entries were read back from the log and can be applied. */
   entriesRead(): void {
     this.#node.log.debug({ event: 'backlog_read' });
-    this.#backlog = true;
+    this.#hasBacklog = true;
     this.#node.core.wake();
   }
 

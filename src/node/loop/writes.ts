@@ -190,8 +190,8 @@ export class Writes implements Writer, Component {
     const isRenewed = this.#renew(body, grant);
     const { registry, rounds } = this.#node;
     const isUnchanged = registry.resultIfUnchanged(body, grant) !== undefined;
-    const shortcut = requestId === '' && isRenewed && isUnchanged;
-    if (!shortcut) return this.#propose(write);
+    const canSkipLog = requestId === '' && isRenewed && isUnchanged;
+    if (!canSkipLog) return this.#propose(write);
     this.tracker.handleLocally(write);
     rounds.joinAfterLog((outcome) => this.#afterRound(write, outcome));
   }

@@ -224,7 +224,7 @@ export class Members implements Component {
       case 'changePending':
         // Wait for automatic changes (a readmission or a command level increase), which finish
         // quickly.
-        return this.#isChanging(change)
+        return this.#hasOtherChange(change)
           ? this.tracker.fail(change, CHANGE_PENDING)
           : this.#wait(change, CHANGE_PENDING);
       case 'notCaughtUp':
@@ -242,7 +242,7 @@ export class Members implements Component {
   }
 
   /** Whether this node has appended the change of another request that is still in flight. */
-  #isChanging(except: Change): boolean {
+  #hasOtherChange(except: Change): boolean {
     return [...this.tracker.all()].some((one) => one !== except && one.stage === 'appended');
   }
 

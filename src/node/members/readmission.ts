@@ -43,7 +43,7 @@ export class Readmission implements Component {
     const view = this.#node.core.view;
     const rejoin = pending[this.#cursor++ % Math.max(1, pending.length)];
     if (rejoin === undefined || view === undefined) return;
-    if (view.configurationIndex <= view.commitIndex) this.#step(rejoin, nowMs);
+    if (view.configurationIndex <= view.commitIndex) this.#proposeNextStep(rejoin, nowMs);
   }
 
   /** One sentence for each pending readmission. */
@@ -57,7 +57,7 @@ export class Readmission implements Component {
     });
   }
 
-  #step(rejoin: PendingRejoin, nowMs: number): void {
+  #proposeNextStep(rejoin: PendingRejoin, nowMs: number): void {
     const { membership, log, proposals } = this.#node;
     const { record } = membership;
     if (record === undefined) return;

@@ -18,8 +18,8 @@ interface Context extends Pick<Environment, 'transport'> {
  * No more frames are added to a message of this size, so that it stays under gRPC's 4 MiB limit
  * even with the largest AppendEntries added.
  */
-const MESSAGE_BYTES = 1 << 20;
-const MESSAGE_FRAMES = 1024;
+const MAX_MESSAGE_BYTES = 1 << 20;
+const MAX_MESSAGE_FRAMES = 1024;
 
 export class PeerOutbox {
   readonly #node: Context;
@@ -57,7 +57,7 @@ export class PeerOutbox {
     for (let next = 0; next < frames.length; next++) {
       const frame = frames[next];
       if (frame !== undefined) bytes += frameBytes(frame);
-      const full = bytes >= MESSAGE_BYTES || next + 1 - from >= MESSAGE_FRAMES;
+      const full = bytes >= MAX_MESSAGE_BYTES || next + 1 - from >= MAX_MESSAGE_FRAMES;
       if (!full && next + 1 < frames.length) continue;
       const message = frames.slice(from, next + 1);
       if (!transport.send(to, message, lane)) streams.framesLost(to, message);

@@ -183,7 +183,7 @@ export class Peers {
     if (hello === undefined || this.#isOutdated(hello)) return false;
     const { membership } = this.#node;
     if (membership.member(peer, hello.incarnation) !== undefined) return true;
-    if (this.#isAhead(hello)) return true;
+    if (this.#hasNewerLog(hello)) return true;
     return leader === peer && membership.wasLastMember(peer, hello.incarnation);
   }
 
@@ -258,7 +258,7 @@ export class Peers {
     for (const hello of this.#admitted.values()) {
       const isLeader =
         hello.nodeId === leader && membership.wasLastMember(hello.nodeId, hello.incarnation);
-      if (isLeader || this.#isAhead(hello)) add(hello);
+      if (isLeader || this.#hasNewerLog(hello)) add(hello);
     }
     for (const { members, replacing = [] } of membership.records) {
       for (const member of members) add(member);
@@ -358,7 +358,7 @@ export class Peers {
     return this.#node.membership.records.some((record) => peerLevel(hello) < clusterLevel(record));
   }
 
-  #isAhead(hello: Hello): boolean {
+  #hasNewerLog(hello: Hello): boolean {
     const { membership, core } = this.#node;
     return hasNewerLog(hello, { configurationIndex: membership.index, lastTerm: core.lastTerm });
   }

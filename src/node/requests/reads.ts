@@ -40,7 +40,7 @@ const RENEW_FOR_MS = 5000;
 const MIN_RENEW_MS = 20;
 const UNKNOWN_AGE = 4_294_967_295;
 const MAX_PENDING = 100_000;
-const BEHIND =
+const BEHIND_MESSAGE =
   'this node has not yet applied everything that the leader has committed: try another node';
 
 export class Reads implements Component {
@@ -114,13 +114,13 @@ export class Reads implements Component {
   tick(): void {
     const now = this.#node.clock.now();
     this.#suspendDetector.poll();
-    this.#renew(now);
+    this.#refreshIfDue(now);
     for (const read of this.#retrying) if (read.retryAtMs <= now) this.#joinRound(read);
     for (const read of this.#pending) {
       if (read.stage === 'revision') {
         if (now >= read.revisionByMs) this.#fail(read, 'behind', this.#behindMessage(read));
       } else if (now >= read.quorumByMs) {
-        if (this.#node.rounds.isBehind) this.#fail(read, 'behind', BEHIND);
+        if (this.#node.rounds.isBehind) this.#fail(read, 'behind', BEHIND_MESSAGE);
         else this.#fail(read, 'noQuorum', this.#node.problems.noQuorum());
       }
     }
@@ -171,7 +171,7 @@ export class Reads implements Component {
     this.#renewUntilMs = now + RENEW_FOR_MS;
   }
 
-  #renew(now: number): void {
+  #refreshIfDue(now: number): void {
     if (now < this.#renewUntilMs && this.#freshAgeMs(now) >= this.#renewAgeMs) this.refresh();
   }
 

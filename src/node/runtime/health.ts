@@ -51,7 +51,7 @@ export class Health implements Component {
   }
 
   tick(): void {
-    if (!this.#caughtUp && this.serving) this.#catchUp();
+    if (!this.#caughtUp && this.serving) this.#checkCaughtUp();
     this.changed();
   }
 
@@ -77,7 +77,7 @@ export class Health implements Component {
     for (const listener of this.#listeners) listener();
   }
 
-  #catchUp(): void {
+  #checkCaughtUp(): void {
     const { clock, core, rounds, reads } = this.#node;
     const now = clock.now();
     if (core.leader !== undefined) this.#leaderlessSinceMs = undefined;

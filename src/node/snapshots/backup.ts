@@ -28,7 +28,7 @@ interface Context
 type Limits = Pick<RetentionLimits, 'chunkBytes' | 'idleSnapshotMs'>;
 
 /** How long to wait for the applied entries to reach the state store. */
-const FLUSH_MS = 10_000;
+const FLUSH_TIMEOUT_MS = 10_000;
 const POLL_INTERVAL_MS = 20;
 
 export class Backups {
@@ -73,7 +73,7 @@ export class Backups {
   async #awaitFlushed({ signal }: CallOptions): Promise<void> {
     const { clock, applier, flusher } = this.#node;
     const wanted = applier.index;
-    const untilMs = clock.now() + FLUSH_MS;
+    const untilMs = clock.now() + FLUSH_TIMEOUT_MS;
     while (flusher.flushedIndex < wanted) {
       if (clock.now() >= untilMs || signal?.aborted === true) {
         throw new RegistryError('behind', 'the state on disk is lagging: retry');

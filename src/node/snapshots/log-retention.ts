@@ -63,7 +63,7 @@ export class LogRetention implements Component {
     for (const { peer, untilMs } of this.#holds.values()) {
       if (nowMs >= untilMs) this.#holds.delete(peer);
     }
-    this.#warn();
+    this.#updateAtRisk();
     if (this.#targetIndex() > 0) void this.#compact();
   }
 
@@ -150,7 +150,7 @@ export class LogRetention implements Component {
     return [...snapshotSource.open(), ...this.#holds.values(), ...replicating];
   }
 
-  #warn(): void {
+  #updateAtRisk(): void {
     const { logStore, log } = this.#node;
     const isNearLimit = logStore.bytes > this.#limits.logBytesForTransfer / 2;
     const target = isNearLimit ? this.#targetIndex() : 0;

@@ -85,14 +85,14 @@ export class SnapshotPull implements Component {
   #failure: string | undefined;
   /** Whether an unresponsive source was abandoned since the last snapshot was installed. */
   #hasSwitched = false;
-  readonly #holds: LogHolds;
+  readonly #logHolds: LogHolds;
   #nextId: number;
   #stopped = false;
 
   constructor(node: Context) {
     this.#node = node;
     this.#nextId = node.firstId;
-    this.#holds = new LogHolds(node);
+    this.#logHolds = new LogHolds(node);
   }
 
   /** Called repeatedly while the core needs a snapshot. Starts a pull if none is in progress. */
@@ -148,7 +148,7 @@ export class SnapshotPull implements Component {
 
   tick(nowMs: number): void {
     const pull = this.#pull;
-    if (pull?.header !== undefined) this.#holds.renew(pull.source, pull.header.index, nowMs);
+    if (pull?.header !== undefined) this.#logHolds.renew(pull.source, pull.header.index, nowMs);
     if (pull === undefined || pull.phase !== 'pulling' || pull.working) return;
     if (nowMs >= pull.progressMs + STALLED_MS) {
       this.#fail(pull, `${pull.source} is not responding`);

@@ -57,7 +57,7 @@ const MAX_QUEUED = 16;
  * For this long after a transfer opens, a repeated request for the newest snapshot reuses it,
  * provided that the peer has not read past the first chunk.
  */
-const FRESH_MS = 5000;
+const REUSE_MS = 5000;
 
 export class SnapshotSource implements Component {
   readonly needsRaft = true;
@@ -214,7 +214,7 @@ export class SnapshotSource implements Component {
     const { transfer } = client;
     if (snapshotId !== '') return transfer?.id === snapshotId ? transfer : undefined;
     if (chunk !== 0) return undefined;
-    if (transfer !== undefined && this.#isFresh(transfer)) return transfer;
+    if (transfer !== undefined && this.#isReusable(transfer)) return transfer;
     if (transfer !== undefined) this.#close(peer, transfer, 'replaced');
     client.transfer = undefined;
     return this.#open(peer, client);
@@ -225,10 +225,10 @@ export class SnapshotSource implements Component {
    * response arrived. If the log is compacted beyond the snapshot's index, the peer already has
    * this snapshot and needs a newer one.
    */
-  #isFresh({ starts, openedMs, view }: Transfer): boolean {
+  #isReusable({ starts, openedMs, view }: Transfer): boolean {
     const { clock, core } = this.#node;
     const { index } = view.header;
-    return starts.length <= 2 && index >= core.compactedIndex && clock.now() < openedMs + FRESH_MS;
+    return starts.length <= 2 && index >= core.compactedIndex && clock.now() < openedMs + REUSE_MS;
   }
 
   /** Returns undefined if too many snapshots are open or this node has no state to serve. */

@@ -12,9 +12,9 @@ interface Context extends Pick<Environment, 'logStore' | 'limits' | 'fatal' | 'c
   readonly loop: { entriesRead(): void };
 }
 
-const DEFAULT_BYTES = 64 << 20;
+const DEFAULT_MAX_BYTES = 64 << 20;
 /** Memory overhead of an entry, excluding its payload. */
-const ENTRY_BYTES = 200;
+const ENTRY_OVERHEAD_BYTES = 200;
 /** Bytes per read from the log, capped at a quarter of the memory limit. */
 const READ_BYTES = 4 << 20;
 
@@ -119,7 +119,7 @@ export class EntryQueue {
   }
 
   get #maxBytes(): number {
-    return this.#node.limits.maxUnappliedBytes ?? DEFAULT_BYTES;
+    return this.#node.limits.maxUnappliedBytes ?? DEFAULT_MAX_BYTES;
   }
 
   #push(entry: LogEntry): void {
@@ -135,4 +135,4 @@ export class EntryQueue {
   }
 }
 
-const bytesOf = ({ payload }: LogEntry): number => payload.byteLength + ENTRY_BYTES;
+const bytesOf = ({ payload }: LogEntry): number => payload.byteLength + ENTRY_OVERHEAD_BYTES;

@@ -29,7 +29,7 @@ const INTERVAL_MS = 1000;
 const MANY_RECORDS = 200;
 const BUSY_INTERVAL_MS = 100;
 /** The retry interval while the disk is full. The log retains everything meanwhile. */
-const NO_SPACE_MS = 1000;
+const DISK_FULL_RETRY_MS = 1000;
 
 export class StateFlusher {
   readonly #node: Context;
@@ -181,6 +181,6 @@ export class StateFlusher {
     }
     this.#outOfSpace = true;
     this.#staged = batch;
-    this.#notBeforeMs = clock.now() + NO_SPACE_MS;
+    this.#notBeforeMs = clock.now() + DISK_FULL_RETRY_MS;
   }
 }

@@ -36,7 +36,7 @@ export class AckTracker {
    * is a revision up to which all matching changes were sent. With no acknowledgement outstanding,
    * the watcher holds exactly the state at `sentUpTo`.
    */
-  since(sentUpTo: number): number {
+  oldestInUse(sentUpTo: number): number {
     return this.#unacked === 0 ? Math.max(this.#oldest, sentUpTo) : this.#oldest;
   }
 
@@ -45,7 +45,7 @@ export class AckTracker {
    * part of a full state, because the watcher must not act on a partial one.
    */
   sent(sentUpTo: number, revision: number, complete: boolean): void {
-    this.#oldest = Math.min(this.since(sentUpTo), revision);
+    this.#oldest = Math.min(this.oldestInUse(sentUpTo), revision);
     this.#unacked = complete ? revision : NO_STATE;
   }
 
@@ -56,7 +56,7 @@ export class AckTracker {
 
   /** The stream has ended, so the watcher receives no later changes from this node. */
   closed(sentUpTo: number): void {
-    this.#oldest = this.since(sentUpTo);
+    this.#oldest = this.oldestInUse(sentUpTo);
     this.#unacked = NO_STATE;
   }
 }

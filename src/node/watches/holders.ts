@@ -115,8 +115,8 @@ export class StateHolders implements Component {
     this.#listener?.changed();
   }
 
-  #startGrace(holder: StateHolder, forMs: number): void {
-    const untilMs = this.#node.clock.now() + forMs;
+  #startGrace(holder: StateHolder, durationMs: number): void {
+    const untilMs = this.#node.clock.now() + durationMs;
     this.#inGrace.set(holder, untilMs);
     this.#nextExpiryMs = Math.min(this.#nextExpiryMs, untilMs);
   }

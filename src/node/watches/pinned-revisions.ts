@@ -51,12 +51,12 @@ export class PinnedRevisions {
   cached(at: Revision, scope: PinScope): PinnedRevision | undefined {
     const overlay = this.#overlays.get(keyOf(at, scope));
     const isUsable = overlay !== undefined && overlay.upTo >= this.#ring.evictedRevision;
-    return isUsable ? this.#pinned(at, scope, this.#use(keyOf(at, scope), overlay)) : undefined;
+    return isUsable ? this.#pinned(at, scope, this.#touch(keyOf(at, scope), overlay)) : undefined;
   }
 
   /** Takes over an overlay that was built from the journal and covers the changes up to `upTo`. */
   adopt(at: Revision, scope: PinScope, undo: UndoOverlay, upTo: Revision): PinnedRevision {
-    return this.#pinned(at, scope, this.#use(keyOf(at, scope), { undo, upTo, usedAtMs: 0 }));
+    return this.#pinned(at, scope, this.#touch(keyOf(at, scope), { undo, upTo, usedAtMs: 0 }));
   }
 
   /**
@@ -82,7 +82,7 @@ export class PinnedRevisions {
       // Most queries end before anything changes, and never need an overlay.
       if (overlay !== undefined || this.#ring.last === at) return overlay;
       const key = keyOf(at, scope);
-      overlay = this.#use(
+      overlay = this.#touch(
         key,
         this.#overlays.get(key) ?? { undo: new UndoOverlay(), upTo: at, usedAtMs: 0 },
       );
@@ -91,7 +91,7 @@ export class PinnedRevisions {
     return { sync: () => catchUp(this.#ring, find(), scope) };
   }
 
-  #use(key: string, overlay: Overlay): Overlay {
+  #touch(key: string, overlay: Overlay): Overlay {
     overlay.usedAtMs = this.#clock.now();
     this.#overlays.delete(key);
     this.#overlays.set(key, overlay);

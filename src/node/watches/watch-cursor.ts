@@ -94,7 +94,7 @@ export class Watcher implements WatchCursor, StateHolder {
   readonly #sink: WatchSink;
   #position: Position;
   /** No merging up to this revision: the watcher resumed to get exactly what it missed. */
-  #exactUntil: Revision = revision(0);
+  #noMergeUntil: Revision = revision(0);
   #blocked = false;
   /** Set when backpressure left the watcher behind, cleared once it has caught up. */
   #wasBlocked = false;
@@ -120,7 +120,7 @@ export class Watcher implements WatchCursor, StateHolder {
     this.#format = options.format;
     this.#sink = options.sink;
     this.#lastSentMs = options.source.node.clock.now();
-    this.#position = this.#start(resumeAt);
+    this.#position = this.#startPosition(resumeAt);
   }
 
   get watcherGroup(): WatcherGroup<Watcher> {
@@ -132,7 +132,7 @@ export class Watcher implements WatchCursor, StateHolder {
   }
 
   get heldSince(): number {
-    return this.#acks.since(this.#sentUpTo);
+    return this.#acks.oldestInUse(this.#sentUpTo);
   }
 
   /** All matching changes up to this revision were sent; 0 if the watcher needs the full state. */
@@ -222,7 +222,7 @@ export class Watcher implements WatchCursor, StateHolder {
    */
   onRevision(last: Revision): void {
     if (this.#position.kind !== 'waiting' || this.#position.until.revision > last) return;
-    this.#position = this.#start(this.#position.until);
+    this.#position = this.#startPosition(this.#position.until);
     this.#source.hub.schedule(this);
   }
 
@@ -231,7 +231,7 @@ export class Watcher implements WatchCursor, StateHolder {
    * for a future revision keeps waiting, so that its state never goes back (guarantee G11).
    */
   restart(): void {
-    this.#exactUntil = revision(0);
+    this.#noMergeUntil = revision(0);
     if (this.#position.kind === 'waiting') return this.onRevision(this.#source.ring.last);
     this.#position = { kind: 'unset' };
     if (!this.#blocked) this.#source.hub.schedule(this);
@@ -258,13 +258,13 @@ export class Watcher implements WatchCursor, StateHolder {
     return true;
   }
 
-  #start(resumeAt: ResumeFrom | undefined): Position {
+  #startPosition(resumeAt: ResumeFrom | undefined): Position {
     const { ring } = this.#source;
     if (resumeAt === undefined || resumeAt.revision < ring.evictedRevision)
       return { kind: 'unset' };
     if (resumeAt.revision > ring.last) return { kind: 'waiting', until: resumeAt };
     if (resumeAt.more) return { kind: 'unset' };
-    this.#exactUntil = ring.last;
+    this.#noMergeUntil = ring.last;
     return this.#after(resumeAt.revision);
   }
 
@@ -324,7 +324,7 @@ export class Watcher implements WatchCursor, StateHolder {
 
   #sendChanges(from: Revision): boolean {
     const { ring, messages, mergeBehind } = this.#source;
-    if (this.#wasBlocked && !this.#merging && from > this.#exactUntil) {
+    if (this.#wasBlocked && !this.#merging && from > this.#noMergeUntil) {
       if (!this.#countBacklog(from)) return true;
       this.#merging = this.#backlog.groups > mergeBehind;
     }

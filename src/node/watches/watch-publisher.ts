@@ -79,7 +79,7 @@ export class Hub implements WatchHub, WatchPublisher {
   readonly #waiting = new Set<Watcher>();
   /** Watchers that have something to send. */
   #ready = new Set<Watcher>();
-  #ended: RegistryError | undefined;
+  #endError: RegistryError | undefined;
 
   /** Starts at the registry's current revision. */
   constructor(node: Context, limits: WatchLimits) {
@@ -123,7 +123,7 @@ export class Hub implements WatchHub, WatchPublisher {
   }
 
   open({ selector, resumeToken, format, sink, acknowledges }: WatchOpenOptions): WatchCursor {
-    if (this.#ended !== undefined) throw this.#ended;
+    if (this.#endError !== undefined) throw this.#endError;
     const watcherGroup = this.#watcherGroups.groupFor(selector);
     const resumeAt = this.#resumeAt(resumeToken, watcherGroup);
     const { maxWatches } = this.#limits;
@@ -194,7 +194,7 @@ export class Hub implements WatchHub, WatchPublisher {
   }
 
   endAll(error: RegistryError): void {
-    this.#ended = error;
+    this.#endError = error;
     for (const watcher of this.#watchers) watcher.end(error);
   }
 
@@ -208,9 +208,9 @@ export class Hub implements WatchHub, WatchPublisher {
     // Another cluster's revisions mean nothing here.
     if (point.clusterUuid !== this.#node.peers.clusterUuid) return undefined;
     // If the visible scope has changed, the watcher needs a full state before any changes.
-    const isSame =
+    const isSameView =
       Buffer.compare(point.viewDigest ?? NO_VIEW, watcherGroup.viewDigest ?? NO_VIEW) === 0;
-    return { revision: point.revision, more: point.more || !isSame };
+    return { revision: point.revision, more: point.more || !isSameView };
   }
 
   /** Schedules the watcher's `pump` for a later iteration. */

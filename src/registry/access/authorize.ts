@@ -24,9 +24,9 @@ export function checkAccess(
   if (grant === undefined) return { kind: 'unknownCaller', revision: state.revision };
   switch (body.kind) {
     case 'register':
-      return denyItem(state, grant, body.item);
+      return denyRegister(state, grant, body.item);
     case 'registerBatch':
-      return firstDefined(body.items, (item) => denyItem(state, grant, item));
+      return firstDefined(body.items, (item) => denyRegister(state, grant, item));
     case 'deregister':
       return denyDeregister(state, grant, body);
     case 'setStatus':
@@ -87,7 +87,7 @@ function firstDefined<T, R>(items: readonly T[], check: (item: T) => R | undefin
   return undefined;
 }
 
-function denyItem(
+function denyRegister(
   state: RegistryState,
   grant: Grant,
   { namespace, serviceName, instanceId }: RegisterItem,

@@ -20,7 +20,7 @@ import {
 
 /** All nodes must apply the same two limits, so changing either requires a new command level. */
 const MAX_CHANGES = 10_000;
-const MAX_BYTES = 16 << 20;
+const MAX_LOG_BYTES = 16 << 20;
 
 interface StoredChange extends RecordHash, GrantChangeHead {
   readonly key: string;
@@ -47,7 +47,7 @@ export function appendGrantChange(
   const stored = storeGrantChange(change);
   changes.entries.push({ revision, name, atMs, key, stored, ...addRecord(tracker, key, stored) });
   changes.bytes += stored.length;
-  while (changes.entries.length > MAX_CHANGES || changes.bytes > MAX_BYTES) {
+  while (changes.entries.length > MAX_CHANGES || changes.bytes > MAX_LOG_BYTES) {
     const oldest = changes.entries.shift();
     if (oldest === undefined) return;
     deleteRecord(tracker, oldest.key, oldest, oldest.stored);

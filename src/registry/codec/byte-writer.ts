@@ -10,7 +10,7 @@ const { utf8 } = protobuf.util;
  * For strings of at least this length, protobufjs uses Node's UTF-8 encoder instead of its own. The
  * two differ on invalid input such as lone surrogates.
  */
-const SHORT_TEXT = 40;
+const NATIVE_UTF8_MIN_LENGTH = 40;
 const MAX_VARINT_BYTES = 5;
 
 const allocateNew = (length: number): Uint8Array => new Uint8Array(length);
@@ -51,7 +51,7 @@ export class ByteWriter {
   #nonAsciiText(text: string): this {
     const length = Buffer.byteLength(text);
     const start = writeVarint(this.#bytes, this.#end, length);
-    if (text.length < SHORT_TEXT) utf8.write(text, this.#bytes, start);
+    if (text.length < NATIVE_UTF8_MIN_LENGTH) utf8.write(text, this.#bytes, start);
     else this.#bytes.write(text, start);
     this.#end = start + length;
     return this;

@@ -51,8 +51,8 @@ const KIND = {
 } as const;
 /** Encodings for setStatus. UNCHANGED applies to both fields, ON and OFF to maintenance. */
 const UNCHANGED = 0;
-const ON = 1;
-const OFF = 2;
+const MAINTENANCE_ON = 1;
+const MAINTENANCE_OFF = 2;
 
 /**
  * Encodes the payload of a log entry. Throws InvariantError if a header time is not a whole number
@@ -177,7 +177,7 @@ function itemToArray(item: RegisterItem): readonly unknown[] {
 
 function maintenanceToNumber(maintenance: boolean | undefined): number {
   if (maintenance === undefined) return UNCHANGED;
-  return maintenance ? ON : OFF;
+  return maintenance ? MAINTENANCE_ON : MAINTENANCE_OFF;
 }
 
 /**
@@ -289,7 +289,7 @@ function expireFromFields(fields: Fields): Expire {
 
 function maintenanceFromNumber(value: number): boolean | undefined {
   if (value === UNCHANGED) return undefined;
-  if (value === ON || value === OFF) return value === ON;
+  if (value === MAINTENANCE_ON || value === MAINTENANCE_OFF) return value === MAINTENANCE_ON;
   throw new MalformedArrayError(`maintenance: unknown value ${value}`);
 }
 

@@ -18,10 +18,10 @@ const FORMAT_VERSION = 1;
 /** Zero-padded to the width of the highest revision, so that keys sort by revision. */
 const REVISION_DIGITS = 16;
 
-const CHANGES = 'a/change/';
+const KEY_PREFIX = 'a/change/';
 export const grantChangeKey = (at: Revision): string =>
-  `${CHANGES}${String(at).padStart(REVISION_DIGITS, '0')}`;
-export const isGrantChange = (key: string): boolean => key.startsWith(CHANGES);
+  `${KEY_PREFIX}${String(at).padStart(REVISION_DIGITS, '0')}`;
+export const isGrantChange = (key: string): boolean => key.startsWith(KEY_PREFIX);
 
 /** The change that one command made to one grant. */
 export interface GrantChange {
@@ -87,7 +87,7 @@ function unpackFields(value: Uint8Array): Fields {
 }
 
 const parseHead = (key: string, fields: Fields): GrantChangeHead => ({
-  revision: revision(Number(key.slice(CHANGES.length))),
+  revision: revision(Number(key.slice(KEY_PREFIX.length))),
   name: textAt(fields, 1, 'grant name'),
   atMs: uintAt(fields, 2, 'unix time'),
 });

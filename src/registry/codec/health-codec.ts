@@ -13,7 +13,7 @@ import type { RegistrationRef, MissedTtlItem, CheckResultItem } from '../command
 import type { CheckState, RecordedResult, Health } from '../types.ts';
 
 /** Stands for an undefined `removeAtMs`: the instance has not missed its TTL. */
-const ALIVE = 0;
+const NO_REMOVAL = 0;
 const HEALTHY = 1;
 const UNHEALTHY = 2;
 const RESULT_FIELDS = 5;
@@ -42,7 +42,7 @@ export function checkResultFromArray(array: unknown): CheckResultItem {
 }
 
 export function missedTtlToArray(item: MissedTtlItem): readonly unknown[] {
-  return [...refToArray(item), item.removeAtMs ?? ALIVE];
+  return [...refToArray(item), item.removeAtMs ?? NO_REMOVAL];
 }
 
 export function missedTtlFromArray(array: unknown): MissedTtlItem {
@@ -52,7 +52,7 @@ export function missedTtlFromArray(array: unknown): MissedTtlItem {
 
 /** Encodes [removeAtMs, checks, failingSinceMs]. The last is omitted if no check fails. */
 export function healthToArray(health: Health): readonly unknown[] {
-  const { removeAtMs = ALIVE, checks, failingSinceMs } = health;
+  const { removeAtMs = NO_REMOVAL, checks, failingSinceMs } = health;
   const states = checks.map(({ name, result }) =>
     result === undefined ? [name] : [name, ...resultToFields(result)],
   );
@@ -71,8 +71,8 @@ export function healthFromArray(array: unknown): Health {
 }
 
 function removalTimeAt(fields: Fields, at: number): number | undefined {
-  const untilMs = uintAt(fields, at, 'removal time');
-  return untilMs === ALIVE ? undefined : untilMs;
+  const removeAtMs = uintAt(fields, at, 'removal time');
+  return removeAtMs === NO_REMOVAL ? undefined : removeAtMs;
 }
 
 function checkFromArray(array: unknown): CheckState {

@@ -32,7 +32,7 @@ const STATUS_NUMBER = { starting: 1, healthy: 2, unhealthy: 3, draining: 4 } as 
 
 const FORMAT_VERSION = 1;
 /** Format version of an instance with health state. Requires command level 3. */
-export const WITH_HEALTH = 2;
+export const HEALTH_FORMAT = 2;
 
 /** Scratch buffer for the registry's fields: 7 fields of at most 10 bytes each. */
 const trailer = new Uint8Array(80);
@@ -40,8 +40,8 @@ const trailer = new Uint8Array(80);
  * Upper bound on the header fields of a stored instance, excluding the service name. The scratch
  * buffer `head` grows for long names.
  */
-const FIELDS_BYTES = 128;
-let head = new Uint8Array(2 * FIELDS_BYTES);
+const MAX_HEAD_BYTES = 128;
+let head = new Uint8Array(2 * MAX_HEAD_BYTES);
 const float = new DataView(new ArrayBuffer(8));
 
 /** Encodes a rollcall.v1.Instance: the client's canonical bytes, then the registry's fields. */
@@ -114,11 +114,11 @@ function copyTrailer(target: Uint8Array, start: number, length: number): void {
 /** Writes the fields that precede the binary values into `head` and returns their length. */
 function buildHead(fields: StoredFields, hasHealth: boolean, bodyLength: number): number {
   const { serviceName } = fields;
-  const maxBytes = FIELDS_BYTES + 3 * serviceName.length;
+  const maxBytes = MAX_HEAD_BYTES + 3 * serviceName.length;
   if (head.length < maxBytes) head = new Uint8Array(maxBytes);
   // MessagePack fixarray of 12 or 11 elements.
   head[0] = hasHealth ? 0x9c : 0x9b;
-  head[1] = hasHealth ? WITH_HEALTH : FORMAT_VERSION;
+  head[1] = hasHealth ? HEALTH_FORMAT : FORMAT_VERSION;
   let at = writeText(2, serviceName);
   head[at++] = LIFECYCLE_NUMBER[fields.lifecycle];
   head[at++] = fields.maintenance ? 0xc3 : 0xc2;

@@ -25,7 +25,7 @@ import type { ApplyResult, CommandKind } from '../command.ts';
 import { healthFromArray, healthToArray } from './health-codec.ts';
 import { applyResultFromArray, applyResultToArray } from './result-codec.ts';
 import { deriveStatus } from '../status.ts';
-import { WITH_HEALTH, writeStoredInstance } from './instance-writer.ts';
+import { HEALTH_FORMAT, writeStoredInstance } from './instance-writer.ts';
 import { lifecycleFromNumber } from './lifecycle.ts';
 import { readStoredInstance, type StoredInstance } from './stored-instance.ts';
 import type { InstanceRecord } from '../types.ts';
@@ -160,12 +160,12 @@ export function loadInstance(
  */
 function unpackInstance(value: Uint8Array): StoredInstance {
   const array = unpack(value);
-  const hasHealth = Array.isArray(array) && array[0] === WITH_HEALTH;
+  const hasHealth = Array.isArray(array) && array[0] === HEALTH_FORMAT;
   const fields = hasHealth
     ? asFields(array, 12, 'instance')
     : versionedArray(array, 'instance', 11);
   return {
-    version: hasHealth ? WITH_HEALTH : FORMAT_VERSION,
+    version: hasHealth ? HEALTH_FORMAT : FORMAT_VERSION,
     serviceName: textAt(fields, 1, 'service name'),
     lifecycle: uintAt(fields, 2, 'lifecycle'),
     maintenance: flagAt(fields, 3, 'maintenance'),

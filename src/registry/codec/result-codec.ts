@@ -33,7 +33,7 @@ const KIND = {
 } as const satisfies Record<ApplyResult['kind'], number>;
 
 /** Values of `why` in a `notGranted` result (command.ts). Encoded by index: append only. */
-const REASONS = ['closed', 'taken', 'full'] as const;
+const NOT_GRANTED_REASONS = ['closed', 'taken', 'full'] as const;
 
 /** Encodes [kind, revision, ...kind-specific fields]. */
 export function applyResultToArray(result: ApplyResult): readonly unknown[] {
@@ -60,7 +60,7 @@ export function applyResultToArray(result: ApplyResult): readonly unknown[] {
     case 'revoked':
       return [kind, result.revision, result.existed];
     case 'notGranted':
-      return [kind, result.revision, REASONS.indexOf(result.why)];
+      return [kind, result.revision, NOT_GRANTED_REASONS.indexOf(result.why)];
     case 'denied':
       return [kind, result.revision, PERMISSIONS.indexOf(result.right), result.what];
     case 'statusSet':
@@ -122,7 +122,7 @@ export function applyResultFromArray(array: unknown): ApplyResult {
       return {
         kind: 'notGranted',
         revision: at,
-        why: enumAt(REASONS, threeFields(fields), 'reason'),
+        why: enumAt(NOT_GRANTED_REASONS, threeFields(fields), 'reason'),
       };
     case KIND.denied: {
       const right = enumAt(PERMISSIONS, asFields(fields, 4, 'result'), 'right');

@@ -42,16 +42,16 @@ export function readStoredInstance(bytes: Uint8Array): StoredInstance | undefine
   const hasHealth = bytes[0] === ARRAY_OF_12;
   if (bytes[0] !== ARRAY_OF_11 && !hasHealth) return undefined;
   const cursor: Cursor = { bytes, offset: 1 };
-  const version = readCount(cursor);
+  const version = readInteger(cursor);
   const serviceName = readText(cursor);
-  const lifecycle = readCount(cursor);
+  const lifecycle = readInteger(cursor);
   const maintenance = cursor.bytes[cursor.offset++];
-  const ttlMs = readCount(cursor);
-  const generation = readCount(cursor);
-  const revision = readCount(cursor);
-  const registeredAtMs = readCount(cursor);
-  const lastHeartbeatMs = readCount(cursor);
-  const bodyLength = readCount(cursor);
+  const ttlMs = readInteger(cursor);
+  const generation = readInteger(cursor);
+  const revision = readInteger(cursor);
+  const registeredAtMs = readInteger(cursor);
+  const lastHeartbeatMs = readInteger(cursor);
+  const bodyLength = readInteger(cursor);
   const health = hasHealth ? readBinary(cursor) : undefined;
   const encodedLength = readBinaryLength(cursor);
   if (version !== (hasHealth ? 2 : 1) || hasHealth !== (health !== undefined)) return undefined;
@@ -79,7 +79,7 @@ export function readStoredInstance(bytes: Uint8Array): StoredInstance | undefine
 }
 
 /** Returns a non-negative safe integer, or INVALID. */
-function readCount(cursor: Cursor): number {
+function readInteger(cursor: Cursor): number {
   const { bytes } = cursor;
   const token = bytes[cursor.offset++] ?? 0xff;
   if (token <= 0x7f) return token;
@@ -91,7 +91,7 @@ function readCount(cursor: Cursor): number {
     case 0xce:
       return readUint(cursor, 4);
     case 0xcb:
-      return readLargeCount(cursor);
+      return readLargeInteger(cursor);
     default:
       return INVALID;
   }
@@ -107,7 +107,7 @@ function readUint(cursor: Cursor, width: number): number {
 }
 
 /** msgpackr encodes integers above 32 bits as floats. */
-function readLargeCount(cursor: Cursor): number {
+function readLargeInteger(cursor: Cursor): number {
   const { bytes, offset } = cursor;
   cursor.offset += FLOAT64_BYTES;
   if (cursor.offset > bytes.length) return INVALID;

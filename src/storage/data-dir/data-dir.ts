@@ -106,7 +106,8 @@ async function openLocked(
     if (await holdsData(directory)) throw noIdentityError(directory);
   }
   const isForeign = found !== undefined && !belongsTo(found, options);
-  if (isForeign && !(await isUnused(directory, found))) throw wrongOwner(directory, found, options);
+  if (isForeign && !(await isUnused(directory, found)))
+    throw wrongOwnerError(directory, found, options);
   let identity = found;
   if (identity === undefined || isForeign) {
     const incarnation = hex(entropy(16));
@@ -207,7 +208,11 @@ async function isUnused(directory: string, { clusterUuid, replaces }: Identity):
 const wrongOwnerAdvice =
   'Start it with its own data-dir, or restore identity.json if that file was replaced.';
 
-function wrongOwner(directory: string, found: Identity, options: DataDirOptions): DataDirError {
+function wrongOwnerError(
+  directory: string,
+  found: Identity,
+  options: DataDirOptions,
+): DataDirError {
   const [what, actual, expected] =
     found.nodeId === options.nodeId
       ? ['cluster', found.clusterId, options.clusterId]

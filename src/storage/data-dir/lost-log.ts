@@ -73,7 +73,7 @@ export async function quarantineLog(
   files: StateFiles = stateFiles,
 ): Promise<Identity> {
   const loss = planLogLoss(former, cause, incarnation);
-  if (loss.kind === 'final') throw cannotRejoin(cause.found, loss.reason);
+  if (loss.kind === 'final') throw cannotRejoinError(cause.found, loss.reason);
   const { nodeId, clusterId } = former;
   await saveFormerIdentity(directory, former, cause.found, files);
   const replaces = { ...loss.lost, setAside: false };
@@ -101,7 +101,7 @@ export async function finishQuarantine(
   const owner = await formerIdentity(quarantine);
   // If damaged-log/ belongs to an earlier incarnation, it may hold the only copy of some data. The
   // current files are then deleted instead, because everything in them came from the leader.
-  const keep =
+  const shouldMove =
     owner === undefined || owner === 'unreadable' || owner.incarnation === replaces.incarnations[0];
   if (owner === undefined) await files.makeDirectory(quarantine);
   const parts = dataFilesIn(await files.list(directory));
@@ -112,9 +112,9 @@ export async function finishQuarantine(
       throw unreadableQuarantine(replaces.found, quarantine);
   }
   for (const part of parts) {
-    if (keep) await files.rename(join(directory, part), join(quarantine, part));
+    if (shouldMove) await files.rename(join(directory, part), join(quarantine, part));
     else await files.remove(join(directory, part));
-    if (keep) await files.syncDirectory(quarantine);
+    if (shouldMove) await files.syncDirectory(quarantine);
     await files.syncDirectory(directory);
   }
   const done = { ...identity, replaces: { ...replaces, setAside: true } };
@@ -155,7 +155,7 @@ async function saveFormerIdentity(
     // Only one log can be quarantined, and it is unknown which of the two may hold unique data.
     if (before === 'unreadable') throw unreadableQuarantine(found, quarantine);
     if (before !== undefined && before.incarnation !== former.incarnation) return;
-    if (isMovedByHand(await files.list(quarantine))) throw movedByHand(found, quarantine);
+    if (isMovedByHand(await files.list(quarantine))) throw movedByHandError(found, quarantine);
     // Partially created or removed: start over.
     await files.remove(quarantine);
   }
@@ -171,7 +171,7 @@ async function formerIdentity(quarantine: string): Promise<Identity | 'unreadabl
   }
 }
 
-function cannotRejoin(found: string, reason: string): DataDirError {
+function cannotRejoinError(found: string, reason: string): DataDirError {
   const advice = 'See "The log is damaged" in docs/operations/recovery.md';
   return new DataDirError(
     EXIT.damagedData,
@@ -179,7 +179,7 @@ function cannotRejoin(found: string, reason: string): DataDirError {
   );
 }
 
-function movedByHand(found: string, quarantine: string): DataDirError {
+function movedByHandError(found: string, quarantine: string): DataDirError {
   return new DataDirError(
     EXIT.damagedData,
     `${found}. ${quarantine} holds a log that may be the intact one: its identity.json was moved or copied ` +

@@ -72,9 +72,9 @@ export async function writeBackup(
   suffix: string,
 ): Promise<BackupSummary> {
   const target = resolve(path);
-  const unfinished = `${target}.${suffix}.partial`;
+  const tempPath = `${target}.${suffix}.partial`;
   await requireDirectory(target);
-  const file = await open(unfinished, 'wx', 0o600);
+  const file = await open(tempPath, 'wx', 0o600);
   try {
     try {
       for await (const part of parts) await file.writeFile(part);
@@ -82,12 +82,12 @@ export async function writeBackup(
     } finally {
       await file.close();
     }
-    const summary = await verifyBackup(unfinished);
-    await rename(unfinished, target);
+    const summary = await verifyBackup(tempPath);
+    await rename(tempPath, target);
     await diskFiles.syncDirectory(dirname(target));
     return summary;
   } catch (error) {
-    await rm(unfinished, { force: true });
+    await rm(tempPath, { force: true });
     throw error;
   }
 }

@@ -3,7 +3,13 @@
 import { basename, join } from 'node:path';
 import { type LogIndex, logIndex } from '../../lib/ids.ts';
 import { type InspectedState, inspectState } from './inspect-state.ts';
-import { type AddFinding, findingAdder, advice, type Finding, catchNewer } from './data-finding.ts';
+import {
+  type AddFinding,
+  findingAdder,
+  advice,
+  type Finding,
+  catchNewerFormat,
+} from './data-finding.ts';
 import { isEmptyOrAbsent } from '../data-dir/data-dir.ts';
 import { findCorruptFiles } from '../state/leveldb-files.ts';
 import { isQuarantineName } from '../state/quarantine.ts';
@@ -18,7 +24,7 @@ export async function checkState(
 ): Promise<InspectedState> {
   const add = findingAdder(findings, 'state');
   const compactedIndex = log?.image.compacted.index ?? logIndex(0);
-  const inspection = await catchNewer(
+  const inspection = await catchNewerFormat(
     () => inspectState(join(directory, 'state'), owner, compactedIndex),
     undefined,
     add,

@@ -63,7 +63,7 @@ export async function checkData(path: string): Promise<DataCheck> {
   }
 }
 
-const NOTHING = {
+const EMPTY_CHECK = {
   identity: undefined,
   log: undefined,
   state: { kind: 'absent' },
@@ -90,7 +90,7 @@ async function noDataResult(directory: string): Promise<DataCheck> {
   const hint =
     nodeDirs.length === 0 ? '' : `Subdirectories contain node data: check ${listed}${more}.`;
   const finding: Finding = { part: 'directory', verdict: 'absent', text, advice: hint };
-  return { directory, ...NOTHING, findings: [finding] };
+  return { directory, ...EMPTY_CHECK, findings: [finding] };
 }
 
 /** Like checkData, for a caller that holds the lock. */
@@ -104,7 +104,7 @@ export async function checkLocked(directory: string): Promise<DataCheck> {
   const byHand = await checkQuarantine(directory, names, identity, found);
   // The log and state still belong to the former incarnation.
   if (identity?.replaces?.setAside === false)
-    return { directory, ...NOTHING, identity, findings: found };
+    return { directory, ...EMPTY_CHECK, identity, findings: found };
   const walPath = join(directory, 'wal');
   const log = names.includes('wal') ? await checkLog(walPath, identity, found) : undefined;
   const lossReason = identity === undefined ? undefined : await lostLogReason(directory, identity);
@@ -119,12 +119,12 @@ export async function checkLocked(directory: string): Promise<DataCheck> {
   const owner = identity?.incarnation ?? (await ownerOfLog(walPath)) ?? '';
   const state = await checkState(directory, owner, log, found);
   const rebuilt = log === undefined ? undefined : await checkContent(log, state, found);
-  const findings = byHand ? found.map(withoutQuarantine) : found;
+  const findings = byHand ? found.map(withManualAdvice) : found;
   return { directory, identity, findings, log, state, rebuilt };
 }
 
 /** A lost log cannot be quarantined while damaged-log holds files moved by hand. */
-const withoutQuarantine = (finding: Finding): Finding =>
+const withManualAdvice = (finding: Finding): Finding =>
   finding.advice === advice.autoRejoin ? { ...finding, advice: advice.manualRestore } : finding;
 
 /** Checks that this version can apply all committed entries. */

@@ -58,7 +58,7 @@ export const advice = {
  * Returns the result of `read`. If a later version wrote the data, adds a finding and returns
  * `fallback`.
  */
-export async function catchNewer<T>(
+export async function catchNewerFormat<T>(
   read: () => Promise<T>,
   fallback: T,
   add: AddFinding,

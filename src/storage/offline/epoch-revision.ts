@@ -7,15 +7,15 @@ import { type Revision, revision } from '../../lib/ids.ts';
  * revisions issued so far are below the current time multiplied by this, whichever backup each
  * epoch started from.
  */
-const PER_MS = 2 ** 10;
+const REVISIONS_PER_MS = 2 ** 10;
 /**
  * Added to the highest known revision if the clock-based revision does not exceed it, which means
  * that the clock is wrong. It amounts to years of revisions.
  */
-const JUMP = 2 ** 40;
+const REVISION_JUMP = 2 ** 40;
 /** The number of revisions that must remain for the new epoch, out of the 2^53 safe integers. */
 const REVISION_HEADROOM = 2 ** 50;
-const HIGHEST = Number.MAX_SAFE_INTEGER - REVISION_HEADROOM;
+const MAX_FIRST_REVISION = Number.MAX_SAFE_INTEGER - REVISION_HEADROOM;
 
 export interface KnownRevisions {
   /** The revision of the state that the epoch starts from. */
@@ -30,10 +30,10 @@ export interface KnownRevisions {
  */
 export function epochRevision({ from, above }: KnownRevisions, unixNowMs: number): Revision {
   const known = Math.max(from, above);
-  const byClock = Math.floor(unixNowMs) * PER_MS;
+  const byClock = Math.floor(unixNowMs) * REVISIONS_PER_MS;
   // Do not add JUMP to a clock-based revision, or the next epoch could not rely on the clock.
-  const first = byClock > known ? byClock : known + JUMP;
-  if (first <= HIGHEST) return revision(first);
+  const first = byClock > known ? byClock : known + REVISION_JUMP;
+  if (first <= MAX_FIRST_REVISION) return revision(first);
   const cause =
     first === byClock
       ? `the system clock reads ${new Date(unixNowMs).toISOString()}: correct it first`

@@ -56,7 +56,7 @@ export interface Epoch {
   readonly revision: Revision;
 }
 
-const UNCHANGED = 'Nothing was changed: run the command again';
+const RETRY_ADVICE = 'Nothing was changed: run the command again';
 const FIRST_INDEX = logIndex(1);
 const FIRST_SEGMENT_BYTES = 1 << 20;
 
@@ -125,7 +125,7 @@ async function metaAt({ meta, records }: EpochSource, at: Revision): Promise<Reg
     const detail = `the records have the hash ${hash} instead of ${expected}`;
     throw new DataDirError(
       EXIT.damagedData,
-      `The data changed after it was verified: ${detail}. ${UNCHANGED}`,
+      `The data changed after it was verified: ${detail}. ${RETRY_ADVICE}`,
     );
   }
   const next = { ...stamp, revision: at };
@@ -171,7 +171,7 @@ async function writeState(
     for await (const batch of records()) await stage.add(batch);
     await stage.seal().catch((error: unknown) => {
       if (!(error instanceof SnapshotMismatch)) throw error;
-      const detail = `The written data differs from the verified data: ${error.message}. ${UNCHANGED}`;
+      const detail = `The written data differs from the verified data: ${error.message}. ${RETRY_ADVICE}`;
       throw new DataDirError(EXIT.damagedData, detail, error);
     });
   } finally {

@@ -46,8 +46,8 @@ export async function inspectState(
   const paths = statePaths(directory);
   const found = await presentPaths(stateFiles, paths);
   const marker = await readMarker(paths);
-  const wanted = marker?.owner === owner && marker.index === compactedIndex;
-  const sealed = wanted && found.has(paths.incoming) ? marker : undefined;
+  const markerMatches = marker?.owner === owner && marker.index === compactedIndex;
+  const sealed = markerMatches && found.has(paths.incoming) ? marker : undefined;
   const leftovers = ['incoming', 'sealed', 'old', 'sealed.tmp']
     .map((suffix) => `${directory}.${suffix}`)
     .filter((path) => found.has(path));

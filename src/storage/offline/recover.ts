@@ -242,11 +242,11 @@ const MAX_LISTED = 50;
  * How many trailing entries to search for a command. No-ops and membership changes have no
  * timestamp.
  */
-const LOOK_BACK = 64;
+const LOOKBACK_ENTRIES = 64;
 
 async function lastWriteTime(log: InspectedLog): Promise<number | undefined> {
   const { compacted, lastIndex } = log.image;
-  const from = Math.max(compacted.index + 1, lastIndex - LOOK_BACK);
+  const from = Math.max(compacted.index + 1, lastIndex - LOOKBACK_ENTRIES);
   if (from > lastIndex) return undefined;
   const entries = await log.read(logIndex(from), lastIndex, Number.MAX_SAFE_INTEGER);
   const command = entries.findLast(({ kind }) => kind === 'command');
@@ -260,8 +260,10 @@ async function withSource<T>(
   work: (source: EpochSource) => Promise<T>,
 ): Promise<T> {
   const meta = registry.meta();
-  const newer = new Map(registry.takeDirty().map(({ key, value }) => [key, value]));
-  const added = [...newer].flatMap(([key, value]) => (value === undefined ? [] : [{ key, value }]));
+  const changes = new Map(registry.takeDirty().map(({ key, value }) => [key, value]));
+  const added = [...changes].flatMap(([key, value]) =>
+    value === undefined ? [] : [{ key, value }],
+  );
   if (state.kind !== 'verified') {
     return work({
       meta,
@@ -278,7 +280,7 @@ async function withSource<T>(
         meta,
         async *records() {
           for await (const batch of readRecords(database))
-            yield batch.filter(({ key }) => !newer.has(key));
+            yield batch.filter(({ key }) => !changes.has(key));
           yield added;
         },
       });
@@ -288,15 +290,15 @@ async function withSource<T>(
   });
 }
 
-const ROWS = 1024;
+const BATCH_ROWS = 1024;
 
 async function* readRecords(database: Database): AsyncGenerator<StoredRecord[], void, undefined> {
   const iterator = database.iterator();
   try {
     for (
-      let rows = await iterator.nextv(ROWS);
+      let rows = await iterator.nextv(BATCH_ROWS);
       rows.length > 0;
-      rows = await iterator.nextv(ROWS)
+      rows = await iterator.nextv(BATCH_ROWS)
     ) {
       yield rows.flatMap(([row, value]) => {
         const key = registryKey(row);

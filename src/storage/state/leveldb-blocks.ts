@@ -4,14 +4,14 @@
 import { assert } from '../../lib/assert.ts';
 
 const POLYNOMIAL = 0x82f63b78;
-const TABLE = Uint32Array.from({ length: 256 }, (_, byte) => {
+const CRC_TABLE = Uint32Array.from({ length: 256 }, (_, byte) => {
   let value = byte;
   for (let bit = 0; bit < 8; bit++) value = value & 1 ? (value >>> 1) ^ POLYNOMIAL : value >>> 1;
   return value;
 });
 
 const crcStep = (crc: number, byte: number): number =>
-  (crc >>> 8) ^ (TABLE[(crc ^ byte) & 0xff] ?? 0);
+  (crc >>> 8) ^ (CRC_TABLE[(crc ^ byte) & 0xff] ?? 0);
 
 /**
  * LevelDB's CRC masking (rotate and add), which keeps a CRC effective over data that contains CRCs.
@@ -33,7 +33,7 @@ export function matchesPrefix(bytes: Uint8Array, checksum: number): boolean {
   });
 }
 
-interface Handle {
+interface BlockHandle {
   readonly offset: number;
   readonly size: number;
 }
@@ -68,7 +68,7 @@ export function tableCorruption(table: Buffer): string | undefined {
 class BlockError extends Error {}
 
 /** Verifies a block and returns its uncompressed contents. */
-function blockAt(table: Buffer, { offset, size }: Handle): Buffer {
+function blockAt(table: Buffer, { offset, size }: BlockHandle): Buffer {
   const end = offset + size;
   if (end + TRAILER_BYTES > table.length) throw new BlockError('a block extends past end of file');
   if (storedChecksum(table.subarray(offset, end + 1)) !== table.readUInt32LE(end + 1)) {
@@ -79,10 +79,10 @@ function blockAt(table: Buffer, { offset, size }: Handle): Buffer {
 }
 
 /** The values in an index block are block handles. */
-function handlesIn(block: Buffer): readonly Handle[] {
+function handlesIn(block: Buffer): readonly BlockHandle[] {
   const restarts = block.readUInt32LE(block.length - 4);
   const entries = new Cursor(block.subarray(0, block.length - 4 * (restarts + 1)));
-  const handles: Handle[] = [];
+  const handles: BlockHandle[] = [];
   while (!entries.done) {
     entries.varint();
     const keyBytes = entries.varint();
@@ -155,7 +155,7 @@ class Cursor {
     }
   }
 
-  handle(): Handle {
+  handle(): BlockHandle {
     return { offset: this.varint(), size: this.varint() };
   }
 

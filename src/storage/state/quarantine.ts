@@ -53,9 +53,9 @@ export async function quarantineState(
   }
   const taken = new Set(await listQuarantined(files, paths, kind));
   const names = Array.from({ length: MAX_QUARANTINED }, (_, at) => (at === 0 ? '' : `-${at + 1}`));
-  const free = names.map((name) => `${paths.current}.${kind}${name}`);
-  const name = free.find((one) => !taken.has(one));
-  if (name === undefined) throw tooManyError(paths, free);
+  const candidates = names.map((name) => `${paths.current}.${kind}${name}`);
+  const name = candidates.find((one) => !taken.has(one));
+  if (name === undefined) throw tooManyError(paths, candidates);
   await files.rename(path, name);
   await files.syncDirectory(paths.parent);
   return name;

@@ -7,7 +7,7 @@ import type { StateImage } from '../../ports/ports.ts';
 import type { StoredRecord } from '../../registry/index.ts';
 import { resourceErrorOf, isOutOfSpace } from '../errors.ts';
 import { decodeMeta, metaKey, registryKey, type StateMeta } from './keys.ts';
-import { recordsFile, type StateFiles } from './state-files.ts';
+import { DATA_FILE_PATTERN, type StateFiles } from './state-files.ts';
 import {
   type ContentBuilder,
   contentBuilder,
@@ -51,14 +51,14 @@ export interface VerifyOptions extends ContentOptions {
 export async function openVerified(directory: string, options: VerifyOptions): Promise<OpenResult> {
   const names = await options.files.list(directory);
   // Without CURRENT, LevelDB would create a new database and delete the existing tables.
-  if (!names.includes('CURRENT') && names.some((name) => recordsFile.test(name))) {
+  if (!names.includes('CURRENT') && names.some((name) => DATA_FILE_PATTERN.test(name))) {
     return { kind: 'unusable', reason: 'its CURRENT file is missing' };
   }
   const crash = names.length === 0 ? undefined : await options.detectCrash(directory);
   if (crash !== undefined) return { kind: 'unusable', reason: crash };
   const database = databaseAt(directory);
   try {
-    await openUnlocked(database);
+    await openWhenUnlocked(database);
     const found = await scan(database, contentBuilder(options));
     const outcome = found.kind === 'invalid' ? found.reason : validateState(found, options);
     if (typeof outcome === 'object') return { kind: 'verified', database, image: outcome };
@@ -82,7 +82,7 @@ export function databaseAt(directory: string): Database {
  * Waits for LevelDB's lock. A locked directory is healthy and in use, so it is never discarded. The
  * holder may be the child process (state-probe.ts) of a killed node, which is about to exit.
  */
-async function openUnlocked(database: Database): Promise<void> {
+async function openWhenUnlocked(database: Database): Promise<void> {
   const deadline = performance.now() + lockTimeoutMs;
   for (;;) {
     try {

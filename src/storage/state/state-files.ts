@@ -93,7 +93,7 @@ export async function readIfExists(path: string): Promise<Uint8Array | undefined
 }
 
 /** Matches LevelDB's table and log files, which it creates only after its CURRENT file. */
-export const recordsFile = /^\d+\.(ldb|sst|log)$/;
+export const DATA_FILE_PATTERN = /^\d+\.(ldb|sst|log)$/;
 
 /** True if the LevelDB directory is missing or was never written to. */
 export async function isEmptyStore(directory: string): Promise<boolean> {
@@ -101,7 +101,7 @@ export async function isEmptyStore(directory: string): Promise<boolean> {
     if (isNotFound(error)) return [];
     throw error;
   });
-  const files = names.filter((name) => recordsFile.test(name));
+  const files = names.filter((name) => DATA_FILE_PATTERN.test(name));
   const sizes = await Promise.all(files.map((name) => bytesUnder(join(directory, name))));
   return sizes.every((size) => size === 0);
 }

@@ -44,7 +44,7 @@ read().then(() => process.exit(0), () => process.exit(1));
  * Signals that corrupt files can cause. Any other signal is external: from an operator, a terminal,
  * a supervisor or the OOM killer.
  */
-const CRASHES: ReadonlySet<string> = new Set([
+const CRASH_SIGNALS: ReadonlySet<string> = new Set([
   'SIGABRT',
   'SIGSEGV',
   'SIGBUS',
@@ -135,6 +135,6 @@ function classifyExit({
     if (code !== HANG_EXIT_CODE) return { kind: 'survived' };
     return { kind: 'crashed', reason: 'LevelDB hangs while reading it' };
   }
-  if (!started || !CRASHES.has(signal) || NO_MEMORY.test(stderr)) return { kind: 'aborted' };
+  if (!started || !CRASH_SIGNALS.has(signal) || NO_MEMORY.test(stderr)) return { kind: 'aborted' };
   return { kind: 'crashed', reason: `LevelDB crashed with ${signal}: ${stderr}` };
 }

@@ -74,7 +74,7 @@ async function openExisting(
   problems: Problems,
 ): Promise<OpenResult> {
   const { files } = options;
-  const sealed = await usableMarker(paths, options);
+  const sealed = await usableSealedMarker(paths, options);
   const found = await presentPaths(files, paths);
   if (!found.has(paths.current) && found.has(paths.old)) {
     // A crash came between the two renames of a swap. Roll back, then redo the swap if the snapshot
@@ -186,7 +186,7 @@ function recoveryReport({
 }
 
 /** A snapshot is usable only if it is exactly at the log's compaction point. */
-async function usableMarker(
+async function usableSealedMarker(
   paths: StatePaths,
   { owner, compactedIndex, log }: RecoveryOptions,
 ): Promise<SealedMarker | undefined> {

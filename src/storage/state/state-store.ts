@@ -95,7 +95,7 @@ class LevelStateStore implements StateStore {
   #syncing: Promise<void> | undefined;
   #stage: LevelStage | undefined;
   /** The database must be reopened before the next write. */
-  #stale = false;
+  #needsReopen = false;
   #snapshots = 0;
   /** Incremented when the database is reopened or replaced, which invalidates open snapshots. */
   #generation = 0;
@@ -127,19 +127,19 @@ class LevelStateStore implements StateStore {
       const { owner } = this.#base;
       const encodedMeta = encodeMeta({ appliedIndex, appliedTerm, owner, configuration, meta });
       await this.#onDisk('Writing the state store', async () => {
-        if (this.#stale) await this.#recover();
+        if (this.#needsReopen) await this.#recover();
         // Use a chained batch: with an array of operations, each one costs five times as much and
         // has its own V8 hidden class.
-        const all = this.#database.batch();
+        const writeBatch = this.#database.batch();
         for (const { key, value } of batch.records) {
-          if (value === undefined) all.del(recordKey(key));
-          else all.put(recordKey(key), value);
+          if (value === undefined) writeBatch.del(recordKey(key));
+          else writeBatch.put(recordKey(key), value);
         }
-        await all.put(metaKey, encodedMeta).write({ sync: true });
+        await writeBatch.put(metaKey, encodedMeta).write({ sync: true });
       });
       this.#appliedIndex = appliedIndex;
     } catch (error) {
-      this.#stale = true;
+      this.#needsReopen = true;
       throw error;
     } finally {
       this.#writing = false;
@@ -161,7 +161,7 @@ class LevelStateStore implements StateStore {
     if ((found?.appliedIndex ?? 0) < this.#appliedIndex) {
       throw new Error(`reopening after a full disk lost writes up to ${this.#appliedIndex}`);
     }
-    this.#stale = false;
+    this.#needsReopen = false;
   }
 
   async read(keys: readonly string[]): Promise<readonly (Uint8Array | undefined)[]> {
@@ -263,7 +263,7 @@ class LevelStateStore implements StateStore {
       this.#appliedIndex = index;
       // Opening needs disk space. On a shortage, the installed files stay and the open is retried
       // later.
-      this.#stale = await this.#database.open().then(
+      this.#needsReopen = await this.#database.open().then(
         () => false,
         (error: unknown) => {
           if (isShortage(error)) return true;

@@ -47,14 +47,17 @@ export class EntryMap {
     this.runs.truncate(after);
     // The first frame may start before the compaction point.
     if (after === this.compacted.index) this.#end = this.#head;
-    while (this.#end > this.#head && this.#firstAt(this.#end - 1) > after) this.#end--;
+    while (this.#end > this.#head && this.#firstIndexAt(this.#end - 1) > after) this.#end--;
   }
 
   /** Drops the entries up to `compacted`, which must be in the log. */
   compact(compacted: LogPoint): void {
     this.runs.compact(compacted);
     if (compacted.index === this.lastIndex) this.#head = this.#end;
-    while (this.#head + 1 < this.#end && this.#firstAt(this.#head + 1) <= compacted.index + 1) {
+    while (
+      this.#head + 1 < this.#end &&
+      this.#firstIndexAt(this.#head + 1) <= compacted.index + 1
+    ) {
       this.#head++;
     }
     if ((this.#end - this.#head) * 4 < this.#sectors.length) this.#resize();
@@ -93,15 +96,15 @@ export class EntryMap {
     let high = this.#end - 1;
     while (low < high) {
       const middle = (low + high + 1) >> 1;
-      if (this.#firstAt(middle) <= from) low = middle;
+      if (this.#firstIndexAt(middle) <= from) low = middle;
       else high = middle - 1;
     }
     const refs: LocatedFrame[] = [];
     let bytes = 0;
-    for (let at = low; at < this.#end && this.#firstAt(at) <= to; at++) {
+    for (let at = low; at < this.#end && this.#firstIndexAt(at) <= to; at++) {
       const sectors = defined(this.#lengths[at], 'a frame');
       const sector = defined(this.#sectors[at], 'a frame');
-      const last = at + 1 < this.#end ? this.#firstAt(at + 1) - 1 : this.lastIndex;
+      const last = at + 1 < this.#end ? this.#firstIndexAt(at + 1) - 1 : this.lastIndex;
       refs.push({ sector, sectors, lastIndex: logIndex(last) });
       bytes += sectors * sectorBytes;
       if (bytes >= maxBytes) break;
@@ -109,7 +112,7 @@ export class EntryMap {
     return refs;
   }
 
-  #firstAt(at: number): number {
+  #firstIndexAt(at: number): number {
     return defined(this.#firstIndexes[at], 'a frame of the map');
   }
 

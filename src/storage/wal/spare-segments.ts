@@ -42,7 +42,7 @@ export class SpareSegments {
   /** Aborts the preparation of a segment that is no longer needed. */
   #cancelled = false;
   /** The log is closing, so a rollover fails instead of waiting for disk space. */
-  #ending = false;
+  #isClosing = false;
   /** Set while a rollover is waiting for disk space; resolves when it should retry. */
   #spaceFreed: Deferred<void> | undefined;
   #reused = 0;
@@ -71,7 +71,7 @@ export class SpareSegments {
    * is needed.
    */
   prepare(id: number): void {
-    this.#spare ??= this.#begin(id);
+    this.#spare ??= this.#startPreparing(id);
   }
 
   /**
@@ -86,7 +86,7 @@ export class SpareSegments {
   /** Retries a preparation that ran out of space. */
   resume(): void {
     if (this.#spaceFreed !== undefined) this.#spaceFreed.resolve();
-    else if (this.#spare?.outOfSpace === true) this.#spare = this.#begin(this.#spare.id);
+    else if (this.#spare?.outOfSpace === true) this.#spare = this.#startPreparing(this.#spare.id);
   }
 
   /**
@@ -96,7 +96,7 @@ export class SpareSegments {
    */
   async take(id: number): Promise<boolean> {
     for (let waited = false; ; ) {
-      const spare = (this.#spare ??= this.#begin(id));
+      const spare = (this.#spare ??= this.#startPreparing(id));
       const wasSettled = spare.settled;
       waited ||= !wasSettled;
       const failure = await spare.failure;
@@ -106,8 +106,8 @@ export class SpareSegments {
       if (!isShortage(failure)) throw failure;
       // The failure predates this call and space may be available now, so retry at once.
       if (wasSettled) continue;
-      if (!this.#ending) await this.#waitForSpace();
-      if (this.#ending) throw failure;
+      if (!this.#isClosing) await this.#waitForSpace();
+      if (this.#isClosing) throw failure;
     }
   }
 
@@ -130,7 +130,7 @@ export class SpareSegments {
 
   /** Stops waiting for disk space, now and in future. */
   end(): void {
-    this.#ending = true;
+    this.#isClosing = true;
     this.#spaceFreed?.resolve();
   }
 
@@ -146,7 +146,7 @@ export class SpareSegments {
     this.#spaceFreed = undefined;
   }
 
-  #begin(id: number): Spare {
+  #startPreparing(id: number): Spare {
     const { files, directory, segmentBytes: bytes, log } = this.#settings;
     const recycled = this.#recycled;
     const preparation: Preparation = { id, bytes, recycled };

@@ -174,7 +174,7 @@ export class WriteAheadLog implements LogStore {
   }
 
   #enqueue(batch: PersistBatch): void {
-    const resetsLog = this.#check(batch);
+    const resetsLog = this.#validateBatch(batch);
     const { segmentBytes, maxFrameBytes } = this.#settings;
     const pieces = splitBatch(resetsLog ? { ...batch, resetsLog } : batch, maxFrameBytes);
     pieces.forEach((piece, at) => {
@@ -188,7 +188,7 @@ export class WriteAheadLog implements LogStore {
 
   // Validates a batch before writing it, because the next open would reject a log that breaks these
   // invariants. Returns true if the batch's compaction point replaces the whole log.
-  #check({ hardState, truncateAfter, compacted, entries }: PersistBatch): boolean {
+  #validateBatch({ hardState, truncateAfter, compacted, entries }: PersistBatch): boolean {
     const before = this.#plannedState;
     assert(hardState.term >= before.term, 'the term never decreases');
     if (truncateAfter !== undefined) {
@@ -332,8 +332,8 @@ export class WriteAheadLog implements LogStore {
     try {
       await Promise.resolve();
       // The compaction point may advance while segments are being freed.
-      while (!this.#closed && this.#oldest.baseSector < this.#neededFrom()) {
-        const needed = this.#neededFrom();
+      while (!this.#closed && this.#oldest.baseSector < this.#firstNeededSector()) {
+        const needed = this.#firstNeededSector();
         // Reads that start later cannot touch sectors before `needed`.
         await Promise.allSettled(this.#reads);
         while (!this.#closed && this.#oldest.baseSector < needed) {
@@ -353,7 +353,7 @@ export class WriteAheadLog implements LogStore {
    * The base sector of the oldest segment to keep. The log needs both the frame that records the
    * compaction point and the frame with the first entry after that point.
    */
-  #neededFrom(): number {
+  #firstNeededSector(): number {
     const pointAt = this.#compactionSegment?.baseSector ?? 0;
     const needed = Math.min(pointAt, this.#entries.firstSector ?? pointAt);
     const segment = this.#segments.findLast(({ baseSector }) => baseSector <= needed);

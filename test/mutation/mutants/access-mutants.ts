@@ -101,7 +101,7 @@ export const accessMutants: readonly Mutant[] = [
     'a request_id used by another principal is revealed',
     [tenants, grants],
     'registry/retries.ts',
-    "if (isOwn) return { kind: 'requestIdReused', revision: state.revision };",
+    "if (isSameGrant) return { kind: 'requestIdReused', revision: state.revision };",
     "return { kind: 'requestIdReused', revision: state.revision };",
   ),
   access(

@@ -15,8 +15,8 @@ export const addressMutants: readonly Mutant[] = [
     'an address moves with the range',
     [simulation, tests('unit/registry/virtual-addresses.test.ts')],
     'registry/virtual-addresses.ts',
-    'if (addresses.vacant.delete(alloc)) updateAllocation(state, alloc, { emptyMs: 0, emptyAt: NONE });',
-    'if (addresses.vacant.delete(alloc)) {\n    const address = findFreeAddress(addresses, key) ?? alloc.service.address;\n    updateAllocation(state, alloc, { emptyMs: 0, emptyAt: NONE, address });\n  }',
+    'if (addresses.vacant.delete(alloc)) updateAllocation(state, alloc, { emptyMs: 0, emptyAt: NO_REVISION });',
+    'if (addresses.vacant.delete(alloc)) {\n    const address = findFreeAddress(addresses, key) ?? alloc.service.address;\n    updateAllocation(state, alloc, { emptyMs: 0, emptyAt: NO_REVISION, address });\n  }',
   ),
   addresses(
     'an address is released with the last instance',
@@ -29,8 +29,8 @@ export const addressMutants: readonly Mutant[] = [
     'the virtual port follows the latest registration',
     [simulation, tests('unit/registry/virtual-addresses.test.ts')],
     'registry/virtual-addresses.ts',
-    'const all = withPorts(ports, portsOf(record));',
-    'updateAllocation(state, alloc, { port: portsOf(record).port });\n  const all = withPorts(ports, portsOf(record));',
+    'const all = mergePorts(ports, portsOf(record));',
+    'updateAllocation(state, alloc, { port: portsOf(record).port });\n  const all = mergePorts(ports, portsOf(record));',
   ),
   addresses(
     'a restart forgets which services are empty',

@@ -15,8 +15,8 @@ export const checkMutants: readonly Mutant[] = [
     'an instance keeps the check results of its old address',
     tests('unit/registry/health.test.ts', 'unit/registry/model.test.ts'),
     'registry/health.ts',
-    'const PROBED = new Set([4, 5, 14]);',
-    'const PROBED = new Set([14]);',
+    'const PROBED_FIELDS = new Set([4, 5, 14]);',
+    'const PROBED_FIELDS = new Set([14]);',
   ),
   checks(
     'a check result clears missed heartbeats',

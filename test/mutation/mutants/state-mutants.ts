@@ -32,8 +32,8 @@ export const stateMutants: readonly Mutant[] = [
     'a request_id is deduplicated without comparing the body',
     tests('unit/registry/deduplication.test.ts'),
     'registry/retries.ts',
-    'const isSame = first.fingerprint === fingerprint;',
-    'const isSame = first.fingerprint.length > 0;',
+    'const isSameBody = first.fingerprint === fingerprint;',
+    'const isSameBody = first.fingerprint.length > 0;',
   ),
   deduplication(
     'a snapshot omits the deduplication table',

@@ -9,7 +9,7 @@ const counted: Readonly<Record<string, Counter>> = {
   staleReplyDropped: 'staleReplies',
   clock_gap: 'clockGaps',
   backlog_read: 'backlogsRead',
-  floorRaised: 'compactions',
+  logCompacted: 'compactions',
   logReplaced: 'logsReplaced',
   snapshotNeeded: 'snapshotsNeeded',
   transferStarted: 'transfersStarted',

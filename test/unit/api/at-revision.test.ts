@@ -4,7 +4,7 @@ import { afterAll, beforeAll, expect, test } from 'vitest';
 import type { CallContext } from '../../../src/api/handlers/caller.ts';
 import { bootstrap, createGrant } from '../../../src/api/handlers/grants.ts';
 import { getInstance } from '../../../src/api/handlers/instance.ts';
-import { openInstances, openServices } from '../../../src/api/handlers/lists.ts';
+import { openInstanceList, openServiceList } from '../../../src/api/handlers/lists.ts';
 import { defaultRead, defaultSelector } from '../../../src/api/validation/request-types.ts';
 import { openWatch } from '../../../src/api/handlers/watches.ts';
 import { type Revision, revision } from '../../../src/lib/ids.ts';
@@ -97,7 +97,7 @@ async function list(atRevision: Revision, token: string, services: readonly stri
     const id = cluster.ids[page % cluster.ids.length] ?? '';
     const read = pageToken === '' ? at(atRevision) : defaultRead;
     const input = { selector, read, pageSize: 5, pageToken };
-    const opened = openInstances(contextOf(id), input, callerWith(token)).then((open) =>
+    const opened = openInstanceList(contextOf(id), input, callerWith(token)).then((open) =>
       runSteps(open.read()),
     );
     const { items, revision: actual, nextPageToken } = await cluster.finish(opened);
@@ -130,7 +130,7 @@ test('lists, service names and single instances match any past revision', async 
     expect(await list(past, principal)).toEqual(sorted(seenByPrincipal));
 
     const input = { namespace: '*', read: at(past), pageSize: 0, pageToken: '' };
-    const names = openServices(contextOf('n2'), input, callerWith(admin), () => 1);
+    const names = openServiceList(contextOf('n2'), input, callerWith(admin), () => 1);
     const { items } = await cluster.finish(names.then((open) => runSteps(open.read())));
     const totals = items.map(
       ({ namespace, serviceName, total }) => `${namespace} ${serviceName} ${total}`,
@@ -167,7 +167,7 @@ test('rejects a future revision, and a watch at a past revision', async () => {
   const listAt = (atRevision: number): Promise<unknown> => {
     const read = at(revision(atRevision));
     const input = { selector: defaultSelector, read, pageSize: 0, pageToken: '' };
-    return cluster.finish(openInstances(context, input, callerWith(admin)));
+    return cluster.finish(openInstanceList(context, input, callerWith(admin)));
   };
   await expect(listAt(9999)).rejects.toThrow(
     /at_revision: 9999 is a future revision, the newest revision is \d+/,

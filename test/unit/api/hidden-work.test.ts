@@ -8,7 +8,7 @@ import { bootstrap, createGrant } from '../../../src/api/handlers/grants.ts';
 import { history } from '../../../src/api/handlers/history.ts';
 import { getInstance } from '../../../src/api/handlers/instance.ts';
 import { runSteps } from '../../../src/lib/time-slicing.ts';
-import { openInstances, openServices } from '../../../src/api/handlers/lists.ts';
+import { openInstanceList, openServiceList } from '../../../src/api/handlers/lists.ts';
 import { deregister } from '../../../src/api/handlers/registrations.ts';
 import { defaultRead, defaultSelector } from '../../../src/api/validation/request-types.ts';
 import { Resolver } from '../../../src/api/dns/resolver.ts';
@@ -123,13 +123,13 @@ const requests: Readonly<Record<string, (name: Name) => Promise<unknown>>> = {
   'a list of its instances': async ({ namespace, serviceName }) => {
     const selector = { ...defaultSelector, namespace, services: [serviceName] };
     const input = { selector, read: defaultRead, pageSize: 0, pageToken: '' };
-    const list = await openInstances(context, input, caller);
+    const list = await openInstanceList(context, input, caller);
     return runSteps(list.read());
   },
   'a list at a past revision': async ({ namespace, serviceName }) => {
     const selector = { ...defaultSelector, namespace, services: [serviceName] };
     const read = { ...defaultRead, atRevision: revision(2) };
-    const list = await openInstances(
+    const list = await openInstanceList(
       context,
       { selector, read, pageSize: 0, pageToken: '' },
       caller,
@@ -138,7 +138,7 @@ const requests: Readonly<Record<string, (name: Name) => Promise<unknown>>> = {
   },
   'the services of its namespace': async ({ namespace }) => {
     const input = { namespace, read: defaultRead, pageSize: 0, pageToken: '' };
-    const list = await openServices(context, input, caller, () => 1);
+    const list = await openServiceList(context, input, caller, () => 1);
     return runSteps(list.read());
   },
   'Explain for an instance': ({ namespace, instanceId }) =>

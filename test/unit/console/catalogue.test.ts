@@ -45,9 +45,9 @@ test('a removed instance stays visible for a minute with its reason, but is not 
   catalogue.apply(messageOf([remove(instanceOf('a'), 'ttl_expired')]), NOW_MS);
   expect(catalogue.counts.healthy).toBe(0);
   expect(catalogue.instance('default', 'a')?.gone).toEqual({ reason: 'ttl_expired' });
-  expect(catalogue.sweep(NOW_MS + 59_999)).toBe(false);
+  expect(catalogue.purgeRemoved(NOW_MS + 59_999)).toBe(false);
   expect(shown(catalogue)).toEqual(['payment']);
-  expect(catalogue.sweep(NOW_MS + 60_000)).toBe(true);
+  expect(catalogue.purgeRemoved(NOW_MS + 60_000)).toBe(true);
   expect(shown(catalogue)).toEqual([]);
 });
 

@@ -98,7 +98,7 @@ export function describeEvent(event: RaftEvent): string | undefined {
       return event.leader === undefined ? 'knows no leader' : `knows ${event.leader} as leader`;
     case 'truncated':
       return `drops what follows ${event.after}`;
-    case 'floorRaised':
+    case 'logCompacted':
       return `lets go what is up to ${event.index}`;
     case 'logReplaced':
       return `begins its log after ${event.index}, it ended at ${event.lastIndexBefore}`;
