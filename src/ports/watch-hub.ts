@@ -29,7 +29,7 @@ export type ProjectedChange =
       readonly actor: string;
     };
 
-export interface WatchMessage {
+export interface WatchMessage<Change = EncodedChange> {
   readonly revision: Revision;
   readonly resumeToken: string;
   /** This message starts a full state, which replaces the watcher's state. */
@@ -37,14 +37,17 @@ export interface WatchMessage {
   /** Further parts of the full state follow. */
   readonly more: boolean;
   /** Encoded by WatchFormat.encodeChange, in order. */
-  readonly changes: readonly Uint8Array[];
+  readonly changes: readonly Change[];
 }
 
 /** The wire encoding of watch messages. One object per API; the hub caches encodings per format. */
-export interface WatchFormat {
-  encodeChange(change: ProjectedChange): Uint8Array;
-  encodeMessage(message: WatchMessage): Uint8Array;
+export interface WatchFormat<Change = EncodedChange> {
+  encodeChange(change: ProjectedChange): Change;
+  encodeMessage(message: WatchMessage<Change>): Uint8Array;
 }
+
+/** Bytes, or text in a text format, which then needs only one buffer per message. */
+export type EncodedChange = Uint8Array | string;
 
 /** The destination of a cursor's messages. */
 export interface WatchSink {

@@ -42,7 +42,7 @@ function writeIdentity(
   instance.ldelim();
 }
 
-function encodeMessage(message: WatchMessage): Uint8Array {
+function encodeMessage(message: WatchMessage<Uint8Array>): Uint8Array {
   const head = protobuf.Writer.create();
   if (message.revision !== 0) head.uint32(varintTag(1)).uint64(message.revision);
   head.uint32(bytesTag(2)).string(message.resumeToken);
@@ -52,4 +52,4 @@ function encodeMessage(message: WatchMessage): Uint8Array {
 }
 
 /** A singleton, because the hub uses the format object as a cache key. */
-export const protobufWatchFormat: WatchFormat = { encodeChange, encodeMessage };
+export const protobufWatchFormat: WatchFormat<Uint8Array> = { encodeChange, encodeMessage };

@@ -5,31 +5,21 @@ import type { ProjectedChange, WatchFormat, WatchMessage } from '../../ports/wat
 import { jsonText } from '../../lib/json-text.ts';
 import { encodeIdentity, encodeInstance } from './encode.ts';
 
-function encodeChange(change: ProjectedChange): Buffer {
+function encodeChange(change: ProjectedChange): string {
   const instance =
     change.kind === 'put'
       ? encodeInstance(change.record.encoded)
       : encodeIdentity(change.namespace, change.serviceName, change.instanceId);
   const { kind, reason, actor } = change;
-  return Buffer.from(
-    `{"kind":"${kind}","instance":${instance},"reason":${jsonText(reason)},"actor":${jsonText(actor)}}`,
-  );
+  return `{"kind":"${kind}","instance":${instance},"reason":${jsonText(reason)},"actor":${jsonText(actor)}}`;
 }
 
-const COMMA = Buffer.from(',');
-const END = Buffer.from(']}\n\n');
-
-function encodeMessage({ revision, resumeToken, reset, more, changes }: WatchMessage): Buffer {
+function encodeMessage(message: WatchMessage<string>): Buffer {
+  const { revision, resumeToken, reset, more, changes } = message;
   const event = reset ? 'reset' : changes.length > 0 ? 'change' : 'progress';
-  const head = `event: ${event}\nid: ${resumeToken}\ndata: {"revision":"${revision}","resume_token":"${resumeToken}","reset":${reset},"more":${more},"changes":[`;
-  const parts: Uint8Array[] = [Buffer.from(head)];
-  for (const [position, change] of changes.entries()) {
-    if (position > 0) parts.push(COMMA);
-    parts.push(change);
-  }
-  parts.push(END);
-  return Buffer.concat(parts);
+  const data = `{"revision":"${revision}","resume_token":"${resumeToken}","reset":${reset},"more":${more},"changes":[${changes.join(',')}]}`;
+  return Buffer.from(`event: ${event}\nid: ${resumeToken}\ndata: ${data}\n\n`);
 }
 
 /** A singleton, because the hub uses it as a cache key. */
-export const eventWatchFormat: WatchFormat = { encodeChange, encodeMessage };
+export const eventWatchFormat: WatchFormat<string> = { encodeChange, encodeMessage };

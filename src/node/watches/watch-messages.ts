@@ -4,7 +4,7 @@
 import type { Revision } from '../../lib/ids.ts';
 import type { ChangeGroup } from '../../registry/index.ts';
 import type { WatcherGroup } from './watcher-group.ts';
-import type { ProjectedChange, WatchFormat } from '../../ports/watch-hub.ts';
+import type { EncodedChange, ProjectedChange, WatchFormat } from '../../ports/watch-hub.ts';
 import { projectChange } from './watch-projection.ts';
 import { encodeResumeToken } from '../../ports/watch-token.ts';
 import type { Peers } from '../peers/peers.ts';
@@ -23,7 +23,7 @@ interface Projection {
 }
 interface GroupCache {
   readonly projections: Map<MessageGroup, readonly Projection[]>;
-  readonly changes: Map<WatchFormat, Map<string, Uint8Array>>;
+  readonly changes: Map<WatchFormat, Map<string, EncodedChange>>;
   readonly messages: Map<WatchFormat, Map<MessageGroup, Uint8Array>>;
   bytes: number;
 }
@@ -138,7 +138,11 @@ export class WatchMessages {
     return projections;
   }
 
-  #encode(format: WatchFormat, group: ChangeGroup, { change, encoding }: Projection): Uint8Array {
+  #encode(
+    format: WatchFormat,
+    group: ChangeGroup,
+    { change, encoding }: Projection,
+  ): EncodedChange {
     const cache = this.#cacheOf(group);
     const cached = cache?.changes.get(format)?.get(encoding);
     if (cached !== undefined) return cached;

@@ -30,8 +30,8 @@ export const watchMutants: readonly Mutant[] = [
     'an HTTP event is truncated to three changes',
     chaos(['killLeader']),
     'api/http/watch-format.ts',
-    'of changes.entries()) {',
-    'of changes.slice(0, 3).entries()) {',
+    'changes.join(',
+    'changes.slice(0, 3).join(',
   ),
   resume(
     'a resumed watch skips the first revision it missed',
