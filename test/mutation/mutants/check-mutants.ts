@@ -20,7 +20,7 @@ export const checkMutants: readonly Mutant[] = [
   ),
   checks(
     'a check result clears missed heartbeats',
-    tests('unit/registry/model.test.ts'),
+    tests('unit/registry/health.test.ts'),
     'registry/health.ts',
     'return { ...health, checks, failingSinceMs };',
     'return { ...health, removeAtMs: undefined, checks, failingSinceMs };',

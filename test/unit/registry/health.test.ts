@@ -167,6 +167,14 @@ describe('a missed TTL', () => {
     expect(resumed?.value).toHaveLength(plain?.value?.length ?? 0);
   });
 
+  test('is not cleared by a passing check', () => {
+    const session = withCheck();
+    session.apply(silence(['a', 1, true]));
+    session.apply(verdicts(verdict('a', 1, 'healthy')));
+    expect(session.registry.get('default', 'a')?.health?.checks[0]?.result?.status).toBe('healthy');
+    expect(statusOf(session)).toBe('unhealthy');
+  });
+
   test('set and cleared in one command changes nothing', () => {
     const session = sessionOf({}, undefined, 3);
     session.apply(register({ instanceId: 'a' }));

@@ -159,7 +159,10 @@ describe('a network failure makes 40 of 100 instances miss their heartbeats', ()
 });
 
 describe('a silent instance that re-registers', () => {
-  test('stays, even if its hold ends before the registration reaches the log', async () => {
+  test.for([
+    { when: 'its hold ends before the registration is applied', earlyMs: 150, isLogBusy: false },
+    { when: 'its expiry already waits for an earlier entry', earlyMs: 10, isLogBusy: true },
+  ])('stays, even if $when', async ({ earlyMs, isLogBusy }) => {
     const disk = { clock: undefined as FakeClock | undefined };
     const beforeDurable = (): Promise<void> =>
       new Promise((resolve) => {
@@ -177,10 +180,12 @@ describe('a silent instance that re-registers', () => {
     // Registry time by the clock of this test.
     const aheadMs = Math.max(...held.map(dueMs)) - (fleet.held?.untilMs ?? 0);
     for (const [at, id] of held.entries()) {
-      // Each at a different time, the first 150 ms before it is due.
-      const waitMs = dueMs(id) - aheadMs - clock.unixNow() - 150 + 5 * at;
+      const waitMs = dueMs(id) - aheadMs - clock.unixNow() - earlyMs;
       await fleet.beat();
       await clock.advance(waitMs);
+      if (isLogBusy) void fleet.cluster.write(fleet.leader, registration(`other-${at}`));
+      // Each registers at a different time relative to the end of its hold.
+      await clock.advance(5 * at);
       const body = registration(id, { service: id.split('-')[0] ?? '', ttlMs: TTL_MS });
       const { kind } = await fleet.cluster.finish(fleet.cluster.write(fleet.leader, body));
       expect(kind).toBe('registered');
