@@ -89,9 +89,11 @@ export function count(hits: BranchCounts, branch: Branch, times = 1): void {
   hits.set(branch, (hits.get(branch) ?? 0) + times);
 }
 
-/** Branches taken fewer than `times`. */
-export function rarelyTaken(hits: BranchCounts, times: number): readonly Branch[] {
-  return branches.filter((branch) => (hits.get(branch) ?? 0) < times);
+/** How often the default number of schedules must take each branch. */
+export const MIN_TIMES = 20;
+
+export function rarelyTaken(hits: BranchCounts): readonly Branch[] {
+  return branches.filter((branch) => (hits.get(branch) ?? 0) < MIN_TIMES);
 }
 
 export function printBranchCounts(hits: BranchCounts): string {

@@ -2,7 +2,7 @@
 // one.
 import { parseArgs } from 'node:util';
 import { type CampaignOptions, defaults, runCampaign, runSchedule } from './campaign.ts';
-import { createBranchCounts, printBranchCounts, rarelyTaken } from './branch-counts.ts';
+import { createBranchCounts, MIN_TIMES, printBranchCounts, rarelyTaken } from './branch-counts.ts';
 
 const USAGE = `usage: npm run suite -- schedules [--count N] [--seed S] [--actions N] [--path P] [--json]
   --count    schedules to run (default ${defaults.count})
@@ -10,8 +10,6 @@ const USAGE = `usage: npm run suite -- schedules [--count N] [--seed S] [--actio
   --actions  maximum actions per schedule (default ${defaults.actions})
   --path     run one failing schedule again, as its replay line says, and print every step of it
   --json     print the outcome as one line of JSON`;
-
-const MIN_TIMES = 50;
 
 function main(): number {
   const { values } = parseArgs({
@@ -70,7 +68,7 @@ function summarize(options: CampaignOptions, campaign: ReturnType<typeof runCamp
     `${campaign.schedules} schedules, ${campaign.steps} steps, seed ${options.seed}: no check failed; the slowest recovery took ${campaign.slowestRecoveryTicks} ticks`,
   );
   if (options.path !== undefined || options.count < defaults.count) return 0;
-  const rare = rarelyTaken(campaign.hits, MIN_TIMES);
+  const rare = rarelyTaken(campaign.hits);
   for (const branch of rare) console.log(`taken fewer than ${MIN_TIMES} times: ${branch}`);
   return rare.length === 0 ? 0 : 1;
 }

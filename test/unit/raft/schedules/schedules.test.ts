@@ -6,7 +6,6 @@ import { printBranchCounts, rarelyTaken } from './branch-counts.ts';
 
 /** Allows for a loaded machine; an idle one needs a tenth of this. */
 const TIMEOUT_MS = 120_000;
-const MIN_TIMES = 20;
 
 /** ROLLCALL_SEED selects other schedules. The default keeps runs reproducible. */
 const seed = Number(process.env['ROLLCALL_SEED'] ?? defaults.seed);
@@ -20,7 +19,7 @@ test(`G1 and G2: no random schedule of ${defaults.count} breaks safety or hinder
   console.log(
     `${printBranchCounts(campaign.hits)}\n${schedules} schedules, ${steps} steps, seed ${seed}; slowest recovery ${slowestRecoveryTicks} ticks`,
   );
-  expect(rarelyTaken(campaign.hits, MIN_TIMES)).toEqual([]);
+  expect(rarelyTaken(campaign.hits)).toEqual([]);
 });
 
 test('the same seed gives the same schedules, step by step', () => {
