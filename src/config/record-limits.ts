@@ -14,7 +14,7 @@ export const recordLimitSpecs = {
     min: 8,
     max: 128,
     unit: 'bytes',
-    help: 'maximum length of an instance_id, which is used in log and state keys and in paths',
+    help: 'maximum length of an instance_id, which appears in storage keys and URL paths',
   },
   hostBytes: {
     default: 253,

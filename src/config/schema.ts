@@ -160,7 +160,7 @@ export const configSchema = z.strictObject({
     'ADDR',
     'host:port',
     'port 0 to 65535',
-    'listen address for gRPC clients; port 0 picks a free port, printed in the ready line',
+    'listen address for gRPC clients; port 0 picks a free port, which the node logs at startup',
   ),
   listen_peer: withHelp(
     address(0).prefault('127.0.0.1:7401'),
@@ -266,7 +266,7 @@ export const configSchema = z.strictObject({
     'WORD',
     'word',
     'on, off',
-    'on: when many instances miss heartbeats at once, mark the excess UNHEALTHY and remove ' +
+    'on: when many instances miss heartbeats at once, remove some, mark the rest UNHEALTHY and remove ' +
       "them gradually; off: remove all at once. The leader's value applies, so use the same on " +
       'all nodes',
   ),

@@ -27,7 +27,7 @@ export async function dial(
   key?: string,
 ): Promise<DialResult> {
   const attempts = balancer.tries(MAX_OTHER_INSTANCES, key);
-  let picked = attempts.note(await balancer.first(undefined, key));
+  let picked = attempts.recordAttempt(await balancer.first(undefined, key));
   for (;;) {
     const options = { allowHalfOpen: true, noDelay: true, ...KEEP_ALIVE };
     const socket = new UpstreamSocket(options);

@@ -42,7 +42,7 @@ export class Attempts {
     this.#attempts = balancer.tries(MAX_OTHER_INSTANCES, key);
     const picked = balancer.picker.pick(undefined, key);
     if (picked === undefined) this.#notifyAfter(this.#waitForInstance(balancer, key));
-    else this.#begin(this.#attempts.note(picked));
+    else this.#begin(this.#attempts.recordAttempt(picked));
   }
 
   /** Retries on a new connection to the same instance, which is not counted as having failed. */
@@ -88,7 +88,7 @@ export class Attempts {
   async #waitForInstance(balancer: ServiceCaller, key: string | undefined): Promise<void> {
     const picked = await balancer.first(undefined, key);
     if (this.#isCancelled) picked.cancel();
-    else this.#begin(this.#attempts.note(picked));
+    else this.#begin(this.#attempts.recordAttempt(picked));
   }
 
   #failOver(next: Picked): void {

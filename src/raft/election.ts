@@ -187,7 +187,7 @@ export function hasLeaderContact(state: RaftState): boolean {
   const role = state.role;
   switch (role.kind) {
     case 'leader':
-      return role.activeSinceGap === undefined;
+      return role.activeSincePause === undefined;
     case 'follower':
       return role.leader !== undefined && role.noContactTicks < state.config.electionTicks;
     case 'preCandidate':

@@ -28,11 +28,11 @@ export function becomeLeader(state: RaftState): void {
     transfer: undefined,
     reads: { queued: [], rounds: [], pending: 0, lastRound: 0 },
     heartbeatElapsedTicks: 0,
-    fastBeatTicks: fastBeatPeriod(state),
+    fastHeartbeatTicks: fastBeatPeriod(state),
     idleTicks: 0,
     quiesceTicks: 0,
     windowTicks: 0,
-    activeSinceGap: undefined,
+    activeSincePause: undefined,
     committedInTerm: false,
     uncommittedBytes: bytesAfter(state.log, state.commitIndex),
   };
@@ -61,12 +61,12 @@ export function tickLeader(state: RaftState, leader: Leader): void {
   leader.windowTicks += 1;
   if (leader.windowTicks >= state.config.electionTicks && !checkQuorum(state, leader)) return;
   leader.heartbeatElapsedTicks += 1;
-  if (leader.fastBeatTicks > 0) leader.fastBeatTicks -= 1;
+  if (leader.fastHeartbeatTicks > 0) leader.fastHeartbeatTicks -= 1;
   if (ticksToHeartbeat(state, leader) > 0) return;
   leader.heartbeatElapsedTicks = 0;
   for (const progress of leader.progress) {
     if (progress.flow.kind === 'probe') progress.flow.heartbeatSinceSent = true;
-    if (!progress.heartbeatAcked) leader.fastBeatTicks = fastBeatPeriod(state);
+    if (!progress.heartbeatAcked) leader.fastHeartbeatTicks = fastBeatPeriod(state);
     progress.heartbeatAcked = false;
   }
   leader.quiesceTicks = nextQuiescenceTicks(state, leader);
@@ -91,9 +91,9 @@ function ackTicksLeft({ config }: RaftState, leader: Leader): number | undefined
 
 /** Returns the number of ticks of quiescence to announce now; 0 for none. */
 function nextQuiescenceTicks({ config, members }: RaftState, leader: Leader): number {
-  const { fastBeatTicks, idleTicks, transfer, reads } = leader;
+  const { fastHeartbeatTicks, idleTicks, transfer, reads } = leader;
   const isBusy = transfer !== undefined || reads.pending > 0 || isReplicating(leader);
-  if (isBusy || fastBeatTicks > 0 || idleTicks < config.minIdleTicks) return 0;
+  if (isBusy || fastHeartbeatTicks > 0 || idleTicks < config.minIdleTicks) return 0;
   const isLonger = config.quiesceTicks > 2 * config.heartbeatTicks;
   return isLonger && members.membership.canQuiesce === true ? config.quiesceTicks : 0;
 }
@@ -105,7 +105,7 @@ function nextQuiescenceTicks({ config, members }: RaftState, leader: Leader): nu
  */
 export function ticksToHeartbeat({ config }: RaftState, leader: Leader): number {
   const { heartbeatTicks, electionTicks } = config;
-  if (leader.fastBeatTicks > 0 || !leader.progress.every(isResponsive)) {
+  if (leader.fastHeartbeatTicks > 0 || !leader.progress.every(isResponsive)) {
     return heartbeatTicks - leader.heartbeatElapsedTicks;
   }
   // A leader without peers sends nothing, but sleeps on the same schedule.
@@ -129,7 +129,8 @@ export function isReplicating({ progress }: Leader): boolean {
 export function recordAck(state: RaftState, leader: Leader, progress: Progress): void {
   if (progress.heartbeatAcked) return;
   progress.heartbeatAcked = true;
-  if (leader.heartbeatElapsedTicks > FAST_ACK_TICKS) leader.fastBeatTicks = fastBeatPeriod(state);
+  if (leader.heartbeatElapsedTicks > FAST_ACK_TICKS)
+    leader.fastHeartbeatTicks = fastBeatPeriod(state);
 }
 
 const FAST_ACK_TICKS = 2;
@@ -187,11 +188,11 @@ function quorum(state: RaftState): number {
 /** Records a response from the peer in the current term and replication session. */
 export function markActive(state: RaftState, leader: Leader, progress: Progress): void {
   progress.active = true;
-  const { activeSinceGap } = leader;
-  if (activeSinceGap === undefined || !progress.voter) return;
-  activeSinceGap.add(progress.peer);
+  const { activeSincePause } = leader;
+  if (activeSincePause === undefined || !progress.voter) return;
+  activeSincePause.add(progress.peer);
   const selfCount = isVoter(state, state.id) ? 1 : 0;
-  if (selfCount + activeSinceGap.size >= quorum(state)) leader.activeSinceGap = undefined;
+  if (selfCount + activeSincePause.size >= quorum(state)) leader.activeSincePause = undefined;
 }
 
 /**
@@ -215,9 +216,9 @@ export function handleLeaderPause(state: RaftState, leader: Leader, ticks: numbe
   // After an election timeout, earlier responses no longer show which peers are alive.
   if (ticks >= electionTicks) for (const progress of leader.progress) progress.activeBefore = false;
   if (leader.transfer !== undefined) leader.transfer.elapsedTicks += ticks;
-  leader.activeSinceGap = otherVoters(state).length > 0 ? new Set() : undefined;
+  leader.activeSincePause = otherVoters(state).length > 0 ? new Set() : undefined;
   leader.heartbeatElapsedTicks = state.config.heartbeatTicks;
-  leader.fastBeatTicks = fastBeatPeriod(state);
+  leader.fastHeartbeatTicks = fastBeatPeriod(state);
 }
 
 /**

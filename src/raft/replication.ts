@@ -87,10 +87,10 @@ function sendNext(state: RaftState, progress: Progress): void {
     // Send an empty probe instead of reading evicted entries that may be rejected.
     sendAppendEntries(state, progress, [], 0);
   } else {
-    state.lastTicket += 1;
-    progress.fetchTicket = state.lastTicket;
+    state.lastFetchId += 1;
+    progress.fetchTicket = state.lastFetchId;
     state.outbox.fetch.push({
-      ticket: state.lastTicket,
+      ticket: state.lastFetchId,
       peer: progress.peer,
       from: progress.nextIndex,
       to: logIndex(log.firstCached - 1),

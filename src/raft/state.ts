@@ -74,7 +74,7 @@ export interface Follower {
   ackedSession: Session;
 }
 
-/** Votes received, including this node's own once it counts. */
+/** Votes received, including this node's own. A candidate's own vote counts once it is durable. */
 export type Ballot = Map<NodeId, boolean>;
 
 export interface PreCandidate {
@@ -131,7 +131,7 @@ export interface Leader {
   readonly reads: LeaderReads;
   heartbeatElapsedTicks: number;
   /** Remaining ticks before the heartbeat interval may be lengthened (see `ticksToHeartbeat`). */
-  fastBeatTicks: number;
+  fastHeartbeatTicks: number;
   /** Ticks since the last input other than ticks and heartbeat traffic. */
   idleTicks: number;
   /** Remaining ticks of quiescence, during which the leader's timers are suspended. */
@@ -142,7 +142,7 @@ export interface Leader {
    * The voters that have responded since a process pause. Reset to undefined once they form a
    * quorum; until then, leader stickiness is suspended.
    */
-  activeSinceGap: Set<NodeId> | undefined;
+  activeSincePause: Set<NodeId> | undefined;
   /** True once an entry of this leader's own term is committed. */
   committedInTerm: boolean;
   uncommittedBytes: number;
@@ -214,7 +214,7 @@ export interface RaftState {
   lastSequence: number;
   lastSession: number;
   lastContext: number;
-  lastTicket: number;
+  lastFetchId: number;
 }
 
 /** The input for starting or restarting a node: its configuration and persisted state only. */
@@ -225,7 +225,7 @@ export interface RaftStart {
   readonly compacted: CompactionPoint;
   /** The configurations of entries after the compaction point, ascending. */
   readonly configurations: readonly Configuration[];
-  /** Term runs of the entries after the compaction point, ascending; may be empty. */
+  /** The terms of the entries after the compaction point, run-length encoded; may be empty. */
   readonly runs: readonly TermRun[];
   readonly lastIndex: LogIndex;
   /**
@@ -288,7 +288,7 @@ export function createState(start: RaftStart): RaftState {
     lastSession: 0,
     // Start at a random offset, so that responses from before a restart match no new read.
     lastContext: random.integer(0, 2 ** 31) * 2 ** 20,
-    lastTicket: 0,
+    lastFetchId: 0,
   };
 }
 

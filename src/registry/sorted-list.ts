@@ -7,8 +7,8 @@ const MAX_CHUNK = 512;
 /** Bounds the merge work that the next read has to do. */
 const MAX_PENDING = 1024;
 /**
- * If a chunk has over this many times as many items as are being added, they are inserted one by
- * one instead of merged.
+ * New items are inserted one by one, instead of merged, if the ratio of a chunk's size to their
+ * number exceeds this.
  */
 const MERGE_RATIO = 16;
 
@@ -43,7 +43,7 @@ export function insert<T>(list: SortedList<T>, item: T): void {
 }
 
 /**
- * Fast path for a key above all others, as when loading a catalogue. Returns false for any other
+ * Fast path for a key above all others, as in a sorted bulk load. Returns false for any other
  * key.
  */
 function append<T>(list: SortedList<T>, item: T): boolean {

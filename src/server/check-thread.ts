@@ -10,5 +10,5 @@ export type CheckThreadData = Pick<ProberOptions, 'checkTargets' | 'isLocal' | '
 
 const options = workerData as CheckThreadData;
 const prober = createProber({ ...options, clock: systemClock, lookup: systemLookup });
-const node = defined(parentPort, 'this file runs as a worker thread');
-serveProbes(prober, node as ParentPort, (callback) => systemClock.defer(callback));
+const parent = defined(parentPort, 'this file runs as a worker thread');
+serveProbes(prober, parent as ParentPort, (callback) => systemClock.defer(callback));

@@ -40,18 +40,18 @@ const choice = (name: string, what: string, words: object): Argument =>
 function keywordAndId<Keyword extends string>(
   name: string,
   words: Readonly<Record<Keyword, string>>,
-  typed: string,
+  keyword: string,
   id: string,
 ): readonly [word: Keyword, id: string] {
   const known = Object.keys(words) as Keyword[];
   const findKeyword = (text: string): Keyword | undefined =>
     known.find((word) => word === text.trim().toLowerCase());
-  const word = findKeyword(typed);
+  const word = findKeyword(keyword);
   if (word !== undefined) return [word, id];
   const other = findKeyword(id);
-  if (other !== undefined) return [other, typed];
+  if (other !== undefined) return [other, keyword];
   throw new ConfigError(
-    `${name}: invalid value "${typed}". Allowed choices are ${known.join(', ')}.`,
+    `${name}: invalid value "${keyword}". Allowed choices are ${known.join(', ')}.`,
   );
 }
 

@@ -37,7 +37,7 @@ export class Attempts {
   }
 
   /** Records an attempt and returns `picked`. */
-  note(picked: Picked): Picked {
+  recordAttempt(picked: Picked): Picked {
     this.#tried.add(keyOf(picked.instance));
     return picked;
   }
@@ -46,7 +46,7 @@ export class Attempts {
    * Picks the instance for a redirect: the same as for `previous`, or another if that instance is
    * no longer listed. Does not count as a retry.
    */
-  followUp(previous: Picked): Picked | undefined {
+  pickForRedirect(previous: Picked): Picked | undefined {
     return this.#parts.picker.pickAgain(previous);
   }
 
@@ -59,7 +59,7 @@ export class Attempts {
     if (this.#tried.size > (wasSent ? MAX_RETRIES : maxUnsent)) return undefined;
     const picked = picker.pick(this.#tried, key);
     if (picked === undefined) return undefined;
-    if (!wasSent || budget.take(now())) return this.note(picked);
+    if (!wasSent || budget.take(now())) return this.recordAttempt(picked);
     picked.cancel();
     return undefined;
   }

@@ -10,7 +10,7 @@ export interface FetchParts {
   readonly protocol: 'http' | 'https';
   readonly attempts: Attempts;
   readonly now: () => number;
-  /** Waits for the registry's first response. Throws if no instance is available. */
+  /** Picks the first attempt's instance once the list has loaded. Throws if none is available. */
   first(signal: AbortSignal | undefined): Promise<Picked>;
 }
 
@@ -51,9 +51,10 @@ async function send(
     return next && record(next);
   };
   const pickAnother = (): Picked | undefined => pickNext(false);
-  const redirected = (previous: Picked): Picked | undefined => parts.attempts.followUp(previous);
+  const redirected = (previous: Picked): Picked | undefined =>
+    parts.attempts.pickForRedirect(previous);
   const given = init.dispatcher as Dispatcher | undefined;
-  let picked = record(parts.attempts.note(await parts.first(signal)));
+  let picked = record(parts.attempts.recordAttempt(await parts.first(signal)));
   for (;;) {
     const { headers } = progress;
     const exchange = new Exchange(picked, {

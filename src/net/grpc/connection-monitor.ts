@@ -1,4 +1,4 @@
-// Keepalive and idle timeout for the connections of a server, on either HTTP/2 stack.
+// Keepalive and idle timeout for the connections of the built-in server and of grpc-js.
 import type { Socket } from 'node:net';
 import type { Clock } from './call.ts';
 

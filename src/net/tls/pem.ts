@@ -5,7 +5,7 @@ import { unquote } from '../../lib/unquote.ts';
 /** A body never spans another BEGIN line, which keeps the search linear. */
 const BLOCK = /-----BEGIN ([A-Z0-9 ]+)-----((?:(?!-----BEGIN )[^])*?)-----END \1-----/g;
 /**
- * Stray characters in a block: indentation, escaped newlines, quotes, and mail or shell markers.
+ * Stray characters in a block: indentation, escaped newlines, quotes, prompts and email quoting.
  */
 const STRAY_CHARACTERS = /\\+[nrt]?|[^A-Za-z0-9+/=]+/g;
 /** Base64-encoded PEM, as in Kubernetes secrets. */
@@ -76,7 +76,7 @@ function contentHint(pem: string, wanted: 'CERTIFICATE' | 'PRIVATE KEY'): string
   if (labels.some((label) => label.endsWith(wanted))) return `: ${CORRUPT}`;
   if (labels.some((label) => label.endsWith('PRIVATE KEY'))) return ', but a private key';
   if (labels.includes('CERTIFICATE')) return ', but a certificate';
-  return `, which begins with -----BEGIN ${wanted}-----`;
+  return `: expected -----BEGIN ${wanted}-----`;
 }
 
 /**

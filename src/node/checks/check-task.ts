@@ -20,7 +20,7 @@ export interface CheckTask {
   readonly instance: CheckedInstance;
   readonly check: HealthCheck;
   /** Determines the offset within each interval at which the check is due. */
-  readonly phaseHash: number;
+  readonly jitterHash: number;
   /** The slot in the schedule. */
   readonly slot: number;
   /** When the check was last due; initially, when it was registered. */

@@ -244,7 +244,7 @@ export class Checks implements Component {
     const task = this.#schedule.add((slot) => ({
       instance,
       check,
-      phaseHash: hashKey(`${keyOf(instance.record)}/${check.name}`),
+      jitterHash: hashKey(`${keyOf(instance.record)}/${check.name}`),
       slot,
       dueMs: this.#node.clock.now(),
       inFlight: false,

@@ -7,7 +7,7 @@ import { LeaseWheel } from '../leases/lease-wheel.ts';
 /** The fields that the schedule needs from a task. */
 interface Scheduled {
   readonly slot: number;
-  readonly phaseHash: number;
+  readonly jitterHash: number;
 }
 
 const INITIAL_CAPACITY = 1024;
@@ -58,8 +58,8 @@ export class CheckSchedule<Task extends Scheduled> {
   }
 
   /** The first time after `afterMs` at which a check with the interval `periodMs` is due. */
-  next({ phaseHash }: Task, afterMs: number, periodMs: number): number {
-    const sincePhase = afterMs + this.#wallOffsetMs - (phaseHash % periodMs);
+  next({ jitterHash }: Task, afterMs: number, periodMs: number): number {
+    const sincePhase = afterMs + this.#wallOffsetMs - (jitterHash % periodMs);
     return afterMs + periodMs - (((sincePhase % periodMs) + periodMs) % periodMs);
   }
 

@@ -1,5 +1,5 @@
-// Dispatches each incoming peer frame to its component, such as the Raft core, writes (forwarded
-// ones on the leader) or leases. A response is sent only if the stream to the requester has not
+// Dispatches each incoming peer frame to its component, such as the Raft core, the write path
+// or the lease table. A response is sent only if the stream to the requester has not
 // broken since the request.
 import type { NodeId, Revision } from '../../lib/ids.ts';
 import type {
@@ -282,7 +282,7 @@ export class PeerDispatcher implements Component {
     }
     const limit = limits.maxPendingWrites * Math.max(1, peers.members().length);
     if (writes.tracker.forwardedCount >= limit) {
-      const message = `writes from other nodes waiting on the leader, limit ${limit}`;
+      const message = `forwarded writes pending on the leader, limit ${limit}`;
       done({ kind: 'failed', code: 'resourceExhausted', message });
       return;
     }

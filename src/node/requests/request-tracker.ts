@@ -46,7 +46,7 @@ export interface RetryPolicy<Call> {
 
 export interface PendingRequest<Call> {
   readonly call: Call;
-  /** The id of the request to the leader. */
+  /** Correlation id, used when the request is forwarded to the leader. */
   readonly id: number;
   /** `handling`: this node is handling it as leader, and it is not in any log yet. */
   stage: 'waiting' | 'handling' | 'appended' | 'forwarded';
@@ -57,13 +57,13 @@ export interface PendingRequest<Call> {
   forwardedTo: NodeId | undefined;
   retryAtMs: number;
   /** The deadline while the request is definitely not in any log. */
-  timeoutAtMs: number;
+  queueDeadlineMs: number;
   /**
-   * The deadlines once the request may be in a log. `expiryMs` is the one in effect: it equals
-   * `maxExpiryMs` unless the loss of the leader has shortened it.
+   * The deadlines once the request may be in a log. `commitDeadlineMs` is in effect: it equals
+   * `maxCommitDeadlineMs` unless the loss of the leader has shortened it.
    */
-  readonly maxExpiryMs: number;
-  expiryMs: number;
+  readonly maxCommitDeadlineMs: number;
+  commitDeadlineMs: number;
 }
 
 interface Context extends Pick<Environment, 'clock' | 'self' | 'quorumMs' | 'firstId'> {
@@ -115,7 +115,10 @@ export class RequestTracker<Call extends TrackedCall<Success>, Success> {
   begin(call: Call): PendingRequest<Call> {
     const { clock, quorumMs } = this.#node;
     const now = clock.now();
-    const maxExpiryMs = Math.min(call.deadlineMs, now + Math.max(APPENDED_TIMEOUT_MS, quorumMs));
+    const maxCommitDeadlineMs = Math.min(
+      call.deadlineMs,
+      now + Math.max(APPENDED_TIMEOUT_MS, quorumMs),
+    );
     const request: PendingRequest<Call> = {
       call,
       id: this.#nextId++,
@@ -124,9 +127,9 @@ export class RequestTracker<Call extends TrackedCall<Success>, Success> {
       uncertain: false,
       forwardedTo: undefined,
       retryAtMs: 0,
-      timeoutAtMs: Math.min(call.deadlineMs, now + quorumMs),
-      maxExpiryMs,
-      expiryMs: maxExpiryMs,
+      queueDeadlineMs: Math.min(call.deadlineMs, now + quorumMs),
+      maxCommitDeadlineMs,
+      commitDeadlineMs: maxCommitDeadlineMs,
     };
     this.#pending.set(request.id, request);
     this.#waiting.add(request);
@@ -173,8 +176,8 @@ export class RequestTracker<Call extends TrackedCall<Success>, Success> {
   /**
    * Marks the request as handled by this leader but not yet in any log. It times out at `untilMs`.
    */
-  handleLocally(request: PendingRequest<Call>, untilMs = request.timeoutAtMs): void {
-    request.timeoutAtMs = Math.min(untilMs, request.call.deadlineMs);
+  handleLocally(request: PendingRequest<Call>, untilMs = request.queueDeadlineMs): void {
+    request.queueDeadlineMs = Math.min(untilMs, request.call.deadlineMs);
     this.#leaveQueue(request, 'handling');
   }
 
@@ -283,7 +286,7 @@ export class RequestTracker<Call extends TrackedCall<Success>, Success> {
     if (leader !== undefined) for (const request of this.#waiting) request.retryAtMs = 0;
     for (const request of this.#pending.values()) {
       if (request.stage !== 'forwarded') continue;
-      if (request.forwardedTo === leader) request.expiryMs = request.maxExpiryMs;
+      if (request.forwardedTo === leader) request.commitDeadlineMs = request.maxCommitDeadlineMs;
       else if (leader !== undefined && this.#policy.isIdempotent(request.call))
         this.#markUncertain(request);
       else this.#shortenWait(request);
@@ -301,7 +304,8 @@ export class RequestTracker<Call extends TrackedCall<Success>, Success> {
   tick(): void {
     const now = this.#node.clock.now();
     for (const request of this.#pending.values()) {
-      if (now < (mayBeInLog(request) ? request.expiryMs : request.timeoutAtMs)) continue;
+      if (now < (mayBeInLog(request) ? request.commitDeadlineMs : request.queueDeadlineMs))
+        continue;
       this.giveUp(request, request.rejection ?? this.#noQuorum());
     }
   }
@@ -334,8 +338,8 @@ export class RequestTracker<Call extends TrackedCall<Success>, Success> {
 
   #shortenWait(request: PendingRequest<Call>): void {
     const { clock, quorumMs } = this.#node;
-    request.expiryMs = Math.min(
-      request.expiryMs,
+    request.commitDeadlineMs = Math.min(
+      request.commitDeadlineMs,
       clock.now() + this.#policy.lostLeaderWait * quorumMs,
     );
   }

@@ -135,7 +135,7 @@ export class Backups {
       return await view.read(after, this.#limits.chunkBytes);
     } catch (error) {
       if (view.ended) {
-        throw new RegistryError('behind', 'a snapshot replaced the state: retry');
+        throw new RegistryError('behind', 'this node installed a snapshot meanwhile: retry');
       }
       this.#node.fatal(EXIT.diskError, UNREADABLE, error);
       throw error;

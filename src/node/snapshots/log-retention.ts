@@ -49,7 +49,7 @@ export class LogRetention implements Component {
   #polledMs = Number.NEGATIVE_INFINITY;
   #compacting = false;
   #stopped = false;
-  /** Peers for which the log is retained beyond half of `logBytesForTransfer`. */
+  /** Lagging peers that block compaction of more than half of `logBytesForTransfer`. */
   #atRisk: readonly RetainedPeer[] = [];
 
   constructor(node: Context, limits: Limits) {
@@ -69,7 +69,7 @@ export class LogRetention implements Component {
 
   /**
    * Retains the log after `index` for a peer that is pulling a snapshot from another node. As on
-   * the snapshot's source, retention ends `snapshot_idle_ms` after the peer's last request.
+   * that node, retention ends `snapshot_idle_ms` after the peer's last request.
    */
   hold(peer: NodeId, index: LogIndex): void {
     const untilMs = this.#node.clock.now() + this.#limits.idleSnapshotMs;
@@ -147,7 +147,7 @@ export class LogRetention implements Component {
       .peers()
       .filter(({ active, flow }) => active && flow !== 'snapshot')
       .map(({ peer, matchIndex }) => ({ peer, index: matchIndex }));
-    return [...snapshotSource.open(), ...this.#holds.values(), ...replicating];
+    return [...snapshotSource.activeTransfers(), ...this.#holds.values(), ...replicating];
   }
 
   #updateAtRisk(): void {

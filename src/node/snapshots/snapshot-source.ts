@@ -100,7 +100,7 @@ export class SnapshotSource implements Component {
    * Returns the peer and snapshot index of each open transfer. The peer will next need the log
    * entries after that index.
    */
-  open(): readonly { readonly peer: NodeId; readonly index: LogIndex }[] {
+  activeTransfers(): readonly { readonly peer: NodeId; readonly index: LogIndex }[] {
     return [...this.#clients].flatMap(([peer, { transfer }]) =>
       transfer === undefined || transfer.view.ended
         ? []

@@ -104,7 +104,7 @@ test.for<[string, (pem: string) => string]>([
   const keyPair = { cert: { sourceName: '--tls-cert', from: file('crt') }, key };
   const ca = { sourceName: '--tls-ca', from: certs.path('ca.crt') };
   expect(() => new TlsFiles({ ca, keyPair })).toThrow(
-    /^--tls-key: the value is not a PEM private key, which begins with -----BEGIN PRIVATE KEY-----$/,
+    /^--tls-key: the value is not a PEM private key: expected -----BEGIN PRIVATE KEY-----$/,
   );
 });
 

@@ -24,7 +24,7 @@ export function taskOf(
       recoveryMs: 0,
     },
     check,
-    phaseHash: 1,
+    jitterHash: 1,
     slot: 0,
     dueMs: 0,
     inFlight: false,

@@ -6,11 +6,11 @@ import { FakeClock } from '../../../support/fake-clock.ts';
 
 interface Task {
   readonly slot: number;
-  readonly phaseHash: number;
+  readonly jitterHash: number;
 }
 
 const add = (table: CheckSchedule<Task>, name: string): Task =>
-  table.add((slot) => ({ slot, phaseHash: hashKey(name) }));
+  table.add((slot) => ({ slot, jitterHash: hashKey(name) }));
 
 test('due times are one interval apart, and equal on nodes that started at different times', () => {
   const early = new FakeClock();

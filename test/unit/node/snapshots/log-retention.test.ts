@@ -80,7 +80,7 @@ function setUp() {
         },
       },
       clock: { now: () => state.nowMs },
-      snapshotSource: { open: () => state.open },
+      snapshotSource: { activeTransfers: () => state.open },
       log: { info: () => undefined, warn: (fields: object) => void state.warnings.push(fields) },
       fatal: (_code, _reason, cause) => void state.failures.push(cause),
     }),

@@ -290,10 +290,10 @@ describe('the source', () => {
     };
     await env.run(1000);
     const { source } = env.node();
-    expect(source.open()).toEqual([{ peer: 'n2', index: 10 }]);
+    expect(source.activeTransfers()).toEqual([{ peer: 'n2', index: 10 }]);
     await env.clock.advance(30_000);
     source.tick(env.clock.now());
-    expect(source.open()).toEqual([]);
+    expect(source.activeTransfers()).toEqual([]);
     env.cut = false;
     env.mangle = (chunk) => chunk;
     await expectTransfer(env);
@@ -326,7 +326,7 @@ describe('the source', () => {
     }
     await env.clock.settle();
     expect(replies.filter((id) => id === '')).toHaveLength(1);
-    expect(node.source.open()).toHaveLength(5);
+    expect(node.source.activeTransfers()).toHaveLength(5);
   });
 
   test('bounds its request queue (G17)', async () => {
@@ -365,7 +365,7 @@ describe('the source', () => {
     }
     await stage.seal();
     await stage.install();
-    expect(source.open()).toEqual([]);
+    expect(source.activeTransfers()).toEqual([]);
     expect(await send(first?.snapshotId ?? '', 1)).toMatchObject({ snapshotId: '' });
     expect(node.failures).toEqual([]);
     // An immediate request gets a new snapshot.
