@@ -32,4 +32,4 @@ export const maskTokens = (text: string): string =>
 
 /** The validation error for a token that was given where a grant's name is expected. */
 export const TOKEN_AS_NAME_ERROR =
-  'is a token, but its name is expected, and nothing was changed: to see the name, run rollcall token list --json with ROLLCALL_TOKEN set to that token, and read "caller"';
+  'is a token value, but a token name is expected, and nothing was changed: to see the name, run rollcall token list --json with ROLLCALL_TOKEN set to that token, and read "caller"';

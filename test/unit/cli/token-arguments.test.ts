@@ -40,7 +40,7 @@ test.for([TOKEN, TOKEN.slice(0, -2), `old,${TOKEN}`])(
       throw new Error('no call is expected');
     });
     expect([exitCode, requests]).toEqual([2, []]);
-    expect(err).toContain('is a token, but its name is expected');
+    expect(err).toContain('is a token value, but a token name is expected');
   },
 );
 
