@@ -23,3 +23,8 @@ export function compareBytewise(a: string, b: string): number {
   }
   return a.length - b.length;
 }
+
+/** Sorts in place. Without surrogates, the faster default order is the same as the bytewise one. */
+export function sortBytewise(texts: string[]): void {
+  texts.sort(texts.some((text) => /[\ud800-\udfff]/.test(text)) ? compareBytewise : undefined);
+}

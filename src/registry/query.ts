@@ -4,7 +4,7 @@
 import { type Revision, revision } from '../lib/ids.ts';
 import type { Steps } from '../lib/time-slicing.ts';
 import type { UndoOverlay, PinnedRevision } from './pinned-revision.ts';
-import { compareBytewise } from './byte-order.ts';
+import { sortBytewise } from './byte-order.ts';
 import { addTags, countByStatus } from './catalog.ts';
 import type { ListPosition, Page, PageLimit, ServicePosition, ServiceSummary } from './contract.ts';
 import type { RegistryState } from './registry-state.ts';
@@ -111,7 +111,8 @@ export function* listServices(
   for (const draft of drafts) {
     // Yield before sorting many tags, and after every STEP services.
     if (draft.tags.length >= STEP || services.length % STEP === STEP - 1) yield STEP;
-    draft.tags.sort(compareBytewise);
+    sortBytewise(draft.tags);
+    if (draft.tags.length >= STEP) yield STEP;
     const serviceRevision = draft.revision ?? (yield* latestRevision(state, pinned, draft));
     services.push({ ...draft, revision: serviceRevision });
   }

@@ -1,7 +1,7 @@
 // Checks compareBytewise against a comparison of the UTF-8 bytes.
 import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { compareBytewise } from '../../../src/registry/byte-order.ts';
+import { compareBytewise, sortBytewise } from '../../../src/registry/byte-order.ts';
 import { forAll } from '../../support/properties.ts';
 
 test('strings sort by their UTF-8 bytes', () => {
@@ -16,5 +16,8 @@ test('strings sort by their UTF-8 bytes', () => {
   forAll([text, text], { numRuns: 300 }, (left, right) => {
     const expected = Buffer.compare(encoder.encode(left), encoder.encode(right));
     expect(Math.sign(compareBytewise(left, right))).toBe(expected);
+    const pair = [left, right];
+    sortBytewise(pair);
+    expect(pair).toEqual(expected > 0 ? [right, left] : [left, right]);
   });
 });
