@@ -39,11 +39,17 @@ export class Components {
   readonly #all: readonly Component[];
   /** `busy` is read in every loop iteration, and few components have it. */
   readonly #mayBeBusy: readonly Component[];
+  /** Bound once: looking up `tick` on many different classes is slow for a call every 10 ms. */
+  readonly #tickers: readonly Required<Pick<Component, 'needsRaft' | 'tick'>>[];
 
   constructor(node: Context, all: readonly Component[]) {
     this.#node = node;
     this.#all = all;
     this.#mayBeBusy = all.filter((component) => 'busy' in component);
+    this.#tickers = all.flatMap((component) => {
+      const tick = component.tick?.bind(component);
+      return tick === undefined ? [] : [{ tick, needsRaft: component.needsRaft === true }];
+    });
   }
 
   get busy(): boolean {
@@ -53,9 +59,9 @@ export class Components {
   /** Skips the remaining components once one of them has ended the node. */
   tick(nowMs: number, accountedMs: number): void {
     const { core, lifecycle } = this.#node;
-    for (const component of this.#all) {
+    for (const { tick, needsRaft } of this.#tickers) {
       if (lifecycle.ended) return;
-      if (core.running || component.needsRaft !== true) component.tick?.(nowMs, accountedMs);
+      if (core.running || !needsRaft) tick(nowMs, accountedMs);
     }
   }
 
