@@ -158,9 +158,9 @@ function countOutputs(hits: BranchCounts, ready: Ready): void {
   for (const event of ready.events) {
     if (event.kind === 'staleReplyDropped') count(hits, 'Session: a stale reply is dropped');
     if (event.kind !== 'steppedDown') continue;
-    if (event.reason.startsWith('no majority')) {
+    if (event.reason.startsWith('no quorum')) {
       count(hits, 'Check-quorum: a leader steps down');
-    } else if (event.reason.startsWith('its disk')) {
+    } else if (event.reason.startsWith('disk writes')) {
       count(hits, 'Disk: a leader whose disk has stopped steps down');
     }
   }
