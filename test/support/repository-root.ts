@@ -6,6 +6,9 @@ import { fileURLToPath } from 'node:url';
 /** The nearest directory above this file that holds package-lock.json, proto/ and dist/. */
 export function repositoryRoot(): string {
   let directory = dirname(fileURLToPath(import.meta.url));
-  while (!existsSync(join(directory, 'package-lock.json'))) directory = dirname(directory);
+  while (!existsSync(join(directory, 'package-lock.json'))) {
+    if (dirname(directory) === directory) throw new Error('no package-lock.json above this file');
+    directory = dirname(directory);
+  }
   return directory;
 }
