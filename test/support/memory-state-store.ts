@@ -253,9 +253,7 @@ export class MemoryStateStore implements StateStore {
   async snapshot(): Promise<StateSnapshot> {
     this.#assertAlive();
     if (this.#snapshots >= MAX_SNAPSHOTS) {
-      throw new Error(
-        `no more than ${MAX_SNAPSHOTS} snapshots of the state store are open at a time`,
-      );
+      throw new Error(`no more than ${MAX_SNAPSHOTS} state snapshots may be open at a time`);
     }
     const { last, records: content } = this.#state;
     if (last === undefined) throw new Error('the state store is still empty');

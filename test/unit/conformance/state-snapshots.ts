@@ -159,11 +159,11 @@ export function describeStateSnapshots(
       await store.write(model.next({ put: { a: '1' } }));
       const open = [];
       for (let count = 0; count < 5; count++) open.push(await store.snapshot());
-      await expect(store.snapshot()).rejects.toThrow('5 snapshots');
+      await expect(store.snapshot()).rejects.toThrow('5 state snapshots');
       await open[0]?.close();
       await open[0]?.close();
       const again = await store.snapshot();
-      await expect(store.snapshot()).rejects.toThrow('5 snapshots');
+      await expect(store.snapshot()).rejects.toThrow('5 state snapshots');
       for (const view of [...open, again]) await view.close();
       await (await store.snapshot()).close();
     });

@@ -58,7 +58,7 @@ describe('a state that fails verification', () => {
     const first = await opened({ detectCrash: crashed });
     expect(first).toMatchObject({ records: {}, names: ['state', 'state.doubted'] });
     expect(first.kept).toMatch(
-      /kept in state.doubted \(LevelDB ended .*docs\/operations\/recovery.md/,
+      /kept in state.doubted \(LevelDB crashed .*docs\/operations\/recovery.md/,
     );
     expect(await opened()).toEqual({
       records: content,

@@ -80,7 +80,7 @@ describe('inconsistent contents are discarded with the reason', () => {
   test('a key from another program', async () => {
     await writeSome();
     await tamper((level) => level.put('x', 'y'));
-    await expectDiscarded(/a key that no version/);
+    await expectDiscarded(/an unknown key/);
   });
   test('the state of another node', async () => {
     await writeSome();

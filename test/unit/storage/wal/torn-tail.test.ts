@@ -143,7 +143,7 @@ describe('acknowledged writes that look torn', () => {
       ({ action, path }) => action === 'write' && path === segmentFile(1),
     );
     disk.tearWrite(segmentFile(1), writes.at(-2)?.position ?? 0, zeros.subarray(0, 512));
-    expect((await openErrorOf(disk)).message).toContain('nothing can have been written');
+    expect((await openErrorOf(disk)).message).toContain('unexpected data after the end');
   });
 
   test('a sector of the last write before a rollover is zero: rejected', async () => {
