@@ -1,7 +1,8 @@
 // Heartbeat methods: a unary call, and a stream with one response per request, in order.
+import type { Steps } from '../../lib/time-slicing.ts';
 import type { Call, Method } from '../../net/grpc/call.ts';
 import type { Caller } from '../handlers/caller.ts';
-import { heartbeat } from '../handlers/heartbeats.ts';
+import { heartbeat, type HeartbeatOutcome } from '../handlers/heartbeats.ts';
 import { whileAuthenticated } from '../auth/stream-reauthorization.ts';
 import { type HandlerContext, checkMessageSize, failCall, streamCaller, unary } from './call.ts';
 import { decoderOf, slicedDecoderOf } from './request-decoder.ts';
@@ -18,6 +19,7 @@ const MAX_UNSENT_BYTES = 64 * 1024;
 
 /** A larger request is decoded in time slices. A smaller one never queues behind other requests. */
 const MAX_UNSLICED_BYTES = 64 * 1024;
+const STEP_FAILURES = 1024;
 
 const decodeHeartbeat = decoderOf('HeartbeatRequest');
 const decodeInSteps = slicedDecoderOf('HeartbeatRequest');
@@ -39,7 +41,19 @@ async function handleHeartbeat(
       ? decodeHeartbeat(bytes, context.limits)
       : await context.node.slicer.run(decodeInSteps(bytes, context.limits));
   const { result, beats } = await heartbeat(context, request.beats, caller);
-  return encodeHeartbeatResponse(result, beats);
+  if (result.failures.length <= STEP_FAILURES) return encodeHeartbeatResponse(result, beats);
+  return context.node.slicer.run(encodeInSteps({ result, beats }));
+}
+
+/** Concatenated protobuf messages decode as one, with their repeated fields joined. */
+function* encodeInSteps({ result, beats }: HeartbeatOutcome): Steps<Buffer> {
+  const parts: Buffer[] = [];
+  for (let from = 0; from < result.failures.length; from += STEP_FAILURES) {
+    const failures = result.failures.slice(from, from + STEP_FAILURES);
+    parts.push(encodeHeartbeatResponse({ ...result, failures }, beats));
+    yield STEP_FAILURES;
+  }
+  return Buffer.concat(parts);
 }
 
 /**

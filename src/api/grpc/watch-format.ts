@@ -23,7 +23,8 @@ function encodeChange(change: ProjectedChange): Uint8Array {
   if (change.reason !== '') content.uint32(bytesTag(3)).string(change.reason);
   if (change.actor !== '') content.uint32(bytesTag(4)).string(change.actor);
   const length = content.len;
-  const framed = Buffer.allocUnsafeSlow(1 + varintSize(length) + length);
+  // Pooled: an ArrayBuffer for each instance of a large state makes garbage collection slow.
+  const framed = Buffer.allocUnsafe(1 + varintSize(length) + length);
   framed[0] = CHANGES;
   const at = putVarint(framed, 1, length);
   framed.set(content.finish(), at);
