@@ -11,6 +11,7 @@ const fixture = disposeAfterAll(
   await startFixture({ limits: { beats: 5, heartbeatStreamPending: 2 } }),
 );
 const client = fixture.registry();
+const unlimited = disposeAfterAll(await startFixture());
 
 type Fields = Record<string, unknown>;
 const register = (overrides: Fields) => rpc(client, 'register', { instance: instance(overrides) });
@@ -52,6 +53,14 @@ describe('Heartbeat', () => {
       { namespace: '', instance_id: 'nobody', reason: 'UNKNOWN' },
       { namespace: 'Not-A-Label', instance_id: 'h1', reason: 'UNKNOWN' },
     ]);
+    expect(reply.heartbeat_interval_ms).toBe(10_000);
+  });
+
+  test('decodes and encodes a large message in steps without changing it', async () => {
+    const ids = Array.from({ length: 5000 }, (_, at) => `unknown-instance-${at}`);
+    const beats = ids.map((instance_id) => ({ instance_id }));
+    const reply = await rpc(unlimited.registry(), 'heartbeat', { beats });
+    expect(reply.failures.map(({ instance_id }) => instance_id)).toEqual(ids);
     expect(reply.heartbeat_interval_ms).toBe(10_000);
   });
 
