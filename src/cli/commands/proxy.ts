@@ -129,8 +129,7 @@ async function run(flags: ProxyFlags, context: CliContext): Promise<void> {
   }
   const affinity = affinityOf(flags);
   const addresses = await listenAddressesOf(flags);
-  const listen = flags.metrics === undefined ? [] : [flags.metrics];
-  const [metricsAddr] = await checkBindable(listen, '--metrics');
+  const [metricsAddr] = await checkBindable([flags.metrics ?? []].flat(), '--metrics');
   context.ignoreClosedOutput();
   const stop = context.interruption();
   const log = proxyLog(context, json);

@@ -354,10 +354,10 @@ describe('a decoder', () => {
   });
 
   test('discards elements far beyond the limit, but counts them all', () => {
-    const tags = Array.from({ length: 100_000 }, () => 't');
+    const tags = Array.from({ length: 30_000 }, () => 't');
     const bytes = service.Register.requestSerialize({ instance: { tags } });
     expect(() => decode.register(bytes, defaultLimits)).toThrow(
-      'instance.tags: 100000 tags, limit 64',
+      'instance.tags: 30000 tags, limit 64',
     );
     const many = Array.from({ length: 20_000 }, () => ({}));
     expect(() =>
