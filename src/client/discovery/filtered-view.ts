@@ -89,7 +89,9 @@ export class FilteredView implements ServiceView {
     if (others > 0) allRemarks.push(`${others} without ${this.#requirementText}`);
     const { live, ageMs } = this.freshness;
     if (!live)
-      allRemarks.push(`the registry is unavailable, last updated ${Math.round(ageMs / 1000)} s ago`);
+      allRemarks.push(
+        `the registry is unavailable, last updated ${Math.round(ageMs / 1000)} s ago`,
+      );
     return trafficSummary({
       service: name,
       namespace,
