@@ -16,6 +16,7 @@ const attw = '@arethetypeswrong/cli@0.18.5';
 
 const program = (name: string): string => `
 import { createServer } from 'node:http';
+import { existsSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 import { credentials, Client, type ServiceError } from '@grpc/grpc-js';
 import { fixed, rollcall, type Instance, type ServiceSummary } from '${name}';
