@@ -1,10 +1,10 @@
 // The installed SDK under the module systems, bundlers and test runners that applications use.
 import { execFile } from 'node:child_process';
-import { copyFile, writeFile } from 'node:fs/promises';
+import { copyFile, mkdtemp, rm, writeFile } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { assert } from '../../../../src/lib/assert.ts';
-import { tempDir } from '../../../support/disposable.ts';
 import { installTimeoutMs } from './project.ts';
 
 const run = promisify(execFile);
@@ -35,7 +35,7 @@ const PRINT = 'roundTrip(process.argv[2]).then(console.log);';
 const FILES: Readonly<Record<string, string>> = {
   'app.cjs': [REQUIRES, ROUND_TRIP, PRINT].join('\n'),
   'app.mjs': `import { createServer } from 'node:http';
-import { fixed, rollcall } from 'rollcall-client';
+import { rollcall } from 'rollcall-client';
 ${ROUND_TRIP}
 ${PRINT}`,
   'app.test.cjs': `${REQUIRES}
@@ -52,9 +52,11 @@ import { testRegistry } from 'rollcall-client/testing';
 const client: Rollcall = testRegistry().client();
 rollcall.services().then((services) => console.log(typeof services.length, typeof client));`,
   'both.mjs': `import { createRequire } from 'node:module';
+import { rollcall } from 'rollcall-client';
 console.log(rollcall === createRequire(import.meta.url)('rollcall-client').rollcall);`,
   'dispatchers.mjs': `import { once } from 'node:events';
 import { createServer } from 'node:http';
+import { fixed } from 'rollcall-client';
 import { Agent, EnvHttpProxyAgent, setGlobalDispatcher } from 'undici';
 async function serve(name) {
   const server = createServer((_request, response) => response.end(name)).listen(0, '127.0.0.1');
@@ -107,21 +109,25 @@ export async function checkToolchains(project: string, endpoints: string): Promi
     const { stdout } = await shell(command, cwd);
     assert(stdout.trim() === expected, `${command} printed "${stdout}", not "${expected}"`);
   };
-  using temp = tempDir('bundles');
+  const otherDir = await mkdtemp(join(tmpdir(), 'rollcall-bundles-'));
   const checkBundle = async ({ command, output }: Bundling, at: number): Promise<void> => {
     await shell(command);
     const file = output.replace('/', '-');
-    await copyFile(join(project, output), join(temp.path, file));
-    await expectOutput(`node ${file} bundle-${at}`, 'ok 0', temp.path);
+    await copyFile(join(project, output), join(otherDir, file));
+    await expectOutput(`node ${file} bundle-${at}`, 'ok 0', otherDir);
   };
   const tsc = 'tsc --target es2022 --skipLibCheck --strict typed.ts';
-  await Promise.all([
-    ...BUNDLES.map(checkBundle),
-    expectOutput('node app.cjs commonjs', 'ok 0'),
-    expectOutput('node both.mjs', 'true'),
-    expectOutput('node dispatchers.mjs', 'instance 1 instance instance proxy instance'),
-    expectOutput(`${tsc} --module commonjs && node typed.js`, 'number object'),
-    shell(`${tsc} --module node16 --noEmit`),
-    shell(`jest --testMatch '**/app.test.cjs'`),
-  ]);
+  try {
+    await Promise.all([
+      ...BUNDLES.map(checkBundle),
+      expectOutput('node app.cjs commonjs', 'ok 0'),
+      expectOutput('node both.mjs', 'true'),
+      expectOutput('node dispatchers.mjs', 'instance 1 instance instance proxy instance'),
+      expectOutput(`${tsc} --module commonjs && node typed.js`, 'number object'),
+      shell(`${tsc} --module node16 --noEmit`),
+      shell(`jest --testMatch '**/app.test.cjs'`),
+    ]);
+  } finally {
+    await rm(otherDir, { recursive: true, force: true });
+  }
 }
