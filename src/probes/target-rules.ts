@@ -66,7 +66,7 @@ export function createTargetRules(ranges?: readonly AddressRange[]): TargetRules
     if (isListed?.(address) === false) return `${address} is not in check_targets`;
     if (reserved === undefined || exceptions.get(reserved)?.(address) === true) return undefined;
     if (reserved === LOOPBACK && loopback && ranges === undefined) return undefined;
-    return `${address} is ${reserved.label}, not opened by check_targets`;
+    return `${address} is ${reserved.label}, blocked unless check_targets allows it`;
   };
 }
 

@@ -46,7 +46,7 @@ export function checkInvariants(state: RaftState, before: PreviousState): void {
   assert(log.submittedIndex <= log.lastIndex, 'submitted <= last');
   assert(lastTerm(log) <= state.term, 'no entry is newer than the current term');
   const { forwarded } = state;
-  assert(forwarded.pending >= forwarded.queued.length, 'forwarded reads are counted once');
+  assert(forwarded.pending >= forwarded.queued.length, 'queued forwarded reads <= pending');
   assert(
     forwarded.waiting.size === 0 || forwarded.term === state.term,
     'no read waits for the leader of an earlier term',
@@ -143,8 +143,8 @@ function checkLeader(state: RaftState, leader: Leader): void {
   const { log } = state;
   assert(state.votedFor === state.id, 'a leader voted for itself');
   assert(lastTerm(log) === state.term, 'a leader holds an entry of its own term');
-  assert(leader.uncommittedBytes >= 0, 'uncommitted bytes are counted once');
-  assert(leader.reads.pending >= leader.reads.queued.length, 'pending reads are counted once');
+  assert(leader.uncommittedBytes >= 0, 'uncommitted bytes are not negative');
+  assert(leader.reads.pending >= leader.reads.queued.length, 'queued reads <= pending reads');
   for (const progress of leader.progress) {
     const { matchIndex, nextIndex, inflight } = progress;
     assert(matchIndex < nextIndex, 'match < next');

@@ -226,7 +226,7 @@ export function advanceCommit(state: RaftState, leader: Leader): void {
   if (reached <= state.commitIndex || termAt(log, reached) !== state.term) return;
   assert(isReachedByMajority(values, reached), 'a quorum stores the commit index');
   leader.uncommittedBytes -= bytesBetween(log, nextIndex(state.commitIndex), reached);
-  assert(leader.uncommittedBytes >= 0, 'uncommitted bytes are counted once');
+  assert(leader.uncommittedBytes >= 0, 'uncommitted bytes are not negative');
   leader.committedInTerm = true;
   commitTo(state, reached);
   stepDownIfRemoved(state, leader);

@@ -164,11 +164,11 @@ export interface MakeGrant {
    */
   readonly requestId: string;
   /**
-   * `make` creates an ordinary grant. `first` creates the bootstrap grant and enables access
-   * control; it is rejected if access control is already enabled. `again` repeats the bootstrap,
+   * `create` creates an ordinary grant. `bootstrap` creates the first grant and enables access
+   * control; it is rejected if access control is already enabled. `rebootstrap` repeats it,
    * replacing the grant of this name.
    */
-  readonly purpose: 'make' | 'first' | 'again';
+  readonly purpose: 'create' | 'bootstrap' | 'rebootstrap';
 }
 /** Since level 6. */
 export interface ChangeGrant {

@@ -127,7 +127,7 @@ export function principalAsOf(
 }
 
 async function authenticateOnLeader(context: CallContext, caller: Caller): Promise<Principal> {
-  const auth = await context.node.authenticate(credentialsOf(caller), caller.deadlineOnly);
+  const auth = await context.node.authenticate(credentialsOf(caller), caller.withoutSignal);
   if (auth !== undefined) return toPrincipal(context, caller, auth);
   // This node is the leader, or the leader's version does not support the request. Fall back to a
   // linearizable read.
@@ -136,7 +136,7 @@ async function authenticateOnLeader(context: CallContext, caller: Caller): Promi
     minRevision: NO_MIN_REVISION,
     maxStalenessMs: 0,
   } as const;
-  return (await authorizeRead(context, { ...options, ...caller.deadlineOnly }, caller)).principal;
+  return (await authorizeRead(context, { ...options, ...caller.withoutSignal }, caller)).principal;
 }
 
 /**
@@ -150,10 +150,10 @@ export async function submitAsClient(
   caller: Caller,
   submit: (options: WriteOptions) => Promise<ApplyResult>,
 ): Promise<{ readonly result: ApplyResult; readonly principal: Principal }> {
-  const isBootstrap = command.kind === 'makeGrant' && command.purpose !== 'make';
+  const isBootstrap = command.kind === 'makeGrant' && command.purpose !== 'create';
   const submitAs = async (principal: Principal) => {
     const { name: actor, grant } = principal;
-    const { signal, deadline } = caller.deadlineOnly;
+    const { signal, deadline } = caller.withoutSignal;
     // Fields are listed explicitly: spreading would give each object its own V8 hidden class.
     const options: WriteOptions = {
       requestId,

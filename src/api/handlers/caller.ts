@@ -35,7 +35,7 @@ export interface Caller {
    * carry no abort signal: creating one per call would cost more than letting a cancelled call
    * finish.
    */
-  readonly deadlineOnly: CallOptions;
+  readonly withoutSignal: CallOptions;
   /**
    * Options for longer waits, with a signal that is aborted when the client cancels or disconnects.
    */

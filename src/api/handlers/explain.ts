@@ -48,7 +48,7 @@ export async function explain(
         throw error;
       }
     },
-    heartbeatMs: (ns, id) => node.lastHeartbeat(ns, id, caller.deadlineOnly),
+    heartbeatMs: (ns, id) => node.lastHeartbeat(ns, id, caller.withoutSignal),
   };
   return instanceId === ''
     ? explainService(sources, namespace, serviceName)

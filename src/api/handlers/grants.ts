@@ -65,7 +65,8 @@ export async function bootstrap(
   checkIdempotency(input, context.limits);
   if (proof === '') requireAdminHost(context, caller);
   else await checkBootstrapSecret(context, proof);
-  const purpose = proof !== '' && (await isAccessEnabled(context, caller)) ? 'again' : 'first';
+  const purpose =
+    proof !== '' && (await isAccessEnabled(context, caller)) ? 'rebootstrap' : 'bootstrap';
   const fields = { name: BOOTSTRAP_NAME, rules: [ADMIN_RULE], endsAtMs: 0, purpose } as const;
   return create(context, fields, { ...input, expiresInMs: 0, proof: undefined }, caller);
 }
@@ -77,7 +78,7 @@ export async function createGrant(
 ): Promise<GrantResponse> {
   const { proof, ...fields } = parseGrant(input, context.limits, context.clock.unixNow());
   requireAdminHost(context, caller);
-  return create(context, { ...fields, purpose: 'make' }, { ...input, proof }, caller);
+  return create(context, { ...fields, purpose: 'create' }, { ...input, proof }, caller);
 }
 
 export async function changeGrant(
@@ -149,7 +150,7 @@ async function create(
   // empty: a matching id would let a retry replace the grant's token.
   const command = { kind: 'makeGrant', proof, ...fields, requestId: '' } as const;
   // Values that are generated or computed per attempt are excluded from the fingerprint.
-  const fixed = { purpose: 'make', endsAtMs: rawExpiry(request) } as const;
+  const fixed = { purpose: 'create', endsAtMs: rawExpiry(request) } as const;
   const isRandom = request.proof === undefined && secret === '';
   const stable = { ...command, ...fixed, proof: isRandom ? tokenProof('') : proof };
   const call = { requestId, fingerprint: fingerprintOf(stable) };
@@ -187,7 +188,7 @@ async function submitGrant(
   );
   if (result.kind !== 'granted') throw toError(result, principal);
   const { revision } = result;
-  await node.read({ ...staleRead(revision), ...caller.deadlineOnly });
+  await node.read({ ...staleRead(revision), ...caller.withoutSignal });
   await waitForMembers(context, revision);
   const grant = node.registry.grants.byName(command.name);
   if (grant === undefined)
@@ -209,7 +210,7 @@ async function waitForMembers({ node, clock }: CallContext, revision: Revision):
  * lost token.
  */
 async function isAccessEnabled({ node }: CallContext, caller: Caller): Promise<boolean> {
-  await node.read({ ...staleRead(), consistency: 'linearizable', ...caller.deadlineOnly });
+  await node.read({ ...staleRead(), consistency: 'linearizable', ...caller.withoutSignal });
   return node.registry.grants.enabled;
 }
 

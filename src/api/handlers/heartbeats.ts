@@ -39,7 +39,7 @@ export async function heartbeat(
     beats.length > BEATS_PER_STEP ? await node.slicer.run(filtering) : runSteps(filtering);
   const send = ({ grant }: Principal): Promise<HeartbeatResult> => {
     const batch = grant === undefined ? valid : valid.map((beat) => withGrant(grant.number, beat));
-    return node.heartbeat(batch, caller.deadlineOnly);
+    return node.heartbeat(batch, caller.withoutSignal);
   };
   let result = await send(principal);
   // An unauthorized client gets `unknown` for every beat, so any other result proves authorization.

@@ -41,7 +41,7 @@ export async function getInstance(
   const record = redact(stored, secretScope(principal.grant));
   const instance =
     read.consistency === 'linearizable'
-      ? await withExactHeartbeat(context, record, caller.deadlineOnly)
+      ? await withExactHeartbeat(context, record, caller.withoutSignal)
       : record.encoded;
   return { revision, ageMs, instance, checks: checkResults(record) };
 }

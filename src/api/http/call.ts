@@ -214,15 +214,15 @@ function callerOf(
   response: ServerResponse,
   extraTimeoutMs: number,
 ): Caller {
-  const deadlineOnly = { deadline: context.clock.now() + timeoutMs + extraTimeoutMs };
+  const withoutSignal = { deadline: context.clock.now() + timeoutMs + extraTimeoutMs };
   let withSignal: ReturnType<Caller['cancellable']> | undefined;
   return {
     origin: () => clientOriginOf(request.socket),
     credentials: new Credentials(() => tokenOf(request)),
-    deadlineOnly,
+    withoutSignal,
     peer: () => `${request.socket.remoteAddress ?? ''}:${request.socket.remotePort ?? 0}`,
     cancellable() {
-      withSignal ??= { ...deadlineOnly, signal: disconnectSignal(response) };
+      withSignal ??= { ...withoutSignal, signal: disconnectSignal(response) };
       return withSignal;
     },
   };

@@ -102,7 +102,7 @@ export const normalizeNames = (
 export function integerArg(min: number, max: number): (text: string) => number {
   return (text) => {
     const value = parseWholeNumber(unquote(text));
-    const hint = groupingHint(text);
+    const hint = digitSeparatorHint(text);
     if (value !== undefined && value >= min && value <= max && hint === '') return value;
     throw new InvalidArgumentError(`It must be a whole number, ${min} to ${max}${hint}.`);
   };
@@ -112,7 +112,7 @@ export function integerArg(min: number, max: number): (text: string) => number {
  * Returns an error suffix if the number has digit grouping: 1,000 and 1.000 are ambiguous across
  * locales.
  */
-export function groupingHint(text: string): string {
+export function digitSeparatorHint(text: string): string {
   const plain = unquote(text);
   const isGrouped = /^[1-9]\d{0,2}(?:[,._'’\s]\d{3})+$/.test(plain);
   return isGrouped ? `: use ${plain.replaceAll(/\D/g, '')}` : '';
@@ -134,7 +134,7 @@ export function durationArg(
   return (text) => {
     const plain = unquote(text);
     const value = parseWholeNumber(plain) ?? (parseDuration(plain) ?? Number.NaN) / ms;
-    const hint = groupingHint(text);
+    const hint = digitSeparatorHint(text);
     if (value >= min && value <= max && hint === '') return value;
     throw new InvalidArgumentError(
       `It must be ${min} to ${max} ${unit}, or a time like ${example}${hint}.`,

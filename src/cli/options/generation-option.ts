@@ -1,13 +1,13 @@
 // --generation, shared by the commands that support fencing.
 import { InvalidArgumentError, Option } from 'commander';
 import { unquote } from '../../lib/unquote.ts';
-import { groupingHint } from './client-options.ts';
+import { digitSeparatorHint } from './client-options.ts';
 
 /** The value stays a string, because a generation is a 64-bit integer. */
 export function generationOption(): Option {
   return new Option('--generation <n>', 'only if this generation is current').argParser((text) => {
     const plain = unquote(text);
     if (/^\d{1,16}$/.test(plain)) return plain;
-    throw new InvalidArgumentError(`It must be a whole number${groupingHint(text)}.`);
+    throw new InvalidArgumentError(`It must be a whole number${digitSeparatorHint(text)}.`);
   });
 }

@@ -1,7 +1,7 @@
 // --at-revision, shared by the commands that support historical reads.
 import { InvalidArgumentError, Option } from 'commander';
 import { unquote } from '../../lib/unquote.ts';
-import { groupingHint } from './client-options.ts';
+import { digitSeparatorHint } from './client-options.ts';
 import { CommandFailed } from '../context.ts';
 import { EXIT } from '../../lib/exit-codes.ts';
 
@@ -13,7 +13,7 @@ export const revisionOption = (): Option =>
   ).argParser((text) => {
     const plain = unquote(text);
     if (/^0*[1-9]\d{0,15}$/.test(plain)) return plain;
-    throw new InvalidArgumentError(`It must be a whole number above 0${groupingHint(text)}.`);
+    throw new InvalidArgumentError(`It must be a whole number above 0${digitSeparatorHint(text)}.`);
   });
 
 /**

@@ -44,10 +44,11 @@ export class FilteredView implements ServiceView {
   }
 
   get freshness(): Freshness {
-    const { feed, revision } = this.#service;
-    if (feed === undefined) return { live: false, revision: '', ageMs: Number.POSITIVE_INFINITY };
-    const ageMs = Math.max(0, Math.round(this.#runtime.now() - feed.lastMessageMs));
-    return { live: feed.live, revision: String(revision), ageMs };
+    const { watchStatus, revision } = this.#service;
+    if (watchStatus === undefined)
+      return { live: false, revision: '', ageMs: Number.POSITIVE_INFINITY };
+    const ageMs = Math.max(0, Math.round(this.#runtime.now() - watchStatus.lastMessageMs));
+    return { live: watchStatus.live, revision: String(revision), ageMs };
   }
 
   async ready({ signal, min = 1 }: ReadyOptions = {}): Promise<void> {
@@ -75,9 +76,9 @@ export class FilteredView implements ServiceView {
   }
 
   explain(remarks: readonly string[] = []): string {
-    const { name, namespace, feed, rejection } = this.#service;
+    const { name, namespace, watchStatus, rejection } = this.#service;
     if (rejection !== undefined) return `the registry rejected the watch: ${rejection.message}`;
-    if (feed === undefined) return 'the registry has not responded yet';
+    if (watchStatus === undefined) return 'the registry has not responded yet';
     const all = [...this.#service.records];
     const matching = all.filter(({ instance }) => this.#matches(instance));
     const counts = countEach([
@@ -128,7 +129,7 @@ export class FilteredView implements ServiceView {
   }
 
   #isReady(min: number): boolean {
-    return this.#service.feed !== undefined && this.#instances.length >= min;
+    return this.#service.watchStatus !== undefined && this.#instances.length >= min;
   }
 
   #matches({ tags, ports }: Instance): boolean {

@@ -9,9 +9,9 @@ import type { EmitEvent } from '../core/events.ts';
 import type { RegistryApi } from '../core/registry-api.ts';
 import type { Outage } from '../core/outage.ts';
 import { combineHolds } from './drain-holds.ts';
-import { type FetchChecks, type Feed, WatchedService } from './watched-service.ts';
+import { type FetchChecks, type WatchStatus, WatchedService } from './watched-service.ts';
 
-interface Stream extends Feed {
+interface Stream extends WatchStatus {
   live: boolean;
   lastMessageMs: number;
   readonly namespace: string;
@@ -77,7 +77,7 @@ export class WatchStreams {
     this.#services.set(key, service);
     const state = this.#api.staticState?.(name);
     if (state !== undefined) {
-      service.feed = {
+      service.watchStatus = {
         live: true,
         get lastMessageMs() {
           return runtime.now();
@@ -191,7 +191,7 @@ export class WatchStreams {
       // While two streams cover a service, one may lag behind the other.
       const isStale = revision < service.revision && snapshot?.isFirst !== false;
       const own = byName.get(service.name) ?? [];
-      service.feed = stream;
+      service.watchStatus = stream;
       service.markOnline();
       if (isStale) continue;
       if (service.rejection !== undefined)
@@ -289,5 +289,5 @@ export class WatchStreams {
 /** Marks the stream and its services as disconnected. */
 function markOffline(stream: Stream): void {
   stream.live = false;
-  for (const service of stream.services) if (service.feed === stream) service.markOffline();
+  for (const service of stream.services) if (service.watchStatus === stream) service.markOffline();
 }

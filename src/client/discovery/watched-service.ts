@@ -10,7 +10,7 @@ import { DrainHolds } from './drain-holds.ts';
 import { type Instance, instanceFrom, STATUSES } from './instance.ts';
 
 /** The watch that supplies the records. Several services may share it. */
-export interface Feed {
+export interface WatchStatus {
   /** True if the watch is connected and has delivered a snapshot. */
   readonly live: boolean;
   /** The time of the last message, on the monotonic clock. */
@@ -66,7 +66,7 @@ export class WatchedService {
   readonly namespace: string;
   readonly name: string;
   /** Undefined before the first response. */
-  feed: Feed | undefined;
+  watchStatus: WatchStatus | undefined;
   /** The revision of the cached records. */
   revision = -1;
   /** The error with which the registry rejected the watch, if any. */

@@ -35,7 +35,7 @@ export class LeadershipTracker {
 
   /**
    * Called once this node's own no-op, and thus every earlier committed entry, is applied. `nowMs`
-   * is monotonic time, and excludes any process pause that has not been reported yet.
+   * is monotonic time, capped to exclude a process pause that the loop has not accounted for yet.
    */
   onElected(term: Term, nowMs: number): void {
     const { core, registry, registryTime, leases, router } = this.#node;

@@ -17,26 +17,26 @@ interface DurabilityListener {
 
 export class MarkerGate {
   readonly #node: Context;
-  readonly #runner: DurabilityListener;
+  readonly #listener: DurabilityListener;
   /** The sequence of the batch that makes this node a member, until the marker is written. */
   #memberSequence: number | undefined;
   /** The newest batch that became durable while the gate was closed. It covers all earlier ones. */
   #waiting: PersistBatch | undefined;
   #stopped = false;
 
-  constructor(node: Context, runner: DurabilityListener) {
+  constructor(node: Context, listener: DurabilityListener) {
     this.#node = node;
-    this.#runner = runner;
+    this.#listener = listener;
   }
 
   /** A new configuration took effect. It becomes durable with batch `sequence`. */
   onConfiguration(sequence: number): void {
-    if (this.#node.marker.due) this.#memberSequence ??= sequence;
+    if (this.#node.marker.needsWrite) this.#memberSequence ??= sequence;
   }
 
   /**
    * Called when this batch and all earlier ones are durable. Returns true if their durability may
-   * be reported to Raft now. Otherwise the runner is called back later with this batch or a newer
+   * be reported to Raft now. Otherwise the listener is called back later with this batch or a newer
    * one.
    */
   allows(batch: PersistBatch): boolean {
@@ -67,6 +67,6 @@ export class MarkerGate {
     const newest = defined(this.#waiting, 'a durable batch is waiting for the membership marker');
     this.#memberSequence = undefined;
     this.#waiting = undefined;
-    this.#runner.onDurable(newest);
+    this.#listener.onDurable(newest);
   }
 }

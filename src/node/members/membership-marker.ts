@@ -22,7 +22,7 @@ export class MembershipMarker {
   }
 
   /** Whether the configuration in effect names this incarnation and the marker is unwritten. */
-  get due(): boolean {
+  get needsWrite(): boolean {
     const { record, selfStatus } = this.#node.membership;
     return this.#state !== 'written' && record !== undefined && selfStatus !== 'outside';
   }
@@ -38,7 +38,7 @@ export class MembershipMarker {
    * before anything else starts.
    */
   async writeAtStart(lastIndex: LogIndex): Promise<void> {
-    if (this.due && this.#node.membership.index <= lastIndex) await this.write();
+    if (this.needsWrite && this.#node.membership.index <= lastIndex) await this.write();
   }
 
   /**

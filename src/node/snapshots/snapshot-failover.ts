@@ -13,9 +13,9 @@ const WAIT_FACTOR = 5;
 /**
  * How long a source may be unresponsive once another node leads. A paused source is
  * indistinguishable from a partitioned one, and the new leader may have no quorum without this
- * node, so the timeout grows with the work that a restart would discard. After one change of source
- * the timeout is `STALLED_MS`, so that successive leaders that each pause cannot starve the
- * transfer.
+ * node, so the timeout grows with the progress that restarting the transfer would discard. After
+ * one change of source the timeout is `STALLED_MS`, so that successive leaders that each pause
+ * cannot starve the transfer.
  */
 export function switchTimeoutMs(transferredForMs: number, hasSwitched: boolean): number {
   if (hasSwitched) return STALLED_MS;

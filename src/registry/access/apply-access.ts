@@ -37,10 +37,10 @@ function noopResult(
     case 'makeGrant': {
       const isRetry = existing !== undefined && existing.requestId === body.requestId;
       if (isRetry && body.requestId !== '') return undefined;
-      if (body.purpose === 'first' && grants.access !== undefined) {
+      if (body.purpose === 'bootstrap' && grants.access !== undefined) {
         return { kind: 'notGranted', revision, why: 'closed' };
       }
-      if (body.purpose !== 'make') return undefined;
+      if (body.purpose !== 'create') return undefined;
       if (existing !== undefined && !isExpired(existing, unixTimeMs)) {
         return { kind: 'notGranted', revision, why: 'taken' };
       }
@@ -92,7 +92,7 @@ function write(
     const { proof, rules, endsAtMs, requestId } = body;
     const fields = { madeAtMs, endsAtMs, madeBy, requestId };
     putGrant(state, { name, number: at, proof, rules, view: apiViewOf(rules), ...fields });
-    if (body.purpose === 'first') enableAccessControl(state, madeAtMs);
+    if (body.purpose === 'bootstrap') enableAccessControl(state, madeAtMs);
   } else {
     const existing = state.grants.byName.get(name)?.grant;
     assert(existing !== undefined, 'the grant to change must exist');

@@ -57,7 +57,7 @@ function needsNoGrant(body: CommandBody): boolean {
     case 'allocate':
       return true;
     case 'makeGrant':
-      return body.purpose !== 'make';
+      return body.purpose !== 'create';
     case 'register':
     case 'registerBatch':
     case 'deregister':

@@ -10,8 +10,8 @@ import {
 import type { AccessCommand } from '../access/apply-access.ts';
 import { decodeCredential, encodeCredential, rulesAt, ruleToArray } from './grant-codec.ts';
 
-/** Create, bootstrap, and repeat bootstrap (`MakeGrant.purpose`). Encoded by index: append only. */
-const PURPOSES = ['make', 'first', 'again'] as const;
+/** The values of `MakeGrant.purpose`. Encoded by index: append only. */
+const PURPOSES = ['create', 'bootstrap', 'rebootstrap'] as const;
 
 export function accessCommandToFields(body: AccessCommand): readonly unknown[] {
   switch (body.kind) {

@@ -119,8 +119,8 @@ async function build(directory: string, plan: EpochPlan): Promise<Epoch> {
 async function metaAt({ meta, records }: EpochSource, at: Revision): Promise<RegistryMeta> {
   const hasher = stateHasher();
   for await (const batch of records()) for (const record of batch) hasher.add(record);
-  const { hash: expected, ...stamp } = meta;
-  const hash = hasher.hash(stamp);
+  const { hash: expected, ...fields } = meta;
+  const hash = hasher.hash(fields);
   if (hash !== expected) {
     const detail = `the records have the hash ${hash} instead of ${expected}`;
     throw new DataDirError(
@@ -128,7 +128,7 @@ async function metaAt({ meta, records }: EpochSource, at: Revision): Promise<Reg
       `The data changed after it was verified: ${detail}. ${RETRY_ADVICE}`,
     );
   }
-  const next = { ...stamp, revision: at };
+  const next = { ...fields, revision: at };
   return { ...next, hash: hasher.hash(next) };
 }
 
@@ -147,14 +147,14 @@ export async function verifyIntact(directory: string): Promise<void> {
 async function writeState(
   directory: string,
   header: SnapshotHeader,
-  owner: string,
+  incarnation: string,
   { records }: EpochSource,
 ): Promise<void> {
   const paths = statePaths(directory);
-  const host = {
+  const stageContext = {
     paths,
     files: stateFiles,
-    owner,
+    owner: incarnation,
     stateHasher,
     onDisk: async <T>(action: string, run: () => Promise<T>): Promise<T> => {
       try {
@@ -166,7 +166,7 @@ async function writeState(
     reopen: (exchange: () => Promise<void>) => exchange(),
   };
   await stateFiles.makeDirectory(paths.current);
-  const stage = await openStage(host, header);
+  const stage = await openStage(stageContext, header);
   try {
     for await (const batch of records()) await stage.add(batch);
     await stage.seal().catch((error: unknown) => {
@@ -175,7 +175,7 @@ async function writeState(
       throw new DataDirError(EXIT.damagedData, detail, error);
     });
   } finally {
-    await stage.abandon();
+    await stage.close();
   }
   await swapStates(stateFiles, paths);
 }

@@ -118,7 +118,7 @@ export class LevelStage implements SnapshotStage {
   }
 
   async discard(): Promise<void> {
-    if (!(await this.abandon())) return;
+    if (!(await this.close())) return;
     const { files, paths, onDisk } = this.#context;
     await onDisk('Removing a snapshot', () => discardStaged(files, paths));
   }
@@ -127,7 +127,7 @@ export class LevelStage implements SnapshotStage {
    * Closes the database without removing files; the next open decides what to keep. Returns false
    * if the stage has already ended.
    */
-  async abandon(): Promise<boolean> {
+  async close(): Promise<boolean> {
     await this.#running.catch(() => undefined);
     if (this.#phase === 'ended') return false;
     this.#phase = 'ended';

@@ -233,7 +233,7 @@ class LevelStateStore implements StateStore {
 
   async stage(header: SnapshotHeader): Promise<SnapshotStage> {
     while (this.#installing !== undefined) await this.#installing;
-    await this.#stage?.abandon();
+    await this.#stage?.close();
     const { files, paths } = this.#base;
     await this.#onDisk('Removing a snapshot', () => discardStaged(files, paths));
     const stage = await openStage(
@@ -292,7 +292,7 @@ class LevelStateStore implements StateStore {
 
   async close(): Promise<void> {
     await this.#installing?.catch(() => undefined);
-    await this.#stage?.abandon();
+    await this.#stage?.close();
     await this.#database.close();
   }
 }

@@ -108,7 +108,7 @@ export const corruptionMutants: readonly Mutant[] = [
     'entries are acknowledged before the membership note is stored',
     simulation,
     'node/members/marker-gate.ts',
-    'if (this.#node.marker.due) this.#memberSequence ??= sequence;',
+    'if (this.#node.marker.needsWrite) this.#memberSequence ??= sequence;',
     '',
   ),
   damagedLog(

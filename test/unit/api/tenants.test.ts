@@ -34,7 +34,7 @@ async function runTenant(hasOther: boolean): Promise<Transcript> {
       rules: [{ rights: ['operate'], namespace: '*', service: '*' }],
       endsAtMs: 0,
       requestId: '',
-      purpose: 'first',
+      purpose: 'bootstrap',
     },
     { requestId: '', actor: '', from: '' },
   );

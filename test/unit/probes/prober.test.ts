@@ -239,7 +239,9 @@ describe('every check', () => {
   test('does not connect to a denied address', async () => {
     let connections = 0;
     const port = await tcpInstance(() => connections++);
-    const denied = failed('127.0.0.1 is a loopback address, not opened by check_targets');
+    const denied = failed(
+      '127.0.0.1 is a loopback address, blocked unless check_targets allows it',
+    );
     for (const host of ['127.0.0.1', 'payment.example']) {
       expect(await probe(port, tcp, { host, loopback: false })).toEqual(denied);
     }

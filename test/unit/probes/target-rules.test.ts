@@ -26,7 +26,7 @@ describe('the default target rules', () => {
     '::ffff:7f00:1',
   ])('allow %s only if all members are on loopback', (address) => {
     expect(rules(address, false)).toBe(
-      `${address} is a loopback address, not opened by check_targets`,
+      `${address} is a loopback address, blocked unless check_targets allows it`,
     );
     expect(rules(address, true)).toBeUndefined();
   });
@@ -49,7 +49,9 @@ describe('the default target rules', () => {
     ['::a9fe:a9fe', 'an IPv4 address inside an IPv6 address'],
   ] as const)('deny %s: %s', ([address, label]) => {
     for (const loopback of [false, true]) {
-      expect(rules(address, loopback)).toBe(`${address} is ${label}, not opened by check_targets`);
+      expect(rules(address, loopback)).toBe(
+        `${address} is ${label}, blocked unless check_targets allows it`,
+      );
     }
   });
 });
@@ -69,7 +71,7 @@ describe('--check-targets', () => {
     const wide = rulesOf('0.0.0.0/0', '::/0');
     expect(wide('203.0.113.7', false)).toBeUndefined();
     for (const address of ['127.0.0.1', '169.254.169.254', '100.100.100.200', 'fe80::1', '::1']) {
-      expect(wide(address, false)).toMatch(/not opened by check_targets$/);
+      expect(wide(address, false)).toMatch(/blocked unless check_targets allows it$/);
     }
     const narrow = rulesOf('0.0.0.0/0', '127.0.0.0/8', '169.254.7.0/24');
     expect(narrow('127.0.0.1', false)).toBeUndefined();

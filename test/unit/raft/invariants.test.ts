@@ -190,7 +190,7 @@ describe('invariants', () => {
       },
     },
     'uncommitted bytes counted twice': {
-      message: /counted once/,
+      message: /not negative/,
       apply: (role) => {
         role.uncommittedBytes = -1;
       },

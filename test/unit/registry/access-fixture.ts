@@ -10,10 +10,10 @@ export const LEVEL = 6;
 export function makeGrant(name: string, allow: string, more: Partial<MakeGrant> = {}): MakeGrant {
   const rules = parseRules('allow', [allow]);
   const proof = { kind: 'token', digest: `digest of ${name}` } as const;
-  const rest = { endsAtMs: 0, requestId: '', purpose: 'make' } as const;
+  const rest = { endsAtMs: 0, requestId: '', purpose: 'create' } as const;
   return { kind: 'makeGrant', name, proof, rules, ...rest, ...more };
 }
-export const bootstrapGrant = makeGrant('bootstrap', 'all:*', { purpose: 'first' });
+export const bootstrapGrant = makeGrant('bootstrap', 'all:*', { purpose: 'bootstrap' });
 
 export interface AccessFixture extends Session {
   readonly as: (name: string) => HeaderFields;

@@ -113,7 +113,7 @@ const makeGrant = (name: string, proof: Credential): MakeGrant => ({
   rules,
   endsAtMs: 9,
   requestId: 'r',
-  purpose: 'make',
+  purpose: 'create',
 });
 
 const commands: Readonly<Record<string, Command>> = {
@@ -194,7 +194,10 @@ function addressRecords(): RegistryImage {
 function grantRecords(level = 6): RegistryImage {
   const { requestId: _, ...times } = header;
   const { apply, image } = sessionOf({}, undefined, level);
-  apply({ ...makeGrant('bootstrap', { kind: 'token', digest: 'ab' }), purpose: 'first' }, times);
+  apply(
+    { ...makeGrant('bootstrap', { kind: 'token', digest: 'ab' }), purpose: 'bootstrap' },
+    times,
+  );
   const by = { ...times, grant: rev(1) };
   apply(makeGrant('office', { kind: 'network', ranges: ['10.0.0.0/8', '::/0'] }), by);
   apply(makeGrant('web', { kind: 'certificate' }), by);

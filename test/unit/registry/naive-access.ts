@@ -44,7 +44,7 @@ export class NaiveAccess {
       case 'makeGrant':
       case 'changeGrant':
       case 'revokeGrant': {
-        if (body.kind === 'makeGrant' && body.purpose !== 'make') return undefined;
+        if (body.kind === 'makeGrant' && body.purpose !== 'create') return undefined;
         if (grant === undefined) return unknown;
         return grant.rules.some(isAdminRule) ? undefined : denied;
       }
@@ -130,15 +130,15 @@ export class NaiveAccess {
     if (body.kind === 'makeGrant') {
       const known = this.#grants.get(body.name);
       const isRetry = body.requestId !== '' && known?.requestId === body.requestId;
-      if (!isRetry && body.purpose === 'first' && this.isClosed) {
+      if (!isRetry && body.purpose === 'bootstrap' && this.isClosed) {
         return { kind: 'notGranted', revision: now, why: 'closed' };
       }
-      if (!isRetry && body.purpose === 'make' && known !== undefined) {
+      if (!isRetry && body.purpose === 'create' && known !== undefined) {
         return { kind: 'notGranted', revision: now, why: 'taken' };
       }
       const { name, rules, requestId } = body;
       this.#grants.set(name, { number: next, rules, requestId });
-      if (body.purpose === 'first') this.isClosed = true;
+      if (body.purpose === 'bootstrap') this.isClosed = true;
       return { kind: 'granted', revision: next };
     }
     if (body.kind === 'changeGrant') {

@@ -42,7 +42,7 @@ beforeAll(async () => {
   };
   const allow = (name: string, rules: string, address: string) =>
     write(makeGrant(name, rules, { proof: { kind: 'network', ranges: [`${address}/32`] } }));
-  await write(makeGrant('bootstrap', 'all:*', { purpose: 'first' }));
+  await write(makeGrant('bootstrap', 'all:*', { purpose: 'bootstrap' }));
   await allow('restricted', 'read:*/web', RESTRICTED);
   await allow('unrestricted', 'read:*', UNRESTRICTED);
   await pollUntil(

@@ -92,7 +92,7 @@ test.for(['127.0.0.1', '::ffff:127.0.0.1'])(
       });
       expect(['granted', 'revoked']).toContain(kind);
     };
-    await write(makeGrant('bootstrap', 'all:*', { purpose: 'first' }));
+    await write(makeGrant('bootstrap', 'all:*', { purpose: 'bootstrap' }));
     await write(network('office', 'read:default/payment', ['127.0.1.0/24']));
     await write(network('host', 'read:*', ['127.0.1.9/32']));
 

@@ -48,7 +48,7 @@ function complete(write: Deferred<void> | undefined): Promise<void> {
 function harness() {
   const trace: string[] = [];
   const writes: Deferred<void>[] = [];
-  const membership = { due: false, noteWrite: deferred<void>() };
+  const membership = { needsWrite: false, noteWrite: deferred<void>() };
   const runner = new ReadyRunner(
     nodeOf({
       clock: { now: () => 0 },
@@ -63,8 +63,8 @@ function harness() {
         read: () => Promise.reject(new Error('rot')),
       },
       marker: {
-        get due() {
-          return membership.due;
+        get needsWrite() {
+          return membership.needsWrite;
         },
         write() {
           trace.push('note');
@@ -165,7 +165,7 @@ describe('a Ready', () => {
     const configuration = { index: logIndex(7), payload: new Uint8Array() };
     const steps = (): readonly string[] => trace.filter((line) => !line.startsWith('append'));
     runner.run(ready({ persist: batch(1), sendAfterPersist: [envelope(1)] }));
-    membership.due = true;
+    membership.needsWrite = true;
     runner.run(ready({ persist: batch(2), sendAfterPersist: [envelope(2)], configuration }));
     await complete(writes[0]);
     expect(steps()).toEqual(['configuration 7', 'persisted 1', 'send 1']);
@@ -177,7 +177,7 @@ describe('a Ready', () => {
     runner.run(ready({ sendNow: [envelope(4)], sendAfterPersist: [envelope(5)] }));
     await settle();
     expect(steps().slice(3)).toEqual(['note', 'taken 40', 'send 4']);
-    membership.due = false;
+    membership.needsWrite = false;
     await complete(membership.noteWrite);
     const released = ['persisted 3', 'send 2', 'send 3', 'install 40', 'send 5'];
     expect(steps().slice(6)).toEqual(released);
@@ -188,7 +188,7 @@ describe('a Ready', () => {
 
   test('also holds later batches if another configuration precedes the membership marker (G14)', async () => {
     const { trace, writes, runner, membership } = harness();
-    membership.due = true;
+    membership.needsWrite = true;
     const steps = (): readonly string[] =>
       trace.filter((line) => /^(note|persisted|send)/.test(line));
     for (const [sequence, index] of [7, 8, 9].entries()) {
@@ -200,7 +200,7 @@ describe('a Ready', () => {
       await complete(write);
     }
     expect(steps()).toEqual(['note']);
-    membership.due = false;
+    membership.needsWrite = false;
     await complete(membership.noteWrite);
     expect(steps().slice(1)).toEqual(['persisted 3', 'send 1', 'send 2', 'send 3']);
   });
@@ -209,7 +209,7 @@ describe('a Ready', () => {
     const configuration = { index: logIndex(7), payload: new Uint8Array() };
     const [failing, stopped] = [harness(), harness()];
     for (const { runner, writes, membership } of [failing, stopped]) {
-      membership.due = true;
+      membership.needsWrite = true;
       runner.run(ready({ persist: batch(1), sendAfterPersist: [envelope(1)], configuration }));
       writes[0]?.resolve();
     }

@@ -43,7 +43,7 @@ describe('access control', () => {
     const { apply, registry, send } = fixtureOf({});
     const lost = registry.grants.byName('bootstrap')?.number;
     const proof = { kind: 'token', digest: 'another' } as const;
-    expect(apply({ ...bootstrapGrant, proof, purpose: 'again' }).result.kind).toBe('granted');
+    expect(apply({ ...bootstrapGrant, proof, purpose: 'rebootstrap' }).result.kind).toBe('granted');
     expect(registry.grants.byDigest('digest of bootstrap')).toBeUndefined();
     expect(registry.grants.byNumber(lost ?? NONE)).toBeUndefined();
     expect(apply(at('a', 'web'), { grant: lost ?? NONE }).result.kind).toBe('unknownCaller');

@@ -104,7 +104,7 @@ const grantBody: fc.Arbitrary<CommandBody> = fc.oneof(
     rules,
     endsAtMs: count,
     requestId: text,
-    purpose: fc.constantFrom('make', 'first', 'again'),
+    purpose: fc.constantFrom('create', 'bootstrap', 'rebootstrap'),
   }),
   tagged('changeGrant', {
     name: text,
