@@ -1,4 +1,6 @@
 // The client's exports for the rest of Rollcall. It depends on schema/, not on server code.
+export type { InstancesInUse } from './core/acknowledger.ts';
+export { runBounded } from './core/bounded-concurrency.ts';
 export { takeBackup } from './core/backup.ts';
 export type { ServiceCaller } from './adapters/caller.ts';
 export { isRetryable, isUnavailable } from './adapters/attempts.ts';

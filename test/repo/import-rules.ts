@@ -42,6 +42,7 @@ export const FOLDERS: Readonly<Record<string, readonly string[]>> = {
   // The SDK's in-memory test registry reuses the real state machine.
   'client/testing': ['client', 'explain', 'registry', 'schema', 'lib'],
   proxy: ['client', 'schema', 'lib'],
+  mirror: ['client', 'schema', 'lib'],
   server: [
     'api',
     'transport',
@@ -60,6 +61,7 @@ export const FOLDERS: Readonly<Record<string, readonly string[]>> = {
   cli: [
     'server',
     'proxy',
+    'mirror',
     'storage',
     'registry',
     'client',

@@ -10,6 +10,7 @@ import { addHeartbeat } from './heartbeat.ts';
 import { addHistory } from './history.ts';
 import { addGet, addInstances, addServices } from './lists.ts';
 import { addMember, addMembers, addTransferLeader } from './members.ts';
+import { addMirror, addMirrors } from './mirror.ts';
 import { addProxy } from './proxy.ts';
 import { addRecover } from './recover.ts';
 import { addRegister } from './register.ts';
@@ -53,6 +54,9 @@ export function addAllCommands(program: Command, context: CliContext): void {
   addWatch(program, context);
   addTop(program, context);
   addProxy(program, context);
+  program.commandsGroup('Data centres:');
+  addMirror(program, context);
+  addMirrors(program, context);
   program.commandsGroup('Shell:');
   addCompletion(program, context);
 }

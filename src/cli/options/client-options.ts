@@ -231,7 +231,7 @@ function loadToken(
  * Whether to connect through an HTTP proxy. Opt-in, because such a proxy can rarely reach the
  * registry.
  */
-function usesHttpProxy({ environment }: CliContext): boolean {
+export function usesHttpProxy({ environment }: CliContext): boolean {
   const text = environment['ROLLCALL_USE_PROXY'] ?? 'false';
   if (text === 'true') return true;
   if (text === 'false' || text === '') return false;

@@ -12,6 +12,10 @@ const PATH_OPTIONS = new Set([
   '--tls-cert',
   '--tls-key',
   '--token-file',
+  '--from-tls-ca',
+  '--from-tls-cert',
+  '--from-tls-key',
+  '--from-token-file',
   '--out',
 ]);
 

@@ -1,0 +1,168 @@
+// `rollcall mirror` and `rollcall mirrors`: copy instances from another cluster, and inspect that.
+import { hostname } from 'node:os';
+import { type Command, Option } from 'commander';
+import { watchGrantExpiry } from '../../client/index.ts';
+import { ConfigError } from '../../config/config-error.ts';
+import { jsonText } from '../../lib/json-text.ts';
+import { lagText, type MirrorStatus } from '../../lib/mirror-status.ts';
+import { plural } from '../../lib/plural.ts';
+import { printable } from '../../lib/printable.ts';
+import { listMirrors, purgeMirror } from '../../mirror/administration.ts';
+import { type Plan, planSync } from '../../mirror/dry-run.ts';
+import { runMirror } from '../../mirror/mirror.ts';
+import type { MirrorOptions } from '../../mirror/options.ts';
+import { RollcallSource } from '../../mirror/rollcall-source.ts';
+import { SourceError } from '../../mirror/source.ts';
+import type { CliContext } from '../context.ts';
+import {
+  addSourceOptions,
+  mirrorNameArg,
+  sourceClient,
+  sourceFailure,
+  type SourceFlags,
+} from '../mirror/source-options.ts';
+import {
+  addClientOptions,
+  type ClientFlags,
+  durationArg,
+  endpointsOf,
+  newRequestId,
+  type Warn,
+  withClient,
+} from '../options/client-options.ts';
+import {
+  consistencyOption,
+  type ReadFlags,
+  readOptions,
+  withReadClient,
+} from '../options/read-options.ts';
+import { formatTable } from '../output/table.ts';
+import { proxyLog } from '../proxy/proxy-log.ts';
+
+interface MirrorFlags extends SourceFlags {
+  readonly name: string;
+  /** In seconds. */
+  readonly staleAfter: number;
+  readonly dryRun?: true;
+}
+
+/** Proof of freshness can take 6 s, and a takeover a third of this time. */
+const MIN_STALE_AFTER_S = 10;
+const MAX_STALE_AFTER_S = 86_400;
+
+export function addMirror(program: Command, context: CliContext): void {
+  const mirror = program.command('mirror').summary('copy instances from another data centre');
+  const run = mirror
+    .command('rollcall')
+    .summary('mirror another Rollcall cluster')
+    .description(
+      'Keep the instances of another cluster registered in this one. With --name west, its ' +
+        'service payment appears as payment-west. A second process with the same name is a ' +
+        'standby. With --json, print one JSON line per event.',
+    )
+    .requiredOption('--name <name>', 'name of the source, such as west', mirrorNameArg);
+  addSourceOptions(run)
+    .addOption(
+      new Option('--stale-after <time>', 'how long the records outlive an outage of the source')
+        .argParser(durationArg('seconds', MIN_STALE_AFTER_S, MAX_STALE_AFTER_S))
+        .default(30, '30s'),
+    )
+    .option('--dry-run', 'print the changes of the first sync and exit');
+  addClientOptions(run, { namespace: false }).action((flags: MirrorFlags) =>
+    mirrorRollcall(flags, context),
+  );
+
+  const purge = mirror
+    .command('purge')
+    .summary('remove the records of a stopped mirror')
+    .argument('<name>', 'name of the mirror', mirrorNameArg);
+  addClientOptions(purge, { namespace: false }).action((name: string, flags: ClientFlags) =>
+    withClient(flags, context, 'write', async (client) => {
+      const removed = await purgeMirror(client, name, () => newRequestId(context));
+      const text = `removed ${plural(removed, 'record')} of mirror ${name}`;
+      context.print(flags.json === true ? jsonText({ name, removed }) : text);
+    }),
+  );
+}
+
+export function addMirrors(program: Command, context: CliContext): void {
+  const command = program
+    .command('mirrors')
+    .summary('list the active mirrors with their state and lag')
+    .addOption(consistencyOption());
+  addClientOptions(command, { namespace: false }).action((flags: ReadFlags) =>
+    withReadClient(flags, context, async (client) => {
+      const mirrors = await listMirrors(client, { read: readOptions(flags) });
+      if (flags.json === true) return context.print(jsonText({ mirrors: mirrors.map(statusJson) }));
+      if (mirrors.length === 0) return context.warn('no mirror is active');
+      const headings = ['name', 'state', 'records', 'skipped', 'lag', 'process', 'source'];
+      const rows = mirrors.map(({ name, state, records, skipped, lagMs, process, source }) => {
+        return [name, state, records, skipped, lagText(lagMs), process, source];
+      });
+      context.print(formatTable(headings, rows));
+      for (const { name, problem } of mirrors) {
+        if (problem !== '') context.warn(printable(`${name}: ${problem}`));
+      }
+    }),
+  );
+}
+
+const statusJson = ({ lagMs, ...status }: MirrorStatus): object => ({ ...status, lag_ms: lagMs });
+
+async function mirrorRollcall(flags: MirrorFlags, context: CliContext): Promise<void> {
+  const { name, only = [], json = false } = flags;
+  const log = proxyLog(context, json);
+  const warn: Warn = (line, category) => log.write('warn', category, line);
+  const remote = sourceClient(flags, context, (line, category) =>
+    warn(`source: ${line}`, category),
+  );
+  try {
+    const shared = endpointsOf(flags, context).find((one) => remote.endpoints.includes(one));
+    if (shared !== undefined) {
+      throw new ConfigError(`--from: ${shared} is also a local endpoint: set --endpoints`);
+    }
+    await withClient(
+      flags,
+      context,
+      'write',
+      async (client) => {
+        const options: MirrorOptions = {
+          name,
+          client,
+          source: new RollcallSource(remote, { name, only }),
+          staleAfterMs: Math.round(flags.staleAfter * 1000),
+          process: `${hostname()}/${process.pid}/${context.randomHex(4)}`,
+          requestId: () => newRequestId(context),
+          log: (level, event, text) => log.write(level, event, text, { mirror: name }),
+        };
+        if (flags.dryRun === true) return printPlan(await planSync(options), json, context);
+        context.ignoreClosedOutput();
+        context.onHangup(() => {
+          log.write('info', 'reload', 'SIGHUP: reloading the TLS and token files');
+          for (const one of [client, remote]) void one.reloadCredentials();
+        });
+        if (remote.hasCredentials) {
+          void watchGrantExpiry(remote, ({ sentence }) =>
+            warn(`source: ${sentence}`, 'grant-ends'),
+          );
+        }
+        await runMirror(options, context.interruption());
+        log.write('info', 'ended', 'ended; the records stay until their TTL expires');
+      },
+      warn,
+    );
+  } catch (error) {
+    throw error instanceof SourceError ? sourceFailure(error) : error;
+  } finally {
+    remote.close();
+  }
+}
+
+function printPlan(plan: Plan, json: boolean, context: CliContext): void {
+  if (json) return context.print(jsonText(plan));
+  const { changes, skipped } = plan;
+  const rows = changes.map((one) => [one.action, one.namespace, one.service_name, one.instance_id]);
+  if (rows.length > 0) context.print(formatTable(['action', 'namespace', 'service', 'id'], rows));
+  for (const problem of skipped) context.warn(printable(`skipped ${problem}`));
+  context.warn(`dry run: ${plural(changes.length, 'change')}, ${skipped.length} skipped`);
+}

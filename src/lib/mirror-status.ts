@@ -1,0 +1,84 @@
+// The names and metadata with which a mirror marks its records and publishes its status. Shared by
+// the mirror, the nodes and the CLI.
+import { durationText } from './time-text.ts';
+
+/** The metadata key of a mirrored record that names its owner. */
+export const MIRROR_KEY = 'rollcall.mirror';
+/** The metadata key of a record from another data centre. Such a record is not mirrored again. */
+export const DATACENTER_KEY = 'rollcall.datacenter';
+/** The service, in the default namespace, that has one instance for each active mirror. */
+export const MIRROR_SERVICE = 'rollcall-mirror';
+
+const LEASE_PREFIX = 'mirror:';
+/** The id of the instance that the active mirror holds. */
+export const leaseId = (name: string): string => LEASE_PREFIX + name;
+
+/**
+ * - `syncing`: the first snapshot is being copied.
+ * - `synced`: the source was recently confirmed, and its changes are applied.
+ * - `lagging`: the source responds, but the local records are behind it.
+ * - `disconnected`: the source is unreachable, has no quorum or rejects the credentials.
+ * - `stale`: the source has not been confirmed for the records' TTL, so they expire.
+ */
+export const MIRROR_STATES = ['syncing', 'synced', 'lagging', 'disconnected', 'stale'] as const;
+export type MirrorState = (typeof MIRROR_STATES)[number];
+
+export interface MirrorStatus {
+  readonly name: string;
+  /** A MirrorState, or a state of a later version. */
+  readonly state: string;
+  /** The kind and address of the source. */
+  readonly source: string;
+  /** Identifies the active process. */
+  readonly process: string;
+  readonly records: number;
+  readonly skipped: number;
+  /** How far the records are behind the source. */
+  readonly lagMs: number;
+  /** The current error, or else why a record is skipped; '' if there is neither. */
+  readonly problem: string;
+}
+
+/** At most 480 bytes in UTF-8, which fits a metadata value. */
+const shortened = (text: string): string =>
+  text.replaceAll(/[^ -~]/g, '?').replace(/^(.{477}).{4,}$/, '$1...');
+
+export const statusMetadata = (status: MirrorStatus): Record<string, string> => ({
+  state: status.state,
+  source: shortened(status.source),
+  process: shortened(status.process),
+  records: String(status.records),
+  skipped: String(status.skipped),
+  lag_ms: String(Math.round(status.lagMs)),
+  problem: shortened(status.problem),
+});
+
+/**
+ * Decodes the status of an instance of MIRROR_SERVICE that was registered `ageMs` ago. Returns
+ * undefined if it is not a mirror's. The lag of a mirror that is not synced grows with time, which
+ * spares the mirror from publishing it again.
+ */
+export function parseStatus(
+  instanceId: string,
+  metadata: Readonly<Record<string, string>>,
+  ageMs: number,
+): MirrorStatus | undefined {
+  const { state, source = '', process = '', problem = '' } = metadata;
+  if (!instanceId.startsWith(LEASE_PREFIX) || instanceId.includes('@') || state === undefined) {
+    return undefined;
+  }
+  const count = (key: string): number => Number(metadata[key]) || 0;
+  return {
+    name: instanceId.slice(LEASE_PREFIX.length),
+    state,
+    source,
+    process,
+    records: count('records'),
+    skipped: count('skipped'),
+    lagMs: count('lag_ms') + (state === 'synced' ? 0 : Math.max(0, ageMs)),
+    problem,
+  };
+}
+
+export const lagText = (lagMs: number): string =>
+  lagMs < 2000 ? `${Math.round(lagMs)} ms` : durationText(lagMs);

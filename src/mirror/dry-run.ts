@@ -1,0 +1,74 @@
+// Computes the writes of a mirror's first sync without making them.
+import { CheckedWatch } from './checked-watch.ts';
+import type { MirrorOptions } from './options.ts';
+import { serviceOf } from './record.ts';
+import { RecordTable, type Write } from './record-table.ts';
+import { SourceError, type SourceSink } from './source.ts';
+import { runTogether } from './tasks.ts';
+
+export interface PlannedChange {
+  readonly action: 'add' | 'update' | 'remove';
+  readonly namespace: string;
+  readonly service_name: string;
+  readonly instance_id: string;
+}
+
+export interface Plan {
+  readonly changes: readonly PlannedChange[];
+  /** Why records would be skipped. The local cluster's limits and permissions are not checked. */
+  readonly skipped: readonly string[];
+}
+
+const ignore = (): void => undefined;
+
+/** Rejects if either side is unavailable. */
+export async function planSync(options: MirrorOptions): Promise<Plan> {
+  const table = new RecordTable(options, {
+    onDirty: ignore,
+    onWithdrawn: ignore,
+    onSkipped: ignore,
+  });
+  const done = new AbortController();
+  let failure: Error | undefined;
+  const fail = (error: Error): void => {
+    failure ??= error;
+    done.abort();
+  };
+  const endIfComplete = (): void => void (table.isComplete && done.abort());
+  const sink: SourceSink = {
+    beginSnapshot: () => table.beginSnapshot(),
+    put: (record) => table.put(record),
+    remove: (namespace, id) => table.remove(namespace, id),
+    endSnapshot() {
+      table.endSnapshot();
+      endIfComplete();
+    },
+    confirm: ignore,
+    reportProbe(outcome) {
+      if ('problem' in outcome) fail(new SourceError(outcome.problem));
+    },
+    inUse: { ids: () => [], onChange: () => ignore },
+  };
+  const local = new CheckedWatch(options.client, {
+    selector: { namespace: '*' },
+    onMessage(message) {
+      table.applyLocal(message);
+      endIfComplete();
+    },
+    onError: fail,
+  });
+  await runTogether(done.signal, [
+    (signal) => local.run(signal),
+    (signal) => options.source.follow(sink, signal),
+  ]);
+  if (failure !== undefined) throw failure;
+  const writes = [...table.entries()].flatMap((entry) => table.plan(entry) ?? []);
+  return { changes: writes.map(describe), skipped: [...table.problems()] };
+}
+
+function describe(write: Write): PlannedChange {
+  const { body } = write.kind === 'register' ? write.desired : write.actual;
+  const action = write.kind === 'remove' ? 'remove' : write.actual ? 'update' : 'add';
+  const { namespace, id } = write.entry;
+  return { action, namespace, service_name: serviceOf(body), instance_id: id };
+}

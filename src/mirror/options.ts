@@ -1,0 +1,15 @@
+// The options of a mirror.
+import type { RegistryClient } from '../client/index.ts';
+import type { TableOptions } from './record-table.ts';
+import type { MirrorSource } from './source.ts';
+
+export interface MirrorOptions extends TableOptions {
+  /** The client of the local cluster. */
+  readonly client: RegistryClient;
+  readonly source: MirrorSource;
+  /** Identifies this process. Must differ from that of every other mirror process. */
+  readonly process: string;
+  readonly requestId: () => string;
+  /** `event` is machine-readable. */
+  readonly log: (level: 'info' | 'warn', event: string, text: string) => void;
+}

@@ -1,0 +1,334 @@
+// The desired and the actual state of each mirrored record, and the write that removes their
+// difference. No I/O.
+import type { WatchResponse__Output } from '../schema/gen/rollcall/v1/WatchResponse.ts';
+import { encodeBody, isLocalId, isOwnedBy, localId, registeredBody, serviceOf } from './record.ts';
+import type { Lifecycle, SourceRecord } from './source.ts';
+
+export const MAX_RECORDS = 100_000;
+const MAX_SERVICE_LENGTH = 63;
+
+export interface Desired {
+  readonly body: string;
+  readonly lifecycle: Lifecycle;
+  /** The number of the snapshot during or after which the source last sent the record. */
+  snapshot: number;
+}
+
+export interface Actual {
+  readonly body: string;
+  readonly lifecycle: Lifecycle;
+  readonly generation: number;
+}
+
+export interface Entry {
+  readonly namespace: string;
+  /** The local id. */
+  readonly id: string;
+  /** Set only if the local id is hashed. */
+  sourceId: string | undefined;
+  /** The record in the source. */
+  desired: Desired | undefined;
+  /** The local record, or `foreign` if the mirror does not own the one with this id. */
+  actual: Actual | 'foreign' | undefined;
+  /** The local revision as of which `actual` is known. */
+  revision: number;
+}
+
+export type Write = { readonly entry: Entry } & (
+  | { readonly kind: 'register'; readonly desired: Desired; readonly actual: Actual | undefined }
+  | { readonly kind: 'status'; readonly lifecycle: Lifecycle; readonly actual: Actual }
+  | { readonly kind: 'remove'; readonly actual: Actual }
+);
+
+/** True if the write removes an instance or takes it out of rotation. */
+export const isWithdrawal = (write: Write): boolean =>
+  write.kind === 'remove' || (write.kind === 'status' && write.lifecycle !== 'SERVING');
+
+export interface TableOptions {
+  readonly name: string;
+  /** The TTL of the records, in milliseconds. */
+  readonly staleAfterMs: number;
+  /** Default: MAX_RECORDS. */
+  readonly maxRecords?: number;
+}
+
+export interface TableListener {
+  /** An entry was added to `dirty`. */
+  onDirty(): void;
+  /** The source took the instance out of rotation, or removed it. */
+  onWithdrawn(entry: Entry): void;
+  onSkipped(problem: string): void;
+}
+
+const keyOf = (namespace: string, id: string): string => `${namespace}/${id}`;
+
+export class RecordTable {
+  /** The entries that may need a write. */
+  readonly dirty = new Set<Entry>();
+  readonly #options: Required<TableOptions>;
+  readonly #listener: TableListener;
+  readonly #entries = new Map<string, Entry>();
+  /** Source records that cannot be registered, with the reason. */
+  readonly #skipped = new Map<Entry, string>();
+  /** Skipped records that are due for another attempt. */
+  readonly #retries = new Set<Entry>();
+  /** The keys of the source records beyond the limit. Their fields are not kept. */
+  readonly #overflow = new Set<string>();
+  #desiredCount = 0;
+  #actualCount = 0;
+  #snapshot = 0;
+  #hasSource = false;
+  #hasLocal = false;
+
+  constructor(options: TableOptions, listener: TableListener) {
+    this.#options = { maxRecords: MAX_RECORDS, ...options };
+    this.#listener = listener;
+  }
+
+  /** True while the table has a complete snapshot of the local cluster. */
+  get hasLocal(): boolean {
+    return this.#hasLocal;
+  }
+
+  /** True while it has complete snapshots of both sides. */
+  get isComplete(): boolean {
+    return this.#hasLocal && this.#hasSource;
+  }
+
+  /** The number of local records that the mirror owns. */
+  get records(): number {
+    return this.#actualCount;
+  }
+
+  /** The number of records received from the source. */
+  get received(): number {
+    return this.#desiredCount + this.#overflow.size;
+  }
+
+  get skipped(): number {
+    return this.#skipped.size + this.#overflow.size;
+  }
+
+  /** True if a new snapshot would add records that were beyond the limit. */
+  get hasSpareCapacity(): boolean {
+    return this.#overflow.size > 0 && this.#desiredCount < this.#options.maxRecords;
+  }
+
+  *problems(): Generator<string, undefined> {
+    yield* this.#skipped.values();
+    for (const key of this.#overflow) yield this.#overflowProblem(key);
+  }
+
+  entries(): Iterable<Entry> {
+    return this.#entries.values();
+  }
+
+  sourceIdOf({ id, sourceId }: Entry): string {
+    return sourceId ?? id.slice(this.#options.name.length + 1);
+  }
+
+  beginSnapshot(): void {
+    this.#snapshot++;
+    this.#hasSource = false;
+    this.#overflow.clear();
+  }
+
+  put({ namespace, id: sourceId, lifecycle, fields }: SourceRecord): void {
+    const { name, staleAfterMs, maxRecords } = this.#options;
+    const id = localId(name, sourceId);
+    const key = keyOf(namespace, id);
+    const before = this.#entries.get(key)?.desired;
+    if (before === undefined && this.#desiredCount >= maxRecords) {
+      if (this.#overflow.size === 0) this.#listener.onSkipped(this.#overflowProblem(key));
+      this.#overflow.add(key);
+      return;
+    }
+    this.#overflow.delete(key);
+    const entry = this.#entryOf(namespace, id);
+    const body = encodeBody(fields, staleAfterMs);
+    if (before?.body === body && before.lifecycle === lifecycle) {
+      before.snapshot = this.#snapshot;
+      return;
+    }
+    if (id !== `${name}:${sourceId}`) entry.sourceId = sourceId;
+    if (before === undefined) this.#desiredCount++;
+    entry.desired = { body: shared(body, ownRecord(entry)), lifecycle, snapshot: this.#snapshot };
+    if (lifecycle !== 'SERVING' && before?.lifecycle === 'SERVING') {
+      this.#listener.onWithdrawn(entry);
+    }
+    if (isInSync(entry)) this.#unskip(entry);
+    else if (this.#skipped.has(entry)) this.#retries.add(entry);
+    this.#checkConflicts(entry);
+    this.mark(entry);
+  }
+
+  remove(namespace: string, sourceId: string): void {
+    const key = keyOf(namespace, localId(this.#options.name, sourceId));
+    this.#overflow.delete(key);
+    const entry = this.#entries.get(key);
+    if (entry?.desired !== undefined) this.#withdraw(entry);
+  }
+
+  endSnapshot(): void {
+    for (const entry of this.#entries.values()) {
+      const { desired } = entry;
+      if (desired !== undefined && desired.snapshot !== this.#snapshot) this.#withdraw(entry);
+    }
+    this.#hasSource = true;
+    this.markAll();
+  }
+
+  /** Applies a message of the watch of all local instances. */
+  applyLocal({ revision: text, reset, more, changes }: WatchResponse__Output): void {
+    const { name } = this.#options;
+    const revision = Number(text);
+    if (reset) this.#hasLocal = false;
+    for (const { kind, instance } of changes) {
+      if (instance === null || !isLocalId(name, instance.instance_id)) continue;
+      const entry = this.#entryOf(instance.namespace, instance.instance_id);
+      // Skips the mirror's own writes. A move has two changes in one revision, so it is not skipped.
+      const isKnown = kind === 'PUT' && entry.actual !== undefined && entry.revision === revision;
+      if (isKnown) continue;
+      if (kind === 'REMOVE') this.observe(entry, revision, undefined);
+      else if (!isOwnedBy(name, instance)) this.observe(entry, revision, 'foreign');
+      else {
+        const body = shared(registeredBody(instance), entry.desired);
+        const lifecycle = instance.lifecycle === 'UNSPECIFIED' ? 'SERVING' : instance.lifecycle;
+        this.observe(entry, revision, { body, lifecycle, generation: Number(instance.generation) });
+      }
+    }
+    if (this.#hasLocal || more) return;
+    for (const entry of this.#entries.values()) {
+      if (entry.revision < revision) this.observe(entry, revision, undefined);
+    }
+    this.#hasLocal = true;
+    this.markAll();
+  }
+
+  /** Records the local state as of a revision, unless a later one is known. */
+  observe({ namespace, id }: Entry, revision: number, actual: Entry['actual']): void {
+    // The entry may have been dropped while a write was in flight.
+    const entry = this.#entryOf(namespace, id);
+    if (revision < entry.revision) return;
+    const wasForeign = entry.actual === 'foreign';
+    this.#actualCount +=
+      Number(typeof actual === 'object') - Number(ownRecord(entry) !== undefined);
+    entry.actual = actual;
+    entry.revision = revision;
+    if (wasForeign || isInSync(entry)) this.#unskip(entry);
+    if (wasForeign || actual === 'foreign') this.#checkConflicts(entry);
+    this.mark(entry);
+  }
+
+  /** Skips a record that the local cluster does not accept. An outdated version is removed. */
+  skip(entry: Entry, reason: string): void {
+    if (entry.desired === undefined) return;
+    const problem = `${keyOf(entry.namespace, entry.id)}: ${reason}`;
+    if (this.#skipped.get(entry) !== problem) this.#listener.onSkipped(problem);
+    this.#skipped.set(entry, problem);
+    this.#retries.delete(entry);
+    this.mark(entry);
+  }
+
+  /** Attempts the skipped records again, because limits and permissions can change. */
+  retrySkipped(): void {
+    for (const entry of this.#skipped.keys()) {
+      this.#retries.add(entry);
+      this.#checkConflicts(entry);
+      this.mark(entry);
+    }
+  }
+
+  mark(entry: Entry): void {
+    this.dirty.add(entry);
+    this.#listener.onDirty();
+  }
+
+  /** Marks every entry that differs, after a condition that held back writes has ended. */
+  markAll(): void {
+    for (const entry of this.#entries.values()) if (!isInSync(entry)) this.dirty.add(entry);
+    this.#listener.onDirty();
+  }
+
+  /** Returns the entry's next write, if any. Drops an entry that exists on neither side. */
+  plan(entry: Entry): Write | undefined {
+    if (entry.actual === 'foreign') return undefined;
+    const { actual } = entry;
+    const isSkipped = this.#skipped.has(entry) && !this.#retries.has(entry);
+    const desired = isSkipped ? undefined : entry.desired;
+    if (desired === undefined) {
+      if (actual !== undefined) return { kind: 'remove', entry, actual };
+      const key = keyOf(entry.namespace, entry.id);
+      if (!isSkipped && this.#entries.get(key) === entry) this.#entries.delete(key);
+      return undefined;
+    }
+    const { lifecycle } = desired;
+    // Only a status change can be drained, so it comes first. It also keeps the generation.
+    if (actual !== undefined && actual.lifecycle !== lifecycle) {
+      const isEnough = actual.body === desired.body || lifecycle !== 'SERVING';
+      if (isEnough) return { kind: 'status', entry, lifecycle, actual };
+    }
+    return isInSync(entry) ? undefined : { kind: 'register', entry, desired, actual };
+  }
+
+  #withdraw(entry: Entry): void {
+    entry.desired = undefined;
+    this.#desiredCount--;
+    this.#unskip(entry);
+    this.#listener.onWithdrawn(entry);
+    this.mark(entry);
+  }
+
+  #unskip(entry: Entry): void {
+    this.#skipped.delete(entry);
+    this.#retries.delete(entry);
+  }
+
+  /** Skips a record for the reasons that are known without a write. */
+  #checkConflicts(entry: Entry): void {
+    if (entry.desired === undefined) return;
+    const service = serviceOf(entry.desired.body);
+    if (entry.actual === 'foreign') {
+      this.skip(entry, 'the id belongs to a local instance: deregister it, or rename the mirror');
+    } else if (service.length > MAX_SERVICE_LENGTH) {
+      const size = `${service.length} characters, limit ${MAX_SERVICE_LENGTH}`;
+      this.skip(entry, `the service name ${service} has ${size}: use a shorter mirror name`);
+    }
+  }
+
+  #overflowProblem(key: string): string {
+    return `${key}: too many records in one mirror, limit ${this.#options.maxRecords}: use --only`;
+  }
+
+  #entryOf(namespace: string, id: string): Entry {
+    const key = keyOf(namespace, id);
+    let entry = this.#entries.get(key);
+    if (entry === undefined) {
+      entry = {
+        namespace,
+        id,
+        sourceId: undefined,
+        desired: undefined,
+        actual: undefined,
+        revision: 0,
+      };
+      this.#entries.set(key, entry);
+    }
+    return entry;
+  }
+}
+
+export const ownRecord = ({ actual }: Entry): Actual | undefined =>
+  actual === 'foreign' ? undefined : actual;
+
+/** True if the record exists on both sides and is equal. */
+export function isInSync(entry: Entry): boolean {
+  const { desired } = entry;
+  const actual = ownRecord(entry);
+  if (desired === undefined || actual === undefined) return false;
+  return desired.body === actual.body && desired.lifecycle === actual.lifecycle;
+}
+
+/** Reuses the other side's string if it is equal, so that each body is stored once. */
+const shared = (body: string, other: { readonly body: string } | undefined): string =>
+  other?.body === body ? other.body : body;

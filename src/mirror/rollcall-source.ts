@@ -1,0 +1,143 @@
+// Another Rollcall cluster as the source of a mirror.
+import { ClientError, type InstancesInUse, type RegistryClient } from '../client/index.ts';
+import { DEFAULT_NAMESPACE } from '../lib/label.ts';
+import { DATACENTER_KEY, MIRROR_SERVICE } from '../lib/mirror-status.ts';
+import type { Instance__Output } from '../schema/gen/rollcall/v1/Instance.ts';
+import type { Selector } from '../schema/gen/rollcall/v1/Selector.ts';
+import type { WatchResponse__Output } from '../schema/gen/rollcall/v1/WatchResponse.ts';
+import { CheckedWatch } from './checked-watch.ts';
+import type { Lifecycle, MirrorSource, SourceSink } from './source.ts';
+import { runTogether } from './tasks.ts';
+
+/** Names of the source cluster. A trailing `*` matches any suffix. */
+export interface ServicePattern {
+  readonly namespace: string;
+  readonly service: string;
+}
+
+export interface RollcallSourceOptions {
+  /** The name of the data centre, which is appended to its service names. */
+  readonly name: string;
+  /** Empty selects every service that the client may read. */
+  readonly only: readonly ServicePattern[];
+  /** The pause between linearizable reads, in milliseconds. Default: 1000. */
+  readonly probeMs?: number;
+}
+
+/** Allows a failover past one unresponsive node. */
+const PROBE_TIMEOUT_MS = 5000;
+const MAX_SELECTOR_SERVICES = 64;
+
+export class RollcallSource implements MirrorSource {
+  readonly description: string;
+  readonly #client: RegistryClient;
+  readonly #options: RollcallSourceOptions;
+
+  constructor(client: RegistryClient, options: RollcallSourceOptions) {
+    this.description = `rollcall ${client.endpoints.join(',')}`;
+    this.#client = client;
+    this.#options = options;
+  }
+
+  async probe(signal: AbortSignal): Promise<void> {
+    await this.#readRevision(signal);
+  }
+
+  follow(sink: SourceSink, stop: AbortSignal): Promise<void> {
+    const { runtime } = this.#client;
+    const { only, probeMs = 1000 } = this.#options;
+    let isInSnapshot = false;
+    /** A successful read does not clear this error, because the watch may still be rejected. */
+    let watchProblem: string | undefined;
+    const changes = new CheckedWatch(this.#client, {
+      selector: selectorFor(only),
+      inUse: originalsInUse(sink.inUse),
+      onMessage: (message) => {
+        watchProblem = undefined;
+        if (message.reset) sink.beginSnapshot();
+        this.#deliver(message, sink);
+        const wasInSnapshot = isInSnapshot || message.reset;
+        isInSnapshot = message.more;
+        if (wasInSnapshot && !message.more) sink.endSnapshot();
+      },
+      onCurrent: (asOfMs) => sink.confirm(asOfMs),
+      onError: ({ message }) => {
+        watchProblem = message;
+        sink.reportProbe({ problem: message });
+      },
+    });
+    const probeRegularly = async (signal: AbortSignal): Promise<void> => {
+      while (!signal.aborted) {
+        const asOfMs = runtime.now();
+        try {
+          const revision = await this.#readRevision(signal);
+          if (watchProblem === undefined) sink.reportProbe({ roundTripMs: runtime.now() - asOfMs });
+          changes.check(revision, asOfMs);
+        } catch (error) {
+          if (!(error instanceof ClientError)) throw error;
+          if (!signal.aborted) sink.reportProbe({ problem: error.message });
+        }
+        await runtime.sleep(probeMs, signal);
+      }
+    };
+    return runTogether(stop, [probeRegularly, (signal) => changes.run(signal)]);
+  }
+
+  /** A cheap linearizable read, which any principal may make. */
+  async #readRevision(signal: AbortSignal): Promise<string> {
+    const request = { selector: { services: [MIRROR_SERVICE] }, page_size: 1 };
+    const context = { signal, timeoutMs: PROBE_TIMEOUT_MS };
+    return (await this.#client.listInstances(request, context)).revision;
+  }
+
+  #deliver({ changes }: WatchResponse__Output, sink: SourceSink): void {
+    const { name } = this.#options;
+    for (const { kind, instance } of changes) {
+      if (instance === null) continue;
+      const { namespace, instance_id: id } = instance;
+      if (kind === 'REMOVE' || !this.#isExported(instance)) {
+        sink.remove(namespace, id);
+        continue;
+      }
+      instance.service_name += `-${name}`;
+      instance.metadata[DATACENTER_KEY] = name;
+      sink.put({ namespace, id, lifecycle: lifecycleOf(instance), fields: instance });
+    }
+  }
+
+  #isExported({ namespace, service_name: service, metadata }: Instance__Output): boolean {
+    if (Object.hasOwn(metadata, DATACENTER_KEY)) return false;
+    if (namespace === DEFAULT_NAMESPACE && service === MIRROR_SERVICE) return false;
+    const { only } = this.#options;
+    const covers = (pattern: ServicePattern): boolean =>
+      matches(pattern.namespace, namespace) && matches(pattern.service, service);
+    return only.length === 0 || only.some(covers);
+  }
+}
+
+const matches = (pattern: string, name: string): boolean =>
+  pattern.endsWith('*') ? name.startsWith(pattern.slice(0, -1)) : pattern === name;
+
+/** UNHEALTHY cannot be registered, so it becomes STARTING. */
+function lifecycleOf({ status }: Instance__Output): Lifecycle {
+  if (status === 'HEALTHY') return 'SERVING';
+  return status === 'DRAINING' ? 'DRAINING' : 'STARTING';
+}
+
+/** The narrowest selector that covers the patterns. */
+function selectorFor(only: readonly ServicePattern[]): Selector {
+  const [namespace = '*', ...others] = new Set(only.map((pattern) => pattern.namespace));
+  const services = [...new Set(only.map((pattern) => pattern.service))];
+  const isListable =
+    services.length <= MAX_SELECTOR_SERVICES && services.every((name) => !name.endsWith('*'));
+  return {
+    namespace: others.length > 0 || namespace.endsWith('*') ? '*' : namespace,
+    services: isListable ? services : [],
+  };
+}
+
+/** A drain names the original, so a copy `ID@SERVICE` is reported as `ID`. */
+const originalsInUse = (inUse: InstancesInUse): InstancesInUse => ({
+  ids: () => [...new Set(inUse.ids().map((id) => id.replace(/@.*/, '')))],
+  onChange: (listener) => inUse.onChange(listener),
+});

@@ -1,0 +1,64 @@
+// The interface between the mirror engine and a source of instances. A source delivers a full
+// snapshot, incremental changes and proof of freshness.
+import type { InstancesInUse } from '../client/index.ts';
+
+export type Lifecycle = 'SERVING' | 'STARTING' | 'DRAINING';
+
+/** The fields of an instance that are mirrored, with their effective values. */
+export interface RecordFields {
+  /** The local name of the service. */
+  readonly service_name: string;
+  readonly host: string;
+  readonly port: number;
+  readonly metadata: Readonly<Record<string, string>>;
+  readonly tags: readonly string[];
+  readonly version: string;
+  readonly region: string;
+  readonly zone: string;
+  readonly weight: number;
+  readonly ports: Readonly<Record<string, number>>;
+}
+
+export interface SourceRecord {
+  readonly namespace: string;
+  /** The id in the source: any text that is unique in the namespace. */
+  readonly id: string;
+  readonly lifecycle: Lifecycle;
+  readonly fields: RecordFields;
+}
+
+/** Calls made in one event loop iteration are applied together, additions before removals. */
+export interface SourceSink {
+  /** Starts a full snapshot, and abandons an incomplete one. */
+  beginSnapshot(): void;
+  put(record: SourceRecord): void;
+  remove(namespace: string, id: string): void;
+  /** Removes the records that were not put since `beginSnapshot`. */
+  endSnapshot(): void;
+  /**
+   * Proves freshness: everything that the source had committed at the monotonic time `asOfMs` has
+   * been delivered. Only this renews the TTL of the records.
+   */
+  confirm(asOfMs: number): void;
+  /** Reports the outcome of a request to the source: its duration, or why it failed. */
+  reportProbe(outcome: { readonly roundTripMs: number } | { readonly problem: string }): void;
+  /** The source ids of instances that left rotation, but that local clients may still call. */
+  readonly inUse: InstancesInUse;
+}
+
+export interface MirrorSource {
+  /** The kind and address, for display. */
+  readonly description: string;
+  /** Rejects with a ClientError unless the source can serve current data now. */
+  probe(signal: AbortSignal): Promise<void>;
+  /**
+   * Delivers a current snapshot and then changes, and retries after any failure, until the signal
+   * is aborted.
+   */
+  follow(sink: SourceSink, signal: AbortSignal): Promise<void>;
+}
+
+/** A failure of the source, as opposed to one of the local cluster. */
+export class SourceError extends Error {
+  override readonly name = 'SourceError';
+}

@@ -1,0 +1,213 @@
+// Applies a mirror's writes to the local cluster. No call starts or is retried after the lease may
+// have expired, and a write names the generation that it expects wherever the API allows it.
+import { type CallContext, ClientError, type RegistryClient } from '../client/index.ts';
+import type { Drains } from './drains.ts';
+import { isConflict, type Lease } from './lease.ts';
+import { serviceOf, toInstance } from './record.ts';
+import { isInSync, isWithdrawal, ownRecord, type RecordTable, type Write } from './record-table.ts';
+import { forEachConcurrently } from './tasks.ts';
+
+export interface WriterOptions {
+  readonly client: RegistryClient;
+  readonly name: string;
+  readonly lease: Lease;
+  readonly table: RecordTable;
+  readonly drains: Drains;
+  readonly requestId: () => string;
+}
+
+type Registration = Extract<Write, { readonly kind: 'register' }>;
+type Update = Exclude<Write, Registration>;
+
+const BATCH_RECORDS = 1000;
+/** In characters. Half of a batch's limit in bytes; a batch that is rejected is split. */
+const BATCH_LENGTH = 512 << 10;
+const CONCURRENT_BATCHES = 4;
+const CONCURRENT_UPDATES = 64;
+const BEATS_PER_CALL = 5000;
+
+export class Writer {
+  readonly #options: WriterOptions;
+  readonly #calls = new Set<AbortController>();
+  /** The services that this round may not register, with the error. */
+  readonly #denied = new Map<string, string>();
+  /** The last error of this round. */
+  #failure: ClientError | undefined;
+  #isClosed = false;
+
+  constructor(options: WriterOptions) {
+    this.#options = options;
+  }
+
+  /**
+   * Applies one round of writes, withdrawals last, so that a replacement never empties a service.
+   * Failed writes are marked again. Returns the last error.
+   */
+  async apply(writes: readonly Write[]): Promise<ClientError | undefined> {
+    this.#denied.clear();
+    this.#failure = undefined;
+    const batches = batchesOf(writes.filter((write) => write.kind === 'register'));
+    const updates = writes.filter((write) => write.kind !== 'register');
+    const update = (write: Update) => this.#attempt([write], () => this.#update(write));
+    await forEachConcurrently(batches, CONCURRENT_BATCHES, (batch) => this.#register(batch));
+    const restorations = updates.filter((write) => !isWithdrawal(write));
+    await forEachConcurrently(restorations, CONCURRENT_UPDATES, update);
+    await forEachConcurrently(updates.filter(isWithdrawal), CONCURRENT_UPDATES, update);
+    return this.#failure;
+  }
+
+  /** Renews the records that equal the source's. Rejects with a ClientError. */
+  async renew(): Promise<void> {
+    const { client, table } = this.#options;
+    const entries = [...table.entries()];
+    for (let from = 0; from < entries.length; from += BEATS_PER_CALL) {
+      const current = entries.slice(from, from + BEATS_PER_CALL).filter(isInSync);
+      const beats = current.map((entry) => ({
+        namespace: entry.namespace,
+        instance_id: entry.id,
+        generation: ownRecord(entry)?.generation ?? 0,
+      }));
+      // The local watch reports the records that are unknown or fenced.
+      if (beats.length > 0) await this.#call((context) => client.heartbeat({ beats }, context));
+    }
+  }
+
+  close(): void {
+    this.#isClosed = true;
+    for (const controller of this.#calls) controller.abort();
+  }
+
+  async #call<T>(call: (context: CallContext) => Promise<T>): Promise<T> {
+    const timeoutMs = this.#options.lease.remainingMs;
+    if (this.#isClosed || timeoutMs === 0) {
+      throw new ClientError('the mirror is no longer active', { fate: 'retry', status: 'ABORTED' });
+    }
+    const controller = new AbortController();
+    this.#calls.add(controller);
+    try {
+      return await call({ signal: controller.signal, timeoutMs });
+    } finally {
+      this.#calls.delete(controller);
+    }
+  }
+
+  async #attempt(writes: readonly Write[], work: () => Promise<void>): Promise<void> {
+    try {
+      await work();
+    } catch (error) {
+      if (!(error instanceof ClientError)) throw error;
+      // The local watch reports the conflicting change, which marks the entry.
+      if (isConflict(error)) return;
+      this.#failure = error;
+      for (const { entry } of writes) this.#options.table.mark(entry);
+    }
+  }
+
+  #register(batch: readonly Registration[]): Promise<void> {
+    const allowed = batch.filter((write) => {
+      const denial = this.#denied.size === 0 ? undefined : this.#denied.get(scopeOf(write));
+      if (denial !== undefined) this.#skip(write, denial);
+      return denial === undefined;
+    });
+    return this.#attempt(allowed, async () => {
+      try {
+        await this.#send(allowed);
+      } catch (error) {
+        if (!(error instanceof ClientError)) throw error;
+        await this.#isolateRejected(allowed, error);
+      }
+    });
+  }
+
+  async #send(batch: readonly Registration[]): Promise<void> {
+    const { client, name, table, requestId } = this.#options;
+    const [first] = batch;
+    if (first === undefined) return;
+    const { revision, generations } = await this.#call(async (context) => {
+      const id = { request_id: requestId() };
+      if (batch.length > 1) {
+        const instances = batch.map(({ entry, desired }) => toInstance(name, entry, desired));
+        return client.registerBatch({ instances, ...id }, context);
+      }
+      const { entry, desired, actual } = first;
+      const condition = actual ? { if_generation: actual.generation } : { if_absent: true };
+      const instance = toInstance(name, entry, desired);
+      const response = await client.register({ instance, ...condition, ...id }, context);
+      return { revision: response.revision, generations: [response.generation] };
+    });
+    for (const [at, { entry, desired }] of batch.entries()) {
+      const { body, lifecycle } = desired;
+      table.observe(entry, Number(revision), {
+        body,
+        lifecycle,
+        generation: Number(generations[at]),
+      });
+    }
+  }
+
+  /** Skips the records that caused the error and registers the others. Rethrows other errors. */
+  async #isolateRejected(batch: readonly Registration[], error: ClientError): Promise<void> {
+    const { status, message } = error;
+    const isFull = status === 'RESOURCE_EXHAUSTED' && message.includes('too many instances');
+    const added = isFull ? batch.filter(({ actual }) => actual === undefined) : [];
+    if (added.length > 0) {
+      for (const write of added) this.#skip(write, message);
+      return this.#register(batch.filter(({ actual }) => actual !== undefined));
+    }
+    if (status !== 'INVALID_ARGUMENT' && status !== 'PERMISSION_DENIED') throw error;
+    const [only] = batch;
+    if (batch.length === 1 && only !== undefined) {
+      if (message.endsWith(` register ${scopeOf(only)}`)) this.#denied.set(scopeOf(only), message);
+      return this.#skip(only, message.replace(/^instance[.:] ?/, ''));
+    }
+    const half = Math.ceil(batch.length / 2);
+    await this.#register(batch.slice(0, half));
+    await this.#register(batch.slice(half));
+  }
+
+  #skip({ entry, desired }: Registration, reason: string): void {
+    // A newer version of the record is already marked, and may be valid.
+    if (entry.desired === desired) this.#options.table.skip(entry, reason);
+  }
+
+  async #update(write: Update): Promise<void> {
+    const { client, name, table, drains, requestId } = this.#options;
+    const { entry, actual } = write;
+    const request = {
+      namespace: entry.namespace,
+      instance_id: entry.id,
+      generation: actual.generation,
+      reason: `mirrored from ${name}`,
+      request_id: requestId(),
+    };
+    const lifecycle = write.kind === 'status' ? write.lifecycle : undefined;
+    const status = lifecycle === 'SERVING' ? 'HEALTHY' : lifecycle;
+    const send = (extra: object, context: CallContext) =>
+      status === undefined
+        ? client.deregister({ ...request, ...extra }, context)
+        : client.setStatus({ ...request, status, ...extra }, context);
+    const { revision } = await this.#call((context) => send({}, context));
+    // A separate call waits for the drain, so that later changes are not delayed.
+    if (isWithdrawal(write)) drains.start(entry, (drain, context) => send({ drain }, context));
+    table.observe(entry, Number(revision), lifecycle && { ...actual, lifecycle });
+  }
+}
+
+const scopeOf = ({ entry, desired }: Registration): string =>
+  `${entry.namespace}/${serviceOf(desired.body)}`;
+
+function batchesOf(writes: readonly Registration[]): readonly (readonly Registration[])[] {
+  const batches: Registration[][] = [];
+  let length = 0;
+  for (const write of writes) {
+    const batch = batches.at(-1);
+    length += write.desired.body.length;
+    if (batch !== undefined && batch.length < BATCH_RECORDS && length <= BATCH_LENGTH) {
+      batch.push(write);
+    } else {
+      batches.push([write]);
+      length = write.desired.body.length;
+    }
+  }
+  return batches;
+}
