@@ -14,6 +14,7 @@ import {
 } from '../registry/index.ts';
 import { describeInstance, shortReason } from './instance-sentence.ts';
 import { removalText } from './change-text.ts';
+import { mirrorNote } from './mirror-note.ts';
 import { unknownIdHint, unknownServiceHint } from './unknown-names.ts';
 
 export interface Explanation {
@@ -74,7 +75,8 @@ export async function explainInstance(
   const isSetByClient = record.maintenance || record.lifecycle !== 'serving';
   const changes = isSetByClient ? await sources.changes(query, MAX_JOURNAL_SCAN) : [];
   const heartbeatMs = (await sources.heartbeatMs(namespace, instanceId)) ?? record.lastHeartbeatMs;
-  const sentence = describeInstance(record, { nowMs, heartbeatMs, changes });
+  const sentence =
+    describeInstance(record, { nowMs, heartbeatMs, changes }) + mirrorNote(record, sources);
   const { status } = record;
   return { revision, summary: sentence, reasons: [{ instanceId, status, sentence }] };
 }
@@ -119,7 +121,7 @@ export async function explainService(
   const reasons = records.slice(0, MAX_REASONS).map((record) => ({
     instanceId: record.instanceId,
     status: record.status,
-    sentence: describeInstance(record, context),
+    sentence: describeInstance(record, context) + mirrorNote(record, sources),
   }));
   if (registered > 0) return { revision, summary, reasons };
   const hint = await sources.run(unknownServiceHint(scope, namespace, serviceName));

@@ -10,6 +10,7 @@ import type { DurationHistogram, NodeMetrics } from '../../ports/node-metrics.ts
 import type { NodeStatus } from '../../ports/registry-node.ts';
 import type { HandlerContext } from './call.ts';
 import { DurationsMetric } from './metrics-durations.ts';
+import { addMirrorMetrics } from './metrics-mirrors.ts';
 
 interface Sample {
   readonly status: NodeStatus;
@@ -287,6 +288,7 @@ export function createMetrics({
     const config = { name: `rollcall_${name}`, help, registers: [] };
     registry.registerMetric(new DurationsMetric(config, () => read(sample)));
   }
+  addMirrorMetrics(registry, { node, clock });
   const { clusterId, nodeId } = sample.status;
   const build = settings([
     'build_info',

@@ -11,6 +11,7 @@ import {
 import type { NodeStatus } from '../model/messages.ts';
 import { pluralize, formatDuration, formatBytes } from '../model/format.ts';
 import { Timestamp } from './badges.tsx';
+import { Mirrors } from './mirrors.tsx';
 import { type Line, Plot } from './plot.tsx';
 
 interface NodeState {
@@ -49,6 +50,7 @@ export function ClusterView({ session }: { readonly session: Session }): VNode {
         </ul>
       )}
       <Nodes nodes={nodes} />
+      <Mirrors session={session} />
       <Leaders periods={leaderPeriodsOf(perNode, Date.now())} />
       <Plots hours={perNode} />
     </section>
