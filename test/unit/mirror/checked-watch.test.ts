@@ -17,7 +17,8 @@ test('a watch that does not reach a read moves to the node that served it', asyn
   const events: string[] = [];
   const watch = new CheckedWatch(client, {
     selector: {},
-    onMessage: ({ reset, changes }) => void (reset && events.push(`${changes.length} instances`)),
+    onMessage: ({ reset, changes }) =>
+      void ((reset || changes.length > 0) && events.push(`${changes.length} instances`)),
     onCurrent: (asOfMs) => void events.push(`current as of ${asOfMs}`),
     onError: ({ message }) => void events.push(message),
   });
