@@ -11,8 +11,9 @@ const embedProtos: Plugin = {
   name: 'embed-protos',
   load(id) {
     if (id !== resolve('src/schema/protos.ts')) return undefined;
-    const files = PUBLIC_FILES.map((file) => resolve('proto', file));
-    const schema = new protobuf.Root().loadSync(files, PROTO_OPTIONS);
+    const schema = new protobuf.Root();
+    schema.resolvePath = (_origin, file) => resolve('proto', file);
+    schema.loadSync([...PUBLIC_FILES], PROTO_OPTIONS);
     return `
       import { fromJSON } from '@grpc/proto-loader';
       import { PROTO_OPTIONS } from './proto-options.ts';

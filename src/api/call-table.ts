@@ -5,6 +5,12 @@ import type { Message, Protos, Rpcs } from '../schema/messages.ts';
 import { publicSchema } from '../schema/protos.ts';
 import { type ServiceName, serviceNames } from '../schema/service-names.ts';
 import type { Caller } from './handlers/caller.ts';
+import {
+  deleteDefinition,
+  getDefinition,
+  listDefinitions,
+  putDefinition,
+} from './handlers/definitions.ts';
 import { explain } from './handlers/explain.ts';
 import { grantHistory } from './handlers/grant-history.ts';
 import { listGrants } from './handlers/grant-list.ts';
@@ -39,7 +45,7 @@ export interface UnaryCall {
   readonly routes: HttpRoutes;
 }
 
-const { registry, cluster, access } = serviceNames;
+const { registry, cluster, access, definitions } = serviceNames;
 
 export const unaryCalls: readonly UnaryCall[] = [
   row(registry, 'Register', register, { 'POST /register': 'Registers or updates an instance.' }),
@@ -63,6 +69,16 @@ export const unaryCalls: readonly UnaryCall[] = [
     'GET /explain/:instance_id': 'Explains why an instance does or does not get traffic.',
     'GET /services/:service_name/explain':
       'Explains which instances of a service get no traffic, and why.',
+  }),
+  row(definitions, 'PutDefinition', putDefinition),
+  row(definitions, 'DeleteDefinition', deleteDefinition, {
+    'DELETE /definitions/:name': 'Removes a service definition and its copies.',
+  }),
+  row(definitions, 'GetDefinition', getDefinition, {
+    'GET /definitions/:name': 'Returns a service definition and its current result.',
+  }),
+  row(definitions, 'ListDefinitions', listDefinitions, {
+    'GET /definitions': 'Lists service definitions.',
   }),
   row(cluster, 'Status', async (context, _input, caller) => statusFor(context, caller), {
     'GET /cluster': 'Returns the status of this node and the members that it knows.',

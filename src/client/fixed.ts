@@ -64,6 +64,8 @@ function recordOf(name: string, instance: FixedInstance): Instance__Output {
     region: '',
     zone,
     weight,
+    registered_weight: 0,
+    copy_of: '',
     ports: {},
     checks: [],
     ttl_ms: 0,

@@ -1,5 +1,6 @@
 // Summarizes the difference between two versions of an instance record in readable text.
 import { formatAddress } from '../lib/address.ts';
+import { isCopyId } from '../lib/copy-id.ts';
 import {
   decodeInstance,
   type DecodedInstance,
@@ -16,17 +17,29 @@ export function describeDiff(
   before: InstanceRecord | undefined,
   after: InstanceRecord | undefined,
 ): string {
-  if (before === undefined) return after === undefined ? '' : `registered at ${addressOf(after)}`;
+  if (before === undefined) return after === undefined ? '' : additionText(after);
   if (after === undefined) return `removed, was ${before.status} at ${addressOf(before)}`;
+  const [old, current] = [decodeInstance(before.encoded), decodeInstance(after.encoded)];
   const all = [
     ...stateChanges(before, after),
-    ...definitionChanges(decodeInstance(before.encoded), decodeInstance(after.encoded)),
+    ...fieldChanges(old, current),
     ...checkChanges(before, after),
   ];
   if (after.status !== before.status) all.push(`now ${after.status}`);
+  if (old.registeredWeight !== 0 || current.registeredWeight !== 0) {
+    const state = current.registeredWeight === 0 ? 'no longer in' : 'in';
+    all.push(
+      `${state} the split of ${old.registeredWeight === 0 ? after.serviceName : before.serviceName}`,
+    );
+  }
   // An identical re-registration changes only the generation.
   return all.length === 0 ? 'registered again' : truncate(all.join(', '), MAX_DIFF_LENGTH);
 }
+
+const additionText = (record: InstanceRecord): string =>
+  isCopyId(record.instanceId)
+    ? `copied by the definition of ${record.serviceName}, at ${addressOf(record)}`
+    : `registered at ${addressOf(record)}`;
 
 const addressOf = (record: InstanceRecord): string => formatAddress(decodeInstance(record.encoded));
 
@@ -56,7 +69,7 @@ const API_FIELD_NAMES: Readonly<Record<string, string>> = {
   deregisterAfterMs: 'deregister_after_ms',
 };
 
-function definitionChanges(before: DecodedInstance, after: DecodedInstance): readonly string[] {
+function fieldChanges(before: DecodedInstance, after: DecodedInstance): readonly string[] {
   const parts: string[] = [];
   const compare = (what: string, oldValue: string, newValue: string): void => {
     if (oldValue !== newValue) parts.push(`${what} ${display(newValue)}, was ${display(oldValue)}`);

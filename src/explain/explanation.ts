@@ -1,9 +1,12 @@
 // Explains why an instance is or is not returned by discovery. All APIs and the in-memory test
 // registry share this text.
 import { countEach, trafficSummary } from '../lib/no-traffic-reason.ts';
+import { parseCopyId } from '../lib/copy-id.ts';
 import type { Revision } from '../lib/ids.ts';
 import type { Steps } from '../lib/time-slicing.ts';
 import {
+  canSee,
+  type InstanceRecord,
   selectAll,
   type JournalQuery,
   type PastChange,
@@ -12,7 +15,8 @@ import {
   type Status,
   type View,
 } from '../registry/index.ts';
-import { describeInstance, shortReason } from './instance-sentence.ts';
+import { describeInstance, type ExplainContext, shortReason } from './instance-sentence.ts';
+import { definitionText, membershipText } from './definition-text.ts';
 import { removalText } from './change-text.ts';
 import { mirrorNote } from './mirror-note.ts';
 import { unknownIdHint, unknownServiceHint } from './unknown-names.ts';
@@ -72,13 +76,29 @@ export async function explainInstance(
     const removal = removalText(last, nowMs) ?? (await lowerCaseRemoval(sources, query));
     return { revision, summary: removal === undefined ? notFoundText : `${removal}.`, reasons: [] };
   }
+  // Read before the first await, while the original and the definition still match the record.
+  const describe = describer(registry, record);
   const isSetByClient = record.maintenance || record.lifecycle !== 'serving';
   const changes = isSetByClient ? await sources.changes(query, MAX_JOURNAL_SCAN) : [];
   const heartbeatMs = (await sources.heartbeatMs(namespace, instanceId)) ?? record.lastHeartbeatMs;
-  const sentence =
-    describeInstance(record, { nowMs, heartbeatMs, changes }) + mirrorNote(record, sources);
+  const sentence = describe({ nowMs, heartbeatMs, changes }) + mirrorNote(record, sources);
   const { status } = record;
   return { revision, summary: sentence, reasons: [{ instanceId, status, sentence }] };
+}
+
+function describer(
+  registry: Registry,
+  record: InstanceRecord,
+): (context: ExplainContext) => string {
+  const original = originalOf(registry, record);
+  const membership = membershipText(registry.definitions, record);
+  return (context) => `${describeInstance(record, context, original)} ${membership}`.trimEnd();
+}
+
+/** For a copy, the registered instance. Otherwise the record itself. */
+function originalOf(registry: Registry, record: InstanceRecord): InstanceRecord {
+  const copy = parseCopyId(record.instanceId);
+  return (copy && registry.get(record.namespace, copy.originalId)) ?? record;
 }
 
 /**
@@ -114,15 +134,19 @@ export async function explainService(
   };
   const limit = { count: MAX_COUNTED, bytes: Number.POSITIVE_INFINITY };
   const { records, more } = registry.list(selector, undefined, limit);
-  const counts = countEach(records.map(shortReason));
+  const counts = countEach(records.map((one) => shortReason(one, originalOf(registry, one))));
   const remarks = more ? ['more not counted'] : [];
   const summary = trafficSummary({ service: serviceName, namespace, registered, counts, remarks });
   const context = { nowMs, heartbeatMs: undefined, changes: [] };
   const reasons = records.slice(0, MAX_REASONS).map((record) => ({
     instanceId: record.instanceId,
     status: record.status,
-    sentence: describeInstance(record, context) + mirrorNote(record, sources),
+    sentence: describer(registry, record)(context) + mirrorNote(record, sources),
   }));
+  const definition = canSee(view, namespace, serviceName)
+    ? definitionText(registry.definitions, { namespace, serviceName }, nowMs)
+    : '';
+  if (definition !== '') return { revision, summary: `${summary}. ${definition}`, reasons };
   if (registered > 0) return { revision, summary, reasons };
   const hint = await sources.run(unknownServiceHint(scope, namespace, serviceName));
   const [last] = await sources.changes({ namespace, serviceName, instanceId: '' }, 1);

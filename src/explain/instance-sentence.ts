@@ -10,12 +10,17 @@ import {
   type PastChange,
 } from '../registry/index.ts';
 import { checkLabel } from './check-labels.ts';
+import { isSplitOff } from './definition-text.ts';
 import { attributionText } from './change-text.ts';
 import { durationText, timeAgo } from '../lib/time-text.ts';
 
 /** The short reason for getting no traffic, in the same words that the SDK uses. */
-export const shortReason = (record: InstanceRecord): string | undefined =>
-  record.status === 'healthy' ? undefined : noTrafficReason(trafficStateOf(record));
+export function shortReason(record: InstanceRecord, original = record): string | undefined {
+  if (record.status === 'healthy') return undefined;
+  if (isSplitOff(record, original)) return 'at 0 % of the split';
+  if (record !== original && !record.maintenance) return record.status;
+  return noTrafficReason(trafficStateOf(record));
+}
 
 function trafficStateOf(record: InstanceRecord): TrafficState {
   const { status, maintenance, health } = record;
@@ -45,8 +50,21 @@ export interface ExplainContext {
   readonly changes: readonly PastChange[];
 }
 
-export function describeInstance(record: InstanceRecord, context: ExplainContext): string {
-  const { instanceId } = record;
+/** For a copy, `original` is the registered instance. */
+export function describeInstance(
+  record: InstanceRecord,
+  context: ExplainContext,
+  original = record,
+): string {
+  const { instanceId, serviceName, status } = record;
+  if (isSplitOff(record, original)) {
+    return `${instanceId} gets no traffic: the split of ${serviceName} gives its subset 0 %. To change that, use rollcall split.`;
+  }
+  // The client may read the copy but not the original, so only the status is described.
+  if (record !== original) {
+    const effect = status === 'healthy' ? 'gets traffic' : 'gets no traffic';
+    return `${instanceId} ${effect}: its original is ${record.maintenance ? 'in maintenance' : status}.`;
+  }
   const [first, ...others] = causesOf(record, context);
   if (first === undefined) return `${instanceId} gets traffic: ${healthyText(record, context)}`;
   const more = others.map(({ why, remedy }) => ` Also, ${why}. ${remedy}`);

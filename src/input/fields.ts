@@ -20,6 +20,7 @@ export interface FieldSchema {
   readonly enum?: readonly string[];
   readonly items?: FieldSchema;
   readonly additionalProperties?: FieldSchema;
+  readonly properties?: Readonly<Record<string, FieldSchema>>;
 }
 
 export const reader = <T>(schema: FieldSchema, read: FieldReader<T>): FieldReader<T> =>

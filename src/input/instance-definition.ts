@@ -74,6 +74,8 @@ export const INSTANCE_FIELDS = {
   deregister_after_ms: readMilliseconds,
   maintenance: readBoolean,
   lifecycle: oneOf(['UNSPECIFIED', 'SERVING', 'STARTING', 'DRAINING']),
+  copy_of: readText,
+  registered_weight: readCount,
 } as const satisfies Readonly<Record<keyof Instance, FieldReader>>;
 
 const INSTANCE: MappingSpec = {

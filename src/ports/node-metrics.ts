@@ -2,6 +2,12 @@
 import type { ErrorCode } from '../lib/registry-error.ts';
 import type { CheckTarget, VirtualAddressTable } from '../registry/index.ts';
 
+interface FailoverState {
+  readonly namespace: string;
+  readonly name: string;
+  readonly isActive: boolean;
+}
+
 /** A histogram of durations since the process started. */
 export interface DurationHistogram {
   /** Upper bounds of the buckets in milliseconds, ascending. */
@@ -101,6 +107,15 @@ export interface NodeMetrics {
   };
   /** Usage of the virtual address range, and the services still without an address. */
   readonly virtual: Pick<VirtualAddressTable, 'taken' | 'capacity' | 'waiting'>;
+  readonly definitions: {
+    readonly count: number;
+    readonly incomplete: number;
+    /** Copied or reweighted instances, each counted once per started KiB, and their limit. */
+    readonly used: number;
+    readonly capacity: number;
+    /** Whether failover is active, for each definition that has one. */
+    readonly failovers: readonly FailoverState[];
+  };
   /** The number of instance leases; 0 unless this node is the leader. */
   readonly leases: number;
   readonly watches: {

@@ -160,6 +160,8 @@ export interface RecentChanges {
   at(revision: Revision): ChangeGroup | undefined;
   /** The revision at which the instance was last removed; undefined if not since `evictedRevision`. */
   removedAt(namespace: string, instanceId: string): Revision | undefined;
+  /** The ids of the instance's copies that have a `removedAt`. */
+  removedCopies(namespace: string, instanceId: string): Iterable<string>;
 }
 
 /** The hub's interface for the apply loop. */

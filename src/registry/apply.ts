@@ -15,6 +15,12 @@ import type {
   SetStatus,
 } from './command.ts';
 import { evictExpired } from './deduplication.ts';
+import {
+  applyDefinition,
+  type DefinitionCommand,
+  isDefinitionCommand,
+} from './definitions/apply-definition.ts';
+import { followChanges } from './definitions/follow-changes.ts';
 import { findReplaced } from './holder.ts';
 import { type AccessCommand, applyAccess, isAccessCommand } from './access/apply-access.ts';
 import { checkAccess } from './access/authorize.ts';
@@ -43,7 +49,7 @@ import {
 } from './overrides.ts';
 import { type Cause, putRecord, type RegistryState, removeRecord } from './registry-state.ts';
 import { deduplicatedResult, storeFirstResult, targetService } from './retries.ts';
-import { deriveStatus } from './status.ts';
+import { deriveStatus, ownStatus } from './status.ts';
 import {
   noopResult,
   targetsOverride,
@@ -52,7 +58,7 @@ import {
   healthChanges,
   isUnchanged,
 } from './dry-run.ts';
-import type { Change, Health, InstanceRecord } from './types.ts';
+import type { Change, ChangeGroup, Health, InstanceRecord } from './types.ts';
 import { allocate, queueServices, updateAddresses, freeAddresses } from './virtual-addresses.ts';
 
 /**
@@ -128,12 +134,28 @@ function applyBody(state: RegistryState, header: CommandHeader, body: CommandBod
     return { result: { kind: 'noted', revision: state.revision, count }, group: undefined };
   }
   const at = nextRevision(state.revision);
-  const changes = write(state, header, body, at);
-  updateAddresses(state, changes, at);
-  assert(changes.length > 0, 'a write must produce a change');
-  if (state.level >= JOURNAL_LEVEL) appendToJournal(state, header, changes, at);
-  state.revision = at;
-  return { result: writeResult(state, body, at, changes), group: { revision: at, changes } };
+  if (isDefinitionCommand(body)) {
+    const { result, changes } = applyDefinition(state, header, body, at);
+    if (changes.length === 0) return { result, group: undefined };
+    return { result, group: commit(state, header, { revision: at, changes, isDerived: true }) };
+  }
+  const own = write(state, header, body, at);
+  assert(own.length > 0, 'a write must produce a change');
+  const changes = state.definitions.count === 0 ? own : followChanges(state, own, at, header.actor);
+  const group: ChangeGroup =
+    changes.length === own.length
+      ? { revision: at, changes }
+      : { revision: at, changes, isDerived: true };
+  return { result: writeResult(state, body, at, own), group: commit(state, header, group) };
+}
+
+/** Completes a revision whose records are written. */
+function commit(state: RegistryState, header: CommandHeader, group: ChangeGroup): ChangeGroup {
+  const { revision, changes } = group;
+  updateAddresses(state, changes, revision);
+  if (state.level >= JOURNAL_LEVEL) appendToJournal(state, header, changes, revision);
+  state.revision = revision;
+  return group;
 }
 
 function updateOverride(state: RegistryState, body: SetStatus): void {
@@ -154,7 +176,7 @@ function remove(state: RegistryState, record: InstanceRecord, at: Revision, caus
 }
 
 /** Commands that change instances. */
-type Write = Exclude<CommandBody, Allocate | AccessCommand>;
+type Write = Exclude<CommandBody, Allocate | AccessCommand | DefinitionCommand>;
 
 function write(
   state: RegistryState,
@@ -255,7 +277,7 @@ function register(
     lastHeartbeatMs: header.unixTimeMs,
   };
   const reason = isInherited ? 'maintenance_inherited' : '';
-  return putRecord(state, entry, record, item.body, { reason, actor: header.actor });
+  return putRecord(state, entry, record, { body: item.body }, { reason, actor: header.actor });
 }
 
 /**
@@ -333,7 +355,7 @@ function setHealth(
  */
 function changeReason(before: InstanceRecord, after: InstanceRecord): string {
   if (hasMissedTtl(before) !== hasMissedTtl(after)) return hasMissedTtl(after) ? 'silent' : 'heard';
-  if (before.status === after.status) return '';
+  if (ownStatus(before) === after.status) return '';
   return after.health?.failingSinceMs === undefined ? 'checks_passed' : 'checks_failed';
 }
 
@@ -341,7 +363,7 @@ function changeReason(before: InstanceRecord, after: InstanceRecord): string {
 function updateRecord(state: RegistryState, record: InstanceRecord, cause: Cause): Change {
   const { encoded, bodyLength, namespace, instanceId } = record;
   const entry = findInstance(state.catalog, namespace, instanceId);
-  return putRecord(state, entry, record, encoded.subarray(0, bodyLength), cause);
+  return putRecord(state, entry, record, { body: encoded.subarray(0, bodyLength) }, cause);
 }
 
 /** Builds the result of a command that wrote. */

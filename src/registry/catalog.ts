@@ -1,6 +1,7 @@
 // The in-memory catalogue. Instances are indexed by (namespace, id). Each service has one sorted
 // list per status, so a lookup by service and status reads only matching instances.
 import { defined } from '../lib/assert.ts';
+import { isCopyId } from '../lib/copy-id.ts';
 import { type Revision, revision } from '../lib/ids.ts';
 import { tagsOf } from './codec/body-scan.ts';
 import { maintenanceAddress } from './holder.ts';
@@ -51,6 +52,7 @@ export interface Catalog {
   readonly sortedNamespaces: SortedList<NamespaceEntry>;
   /** Instances in maintenance that have a generated id, by `maintenanceAddress`. */
   readonly inMaintenance: Map<string, Set<InstanceEntry>>;
+  /** Registered instances. Copies do not count. */
   instanceCount: number;
 }
 
@@ -101,7 +103,7 @@ export function addInstance(catalog: Catalog, entry: InstanceEntry): ServiceEntr
     insert(catalog.sortedNamespaces, namespace);
   }
   namespace.instances.set(instanceId, entry);
-  catalog.instanceCount += 1;
+  if (!isCopyId(instanceId)) catalog.instanceCount += 1;
   indexMaintenance(catalog, entry, entry.record);
   return addToService(namespace, entry);
 }
@@ -114,7 +116,7 @@ export function removeInstance(catalog: Catalog, entry: InstanceEntry): void {
     'the namespace of a registered instance must exist',
   );
   namespace.instances.delete(record.instanceId);
-  catalog.instanceCount -= 1;
+  if (!isCopyId(record.instanceId)) catalog.instanceCount -= 1;
   unindexMaintenance(catalog, entry);
   removeFromService(namespace, entry);
   if (namespace.instances.size === 0) {

@@ -9,7 +9,7 @@ import type { HealthCheck } from './types.ts';
 /** The level of a new cluster, and of versions that predate levels. */
 export const FIRST_LEVEL = 1;
 /** The highest level that this version supports. */
-export const NEWEST_LEVEL = 10;
+export const NEWEST_LEVEL = 11;
 /** From this level on, commands carry the client's address and changes are journaled. */
 export const JOURNAL_LEVEL = 5;
 
@@ -24,6 +24,9 @@ const EXTENDED_CHECKS_LEVEL = 9;
 
 /** From this level on, an access rule can have the `dns` permission. */
 const DNS_RULE_LEVEL = 10;
+
+/** From this level on, service definitions exist. */
+export const DEFINITIONS_LEVEL = 11;
 
 /** From this level on, grants exist and a command carries the grant that requested it. */
 const GRANTS_LEVEL = 6;
@@ -55,6 +58,9 @@ export function requiredLevel(body: CommandBody): number {
         : GRANTS_LEVEL;
     case 'revokeGrant':
       return GRANTS_LEVEL;
+    case 'putDefinition':
+    case 'deleteDefinition':
+      return DEFINITIONS_LEVEL;
     case 'deregister':
     case 'setStatus':
       return FIRST_LEVEL;

@@ -5,6 +5,7 @@ import type { Revision } from '../lib/ids.ts';
 import type { Ipv4Range } from '../lib/ipv4.ts';
 import type { Permission, Rule } from './access/access-rule.ts';
 import type { Credential } from './access/grant.ts';
+import type { Definition, DefinitionStatus } from './definitions/definition.ts';
 import type { RecordedResult, Lifecycle } from './types.ts';
 
 /**
@@ -184,6 +185,25 @@ export interface RevokeGrant {
   readonly kind: 'revokeGrant';
   readonly name: string;
 }
+/** Creates or replaces a service definition. Since level 11. */
+export interface PutDefinition {
+  readonly kind: 'putDefinition';
+  readonly definition: Definition;
+  /** If not 0, put only if this version is current. */
+  readonly ifVersion: number;
+  readonly ifAbsent: boolean;
+  /**
+   * The instances that the selector matched when the receiving node searched its catalogue, and the
+   * revision at which the search began. Not part of the fingerprint.
+   */
+  readonly scan: { readonly revision: Revision; readonly instanceIds: readonly string[] };
+}
+/** Since level 11. */
+export interface DeleteDefinition {
+  readonly kind: 'deleteDefinition';
+  readonly namespace: string;
+  readonly name: string;
+}
 export type CommandBody =
   | Register
   | RegisterBatch
@@ -195,7 +215,9 @@ export type CommandBody =
   | Allocate
   | MakeGrant
   | ChangeGrant
-  | RevokeGrant;
+  | RevokeGrant
+  | PutDefinition
+  | DeleteDefinition;
 export type CommandKind = CommandBody['kind'];
 
 /**
@@ -277,4 +299,21 @@ export type ApplyResult =
       readonly revision: Revision;
       readonly right: Permission;
       readonly what: string;
+    }
+  /** A put or delete, since level 11. `version` is 0 if there was no definition to delete. */
+  | {
+      readonly kind: 'defined';
+      readonly revision: Revision;
+      readonly version: number;
+      readonly status: DefinitionStatus;
+    }
+  /**
+   * A rejected put: `ifVersion` or `ifAbsent` failed, or it exceeds the limit on definitions, on a
+   * service's members or on those of the cluster. `version` is the current one, or 0.
+   */
+  | {
+      readonly kind: 'notDefined';
+      readonly revision: Revision;
+      readonly why: 'version' | 'exists' | 'definitions' | 'members' | 'capacity';
+      readonly version: number;
     };

@@ -63,7 +63,9 @@ export function noopResult(
     case 'makeGrant':
     case 'changeGrant':
     case 'revokeGrant':
-      // Handled in apply-access.ts.
+    case 'putDefinition':
+    case 'deleteDefinition':
+      // Handled in apply-access.ts and apply-definition.ts.
       return undefined;
   }
 }

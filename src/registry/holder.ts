@@ -1,5 +1,6 @@
 // Extracts the service and address of an instance, to report id conflicts and replacements.
 import protobuf from 'protobufjs/minimal.js';
+import { isCopyId } from '../lib/copy-id.ts';
 import type { Holder } from './command.ts';
 import type { Change, InstanceRecord } from './types.ts';
 
@@ -38,7 +39,7 @@ export function maintenanceAddress(
   { namespace, serviceName, instanceId }: Pick<Holder, 'namespace' | 'serviceName' | 'instanceId'>,
   encoded: Uint8Array,
 ): string {
-  if (!GENERATED_ID.test(instanceId)) return '';
+  if (!GENERATED_ID.test(instanceId) || isCopyId(instanceId)) return '';
   const { host, port } = hostAndPort(encoded);
   return `${namespace}/${serviceName}/${host}/${port}`;
 }

@@ -5,6 +5,7 @@ export type * from './contract.ts';
 export { EMPTY_GRPC_TARGET, EMPTY_HTTP_TARGET } from './codec/check-codec.ts';
 export {
   checkSummary,
+  DEFINITIONS_LEVEL,
   FIRST_LEVEL,
   GRANT_CHANGES_LEVEL,
   requiredLevel,
@@ -37,6 +38,18 @@ export {
   loadGrant,
   storeGrant,
 } from './codec/grant-codec.ts';
+export { encodeDefinition, putBytes } from './codec/definition-codec.ts';
+export {
+  type Definition,
+  type DefinitionStatus,
+  MAX_CLUSTER_MEMBERS,
+  MAX_DEFINITIONS,
+  MAX_MEMBERS,
+  type PortMap,
+  type Subset,
+} from './definitions/definition.ts';
+export type { DefinitionTable, VersionedDefinition } from './definitions/definition-table.ts';
+export { ownStatus } from './status.ts';
 export { hasMissedTtl } from './health.ts';
 export { heartbeatInterval, sharedInterval } from './heartbeat-interval.ts';
 export {

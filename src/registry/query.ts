@@ -13,7 +13,7 @@ import type { InstanceRecord, Status } from './types.ts';
 import { findVirtualAddress } from './virtual-address-table.ts';
 import { recordCursor, type Scope, type ServiceView, serviceViews } from './traversal.ts';
 
-type State = Pick<RegistryState, 'catalog' | 'addresses'>;
+type State = Pick<RegistryState, 'catalog' | 'addresses' | 'definitions'>;
 
 export interface ServicePage {
   readonly services: readonly ServiceSummary[];
@@ -179,7 +179,7 @@ function countTags(view: ServiceView): number {
 const instanceCount = ({ entry, past }: ServiceView): number =>
   (entry?.total ?? 0) + (past?.delta.total ?? 0);
 
-function draftOf({ addresses }: State, view: ServiceView): SummaryDraft {
+function draftOf(state: State, view: ServiceView): SummaryDraft {
   const { namespace, name: serviceName, entry, past } = view;
   const healthy = entry === undefined ? 0 : countByStatus(entry, 'healthy');
   return {
@@ -189,7 +189,7 @@ function draftOf({ addresses }: State, view: ServiceView): SummaryDraft {
     total: instanceCount(view),
     tags: tagsOf(view),
     revision: past === undefined ? (entry?.revision ?? NO_REVISION) : past.revision,
-    virtualAddress: findVirtualAddress(addresses, namespace, serviceName),
+    virtualAddress: findVirtualAddress(state, namespace, serviceName),
   };
 }
 

@@ -3,10 +3,11 @@
 import { assert } from '../lib/assert.ts';
 import { revision } from '../lib/ids.ts';
 import { deduplicationLoader, emptyDeduplicationTable } from './deduplication.ts';
-import { addInstance, emptyCatalog, findService } from './catalog.ts';
+import { addInstance, emptyCatalog, findService, type InstanceEntry } from './catalog.ts';
 import { FIRST_LEVEL } from './command-level.ts';
 import type { LoadedRegistry, RegistryLoader } from './contract.ts';
 import { emptyGrants, loadAccessRecord } from './access/grants.ts';
+import { definitionsLoader, emptyDefinitions } from './definitions/defined-services.ts';
 import { emptyJournal, journalLoader } from './journal.ts';
 import { emptyOverrides, overridesLoader } from './overrides.ts';
 import {
@@ -39,6 +40,7 @@ export function emptyState(): RegistryState {
     overrides: emptyOverrides(),
     addresses: emptyAddresses(),
     grants: emptyGrants(),
+    definitions: emptyDefinitions(),
     journal: emptyJournal(),
     tracker: emptyTracker(),
     revision: revision(0),
@@ -59,6 +61,7 @@ export function createRegistryLoader(): RegistryLoader {
   const overrides = overridesLoader(state.overrides, state.tracker);
   const addresses = addressesLoader(state.addresses, state.tracker);
   const journal = journalLoader(state);
+  const definitions = definitionsLoader(state);
   /**
    * Last-removal records (`s/` keys) that arrived before the service's instances. Empty if records
    * are in key order.
@@ -69,10 +72,12 @@ export function createRegistryLoader(): RegistryLoader {
   const loadRecord = ({ key: rawKey, value }: StoredRecord): void => {
     assert(value !== undefined, 'an image must not contain deletions');
     const key = parseKey(rawKey);
-    if (key.type === 'i') loadInstanceRecord(state, rawKey, key, value, intern);
+    if (key.type === 'i')
+      definitions.addInstance(loadInstanceRecord(state, rawKey, key, value, intern));
     else if (key.type === 'd') dedup.add(rawKey, value);
     else if (key.type === 'o') overrides.add(rawKey, instanceKey(key.scope, key.name), value);
     else if (key.type === 'v') addresses.add(rawKey, value);
+    else if (key.type === 'f') definitions.add(rawKey, value);
     else if (key.type === 'j') journal.add(rawKey, value);
     else if (rawKey === RANGE_KEY) addresses.addRange(value);
     else if (key.type === 'a') loadAccessRecord(state, rawKey, key.name, value);
@@ -96,6 +101,7 @@ export function createRegistryLoader(): RegistryLoader {
       dedup.link();
       overrides.link();
       journal.link();
+      definitions.link();
       state.revision = meta.revision;
       state.registryTimeMs = meta.registryTimeMs;
       state.level = meta.level ?? FIRST_LEVEL;
@@ -122,14 +128,16 @@ function loadInstanceRecord(
   key: RecordKey,
   value: Uint8Array,
   intern: (name: string) => string,
-): void {
+): InstanceEntry {
   const stored = allocateRecord(value.length);
   stored.set(value);
   const record = loadInstance(key, stored, intern);
   // Hash the bytes that the record retains. A duplicate key shows up as a hash mismatch.
   const { hashA, hashB } = trackStored(state.tracker, rawKey, stored);
-  const service = addInstance(state.catalog, { record, hashA, hashB });
+  const entry = { record, hashA, hashB };
+  const service = addInstance(state.catalog, entry);
   if (service.revision < record.revision) service.revision = record.revision;
+  return entry;
 }
 
 /** Returns false if no instance of the service has been loaded. */

@@ -23,6 +23,8 @@ import {
   storeInstance,
   storeService,
 } from './codec/record-codec.ts';
+import type { RoutingFields } from './codec/routing-fields.ts';
+import type { Definitions } from './definitions/defined-services.ts';
 import { addRecord, type RecordTracker, replaceRecord, deleteRecord } from './record-tracker.ts';
 import { storedBytes } from './record-memory.ts';
 import { addHash, stateHash, type MetaWithoutHash } from './state-hash.ts';
@@ -38,6 +40,7 @@ export interface RegistryState {
   overrides: Overrides;
   addresses: VirtualAddresses;
   grants: Grants;
+  definitions: Definitions;
   journal: Journal;
   tracker: RecordTracker;
   revision: Revision;
@@ -70,13 +73,13 @@ export interface Cause {
 
 /**
  * Inserts or replaces a record. `entry` is the existing entry with the same namespace and id, if
- * any. `body` is the client's canonical bytes.
+ * any. `body` is the client's canonical bytes, and `routing` what a service definition adds.
  */
 export function putRecord(
   state: RegistryState,
   entry: InstanceEntry | undefined,
   record: RecordFields,
-  body: Uint8Array,
+  { body, routing }: { readonly body: Uint8Array; readonly routing?: RoutingFields | undefined },
   cause: Cause,
 ): Change {
   const { catalog, tracker } = state;
@@ -91,7 +94,7 @@ export function putRecord(
   const afterServiceRevision = service?.revision ?? NO_REVISION;
   const beforeServiceRevision =
     before === undefined ? NO_REVISION : (oldService?.revision ?? afterServiceRevision);
-  const { after, stored } = storeInstance(record, body);
+  const { after, stored } = storeInstance(record, body, routing);
   let newService: ServiceEntry;
   if (entry === undefined) {
     const { hashA, hashB } = addRecord(tracker, key, stored);

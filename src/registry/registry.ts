@@ -1,6 +1,7 @@
 // The facade of the state machine for the node and the APIs. Starts empty or from a stored state
 // (an image).
 import { assert } from '../lib/assert.ts';
+import { isCopyId } from '../lib/copy-id.ts';
 import { runSteps, type Steps } from '../lib/time-slicing.ts';
 import type { Revision } from '../lib/ids.ts';
 import { applyCommand, raiseLevel, type StateMachine } from './apply.ts';
@@ -21,6 +22,7 @@ import type {
   VirtualAddressTable,
 } from './contract.ts';
 import { grantTable } from './access/grants.ts';
+import { type DefinitionTable, definitionTable } from './definitions/definition-table.ts';
 import { namesIn, visibleNames } from './names.ts';
 import { listInstances, listServices, onlyUnhealthy, type ServicePage } from './query.ts';
 import { type PinnedRevision, pinFromChanges } from './pinned-revision.ts';
@@ -74,6 +76,7 @@ export interface Registry extends StateMachine {
   readonly revision: Revision;
   /** The command level, starting at 1. */
   readonly level: number;
+  /** Registered instances. Copies do not count. */
   readonly instanceCount: number;
   /** Registry time of the last applied command. */
   readonly registryTimeMs: number;
@@ -82,7 +85,7 @@ export interface Registry extends StateMachine {
   get(namespace: string, instanceId: string): InstanceRecord | undefined;
   /** The names visible in `view`, or all names without one. */
   names(view: View | undefined): Names;
-  /** All records, unordered. Used to build the lease table at startup. */
+  /** All records except copies, unordered. Used to build the lease table at startup. */
   records(): Iterable<InstanceRecord>;
   /**
    * Lists instances after the exclusive position `after`, sorted bytewise by (namespace,
@@ -112,6 +115,7 @@ export interface Registry extends StateMachine {
   at(pinned: PinnedRevision): SteppedQueries;
   readonly virtualIps: VirtualAddressTable;
   readonly grants: GrantTable;
+  readonly definitions: DefinitionTable;
   readonly journal: JournalIndex;
   /**
    * Rehashes the next `count` records and returns how many were corrupt. Differences are folded
@@ -185,6 +189,7 @@ export function createRegistry(limits: RegistryLimits, image?: RegistryImage): R
     at,
     virtualIps: virtualAddressTable(state),
     grants: grantTable(state),
+    definitions: definitionTable(state),
     scrub: (count) => scrub.scrub(count),
     get scrubPasses() {
       return scrub.passes;
@@ -212,7 +217,9 @@ const steppedQueries = (state: RegistryState, pinned: PinnedRevision): SteppedQu
 
 function* allRecords(state: RegistryState): Generator<InstanceRecord> {
   for (const namespace of state.catalog.namespaces.values()) {
-    for (const entry of namespace.instances.values()) yield entry.record;
+    for (const { record } of namespace.instances.values()) {
+      if (!isCopyId(record.instanceId)) yield record;
+    }
   }
 }
 

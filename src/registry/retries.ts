@@ -97,6 +97,8 @@ function tookEffect({ level }: RegistryState, result: ApplyResult): boolean {
     case 'registered':
     case 'statusSet':
       return true;
+    case 'defined':
+      return result.version > 0;
     case 'deregistered':
       return result.existed;
     case 'granted':
@@ -111,6 +113,7 @@ function tookEffect({ level }: RegistryState, result: ApplyResult): boolean {
     case 'requestIdReused':
     case 'tooManyInstances':
     case 'notGranted':
+    case 'notDefined':
     case 'unknownCaller':
     case 'denied':
       return false;
@@ -155,6 +158,10 @@ function canSeeResult(grant: Grant, body: CommandBody, serviceName: string | und
       return serviceName === undefined
         ? canSeeAllIn(view, body.namespace)
         : canSee(view, body.namespace, serviceName);
+    case 'putDefinition':
+      return canSee(view, body.definition.namespace, body.definition.name);
+    case 'deleteDefinition':
+      return canSee(view, body.namespace, body.name);
     case 'makeGrant':
     case 'changeGrant':
     case 'revokeGrant':

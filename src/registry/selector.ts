@@ -91,7 +91,7 @@ export function matchesAttributes(selector: Selector, record: InstanceRecord): b
   return found === wanted.length;
 }
 
-function compileSelector(selector: Selector): readonly RequiredField[] {
+export function compileSelector(selector: Selector): readonly RequiredField[] {
   const known = wantedFields.get(selector);
   if (known !== undefined) return known;
   const wanted: RequiredField[] = [];

@@ -1,6 +1,6 @@
 // Derives an instance's status from four independent inputs: lifecycle, maintenance override, lease
-// liveness and health check results. Status is derived nowhere else.
-import type { Health, Lifecycle, Status } from './types.ts';
+// liveness and health check results. Only a traffic split overrides it (definitions/resolution.ts).
+import type { Health, InstanceRecord, Lifecycle, Status } from './types.ts';
 
 /**
  * The first matching rule wins:
@@ -22,3 +22,7 @@ export function deriveStatus(
   if (health.checks.some(({ result }) => result === undefined)) return 'starting';
   return health.failingSinceMs === undefined ? 'healthy' : 'unhealthy';
 }
+
+/** The status of a registered instance, regardless of a traffic split. */
+export const ownStatus = ({ lifecycle, maintenance, health }: InstanceRecord): Status =>
+  deriveStatus(lifecycle, maintenance, health);

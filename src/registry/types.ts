@@ -174,6 +174,8 @@ export interface Change {
 export interface ChangeGroup {
   readonly revision: Revision;
   readonly changes: readonly Change[];
+  /** Service definitions have added changes, so the group can be larger than any request. */
+  readonly isDerived?: true;
 }
 
 /** A replicated record as the state store holds it. An undefined value means deletion. */

@@ -2,32 +2,46 @@
 import { ipv4Number, ipv4Text } from '../lib/ipv4.ts';
 import type { VirtualAddressTable, VirtualAddress } from './contract.ts';
 import { addressKey, parseKey } from './codec/record-codec.ts';
+import { findDefined } from './definitions/defined-services.ts';
 import type { RegistryState } from './registry-state.ts';
-import { type Allocation, mayAllocate, type VirtualAddresses } from './virtual-addresses.ts';
+import { type Allocation, mayAllocate } from './virtual-addresses.ts';
 import { capacityOf } from './virtual-range.ts';
 
+type State = Pick<RegistryState, 'addresses' | 'definitions'>;
+
 export function findVirtualAddress(
-  { byService }: VirtualAddresses,
+  state: State,
   namespace: string,
   serviceName: string,
 ): VirtualAddress | undefined {
-  return asEntry(byService.get(addressKey(namespace, serviceName)));
+  return asEntry(state, state.addresses.byService.get(addressKey(namespace, serviceName)));
 }
 
-function asEntry(alloc: Allocation | undefined): VirtualAddress | undefined {
+/** The ports of a service definition replace those of the instances. */
+function asEntry(
+  { definitions }: State,
+  alloc: Allocation | undefined,
+): VirtualAddress | undefined {
   if (alloc === undefined) return undefined;
   const { scope: namespace, name: serviceName } = parseKey(alloc.key);
-  const { address, port, ports } = alloc.service;
+  const { address } = alloc.service;
+  const mapped = findDefined(definitions, namespace, serviceName)?.stored.definition.ports ?? [];
+  const named = mapped.filter(({ name }) => name !== '');
+  const port = mapped[0]?.port ?? alloc.service.port;
+  const ports =
+    mapped.length === 0 ? alloc.service.ports : new Map(named.map((one) => [one.name, one.port]));
   return { namespace, serviceName, address: ipv4Text(address), port, ports };
 }
 
 export function virtualAddressTable(state: RegistryState): VirtualAddressTable {
   return {
-    of: (namespace, serviceName) => findVirtualAddress(state.addresses, namespace, serviceName),
+    of: (namespace, serviceName) => findVirtualAddress(state, namespace, serviceName),
     hasAnyIn: (namespace) => state.addresses.perNamespace.has(namespace),
     at(address) {
       const number = ipv4Number(address);
-      return number === undefined ? undefined : asEntry(state.addresses.byAddress.get(number));
+      return number === undefined
+        ? undefined
+        : asEntry(state, state.addresses.byAddress.get(number));
     },
     get version() {
       return state.addresses.changes;

@@ -124,7 +124,8 @@ export function updateAddresses(
   for (const { before, after } of changes) {
     if (before !== undefined && before.serviceName !== after?.serviceName)
       onRemoved(state, before, at);
-    if (after?.generation !== at) continue;
+    // A new copy has the generation of its original.
+    if (after === undefined || (after.generation !== at && before !== undefined)) continue;
     // In a batch, further instances of the same service can only contribute named ports.
     if (!isOfSameService(last, after) || hasNamedPorts(after)) onRegistered(state, after);
     last = after;

@@ -5,8 +5,9 @@ import type { ProtoGrpcType as AccessPackage } from './gen/access.ts';
 import type { ProtoGrpcType as ClusterPackage } from './gen/cluster.ts';
 import type { ProtoGrpcType as HealthPackage } from './gen/health.ts';
 import type { ProtoGrpcType as RegistryPackage } from './gen/registry.ts';
+import type { ProtoGrpcType as RoutingPackage } from './gen/routing.ts';
 
-type V1 = (RegistryPackage & ClusterPackage & AccessPackage)['rollcall']['v1'];
+type V1 = (RegistryPackage & ClusterPackage & AccessPackage & RoutingPackage)['rollcall']['v1'];
 type Definitions = V1 & HealthPackage['grpc']['health']['v1'];
 
 /** The generated type of each public message, by its name without the package. */
@@ -16,7 +17,10 @@ export type Protos = {
     : never]: Definitions[Name] extends MessageTypeDefinition<infer Proto, infer _> ? Proto : never;
 };
 
-type Methods = V1['Registry']['service'] & V1['Cluster']['service'] & V1['Access']['service'];
+type Methods = V1['Registry']['service'] &
+  V1['Cluster']['service'] &
+  V1['Access']['service'] &
+  V1['Definitions']['service'];
 
 /** The generated request and response types of each rollcall.v1 RPC, by method name. */
 export type Rpcs = {

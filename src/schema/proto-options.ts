@@ -5,6 +5,7 @@ export const PUBLIC_FILES = [
   'rollcall/v1/registry.proto',
   'rollcall/v1/cluster.proto',
   'rollcall/v1/access.proto',
+  'rollcall/v1/routing.proto',
   'grpc/health/v1/health.proto',
 ] as const;
 

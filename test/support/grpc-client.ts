@@ -23,7 +23,7 @@ import { closing } from './disposable.ts';
 import { repositoryRoot } from './repository-root.ts';
 
 const definition = loadSync(
-  ['registry', 'cluster', 'access'].map((name) => `rollcall/v1/${name}.proto`),
+  ['registry', 'cluster', 'access', 'routing'].map((name) => `rollcall/v1/${name}.proto`),
   {
     includeDirs: [join(repositoryRoot(), 'proto')],
     keepCase: true,

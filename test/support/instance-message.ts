@@ -10,6 +10,8 @@ export const instanceMessage = (fields: Partial<Instance__Output> = {}): Instanc
   metadata: {},
   tags: [],
   version: '',
+  copy_of: '',
+  registered_weight: 0,
   region: '',
   zone: '',
   weight: 100,

@@ -5,6 +5,7 @@ import { defined } from '../../lib/assert.ts';
 import { MAX_IN_USE } from '../../lib/instances-in-use.ts';
 import type { Protos } from '../../schema/messages.ts';
 import { publicSchema } from '../../schema/protos.ts';
+import { MAX_FAILOVER, MAX_PORT_MAPS, MAX_SUBSETS } from '../validation/definition.ts';
 import type { ApiLimits } from '../validation/limits.ts';
 import { defaultRead } from '../validation/request-types.ts';
 import { readBeat } from './read-beat.ts';
@@ -82,6 +83,9 @@ const LIMITS: Readonly<Record<string, keyof ApiLimits | number>> = {
   'Selector.metadata': 'selectorMetadata',
   'Selector.statuses': 4,
   'PartialAcknowledgement.in_use': MAX_IN_USE,
+  'Definition.ports': MAX_PORT_MAPS,
+  'Definition.split': MAX_SUBSETS,
+  'Definition.failover': MAX_FAILOVER,
   'CreateGrantRequest.allow': 64,
   'CreateGrantRequest.networks': 16,
   'ChangeGrantRequest.allow': 64,
@@ -98,6 +102,8 @@ const OUTPUT_ONLY: ReadonlySet<string> = new Set([
   'Instance.registered_at_ms',
   'Instance.last_heartbeat_ms',
   'Instance.maintenance',
+  'Instance.copy_of',
+  'Definition.status',
   'Member.learner',
 ]);
 

@@ -141,6 +141,11 @@ function allMethods(
       SaveSnapshot: backupMethod(context, streams),
     }),
     ...methodsOf(context, serviceNames.access, tableMethods(context, serviceNames.access)),
+    ...methodsOf(
+      context,
+      serviceNames.definitions,
+      tableMethods(context, serviceNames.definitions),
+    ),
     ...methodsOf(context, serviceNames.health, health.handlers()),
   ]);
 }

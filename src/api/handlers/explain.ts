@@ -1,5 +1,6 @@
 // The Explain handler: authorizes the client and gathers evidence of why an instance is or is not
 // listed.
+import { isCopyId } from '../../lib/copy-id.ts';
 import { invalidArgument, RegistryError } from '../../lib/registry-error.ts';
 import { type ExplainSources, explainInstance, explainService } from '../../explain/explanation.ts';
 import type { MessageOf } from '../../schema/messages.ts';
@@ -8,7 +9,7 @@ import { authorizeRead, viewOf } from '../auth/principal.ts';
 import { readOptions } from './lists.ts';
 import type { InputOf } from '../validation/request-types.ts';
 import { parseCurrentRead } from '../validation/request.ts';
-import { checkText, parseNamespace } from '../validation/text.ts';
+import { checkText, MAX_LABEL_BYTES, parseNamespace } from '../validation/text.ts';
 
 export async function explain(
   context: CallContext,
@@ -26,7 +27,8 @@ export async function explain(
   const namespace = parseNamespace('namespace', input.namespace, limits.labelBytes);
   // Syntax is not validated: an invalid name matches nothing, and the response suggests similar
   // names.
-  checkText('instance_id', instanceId, limits.instanceIdBytes);
+  const suffixBytes = isCopyId(instanceId) ? 1 + MAX_LABEL_BYTES : 0;
+  checkText('instance_id', instanceId, limits.instanceIdBytes + suffixBytes);
   checkText('service_name', serviceName, limits.labelBytes);
   const { principal } = await authorizeRead(
     context,

@@ -257,6 +257,8 @@ function toError(result: ApplyResult, principal: Principal): Error {
     case 'tooManyInstances':
     case 'granted':
     case 'revoked':
+    case 'defined':
+    case 'notDefined':
       return new Error(`unexpected result of a grant command: ${result.kind}`);
   }
 }

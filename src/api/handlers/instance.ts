@@ -17,7 +17,8 @@ import { authorizeRead, viewOf } from '../auth/principal.ts';
 import { readOptions } from './lists.ts';
 import { pinRevision } from './pin-revision.ts';
 import type { InputOf } from '../validation/request-types.ts';
-import { parseRead, parseTarget } from '../validation/request.ts';
+import { parseRead } from '../validation/request.ts';
+import { checkReadableId, parseNamespace } from '../validation/text.ts';
 
 /** The message suggests `explain`, which every API offers. */
 export const noSuchInstance = (): RegistryError =>
@@ -29,7 +30,9 @@ export async function getInstance(
   caller: Caller,
 ): Promise<MessageOf<'GetInstanceResponse'>> {
   const { node, limits } = context;
-  const { namespace, instanceId } = parseTarget(input, limits);
+  const { instanceId } = input;
+  const namespace = parseNamespace('namespace', input.namespace, limits.labelBytes);
+  checkReadableId('instance_id', instanceId, limits.instanceIdBytes);
   const read = parseRead(input.read);
   const options = readOptions(read, caller);
   const { atRevision: at } = input.read;

@@ -172,6 +172,8 @@ function toError(result: ApplyResult, principal: Principal): Error {
     case 'granted':
     case 'revoked':
     case 'notGranted':
+    case 'defined':
+    case 'notDefined':
       return new Error(`unexpected result of a write: ${result.kind}`);
   }
 }

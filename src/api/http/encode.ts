@@ -47,6 +47,8 @@ export function encodeInstance(encoded: Uint8Array): string {
     deregister_after_ms: instance.deregisterAfterMs,
     maintenance: instance.maintenance,
     lifecycle: instance.lifecycle,
+    copy_of: instance.copyOf,
+    registered_weight: instance.registeredWeight,
   } satisfies EveryField);
 }
 

@@ -105,6 +105,31 @@ const GAUGES: readonly Row[] = [
     'Services waiting for a virtual address',
     ({ metrics }) => metrics.virtual.waiting,
   ],
+  ['definitions', 'Service definitions', ({ metrics }) => metrics.definitions.count],
+  [
+    'definitions_incomplete',
+    'Service definitions that lack a copy or weight because of a limit',
+    ({ metrics }) => metrics.definitions.incomplete,
+  ],
+  [
+    'definition_members',
+    'Copied or reweighted instances, each counted once per KiB, and their limit',
+    ({ metrics: { definitions } }) => [
+      [{ kind: 'used' }, definitions.used],
+      [{ kind: 'limit' }, definitions.capacity],
+    ],
+    ['kind'],
+  ],
+  [
+    'failover_active',
+    '1 if instances of a failover service are members of the service',
+    ({ metrics }) =>
+      metrics.definitions.failovers.map(({ namespace, name, isActive }) => [
+        { namespace, service: name },
+        Number(isActive),
+      ]),
+    ['namespace', 'service'],
+  ],
   [
     'checked_instances',
     'Instances whose health checks run on this node',

@@ -2,6 +2,7 @@
 // instances of any status in one response. On an error, Prometheus keeps its current targets.
 import { Readable } from 'node:stream';
 import { formatAddress } from '../../lib/address.ts';
+import { isCopyId } from '../../lib/copy-id.ts';
 import { jsonText } from '../../lib/json-text.ts';
 import { mapInSteps } from '../../lib/time-slicing.ts';
 import { decodeInstance, type InstanceRecord } from '../../registry/index.ts';
@@ -26,7 +27,10 @@ export const prometheusRoutes = (context: HandlerContext): readonly Route[] => [
       'Lists every instance as a target for Prometheus HTTP service discovery (http_sd_configs).',
     query: objectSchema({
       namespace: [readName, 'Default: all namespaces.'],
-      service: [readName, 'Default: all services.'],
+      service: [
+        readName,
+        'Default: all services, without the copies that service definitions make.',
+      ],
     }),
     responseType: {
       type: 'array',
@@ -79,7 +83,10 @@ async function* targetChunks(
   do {
     const input = { selector, read: defaultRead, pageSize: 0, pageToken };
     const page = await slicer.run((await openInstanceList(context, input, caller)).read());
-    yield (await slicer.run(mapInSteps(page.items, targetOf))).join(',');
+    // A copy would make Prometheus scrape its original twice.
+    const isNamed = selector.services.length > 0;
+    const records = page.items.filter(({ instanceId }) => isNamed || !isCopyId(instanceId));
+    if (records.length > 0) yield (await slicer.run(mapInSteps(records, targetOf))).join(',');
     pageToken = page.nextPageToken;
   } while (pageToken !== '');
 }

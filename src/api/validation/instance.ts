@@ -88,7 +88,9 @@ function parseBody(path: string, input: InstanceInput, limits: ApiLimits): Insta
     version: input.version,
     region: input.region,
     zone: input.zone,
-    weight: parseWeight(`${path}.weight`, input.weight, limits),
+    weight: input.registeredWeight
+      ? parseWeight(`${path}.registered_weight`, input.registeredWeight, limits)
+      : parseWeight(`${path}.weight`, input.weight, limits),
     ports: input.ports,
     checks,
     ttlMs: parseTtl(`${path}.ttl_ms`, input.ttlMs, limits, checks.length > 0),

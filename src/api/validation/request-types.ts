@@ -47,8 +47,16 @@ type Optional<T, Name extends keyof T> = Omit<T, Name> & Partial<Pick<T, Name>>;
 export interface InstanceInput
   extends Omit<
     InputOf<'Instance'>,
-    'generation' | 'revision' | 'registeredAtMs' | 'lastHeartbeatMs' | 'maintenance' | 'checks'
+    | 'generation'
+    | 'revision'
+    | 'registeredAtMs'
+    | 'lastHeartbeatMs'
+    | 'maintenance'
+    | 'copyOf'
+    | 'registeredWeight'
+    | 'checks'
   > {
+  readonly registeredWeight?: number;
   readonly checks: readonly HealthCheckInput[];
 }
 

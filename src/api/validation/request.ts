@@ -138,26 +138,30 @@ const STATUSES: readonly (Status | undefined)[] = [
   'draining',
 ];
 
-export function parseSelector(input: SelectorInput, limits: ApiLimits): Selector {
+export function parseSelector(
+  input: SelectorInput,
+  limits: ApiLimits,
+  path = 'selector',
+): Selector {
   const services = [...new Set(input.services)].toSorted();
-  checkCount('selector.services', services.length, 'services', limits.selectorServices);
+  checkCount(`${path}.services`, services.length, 'services', limits.selectorServices);
   for (const [position, service] of input.services.entries()) {
-    checkLabel(`selector.services[${position}]`, service, limits.labelBytes);
+    checkLabel(`${path}.services[${position}]`, service, limits.labelBytes);
   }
-  const tags = parseTags('selector.tags', input.tags, {
+  const tags = parseTags(`${path}.tags`, input.tags, {
     count: limits.selectorTags,
     bytes: limits.tagBytes,
   });
-  checkPairs('selector.metadata', input.metadata, {
+  checkPairs(`${path}.metadata`, input.metadata, {
     count: limits.selectorMetadata,
     keyBytes: limits.metadataKeyBytes,
     valueBytes: limits.metadataValueBytes,
   });
-  checkText('selector.zone', input.zone, limits.zoneBytes);
-  checkText('selector.region', input.region, limits.regionBytes);
-  checkText('selector.version', input.version, limits.versionBytes);
+  checkText(`${path}.zone`, input.zone, limits.zoneBytes);
+  checkText(`${path}.region`, input.region, limits.regionBytes);
+  checkText(`${path}.version`, input.version, limits.versionBytes);
   return {
-    namespace: parseNamespaceOrAll('selector.namespace', input.namespace, limits),
+    namespace: parseNamespaceOrAll(`${path}.namespace`, input.namespace, limits),
     services,
     healthyOnly: input.healthyOnly,
     tags,

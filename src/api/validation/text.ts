@@ -1,6 +1,7 @@
 // Validation of names, hosts and free text. Lengths are in UTF-8 bytes. Error messages name the
 // field and the limit. They echo client input only as one printable ASCII character, a suggested
 // valid name or a sanitized map key.
+import { parseCopyId } from '../../lib/copy-id.ts';
 import { DEFAULT_NAMESPACE, suggestLabel } from '../../lib/label.ts';
 import { type RegistryError, invalidArgument } from '../../lib/registry-error.ts';
 import { hasToken } from '../../lib/token-text.ts';
@@ -8,6 +9,7 @@ import { hostProblem } from '../../input/host.ts';
 import { invalidCharacter } from '../../input/invalid-character.ts';
 
 const LABEL = /^[a-z0-9](?:[a-z0-9-]*[a-z0-9])?$/;
+export const MAX_LABEL_BYTES = 63;
 const INSTANCE_ID = /^[A-Za-z0-9._:-]+$/;
 
 /** Matches every namespace in selectors and lists. */
@@ -89,8 +91,26 @@ export const isInstanceId = (text: string, limit: number): boolean =>
   text !== '..' &&
   !hasToken(text);
 
+/** The id of the original, if `text` is a valid id of a copy. */
+function originalOf(text: string, limit: number): string | undefined {
+  const copy = parseCopyId(text);
+  const isValid =
+    copy && isInstanceId(copy.originalId, limit) && isLabel(copy.serviceName, MAX_LABEL_BYTES);
+  return isValid === true ? copy?.originalId : undefined;
+}
+
+/** Like `checkInstanceId`, but also accepts the id of a copy. */
+export function checkReadableId(field: string, text: string, limit: number): void {
+  if (originalOf(text, limit) === undefined) checkInstanceId(field, text, limit);
+}
+
 export function checkInstanceId(field: string, text: string, limit: number): void {
   if (isInstanceId(text, limit)) return;
+  const originalId = originalOf(text, limit);
+  if (originalId !== undefined) {
+    const problem = `has @, which marks a read-only copy made by a service definition: write to its original, ${originalId}`;
+    throw invalidArgument(field, problem);
+  }
   checkRequiredText(field, text, limit);
   const invalid = invalidCharacter(text, /[A-Za-z0-9._:-]/);
   const problem = invalid === undefined ? 'is only dots' : `has ${invalid}`;

@@ -266,6 +266,8 @@ const STATUS_OF: Readonly<Record<Rejected, string>> = {
   granted: 'INTERNAL',
   revoked: 'INTERNAL',
   notGranted: 'FAILED_PRECONDITION',
+  defined: 'INTERNAL',
+  notDefined: 'FAILED_PRECONDITION',
   unknownCaller: 'UNAUTHENTICATED',
   denied: 'PERMISSION_DENIED',
 };

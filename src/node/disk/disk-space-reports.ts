@@ -111,6 +111,7 @@ export function needsDiskSpace(body: CommandBody): boolean {
     case 'registerBatch':
     case 'makeGrant':
     case 'changeGrant':
+    case 'putDefinition':
     case 'setStatus':
       return true;
     case 'deregister':
@@ -118,6 +119,7 @@ export function needsDiskSpace(body: CommandBody): boolean {
     case 'verdict':
     case 'silence':
     case 'revokeGrant':
+    case 'deleteDefinition':
     case 'allocate':
       return false;
   }

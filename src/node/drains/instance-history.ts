@@ -39,8 +39,6 @@ export class InstanceHistory {
   readonly #knownFrom: number;
   /** The services that the instance is known to have been in; empty if unknown. */
   readonly #services: ReadonlySet<string>;
-  /** The cached results of `healthyUntil`, because thousands of watchers share a selector. */
-  readonly #healthyUntil = new Map<Selector, number>();
 
   constructor(
     { namespace }: InstanceName,
@@ -60,14 +58,10 @@ export class InstanceHistory {
    * Returns 0 if no watcher with this selector can.
    */
   healthyUntil(selector: Selector): number {
-    const known = this.#healthyUntil.get(selector);
-    if (known !== undefined) return known;
     const last = this.#states.find(
       ({ record }) => record.status === 'healthy' && matches(selector, record),
     );
-    const until = last?.until ?? (this.mayMatch(selector) ? this.#knownFrom : 0);
-    this.#healthyUntil.set(selector, until);
-    return until;
+    return last?.until ?? (this.mayMatch(selector) ? this.#knownFrom : 0);
   }
 
   /**

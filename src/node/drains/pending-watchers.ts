@@ -2,9 +2,9 @@
 // the count once the node has applied that revision, and again when the count drops to zero or
 // rises from zero.
 import type { Revision } from '../../lib/ids.ts';
-import { ALL_IN_USE } from '../../lib/instances-in-use.ts';
 import type { StateHolder, StateHolders } from '../watches/holders.ts';
-import { type InstanceName, type InstanceHistory, buildHistory } from './instance-history.ts';
+import { DrainSubject } from './drain-subject.ts';
+import type { InstanceName } from './instance-history.ts';
 import type { Component } from '../runtime/component.ts';
 import type { Environment } from '../runtime/environment.ts';
 import type { Health } from '../runtime/health.ts';
@@ -27,7 +27,7 @@ interface PendingQuery {
   readonly query: DrainQuery;
   readonly untilMs: number;
   readonly report: (pending: number) => void;
-  history: InstanceHistory | undefined;
+  subject: DrainSubject | undefined;
   /** The watchers that were pending at their last check. Checked from the end. */
   pending: StateHolder[];
   /** The last count reported. */
@@ -62,8 +62,8 @@ export class PendingWatchers implements Component {
     if (query.forMs === 0) return;
     if (before === undefined && this.#requests.size >= MAX_QUERIES) return;
     const untilMs = this.#node.clock.now() + query.forMs;
-    const { history, pending } = before ?? { history: undefined, pending: [] };
-    this.#requests.set(key, { query, untilMs, report, history, pending, reported: undefined });
+    const { subject, pending } = before ?? { subject: undefined, pending: [] };
+    this.#requests.set(key, { query, untilMs, report, subject, pending, reported: undefined });
     this.changed();
   }
 
@@ -99,9 +99,9 @@ export class PendingWatchers implements Component {
 
   /** Returns the number of watchers checked. */
   #check(request: PendingQuery): number {
-    if (request.history === undefined) {
-      request.history = this.#historyOf(request.query);
-      if (request.history === undefined) return 0;
+    if (request.subject === undefined) {
+      request.subject = this.#subjectOf(request.query);
+      if (request.subject === undefined) return 0;
       request.pending = [...this.#node.holders.all()];
     }
     const { reported } = request;
@@ -149,12 +149,12 @@ export class PendingWatchers implements Component {
     request.report(request.reported);
   }
 
-  #historyOf(query: DrainQuery): InstanceHistory | undefined {
+  #subjectOf(query: DrainQuery): DrainSubject | undefined {
     const { registry, hub, health } = this.#node;
-    const { revision, namespace, instanceId } = query;
+    const { revision } = query;
     // Nothing is known about watchers during log replay.
     if (!health.serving || registry.revision < revision) return undefined;
-    return buildHistory(query, revision, hub.recent, registry.get(namespace, instanceId));
+    return new DrainSubject(query, revision, hub.recent, registry);
   }
 
   #isPending(request: PendingQuery, holder: StateHolder | undefined): boolean {
@@ -167,17 +167,8 @@ export class PendingWatchers implements Component {
 }
 
 /** Whether the holder may still act on a state in which the instance was healthy. */
-const isBehind = ({ history }: PendingQuery, holder: StateHolder): boolean =>
-  history !== undefined && holder.heldSince < history.healthyUntil(holder.selector);
+const isBehind = ({ subject }: PendingQuery, holder: StateHolder): boolean =>
+  subject !== undefined && holder.heldSince < subject.healthyUntil(holder.selector);
 
-/**
- * Whether the holder reports in-flight requests to the instance. The report counts only if the
- * holder's selector may match the instance.
- */
-const usesInstance = (
-  { history, query }: PendingQuery,
-  { inUse, selector }: StateHolder,
-): boolean =>
-  inUse !== undefined &&
-  (inUse.has(query.instanceId) || inUse.has(ALL_IN_USE)) &&
-  history?.mayMatch(selector) === true;
+const usesInstance = ({ subject }: PendingQuery, { inUse, selector }: StateHolder): boolean =>
+  inUse !== undefined && subject?.isInUse(inUse, selector) === true;

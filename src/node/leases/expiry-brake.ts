@@ -159,8 +159,10 @@ export class ExpiryBrake {
     const key = keyOf(record);
     const total = this.#expiries.total(nowMs) + 1;
     if (total >= CLUSTER_MIN && total > this.#clusterSize * CLUSTER_FRACTION) return true;
+    const { registry } = this.#node;
+    const copies = registry.definitions.copiesIn(namespace, serviceName);
     const size =
-      this.#node.registry.countOf(namespace, serviceName) + this.#removals.countOf(key, nowMs);
+      registry.countOf(namespace, serviceName) - copies + this.#removals.countOf(key, nowMs);
     return size >= SERVICE_MIN && this.#expiries.countOf(key, nowMs) + 1 > size * SERVICE_FRACTION;
   }
 

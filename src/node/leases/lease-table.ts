@@ -2,6 +2,7 @@
 // ARCHITECTURE.md, "Life of a heartbeat"). The log records only what happens to an instance whose
 // TTL has expired.
 import type { Steps } from '../../lib/time-slicing.ts';
+import { isCopyId } from '../../lib/copy-id.ts';
 import { type Change, type InstanceRecord, hasMissedTtl } from '../../registry/index.ts';
 import { ExpiryBrake } from './expiry-brake.ts';
 import { HeartbeatRounds, type LeaseLimits } from './heartbeat-rounds.ts';
@@ -131,7 +132,7 @@ export class Leases {
    */
   applied({ before, after }: Change): void {
     const current = this.#current;
-    if (current === undefined) return;
+    if (current === undefined || isCopyId((after ?? before)?.instanceId ?? '')) return;
     if (this.#isGranting && before !== undefined) grantOnce(current, before, this.#time.now());
     current.brake.applied({ before, after });
     if (after === undefined) {

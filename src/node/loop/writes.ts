@@ -6,6 +6,7 @@ import {
   type CommandBody,
   fingerprintOf,
   JOURNAL_LEVEL,
+  putBytes,
   type RegisterItem,
 } from '../../registry/index.ts';
 import type { WriteResponse } from '../../ports/peer-protocol.ts';
@@ -284,6 +285,7 @@ const CANCELED: Failure = {
 
 /** The memory that a pending write holds, excluding a few hundred bytes of overhead. */
 function writeBytes(body: CommandBody): number {
+  if (body.kind === 'putDefinition') return putBytes(body);
   return registerItems(body).reduce((sum, item) => sum + item.body.length, 0);
 }
 
@@ -303,6 +305,8 @@ export function registerItems(body: CommandBody): readonly RegisterItem[] {
     case 'makeGrant':
     case 'changeGrant':
     case 'revokeGrant':
+    case 'putDefinition':
+    case 'deleteDefinition':
       return [];
   }
 }

@@ -3,7 +3,7 @@
 // lost.
 import type { NodeId } from '../../lib/ids.ts';
 import type { Message } from '../../raft/index.ts';
-import type { CommandBody } from '../../registry/index.ts';
+import { type CommandBody, putBytes } from '../../registry/index.ts';
 import type { PeerFrame } from '../../ports/peer-protocol.ts';
 import type { Lane } from '../../ports/ports.ts';
 import type { Environment } from '../runtime/environment.ts';
@@ -172,7 +172,10 @@ function bodyBytes(body: CommandBody): number {
       return 256 + body.reason.length;
     case 'allocate':
     case 'revokeGrant':
+    case 'deleteDefinition':
       return 256;
+    case 'putDefinition':
+      return putBytes(body);
     case 'makeGrant':
     case 'changeGrant':
       return 256 * (2 + (body.rules?.length ?? 0));

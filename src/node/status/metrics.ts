@@ -1,5 +1,6 @@
 // Collects this node's metrics for the API servers.
 import type { NodeMetrics } from '../../ports/node-metrics.ts';
+import { type DefinitionTable, MAX_CLUSTER_MEMBERS } from '../../registry/index.ts';
 import { certificateExpiries } from './certificate-expiry.ts';
 import type { Checks } from '../checks/checks.ts';
 import type { Environment } from '../runtime/environment.ts';
@@ -43,6 +44,7 @@ export function nodeMetrics(node: Context): NodeMetrics {
       entries: applier.waiting,
     },
     virtual: registry.virtualIps,
+    definitions: definitionMetrics(registry.definitions),
     leases: leases.size,
     watches: hub.lag,
     failureTolerance: node.reachability.failureTolerance,
@@ -54,5 +56,22 @@ export function nodeMetrics(node: Context): NodeMetrics {
           active,
         }))
       : [],
+  };
+}
+
+function definitionMetrics(table: DefinitionTable): NodeMetrics['definitions'] {
+  const all = table.list('*').map(({ definition }) => definition);
+  return {
+    count: all.length,
+    incomplete: table.incomplete().length,
+    used: table.used,
+    capacity: MAX_CLUSTER_MEMBERS,
+    failovers: all
+      .filter(({ failover }) => failover.length > 0)
+      .map(({ namespace, name }) => ({
+        namespace,
+        name,
+        isActive: table.status(namespace, name).activeFailover.length > 0,
+      })),
   };
 }

@@ -15,7 +15,8 @@ import type { HashReports } from '../state/hash-reports.ts';
 import type { LogRetention } from '../snapshots/log-retention.ts';
 import type { SnapshotPull } from '../snapshots/snapshot-pull.ts';
 
-interface Context extends Pick<Environment, 'options' | 'clock' | 'stateStore' | 'lifecycle'> {
+interface Context
+  extends Pick<Environment, 'options' | 'clock' | 'stateStore' | 'lifecycle' | 'registry'> {
   readonly core: RaftHandle;
   readonly marker: MembershipMarker;
   readonly hashes: HashReports;
@@ -33,6 +34,9 @@ interface Context extends Pick<Environment, 'options' | 'clock' | 'stateStore' |
 
 export const REMOVED =
   'this node was removed from its cluster and serves only stale reads: to rejoin, start it with an empty data directory and --join';
+
+/** Number of incomplete service definitions that a problem names. */
+const MAX_NAMED = 5;
 
 export class Problems {
   readonly #node: Context;
@@ -60,6 +64,7 @@ export class Problems {
       core.leading ? diskReports.shortage() : undefined,
       ...checks.problems(),
       allocations.problem,
+      this.#incompleteDefinitions(),
       health.stopping ? 'this node is stopping' : undefined,
       ...peers.problems(),
       ...this.#node.reachability.problems(),
@@ -73,6 +78,13 @@ export class Problems {
     const { leader } = this.#node.core;
     if (leader !== undefined) return `the leader ${leader} could not confirm a majority in time`;
     return this.all()[0] ?? 'no leader is known';
+  }
+
+  #incompleteDefinitions(): string | undefined {
+    const names = this.#node.registry.definitions.incomplete();
+    if (names.length === 0) return undefined;
+    const more = names.length > MAX_NAMED ? ` and ${names.length - MAX_NAMED} more` : '';
+    return `a limit has left instances of ${names.slice(0, MAX_NAMED).join(', ')}${more} without a copy or weight: narrow or remove service definitions, then put these again`;
   }
 
   /** Explains why this node is not, or not yet, taking part in a cluster. */

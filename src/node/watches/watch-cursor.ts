@@ -35,6 +35,8 @@ export interface WatchSource {
   };
   readonly ring: WatchRing;
   readonly messages: WatchMessages;
+  /** Size limit in bytes of any message. */
+  readonly messageBytes: number;
   /** Target size in bytes of a message that can be split: a state part or a merged message. */
   readonly partBytes: number;
   /** How many matching change groups a watcher may lag after backpressure before merging starts. */
@@ -331,6 +333,7 @@ export class Watcher implements WatchCursor, StateHolder {
     if (this.#merging) return this.#sendMerged(from);
     let reached = from;
     for (const group of groupsFrom(ring, from)) {
+      if (this.#resetIfOversized(group)) return true;
       reached = group.revision;
       const message = messages.messageFor(this.#watcherGroup, this.#format, group);
       if (message === undefined) continue;
@@ -344,8 +347,17 @@ export class Watcher implements WatchCursor, StateHolder {
     return this.#position.kind === 'behind';
   }
 
+  #resetIfOversized(group: ChangeGroup): boolean {
+    const { messages, messageBytes } = this.#source;
+    if (!messages.isOversized(this.#watcherGroup, group, messageBytes)) return false;
+    this.#position = { kind: 'unset' };
+    return true;
+  }
+
   #sendMerged(from: Revision): boolean {
     const { ring, messages, partBytes } = this.#source;
+    const first = ring.at(from);
+    if (first !== undefined && this.#resetIfOversized(first)) return true;
     const { selector } = this.#watcherGroup;
     const merged = mergeGroups(selector, groupsFrom(ring, from, MERGED_CHANGES), partBytes);
     if (merged === undefined) return false;

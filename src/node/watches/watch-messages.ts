@@ -33,6 +33,12 @@ const CACHED_BYTES = 16 * 1024 * 1024;
 /** Approximate memory cost of a cached projection, and of each change in it. */
 const PROJECTION_BYTES = 150;
 
+/**
+ * Allowance for a change, apart from its record and texts. It exceeds the framing, so that it also
+ * limits the number of changes that are encoded at once.
+ */
+const CHANGE_BYTES = 1024;
+
 export class WatchMessages {
   readonly #node: Context;
   // By revision, in the order of first use.
@@ -47,6 +53,20 @@ export class WatchMessages {
   /** Whether the change group has a change that the watcher group can see. */
   matches(watcherGroup: MessageGroup, group: ChangeGroup): boolean {
     return this.#project(watcherGroup, group).length > 0;
+  }
+
+  /**
+   * Whether service definitions have made the change group too large for one message. Watchers then
+   * get the full state instead, which can be sent in parts.
+   */
+  isOversized(watcherGroup: MessageGroup, group: ChangeGroup, maxBytes: number): boolean {
+    if (group.isDerived !== true) return false;
+    let bytes = 0;
+    for (const { change } of this.#project(watcherGroup, group)) {
+      bytes += CHANGE_BYTES + 3 * (change.reason.length + change.actor.length);
+      if (change.kind === 'put') bytes += change.record.encoded.length;
+    }
+    return bytes > maxBytes;
   }
 
   /**

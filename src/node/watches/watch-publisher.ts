@@ -53,6 +53,7 @@ export interface WatchLimits {
 /** Limit on the total size of the records that the ring keeps alive. */
 const RING_BYTES = 128 * 1024 * 1024;
 const DEFAULT_MERGE_BEHIND = 100;
+const DEFAULT_MESSAGE_BYTES = 3 * 1024 * 1024;
 /** Below the message size limit, so that a stalled watcher holds well under 1 MiB. */
 const PART_BYTES = 512 * 1024;
 const WATCHERS_PER_SLICE = 256;
@@ -98,6 +99,7 @@ export class Hub implements WatchHub, WatchPublisher {
       hub: this,
       ring: this.#ring,
       messages: this.#messages,
+      messageBytes: limits.messageOutBytes ?? DEFAULT_MESSAGE_BYTES,
       partBytes: Math.min(limits.messageOutBytes ?? PART_BYTES, PART_BYTES),
       mergeBehind: limits.mergeBehind ?? DEFAULT_MERGE_BEHIND,
     };

@@ -2,9 +2,10 @@
 // before and after each change, so any state in its range can be rebuilt. The oldest groups are
 // evicted by change count and by bytes.
 import { assert } from '../../lib/assert.ts';
+import { parseCopyId } from '../../lib/copy-id.ts';
 import { type Revision, nextRevision, revision } from '../../lib/ids.ts';
 import type { RecentChanges } from '../../ports/watch-hub.ts';
-import type { ChangeGroup } from '../../registry/index.ts';
+import type { ChangeGroup, InstanceRecord } from '../../registry/index.ts';
 
 export interface WatchRingOptions {
   /** The registry's revision when the ring is created: the oldest state that it can rebuild. */
@@ -34,6 +35,8 @@ export class WatchRing implements RecentChanges {
   #bytes = 0;
   /** The revision of each instance's last removal within the ring. */
   readonly #removals = new Map<string, Revision>();
+  /** The copies among `#removals`, by original. */
+  readonly #removedCopies = new Map<string, Set<string>>();
 
   constructor(options: WatchRingOptions) {
     this.#options = options;
@@ -58,6 +61,10 @@ export class WatchRing implements RecentChanges {
     for (const { before, after } of group.changes) {
       if (before === undefined || after !== undefined) continue;
       this.#removals.set(removalKey(before.namespace, before.instanceId), group.revision);
+      const original = originalKey(before);
+      if (original === undefined) continue;
+      const copies = this.#removedCopies.get(original) ?? new Set();
+      this.#removedCopies.set(original, copies.add(before.instanceId));
     }
     this.#changes += group.changes.length;
     this.#bytes += sizeOf(group);
@@ -77,10 +84,15 @@ export class WatchRing implements RecentChanges {
     this.#changes = 0;
     this.#bytes = 0;
     this.#removals.clear();
+    this.#removedCopies.clear();
   }
 
   removedAt(namespace: string, instanceId: string): Revision | undefined {
     return this.#removals.get(removalKey(namespace, instanceId));
+  }
+
+  removedCopies(namespace: string, instanceId: string): Iterable<string> {
+    return this.#removedCopies.get(removalKey(namespace, instanceId)) ?? [];
   }
 
   /** undefined outside (evictedRevision, last]. */
@@ -110,7 +122,12 @@ export class WatchRing implements RecentChanges {
     for (const { before, after } of oldest.changes) {
       if (before === undefined || after !== undefined) continue;
       const key = removalKey(before.namespace, before.instanceId);
-      if (this.#removals.get(key) === oldest.revision) this.#removals.delete(key);
+      if (this.#removals.get(key) !== oldest.revision) continue;
+      this.#removals.delete(key);
+      const original = originalKey(before) ?? '';
+      const copies = this.#removedCopies.get(original);
+      if (copies?.delete(before.instanceId) === true && copies.size === 0)
+        this.#removedCopies.delete(original);
     }
     if (this.#head >= COMPACT_AT && this.#head * 2 >= this.#groups.length) {
       this.#groups = this.#groups.slice(this.#head);
@@ -121,6 +138,12 @@ export class WatchRing implements RecentChanges {
 
 /** Neither part can contain a slash. */
 const removalKey = (namespace: string, instanceId: string): string => `${namespace}/${instanceId}`;
+
+/** The key of a copy's original; undefined for any other record. */
+function originalKey({ namespace, instanceId }: InstanceRecord): string | undefined {
+  const copy = parseCopyId(instanceId);
+  return copy && removalKey(namespace, copy.originalId);
+}
 
 /**
  * A record is charged to the change that replaced or removed it. Current records are held by the

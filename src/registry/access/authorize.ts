@@ -7,7 +7,9 @@ import type { ApplyResult, CommandBody, Deregister, RegisterItem, SetStatus } fr
 import { allows, allowsAllOf, allowsSomeIn, type Grant } from './grant.ts';
 import type { RegistryState } from '../registry-state.ts';
 import type { InstanceRecord } from '../types.ts';
-import { canSee } from './view.ts';
+import { canSee, canSeeAllIn } from './view.ts';
+import { findDefined } from '../definitions/defined-services.ts';
+import type { Definition } from '../definitions/definition.ts';
 import { findRecord } from '../dry-run.ts';
 
 /**
@@ -31,6 +33,12 @@ export function checkAccess(
       return denyDeregister(state, grant, body);
     case 'setStatus':
       return denyStatus(state, grant, body);
+    case 'putDefinition':
+      return denyDefinition(state, grant, body.definition, body.definition);
+    case 'deleteDefinition': {
+      const service = findDefined(state.definitions, body.namespace, body.name);
+      return denyDefinition(state, grant, body, service?.stored.definition);
+    }
     case 'makeGrant':
     case 'changeGrant':
     case 'revokeGrant':
@@ -64,6 +72,8 @@ function needsNoGrant(body: CommandBody): boolean {
     case 'setStatus':
     case 'changeGrant':
     case 'revokeGrant':
+    case 'putDefinition':
+    case 'deleteDefinition':
       return false;
   }
 }
@@ -142,6 +152,28 @@ function denyStatus(
   return isOutOfScope || isHidden(grant, record)
     ? { kind: 'notFound', revision: state.revision }
     : undefined;
+}
+
+/**
+ * A definition shows the instances that it copies to every reader of its service, so its author must
+ * be allowed to read all that it can ever copy.
+ */
+function denyDefinition(
+  state: RegistryState,
+  grant: Grant,
+  { namespace, name }: Pick<Definition, 'namespace' | 'name'>,
+  definition: Definition | undefined,
+): ApplyResult | undefined {
+  if (!allows(grant, 'operate', namespace, name)) {
+    return deniedResult(state, 'operate', `${namespace}/${name}`);
+  }
+  const { selector, failover = [] } = definition ?? {};
+  if (selector?.services.length === 0 && !canSeeAllIn(grant.view, namespace)) {
+    return deniedResult(state, 'read', `${namespace}/*`);
+  }
+  const sources = [...(selector?.services ?? []), ...failover];
+  const hidden = sources.find((source) => !canSee(grant.view, namespace, source));
+  return hidden === undefined ? undefined : deniedResult(state, 'read', `${namespace}/${hidden}`);
 }
 
 const isHidden = ({ view }: Grant, record: InstanceRecord | undefined): boolean =>

@@ -38,7 +38,8 @@ export function scanBody(record: InstanceRecord, visit: Visit): void {
   }
 }
 
-/** TAGS, PORT and PORTS are field numbers in rollcall.v1.Instance. */
+/** METADATA, TAGS, PORT and PORTS are field numbers in rollcall.v1.Instance. */
+const METADATA = 7;
 const TAGS = 8;
 
 export function tagsOf(record: InstanceRecord): readonly string[] {
@@ -48,6 +49,21 @@ export function tagsOf(record: InstanceRecord): readonly string[] {
     return field <= TAGS;
   });
   return tags;
+}
+
+/** `key` must be ASCII and shorter than 128 bytes, so that its length takes one byte. */
+export function hasMetadataKey(record: InstanceRecord, key: string): boolean {
+  const { encoded } = record;
+  let isFound = false;
+  scanBody(record, (field, start) => {
+    if (field === METADATA && encoded[start + 1] === key.length) {
+      let at = 0;
+      while (at < key.length && encoded[start + 2 + at] === key.charCodeAt(at)) at++;
+      isFound = at === key.length;
+    }
+    return !isFound && field <= METADATA;
+  });
+  return isFound;
 }
 
 export interface Ports {

@@ -48,6 +48,14 @@ export class ByteWriter {
     return this;
   }
 
+  /** Appends bytes that are already encoded. */
+  raw(bytes: Uint8Array): this {
+    this.#reserve(bytes.length);
+    this.#bytes.set(bytes, this.#end);
+    this.#end += bytes.length;
+    return this;
+  }
+
   #nonAsciiText(text: string): this {
     const length = Buffer.byteLength(text);
     const start = writeVarint(this.#bytes, this.#end, length);
@@ -87,6 +95,11 @@ export class ByteWriter {
     const result = allocate(this.#end);
     result.set(this.#bytes.subarray(0, this.#end));
     return result;
+  }
+
+  /** Everything written since `begin`, valid until the next write. */
+  view(): Uint8Array {
+    return new Uint8Array(this.#bytes.buffer, this.#bytes.byteOffset, this.#end);
   }
 
   #reserve(count: number): void {

@@ -20,6 +20,7 @@ import {
 } from '../../lib/positional.ts';
 import { levelOfCommand, JOURNAL_LEVEL, requireKnownLevel } from '../command-level.ts';
 import type { Command, CommandBody, Expire, RegisterItem } from '../command.ts';
+import { deleteFromFields, putFromFields, putToFields } from './definition-codec.ts';
 import { accessCommandFromFields, accessCommandToFields } from './grant-command-codec.ts';
 import {
   refFromFields,
@@ -48,6 +49,8 @@ const KIND = {
   makeGrant: 9,
   changeGrant: 10,
   revokeGrant: 11,
+  putDefinition: 12,
+  deleteDefinition: 13,
 } as const;
 /** Encodings for setStatus. UNCHANGED applies to both fields, ON and OFF to maintenance. */
 const UNCHANGED = 0;
@@ -158,6 +161,10 @@ export function commandBodyToArray(body: CommandBody): readonly unknown[] {
     case 'changeGrant':
     case 'revokeGrant':
       return [KIND[body.kind], ...accessCommandToFields(body)];
+    case 'putDefinition':
+      return [KIND.putDefinition, ...putToFields(body)];
+    case 'deleteDefinition':
+      return [KIND.deleteDefinition, body.namespace, body.name];
   }
 }
 
@@ -215,6 +222,10 @@ export function commandBodyFromArray(array: unknown, bodyAt: typeof copyAt = cop
       return accessCommandFromFields('changeGrant', fields);
     case KIND.revokeGrant:
       return accessCommandFromFields('revokeGrant', fields);
+    case KIND.putDefinition:
+      return putFromFields(fields);
+    case KIND.deleteDefinition:
+      return deleteFromFields(fields);
     default:
       throw unknownKind(fields, 'command body');
   }
@@ -298,5 +309,7 @@ function maintenanceFromNumber(value: number): boolean | undefined {
  * excluded, so a retry has the same fingerprint.
  */
 export function fingerprintOf(body: CommandBody): string {
-  return hashText(hashRecord('fingerprint', packView(commandBodyToArray(body))));
+  const scan = { revision: revision(0), instanceIds: [] };
+  const sent = body.kind === 'putDefinition' ? { ...body, scan } : body;
+  return hashText(hashRecord('fingerprint', packView(commandBodyToArray(sent))));
 }

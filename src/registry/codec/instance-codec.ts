@@ -11,37 +11,26 @@ import {
   LENGTH_DELIMITED,
   readMapEntry,
   tag,
-  VARINT,
   writeMap,
   writeNumber,
+  writeNumberValue,
   writeText,
   writeTextValue,
 } from './protobuf-fields.ts';
+import { readRouting, type RoutingFields, STATUS_BY_NUMBER } from './routing-fields.ts';
 import { allocateTransient } from '../record-memory.ts';
-import type { HealthCheck, InstanceBody, InstanceRecord, Status } from '../types.ts';
+import type { HealthCheck, InstanceBody, InstanceRecord } from '../types.ts';
 
 /** Every field of an instance. */
-export interface DecodedInstance extends InstanceBody, RegistryFields {}
+export interface DecodedInstance extends InstanceBody, RegistryFields, RoutingFields {}
 
 type Reader = protobuf.Reader;
 
 /** Field number in rollcall.v1.Instance. */
 const CHECKS = 14;
-/** Indexed by the enum values in rollcall/v1/registry.proto. */
-const STATUS_BY_NUMBER: readonly (Status | undefined)[] = [
-  undefined,
-  'starting',
-  'healthy',
-  'unhealthy',
-  'draining',
-];
 
 /** Shared: encoding is synchronous and never reentrant. */
 const writer = new ByteWriter();
-
-function writeNumberValue(entry: ByteWriter, value: number): void {
-  entry.uint32(tag(2, VARINT)).uint32(value);
-}
 
 /** The content of one metadata pair, as encodeBody writes it. */
 export function metadataPair(key: string, value: string): Uint8Array {
@@ -83,7 +72,7 @@ export function encodeBody(body: InstanceBody): Uint8Array {
  * heartbeats are kept only in the leader's memory, so the record's own value may be older.
  */
 export function withLastHeartbeat(record: InstanceRecord, unixMs: number): Uint8Array {
-  const body = record.encoded.subarray(0, record.bodyLength);
+  const body = record.encoded.subarray(0, readRouting(record).end);
   return encodeInstance(body, { ...record, lastHeartbeatMs: unixMs });
 }
 
@@ -121,6 +110,8 @@ export function decodeInstance(encoded: Uint8Array): DecodedInstance {
     lastHeartbeatMs: 0,
     maintenance: false,
     lifecycle: 'serving',
+    copyOf: '',
+    registeredWeight: 0,
   };
   while (reader.pos < reader.len) {
     const key = reader.uint32();
@@ -189,6 +180,8 @@ function readRegistryField(draft: Draft, reader: Reader, field: number): boolean
   else if (field === 19) draft.lastHeartbeatMs = readLong(reader.int64());
   else if (field === 21) draft.maintenance = reader.bool();
   else if (field === 22) draft.lifecycle = lifecycleFromNumber(reader.uint32());
+  else if (field === 23) draft.copyOf = reader.string();
+  else if (field === 24) draft.registeredWeight = reader.uint32();
   else return false;
   return true;
 }

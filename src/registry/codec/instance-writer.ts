@@ -59,14 +59,18 @@ interface StoredBytes {
   readonly encodedFrom: number;
 }
 
-/** Encodes the stored form. `health` has already been encoded by health-codec.ts. */
+/**
+ * Encodes the stored form. `health` has already been encoded by health-codec.ts. Routing fields
+ * (routing-fields.ts) follow the first `bodyLength` bytes of `body`.
+ */
 export function writeStoredInstance(
   body: Uint8Array,
   fields: StoredFields,
   health: Uint8Array | undefined,
+  bodyLength = body.length,
 ): StoredBytes {
   const trailerLength = buildTrailer(fields);
-  const headLength = buildHead(fields, health !== undefined, body.length);
+  const headLength = buildHead(fields, health !== undefined, bodyLength);
   const healthLength = health === undefined ? 0 : binaryLength(health.length);
   const encodedLength = body.length + trailerLength;
   const length = headLength + healthLength + binaryLength(encodedLength);

@@ -43,6 +43,10 @@ export function writeTextValue(entry: ByteWriter, value: string): void {
   entry.uint32(tag(2, LENGTH_DELIMITED)).string(value);
 }
 
+export function writeNumberValue(entry: ByteWriter, value: number): void {
+  entry.uint32(tag(2, VARINT)).uint32(value);
+}
+
 export function readMapEntry<V>(
   map: Map<string, V>,
   reader: Reader,

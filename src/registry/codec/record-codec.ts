@@ -5,7 +5,8 @@
 // - `o/<namespace>/<instance id>`: maintenance override
 // - `v/<namespace>/<service>`: virtual address
 // - `r/virtual/range`: virtual address range
-// Grants are in grant-codec.ts. Namespaces and kinds contain no slash, so keys parse unambiguously.
+// Grants are in grant-codec.ts, and service definitions in definition-codec.ts. Namespaces and kinds
+// contain no slash, so keys parse unambiguously.
 import { assert, InvariantError } from '../../lib/assert.ts';
 import { type Revision, revision } from '../../lib/ids.ts';
 import type { Ipv4Range } from '../../lib/ipv4.ts';
@@ -27,6 +28,7 @@ import { applyResultFromArray, applyResultToArray } from './result-codec.ts';
 import { deriveStatus } from '../status.ts';
 import { HEALTH_FORMAT, writeStoredInstance } from './instance-writer.ts';
 import { lifecycleFromNumber } from './lifecycle.ts';
+import { hasRouting, readRouting, type RoutingFields, withRouting } from './routing-fields.ts';
 import { readStoredInstance, type StoredInstance } from './stored-instance.ts';
 import type { InstanceRecord } from '../types.ts';
 
@@ -92,11 +94,13 @@ export type RecordFields = Omit<InstanceRecord, 'encoded' | 'encodedFrom' | 'bod
 export function storeInstance(
   record: RecordFields,
   body: Uint8Array,
+  routing?: RoutingFields,
 ): { readonly after: InstanceRecord; readonly stored: Uint8Array } {
   const { namespace, serviceName, instanceId, lifecycle, maintenance, health } = record;
   const { status, ttlMs, generation, registeredAtMs, lastHeartbeatMs } = record;
   const packedHealth = health && pack(healthToArray(health));
-  const { stored, encodedFrom } = writeStoredInstance(body, record, packedHealth);
+  const content = routing === undefined ? body : withRouting(body, routing);
+  const { stored, encodedFrom } = writeStoredInstance(content, record, packedHealth, body.length);
   // Hot path: an object spread would cost several times as much as listing the fields.
   const after = {
     namespace,
@@ -135,7 +139,7 @@ export function loadInstance(
   const health = fields.health && healthFromArray(unpack(fields.health));
   const lifecycle = lifecycleFromNumber(fields.lifecycle);
   const encodedFrom = value.length - fields.encodedLength;
-  return {
+  const record = {
     namespace: intern(key.scope),
     serviceName: intern(fields.serviceName),
     instanceId: key.name,
@@ -152,6 +156,9 @@ export function loadInstance(
     encodedFrom,
     bodyLength: fields.bodyLength,
   };
+  // A copy has the status of its original, and a split can report a healthy member as starting.
+  if (hasRouting(record)) record.status = readRouting(record).status ?? record.status;
+  return record;
 }
 
 /**

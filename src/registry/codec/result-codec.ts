@@ -13,6 +13,7 @@ import {
 } from '../../lib/positional.ts';
 import { PERMISSIONS } from '../access/access-rule.ts';
 import type { ApplyResult, Holder, Replaced } from '../command.ts';
+import { statusFromArray, statusToArray } from './definition-codec.ts';
 
 const KIND = {
   registered: 1,
@@ -30,10 +31,14 @@ const KIND = {
   notGranted: 13,
   unknownCaller: 14,
   denied: 15,
+  defined: 16,
+  notDefined: 17,
 } as const satisfies Record<ApplyResult['kind'], number>;
 
 /** Values of `why` in a `notGranted` result (command.ts). Encoded by index: append only. */
 const NOT_GRANTED_REASONS = ['closed', 'taken', 'full'] as const;
+/** Likewise for `notDefined`. */
+const NOT_DEFINED_REASONS = ['version', 'exists', 'definitions', 'members', 'capacity'] as const;
 
 /** Encodes [kind, revision, ...kind-specific fields]. */
 export function applyResultToArray(result: ApplyResult): readonly unknown[] {
@@ -63,6 +68,10 @@ export function applyResultToArray(result: ApplyResult): readonly unknown[] {
       return [kind, result.revision, NOT_GRANTED_REASONS.indexOf(result.why)];
     case 'denied':
       return [kind, result.revision, PERMISSIONS.indexOf(result.right), result.what];
+    case 'defined':
+      return [kind, result.revision, result.version, statusToArray(result.status)];
+    case 'notDefined':
+      return [kind, result.revision, NOT_DEFINED_REASONS.indexOf(result.why), result.version];
     case 'statusSet':
     case 'notFound':
     case 'requestIdReused':
@@ -129,8 +138,18 @@ export function applyResultFromArray(array: unknown): ApplyResult {
       return { kind: 'denied', revision: at, right, what: textAt(fields, 3, 'resource') };
     }
     default:
-      throw unknownKind(fields, 'result');
+      return definitionResultFrom(fields, at);
   }
+}
+
+function definitionResultFrom(fields: Fields, at: Revision): ApplyResult {
+  if (fields[0] === KIND.defined) {
+    const version = uintAt(asFields(fields, 4, 'result'), 2, 'version');
+    return { kind: 'defined', revision: at, version, status: statusFromArray(fields[3]) };
+  }
+  if (fields[0] !== KIND.notDefined) throw unknownKind(fields, 'result');
+  const why = enumAt(NOT_DEFINED_REASONS, asFields(fields, 4, 'result'), 'reason');
+  return { kind: 'notDefined', revision: at, why, version: uintAt(fields, 3, 'version') };
 }
 
 function withoutPayload(fields: Fields, result: ApplyResult): ApplyResult {

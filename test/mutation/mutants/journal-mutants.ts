@@ -8,8 +8,8 @@ export const journalMutants: readonly Mutant[] = [
     'only the first change of a batch is recorded',
     simulation,
     'registry/apply.ts',
-    'appendToJournal(state, header, changes, at);',
-    'appendToJournal(state, header, changes.slice(0, 1), at);',
+    'appendToJournal(state, header, changes, revision);',
+    'appendToJournal(state, header, changes.slice(0, 1), revision);',
   ),
   journal(
     'the journal omits the source address',

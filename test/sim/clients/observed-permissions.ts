@@ -36,6 +36,8 @@ function rightsFor(body: CommandBody): readonly string[] {
     case 'makeGrant':
     case 'changeGrant':
     case 'revokeGrant':
+    case 'putDefinition':
+    case 'deleteDefinition':
       return [];
   }
 }

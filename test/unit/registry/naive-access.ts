@@ -40,6 +40,9 @@ export class NaiveAccess {
       case 'verdict':
       case 'silence':
       case 'allocate':
+      // Tested in definitions/access.test.ts.
+      case 'putDefinition':
+      case 'deleteDefinition':
         return undefined;
       case 'makeGrant':
       case 'changeGrant':

@@ -15,6 +15,7 @@ import {
   type Status,
   type CheckResultItem,
 } from '../../../src/registry/index.ts';
+import { isDefinitionCommand } from '../../../src/registry/definitions/apply-definition.ts';
 import { isAccessCommand } from '../../../src/registry/access/apply-access.ts';
 import { deriveStatus } from '../../../src/registry/status.ts';
 import { hex, rev } from './fixtures.ts';
@@ -161,6 +162,7 @@ export class NaiveRegistry {
     const next = rev(this.revision + 1);
     // Virtual addresses are tested in virtual-addresses.test.ts.
     if (isAccessCommand(body)) throw new Error('handled by naive-access.ts');
+    if (isDefinitionCommand(body)) throw new Error('tested in definitions/');
     if (body.kind === 'allocate') return { kind: 'noted', revision: now, count: 0 };
     if (body.kind === 'register') {
       const { item, ifGeneration, ifAbsent = false } = body;

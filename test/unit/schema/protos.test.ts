@@ -70,6 +70,8 @@ describe('the proto folder', () => {
       deregister_after_ms: 20,
       maintenance: 21,
       lifecycle: 22,
+      copy_of: 23,
+      registered_weight: 24,
     });
     expect(numbersOf('WatchResponse')).toEqual({
       revision: 1,

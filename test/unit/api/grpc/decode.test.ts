@@ -132,6 +132,7 @@ describe('a decoder', () => {
         host: fields.host,
         port: fields.port,
         status: fields.status,
+        registeredWeight: 0,
         metadata: fields.metadata,
         tags: fields.tags,
         version: fields.version,

@@ -26,10 +26,13 @@ test('/openapi.json lists every path with its inputs and has no dangling referen
     Object.keys(methods).map((method) => `${method} ${path}`),
   );
   expect(operations.toSorted()).toEqual([
+    'delete /definitions/{name}',
     'delete /instances/{instance_id}',
     'delete /tokens/{name}',
     'get /cluster',
     'get /cluster/hour',
+    'get /definitions',
+    'get /definitions/{name}',
     'get /explain/{instance_id}',
     'get /history',
     'get /instances/{instance_id}',

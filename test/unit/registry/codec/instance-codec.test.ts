@@ -116,11 +116,13 @@ function asProto(client: InstanceBody, server: RegistryFields): Record<string, u
   };
 }
 
+const UNROUTED = { copyOf: '', registeredWeight: 0 };
+
 describe('the encoded instance', () => {
   test('decodes with the .proto file to the original fields', () => {
     forAll([body, fields], { numRuns: 300 }, (client, server) => {
       const encoded = encodeInstance(encodeBody(client), server);
-      expect(decodeByProto(encoded)).toEqual(asProto(client, server));
+      expect(decodeByProto(encoded)).toEqual({ ...asProto(client, server), ...UNROUTED });
     });
   });
 
@@ -129,6 +131,7 @@ describe('the encoded instance', () => {
       expect(decodeInstance(encodeInstance(encodeBody(client), server))).toEqual({
         ...client,
         ...server,
+        ...UNROUTED,
       });
     });
   });

@@ -1,0 +1,215 @@
+// Handlers for service definitions.
+import { invalidArgument, RegistryError } from '../../lib/registry-error.ts';
+import { mapInSteps } from '../../lib/time-slicing.ts';
+import { decodePageToken, encodePageToken } from '../../ports/page-token.ts';
+import { digestOf } from '../../ports/watch-token.ts';
+import {
+  type ApplyResult,
+  canSee,
+  DEFINITIONS_LEVEL,
+  type DefinitionStatus,
+  type DeleteDefinition,
+  MAX_CLUSTER_MEMBERS,
+  MAX_DEFINITIONS,
+  MAX_MEMBERS,
+  type PutDefinition,
+  type Selector,
+  type VersionedDefinition,
+} from '../../registry/index.ts';
+import type { MessageOf } from '../../schema/messages.ts';
+import { accessDenied } from '../auth/access-error.ts';
+import { authorizeRead, type Principal, submitAsClient, viewOf } from '../auth/principal.ts';
+import { parseDefinition } from '../validation/definition.ts';
+import type { ApiLimits } from '../validation/limits.ts';
+import { parseCurrentRead, parseNamespaceOrAll, parsePageSize } from '../validation/request.ts';
+import { defaultRead, type InputOf } from '../validation/request-types.ts';
+import { checkLabel, checkText, parseNamespace } from '../validation/text.ts';
+import type { CallContext, Caller } from './caller.ts';
+import { readOptions } from './lists.ts';
+
+type Response = MessageOf<'DefinitionResponse'>;
+type Defined = Extract<ApplyResult, { readonly kind: 'defined' }>;
+
+/** At 16 KiB each, a page stays below the message size limit. */
+const MAX_PAGE_SIZE = 100;
+
+export async function putDefinition(
+  context: CallContext,
+  { definition: input, requestId, dryRun, ifAbsent }: InputOf<'PutDefinitionRequest'>,
+  caller: Caller,
+): Promise<Response> {
+  const { node, limits, clock } = context;
+  checkText('request_id', requestId, limits.requestIdBytes);
+  if (input === undefined) throw invalidArgument('definition', 'is missing');
+  const definition = parseDefinition(input, limits);
+  const { version: ifVersion } = input;
+  if (ifAbsent && ifVersion !== 0) {
+    throw invalidArgument('if_absent', 'cannot be combined with definition.version');
+  }
+  // A scan of current state leaves `apply` few records to examine.
+  const read = readOptions(parseCurrentRead(defaultRead), caller);
+  const { principal } = await authorizeRead(context, read, caller);
+  if (dryRun && node.registry.level < DEFINITIONS_LEVEL) {
+    const reasons = node.status().commandLevelAwaits.join('; ') || 'retry shortly';
+    throw new RegistryError(
+      'unimplemented',
+      `not every node supports service definitions: ${reasons}`,
+    );
+  }
+  const scan = await node.slicer.run(node.registry.definitions.scan(definition));
+  const command = { kind: 'putDefinition', definition, ifVersion, ifAbsent, scan } as const;
+  const author = {
+    actor: principal.name,
+    grant: principal.grant?.number,
+    unixTimeMs: Math.floor(clock.unixNow()),
+  };
+  const { revision, version, status } = dryRun
+    ? accepted(node.registry.definitions.preview(command, author), principal)
+    : await write(context, command, requestId, caller);
+  return response(revision, { definition, version }, status);
+}
+
+export async function deleteDefinition(
+  context: CallContext,
+  input: InputOf<'DeleteDefinitionRequest'>,
+  caller: Caller,
+): Promise<Response> {
+  const target = parseName(input, context.limits);
+  checkText('request_id', input.requestId, context.limits.requestIdBytes);
+  const command = { kind: 'deleteDefinition', ...target } as const;
+  const { revision, version, status } = await write(context, command, input.requestId, caller);
+  const empty = { selector: undefined, ports: [], split: [], failover: [], minHealthy: 0 };
+  const definition =
+    version === 0 ? undefined : { ...target, ...empty, version, status: undefined };
+  return { revision, definition, healthy: status.healthy, total: status.total };
+}
+
+export async function getDefinition(
+  context: CallContext,
+  input: InputOf<'GetDefinitionRequest'>,
+  caller: Caller,
+): Promise<Response> {
+  const { namespace, name } = parseName(input, context.limits);
+  const read = readOptions(parseCurrentRead(input.read), caller);
+  const { principal } = await authorizeRead(context, read, caller);
+  const { definitions, revision } = context.node.registry;
+  const found = definitions.get(namespace, name);
+  if (found === undefined || !canSee(viewOf(principal), namespace, name)) {
+    throw new RegistryError('notFound', `the service ${namespace}/${name} has no definition`);
+  }
+  return response(revision, found, definitions.status(namespace, name));
+}
+
+export async function listDefinitions(
+  context: CallContext,
+  input: InputOf<'ListServicesRequest'>,
+  caller: Caller,
+): Promise<MessageOf<'ListDefinitionsResponse'>> {
+  const { node, limits } = context;
+  const namespace = parseNamespaceOrAll('namespace', input.namespace, limits);
+  const pageSize = Math.min(parsePageSize(input.pageSize, limits), MAX_PAGE_SIZE);
+  const read = readOptions(parseCurrentRead(input.read), caller);
+  const view = viewOf((await authorizeRead(context, read, caller)).principal);
+  const tokenScope = {
+    clusterUuid: node.status().clusterUuid,
+    selectorDigest: digestOf(JSON.stringify(['definitions', namespace])),
+  };
+  const [afterNamespace = '', afterName = ''] =
+    input.pageToken === '' ? [] : decodePageToken(input.pageToken, tokenScope, 2).position;
+  const { definitions, revision } = node.registry;
+  const remaining = definitions
+    .list(namespace)
+    .filter(({ definition: one }) => canSee(view, one.namespace, one.name))
+    .filter(({ definition: one }) =>
+      one.namespace === afterNamespace ? one.name > afterName : one.namespace > afterNamespace,
+    );
+  const page = remaining.slice(0, pageSize).map((found) => ({
+    found,
+    status: definitions.status(found.definition.namespace, found.definition.name),
+  }));
+  const last = remaining.length > pageSize ? page.at(-1)?.found.definition : undefined;
+  const position = last && [last.namespace, last.name];
+  return {
+    revision,
+    definitions: await node.slicer.run(
+      mapInSteps(page, ({ found, status }) => definitionMessage(found, status)),
+    ),
+    nextPageToken:
+      position === undefined ? '' : encodePageToken(tokenScope, { revision, position }),
+  };
+}
+
+function parseName(
+  { namespace, name }: { readonly namespace: string; readonly name: string },
+  { labelBytes }: ApiLimits,
+): { readonly namespace: string; readonly name: string } {
+  checkLabel('name', name, labelBytes);
+  return { namespace: parseNamespace('namespace', namespace, labelBytes), name };
+}
+
+async function write(
+  context: CallContext,
+  command: PutDefinition | DeleteDefinition,
+  requestId: string,
+  caller: Caller,
+): Promise<Defined> {
+  const { result, principal } = await submitAsClient(
+    context,
+    { command, requestId },
+    caller,
+    (options) => context.node.writes.execute(command, options),
+  );
+  return accepted(result, principal);
+}
+
+/** Throws if the result is a rejection. */
+function accepted(result: ApplyResult, principal: Principal): Defined {
+  if (result.kind === 'defined') return result;
+  if (result.kind === 'denied' || result.kind === 'unknownCaller')
+    throw accessDenied(result, principal);
+  if (result.kind === 'requestIdReused')
+    throw invalidArgument('request_id', 'was used for another request');
+  if (result.kind !== 'notDefined') throw new Error(`unexpected result of a write: ${result.kind}`);
+  const { why, version } = result;
+  const current = version === 0 ? 'there is no such definition' : `the current one is ${version}`;
+  const messages = {
+    exists: 'name: the service already has a definition',
+    version: `version: does not match: ${current}`,
+    definitions: `limit: too many service definitions in the cluster, limit ${MAX_DEFINITIONS}`,
+    members: `limit: the definition would copy or reweight too many instances, limit ${MAX_MEMBERS}`,
+    capacity: `limit: too many copied or reweighted instances in the cluster, each counted once per KiB, limit ${MAX_CLUSTER_MEMBERS}`,
+  };
+  throw new RegistryError(why === 'exists' ? 'alreadyExists' : 'failedPrecondition', messages[why]);
+}
+
+const response = (
+  revision: number,
+  found: VersionedDefinition,
+  status: DefinitionStatus,
+): Response => ({
+  revision,
+  definition: definitionMessage(found, status),
+  healthy: status.healthy,
+  total: status.total,
+});
+
+const definitionMessage = (
+  { definition, version }: VersionedDefinition,
+  status: DefinitionStatus,
+): MessageOf<'Definition'> => ({
+  ...definition,
+  selector: definition.selector && selectorMessage(definition.selector),
+  split: definition.split.map(({ selector, percent }) => ({
+    selector: selectorMessage(selector),
+    percent,
+  })),
+  version,
+  status,
+});
+
+/** Without the namespace, so that the definition can be put into another one. */
+const selectorMessage = (selector: Selector): MessageOf<'Selector'> => ({
+  ...selector,
+  namespace: '',
+  metadata: Object.fromEntries(selector.metadata),
+});

@@ -1,0 +1,69 @@
+// What a drain waits for: an instance, and the copies that service definitions have made of it.
+import { parseCopyId } from '../../lib/copy-id.ts';
+import type { Revision } from '../../lib/ids.ts';
+import { ALL_IN_USE } from '../../lib/instances-in-use.ts';
+import type { RecentChanges } from '../../ports/watch-hub.ts';
+import type { Registry, Selector } from '../../registry/index.ts';
+import { buildHistory, type InstanceHistory, type InstanceName } from './instance-history.ts';
+
+/** An instance and its copies as of a revision at which it is out of rotation. */
+export class DrainSubject {
+  readonly #name: InstanceName;
+  readonly #registry: Registry;
+  /** Of the instance, and of each copy that exists or was removed recently. */
+  readonly #histories: readonly InstanceHistory[];
+  /** Copies that were removed up to this revision are unknown. */
+  readonly #knownFrom: number;
+  /** The cached results of `healthyUntil`, because thousands of watchers share a selector. */
+  readonly #healthyUntil = new Map<Selector, number>();
+
+  constructor(name: InstanceName, revision: Revision, changes: RecentChanges, registry: Registry) {
+    const { namespace, instanceId } = name;
+    const ids = new Set([
+      instanceId,
+      ...registry.definitions.copiesOf(namespace, instanceId),
+      ...changes.removedCopies(namespace, instanceId),
+    ]);
+    this.#name = name;
+    this.#registry = registry;
+    this.#histories = Array.from(ids, (id) =>
+      buildHistory({ namespace, instanceId: id }, revision, changes, registry.get(namespace, id)),
+    );
+    this.#knownFrom = Math.min(changes.evictedRevision, revision);
+  }
+
+  /**
+   * A watcher acting on a state before the returned revision may consider the instance or a copy
+   * healthy. Returns 0 if no watcher with this selector can.
+   */
+  healthyUntil(selector: Selector): number {
+    let until = this.#healthyUntil.get(selector);
+    if (until === undefined) {
+      until = this.#histories.reduce(
+        (latest, history) => Math.max(latest, history.healthyUntil(selector)),
+        this.#selectsDefinedService(selector) ? this.#knownFrom : 0,
+      );
+      this.#healthyUntil.set(selector, until);
+    }
+    return until;
+  }
+
+  /**
+   * Whether a watcher reports in-flight requests to the instance or a copy. The report counts only
+   * if the watcher's selector may match them.
+   */
+  isInUse(inUse: ReadonlySet<string>, selector: Selector): boolean {
+    const { instanceId } = this.#name;
+    const isNamed =
+      inUse.has(instanceId) ||
+      inUse.has(ALL_IN_USE) ||
+      [...inUse].some((id) => parseCopyId(id)?.originalId === instanceId);
+    return isNamed && this.#histories.some((history) => history.mayMatch(selector));
+  }
+
+  #selectsDefinedService({ namespace: selected, services }: Selector): boolean {
+    const { namespace } = this.#name;
+    if (selected !== '*' && selected !== namespace) return false;
+    return services.some((name) => this.#registry.definitions.get(namespace, name) !== undefined);
+  }
+}

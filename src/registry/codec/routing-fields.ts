@@ -1,0 +1,78 @@
+// The fields that a service definition adds to an encoded instance. They lie between the client's
+// body and the registry's fields, so the body stays as registered. The last occurrence of a protobuf
+// field wins, so a weight here replaces the registered one for every reader.
+import protobuf from 'protobufjs/minimal.js';
+import type { InstanceRecord, Status } from '../types.ts';
+import { ByteWriter } from './byte-writer.ts';
+import { tag, VARINT, writeNumber, writeText } from './protobuf-fields.ts';
+
+/** Field numbers in rollcall.v1.Instance. The registry's fields start with the status. */
+const STATUS = 6;
+const WEIGHT = 12;
+const COPY_OF = 23;
+const REGISTERED_WEIGHT = 24;
+
+/** Indexed by the enum values in rollcall/v1/registry.proto. */
+export const STATUS_BY_NUMBER: readonly (Status | undefined)[] = [
+  undefined,
+  'starting',
+  'healthy',
+  'unhealthy',
+  'draining',
+];
+
+export interface RoutingFields {
+  /** '' unless the instance is a copy. */
+  readonly copyOf: string;
+  /** Both weights are 0 without a split. */
+  readonly weight: number;
+  readonly registeredWeight: number;
+}
+
+type Encoded = Pick<InstanceRecord, 'encoded' | 'bodyLength'>;
+
+const writer = new ByteWriter();
+
+/** Returns the body followed by the fields, as a view that the next call overwrites. */
+export function withRouting(body: Uint8Array, fields: RoutingFields): Uint8Array {
+  writer.begin().raw(body);
+  writeNumber(writer, WEIGHT, fields.weight);
+  writeText(writer, COPY_OF, fields.copyOf);
+  writeNumber(writer, REGISTERED_WEIGHT, fields.registeredWeight);
+  return writer.view();
+}
+
+/** Whether the record is a copy, or has its weight set by a split. */
+export const hasRouting = ({ encoded, bodyLength }: Encoded): boolean =>
+  encoded[bodyLength] !== tag(STATUS, VARINT);
+
+/**
+ * Returns the weight that a split has set (0 if none), the status that clients see, and the offset
+ * of the registry's fields.
+ */
+export function readRouting({ encoded, bodyLength }: Encoded): {
+  readonly weight: number;
+  readonly status: Status | undefined;
+  readonly end: number;
+} {
+  const reader = new protobuf.Reader(encoded).skip(bodyLength);
+  let weight = 0;
+  for (;;) {
+    const end = reader.pos;
+    const key = reader.uint32();
+    if (key >>> 3 === STATUS) return { weight, status: STATUS_BY_NUMBER[reader.uint32()], end };
+    if (key >>> 3 === WEIGHT) weight = reader.uint32();
+    else reader.skipType(key & 7);
+  }
+}
+
+/** The weight in the record's body. */
+export function registeredWeightOf({ encoded, bodyLength }: Encoded): number {
+  const reader = new protobuf.Reader(encoded);
+  while (reader.pos < bodyLength) {
+    const key = reader.uint32();
+    if (key >>> 3 === WEIGHT) return reader.uint32();
+    reader.skipType(key & 7);
+  }
+  return 0;
+}

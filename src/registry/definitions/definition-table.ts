@@ -1,0 +1,103 @@
+// Read access to the service definitions, for the node and the APIs.
+import { copyId } from '../../lib/copy-id.ts';
+import type { Revision } from '../../lib/ids.ts';
+import type { Steps } from '../../lib/time-slicing.ts';
+import { checkAccess } from '../access/authorize.ts';
+import type { ApplyResult, CommandHeader, PutDefinition } from '../command.ts';
+import type { RegistryState } from '../registry-state.ts';
+import { previewPut } from './apply-definition.ts';
+import {
+  type DefinedService,
+  definedServices,
+  findDefined,
+  indexesOf,
+} from './defined-services.ts';
+import { type Definition, type DefinitionStatus, MAX_MEMBERS, selects } from './definition.ts';
+import { currentStatus } from './definition-status.ts';
+
+export interface VersionedDefinition {
+  readonly definition: Definition;
+  readonly version: number;
+}
+
+/** Consistent with the catalogue within one event loop iteration. */
+export interface DefinitionTable {
+  get(namespace: string, name: string): VersionedDefinition | undefined;
+  /** The definitions of a namespace, or of all with '*', sorted by namespace and name. */
+  list(namespace: string): readonly VersionedDefinition[];
+  status(namespace: string, name: string): DefinitionStatus;
+  /** The ids of an instance's current copies. */
+  copiesOf(namespace: string, instanceId: string): readonly string[];
+  /** Whether the instance is in the service because failover is active. */
+  isFailoverMember(namespace: string, name: string, originalId: string): boolean;
+  /** Number of the service's instances that are copies. */
+  copiesIn(namespace: string, name: string): number;
+  /** The definitions that a limit has affected, as `namespace/name`. */
+  incomplete(): readonly string[];
+  /** The total cost of all members, which MAX_CLUSTER_MEMBERS limits. */
+  readonly used: number;
+  /** Searches the namespace for the instances that a definition selects. */
+  scan(definition: Definition): Steps<PutDefinition['scan']>;
+  /** The result that the put would have now. */
+  preview(
+    body: PutDefinition,
+    author: Pick<CommandHeader, 'actor' | 'unixTimeMs' | 'grant'>,
+  ): ApplyResult;
+}
+
+const INSTANCES_PER_STEP = 256;
+
+export function definitionTable(state: RegistryState): DefinitionTable {
+  const find = (namespace: string, name: string): DefinedService | undefined =>
+    findDefined(state.definitions, namespace, name);
+  return {
+    get: (namespace, name) => find(namespace, name)?.stored,
+    list(wanted) {
+      const { namespaces } = state.definitions;
+      return (wanted === '*' ? [...namespaces.keys()].toSorted() : [wanted]).flatMap((name) => {
+        const namespace = namespaces.get(name);
+        return namespace ? indexesOf(namespace).sorted.map(({ stored }) => stored) : [];
+      });
+    },
+    status: (namespace, name) => currentStatus(state, namespace, name),
+    copiesOf: (namespace, instanceId) =>
+      (state.definitions.namespaces.get(namespace)?.memberships.get(instanceId) ?? [])
+        .filter(({ members }) => members.get(instanceId)?.role !== 'own')
+        .map(({ stored }) => copyId(instanceId, stored.definition.name)),
+    isFailoverMember: (namespace, name, originalId) =>
+      find(namespace, name)?.members.get(originalId)?.role === 'failover',
+    copiesIn(namespace, name) {
+      let copies = 0;
+      for (const { role } of find(namespace, name)?.members.values() ?? [])
+        if (role !== 'own') copies += 1;
+      return copies;
+    },
+    incomplete: () =>
+      [...definedServices(state.definitions)]
+        .filter(({ stored }) => stored.incomplete)
+        .map(({ stored: { definition } }) => `${definition.namespace}/${definition.name}`)
+        .toSorted(),
+    get used() {
+      return state.definitions.used;
+    },
+    scan: (definition) => scan(state, definition),
+    preview: (body, author) =>
+      checkAccess(state, body, author.grant) ?? previewPut(state, body, author),
+  };
+}
+
+/**
+ * The catalogue may change between steps. A record that the scan misses for that reason has a later
+ * revision, so `apply` examines it. One id more than the limit is enough to reject the put.
+ */
+function* scan(state: RegistryState, definition: Definition): Steps<PutDefinition['scan']> {
+  const revision: Revision = state.revision;
+  const instanceIds: string[] = [];
+  const namespace = definition.selector && state.catalog.namespaces.get(definition.namespace);
+  let visited = 0;
+  for (const { record } of namespace?.instances.values() ?? []) {
+    if (selects(definition, record) && instanceIds.push(record.instanceId) > MAX_MEMBERS) break;
+    if (++visited % INSTANCES_PER_STEP === 0) yield INSTANCES_PER_STEP;
+  }
+  return { revision, instanceIds };
+}

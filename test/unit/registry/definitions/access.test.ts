@@ -1,0 +1,44 @@
+// A definition never exposes an instance that its author may not read.
+import { expect, test } from 'vitest';
+import type { Definition } from '../../../../src/registry/index.ts';
+import { fixtureOf } from '../access-fixture.ts';
+import { selectorOf } from '../fixtures.ts';
+import { label, newSession, put, undefine } from './definition-fixture.ts';
+
+const from = (...services: string[]): Partial<Definition> => ({
+  selector: selectorOf({ services }),
+});
+const byLabel = { selector: selectorOf(label('x')) };
+
+test.for([
+  { allow: 'read:default/*', fields: {}, denied: 'operate default/web' },
+  { allow: 'operate:default/web*', fields: byLabel, denied: 'read default/*' },
+  { allow: 'operate:default/web*', fields: from('web-a', 'secret'), denied: 'read default/secret' },
+  {
+    allow: 'operate:default/web*',
+    fields: { failover: ['secret'] },
+    denied: 'read default/secret',
+  },
+  { allow: 'operate:default/web*', fields: { ...from('web-a'), failover: ['web-b'] }, denied: '' },
+  { allow: 'operate:default/*', fields: byLabel, denied: '' },
+])(
+  '$allow is denied "$denied" for a put, its preview and a delete',
+  ({ allow, fields, denied }) => {
+    const session = newSession();
+    const { send, as } = fixtureOf({ author: allow }, session);
+    const command = put(session.registry, fields);
+    const preview = session.registry.definitions.preview(command, {
+      ...as('author'),
+      actor: '',
+      unixTimeMs: 0,
+    });
+    const results = [preview, send('author', command)];
+    expect(session.registry.definitions.list('*')).toHaveLength(denied === '' ? 1 : 0);
+    send('bootstrap', command);
+    for (const result of [...results, send('author', undefine())]) {
+      expect(result.kind === 'denied' ? `${result.right} ${result.what}` : result.kind).toBe(
+        denied || 'defined',
+      );
+    }
+  },
+);

@@ -1,0 +1,70 @@
+// Builds definition commands, and reads a service as its clients see it.
+import { runSteps } from '../../../../src/lib/time-slicing.ts';
+import {
+  type CommandBody,
+  type DecodedInstance,
+  decodeInstance,
+  type Definition,
+  NEWEST_LEVEL,
+  type PortMap,
+  type PutDefinition,
+  type Registry,
+  type Subset,
+} from '../../../../src/registry/index.ts';
+import { NO_LIMIT, selectorOf, type Session, sessionOf } from '../fixtures.ts';
+
+export const newSession = (): Session => sessionOf({}, undefined, NEWEST_LEVEL);
+
+export const definitionOf = (fields: Partial<Definition> = {}): Definition => ({
+  namespace: 'default',
+  name: 'web',
+  selector: undefined,
+  ports: [],
+  split: [],
+  failover: [],
+  minHealthy: 1,
+  ...fields,
+});
+
+/** A put with the scan that a node would make now. */
+export function put({ definitions }: Registry, fields: Partial<Definition> = {}): PutDefinition {
+  const definition = definitionOf(fields);
+  const scan = runSteps(definitions.scan(definition));
+  return { kind: 'putDefinition', definition, ifVersion: 0, ifAbsent: false, scan };
+}
+
+export const undefine = (name = 'web'): CommandBody => ({
+  kind: 'deleteDefinition',
+  namespace: 'default',
+  name,
+});
+
+export const subset = (version: string, percent: number): Subset => ({
+  selector: selectorOf({ version }),
+  percent,
+});
+
+export const portMap = (fields: Partial<PortMap>): PortMap => ({
+  name: '',
+  port: 80,
+  targetPort: 0,
+  targetName: '',
+  ...fields,
+});
+
+export const label = (value: string): { readonly metadata: ReadonlyMap<string, string> } => ({
+  metadata: new Map([['app', value]]),
+});
+
+export const instancesOf = (registry: Registry, service = 'web'): readonly DecodedInstance[] =>
+  registry
+    .list(selectorOf({ services: [service] }), undefined, NO_LIMIT)
+    .records.map(({ encoded }) => decodeInstance(encoded));
+
+/** The weight of each instance that gets traffic. */
+export const weightsOf = (registry: Registry, service = 'web'): Record<string, number> =>
+  Object.fromEntries(
+    instancesOf(registry, service)
+      .filter(({ status }) => status === 'healthy')
+      .map(({ instanceId, weight }) => [instanceId, weight]),
+  );
