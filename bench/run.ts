@@ -16,6 +16,7 @@ import { busy } from './workloads/busy.ts';
 import { checks, grpcChecks, tcpChecks } from './workloads/checks.ts';
 import { client } from './workloads/client.ts';
 import { cold } from './workloads/cold.ts';
+import { definitions, definitionStalls } from './workloads/definitions.ts';
 import { dns, flood } from './workloads/dns.ts';
 import { failover, handover, pausing } from './workloads/failover.ts';
 import { growth } from './workloads/growth.ts';
@@ -56,6 +57,8 @@ const workloads: readonly Workload[] = [
   http,
   hidden,
   stalls,
+  definitions,
+  definitionStalls,
   dns,
   flood,
 ];

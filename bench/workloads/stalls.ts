@@ -18,8 +18,14 @@ const WRITE_EVERY_MS = 100;
 const SETTLE_MS = 15;
 const TAKEOVER_MS = 3000;
 
+/** Makes a node log its stalls. */
+export const probeFlags = [
+  '--import',
+  new URL('../stalls/programs/probe.js', import.meta.url).href,
+];
+
 /** Each call returns the longest stall that the probe has logged since the previous call. */
-function followStalls(logFile: string): () => number {
+export function followStalls(logFile: string): () => number {
   const file = openSync(logFile, 'r');
   const buffer = Buffer.alloc(64 << 20);
   return () => {
@@ -90,7 +96,7 @@ export const stalls: Workload = {
     '--listen-http=127.0.0.1:0',
     `--limit-ring-changes=${RING_CHANGES}`,
   ],
-  nodeFlags: ['--import', new URL('../stalls/programs/probe.js', import.meta.url).href],
+  nodeFlags: probeFlags,
   peers: [],
   tokens: true,
   async run(target, { round }) {

@@ -68,6 +68,13 @@ export const limitSpecs = {
     unit: 'count',
     help: 'maximum metadata pairs per selector',
   },
+  maxDefinitionMembers: {
+    default: 1000,
+    min: 100,
+    max: 20_000,
+    unit: 'count',
+    help: 'maximum instances that service definitions copy or reweight, each counted once per KiB; one write can change them all, which blocks a node for longer if this is higher; takes effect with the next put',
+  },
   messageInBytes: {
     default: 4 * MIB,
     min: 2 * MIB,

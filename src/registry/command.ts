@@ -192,6 +192,8 @@ export interface PutDefinition {
   /** If not 0, put only if this version is current. */
   readonly ifVersion: number;
   readonly ifAbsent: boolean;
+  /** The receiving node's `max_definition_members`. Not part of the fingerprint. */
+  readonly memberLimit: number;
   /**
    * The instances that the selector matched when the receiving node searched its catalogue, and the
    * revision at which the search began. Not part of the fingerprint.

@@ -42,7 +42,6 @@ export { encodeDefinition, putBytes } from './codec/definition-codec.ts';
 export {
   type Definition,
   type DefinitionStatus,
-  MAX_CLUSTER_MEMBERS,
   MAX_DEFINITIONS,
   MAX_MEMBERS,
   type PortMap,

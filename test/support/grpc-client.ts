@@ -16,8 +16,10 @@ import { loadSync } from '@grpc/proto-loader';
 import type { ProtoGrpcType as ClusterTypes } from '../../src/schema/gen/cluster.ts';
 import type { ProtoGrpcType as RegistryTypes } from '../../src/schema/gen/registry.ts';
 import type { ClusterClient } from '../../src/schema/gen/rollcall/v1/Cluster.ts';
+import type { DefinitionsClient } from '../../src/schema/gen/rollcall/v1/Definitions.ts';
 import type { RegistryClient } from '../../src/schema/gen/rollcall/v1/Registry.ts';
 import type { StatusResponse__Output } from '../../src/schema/gen/rollcall/v1/StatusResponse.ts';
+import type { ProtoGrpcType as RoutingTypes } from '../../src/schema/gen/routing.ts';
 import { clientTlsFiles, clientToken } from './client-credentials.ts';
 import { closing } from './disposable.ts';
 import { repositoryRoot } from './repository-root.ts';
@@ -33,7 +35,9 @@ const definition = loadSync(
     oneofs: true,
   },
 );
-const loaded = loadPackageDefinition(definition) as unknown as RegistryTypes & ClusterTypes;
+const loaded = loadPackageDefinition(definition) as unknown as RegistryTypes &
+  ClusterTypes &
+  RoutingTypes;
 const { v1 } = loaded.rollcall;
 
 const channelOptions = {
@@ -70,6 +74,10 @@ export function registryClient(address: string): RegistryClient & Disposable {
 
 export function clusterClient(address: string): ClusterClient & Disposable {
   return closing(new v1.Cluster(address, credentialsFor(address), optionsOf(address)));
+}
+
+export function definitionsClient(address: string): DefinitionsClient & Disposable {
+  return closing(new v1.Definitions(address, credentialsFor(address), optionsOf(address)));
 }
 
 /** One unary call as a promise; `start` passes the callback on to the generated method. */

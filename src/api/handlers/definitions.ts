@@ -9,7 +9,6 @@ import {
   DEFINITIONS_LEVEL,
   type DefinitionStatus,
   type DeleteDefinition,
-  MAX_CLUSTER_MEMBERS,
   MAX_DEFINITIONS,
   MAX_MEMBERS,
   type PutDefinition,
@@ -57,14 +56,21 @@ export async function putDefinition(
     );
   }
   const scan = await node.slicer.run(node.registry.definitions.scan(definition));
-  const command = { kind: 'putDefinition', definition, ifVersion, ifAbsent, scan } as const;
+  const command = {
+    kind: 'putDefinition',
+    definition,
+    ifVersion,
+    ifAbsent,
+    scan,
+    memberLimit: limits.maxDefinitionMembers,
+  } as const;
   const author = {
     actor: principal.name,
     grant: principal.grant?.number,
     unixTimeMs: Math.floor(clock.unixNow()),
   };
   const { revision, version, status } = dryRun
-    ? accepted(node.registry.definitions.preview(command, author), principal)
+    ? accepted(node.registry.definitions.preview(command, author), principal, limits)
     : await write(context, command, requestId, caller);
   return response(revision, { definition, version }, status);
 }
@@ -159,11 +165,11 @@ async function write(
     caller,
     (options) => context.node.writes.execute(command, options),
   );
-  return accepted(result, principal);
+  return accepted(result, principal, context.limits);
 }
 
 /** Throws if the result is a rejection. */
-function accepted(result: ApplyResult, principal: Principal): Defined {
+function accepted(result: ApplyResult, principal: Principal, limits: ApiLimits): Defined {
   if (result.kind === 'defined') return result;
   if (result.kind === 'denied' || result.kind === 'unknownCaller')
     throw accessDenied(result, principal);
@@ -177,7 +183,7 @@ function accepted(result: ApplyResult, principal: Principal): Defined {
     version: `version: does not match: ${current}`,
     definitions: `limit: too many service definitions in the cluster, limit ${MAX_DEFINITIONS}`,
     members: `limit: the definition would copy or reweight too many instances, limit ${MAX_MEMBERS}`,
-    capacity: `limit: too many copied or reweighted instances in the cluster, each counted once per KiB, limit ${MAX_CLUSTER_MEMBERS}`,
+    capacity: `limit: too many copied or reweighted instances in the cluster, limit ${limits.maxDefinitionMembers}: narrow the definitions, or raise max_definition_members`,
   };
   throw new RegistryError(why === 'exists' ? 'alreadyExists' : 'failedPrecondition', messages[why]);
 }

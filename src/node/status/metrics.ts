@@ -1,6 +1,6 @@
 // Collects this node's metrics for the API servers.
 import type { NodeMetrics } from '../../ports/node-metrics.ts';
-import { type DefinitionTable, MAX_CLUSTER_MEMBERS } from '../../registry/index.ts';
+import type { DefinitionTable } from '../../registry/index.ts';
 import { certificateExpiries } from './certificate-expiry.ts';
 import type { Checks } from '../checks/checks.ts';
 import type { Environment } from '../runtime/environment.ts';
@@ -65,7 +65,7 @@ function definitionMetrics(table: DefinitionTable): NodeMetrics['definitions'] {
     count: all.length,
     incomplete: table.incomplete().length,
     used: table.used,
-    capacity: MAX_CLUSTER_MEMBERS,
+    capacity: table.limit,
     failovers: all
       .filter(({ failover }) => failover.length > 0)
       .map(({ namespace, name }) => ({

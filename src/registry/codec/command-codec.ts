@@ -310,6 +310,6 @@ function maintenanceFromNumber(value: number): boolean | undefined {
  */
 export function fingerprintOf(body: CommandBody): string {
   const scan = { revision: revision(0), instanceIds: [] };
-  const sent = body.kind === 'putDefinition' ? { ...body, scan } : body;
+  const sent = body.kind === 'putDefinition' ? { ...body, scan, memberLimit: 0 } : body;
   return hashText(hashRecord('fingerprint', packView(commandBodyToArray(sent))));
 }

@@ -98,6 +98,7 @@ export const putToFields = (body: PutDefinition): readonly unknown[] => [
   body.ifAbsent,
   body.scan.revision,
   body.scan.instanceIds,
+  body.memberLimit,
 ];
 
 /** Approximate encoded size of the command. */
@@ -105,12 +106,13 @@ export const putBytes = ({ definition, scan }: PutDefinition): number =>
   scan.instanceIds.reduce((sum, id) => sum + id.length + 2, encodeDefinition(definition).length);
 
 export function putFromFields(array: Fields): PutDefinition {
-  const fields = asFields(array, 6, 'putDefinition');
+  const fields = asFields(array, 7, 'putDefinition');
   return {
     kind: 'putDefinition',
     definition: definitionFromArray(fields[1]),
     ifVersion: uintAt(fields, 2, 'version'),
     ifAbsent: flagAt(fields, 3, 'if_absent'),
+    memberLimit: uintAt(fields, 6, 'member limit'),
     scan: {
       revision: revision(uintAt(fields, 4, 'scan revision')),
       instanceIds: textsAt(fields, 5, 'instance ids'),
@@ -154,6 +156,8 @@ export interface StoredDefinition
   extends Pick<DefinitionStatus, 'incomplete' | 'updatedAtMs' | 'updatedBy'> {
   readonly definition: Definition;
   readonly version: number;
+  /** That of the last put. */
+  readonly memberLimit: number;
 }
 
 export const storeDefinition = (stored: StoredDefinition): Uint8Array =>
@@ -164,10 +168,11 @@ export const storeDefinition = (stored: StoredDefinition): Uint8Array =>
     stored.incomplete,
     stored.updatedAtMs,
     stored.updatedBy,
+    stored.memberLimit,
   ]);
 
 export function loadDefinition(value: Uint8Array): StoredDefinition {
-  const fields = asFields(unpack(value), 6, 'stored definition');
+  const fields = asFields(unpack(value), 7, 'stored definition');
   if (fields[0] !== FORMAT_VERSION) throw new MalformedArrayError('definition: unknown format');
   return {
     definition: definitionFromArray(fields[1]),
@@ -175,5 +180,6 @@ export function loadDefinition(value: Uint8Array): StoredDefinition {
     incomplete: flagAt(fields, 3, 'incomplete'),
     updatedAtMs: uintAt(fields, 4, 'unix time'),
     updatedBy: textAt(fields, 5, 'actor'),
+    memberLimit: uintAt(fields, 6, 'member limit'),
   };
 }

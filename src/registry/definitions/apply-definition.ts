@@ -23,13 +23,7 @@ import {
   newMember,
   saveDefinition,
 } from './defined-services.ts';
-import {
-  type Definition,
-  MAX_CLUSTER_MEMBERS,
-  MAX_DEFINITIONS,
-  MAX_MEMBERS,
-  selects,
-} from './definition.ts';
+import { type Definition, MAX_DEFINITIONS, MAX_MEMBERS, selects } from './definition.ts';
 import { currentStatus, plannedStatus } from './definition-status.ts';
 import { countOthers, entriesOf, planService } from './plan.ts';
 import { NO_LONGER_MATCHES, Resolution, sortedById } from './resolution.ts';
@@ -63,7 +57,7 @@ function checkPut(
   author: Author,
 ): AcceptedPut | Rejection {
   const { definitions, revision } = state;
-  const { definition, ifVersion } = body;
+  const { definition, ifVersion, memberLimit } = body;
   const existing = findDefined(definitions, definition.namespace, definition.name);
   const version = existing?.stored.version ?? 0;
   const reject = (why: Rejection['why']): Rejection => ({
@@ -83,7 +77,7 @@ function checkPut(
     if (members.size > MAX_MEMBERS) return reject('members');
   }
   const usedByOthers = definitions.used - costOfAll(existing?.members.values() ?? []);
-  const capacity = MAX_CLUSTER_MEMBERS - usedByOthers - costOfAll(members.values());
+  const capacity = memberLimit - usedByOthers - costOfAll(members.values());
   if (capacity < 0) return reject('capacity');
   const stored =
     existing !== undefined && isSame(existing.stored.definition, definition)
@@ -94,7 +88,12 @@ function checkPut(
           updatedAtMs: author.unixTimeMs,
           updatedBy: author.actor,
         };
-  return { kind: 'accepted', stored: { ...stored, incomplete: false }, members, capacity };
+  return {
+    kind: 'accepted',
+    stored: { ...stored, incomplete: false, memberLimit },
+    members,
+    capacity,
+  };
 }
 
 function isSame(one: Definition, other: Definition): boolean {

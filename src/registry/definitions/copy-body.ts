@@ -17,6 +17,7 @@ const PORT = 5;
 const PORTS = 13;
 
 const writer = new ByteWriter();
+const NO_PORTS: Ports = { port: 0, ports: new Map() };
 
 /** Returns a view that the next call overwrites. Without `ports`, the original's are kept. */
 export function copyBody(
@@ -47,7 +48,7 @@ export function copyBody(
   writeText(writer, INSTANCE_ID, copyId(original.instanceId, serviceName));
   const [main] = ports;
   if (main === undefined) return keep(HOST, PORTS).view();
-  const own = portsOf(original);
+  const own = ports.every(({ targetPort }) => targetPort !== 0) ? NO_PORTS : portsOf(original);
   writeNumber(keep(HOST, HOST), PORT, targetOf(main, own) ?? 0);
   const named = new Map<string, number>();
   for (const port of ports) {

@@ -32,7 +32,7 @@ export interface Member {
   readonly original: InstanceEntry;
   /** What the service's clients see: the original or its copy. Undefined until it is written. */
   published: InstanceEntry | undefined;
-  /** What the member counts towards MAX_CLUSTER_MEMBERS. */
+  /** What the member counts towards `Definitions.limit`. */
   readonly cost: number;
   readonly subset: number;
   readonly registeredWeight: number;
@@ -68,6 +68,11 @@ export interface Definitions {
   count: number;
   /** The total cost of all members. */
   used: number;
+  /**
+   * The limit on `used`: the highest that a stored definition was put with. One command can rewrite
+   * all members, so it bounds the duration of `apply`.
+   */
+  limit: number;
 }
 
 /** The part of the registry state that this module uses. */
@@ -76,7 +81,15 @@ interface State {
   readonly tracker: RecordTracker;
 }
 
-export const emptyDefinitions = (): Definitions => ({ namespaces: new Map(), count: 0, used: 0 });
+export const emptyDefinitions = (): Definitions => ({
+  namespaces: new Map(),
+  count: 0,
+  used: 0,
+  limit: 0,
+});
+
+/** Never negative, so that lowering the limit removes no member. */
+export const freeCapacity = ({ limit, used }: Definitions): number => Math.max(0, limit - used);
 
 export const findDefined = (
   { namespaces }: Definitions,
@@ -171,6 +184,7 @@ function addService(
   namespace.services.set(definition.name, service);
   namespace.indexes = undefined;
   definitions.count += 1;
+  definitions.limit = Math.max(definitions.limit, stored.memberLimit);
   return service;
 }
 
@@ -190,7 +204,9 @@ export function saveDefinition(
     service.conditions = conditionsOf(definition);
     namespaceOf(definitions, service).indexes = undefined;
   }
+  const isNewLimit = stored.memberLimit !== service.stored.memberLimit;
   service.stored = stored;
+  if (isNewLimit) updateLimit(definitions);
   return service;
 }
 
@@ -203,6 +219,12 @@ export function dropDefinition({ definitions, tracker }: State, service: Defined
   namespace.indexes = undefined;
   if (namespace.services.size === 0) definitions.namespaces.delete(definition.namespace);
   definitions.count -= 1;
+  updateLimit(definitions);
+}
+
+function updateLimit(definitions: Definitions): void {
+  const limits = Array.from(definedServices(definitions), ({ stored }) => stored.memberLimit);
+  definitions.limit = Math.max(0, ...limits);
 }
 
 export function* definedServices({ namespaces }: Definitions): Generator<DefinedService> {

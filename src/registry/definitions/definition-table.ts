@@ -34,8 +34,9 @@ export interface DefinitionTable {
   copiesIn(namespace: string, name: string): number;
   /** The definitions that a limit has affected, as `namespace/name`. */
   incomplete(): readonly string[];
-  /** The total cost of all members, which MAX_CLUSTER_MEMBERS limits. */
+  /** The total cost of all members, and the limit on it; 0 without definitions. */
   readonly used: number;
+  readonly limit: number;
   /** Searches the namespace for the instances that a definition selects. */
   scan(definition: Definition): Steps<PutDefinition['scan']>;
   /** The result that the put would have now. */
@@ -79,6 +80,9 @@ export function definitionTable(state: RegistryState): DefinitionTable {
         .toSorted(),
     get used() {
       return state.definitions.used;
+    },
+    get limit() {
+      return state.definitions.limit;
     },
     scan: (definition) => scan(state, definition),
     preview: (body, author) =>

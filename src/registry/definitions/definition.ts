@@ -9,11 +9,6 @@ import type { InstanceRecord } from '../types.ts';
 export const MAX_DEFINITIONS = 1000;
 /** Copied or reweighted instances of one service. */
 export const MAX_MEMBERS = 1000;
-/**
- * Copied or reweighted instances of the cluster, each counted once per started KiB. One command can
- * rewrite all of them, so this bounds the duration of `apply`.
- */
-export const MAX_CLUSTER_MEMBERS = 4000;
 
 /** The metadata key that marks an instance mirrored from another data centre. */
 export const DATACENTER_KEY = 'rollcall.datacenter';

@@ -10,11 +10,12 @@ import {
   type DefinedService,
   type Definitions,
   deleteMember,
+  freeCapacity,
   indexesOf,
   type Member,
   newMember,
 } from './defined-services.ts';
-import { MAX_CLUSTER_MEMBERS, MAX_MEMBERS, selects } from './definition.ts';
+import { MAX_MEMBERS, selects } from './definition.ts';
 import { NO_LONGER_MATCHES, Resolution } from './resolution.ts';
 
 interface Update {
@@ -72,10 +73,7 @@ function updateMember(
       ? after.serviceName === definition.name
       : after.serviceName !== definition.name &&
         selects(definition, after) === (member.role === 'selected'));
-  if (
-    staysInRole &&
-    definitions.used - member.cost + costOf(definition, after) <= MAX_CLUSTER_MEMBERS
-  ) {
+  if (staysInRole && costOf(definition, after) - member.cost <= freeCapacity(definitions)) {
     resolution.admit(service, newMember(definition, member.role, member.original), reason);
   } else if (member.role === 'own') {
     // The command has already removed the record, or written it with its registered weight.
@@ -97,8 +95,7 @@ function addMemberships(
     const { members, stored } = service;
     const { definition } = stored;
     const fits =
-      members.size < MAX_MEMBERS &&
-      definitions.used + costOf(definition, record) <= MAX_CLUSTER_MEMBERS;
+      members.size < MAX_MEMBERS && costOf(definition, record) <= freeCapacity(definitions);
     if ((!fits && stored.incomplete) || members.has(record.instanceId)) return;
     if (role === 'selected' && !selects(definition, record)) return;
     if (!fits) return resolution.markIncomplete(service);
@@ -107,5 +104,8 @@ function addMemberships(
   };
   const own = namespace.services.get(record.serviceName);
   if (own !== undefined && own.stored.definition.split.length > 0) join(own, 'own');
-  indexesOf(namespace).selectors.forEachCandidate(record, (service) => join(service, 'selected'));
+  // Without capacity, a match could only mark a service as incomplete.
+  const { selectors } = indexesOf(namespace);
+  const isFull = freeCapacity(definitions) === 0;
+  for (const service of selectors.candidates(record, isFull)) join(service, 'selected');
 }

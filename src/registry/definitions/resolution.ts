@@ -12,11 +12,11 @@ import { copyBody } from './copy-body.ts';
 import {
   type DefinedService,
   deleteMember,
+  freeCapacity,
   type Member,
   saveDefinition,
   setMember,
 } from './defined-services.ts';
-import { MAX_CLUSTER_MEMBERS } from './definition.ts';
 import { countOthers, planService, weigher } from './plan.ts';
 
 /** The reason of a copy's removal while its original is still registered. */
@@ -77,6 +77,8 @@ export class Resolution {
     const position = this.#changes.push(
       removeRecord(this.#state, record, this.#at, this.#cause(reason)),
     );
+    // A copy changes its role only between selected and failover.
+    if (service.stored.definition.failover.length === 0) return;
     this.#removals.set(`${record.namespace}/${record.instanceId}`, position - 1);
   }
 
@@ -98,10 +100,7 @@ export class Resolution {
       definition,
       members,
       otherHealthy: countOthers(catalog, definition, members.values()).healthy,
-      capacity: remote.reduce(
-        (sum, { cost }) => sum + cost,
-        MAX_CLUSTER_MEMBERS - definitions.used,
-      ),
+      capacity: remote.reduce((sum, { cost }) => sum + cost, freeCapacity(definitions)),
     });
     if (plan.isIncomplete) this.markIncomplete(service);
     const joined = new Set(plan.members.filter(({ role }) => role === 'failover'));
@@ -176,7 +175,8 @@ export class Resolution {
     );
     if (published !== undefined) return this.#add(change, undefined);
     member.published = findInstance(this.#state.catalog, namespace, instanceId);
-    this.#add(change, this.#removals.get(`${namespace}/${instanceId}`));
+    const hasRemovals = this.#removals.size > 0;
+    this.#add(change, hasRemovals ? this.#removals.get(`${namespace}/${instanceId}`) : undefined);
   }
 
   /** Appends a change, or merges it into this revision's earlier change of the same instance. */

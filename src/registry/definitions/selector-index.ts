@@ -58,7 +58,14 @@ interface Filed<T> {
   readonly others: readonly number[];
 }
 
-export class SelectorIndex<T extends { readonly conditions: Conditions | undefined }> {
+interface Indexed {
+  readonly conditions: Conditions | undefined;
+  readonly stored: { readonly incomplete: boolean };
+}
+
+const NONE: readonly never[] = [];
+
+export class SelectorIndex<T extends Indexed> {
   readonly #byHash = new Map<number, Filed<T>[]>();
 
   /** `items` must be sorted by name. */
@@ -81,15 +88,21 @@ export class SelectorIndex<T extends { readonly conditions: Conditions | undefin
     }
   }
 
-  /** Hashes can collide, so `visit` must confirm the match, and may see an item twice. */
-  forEachCandidate(record: InstanceRecord, visit: (item: T) => void): void {
-    if (this.#byHash.size === 0) return;
+  /**
+   * Hashes can collide, so the caller must confirm each match, and may get an item twice.
+   * `onlyComplete` leaves out incomplete definitions.
+   */
+  candidates(record: InstanceRecord, onlyComplete: boolean): readonly T[] {
+    const found: T[] = [];
+    if (this.#byHash.size === 0) return found;
     const hashes = hashesOf(record);
     const isMet = (hash: number): boolean => hashes.has(hash);
     for (const hash of hashes) {
-      const filed = this.#byHash.get(hash);
-      if (filed === undefined) continue;
-      for (const { item, others } of filed) if (others.every(isMet)) visit(item);
+      for (const { item, others } of this.#byHash.get(hash) ?? NONE) {
+        if (onlyComplete && item.stored.incomplete) continue;
+        if (others.every(isMet)) found.push(item);
+      }
     }
+    return found;
   }
 }

@@ -13,6 +13,8 @@ import {
 } from '../../../../src/registry/index.ts';
 import { NO_LIMIT, selectorOf, type Session, sessionOf } from '../fixtures.ts';
 
+export const MEMBER_LIMIT = 2000;
+
 export const newSession = (): Session => sessionOf({}, undefined, NEWEST_LEVEL);
 
 export const definitionOf = (fields: Partial<Definition> = {}): Definition => ({
@@ -30,7 +32,14 @@ export const definitionOf = (fields: Partial<Definition> = {}): Definition => ({
 export function put({ definitions }: Registry, fields: Partial<Definition> = {}): PutDefinition {
   const definition = definitionOf(fields);
   const scan = runSteps(definitions.scan(definition));
-  return { kind: 'putDefinition', definition, ifVersion: 0, ifAbsent: false, scan };
+  return {
+    kind: 'putDefinition',
+    definition,
+    ifVersion: 0,
+    ifAbsent: false,
+    scan,
+    memberLimit: MEMBER_LIMIT,
+  };
 }
 
 export const undefine = (name = 'web'): CommandBody => ({

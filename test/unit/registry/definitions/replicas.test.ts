@@ -24,6 +24,7 @@ import {
 import {
   instancesOf,
   label,
+  MEMBER_LIMIT,
   newSession,
   portMap,
   put,
@@ -147,7 +148,10 @@ test('replicas agree on which definition gets the last capacity', () => {
     tags: Array.from({ length: 120 }, (_, at) => String(at).padEnd(128)),
     serviceName: 'big',
   };
-  const fillers = Array.from({ length: 249 }, (_, at) => ({ ...filler, instanceId: `big${at}` }));
+  const fillers = Array.from({ length: Math.floor(MEMBER_LIMIT / 16) - 1 }, (_, at) => ({
+    ...filler,
+    instanceId: `big${at}`,
+  }));
   // Each filler costs 16, and nine more instances leave room for seven members.
   const small = Array.from({ length: 9 }, (_, at) => ({
     serviceName: 'big',
@@ -164,6 +168,6 @@ test('replicas agree on which definition gets the last capacity', () => {
   const registry = run([...fill, ...steps], count);
   expect(
     registry.list(selectorOf({ services: ['full'] }), undefined, NO_LIMIT).records,
-  ).toHaveLength(258);
+  ).toHaveLength(fillers.length + small.length);
   expect(incomplete).toBeGreaterThan(0);
 });

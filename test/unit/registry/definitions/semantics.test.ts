@@ -3,7 +3,6 @@ import { describe, expect, test } from 'vitest';
 import {
   type ApplyOutcome,
   fingerprintOf,
-  MAX_CLUSTER_MEMBERS,
   MAX_DEFINITIONS,
   MAX_MEMBERS,
   withLastHeartbeat,
@@ -23,6 +22,7 @@ import {
 import {
   instancesOf,
   label,
+  MEMBER_LIMIT,
   newSession,
   portMap,
   put,
@@ -213,7 +213,7 @@ describe('limits', () => {
   test('reject a put, which then changes nothing', () => {
     const { registry, apply } = newSession();
     apply(registerBatch(...many(MAX_MEMBERS, label('x'))));
-    const fitting = MAX_CLUSTER_MEMBERS / MAX_MEMBERS;
+    const fitting = MEMBER_LIMIT / MAX_MEMBERS;
     for (let at = 0; at < fitting; at++) apply(put(registry, { name: `s${at}`, selector }));
     const { hash } = registry.meta();
     expect(apply(put(registry, { selector })).result).toMatchObject({ why: 'capacity' });
@@ -222,6 +222,16 @@ describe('limits', () => {
     expect(apply(put(registry, { name: 's0', selector })).result).toMatchObject({ why: 'members' });
     for (let at = fitting; at < MAX_DEFINITIONS; at++) apply(put(registry, { name: `s${at}` }));
     expect(apply(put(registry)).result).toMatchObject({ why: 'definitions' });
+  });
+
+  test('follow the highest setting that a definition was put with, and keep members if lowered', () => {
+    const { registry, apply } = newSession();
+    apply({ ...put(registry, { selector }), memberLimit: 1 });
+    apply(put(registry, { name: 'other' }));
+    apply(registerBatch(...many(2, label('x'))));
+    apply(undefine('other'));
+    apply(registerBatch(...many(3, { ...label('x'), weight: 5 })));
+    expect(weightsOf(registry)).toEqual({ 'i0@web': 5, 'i1@web': 5 });
   });
 
   test('leave a registration without a copy, and report that until the next put', () => {

@@ -1,0 +1,237 @@
+// Service definitions through the APIs: validation, pagination, copies in reads, writes, drains and
+// watches, and what explain, history, the metrics and Prometheus discovery show.
+import { status } from '@grpc/grpc-js';
+import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import type { Definition } from '../../../src/schema/gen/rollcall/v1/Definition.ts';
+import type { Selector } from '../../../src/schema/gen/rollcall/v1/Selector.ts';
+import type { WatchResponse__Output } from '../../../src/schema/gen/rollcall/v1/WatchResponse.ts';
+import { definitionsClient, rpc } from '../../support/grpc-client.ts';
+import { disposeAfterAll } from '../../support/hooks.ts';
+import { pollUntil } from '../../support/poll.ts';
+import { failure, instance, newestLevel, startFixture } from './grpc/server-fixture.ts';
+import { startHttpFixture } from './http/http-fixture.ts';
+
+const http = disposeAfterAll(
+  await startHttpFixture({ limits: { drainMinMs: 100, maxDefinitionMembers: 4000 } }),
+);
+const registry = http.env.registry();
+const client = definitionsClient(http.env.address);
+afterAll(() => client.close());
+beforeAll(() => newestLevel(http.env.node));
+
+const put = (definition: Definition) => rpc(client, 'PutDefinition', { definition });
+const register = (namespace: string, fields: Record<string, unknown> = {}) =>
+  rpc(registry, 'Register', { instance: instance({ namespace, ...fields }) });
+const FROM_PAYMENT = { name: 'web', selector: { services: ['payment'] } };
+
+const received = (what: string, isDone: () => boolean) =>
+  pollUntil(isDone, { what, timeoutMs: 20_000 });
+
+const targets = async (query: string) =>
+  JSON.parse((await http.fetch(`/v1/prometheus/sd?${query}`)).text) as unknown[];
+
+const drain = async (namespace: string) =>
+  (
+    await rpc(registry, 'Deregister', {
+      namespace,
+      instance_id: 'p1',
+      drain: { timeout_ms: 100 },
+    })
+  ).watchers_pending;
+
+/** Opens a watch that has acknowledged its initial state. */
+async function watch(selector: Selector) {
+  const stream = registry.watch();
+  const messages: WatchResponse__Output[] = [];
+  stream
+    .on('error', () => undefined)
+    .on('data', (message: WatchResponse__Output) => {
+      if (message.reset || message.changes.length > 0) messages.push(message);
+    });
+  stream.write({ selector, acknowledges: true });
+  await received('the state', () => messages.at(-1)?.more === false);
+  stream.write({ acknowledge: messages.splice(0).at(-1)?.revision ?? '0' });
+  return { stream, messages, [Symbol.dispose]: () => stream.cancel() };
+}
+
+const v2 = { selector: { version: 'v2' } };
+
+test.for<[Definition, string]>([
+  [{ name: 'Web' }, 'definition.name: has'],
+  [{ selector: {} }, 'definition.selector: is empty'],
+  [{ selector: { version: 'v1', healthy_only: true } }, 'definition.selector.healthy_only:'],
+  [{ selector: { version: 'v1', statuses: ['HEALTHY'] } }, 'definition.selector.statuses:'],
+  [{ selector: { version: 'v1', namespace: '*' } }, 'definition.selector.namespace:'],
+  [{ selector: { services: ['a_b'] } }, 'definition.selector.services[0]:'],
+  [{ ports: [{ target_port: 1 }] }, 'definition.ports[0].port: is 0'],
+  [{ ports: [{ port: 1 }, { port: 2 }] }, 'definition.ports[1].name: is empty'],
+  [{ ports: [{ port: 1 }, { name: 'b', port: 1 }] }, 'definition.ports[1].port: appears twice'],
+  [{ ports: [{ port: 1, target_port: 1, target_name: 'a' }] }, 'ports[0].target_name: conflicts'],
+  [{ split: [{ percent: 10 }] }, 'definition.split[0].selector: is missing'],
+  [{ split: [{ selector: { services: ['a'] } }] }, 'definition.split[0].selector.services:'],
+  [{ split: [60, 41].map((percent) => ({ ...v2, percent })) }, '101 percent in total, limit 100'],
+  [{ split: Array.from({ length: 9 }, () => v2) }, 'limit 8'],
+  [{ failover: ['web'] }, 'definition.failover[0]: is the service itself'],
+  [{ failover: ['a', 'a'] }, 'definition.failover[1]: appears twice'],
+  [{ min_healthy: 1001 }, 'definition.min_healthy: is 1001, limit 1000'],
+])('%j is rejected with "%s"', async ([fields, message]) => {
+  const rejection = await failure(put({ name: 'web', ...fields }));
+  expect(rejection).toMatchObject({
+    code: status.INVALID_ARGUMENT,
+    message: expect.stringContaining(message),
+  });
+  expect((await rpc(client, 'ListDefinitions', {})).definitions).toEqual([]);
+});
+
+test('a dry run and a retry return the result of the put, and what is read can be put', async () => {
+  const namespace = 'retry';
+  await register(namespace);
+  const request = { definition: { namespace, ...FROM_PAYMENT }, request_id: 'r', if_absent: true };
+  expect(await rpc(client, 'PutDefinition', { ...request, dry_run: true })).toMatchObject({
+    healthy: 1,
+    total: 1,
+  });
+  expect((await failure(rpc(client, 'GetDefinition', { namespace, name: 'web' }))).code).toBe(
+    status.NOT_FOUND,
+  );
+  const first = await rpc(client, 'PutDefinition', request);
+  await register(namespace, { instance_id: 'p2' });
+  expect(await rpc(client, 'PutDefinition', request)).toEqual(first);
+  const { definition } = await rpc(client, 'GetDefinition', { namespace, name: 'web' });
+  expect(await put({ ...definition })).toMatchObject({ definition, total: 2 });
+  expect((await failure(put({ ...definition, version: 7 }))).message).toContain(
+    'version: does not match: the current one is 1',
+  );
+});
+
+test('ListDefinitions pages through the namespaces', async () => {
+  for (const namespace of ['page-b', 'page', 'page-a'])
+    for (const name of ['y', 'x']) await put({ namespace, name });
+  const names: string[] = [];
+  let page_token = '';
+  do {
+    const page = await rpc(client, 'ListDefinitions', { namespace: '*', page_size: 1, page_token });
+    names.push(...page.definitions.map(({ namespace, name }) => `${namespace}/${name}`));
+    page_token = page.next_page_token;
+  } while (page_token !== '');
+  expect(names.filter((name) => name.startsWith('page')).join()).toBe(
+    'page/x,page/y,page-a/x,page-a/y,page-b/x,page-b/y',
+  );
+});
+
+test('a put needs every node to support definitions, also as a dry run', async () => {
+  await using old = await startFixture({ holdCommandLevel: true });
+  using oldClient = definitionsClient(old.address);
+  for (const dry_run of [true, false]) {
+    const response = rpc(oldClient, 'PutDefinition', { definition: FROM_PAYMENT, dry_run });
+    expect((await failure(response)).code).toBe(status.UNIMPLEMENTED);
+  }
+});
+
+describe('a copy', () => {
+  const namespace = 'copies';
+  const target = { namespace, instance_id: 'p1@web' };
+  beforeAll(async () => {
+    await register(namespace, { weight: 5 });
+    await register(namespace, { instance_id: 'p2', version: 'v2' });
+    await put({ namespace, ...FROM_PAYMENT, split: [{ ...v2, percent: 0 }], failover: ['west'] });
+  });
+
+  test('can be read but not written, and has no lease', async () => {
+    const { instance: copy } = await rpc(registry, 'GetInstance', target);
+    expect(copy).toMatchObject({ copy_of: 'p1', weight: 60_000, registered_weight: 5, ttl_ms: 0 });
+    for (const write of [
+      () => rpc(registry, 'Register', { instance: copy }),
+      () => rpc(registry, 'Deregister', target),
+      () => rpc(registry, 'SetStatus', { ...target, status: 'DRAINING' }),
+    ]) {
+      expect((await failure(write())).message).toMatch(
+        /instance_id: .* write to its original, p1$/,
+      );
+    }
+    const { node } = http.env;
+    expect(node.metrics().leases).toBe(node.registry.instanceCount);
+  });
+
+  test('is explained with its definition', async () => {
+    const summary = async (request: object) =>
+      (await rpc(registry, 'Explain', { namespace, ...request })).summary;
+    expect(await summary(target)).toBe(
+      'p1@web gets traffic: its original is healthy. It is a copy of p1, which the definition of web selects. The split of web sets its weight to 60000 (registered: 5).',
+    );
+    expect(await summary({ instance_id: 'p2@web' })).toContain(
+      'the split of web gives its subset 0 %',
+    );
+    expect(await summary({ service_name: 'web' })).toMatch(
+      /^2 registered: 1 at 0 % of the split\. .* It sends 0 % to version v2 .* It fails over to west when/,
+    );
+    const { entries } = await rpc(registry, 'History', target);
+    expect(entries).toMatchObject([
+      { reason: 'definition', what: expect.stringContaining('copied by the definition of web') },
+    ]);
+  });
+
+  test('is a Prometheus target only if its service is named', async () => {
+    expect(JSON.stringify(await targets(`namespace=${namespace}`))).not.toContain('@web');
+    expect(await targets(`namespace=${namespace}&service=web`)).toHaveLength(2);
+  });
+});
+
+test('a reweighted instance that is read and registered again keeps its own weight', async () => {
+  const namespace = 'weights';
+  const { generation } = await register(namespace, { weight: 5 });
+  await put({ namespace, name: 'payment', split: [{ ...v2, percent: 10 }] });
+  const read = await rpc(registry, 'GetInstance', { namespace, instance_id: 'p1' });
+  expect(read.instance?.weight).toBe(54_000);
+  expect(await rpc(registry, 'Register', { instance: read.instance })).toMatchObject({
+    generation,
+  });
+});
+
+test('explain and the metrics show an active failover', async () => {
+  const namespace = 'failing';
+  await register(namespace);
+  await put({ namespace, name: 'web', failover: ['payment'] });
+  expect((await rpc(registry, 'Explain', { namespace, service_name: 'web' })).summary).toContain(
+    'Failover to payment is active.',
+  );
+  expect((await http.fetch('/metrics')).text).toMatch(
+    /^rollcall_failover_active\{namespace="failing",service="web".*\} 1$/m,
+  );
+});
+
+describe('a drain waits for a watcher of a copy', () => {
+  test.for(['exists', 'was-removed'])('that %s', async (namespace) => {
+    await register(namespace);
+    await put({ namespace, ...FROM_PAYMENT });
+    using watcher = await watch({ namespace, services: ['web'] });
+    if (namespace === 'was-removed')
+      await rpc(client, 'DeleteDefinition', { namespace, name: 'web' });
+    expect(await drain(namespace)).toBe(1);
+    await received('the removal', () => watcher.messages.length > 0);
+    const revision = watcher.messages.at(-1)?.revision ?? '0';
+    watcher.stream.write({ partial: { revision, in_use: ['p1@web'] } });
+    expect(await drain(namespace)).toBe(1);
+    watcher.stream.write({ acknowledge: revision });
+    await pollUntil(async () => (await drain(namespace)) === 0, {
+      what: 'the drain',
+      timeoutMs: 10_000,
+    });
+  });
+});
+
+test('a revision that is too large for one message arrives as a reset', async () => {
+  const namespace = 'large';
+  for (const name of ['a', 'b', 'c']) await put({ namespace, ...FROM_PAYMENT, name });
+  using all = await watch({ namespace });
+  using one = await watch({ namespace, services: ['a'] });
+  const instances = Array.from({ length: 1000 }, (_, at) =>
+    instance({ namespace, instance_id: `p${at}` }),
+  );
+  await rpc(registry, 'RegisterBatch', { instances });
+  for (const { messages } of [all, one])
+    await received('the batch', () => messages.at(-1)?.more === false);
+  expect(all.messages[0]?.reset).toBe(true);
+  expect(all.messages.flatMap(({ changes }) => changes)).toHaveLength(4000);
+  expect(one.messages).toMatchObject([{ reset: false, changes: { length: 1000 } }]);
+});
