@@ -1,4 +1,4 @@
-// The load balancer of one service: applies the policy, zone preference and circuit breakers.
+// The load balancer of one service: applies the split, zone preference, policy and circuit breakers.
 import { breakerReason, type Exclusion } from '../adapters/exclusions.ts';
 import type { Instance } from '../discovery/instance.ts';
 import type { ServiceView } from '../discovery/service-view.ts';
@@ -6,9 +6,15 @@ import type { ClientRuntime } from '../core/runtime.ts';
 import { endpointFor } from './affinity.ts';
 import { Endpoint, keyOf } from './endpoint.ts';
 import { type Failure, Picked } from './picked.ts';
-import { type PickContext, type Policy, type PolicyName, createPolicy } from './policies.ts';
+import {
+  createPolicy,
+  evenPositions,
+  type PickContext,
+  type Policy,
+  type PolicyName,
+} from './policies.ts';
+import { type Subset, subsetAt, subsetsOf } from './subsets.ts';
 import type { WeightTable } from './weight-table.ts';
-import { type ZoneTables, splitByZone } from './zones.ts';
 
 export interface PickerParts {
   readonly view: ServiceView;
@@ -18,29 +24,30 @@ export interface PickerParts {
   readonly zone: string | undefined;
 }
 
+/** Policies are stateful, so each subset has its own, for local-zone and for remote instances. */
+interface BalancedSubset extends Subset {
+  readonly localPolicy: Policy;
+  readonly remotePolicy: Policy;
+}
+
 /** Attempts of the policy before falling back to a linear scan. */
 const MAX_DRAWS = 4;
 
 /** Chooses an instance for each request by policy, zone and circuit breaker state. */
 export class Picker {
   readonly #parts: PickerParts;
-  /** Separate policies for local-zone and remote instances, because policies are stateful. */
-  readonly #localPolicy: Policy;
-  readonly #remotePolicy: Policy;
+  readonly #nextPosition = evenPositions();
   readonly #random = (): number => this.#parts.runtime.random();
   #endpoints = new Map<string, Endpoint>();
   /** For each endpoint whose drain this client delays, the function that ends the delay. */
   readonly #drainHolds = new Map<Endpoint, () => void>();
-  #tables: ZoneTables;
+  #subsets: readonly BalancedSubset[] = [];
+  #all: readonly Endpoint[] = [];
 
   constructor(parts: PickerParts) {
     this.#parts = parts;
-    this.#localPolicy = createPolicy(parts.policy);
-    this.#remotePolicy = createPolicy(parts.policy);
-    this.#tables = this.#applyList(parts.view.instances);
-    parts.view.subscribe((instances) => {
-      this.#tables = this.#applyList(instances);
-    });
+    this.#applyList(parts.view.instances);
+    parts.view.subscribe((instances) => this.#applyList(instances));
   }
 
   /**
@@ -115,29 +122,34 @@ export class Picker {
     tried: ReadonlySet<string> | undefined,
     key: string | undefined,
   ): Endpoint | undefined {
-    const { local, localShare, remote, all } = this.#tables;
     const random = this.#random;
     const isUntried = ({ instance }: Endpoint): boolean =>
       tried === undefined || !tried.has(keyOf(instance));
     const isUsable = (one: Endpoint): boolean => one.breaker.allowsRequest(nowMs) && isUntried(one);
     if (key !== undefined) {
-      return (
-        endpointFor(key, all.endpoints, isUsable) ?? endpointFor(key, all.endpoints, isUntried)
-      );
+      return endpointFor(key, this.#all, isUsable) ?? endpointFor(key, this.#all, isUntried);
     }
     const isReady = (one: Endpoint): boolean => {
       const factor = one.slowStartFactor(nowMs);
       return factor === 1 || random() < factor;
     };
     const context = { nowMs, random, mayUse: isUsable, isReady };
-    const isLocal = localShare === 1 || random() < localShare;
-    return (
-      (isLocal
-        ? draw(this.#localPolicy, local, context)
-        : draw(this.#remotePolicy, remote, context)) ??
-      scan(all, random, isUsable) ??
-      scan(all, random, isUntried)
-    );
+    return this.#chooseUsable(context) ?? scan(this.#all, random, isUntried);
+  }
+
+  /** The share of a subset without a usable endpoint goes to the others, by weight. */
+  #chooseUsable(context: PickContext): Endpoint | undefined {
+    const { random } = context;
+    let subsets = this.#subsets;
+    let position = subsets.length > 1 ? this.#nextPosition(random) : 0;
+    for (;;) {
+      const subset = subsetAt(subsets, position);
+      if (subset === undefined) return undefined;
+      const endpoint = chooseIn(subset, context);
+      if (endpoint !== undefined || subsets.length === 1) return endpoint;
+      subsets = subsets.filter((other) => other !== subset);
+      position = random();
+    }
   }
 
   /**
@@ -154,14 +166,17 @@ export class Picker {
   }
 
   /** Applies a new list. Remaining instances keep their state. */
-  #applyList(instances: readonly Instance[]): ZoneTables {
+  #applyList(instances: readonly Instance[]): void {
     const nowMs = this.#parts.runtime.now();
     const before = this.#endpoints;
     const sinceMs = before.size === 0 ? Number.NEGATIVE_INFINITY : nowMs;
     this.#endpoints = new Map();
+    let isRegrouped = false;
     for (const instance of instances) {
       const key = keyOf(instance);
       const known = before.get(key);
+      const { weight, version } = known?.instance ?? instance;
+      isRegrouped ||= weight !== instance.weight || version !== instance.version;
       known?.update(instance);
       this.#endpoints.set(key, known ?? new Endpoint(instance, sinceMs));
     }
@@ -169,11 +184,25 @@ export class Picker {
     for (const endpoint of removed) this.#updateHold(endpoint);
     for (const endpoint of this.#endpoints.values()) {
       if (endpoint.instance.probation || this.#drainHolds.has(endpoint)) this.#updateHold(endpoint);
-      // The credits must sum to zero, so reset them when an endpoint is removed.
-      if (removed.length > 0) endpoint.credit = 0;
+      // The credits of a subset must sum to zero, so reset them when an endpoint may have left one.
+      if (removed.length > 0 || isRegrouped) endpoint.credit = 0;
     }
-    return splitByZone([...this.#endpoints.values()], this.#parts.zone);
+    const { zone, policy } = this.#parts;
+    this.#subsets = subsetsOf([...this.#endpoints.values()], zone).map((subset, at) =>
+      Object.assign(subset, {
+        localPolicy: this.#subsets[at]?.localPolicy ?? createPolicy(policy),
+        remotePolicy: this.#subsets[at]?.remotePolicy ?? createPolicy(policy),
+      }),
+    );
+    this.#all = this.#subsets.flatMap(({ all }) => all.endpoints);
   }
+}
+
+function chooseIn(subset: BalancedSubset, context: PickContext): Endpoint | undefined {
+  const { local, localShare, remote, all, localPolicy, remotePolicy } = subset;
+  const isLocal = localShare === 1 || context.random() < localShare;
+  const drawn = isLocal ? draw(localPolicy, local, context) : draw(remotePolicy, remote, context);
+  return drawn ?? scan(all.endpoints, context.random, context.mayUse);
 }
 
 function draw(policy: Policy, table: WeightTable, context: PickContext): Endpoint | undefined {
@@ -185,10 +214,11 @@ function draw(policy: Policy, table: WeightTable, context: PickContext): Endpoin
 }
 
 function scan(
-  { endpoints, size }: WeightTable,
+  endpoints: readonly Endpoint[],
   random: () => number,
   mayUse: (endpoint: Endpoint) => boolean,
 ): Endpoint | undefined {
+  const size = endpoints.length;
   const start = Math.floor(random() * size);
   for (let step = 0; step < size; step += 1) {
     const endpoint = endpoints[(start + step) % size];

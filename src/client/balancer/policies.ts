@@ -60,14 +60,18 @@ function addCredit(endpoint: Endpoint, requests: number): number {
 }
 
 /**
- * The first of the two candidates comes from a golden-ratio sequence instead of a random draw, so
- * that even a few hundred requests match the weights.
+ * Positions in [0, 1) from a golden-ratio sequence with a random start. Unlike random draws, even a
+ * few hundred of them match the weights.
  */
-function balanced(): Policy {
+export function evenPositions(): (start: () => number) => number {
   let position: number | undefined;
+  return (start) => (position = ((position ?? start()) + GOLDEN_RATIO) % 1);
+}
+
+function balanced(): Policy {
+  const nextPosition = evenPositions();
   return (table, ctx) => {
-    const nextPosition = (): number => (position = ((position ?? ctx.random()) + GOLDEN_RATIO) % 1);
-    const first = candidate(table, ctx, nextPosition);
+    const first = candidate(table, ctx, () => nextPosition(ctx.random));
     const second = first && candidate(table, ctx, ctx.random, first);
     return first === undefined || second === undefined ? first : pickBetter(first, second, ctx);
   };

@@ -23,8 +23,15 @@ export interface Instance {
   readonly version: string;
   readonly region: string;
   readonly zone: string;
-  /** The relative load-balancing weight. Default: 100. */
+  /** The relative load-balancing weight. Default: 100. A traffic split overrides it. */
   readonly weight: number;
+  /** While a traffic split sets `weight`, the weight that was registered; otherwise 0. */
+  readonly registeredWeight: number;
+  /**
+   * For a copy that a service definition has made, the id of the original; otherwise ''. A copy has
+   * the id `ORIGINAL@SERVICE`.
+   */
+  readonly copyOf: string;
   /** Additional named ports. */
   readonly ports: Readonly<Record<string, number>>;
   /** Increases each time the id is registered, so it identifies the process. A decimal string. */
@@ -63,6 +70,8 @@ export function instanceFrom(record: Instance__Output): Instance {
     region: record.region,
     zone: record.zone,
     weight: record.weight,
+    registeredWeight: record.registered_weight,
+    copyOf: record.copy_of,
     ports: record.ports,
     generation: record.generation,
     revision: record.revision,

@@ -72,7 +72,7 @@ export function toRegisterItem(input: InstanceSpec): RegisterItem {
     version: input.version ?? '',
     region: input.region ?? '',
     zone: input.zone ?? '',
-    weight: input.weight || 100,
+    weight: input.registered_weight || input.weight || 100,
     ports: new Map(Object.entries(input.ports ?? {})),
     deregisterAfterMs: input.deregister_after_ms ?? 0,
   });

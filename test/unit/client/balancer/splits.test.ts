@@ -1,0 +1,154 @@
+// Load balancing under a traffic split: each subset gets its share whatever its size, speed or zone,
+// and the policy applies within it.
+import { describe, expect, test } from 'vitest';
+import type { Picked } from '../../../../src/client/balancer/picked.ts';
+import { Picker } from '../../../../src/client/balancer/picker.ts';
+import { type PolicyName, policyNames } from '../../../../src/client/balancer/policies.ts';
+import { FilteredView } from '../../../../src/client/discovery/filtered-view.ts';
+import { WatchedService } from '../../../../src/client/discovery/watched-service.ts';
+import { ManualClock } from '../../../../src/client/testing/manual-clock.ts';
+import { seededRandom } from '../../../../src/lib/random.ts';
+import { instanceMessage } from '../../../support/instance-message.ts';
+
+const REQUESTS = 10_000;
+
+interface Member {
+  readonly version: string;
+  readonly zone?: string;
+  readonly weight?: number;
+  /** The mean response time. Default: 5. Infinity means that connections are refused. */
+  readonly responseMs?: number;
+}
+
+const many = (count: number, member: Member): Member[] =>
+  Array.from({ length: count }, () => member);
+
+/** The records of a service with 10% for v2. The index of a member is its id. */
+const splitRecords = (members: readonly Member[]) =>
+  members.map(({ version, zone = '', weight = 100 }, index) => {
+    const subset = members.filter((other) => other.version === version);
+    const sum = subset.reduce((total, other) => total + (other.weight ?? 100), 0);
+    const instance = instanceMessage({
+      instance_id: String(index),
+      version,
+      zone,
+      port: 8000 + index,
+      revision: String(members.length),
+      weight: Math.round((600 * (version === 'v2' ? 10 : 90) * weight) / sum),
+      registered_weight: weight,
+    });
+    return { kind: 'PUT', instance, reason: '', actor: '' } as const;
+  });
+
+const fetchChecks = (): Promise<[]> => Promise.resolve([]);
+
+interface Load {
+  readonly policy: PolicyName;
+  readonly inFlight?: number;
+  readonly zone?: string;
+  readonly hasKeys?: boolean;
+  /** The number of members, from the first, that exist before the others join. Default: all. */
+  readonly initial?: number;
+}
+
+/** The percentage of the requests that each member receives from a closed loop. */
+function percentages(members: readonly Member[], load: Load): number[] {
+  const { policy, inFlight = 1, zone, hasKeys = false, initial } = load;
+  const random = seededRandom(inFlight);
+  const runtime = new ManualClock();
+  let nowMs = 0;
+  runtime.now = () => nowMs;
+  runtime.random = () => random.next();
+  const closed = new AbortController().signal;
+  const parts = { namespace: 'default', name: 'pay', runtime, closed, fetchChecks };
+  const service = new WatchedService(parts);
+  service.applySnapshot(1, splitRecords(members.slice(0, initial)));
+  const view = new FilteredView(service, { tags: [], port: undefined }, runtime);
+  const picker = new Picker({ view, runtime, policy, zone });
+  service.apply(2, splitRecords(members));
+  const shares = members.map(() => 0);
+  const open: { readonly picked: Picked; readonly endMs: number }[] = [];
+  for (let count = 0; count < REQUESTS; count += 1) {
+    const picked = picker.pick(undefined, hasKeys ? `user-${count}` : undefined);
+    if (picked === undefined) throw new Error('no instance was picked');
+    const index = Number(picked.instance.id);
+    shares[index] = (shares[index] ?? 0) + 100 / REQUESTS;
+    const { responseMs = 5 } = members[index] ?? {};
+    if (responseMs === Number.POSITIVE_INFINITY) {
+      picked.fail(Object.assign(new Error('refused'), { code: 'ECONNREFUSED' }));
+      picked[Symbol.dispose]();
+      continue;
+    }
+    open.push({ picked, endMs: nowMs + responseMs * (0.5 + random.next()) });
+    open.sort((left, right) => right.endMs - left.endMs);
+    const done = open.length < inFlight ? undefined : open.pop();
+    nowMs = done?.endMs ?? nowMs;
+    done?.picked.answered();
+    done?.picked[Symbol.dispose]();
+  }
+  return shares;
+}
+
+function expectTenPercent(members: readonly Member[], load: Load): number[] {
+  const shares = percentages(members, load);
+  const canary = shares.reduce(
+    (sum, one, at) => sum + (members[at]?.version === 'v2' ? one : 0),
+    0,
+  );
+  expect.soft(Math.abs(canary - 10), `${canary}% of ${JSON.stringify(load)}`).toBeLessThan(2);
+  return shares;
+}
+
+const [V1, V2] = [{ version: 'v1' }, { version: 'v2' }];
+
+describe.for(policyNames)('%s gives a canary its 10%%', (policy) => {
+  test.for([
+    [1, 1, 50],
+    // All weights are equal.
+    [9, 1, 50],
+    [2, 7, 0.5],
+    [30, 2, 5],
+  ] as const)(
+    'with %i other instances, %i canaries and %d ms',
+    ([stable, canaries, responseMs]) => {
+      const members = [...many(stable, V1), ...many(canaries, { ...V2, responseMs })];
+      for (const inFlight of [1, 4, 32]) expectTenPercent(members, { policy, inFlight });
+    },
+  );
+
+  test('from every zone, and keeps the other requests in the zone', () => {
+    const members = [
+      { ...V1, zone: 'a' },
+      { ...V1, zone: 'b' },
+      { ...V2, zone: 'b' },
+    ];
+    expect(expectTenPercent(members, { policy, zone: 'a' })[1]).toBe(0);
+    expect(expectTenPercent(members, { policy, zone: 'b' })[0]).toBe(0);
+  });
+
+  test('while other instances are in slow start', () => {
+    expectTenPercent([V2, ...many(4, V1)], { policy, inFlight: 32, initial: 2 });
+  });
+
+  test('while one of its instances refuses connections', () => {
+    expectTenPercent([V1, V2, { ...V2, responseMs: Number.POSITIVE_INFINITY }], { policy });
+  });
+
+  test('unless all of them do', () => {
+    const [canary] = percentages([{ ...V2, responseMs: Number.POSITIVE_INFINITY }, V1], { policy });
+    expect(canary).toBeLessThan(0.1);
+  });
+});
+
+test.for([
+  ['balanced', 2],
+  ['least-connections', 5],
+] as const)('%s avoids a slow instance within a subset of unequal weights', ([policy, limit]) => {
+  const members = [{ ...V1, weight: 70, responseMs: 50 }, V1, { ...V1, weight: 110 }, V2];
+  const [slow] = expectTenPercent(members, { policy, inFlight: 32 });
+  expect(slow).toBeLessThan(limit);
+});
+
+test('session affinity gives a canary 10% of the keys', () => {
+  expectTenPercent([...many(3, V1), ...many(2, V2)], { policy: 'balanced', hasKeys: true });
+});
