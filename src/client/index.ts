@@ -7,6 +7,12 @@ export { isRetryable, isUnavailable } from './adapters/attempts.ts';
 export type { Picked } from './balancer/picked.ts';
 export { type PolicyName, policyNames } from './balancer/policies.ts';
 export { ClientError } from './core/client-error.ts';
+export {
+  type DefinitionUpdate,
+  hasRules,
+  updateDefinition,
+  type UpdateResult,
+} from './core/definitions.ts';
 export { awaitDrain } from './core/drain.ts';
 export { watchGrantExpiry, otherExpiringGrants } from './core/grant-expiry.ts';
 export { allGrants } from './core/grants.ts';

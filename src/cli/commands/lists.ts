@@ -171,7 +171,7 @@ function instanceTable(
       statusText(instance),
       instance.version,
       instance.zone,
-      instance.weight,
+      weightText(instance),
       instance.tags.join(','),
       instance.generation,
       ...(checkColumn === undefined ? [] : [checkColumn[position] ?? '']),
@@ -183,6 +183,11 @@ export function statusText(instance: Instance__Output): string {
   const status = instance.status.toLowerCase();
   return instance.maintenance ? `${status} (maintenance)` : status;
 }
+
+const weightText = ({ weight, registered_weight: registered }: Instance__Output): string =>
+  registered === 0 ? String(weight) : `${weight} (registered ${registered})`;
+
+const ttlText = (ms: number): string => (ms === 0 ? 'none (health checks only)' : `${ms} ms`);
 
 const isoTime = (milliseconds: string): string => new Date(Number(milliseconds)).toISOString();
 
@@ -197,8 +202,10 @@ function instanceDetails(
   instance: Instance__Output,
   checks: readonly CheckResult__Output[],
 ): string {
+  const isCopy = instance.copy_of !== '';
   const lines: readonly (readonly [string, string])[] = [
     ['id', instance.instance_id],
+    ['copy of', instance.copy_of],
     ['service', instance.service_name],
     ['namespace', instance.namespace],
     ['address', instanceAddress(instance)],
@@ -208,16 +215,16 @@ function instanceDetails(
     ['version', instance.version],
     ['zone', instance.zone],
     ['region', instance.region],
-    ['weight', String(instance.weight)],
+    ['weight', weightText(instance)],
     ['tags', instance.tags.join(',')],
     ['metadata', formatPairs(instance.metadata)],
     ...checks.map((result) => ['check', checkText(result)] as const),
-    ['ttl', instance.ttl_ms === 0 ? 'none (health checks only)' : `${instance.ttl_ms} ms`],
+    ['ttl', isCopy ? '' : ttlText(instance.ttl_ms)],
     ['removed after', removalText(instance.deregister_after_ms)],
     ['generation', instance.generation],
     ['revision', instance.revision],
     ['registered', isoTime(instance.registered_at_ms)],
-    ['last heartbeat', isoTime(instance.last_heartbeat_ms)],
+    ['last heartbeat', isCopy ? '' : isoTime(instance.last_heartbeat_ms)],
   ];
   return lines
     .filter(([, value]) => value !== '')

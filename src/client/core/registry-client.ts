@@ -10,6 +10,7 @@ import { clientConstructors } from '../../schema/clients.ts';
 import { connectUntil, unrefConnections } from '../../schema/grpc-internals.ts';
 import type { AccessDefinition } from '../../schema/gen/rollcall/v1/Access.ts';
 import type { ClusterClient, ClusterDefinition } from '../../schema/gen/rollcall/v1/Cluster.ts';
+import type { DefinitionsDefinition } from '../../schema/gen/rollcall/v1/Definitions.ts';
 import type { Member } from '../../schema/gen/rollcall/v1/Member.ts';
 import type { MembersResponse__Output } from '../../schema/gen/rollcall/v1/MembersResponse.ts';
 import type {
@@ -168,6 +169,14 @@ export class RegistryClient {
     list: this.#withFailover(() => clientConstructors().Access.service.ListGrants),
     history: this.#withFailover(() => clientConstructors().Access.service.GrantHistory),
     revoke: this.#grantCall((service) => service.RevokeGrant),
+  };
+
+  /** Service definition calls. */
+  readonly definitions = {
+    put: this.#withFailover(() => definitionMethods().PutDefinition),
+    delete: this.#withFailover(() => definitionMethods().DeleteDefinition),
+    get: this.#withFailover(() => definitionMethods().GetDefinition),
+    list: this.#withFailover(() => definitionMethods().ListDefinitions),
   };
 
   /** The Registry stub of an endpoint, for streaming calls. */
@@ -339,6 +348,7 @@ const tokenOptions = (token: TokenSource | undefined): ClientOptions =>
       };
 
 const clusterMethods = (): ClusterDefinition => clientConstructors().Cluster.service;
+const definitionMethods = (): DefinitionsDefinition => clientConstructors().Definitions.service;
 
 /** The explicit scheme keeps grpc-js from mistaking a host named `dns` or `unix` for a scheme. */
 const targetOf = (endpoint: string): string => `dns:${endpoint}`;

@@ -1,0 +1,196 @@
+// Builds the updates of service definitions from flags, arguments and files. Each changes only its
+// own part of the stored definition, except for a Definition in a file, which replaces it.
+import { type DefinitionUpdate, hasRules } from '../../client/index.ts';
+import { ConfigError } from '../../config/config-error.ts';
+import { DefinitionError } from '../../input/definition-error.ts';
+import { type FileEntry, readDefinitionFile } from '../../input/definition-file.ts';
+import { integerReader } from '../../input/fields.ts';
+import { readPercent } from '../../input/service-definition.ts';
+import { readTarget } from '../../input/service-manifest.ts';
+import { messageOf } from '../../lib/errors.ts';
+import { DEFAULT_NAMESPACE } from '../../lib/label.ts';
+import { printable } from '../../lib/printable.ts';
+import { unquote } from '../../lib/unquote.ts';
+import type { Definition } from '../../schema/gen/rollcall/v1/Definition.ts';
+import type { PortMap } from '../../schema/gen/rollcall/v1/PortMap.ts';
+import type { Selector } from '../../schema/gen/rollcall/v1/Selector.ts';
+import type { Subset } from '../../schema/gen/rollcall/v1/Subset.ts';
+import type { CliContext } from '../context.ts';
+import { warnOfIgnoredNamespace } from './namespace-warning.ts';
+
+export interface UserUpdate extends DefinitionUpdate {
+  /** The file and entry that the update comes from, as a message prefix; '' for flags. */
+  readonly source: string;
+  /** Maps the field paths of a Definition to what the user wrote. */
+  readonly paths: ReadonlyMap<string, string>;
+  /** The version that a Definition in a file states, if any. */
+  readonly basedOn?: string | undefined;
+}
+
+type Modify = DefinitionUpdate['modify'];
+
+const FLAG_PATHS = new Map([
+  ['namespace', '--namespace'],
+  ['selector.metadata', '--select'],
+  ['selector.services', '--from'],
+  ['ports', '--port'],
+  ['min_healthy', '--min-healthy'],
+]);
+
+export const flagUpdate = (name: string, namespace: string, modify: Modify): UserUpdate => ({
+  namespace,
+  name,
+  modify,
+  source: '',
+  paths: FLAG_PATHS,
+});
+
+export interface MemberFlags {
+  readonly select?: readonly string[];
+  readonly from?: readonly string[];
+  readonly port?: readonly string[];
+}
+
+export function membersFromFlags({ select, from, port }: MemberFlags): Modify {
+  const conditions = {
+    ...(select && { metadata: labelsOf(select) }),
+    ...(from && { services: [...from] }),
+  };
+  const ports = port?.flatMap(commaSeparated).map(portMapOf);
+  return (stored) => ({ ...withConditions(stored, conditions), ...(ports && { ports }) });
+}
+
+/** Keeps the selector's other conditions. A selector without any is removed. */
+function withConditions(stored: Definition, conditions: Selector): Definition {
+  const selector = { ...stored.selector, ...conditions };
+  const { services = [], tags = [], metadata = {}, zone, region, version } = selector;
+  const count = services.length + tags.length + Object.keys(metadata).length;
+  return { ...stored, selector: count > 0 || zone || region || version ? selector : null };
+}
+
+const commaSeparated = (text: string): readonly string[] =>
+  unquote(text).replace(/,\s*$/, '').split(',').map(unquote);
+
+/** As in kubectl, `a=1,b=2` is two labels, and `a==1` is `a=1`. `a=1,2` is one label. */
+function labelsOf(texts: readonly string[]): Readonly<Record<string, string>> {
+  const labels = new Map<string, string>();
+  for (const text of texts.flatMap((one) => unquote(one).split(/,(?=[^,]*=)/))) {
+    const [, key, value = ''] = /^\s*([^=]*[^=!\s])\s*==?(.*)$/s.exec(text) ?? [];
+    if (key === undefined) throw new ConfigError(`--select: "${text}" is not key=value`);
+    if (labels.has(key)) throw new ConfigError(`--select: ${key} is given twice`);
+    labels.set(key, unquote(value));
+  }
+  return Object.fromEntries(labels);
+}
+
+function portMapOf(text: string): PortMap {
+  const [, name = '', port, target] = /^(?:([^=:]+)=)?([^=:]+)(?::([^=:]+))?$/.exec(text) ?? [];
+  if (port === undefined) {
+    throw new ConfigError(`--port: "${text}" is not [NAME=]PORT[:TARGET], as in 80:8080`);
+  }
+  return asUsageError(() => ({
+    name,
+    port: integerReader(1, 65_535)('--port', port),
+    ...(target === undefined ? {} : readTarget('--port', target)),
+  }));
+}
+
+/** Parses `v2=10` and `v2=10%`. */
+export function subsetsOf(texts: readonly string[]): Subset[] {
+  const percents = new Map<string, number>();
+  for (const text of texts.flatMap(commaSeparated)) {
+    const [, version, share = ''] = /^([^=]*[^=\s])\s*=([^=]*)$/s.exec(text) ?? [];
+    if (version === undefined) {
+      throw new ConfigError(`"${text}" is not VERSION=PERCENT, as in v2=10`);
+    }
+    if (percents.has(version)) throw new ConfigError(`${version}: is given twice`);
+    percents.set(
+      version,
+      asUsageError(() => readPercent(version, share)),
+    );
+  }
+  return [...percents].map(([version, percent]) => ({ selector: { version }, percent }));
+}
+
+function asUsageError<T>(read: () => T): T {
+  try {
+    return read();
+  } catch (error) {
+    throw error instanceof DefinitionError ? new ConfigError(error.message) : error;
+  }
+}
+
+/** `namespace` is the value of --namespace, or ''. */
+export function updatesFromFile(
+  path: string,
+  namespace: string,
+  context: CliContext,
+): readonly UserUpdate[] {
+  const entries = readFile(path, context);
+  if (entries.length === 0) throw new ConfigError(`--file: ${path} contains no service to define`);
+  if (namespace === '' && entries.some((entry) => entry.namespace === '')) {
+    warnOfIgnoredNamespace(context);
+  }
+  const seen = new Set<string>();
+  return entries.map((entry) => {
+    const source = `${path}: ${entry.label}`;
+    const scope = entry.namespace || namespace;
+    if (namespace !== '' && scope !== namespace) {
+      throw new ConfigError(
+        `--namespace: ${namespace} conflicts with ${path}, which sets ${scope} for ${entry.name}: remove one of them`,
+      );
+    }
+    const key = `${scope || DEFAULT_NAMESPACE}/${entry.name}`;
+    if (seen.has(key)) throw new ConfigError(`--file: ${source}: is given twice`);
+    seen.add(key);
+    // An incomplete file must not remove a definition.
+    if (entry.kind === 'definition' && !hasRules(entry.definition)) {
+      throw new ConfigError(
+        `--file: ${source}: has no selector, ports, split or failover: to remove it, use rollcall undefine`,
+      );
+    }
+    return { namespace: scope, name: entry.name, source, ...changeOf(entry) };
+  });
+}
+
+function changeOf(entry: FileEntry): Pick<UserUpdate, 'modify' | 'paths' | 'basedOn'> {
+  if (entry.kind === 'definition') {
+    const { definition } = entry;
+    return { modify: () => definition, paths: new Map(), basedOn: definition.version?.toString() };
+  }
+  const { labels, ports, paths } = entry.manifest;
+  const modify: Modify = (stored) => ({
+    ...withConditions(stored, { metadata: labels }),
+    ports: [...ports],
+  });
+  return { modify, paths };
+}
+
+function readFile(path: string, context: CliContext): readonly FileEntry[] {
+  try {
+    const { entries, warnings } = readDefinitionFile(context.readText(path));
+    for (const line of warnings) context.warn(printable(`rollcall: warning: ${path}: ${line}`));
+    return entries;
+  } catch (error) {
+    const problem = messageOf(error).split('\n')[0] ?? '';
+    if (!(error instanceof DefinitionError)) {
+      throw new ConfigError(`--file: ${path} cannot be read: ${problem}`);
+    }
+    throw new ConfigError(`--file: ${path}${error.field === '' ? '' : ':'} ${problem}`);
+  }
+}
+
+/** Rewrites a server error so that it names the flag, or the field as written in the file. */
+export function withUserPath(message: string, { source, paths }: UserUpdate): string {
+  const text = message.replace(/^definition\./, '');
+  const [field = '', written = ''] =
+    [...paths]
+      .filter(([path]) => text.startsWith(path) && /^[:.[ ]/.test(text.slice(path.length)))
+      .toSorted(([one], [other]) => other.length - one.length)[0] ?? [];
+  const rest = text.slice(field.length);
+  if (source !== '') return `--file: ${source}: ${written}${rest}`;
+  // A flag has no subfields, so `--port[1].name` becomes `--port (number 2): name`.
+  const [item = '', at = '0', dot] = /^\[(\d+)\](\.)?/.exec(rest) ?? [];
+  const which = at === '0' ? '' : ` (number ${Number(at) + 1})`;
+  return `${written}${which}${dot === undefined ? '' : ': '}${rest.slice(item.length)}`;
+}

@@ -1,0 +1,105 @@
+// Reads service definitions, and changes part of one with compare-and-swap.
+import type { Definition, Definition__Output } from '../../schema/gen/rollcall/v1/Definition.ts';
+import type { DefinitionResponse__Output } from '../../schema/gen/rollcall/v1/DefinitionResponse.ts';
+import { ClientError } from './client-error.ts';
+import type { RegistryClient } from './registry-client.ts';
+import { backoffMs } from './retry.ts';
+
+export interface DefinitionUpdate {
+  readonly namespace: string;
+  readonly name: string;
+  /** Returns the new definition, given the stored one. It is called again after a conflict. */
+  readonly modify: (stored: Definition) => Definition;
+}
+
+export interface UpdateResult {
+  /** `absent`: there was no definition, and the update did not need one. */
+  readonly outcome: 'created' | 'updated' | 'unchanged' | 'removed' | 'absent';
+  readonly before: Definition__Output | undefined;
+  readonly response: DefinitionResponse__Output;
+}
+
+export interface UpdateOptions {
+  readonly dryRun: boolean;
+  readonly newRequestId: () => string;
+}
+
+const MAX_ATTEMPTS = 12;
+
+/**
+ * Reads, modifies and writes a definition, and starts over if another client changed it meanwhile.
+ * A definition that is left without any rule is deleted. Rejects with a ClientError.
+ */
+export async function updateDefinition(
+  client: RegistryClient,
+  update: DefinitionUpdate,
+  options: UpdateOptions,
+): Promise<UpdateResult> {
+  const { runtime } = client;
+  for (let attempts = 1; ; attempts++) {
+    try {
+      return await attemptUpdate(client, update, options);
+    } catch (error) {
+      if (!isConflict(error) || attempts === MAX_ATTEMPTS) throw error;
+      await runtime.sleep(backoffMs(attempts, () => runtime.random()));
+    }
+  }
+}
+
+async function attemptUpdate(
+  client: RegistryClient,
+  { namespace, name, modify }: DefinitionUpdate,
+  { dryRun, newRequestId }: UpdateOptions,
+): Promise<UpdateResult> {
+  const found = await findDefinition(client, namespace, name).catch(rethrowAsNotApplied);
+  const before = found?.definition ?? undefined;
+  const version = before?.version ?? '0';
+  const definition = { ...modify(before ?? {}), namespace, name, version, status: null };
+  if (!hasRules(definition)) {
+    if (found === undefined) return { outcome: 'absent', before, response: NO_DEFINITION };
+    const request = { namespace, name, request_id: newRequestId() };
+    const response = dryRun ? found : await client.definitions.delete(request);
+    return { outcome: 'removed', before, response };
+  }
+  const request = { definition, if_absent: before === undefined };
+  const response = await (dryRun
+    ? client.definitions.put({ ...request, dry_run: true }).catch(rethrowAsNotApplied)
+    : client.definitions.put({ ...request, request_id: newRequestId() }));
+  const change = response.definition?.version === version ? 'unchanged' : 'updated';
+  return { outcome: before === undefined ? 'created' : change, before, response };
+}
+
+const NO_DEFINITION = { revision: '0', definition: null, healthy: 0, total: 0 };
+
+/** False for a definition that has no effect. */
+export const hasRules = ({
+  selector,
+  ports = [],
+  split = [],
+  failover = [],
+}: Definition): boolean =>
+  (selector ?? null) !== null || ports.length + split.length + failover.length > 0;
+
+async function findDefinition(
+  client: RegistryClient,
+  namespace: string,
+  name: string,
+): Promise<DefinitionResponse__Output | undefined> {
+  try {
+    return await client.definitions.get({ namespace, name });
+  } catch (error) {
+    if (error instanceof ClientError && error.status === 'NOT_FOUND') return undefined;
+    throw error;
+  }
+}
+
+/** A read or a dry run has changed nothing, even if it timed out. */
+function rethrowAsNotApplied(error: unknown): never {
+  if (!(error instanceof ClientError) || error.fate !== 'unknown') throw error;
+  throw new ClientError(error.message, { fate: 'retry', status: error.status, cause: error });
+}
+
+const isConflict = (error: unknown): boolean =>
+  error instanceof ClientError &&
+  (error.status === 'ALREADY_EXISTS' ||
+    (error.status === 'FAILED_PRECONDITION' && /^(?:\w+: )?version: /.test(error.message)));

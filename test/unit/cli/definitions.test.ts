@@ -1,0 +1,170 @@
+// `rollcall define`, `split`, `failover`, `definitions` and `undefine` against a real node.
+import { expect, test } from 'vitest';
+import type { Definition__Output } from '../../../src/schema/gen/rollcall/v1/Definition.ts';
+import { newestLevel, startFixture } from '../api/grpc/server-fixture.ts';
+import { runAt } from './live-cli.ts';
+
+const manifest = (name: string, ports: string): string =>
+  `kind: Service\nmetadata: {name: ${name}}\nspec: {selector: {app: pay}, ports: [${ports}]}\n`;
+
+async function setup() {
+  const env = await startFixture();
+  await newestLevel(env.node);
+  const cli = (line: string, file = '') => runAt(env.address, line, { files: { f: file } });
+  for (const version of ['v1', 'v2']) {
+    const flags = `--id ${version} --service-version ${version} --meta app=pay`;
+    await cli(`register --service pay --host 127.0.0.1 --port 8080 ${flags}`);
+  }
+  const stored = async (): Promise<Definition__Output[]> =>
+    JSON.parse((await cli('definitions --json')).out).definitions;
+  return { cli, stored, [Symbol.asyncDispose]: () => env[Symbol.asyncDispose]() };
+}
+
+test('each command changes only its own part, and a Definition file replaces all', async () => {
+  await using env = await setup();
+  await env.cli('define web --from pay');
+  await env.cli('split web v2=10%');
+  await env.cli('failover web west --min-healthy 2');
+  expect(await env.cli('define --file f', manifest('web', '{port: 80, targetPort: 81}'))).toEqual({
+    exitCode: 0,
+    out: [
+      'web: updated, 2 of 2 instances healthy',
+      '  selector   app=pay and from pay',
+      '  ports      80:81',
+      '  split      version v2: 10%, 1 healthy',
+      '  split      others: 90%, 1 healthy',
+      '  failover   west, below 2 healthy instances',
+    ].join('\n'),
+    err: expect.stringContaining('no instance is registered under the failover service west'),
+  });
+  expect((await env.cli('define web --port 80:81')).out).toMatch(/^web: unchanged/);
+  await env.cli('define --file f', 'name: web\nfailover: [pay]');
+  expect((await env.cli('definitions web')).out).toMatch(
+    /^web: version 5 of .*\n {2}failover {3}pay \(active\), below 1 healthy instance$/,
+  );
+});
+
+test('concurrent commands keep each other’s changes', async () => {
+  await using env = await setup();
+  const lines = [
+    'split web v2=5',
+    'failover web pay',
+    'define web --port 80',
+    'define web --from a',
+  ];
+  const results = await Promise.all(lines.map((line) => env.cli(line)));
+  expect(results.map(({ exitCode }) => exitCode)).toEqual([0, 0, 0, 0]);
+  expect(await env.stored()).toMatchObject([
+    {
+      split: [{ percent: 5 }],
+      failover: ['pay'],
+      ports: [{ port: 80 }],
+      selector: { services: ['a'] },
+    },
+  ]);
+});
+
+test('--off removes its part, and the definition with its last part', async () => {
+  await using env = await setup();
+  await env.cli('split pay v2=10');
+  await env.cli('failover pay west --min-healthy 2');
+  await env.cli('failover pay --off');
+  expect(await env.stored()).toMatchObject([{ split: [{}], failover: [], min_healthy: 0 }]);
+  expect((await env.cli('split pay --off')).out).toBe('pay: definition removed');
+  expect(await env.stored()).toEqual([]);
+  expect(await env.cli('undefine pay')).toMatchObject({
+    exitCode: 0,
+    out: 'pay: has no definition',
+  });
+});
+
+test('--dry-run shows the result and changes nothing', async () => {
+  await using env = await setup();
+  await env.cli('split pay v2=10');
+  const before = await env.stored();
+  expect((await env.cli('define web --select app=pay --dry-run')).out).toMatch(
+    /^web: created \(dry run\), 2 of 2 instances healthy/,
+  );
+  expect((await env.cli('undefine pay --dry-run')).out).toBe('pay: definition removed (dry run)');
+  expect(await env.stored()).toEqual(before);
+});
+
+test('the JSON output restores the definitions, with a warning if they have changed', async () => {
+  await using env = await setup();
+  await env.cli('define web --select app=pay --port http=80:8080,admin=90:admin');
+  await env.cli('split pay v2=10');
+  const { out: exported } = await env.cli('definitions --json');
+  const { out: table } = await env.cli('definitions');
+  await env.cli('undefine web');
+  await env.cli('split pay v2=50');
+  const { err } = await env.cli('define --file f', exported);
+  expect(err).toBe('rollcall: warning: pay: the file has version 1, and replaces version 2');
+  expect((await env.cli('definitions')).out).toBe(table);
+});
+
+const second = (name: string, ports: string): string =>
+  `${manifest('a', '{port: 80}')}---\n${manifest(name, ports)}`;
+
+test('invalid input names the field as written and changes nothing', async () => {
+  await using env = await setup();
+  const udpFirst = '{port: 53, protocol: UDP}, {port: 80}, {port: 81, name: Admin}';
+  for (const [line, message, file] of [
+    ['define --file f', '--file: f: Service b: spec.ports[2].name: has', second('b', udpFirst)],
+    ['define --file f', 'Service My_Web: metadata.name: has', second('My_Web', '')],
+    ['define --file f', 'Service a: is given twice', second('a', '')],
+    ['define --file f', 'f contains no service to define', 'kind: Deployment'],
+    ['define --file f --namespace b', 'conflicts with f', 'name: a\nnamespace: a'],
+    ['define --file f', 'definition a: has no selector, ports, split or failover', 'name: a'],
+    ['define web --file f', 'web: cannot be combined with --file'],
+    ['define web', 'specify --file, or a name with'],
+    ['define web --select app', '--select: "app" is not key=value'],
+    ['define web --select app!=a', '--select: "app!=a" is not key=value'],
+    ['define web --port 80:0', '--port: "0" is not a whole number'],
+    ['define web --port 80 --port 81', '--port (number 2): name: '],
+    ['split pay', 'specify either percentages or --off'],
+    ['split pay v2=10 --off', 'specify either percentages or --off'],
+    ['split pay v2=0.1', 'v2: "0.1" is not a whole percentage'],
+    ['split pay v2=10,5', '"5" is not VERSION=PERCENT'],
+    ['split pay v1=60 v2=60', 'split: '],
+    ['failover pay', 'specify either failover services or --off'],
+  ] as const) {
+    const result = await env.cli(line, file);
+    expect.soft(result, line).toMatchObject({ exitCode: 2, err: expect.stringContaining(message) });
+  }
+  expect(await env.stored()).toEqual([]);
+});
+
+test('a part that matches nothing gets a warning', async () => {
+  await using env = await setup();
+  for (const [line, warning] of [
+    ['define web --select app=pai', 'web: no instance matches the selector app=pai'],
+    ['define web --select app=pay --port 80:http', 'no selected instance has a port named http'],
+    ['define web --port 80', ''],
+    ['split web v3=10', 'no healthy instance matches version v3, so its 10% goes to the others'],
+    ['split web v3=0', 'no instance matches version v3'],
+    ['split web v1=0 v2=0', 'version v1 has 0%, and no other instance is healthy'],
+    ['split web v2=0', ''],
+    ['failover other web', 'no instance is registered under the failover service web'],
+    ['failover other pay', ''],
+  ] as const) {
+    const err = warning === '' ? '' : expect.stringContaining(warning);
+    expect.soft(await env.cli(line), line).toMatchObject({ exitCode: 0, err });
+  }
+});
+
+test('lookups accept the longest id of a copy, and show its original and weight', async () => {
+  await using env = await setup();
+  const [id, name] = ['i'.repeat(128), 's'.repeat(63)];
+  await env.cli(
+    `register --service solo --host 127.0.0.1 --port 1 --id ${id} --service-version v2`,
+  );
+  await env.cli(`define ${name} --from solo`);
+  await env.cli(`split ${name} v2=10`);
+  const { out } = await env.cli(`get ${id}@${name}`);
+  expect(out).toMatch(new RegExp(`^copy of +${id}$`, 'm'));
+  expect(out).toMatch(/^weight +\d+ \(registered 100\)$/m);
+  expect(out).not.toMatch(/ttl|heartbeat/);
+  for (const command of ['explain', 'history']) {
+    expect((await env.cli(`${command} ${id}@${name}`)).out).toContain(`${id}@${name}`);
+  }
+});
