@@ -1,7 +1,13 @@
 // Tracks the services and their virtual addresses. The list is fetched when a watch reports an
-// unknown service, and also periodically: an address may be assigned after its service appears, and
-// no event reports the removal of a service without instances.
-import { ClientError, type ClientRuntime, type RegistryClient, watch } from '../client/index.ts';
+// unknown service or a definition's ports change, and also periodically: an address may be assigned
+// after its service appears, and no event reports the removal of a service without instances.
+import {
+  ClientError,
+  type ClientRuntime,
+  fetchAllPages,
+  type RegistryClient,
+  watch,
+} from '../client/index.ts';
 import type { ServiceSummary__Output } from '../schema/gen/rollcall/v1/ServiceSummary.ts';
 
 export interface TrackerParts {
@@ -27,6 +33,7 @@ const MIN_INTERVAL_MS = 1000;
 const REFRESH_MS = 60_000;
 /** Refresh interval while the registry is unavailable or a service has no address yet. */
 const RETRY_MS = 5000;
+const DEFINITION_POLL_MS = 3000;
 
 interface ServiceId {
   readonly namespace: string;
@@ -40,7 +47,7 @@ export class ServiceTracker {
   #knownPorts: ReadonlyMap<string, ReadonlySet<string>> = new Map();
   #skipOutageReport = false;
   #hasListed = false;
-  /** Aborted when the watch reports an unknown service or port. */
+  /** Aborted when the watch reports an unknown service or port, or a definition's ports change. */
   #changeSignal = new AbortController();
 
   constructor(parts: TrackerParts) {
@@ -53,7 +60,48 @@ export class ServiceTracker {
    * ClientError if the registry rejects a request before the first list.
    */
   async run(signal: AbortSignal): Promise<void> {
-    await Promise.all([this.#watchLoop(signal), this.#listLoop(signal)]);
+    await Promise.all([
+      this.#watchLoop(signal),
+      this.#listLoop(signal),
+      this.#definitionLoop(signal),
+    ]);
+  }
+
+  /**
+   * A definition can change virtual ports without changing an instance, which no watch reports. The
+   * definitions are polled instead of the services, because there are far fewer.
+   */
+  async #definitionLoop(signal: AbortSignal): Promise<void> {
+    let known = '';
+    for (;;) {
+      await this.#parts.runtime.sleep(DEFINITION_POLL_MS, signal);
+      if (signal.aborted) return;
+      const ports = (await this.#fetchDefinedPorts(signal)) ?? known;
+      if (ports !== known) this.#changeSignal.abort();
+      known = ports;
+    }
+  }
+
+  /** The virtual ports of all definitions, as comparable text. Undefined on failure. */
+  async #fetchDefinedPorts(signal: AbortSignal): Promise<string | undefined> {
+    const { registry, namespace } = this.#parts;
+    // A stale read does not wake a quiescent cluster.
+    const read = { consistency: 'STALE' } as const;
+    try {
+      const { pages } = await fetchAllPages((page_token) =>
+        registry.definitions.list({ namespace, read, page_token }, { signal }),
+      );
+      return pages
+        .flatMap(({ definitions }) => definitions)
+        .flatMap((one) =>
+          one.ports.map(({ name, port }) => `${one.namespace}/${one.name}:${name}=${port}`),
+        )
+        .join();
+    } catch (error) {
+      // Older nodes have no definitions, and the other loops report outages.
+      if (error instanceof ClientError) return undefined;
+      throw error;
+    }
   }
 
   async #watchLoop(signal: AbortSignal): Promise<void> {
