@@ -21,6 +21,8 @@ const DRAIN_MS = 15_000;
 const TIMEOUT_MS = DRAIN_MS + 10_000;
 
 export function actionsFor(instance: Instance, service: Service | undefined): readonly Action[] {
+  // A copy follows its original and cannot be written to.
+  if (instance.copy_of) return [];
   const { namespace, instance_id: id, generation, maintenance, status } = instance;
   const path = `instances/${encodeURIComponent(id)}`;
   const query = new URLSearchParams({ namespace });

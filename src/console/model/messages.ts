@@ -23,6 +23,41 @@ export interface Instance {
   readonly registered_at_ms: string;
   readonly last_heartbeat_ms: string;
   readonly maintenance: boolean;
+  /** For a copy that a service definition has made, the id of the original. */
+  readonly copy_of?: string;
+  /** Not 0 while a traffic split sets `weight`. */
+  readonly registered_weight?: number;
+}
+
+export interface Selector {
+  readonly services: readonly string[];
+  readonly tags: readonly string[];
+  readonly metadata: Readonly<Record<string, string>>;
+  readonly version: string;
+  readonly zone: string;
+  readonly region: string;
+}
+
+export interface PortMap {
+  readonly name: string;
+  readonly port: number;
+  readonly target_port: number;
+  readonly target_name: string;
+}
+
+export interface Definition {
+  readonly namespace: string;
+  readonly selector: Selector | null;
+  readonly ports: readonly PortMap[];
+  readonly split: readonly { readonly selector: Selector; readonly percent: number }[];
+  readonly failover: readonly string[];
+  readonly min_healthy: number;
+  readonly status: {
+    readonly active_failover: readonly string[];
+    /** The healthy members of each subset, followed by the other healthy members. */
+    readonly split_healthy: readonly number[];
+    readonly incomplete: boolean;
+  };
 }
 
 /** In a removal, only the instance's identifying fields are set. */

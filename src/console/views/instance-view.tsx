@@ -8,7 +8,7 @@ import type { Route } from '../model/route.ts';
 import { formatDuration } from '../model/format.ts';
 import { Actions } from './actions.tsx';
 import { HistoryList } from './history.tsx';
-import { HOME, Link, Namespace, toService } from './link.tsx';
+import { CopyOf, HOME, Link, Namespace, toService } from './link.tsx';
 import { Ago, Badge, Timestamp, StatusBadge } from './badges.tsx';
 import { useResponse } from './use-response.ts';
 
@@ -44,6 +44,7 @@ export function InstanceView({ session, route: { namespace, id } }: InstanceView
             <Namespace name={namespace} />
           </h1>
           {entry === undefined ? undefined : <StatusBadge entry={entry} />}
+          {entry === undefined ? undefined : <CopyOf instance={entry.instance} />}
           <p>{explained.value?.summary}</p>
           {exists ? <Actions session={session} instance={entry.instance} /> : undefined}
         </div>
@@ -98,18 +99,25 @@ const Facts = ({ entry: { instance }, found }: FactsProps): VNode => (
           {port}
         </Fact>
       ))}
-      <Fact name="Last heartbeat">
-        <Ago ms={(found ?? instance).last_heartbeat_ms} />
-      </Fact>
-      <Fact name="Heartbeat TTL">
-        {instance.ttl_ms === 0 ? 'none (health checks only)' : formatDuration(instance.ttl_ms)}
-      </Fact>
+      {instance.copy_of ? undefined : (
+        <>
+          <Fact name="Last heartbeat">
+            <Ago ms={(found ?? instance).last_heartbeat_ms} />
+          </Fact>
+          <Fact name="Heartbeat TTL">
+            {instance.ttl_ms === 0 ? 'none (health checks only)' : formatDuration(instance.ttl_ms)}
+          </Fact>
+        </>
+      )}
       <Fact name="Registered">
         <Timestamp ms={instance.registered_at_ms} />
       </Fact>
       <Fact name="Version">{instance.version || '—'}</Fact>
       <Fact name="Zone">{[instance.region, instance.zone].filter(Boolean).join(' / ') || '—'}</Fact>
-      <Fact name="Weight">{instance.weight}</Fact>
+      <Fact name="Weight">
+        {instance.weight}
+        {instance.registered_weight ? ` (registered ${instance.registered_weight})` : ''}
+      </Fact>
       <Fact name="Tags">{instance.tags.join(', ') || '—'}</Fact>
       <Fact name="Generation">{instance.generation}</Fact>
     </dl>

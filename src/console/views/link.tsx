@@ -28,6 +28,17 @@ export const toInstance = ({ namespace, instance_id: id }: Instance): Route => (
   id,
 });
 
+/** Links a copy to its original. Renders nothing for any other instance. */
+export const CopyOf = ({ instance }: { readonly instance: Instance }): VNode | undefined =>
+  instance.copy_of ? (
+    <span class="muted">
+      {' copy of '}
+      <Link to={toInstance({ ...instance, instance_id: instance.copy_of })}>
+        {instance.copy_of}
+      </Link>
+    </span>
+  ) : undefined;
+
 /** Renders nothing for the default namespace. */
 export const Namespace = ({ name }: { readonly name: string }): VNode | undefined =>
   name === 'default' ? undefined : <span class="muted"> in {name}</span>;

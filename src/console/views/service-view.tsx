@@ -6,9 +6,10 @@ import { addressOf, type Entry, type Service } from '../model/catalogue.ts';
 import type { Explanation } from '../model/messages.ts';
 import type { Route } from '../model/route.ts';
 import { findEntries } from '../model/search.ts';
+import { DefinitionFacts } from './definition.tsx';
 import { Filter } from './filter.tsx';
 import { HistoryList } from './history.tsx';
-import { HOME, Link, Namespace, toInstance } from './link.tsx';
+import { CopyOf, HOME, Link, Namespace, toInstance } from './link.tsx';
 import { Timestamp, type Breakdown, countBy, StatusBadge } from './badges.tsx';
 import { replaceRoute } from './replace-route.ts';
 import { VirtualTable } from './virtual-table.tsx';
@@ -46,6 +47,7 @@ export function ServiceView({ session, route }: ServiceViewProps): VNode {
           </h1>
           <p class="muted">{explained.value?.summary}</p>
         </div>
+        <DefinitionFacts session={session} namespace={namespace} name={name} />
         {service === undefined ? (
           <NoInstances session={session} />
         ) : (
@@ -101,6 +103,7 @@ const Cells = ({ entry, reason }: CellsProps): VNode => {
       </td>
       <td title={reason}>
         <StatusBadge entry={entry} />
+        <CopyOf instance={instance} />
         {gone === undefined && instance.status !== 'healthy' && reason !== undefined ? (
           <span class="muted"> {withoutName(reason)}</span>
         ) : undefined}

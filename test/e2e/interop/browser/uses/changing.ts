@@ -38,6 +38,39 @@ export const changing: readonly UseCase[] = [
     },
   },
   {
+    name: 'a service definition',
+    async run(env) {
+      const metadata = { app: 'shop' };
+      await env.register([
+        { service_name: 'shop-pods', instance_id: 'shop-1', version: 'v1', metadata },
+        { service_name: 'shop-pods', instance_id: 'shop-2', version: 'v2', metadata },
+        { service_name: 'shop-west', instance_id: 'shop-3', version: 'v1' },
+      ]);
+      await using page = await env.open('#/services/shop');
+      await env.call('PUT', '/definitions/shop', {
+        selector: { metadata },
+        ports: [{ port: 80, target_port: 8080 }],
+        split: [{ selector: { version: 'v2' }, percent: 10 }],
+        failover: ['shop-west'],
+        min_healthy: 2,
+      });
+      const definition = page.getByRole('region', { name: 'Definition' });
+      for (const text of ['app=shop', '80 → 8080', '10% version v2 (1 healthy)', 'standby']) {
+        await definition.getByText(text).waitFor();
+      }
+      await env.call('DELETE', '/instances/shop-1');
+      await definition.getByText('active').waitFor();
+      const row = page.getByRole('row', { name: /shop-3@shop.*copy of/ });
+      await row.getByRole('link', { name: 'shop-3', exact: true }).click();
+      await page.getByRole('button', { name: 'Drain' }).waitFor();
+      await page.goBack();
+      await definition.waitFor();
+      await env.call('DELETE', '/definitions/shop');
+      await definition.waitFor({ state: 'detached' });
+      return 'shows the split and the active failover, and links a copy to its original';
+    },
+  },
+  {
     name: 'drain and deregister',
     async run(env) {
       await env.register([{ service_name: 'lonely', instance_id: 'lonely-1' }]);

@@ -1,0 +1,79 @@
+// The definition of a service: its selector, ports, traffic split and failover.
+import type { VNode } from 'preact';
+import type { Session } from '../link/session.ts';
+import { portText, selectorText, splitShares } from '../model/definition.ts';
+import { pluralize } from '../model/format.ts';
+import type { Definition } from '../model/messages.ts';
+import { Badge } from './badges.tsx';
+import { Link, toService } from './link.tsx';
+import { isUnsupported, useResponse } from './use-response.ts';
+
+interface DefinitionProps {
+  readonly session: Session;
+  readonly namespace: string;
+  readonly name: string;
+}
+
+/** Renders nothing for a service without a definition. */
+export function DefinitionFacts({ session, namespace, name }: DefinitionProps): VNode | undefined {
+  const path = `definitions/${encodeURIComponent(name)}?${new URLSearchParams({ namespace })}`;
+  // A definition can change without changing an instance, so it is also polled.
+  const changedAtMs = session.catalogue.service(namespace, name)?.changedAtMs;
+  const { value, problem } = useResponse<{ readonly definition: Definition }>(
+    session,
+    path,
+    `${changedAtMs} ${session.pollCount}`,
+  );
+  if (value === undefined || isUnsupported(problem)) return undefined;
+  const { definition } = value;
+  const { selector, ports, split, failover, status } = definition;
+  return (
+    <section aria-label="Definition">
+      {status.incomplete ? (
+        <p class="outage" role="alert">
+          The definition is incomplete: a limit has left instances without their copy or weight.
+          Narrow the definition and apply it again.
+        </p>
+      ) : undefined}
+      <dl class="facts">
+        {selector === null ? undefined : <Lines name="Selector" lines={[selectorText(selector)]} />}
+        {ports.length === 0 ? undefined : <Lines name="Ports" lines={ports.map(portText)} />}
+        {split.length === 0 ? undefined : <Lines name="Split" lines={splitShares(definition)} />}
+        {failover.length === 0 ? undefined : <Failover definition={definition} />}
+      </dl>
+    </section>
+  );
+}
+
+interface LinesProps {
+  readonly name: string;
+  readonly lines: readonly string[];
+}
+
+const Lines = ({ name, lines }: LinesProps): VNode => (
+  <div>
+    <dt>{name}</dt>
+    {lines.map((line) => (
+      <dd key={line}>{line}</dd>
+    ))}
+  </div>
+);
+
+function Failover({ definition }: { readonly definition: Definition }): VNode {
+  const { namespace, failover, min_healthy: minHealthy, status } = definition;
+  return (
+    <div>
+      <dt>Failover below {pluralize(minHealthy || 1, 'healthy instance')}</dt>
+      {failover.map((service) => (
+        <dd key={service}>
+          <Link to={toService(namespace, service)}>{service}</Link>{' '}
+          {status.active_failover.includes(service) ? (
+            <Badge variant="draining">active</Badge>
+          ) : (
+            <span class="muted">standby</span>
+          )}
+        </dd>
+      ))}
+    </div>
+  );
+}
