@@ -70,7 +70,9 @@ export const unaryCalls: readonly UnaryCall[] = [
     'GET /services/:service_name/explain':
       'Explains which instances of a service get no traffic, and why.',
   }),
-  row(definitions, 'PutDefinition', putDefinition),
+  row(definitions, 'PutDefinition', putDefinition, {
+    'PUT /definitions/:name': 'Creates or replaces a service definition.',
+  }),
   row(definitions, 'DeleteDefinition', deleteDefinition, {
     'DELETE /definitions/:name': 'Removes a service definition and its copies.',
   }),

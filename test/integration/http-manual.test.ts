@@ -43,6 +43,10 @@ const run = (runbook: string, part: string): Promise<string> =>
   runInOneShell([commandsOf(runbook, part)]);
 
 describe.skipIf(!hasCurl)(`the manual’s commands for curl${skipNote}`, () => {
+  test('docs/reference/http.md: put, get and delete a definition', async () => {
+    expect((await run('http', 'definitions')).match(/"percent":10/g)).toHaveLength(2);
+  });
+
   test('docs/reference/http.md: register, send heartbeats, look up, watch and deregister', async () => {
     expect(await run('http', 'register')).toContain('"heartbeat_interval_ms":10000');
     expect(await run('http', 'heartbeat')).toContain('"failures":[]');

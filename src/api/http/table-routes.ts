@@ -10,6 +10,7 @@ import { accessBindings } from './access-bindings.ts';
 import { type Binding, bind, type Bindings, type Invoke } from './binding.ts';
 import type { HandlerContext, Route } from './call.ts';
 import { converterOf } from './decode.ts';
+import { definitionBindings } from './definition-bindings.ts';
 import { NAMESPACE, READ_OPTIONS, readCount, readRevision } from './parameters.ts';
 import { registryBindings } from './registry-bindings.ts';
 import { jsonEncoderOf } from './response-json.ts';
@@ -18,6 +19,7 @@ import { type FieldSpecs, objectSchema } from './schema.ts';
 const BINDINGS: Bindings = {
   ...registryBindings,
   ...accessBindings,
+  ...definitionBindings,
   Status: (invoke) =>
     bind({ query: objectSchema({}), isPublic: true, handle: (call) => invoke(call, {}) }),
 };

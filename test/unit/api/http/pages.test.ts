@@ -46,6 +46,7 @@ test('/openapi.json lists every path with its inputs and has no dangling referen
     'post /register',
     'post /register/batch',
     'post /tokens',
+    'put /definitions/{name}',
     'put /heartbeat/{instance_id}',
     'put /instances/{instance_id}/status',
     'put /tokens/{name}',

@@ -1,0 +1,48 @@
+// HTTP parameters of PutDefinition.
+import { DefinitionError } from '../../input/definition-error.ts';
+import { readBoolean } from '../../input/fields.ts';
+import { isRawMap, type RawValue } from '../../input/raw-value.ts';
+import { readDefinition, unwrapResponse } from '../../input/service-definition.ts';
+import type { Definition } from '../../schema/gen/rollcall/v1/Definition.ts';
+import { bind, type Bindings } from './binding.ts';
+import { mergeNamespace } from './decode.ts';
+import { NAMESPACE } from './parameters.ts';
+import { customSchema, objectSchema } from './schema.ts';
+
+const PUT = {
+  ...NAMESPACE,
+  dry_run: [readBoolean, 'Returns the result that the request would have, and changes nothing.'],
+  if_absent: [readBoolean, 'Only creates a definition.'],
+} as const;
+
+/** Also accepts the response of a GET, for read-modify-write. */
+function readBody(raw: RawValue | undefined): Definition {
+  if (raw === undefined) {
+    throw new DefinitionError('', 'is empty: send a definition, as in {"failover": ["backup"]}');
+  }
+  if (isRawMap(raw) && raw['kind'] !== undefined) {
+    throw new DefinitionError('', 'is a Kubernetes manifest: use rollcall define --file');
+  }
+  // The same field paths as in the handler's errors.
+  return readDefinition('definition', unwrapResponse(raw, 'definition') ?? raw);
+}
+
+export const definitionBindings: Bindings = {
+  PutDefinition: (invoke) =>
+    bind({
+      query: objectSchema(PUT),
+      body: customSchema(readBody, readDefinition.schema ?? {}, 'The complete definition.'),
+      handle(call) {
+        const { query, body } = call;
+        const { name = '' } = call.path;
+        if (body.name && body.name !== name) {
+          throw new DefinitionError(
+            'definition.name',
+            'differs from the name in the path: omit it',
+          );
+        }
+        const namespace = mergeNamespace(body.namespace || undefined, query.namespace);
+        return invoke(call, { ...query, definition: { ...body, namespace, name } });
+      },
+    }),
+};
