@@ -247,9 +247,17 @@ const isSameRecord = (known: Instance, record: Instance__Output): boolean =>
 
 /** Describes why an instance receives no traffic. `found` holds its check results, if known. */
 function exclusionText(
-  { status, maintenance, checks }: Instance__Output,
+  record: Instance__Output,
   details: { readonly silent?: boolean; readonly found?: readonly CheckResult__Output[] },
 ): string | undefined {
+  const { status, maintenance, checks } = record;
+  const isCopy = record.copy_of !== '';
+  if (status === 'STARTING' && record.lifecycle === 'SERVING' && record.registered_weight > 0) {
+    // Checks that have not passed yet, of the instance or its original, give the same record.
+    return `${isCopy || checks.length > 0 ? 'starting or ' : ''}at 0 % of the split`;
+  }
+  // A copy has no checks, so their absence does not mean that its original missed heartbeats.
+  if (isCopy && status === 'UNHEALTHY' && !maintenance && !details.silent) return 'unhealthy';
   const failures = (details.found ?? []).filter((one) => one.status === 'UNHEALTHY');
   return noTrafficReason({
     status: STATUSES[status] ?? 'unhealthy',

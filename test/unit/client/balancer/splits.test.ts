@@ -42,6 +42,13 @@ const splitRecords = (members: readonly Member[]) =>
 
 const fetchChecks = (): Promise<[]> => Promise.resolve([]);
 
+function watched(runtime: ManualClock) {
+  const closed = new AbortController().signal;
+  const parts = { namespace: 'default', name: 'pay', runtime, closed, fetchChecks };
+  const service = new WatchedService(parts);
+  return { service, view: new FilteredView(service, { tags: [], port: undefined }, runtime) };
+}
+
 interface Load {
   readonly policy: PolicyName;
   readonly inFlight?: number;
@@ -59,11 +66,8 @@ function percentages(members: readonly Member[], load: Load): number[] {
   let nowMs = 0;
   runtime.now = () => nowMs;
   runtime.random = () => random.next();
-  const closed = new AbortController().signal;
-  const parts = { namespace: 'default', name: 'pay', runtime, closed, fetchChecks };
-  const service = new WatchedService(parts);
+  const { service, view } = watched(runtime);
   service.applySnapshot(1, splitRecords(members.slice(0, initial)));
-  const view = new FilteredView(service, { tags: [], port: undefined }, runtime);
   const picker = new Picker({ view, runtime, policy, zone });
   service.apply(2, splitRecords(members));
   const shares = members.map(() => 0);
@@ -151,4 +155,16 @@ test.for([
 
 test('session affinity gives a canary 10% of the keys', () => {
   expectTenPercent([...many(3, V1), ...many(2, V2)], { policy: 'balanced', hasKeys: true });
+});
+
+test.for([
+  [{ status: 'STARTING', registered_weight: 100 }, 'at 0 % of the split'],
+  [{ status: 'STARTING', registered_weight: 100, lifecycle: 'STARTING' }, 'starting'],
+  [{ status: 'STARTING', registered_weight: 100, copy_of: 'a' }, 'starting or at 0 % of the split'],
+  [{ status: 'UNHEALTHY', copy_of: 'a' }, 'unhealthy'],
+] as const)('explain() describes %j as %s', ([fields, reason]) => {
+  const { service, view } = watched(new ManualClock());
+  service.watchStatus = { live: true, lastMessageMs: 0 };
+  service.apply(1, [{ kind: 'PUT', instance: instanceMessage(fields), reason: '', actor: '' }]);
+  expect(view.explain()).toBe(`1 registered: 1 ${reason}`);
 });
