@@ -100,6 +100,12 @@ function labelOf(item: RawValue, at: number): string {
 }
 
 function definitionEntry(label: string, item: RawValue): FileEntry {
+  if (typeof item === 'string') {
+    throw new DefinitionError(
+      '',
+      'is plain text: comments begin with #, and kubectl needs -o yaml',
+    );
+  }
   const definition = readDefinition('', item);
   const { namespace = '', name = '' } = definition;
   if (name === '') throw new DefinitionError('name', 'is missing: name the service');

@@ -65,7 +65,9 @@ export function definitionDetails(definition: Definition, state: string): string
     ['failover', failover.length === 0 ? '' : `${failoverText(definition)}, ${below}`],
     ['incomplete', status?.incomplete === true ? INCOMPLETE : ''],
   ];
-  const health = `${status?.healthy ?? 0} of ${plural(status?.total ?? 0, 'instance')} healthy`;
+  const { healthy = 0, total = 0 } = status ?? {};
+  const health =
+    total === 0 ? 'no instances' : `${healthy} of ${plural(total, 'instance')} healthy`;
   return [
     `${qualifiedName(definition)}: ${state}, ${health}`,
     ...lines.flatMap(([name, value]) => (value === '' ? [] : `  ${name.padEnd(10)} ${value}`)),

@@ -4,6 +4,7 @@ import type { Definition__Output as Definition } from '../../schema/gen/rollcall
 import type { Instance__Output as Instance } from '../../schema/gen/rollcall/v1/Instance.ts';
 import type { Selector } from '../../schema/gen/rollcall/v1/Selector.ts';
 import { selectorText } from './definition-text.ts';
+import { explainEmptyList } from './empty-list-hint.ts';
 
 /** Resolves with true if no instance matches both the selector and `isWanted`. */
 type MatchesNone = (selector: Selector, isWanted?: (one: Instance) => boolean) => Promise<boolean>;
@@ -11,27 +12,37 @@ type MatchesNone = (selector: Selector, isWanted?: (one: Instance) => boolean) =
 /** Bounds the search in a large service. */
 const MAX_PAGES = 10;
 
+/** Best effort, because the definition is already stored. */
+async function findInstance(
+  client: RegistryClient,
+  selector: Selector,
+  isWanted: (one: Instance) => boolean,
+): Promise<Instance | 'none' | 'unknown'> {
+  try {
+    for (let pages = 0, token = ''; pages < MAX_PAGES; pages++) {
+      const page = await client.listInstances({ selector, page_token: token });
+      const found = page.instances.find(isWanted);
+      token = page.next_page_token;
+      if (found !== undefined || token === '') return found ?? 'none';
+    }
+  } catch (error) {
+    if (!(error instanceof ClientError)) throw error;
+  }
+  return 'unknown';
+}
+
 export async function definitionWarnings(
   client: RegistryClient,
   definition: Definition,
 ): Promise<readonly string[]> {
-  const matchesNone: MatchesNone = async (conditions, isWanted = () => true) => {
-    const selector = { ...conditions, namespace: definition.namespace };
-    try {
-      for (let pages = 0, token = ''; pages < MAX_PAGES; pages++) {
-        const page = await client.listInstances({ selector, page_token: token });
-        if (page.instances.some(isWanted)) return false;
-        token = page.next_page_token;
-        if (token === '') return true;
-      }
-    } catch (error) {
-      // Best effort: the definition is already stored.
-      if (!(error instanceof ClientError)) throw error;
-    }
-    return false;
-  };
+  const { namespace, name, status } = definition;
+  const matchesNone: MatchesNone = async (selector, isWanted = () => true) =>
+    (await findInstance(client, { ...selector, namespace }, isWanted)) === 'none';
+  const isUnknown = definition.selector === null && status?.total === 0;
   const found = await Promise.all([
+    isUnknown ? explainEmptyList(client, { namespace, service: name, read: {} }) : '',
     selectorWarning(definition, matchesNone),
+    targetWarning(client, definition),
     ...splitWarnings(definition, matchesNone),
     ...definition.failover.map(async (service) =>
       (await matchesNone({ services: [service] }, isOriginal))
@@ -59,6 +70,19 @@ async function selectorWarning(
     isSelectable(one) && (one.service_name === name || Object.hasOwn(one.ports, portName));
   if (portName === '' || !(await matchesNone(selector, hasPort))) return '';
   return `no selected instance has a port named ${portName}: register them with --named-port ${portName}=PORT`;
+}
+
+/** Port maps apply only to copies. */
+async function targetWarning(
+  client: RegistryClient,
+  { namespace, name, ports }: Definition,
+): Promise<string> {
+  const target = ports[0]?.target_port ?? 0;
+  if (target === 0) return '';
+  const isElsewhere = (one: Instance): boolean => isOriginal(one) && one.port !== target;
+  const found = await findInstance(client, { namespace, services: [name] }, isElsewhere);
+  if (typeof found === 'string') return '';
+  return `${found.instance_id} is registered under this name, so it keeps its port ${found.port} instead of ${target}`;
 }
 
 const splitWarnings = (

@@ -69,7 +69,7 @@ test('--off removes its part, and the definition with its last part', async () =
   await env.cli('split pay v2=10');
   await env.cli('failover pay west --min-healthy 2');
   await env.cli('failover pay --off');
-  expect(await env.stored()).toMatchObject([{ split: [{}], failover: [], min_healthy: 0 }]);
+  expect(await env.stored()).toMatchObject([{ split: [{}], failover: [], min_healthy: 1 }]);
   expect((await env.cli('split pay --off')).out).toBe('pay: definition removed');
   expect(await env.stored()).toEqual([]);
   expect(await env.cli('undefine pay')).toMatchObject({
@@ -139,11 +139,13 @@ test('a part that matches nothing gets a warning', async () => {
   for (const [line, warning] of [
     ['define web --select app=pai', 'web: no instance matches the selector app=pai'],
     ['define web --select app=pay --port 80:http', 'no selected instance has a port named http'],
-    ['define web --port 80', ''],
+    ['define web --port 80:81', ''],
+    ['define pay --port 80:81', 'v1 is registered under this name, so it keeps its port 8080'],
     ['split web v3=10', 'no healthy instance matches version v3, so its 10% goes to the others'],
     ['split web v3=0', 'no instance matches version v3'],
     ['split web v1=0 v2=0', 'version v1 has 0%, and no other instance is healthy'],
     ['split web v2=0', ''],
+    ['split pai v2=10', 'There is no service pai in namespace default. Did you mean pay?'],
     ['failover other web', 'no instance is registered under the failover service web'],
     ['failover other pay', ''],
   ] as const) {

@@ -157,7 +157,7 @@ describe('a Definition', () => {
     ['name: a\nversion: v2', 'use selector.version'],
     ['name: a\nfailovers: [b]', 'failovers: no such field: use failover'],
     ['namespace: prod\ndefinitions: [{name: a}]', 'namespace: is not allowed next to definitions'],
-    ['NAME  TYPE\nweb   ClusterIP', 'entry 1: is not a mapping'],
+    ['NAME  TYPE\nweb   ClusterIP', 'entry 1: is plain text'],
   ] as const)('is rejected with the field: %j', ([text, message]) => {
     expect(() => read(text)).toThrow(message);
   });
