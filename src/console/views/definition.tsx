@@ -28,7 +28,7 @@ export function DefinitionFacts({ session, namespace, name }: DefinitionProps): 
   const { definition } = value;
   const { selector, ports, split, failover, status } = definition;
   return (
-    <section aria-label="Definition">
+    <section class="definition" aria-label="Definition">
       {status.incomplete ? (
         <p class="outage" role="alert">
           The definition is incomplete: a limit has left instances without their copy or weight.

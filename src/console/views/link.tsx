@@ -31,7 +31,7 @@ export const toInstance = ({ namespace, instance_id: id }: Instance): Route => (
 /** Links a copy to its original. Renders nothing for any other instance. */
 export const CopyOf = ({ instance }: { readonly instance: Instance }): VNode | undefined =>
   instance.copy_of ? (
-    <span class="muted">
+    <span class="muted copy">
       {' copy of '}
       <Link to={toInstance({ ...instance, instance_id: instance.copy_of })}>
         {instance.copy_of}
