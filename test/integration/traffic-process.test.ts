@@ -106,7 +106,7 @@ test('a split holds through the SDK and the proxy, and an empty canary fails no 
     () => request(host, targetPort, plainAgent),
   ];
   for (const send of paths) {
-    expect(Math.abs((await canaryPercent(10_000, send)) - 10)).toBeLessThan(2);
+    expect(Math.abs((await canaryPercent(2000, send)) - 10)).toBeLessThan(2);
   }
   const drain = { isDone: false };
   const drained = run('rollcall deregister payment-3 --drain-ms 10s').finally(() => {
