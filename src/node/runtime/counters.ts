@@ -1,4 +1,5 @@
 // Cheap counters and histograms of this node's activity since the process started.
+import { isCopyId } from '../../lib/copy-id.ts';
 import type { ErrorCode } from '../../lib/registry-error.ts';
 import type { DurationHistogram, RemovalReason } from '../../ports/node-metrics.ts';
 import type { Change } from '../../registry/index.ts';
@@ -59,8 +60,9 @@ export class NodeCounters {
     this.writes.set(outcome, (this.writes.get(outcome) ?? 0) + 1);
   }
 
-  /** Called for every applied change. */
-  applied({ after, reason }: Change): void {
+  /** Called for every applied change. Copies are not registered or removed by themselves. */
+  applied({ before, after, reason }: Change): void {
+    if (isCopyId((after ?? before)?.instanceId ?? '')) return;
     if (after !== undefined) {
       if (after.generation === after.revision) this.registrations++;
       return;

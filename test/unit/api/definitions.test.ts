@@ -188,6 +188,15 @@ test('a reweighted instance that is read and registered again keeps its own weig
   });
 });
 
+test('the metrics do not count the removal of a copy', async () => {
+  const namespace = 'counted';
+  await register(namespace);
+  await put({ namespace, ...FROM_PAYMENT });
+  const { deregistered } = http.env.node.metrics().removals;
+  await rpc(registry, 'Deregister', { namespace, instance_id: 'p1' });
+  expect(http.env.node.metrics().removals.deregistered).toBe(deregistered + 1);
+});
+
 test('explain and the metrics show an active failover', async () => {
   const namespace = 'failing';
   await register(namespace);
