@@ -111,7 +111,9 @@ export class ActiveMirror {
       confirm: (asOfMs) => {
         const wasFresh = this.#isFresh;
         this.#confirmedMs = Math.max(this.#confirmedMs, asOfMs);
-        if (!wasFresh || !this.#wasSynced) table.markAll();
+        if (!wasFresh) table.markAll();
+        // The round after the first proof completes the first sync.
+        if (!this.#wasSynced) this.#wakeWriter.resolve();
       },
       reportProbe: (outcome) => {
         this.#sourceProblem = 'problem' in outcome ? outcome.problem : '';

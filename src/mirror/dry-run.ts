@@ -1,7 +1,7 @@
 // Computes the writes of a mirror's first sync without making them.
 import { CheckedWatch } from './checked-watch.ts';
 import type { MirrorOptions } from './options.ts';
-import { serviceOf } from './record.ts';
+import { serviceOf } from './record-body.ts';
 import { RecordTable, type Write } from './record-table.ts';
 import { SourceError, type SourceSink } from './source.ts';
 import { runTogether } from './tasks.ts';

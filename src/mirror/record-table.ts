@@ -1,7 +1,8 @@
 // The desired and the actual state of each mirrored record, and the write that removes their
 // difference. No I/O.
 import type { WatchResponse__Output } from '../schema/gen/rollcall/v1/WatchResponse.ts';
-import { encodeBody, isLocalId, isOwnedBy, localId, registeredBody, serviceOf } from './record.ts';
+import { isLocalId, isOwnedBy, localId } from './record.ts';
+import { encodeBody, registeredBody, serviceOf } from './record-body.ts';
 import type { Lifecycle, SourceRecord } from './source.ts';
 
 export const MAX_RECORDS = 100_000;

@@ -3,7 +3,7 @@
 import { type CallContext, ClientError, type RegistryClient } from '../client/index.ts';
 import type { Drains } from './drains.ts';
 import { isConflict, type Lease } from './lease.ts';
-import { serviceOf, toInstance } from './record.ts';
+import { encodeBatch, serviceOf, toInstance } from './record-body.ts';
 import { isInSync, isWithdrawal, ownRecord, type RecordTable, type Write } from './record-table.ts';
 import { forEachConcurrently } from './tasks.ts';
 
@@ -20,8 +20,8 @@ type Registration = Extract<Write, { readonly kind: 'register' }>;
 type Update = Exclude<Write, Registration>;
 
 const BATCH_RECORDS = 1000;
-/** In characters. Half of a batch's limit in bytes; a batch that is rejected is split. */
-const BATCH_LENGTH = 512 << 10;
+/** Leaves half of a batch's limit for the ids. A batch that is rejected is split. */
+const BATCH_BYTES = 512 << 10;
 const CONCURRENT_BATCHES = 4;
 const CONCURRENT_UPDATES = 64;
 const BEATS_PER_CALL = 5000;
@@ -124,15 +124,12 @@ export class Writer {
     const [first] = batch;
     if (first === undefined) return;
     const { revision, generations } = await this.#call(async (context) => {
-      const id = { request_id: requestId() };
-      if (batch.length > 1) {
-        const instances = batch.map(({ entry, desired }) => toInstance(name, entry, desired));
-        return client.registerBatch({ instances, ...id }, context);
-      }
-      const { entry, desired, actual } = first;
+      if (batch.length > 1)
+        return client.registerEncoded(encodeBatch(name, batch, requestId()), context);
+      const { actual } = first;
       const condition = actual ? { if_generation: actual.generation } : { if_absent: true };
-      const instance = toInstance(name, entry, desired);
-      const response = await client.register({ instance, ...condition, ...id }, context);
+      const request = { instance: toInstance(name, first), ...condition, request_id: requestId() };
+      const response = await client.register(request, context);
       return { revision: response.revision, generations: [response.generation] };
     });
     for (const [at, { entry, desired }] of batch.entries()) {
@@ -202,7 +199,7 @@ function batchesOf(writes: readonly Registration[]): readonly (readonly Registra
   for (const write of writes) {
     const batch = batches.at(-1);
     length += write.desired.body.length;
-    if (batch !== undefined && batch.length < BATCH_RECORDS && length <= BATCH_LENGTH) {
+    if (batch !== undefined && batch.length < BATCH_RECORDS && length <= BATCH_BYTES) {
       batch.push(write);
     } else {
       batches.push([write]);

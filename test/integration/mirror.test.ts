@@ -36,15 +36,31 @@ const clientWith = async ({ client, address }: Site, allow: string[]) => {
 test.concurrent('instances appear under the suffixed name and follow the source', async () => {
   await using west = await startSite();
   await using east = await startSite();
-  const fields = { tags: ['b', 'a'], version: '2', zone: 'w1', weight: 7, ports: { admin: 9 } };
+  const fields = {
+    tags: ['b', 'a'],
+    version: '2',
+    region: 'r',
+    zone: 'w1',
+    weight: 700,
+    ports: { admin: 9 },
+  };
   await west.put(
-    record('a', { ...fields, namespace: 'shop', metadata: { team: 'x' } }),
+    record('a', {
+      ...fields,
+      namespace: 'shop',
+      metadata: { team: 'Zürich 🏔'.repeat(20), empty: '' },
+    }),
     record('b', { checks: [{ tcp: {} }] }),
   );
   await using _ = startMirror(west, east);
   await east.shows('west:b STARTING, west:a HEALTHY');
   const [b, a] = await east.list('payment-west');
-  const metadata = { team: 'x', 'rollcall.mirror': 'west', 'rollcall.datacenter': 'west' };
+  const metadata = {
+    team: 'Zürich 🏔'.repeat(20),
+    empty: '',
+    'rollcall.mirror': 'west',
+    'rollcall.datacenter': 'west',
+  };
   expect(a).toMatchObject({ ...fields, namespace: 'shop', metadata, ttl_ms: 30_000 });
   expect(b?.checks).toEqual([]);
 

@@ -86,6 +86,11 @@ const CHANNEL_OPTIONS = {
 export class RegistryClient {
   readonly register = this.#withFailover((service) => service.Register);
   readonly registerBatch = this.#withFailover((service) => service.RegisterBatch);
+  /** RegisterBatch with a request that is already encoded. */
+  readonly registerEncoded = this.#withFailover((service) => ({
+    ...service.RegisterBatch,
+    requestSerialize: (request: Buffer) => request,
+  }));
   readonly deregister = this.#withFailover((service) => service.Deregister);
   readonly heartbeat = this.#withFailover((service) => service.Heartbeat);
   readonly setStatus = this.#withFailover((service) => service.SetStatus);
