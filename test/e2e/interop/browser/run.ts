@@ -11,9 +11,10 @@ import { manyInstances } from './uses/many-instances.ts';
 import { signingIn } from './uses/signing-in.ts';
 import { failing } from './uses/failing.ts';
 import { browsing } from './uses/browsing.ts';
+import { mirroring } from './uses/mirroring.ts';
 
 /** The last scenarios leave the cluster unfit for screenshots. */
-const scenarios = [...browsing, ...changing, ...failing, ...signingIn, ...manyInstances];
+const scenarios = [...browsing, ...changing, mirroring, ...failing, ...signingIn, ...manyInstances];
 const SUITE = 'npm run suite -- console';
 
 async function runConsole(): Promise<number> {
