@@ -25,6 +25,7 @@ import { hidden } from './workloads/hidden.ts';
 import { http } from './workloads/http.ts';
 import { idle } from './workloads/idle.ts';
 import { joining } from './workloads/joining.ts';
+import { mirror } from './workloads/mirror.ts';
 import { mixed } from './workloads/mixed.ts';
 import { proxy } from './workloads/proxy.ts';
 import { read } from './workloads/read.ts';
@@ -51,6 +52,7 @@ const workloads: readonly Workload[] = [
   read,
   cold,
   joining,
+  mirror,
   busy,
   client,
   proxy,
