@@ -49,6 +49,10 @@ export const suites: Readonly<Record<string, Suite>> = {
     about: 'the Node examples, with their dependencies',
     noOptions: true,
   },
+  federation: {
+    file: './e2e/operations/federation/run.js',
+    about: 'two clusters and a mirror: failover, drains and outages under load',
+  },
   fuzz: {
     file: './integration/fuzz/run.js',
     about: 'fuzzes every parser with invalid input',

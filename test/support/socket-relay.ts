@@ -14,6 +14,10 @@ export interface SocketRelay extends AsyncDisposable {
   cutNewest(): void;
   /** From now on no byte passes in either direction, as in a partition; connections stay open. */
   stall(): void;
+  /** Like `stall`, but new connections get no response either, until `heal`. */
+  partition(): void;
+  /** Ends a partition, and resets the connections that it stalled. */
+  heal(): void;
 }
 
 /** `target` is host:port. If it is undefined, connections are accepted but get no response. */
@@ -27,6 +31,7 @@ export async function startSocketRelay(
   const stops = new Set<() => void>();
   const sockets = new Set<Socket>();
   let accepted = 0;
+  let isPartitioned = false;
   let newest: Socket | undefined;
   const track = (socket: Socket): Socket => {
     sockets.add(socket);
@@ -38,7 +43,7 @@ export async function startSocketRelay(
     accepted += 1;
     newest = inbound;
     track(inbound);
-    if (target === undefined) return;
+    if (target === undefined || isPartitioned) return;
     const [targetHost = '', targetPort = ''] = target.split(':');
     const outbound = track(connect({ port: Number(targetPort), host: targetHost, noDelay: true }));
     const directions = [forward(inbound, outbound, line), forward(outbound, inbound, line)];
@@ -50,16 +55,26 @@ export async function startSocketRelay(
     outbound.on('close', () => inbound.destroy());
   });
   await new Promise<void>((resolve) => server.listen(Number(port), host, resolve));
+  const cut = (): void => {
+    for (const socket of sockets) socket.resetAndDestroy();
+  };
+  const stall = (): void => {
+    for (const stop of stops) stop();
+    for (const socket of sockets) socket.pause();
+  };
   return {
     address,
     accepted: () => accepted,
-    cut: () => {
-      for (const socket of sockets) socket.resetAndDestroy();
-    },
+    cut,
     cutNewest: () => newest?.resetAndDestroy(),
-    stall: () => {
-      for (const stop of stops) stop();
-      for (const socket of sockets) socket.pause();
+    stall,
+    partition: () => {
+      isPartitioned = true;
+      stall();
+    },
+    heal: () => {
+      isPartitioned = false;
+      cut();
     },
     [Symbol.asyncDispose]: async () => {
       for (const socket of sockets) socket.destroy();

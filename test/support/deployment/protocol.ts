@@ -29,6 +29,8 @@ export type CallerOptions = { readonly endpoints: readonly string[] } & (
       /** GET and POST in turn, through `proxy` if it is set and otherwise with the SDK's fetch. */
       readonly route: 'balanced';
       readonly proxy: string | undefined;
+      /** The URL of another build's SDK module. Default: this build's. */
+      readonly sdk?: string | undefined;
       readonly callsPerSecond: number;
       readonly timeoutMs: number;
     }

@@ -4,6 +4,7 @@
 // client, to start faster.
 import { Agent } from 'node:http';
 import { setTimeout as delay } from 'node:timers/promises';
+import type * as Sdk from '../../../../src/client/sdk.ts';
 import type { WatchResponse__Output } from '../../../../src/schema/gen/rollcall/v1/WatchResponse.ts';
 import { monotonicMs } from '../../monotonic-clock.ts';
 import { pollUntil } from '../../poll.ts';
@@ -114,16 +115,21 @@ async function byProxy(proxy: string): Promise<Send> {
     callService({ agent, host, port, path: PATH, method, signal }, bodyOf(method));
 }
 
-async function bySdk(endpoints: readonly string[], name: string, min: number): Promise<Fetch> {
-  const { rollcall } = await import('../../../../src/client/sdk.ts');
+async function bySdk(
+  endpoints: readonly string[],
+  name: string,
+  min: number,
+  sdk?: string,
+): Promise<Fetch> {
+  const { rollcall } = (await import(sdk ?? '../../../../src/client/sdk.js')) as typeof Sdk;
   const service = rollcall({ endpoints }).service(name);
   await service.ready({ min });
   return service.fetch;
 }
 
 async function balanced(options: Options<'balanced'>): Promise<void> {
-  const { endpoints, proxy, callsPerSecond, timeoutMs } = options;
-  const send = proxy ? await byProxy(proxy) : byFetch(await bySdk(endpoints, 'payment', 1));
+  const { endpoints, proxy, sdk, callsPerSecond, timeoutMs } = options;
+  const send = proxy ? await byProxy(proxy) : byFetch(await bySdk(endpoints, 'payment', 1, sdk));
   atRate(callsPerSecond, (sequence) => {
     const method = sequence % 2 === 0 ? 'GET' : 'POST';
     if (inFlight.size >= MAX_IN_FLIGHT) return;
