@@ -70,7 +70,7 @@ try {
   const cli = `node ${relative('.', main)} --endpoints 127.0.0.1:${ports.east}`;
   console.log(`Try these in another terminal, and stop with Ctrl-C:
   ${cli} mirrors
-  ${cli} maintenance on east-1 --drain
+  ${cli} maintenance on east-1
   ${cli} maintenance off east-1`);
   await call(east.service('payment'));
 } catch (error) {

@@ -14,6 +14,9 @@ const historyOf = async (site: Site, service = 'payment-west') =>
     .toReversed()
     .map(({ change }) => `${change?.kind} ${change?.instance?.instance_id}`);
 
+const weights = async (site: Site, service: string) =>
+  (await site.list(service)).map(({ weight }) => weight);
+
 const pendingAfter = async (site: Site, id: string, timeoutMs: number): Promise<number> => {
   const request = { instance_id: id, drain: { timeout_ms: timeoutMs } };
   return (await site.client.deregister(request, { attemptMs: 10_000 })).watchers_pending;
@@ -236,12 +239,12 @@ test.concurrent('an idle mirror renews its records without writing to the log', 
   await using west = await startSite();
   await using east = await startSite();
   await west.put(record('a'));
-  await using _ = startMirror(west, east, { staleAfterMs: 2000 });
+  await using _ = startMirror(west, east, { staleAfterMs: 3000 });
   await until('the status', async () => (await east.mirror())?.state === 'synced');
   const { revision } = east.node.status();
   await until('heartbeats beyond the TTL', async () => {
     const { instance } = await east.client.getInstance({ instance_id: 'west:a' });
-    return Number(instance?.last_heartbeat_ms) - Number(instance?.registered_at_ms) > 2500;
+    return Number(instance?.last_heartbeat_ms) - Number(instance?.registered_at_ms) > 3200;
   });
   expect(east.node.status().revision).toBe(revision);
 });
@@ -298,4 +301,31 @@ test.concurrent('a standby that reaches the source replaces a mirror that does n
   await west.put(record('a'));
   await second.logs('synced: 1 record');
   await first.logs('standby');
+});
+
+test.concurrent('copies and split weights are mirrored, and local ones cause no write', async () => {
+  await using west = await startSite();
+  await using east = await startSite();
+  const split = [{ selector: { version: 'v2' }, percent: 10 }];
+  await west.put(record('a'), record('b', { service_name: 'canary', version: 'v2' }));
+  const selector = { services: ['canary'] };
+  await west.client.definitions.put({ definition: { name: 'payment', selector, split } });
+  await east.client.definitions.put({ definition: { name: 'front', failover: ['canary-west'] } });
+  const half = [{ selector: { version: 'v2' }, percent: 50 }];
+  await east.client.definitions.put({ definition: { name: 'canary-west', split: half } });
+  await using mirror = startMirror(west, east);
+  await mirror.logs('synced: 3 records, 0 skipped');
+  expect(await weights(east, 'payment-west')).toEqual(await weights(west, 'payment'));
+  expect(await east.statuses()).toMatch(/^west:a HEALTHY, west:b_payment\.[0-9a-f]{20} HEALTHY$/);
+  expect(await east.statuses('front')).toBe('west:b@front HEALTHY');
+  expect((await east.list('canary-west'))[0]?.registered_weight).toBe(100);
+
+  await mirror.stop();
+  const before = await east.list('canary-west');
+  await using restarted = startMirror(west, east);
+  await restarted.logs('synced: 3 records, 0 skipped');
+  expect(await east.list('canary-west')).toEqual(before);
+  expect((await east.client.explain({ instance_id: 'west:b@front' })).summary).toContain(
+    'mirror west',
+  );
 });

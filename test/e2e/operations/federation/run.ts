@@ -9,7 +9,7 @@ import { Builds } from '../upgrade/builds.ts';
 import { runExample } from './example.ts';
 import { Federation } from './federation.ts';
 import { cutLink, lostQuorum, revokedToken, surviveKills, surviveOutage } from './outages.ts';
-import { drainWaitsForCaller, failOverAndBack } from './traffic.ts';
+import { drainWaitsForClient, drainWaitsForRequest, failOverAndBack } from './traffic.ts';
 
 /** The last version before mirrors and service definitions. */
 const EARLIER = '3b0f2b9';
@@ -35,7 +35,7 @@ function sdkTrials(build: string, main: () => string): readonly Trial[] {
   const sdk = (): string => pathToFileURL(join(dirname(main()), '../client/sdk.js')).href;
   return [
     ...inFederation(`failover, ${build} SDK`, (one) => failOverAndBack(one, sdk())),
-    ...inFederation(`drain, ${build} SDK`, (one) => drainWaitsForCaller(one, sdk())),
+    ...inFederation(`drain, ${build} SDK`, (one) => drainWaitsForClient(one, sdk())),
   ];
 }
 
@@ -55,6 +55,7 @@ try {
   const trials = [
     ...sdkTrials('current', () => join(repositoryRoot(), 'dist/cli/main.js')),
     ...earlierTrials,
+    ...inFederation('drain, requests in flight', drainWaitsForRequest),
     ...inFederation('outage: cut link', (one) => surviveOutage(one, cutLink)),
     ...inFederation('outage: no quorum', (one) => surviveOutage(one, lostQuorum)),
     ...inFederation('outage: revoked token', (one) => surviveOutage(one, revokedToken)),

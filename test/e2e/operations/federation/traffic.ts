@@ -2,11 +2,11 @@
 import { once } from 'node:events';
 import { createServer, type ServerResponse } from 'node:http';
 import type { AddressInfo } from 'node:net';
-import type * as Sdk from '../../../../src/client/sdk.ts';
+import { rollcall } from '../../../../src/client/sdk.ts';
 import { assert } from '../../../../src/lib/assert.ts';
 import { deferred } from '../../../../src/lib/deferred.ts';
 import type { SpawnedProgram } from '../../../support/spawned-program.ts';
-import type { Federation } from './federation.ts';
+import type { Federation, Site } from './federation.ts';
 
 async function drain(...programs: readonly SpawnedProgram[]): Promise<void> {
   for (const program of programs) program.kill('SIGTERM');
@@ -47,19 +47,46 @@ export async function failOverAndBack(federation: Federation, sdk: string): Prom
   return `${await federation.finishLoad()}; ${seen.length} lists, none empty`;
 }
 
+async function pendingAfter({ client }: Site, id: string, timeoutMs: number): Promise<number> {
+  const request = { instance_id: id, drain: { timeout_ms: timeoutMs } };
+  const limits = { attemptMs: timeoutMs + 5000, timeoutMs: timeoutMs + 5000 };
+  return (await client.deregister(request, limits)).watchers_pending;
+}
+
+const WATCHING_CLIENT = `
+  const { rollcall } = await import(process.argv[1]);
+  await rollcall().service('payment').ready();
+  console.log('ready');
+  process.stdin.resume();`;
+
+/**
+ * A drain in west waits until a paused client in east has applied the removal. That is all that an
+ * SDK without partial acknowledgements reports.
+ */
+export async function drainWaitsForClient(federation: Federation, sdk: string): Promise<string> {
+  const { east, west } = federation;
+  await west.put('payment', 'payment-1');
+  await federation.startMirror('synced');
+  await east.cli('failover payment payment-west');
+  const command = [process.execPath, '--input-type=module', '--eval', WATCHING_CLIENT, sdk];
+  const client = east.deployment.spawn(command);
+  await client.prints('ready');
+  client.kill('SIGSTOP');
+  await pendingAfter(west, 'payment-1', 1000);
+  await federation.observe('payment').shows('');
+  assert((await pendingAfter(west, 'payment-1', 3000)) === 1, 'the drain did not wait');
+  client.kill('SIGCONT');
+  assert((await pendingAfter(west, 'payment-1', 8000)) === 0, 'the drain did not end');
+  return 'waited until the client continued';
+}
+
 /** A drain in west lasts exactly as long as a request from a client in east. */
-export async function drainWaitsForCaller(federation: Federation, sdk: string): Promise<string> {
+export async function drainWaitsForRequest(federation: Federation): Promise<string> {
   const { east, west } = federation;
   let request = deferred<ServerResponse>();
   const server = createServer((_request, response) => request.resolve(response));
   await once(server.listen(0, '127.0.0.1'), 'listening');
-  const { rollcall } = (await import(sdk)) as typeof Sdk;
   const client = rollcall({ endpoints: east.cluster.endpoints });
-  const pendingAfter = async (id: string, timeoutMs: number): Promise<number> => {
-    const call = { instance_id: id, drain: { timeout_ms: timeoutMs } };
-    const limits = { attemptMs: timeoutMs + 5000, timeoutMs: timeoutMs + 5000 };
-    return (await west.client.deregister(call, limits)).watchers_pending;
-  };
   try {
     await federation.startMirror('synced');
     await east.cli('failover by-failover by-failover-west');
@@ -78,11 +105,15 @@ export async function drainWaitsForCaller(federation: Federation, sdk: string): 
       const body = service.fetch('/').then((response) => response.text());
       const response = await Promise.race([request.promise, body]);
       assert(typeof response !== 'string', `${called} was served by another server`);
-      assert((await pendingAfter(name, 2000)) === 1, `the drain did not wait for ${called}`);
-      assert(service.instances.length === 0, `${called} is still in rotation`);
+      await pendingAfter(west, name, 1000);
+      await federation.until(`the removal from ${called}`, () => service.instances.length === 0);
+      assert((await pendingAfter(west, name, 3000)) === 1, `the drain did not wait for ${called}`);
       response.end('done');
       assert((await body) === 'done', `the request to ${called} failed`);
-      assert((await pendingAfter(name, 10_000)) === 0, `the drain outlasted the call to ${called}`);
+      assert(
+        (await pendingAfter(west, name, 10_000)) === 0,
+        `the drain outlasted the call to ${called}`,
+      );
     }
     return `waited for calls to ${cases.map(([, called]) => called).join(', ')}`;
   } finally {
