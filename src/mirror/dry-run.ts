@@ -6,7 +6,7 @@ import { RecordTable, type Write } from './record-table.ts';
 import { SourceError, type SourceSink } from './source.ts';
 import { runTogether } from './tasks.ts';
 
-export interface PlannedChange {
+interface PlannedChange {
   readonly action: 'add' | 'update' | 'remove';
   readonly namespace: string;
   readonly service_name: string;

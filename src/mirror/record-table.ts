@@ -5,10 +5,10 @@ import { isLocalId, isOwnedBy, localId } from './record.ts';
 import { encodeBody, registeredBody, serviceOf } from './record-body.ts';
 import type { Lifecycle, SourceRecord } from './source.ts';
 
-export const MAX_RECORDS = 100_000;
+const MAX_RECORDS = 100_000;
 const MAX_SERVICE_LENGTH = 63;
 
-export interface Desired {
+interface Desired {
   readonly body: string;
   readonly lifecycle: Lifecycle;
   /** The number of the snapshot during or after which the source last sent the record. */
