@@ -118,10 +118,21 @@ const counters = [
   'watchResets',
   'watchMerges',
   'blockedSinks',
+  'redefinitions',
+  'reweightings',
+  'failovers',
+  'definitionsTooEarly',
+  'drains',
 ] as const;
 
 /** Only meaningful in runs with access control. */
-const accessCounters = ['grantsGiven', 'grantsEnded', 'rightsUsed', 'rightsRefused'] as const;
+const accessCounters = [
+  'grantsGiven',
+  'grantsEnded',
+  'rightsUsed',
+  'rightsRefused',
+  'definitionsDenied',
+] as const;
 
 const allCounters = [...counters, ...accessCounters];
 export type Counter = (typeof allCounters)[number];

@@ -3,6 +3,7 @@ import type { RegistryNode } from '../../src/ports/registry-node.ts';
 import { checkAccess } from '../support/checkers/access-checker.ts';
 import { checkAvailability, type Successes } from '../support/checkers/availability-checker.ts';
 import { checkHistory } from '../support/checkers/check-history.ts';
+import { checkDrains } from '../support/checkers/drain-checker.ts';
 import type { FinalList, History, JournalRecord, Violation } from '../support/checkers/history.ts';
 import { removeRecord } from '../support/checkers/instance-text.ts';
 import { verifyAddresses } from './ledgers/addresses.ts';
@@ -36,6 +37,7 @@ const TIMEOUT_MS = 6000;
  */
 const SILENCE_MS = 3400;
 const POLL_MS = 20;
+const SEND_ENTRY_MS = 10;
 const everyChange = {
   namespace: '*',
   serviceName: '',
@@ -73,6 +75,10 @@ export async function runPlan(plan: Plan, options: SimulationOptions = {}): Prom
       ...verdict.violations,
       ...checkAvailability(sim.health.readyTimes(), successesOf(sim)),
       ...sim.health.violations,
+      ...checkDrains(
+        sim.records.drains,
+        sim.watchers.flatMap(({ acking }) => acking ?? []),
+      ),
       ...verifyChecks(sim),
       ...verifyAddresses(sim.members),
       ...(sim.tenants === undefined ? [] : checkAccess(sim.tenants.history)),
@@ -97,7 +103,11 @@ async function converge(sim: Simulation, when: string): Promise<void> {
   const { plan, ledger } = sim;
   // A node that lost its state reapplies the whole log, using two thirds of its time.
   const applyingMs = 1.5 * ledger.committed.length * (plan.parameters.applyMs ?? 0);
-  const withinMs = CONVERGENCE_MS + applyingMs;
+  // Definitions lengthen the log, which a small window sends between sites a few entries at a time.
+  const { definitions, network, raftLimits } = plan.parameters;
+  const isSlow = definitions && network.sitesMs && raftLimits.maxInflightMessages === 2;
+  const sendingMs = isSlow ? ledger.committed.length * SEND_ENTRY_MS : 0;
+  const withinMs = CONVERGENCE_MS + applyingMs + sendingMs;
   await until(sim, withinMs, () => sim.converged, `everything converged ${when}`);
 }
 

@@ -4,7 +4,14 @@
 import { Command } from 'commander';
 import { defined } from '../../src/lib/assert.ts';
 import { runCampaign, speed, referenceSpeed } from './campaign.ts';
-import { drawGuardedPlan, drawCampaignPlan, drawPlan, type Plan, replayOf } from './plan/plan.ts';
+import {
+  drawGuardedPlan,
+  drawCampaignPlan,
+  drawPlan,
+  type Plan,
+  replayOf,
+  withDefinitions,
+} from './plan/plan.ts';
 import { readRegressions, writeRegression } from './plan/regression.ts';
 import { type RunReport, runPlan } from './run-plan.ts';
 import { shrinkPlan } from './plan/shrink.ts';
@@ -19,6 +26,7 @@ interface Options {
   readonly trace?: boolean;
   readonly shrink?: boolean;
   readonly guarded?: boolean;
+  readonly defined?: boolean;
 }
 
 const DEFAULT_CHAOS_MS = '7000';
@@ -44,8 +52,11 @@ async function runOne(plan: Plan, options: Options): Promise<void> {
   if (report.violations.length > 0) await fail(report, plan, options);
 }
 
-const drawnFor = (seed: number, options: Options, otherwise: typeof drawPlan): Plan =>
-  (options.guarded === true ? drawGuardedPlan : otherwise)(seed, Number(options.chaosMs));
+function drawnFor(seed: number, options: Options, otherwise: typeof drawPlan): Plan {
+  const draw = options.guarded === true ? drawGuardedPlan : otherwise;
+  const plan = draw(seed, Number(options.chaosMs));
+  return options.defined === true ? withDefinitions(plan) : plan;
+}
 
 async function runMany(options: Options): Promise<void> {
   const { seed, count, minutes } = options;
@@ -105,6 +116,7 @@ await new Command('npm run sim --')
   .option('--chaos-ms <n>', 'simulated milliseconds of faults', DEFAULT_CHAOS_MS)
   .option('--regression <name>', 'replay a file of test/sim/regressions instead')
   .option('--guarded', 'enable access control, with changing grants')
+  .option('--defined', 'add service definitions and drains')
   .option('--trace', 'print every event')
   .option('--shrink', 'shrink a failing plan and save it in test/sim/regressions')
   .action(async (options: Options, command: Command) => {

@@ -49,6 +49,7 @@ export class Simulation {
     readsBegun: [],
     beats: [],
     keeps: [],
+    drains: [],
   };
   readonly watchers: Watcher[] = [];
   readonly instances: InstanceFixture;
@@ -127,10 +128,12 @@ export class Simulation {
       fail,
       // Clients never contact non-members.
       machines: () => this.members,
+      voters: () => this.voters,
       leader: () => defined(this.#resolve('leader'), 'the cluster has machines'),
       diskFullSinceMs: () => shortage.knownSinceMs,
       generations: new KnownGenerations(),
       guard,
+      hasDefinitions: parameters.definitions === true,
       records: this.records,
       instances,
       trace: (who, what) => this.#trace(who, what),

@@ -1,6 +1,8 @@
 // Dispatches the client actions of a plan.
 import type { Random } from '../../../src/lib/random.ts';
 import { setCondition } from './checked.ts';
+import { changeDefinition } from './definer.ts';
+import { drain } from './drainer.ts';
 import { beatOnce, keep, registerAgain, serve } from './keeper.ts';
 import type { ClientAction } from '../plan/plan.ts';
 import { read, listPages } from './reader.ts';
@@ -20,6 +22,11 @@ export async function perform(
     case 'deregister':
     case 'setStatus':
       return write(env, { session, random, mark: `m${number}` }, action);
+    case 'define':
+    case 'undefine':
+      return changeDefinition(env, { session, random, mark: `m${number}` }, action);
+    case 'drain':
+      return drain(env, { session, random, mark: `m${number}` }, action.service);
     case 'registerAgain':
       return registerAgain(env, session, random, action.id);
     case 'beat':

@@ -3,6 +3,7 @@ import type { Random } from '../../../src/lib/random.ts';
 import { type Revision, revision } from '../../../src/lib/ids.ts';
 import type { Attempt } from '../../support/checkers/availability-checker.ts';
 import type {
+  DrainRecord,
   HeartbeatRecord,
   KeepAliveRecord,
   ReadRecord,
@@ -39,6 +40,7 @@ export interface Records {
   readonly readsBegun: Attempt[];
   readonly beats: HeartbeatRecord[];
   readonly keeps: KeepAliveRecord[];
+  readonly drains: DrainRecord[];
 }
 
 export interface ClientContext {
@@ -47,6 +49,8 @@ export interface ClientContext {
   readonly coverage: Coverage;
   readonly fail: (guarantee: string, evidence: string) => void;
   readonly machines: () => readonly Machine[];
+  /** The voters of the latest committed configuration. */
+  readonly voters: () => readonly Machine[];
   /** The current or most recent leader. */
   readonly leader: () => Machine;
   /**
@@ -56,6 +60,8 @@ export interface ClientContext {
   readonly generations: KnownGenerations;
   /** Undefined if access control is off. */
   readonly guard: Guard | undefined;
+  /** Whether instances have the attributes that service definitions select by. */
+  readonly hasDefinitions: boolean;
   readonly records: Records;
   /** The targets of active checks. */
   readonly instances: InstanceFixture;

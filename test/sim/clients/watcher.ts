@@ -1,8 +1,10 @@
 // A simulated watcher of all services or of one. When its stream ends, it resumes on the next node
 // with its resume token. A slow watcher applies backpressure by accepting one message at a time.
+// An acknowledging watcher takes time to apply each message, and drains must wait for it.
 import type { Random } from '../../../src/lib/random.ts';
 import { revision } from '../../../src/lib/ids.ts';
 import type { WatchCursor } from '../../../src/ports/watch-hub.ts';
+import type { AckingWatcher } from '../../support/checkers/drain-checker.ts';
 import type { WatchMessageRecord } from '../../support/checkers/history.ts';
 import type { Guard } from './guard.ts';
 import type { Machine } from '../machines/machine.ts';
@@ -18,6 +20,7 @@ const POLL_MS = 100;
 interface WatchOptions {
   readonly slowMs: number;
   readonly service: string;
+  readonly applyMs?: number;
 }
 
 export class Watcher {
@@ -29,6 +32,9 @@ export class Watcher {
   readonly #guard: Guard | undefined;
   readonly #random: Random;
   readonly #slowMs: number;
+  readonly #applyMs: number | undefined;
+  /** By stream, the interval in which it was known to be open on a running voter. */
+  readonly #connected = new Map<number, { readonly fromMs: number; readonly toMs: number }>();
   #position: number;
   #token = '';
   #stream = 0;
@@ -41,7 +47,7 @@ export class Watcher {
     env: ClientContext,
     name: string,
     random: Random,
-    { slowMs, service }: WatchOptions,
+    { slowMs, service, applyMs }: WatchOptions,
     guard?: Guard,
   ) {
     this.#env = env;
@@ -50,6 +56,7 @@ export class Watcher {
     this.service = service === '' ? undefined : service;
     this.#random = random;
     this.#slowMs = slowMs;
+    this.#applyMs = applyMs;
     this.#slow = slowMs > 0;
     this.#position = random.integer(0, env.machines().length);
     void this.#open();
@@ -57,6 +64,17 @@ export class Watcher {
 
   get revision(): number {
     return this.messages.findLast(({ more }) => !more)?.revision ?? -1;
+  }
+
+  /** The input of the drain checker; undefined if the watcher does not acknowledge. */
+  get acking(): AckingWatcher | undefined {
+    if (this.#applyMs === undefined) return undefined;
+    const spans = [...this.#connected.values()];
+    const absences = [0, ...spans.map(({ toMs }) => toMs)].map((fromMs, at) => ({
+      fromMs,
+      toMs: spans[at]?.fromMs ?? Infinity,
+    }));
+    return { watcher: this.name, messages: this.messages, absences };
   }
 
   /** Stops applying backpressure. */
@@ -82,6 +100,8 @@ export class Watcher {
       const sink = new Sink(this.#env, process, {
         stop: () => stream !== this.#stream,
         slow: () => (this.#slow ? this.#slowMs * this.#random.next() : 0),
+        applyMs: () =>
+          this.#applyMs === undefined ? undefined : this.#applyMs * this.#random.next(),
         receive: (bytes) => this.#receive(bytes),
         ended: () => this.#reopen(stream),
       });
@@ -96,9 +116,9 @@ export class Watcher {
           resumeToken,
           format: simWatchFormat,
           sink,
-          acknowledges: false,
+          acknowledges: this.#applyMs !== undefined,
         });
-      this.#monitor(machine, process, stream);
+      this.#monitor(machine, process, stream, timeline.nowMs);
     });
     if (reply.kind !== 'value') {
       await timeline.sleep(REOPEN_MS, undefined, 'watcher waits');
@@ -107,12 +127,14 @@ export class Watcher {
   }
 
   /** Breaks the connection when the server process dies. */
-  #monitor(machine: Machine, process: Process, stream: number): void {
-    const { timeline } = this.#env;
+  #monitor(machine: Machine, process: Process, stream: number, fromMs: number): void {
+    const { timeline, voters } = this.#env;
+    const isCounted = voters().includes(machine);
+    if (isCounted) this.#connected.set(stream, { fromMs, toMs: timeline.nowMs });
     timeline.after(POLL_MS, undefined, 'watcher polls', () => {
       if (stream !== this.#stream) return;
-      if (machine.process === process) this.#monitor(machine, process, stream);
-      else this.#reopen(stream);
+      if (machine.process !== process) return this.#reopen(stream);
+      this.#monitor(machine, process, stream, isCounted ? fromMs : timeline.nowMs);
     });
   }
 
@@ -137,6 +159,8 @@ export class Watcher {
 interface SinkHost {
   readonly stop: () => boolean;
   readonly slow: () => number;
+  /** The time to apply the next message; undefined if the watcher does not acknowledge. */
+  readonly applyMs: () => number | undefined;
   readonly receive: (bytes: Uint8Array) => void;
   readonly ended: () => void;
 }
@@ -161,9 +185,12 @@ class Sink {
       return true;
     }
     // Deliver in order, regardless of the individual delays.
-    this.#lastMs = Math.max(this.#lastMs, timeline.nowMs + api.delayMs());
+    const applyMs = this.#host.applyMs();
+    this.#lastMs = Math.max(this.#lastMs, timeline.nowMs + api.delayMs() + (applyMs ?? 0));
     timeline.at(this.#lastMs, undefined, 'watch message', () => {
-      if (!this.#host.stop()) this.#host.receive(message);
+      if (this.#host.stop()) return;
+      this.#host.receive(message);
+      if (applyMs !== undefined) this.#acknowledge(message);
     });
     const slowMs = this.#host.slow();
     if (slowMs === 0) return true;
@@ -173,6 +200,14 @@ class Sink {
       else this.cursor?.drained();
     });
     return false;
+  }
+
+  #acknowledge(message: Uint8Array): void {
+    const { revision: at, more } = decodeWatchMessage(message);
+    if (more) return;
+    this.#env.timeline.after(this.#env.api.delayMs(), this.#process, 'acknowledgement', () =>
+      this.cursor?.acknowledge(revision(at)),
+    );
   }
 
   end(): void {

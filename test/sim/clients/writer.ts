@@ -1,10 +1,11 @@
 // Writes of the simulated clients. A write is retried on other nodes with the same request id until
 // its outcome is known, and then once more.
 import type { Revision } from '../../../src/lib/ids.ts';
-import type { Random } from '../../../src/lib/random.ts';
+import { type Random, seededRandom } from '../../../src/lib/random.ts';
 import type { ApplyResult, CommandBody } from '../../../src/registry/index.ts';
 import type { WriteEffect, WriteRecord } from '../../support/checkers/history.ts';
-import { itemOf } from '../../unit/registry/fixtures.ts';
+import { drawAttributes } from '../../support/definition-draws.ts';
+import { type ItemFields, itemOf } from '../../unit/registry/fixtures.ts';
 import { effectOf, idsOf, type WriteAction } from '../../support/write-action.ts';
 import { checkedPart, mayFail } from './checked.ts';
 import { isCertain } from './sim-api.ts';
@@ -45,7 +46,7 @@ export async function write(env: ClientContext, job: WriteJob, action: WriteActi
     action.kind === 'register' && action.ids.length > 1
       ? env.generations.of('', 'any')
       : env.generations.of(idsOf(action)[0] ?? '', action.generation);
-  const body = bodyOf(action, job.mark, generation);
+  const body = bodyOf(env, action, job.mark, generation);
   const invokedAtMs = timeline.nowMs;
   const attempts = await attempt(env, job, body, action.retries);
   const { outcome, result } = attempts;
@@ -166,12 +167,20 @@ function remember(env: ClientContext, body: CommandBody): void {
   bodies.set(env, known);
 }
 
-function bodyOf(action: WriteAction, mark: string, generation: Revision): CommandBody {
+function bodyOf(
+  { hasDefinitions }: ClientContext,
+  action: WriteAction,
+  mark: string,
+  generation: Revision,
+): CommandBody {
   const namespace = 'default';
   switch (action.kind) {
     case 'register': {
       const { service, ttlMs } = action;
-      const items = action.ids.map((instanceId) => item(instanceId, service, ttlMs, mark));
+      const items = action.ids.map((instanceId) => {
+        const fields = fieldsOf(instanceId, service, ttlMs, mark);
+        return itemOf(hasDefinitions ? withAttributes(fields, mark) : fields);
+      });
       const [first] = items;
       if (items.length !== 1 || first === undefined) return { kind: 'registerBatch', items };
       return { kind: 'register', item: first, ifGeneration: generation };
@@ -199,12 +208,24 @@ function padding(mark: string): string {
   return '.'.repeat(number % 2 === 0 ? (number * 197) % 1200 : 0);
 }
 
-function item(instanceId: string, serviceName: string, ttlMs: number, mark: string) {
+function fieldsOf(
+  instanceId: string,
+  serviceName: string,
+  ttlMs: number,
+  mark: string,
+): ItemFields {
   const metadata = new Map([
     ['mark', mark],
     ['padding', padding(mark)],
   ]);
   const number = Number(mark.slice(1)) % 5;
   const ports = new Map([[`p${number % 2}`, 9000 + number]]);
-  return itemOf({ serviceName, instanceId, ttlMs, metadata, ports, ...checkedPart(instanceId) });
+  return { serviceName, instanceId, ttlMs, metadata, ports, ...checkedPart(instanceId) };
+}
+
+/** Copies multiply the data in snapshots, so the padding shrinks to keep their transfer time. */
+function withAttributes(fields: ItemFields, mark: string): ItemFields {
+  const { metadata, ...attributes } = drawAttributes(seededRandom(Number(mark.slice(1))));
+  const all = { mark, padding: '.'.repeat(padding(mark).length / 4), ...metadata };
+  return { ...fields, ...attributes, metadata: new Map(Object.entries(all)) };
 }

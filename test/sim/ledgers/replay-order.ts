@@ -1,6 +1,6 @@
 // Derives the changes of each revision by replaying the committed log, independently of what
 // watchers received. The reference model in test/unit/registry runs alongside, to catch bugs that
-// affect all nodes equally (G2, G4, G10).
+// affect all nodes equally (G2, G4, G10, G22).
 import { isDeepStrictEqual } from 'node:util';
 import { entryCommand, entryLevel } from '../../../src/ports/entry-content.ts';
 import type { LogEntry } from '../../../src/raft/index.ts';
@@ -13,11 +13,13 @@ import {
   FIRST_LEVEL,
   JOURNAL_LEVEL,
 } from '../../../src/registry/index.ts';
+import { differences } from '../../support/checkers/definition-checker.ts';
 import type { ChangeRecord, Violation } from '../../support/checkers/history.ts';
 import { removeRecord } from '../../support/checkers/instance-text.ts';
 import { type NaiveLimits, NaiveRegistry } from '../../unit/registry/naive-registry.ts';
 import type { Counter } from '../coverage.ts';
 import { contentOf, putRecord } from '../clients/record-text.ts';
+import { seenIn } from './definitions.ts';
 
 export interface ReplayedOrder {
   readonly order: readonly (readonly ChangeRecord[])[];
@@ -27,7 +29,7 @@ export interface ReplayedOrder {
   readonly journalFrom: number;
   /** Revisions that changed only grants. */
   readonly empty: readonly number[];
-  /** One counter for each command that changed an instance's health. */
+  /** One counter for each command that changed an instance's health or a defined service. */
   readonly counters: readonly Counter[];
 }
 
@@ -45,6 +47,7 @@ export function replayOrder(
   const counters: Counter[] = [];
   const empty: number[] = [];
   let journalFrom = Infinity;
+  let hasDefinitions = false;
   const fail = (evidence: string): void => {
     if (violations.length < MAX_VIOLATIONS) violations.push({ guarantee: 'meaning', evidence });
   };
@@ -56,13 +59,19 @@ export function replayOrder(
     if (command === undefined) continue;
     const { result, group } = registry.apply(command);
     const expected = naive.apply(decodeCommand(entry.payload));
-    if (group !== undefined) counters.push(...countersOf(command));
+    if (group !== undefined)
+      counters.push(...countersOf(command), ...derivedCounters(group.changes));
     if (command.body.kind === 'allocate') counters.push('allocations');
     // Virtual addresses are checked on the nodes, in addresses.ts.
     const isModelled = command.body.kind !== 'allocate';
     if (isModelled && !isDeepStrictEqual(plain(result), plain(expected))) {
       const evidence = `entry ${index} returned ${JSON.stringify(result)}, but the model returned ${JSON.stringify(expected)}`;
       fail(evidence);
+    }
+    hasDefinitions ||= command.body.kind === 'putDefinition';
+    if (hasDefinitions) {
+      const resolved = naive.definitions.resolve(naive.instances.values());
+      for (const text of differences(seenIn(registry), resolved)) fail(`entry ${index}: ${text}`);
     }
     if (group !== undefined) {
       order.push(group.changes.flatMap((change) => changesOf(change, command.header.from)));
@@ -80,8 +89,9 @@ export function replayOrder(
     fail(`${registry.instanceCount} instances are left instead of ${naive.instances.size}`);
   }
   for (const { namespace, instanceId, generation, status } of naive.instances.values()) {
+    // With definitions, the statuses were compared after each entry.
     const record = registry.get(namespace, instanceId);
-    if (record?.generation === generation && record.status === status) continue;
+    if (record?.generation === generation && (hasDefinitions || record.status === status)) continue;
     fail(`${instanceId} is left in generation ${record?.generation}, ${record?.status}`);
   }
   return { order, violations, forgotten, journalFrom, empty, counters };
@@ -95,6 +105,17 @@ function countersOf({ body }: Command): readonly Counter[] {
   if (body.kind === 'verdict') return ['verdicts'];
   return body.kind === 'expire' && body.reason !== undefined ? ['checksFailed'] : [];
 }
+
+const DERIVED = {
+  definition: 'redefinitions',
+  split: 'reweightings',
+  failover: 'failovers',
+} as const;
+
+const derivedCounters = (changes: readonly Change[]): readonly Counter[] =>
+  Object.entries(DERIVED).flatMap(([cause, counter]) =>
+    changes.some(({ reason }) => reason === cause) ? [counter] : [],
+  );
 
 /**
  * The changes as an unfiltered watcher receives them. A move between services is a removal and a

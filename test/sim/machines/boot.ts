@@ -10,6 +10,7 @@ import type { NodeOptions, RegistryNode } from '../../../src/ports/registry-node
 import { openWal } from '../../../src/storage/wal/open-wal.ts';
 import type { InstanceFixture } from '../../support/instance-fixture.ts';
 import { rangeOf } from '../ledgers/addresses.ts';
+import { observeDefinitions } from '../ledgers/definitions.ts';
 import type { Coverage } from '../coverage.ts';
 import type { Garble } from '../faults/garble.ts';
 import type { RaftLedger } from '../ledgers/ledger.ts';
@@ -137,11 +138,19 @@ export async function boot(env: MachineContext, options: BootOptions): Promise<R
     retention: parameters.retention,
     scrubPauseMs: SCRUB_REST_MS,
     virtualRange: rangeOf(id),
+    holdCommandLevel: timeline.nowMs < (parameters.holdLevelUntilMs ?? 0),
   });
   clocks.set(node, clock);
+  instrument(env, node, options);
+  return node;
+}
+
+function instrument(env: MachineContext, node: RegistryNode, { id, process }: BootOptions): void {
+  const { timeline, parameters, fail } = env;
   if (parameters.applyMs !== undefined)
     addApplyCost(node, parameters.applyMs, { timeline, process });
-  return node;
+  if (parameters.definitions === true)
+    observeDefinitions(id, node.registry, ({ guarantee, evidence }) => fail(guarantee, evidence));
 }
 
 /** Makes each applied command take simulated CPU time. */

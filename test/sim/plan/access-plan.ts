@@ -22,17 +22,25 @@ const rightsIn = (service: string, ...rights: readonly Right[]): readonly string
 const allIn = (service: string): readonly string[] =>
   rightsIn(service, 'read', 'register', 'deregister', 'operate');
 
+/** The services that have only copies. */
+const READ_COPIES = ['read front', 'read edge'];
+
 /** The permission to operate the cluster. */
 export const OPERATE = 'operate *';
 
 export const policies = {
-  everything: policy('all:*', ...allIn('orders'), ...allIn('invoices'), OPERATE),
+  everything: policy('all:*', ...allIn('orders'), ...allIn('invoices'), ...READ_COPIES, OPERATE),
   service: policy('all:default/orders', ...allIn('orders')),
   beginning: policy(
     'register,deregister:default/inv*',
     ...rightsIn('invoices', 'read', 'register', 'deregister'),
   ),
-  reader: policy('read:default/*', ...rightsIn('orders', 'read'), ...rightsIn('invoices', 'read')),
+  reader: policy(
+    'read:default/*',
+    ...rightsIn('orders', 'read'),
+    ...rightsIn('invoices', 'read'),
+    ...READ_COPIES,
+  ),
   mixed: policy(
     'read:default/invoices register:default/orders',
     ...rightsIn('invoices', 'read'),

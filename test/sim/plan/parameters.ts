@@ -58,6 +58,10 @@ export interface Parameters {
   readonly operationsOfOperatorPerSecond: number;
   /** Clock rates differ from 1 by at most this. */
   readonly maxDrift: number;
+  /** Whether the plan has service definitions, and its instances the attributes that they select. */
+  readonly definitions?: true;
+  /** Nodes that start before this time hold the command level. Default: 0. */
+  readonly holdLevelUntilMs?: number;
 }
 
 function pick<T>(random: Random, choices: readonly [T, ...T[]]): T {

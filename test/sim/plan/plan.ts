@@ -9,6 +9,7 @@ import type { Condition } from '../../support/instance-fixture.ts';
 import type { WriteAction } from '../../support/write-action.ts';
 import { type AccessAction, drawAccess } from './access-plan.ts';
 import { drawDamages } from './damage-plan.ts';
+import { type DefinitionAction, drawDefinitions } from './definition-plan.ts';
 import {
   drawFault,
   drawForgetfulDisks,
@@ -25,6 +26,7 @@ export type KeepTarget = 'all' | 'any' | 'leader';
 
 export type ClientAction =
   | WriteAction
+  | DefinitionAction
   /** Repeats the last acknowledged registration. */
   | { readonly kind: 'registerAgain'; readonly id: string }
   | { readonly kind: 'beat'; readonly id: string; readonly generation: GenerationChoice }
@@ -70,6 +72,8 @@ interface Watching {
   readonly kind: 'watch';
   readonly slowMs: number;
   readonly service: string;
+  /** If set, the watcher acknowledges each message, after taking up to this long to apply it. */
+  readonly applyMs?: number;
 }
 
 export interface Planned {
@@ -135,18 +139,56 @@ export function drawGuardedPlan(seed: number, chaosMs: number): Plan {
   return { seed, parameters, actions };
 }
 
-/** In a range of seeds, every sixth has access control. */
-const GUARDED_EVERY = 6;
+/** The same plan with service definitions and drains. */
+export function withDefinitions(plan: Plan): Plan {
+  const { seed, parameters, actions } = plan;
+  if (parameters.definitions === true) return plan;
+  const { drawn, holdLevelUntilMs } = drawDefinitions(seed, parameters, isGuarded(plan));
+  const added = drawn.map(
+    ([atMs, client, action], position): Planned => ({
+      atMs: Math.round(atMs),
+      number: actions.length + position,
+      client,
+      action,
+    }),
+  );
+  return {
+    seed,
+    parameters: { ...forLargerStates(parameters), definitions: true, holdLevelUntilMs },
+    actions: [...actions, ...added].toSorted((a, b) => a.atMs - b.atMs),
+  };
+}
 
-export const drawCampaignPlan = (seed: number, chaosMs: number): Plan =>
-  seed % GUARDED_EVERY === 0 ? drawGuardedPlan(seed, chaosMs) : drawPlan(seed, chaosMs);
+/**
+ * Copies make snapshots several times larger, so that they have more than one large chunk. A narrow
+ * link must carry a chunk before the snapshot is closed as idle.
+ */
+function forLargerStates(parameters: Parameters): Parameters {
+  const { network, retention } = parameters;
+  if (network.bytesPerMs === undefined) return parameters;
+  const idleSnapshotMs = Math.max(retention.idleSnapshotMs ?? 0, 2000);
+  return {
+    ...parameters,
+    network: { ...network, bytesPerMs: 2 * network.bytesPerMs },
+    retention: { ...retention, idleSnapshotMs },
+  };
+}
+
+/** In a range of seeds, every sixth has access control, and two of five have definitions. */
+const GUARDED_EVERY = 6;
+const hasDefinitions = (seed: number): boolean => seed % 5 === 2 || seed % 5 === 3;
+
+export function drawCampaignPlan(seed: number, chaosMs: number): Plan {
+  const plan = (seed % GUARDED_EVERY === 0 ? drawGuardedPlan : drawPlan)(seed, chaosMs);
+  return hasDefinitions(seed) ? withDefinitions(plan) : plan;
+}
 
 export const isGuarded = ({ actions }: Plan): boolean =>
   actions.some(({ action }) => action.kind === 'access');
 
 /** How to replay a generated plan from the command line. */
 export const replayOf = (plan: Plan): string =>
-  `npm run sim -- --seed ${plan.seed}${isGuarded(plan) ? ' --guarded' : ''}`;
+  `npm run sim -- --seed ${plan.seed}${isGuarded(plan) ? ' --guarded' : ''}${plan.parameters.definitions ? ' --defined' : ''}`;
 
 export function drawPlan(seed: number, chaosMs: number): Plan {
   const drawn = drawParameters(seed, chaosMs);

@@ -61,3 +61,10 @@ test('a watcher that was disconnected during the drain is exempt', () => {
   expect(checkDrains(drained(120), absent(50, 90))).toHaveLength(1);
   expect(checkDrains(drained(120), absent(125, 140))).toHaveLength(1);
 });
+
+test('a watcher that still holds a copy of the instance is a violation', () => {
+  const copy = { atMs: 10, reset: true, changes: [put('HEALTHY', 'a@web')] };
+  const watcher = watcherOf([copy, { atMs: 200, changes: [{ ...removal, instanceId: 'a@web' }] }]);
+  expect(checkDrains(drained(199), [watcher])).toMatchObject([{ guarantee: 'G19' }]);
+  expect(checkDrains(drained(200), [watcher])).toEqual([]);
+});

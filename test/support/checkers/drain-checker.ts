@@ -1,6 +1,6 @@
 // Checks G19: once a drain returns with no pending watchers, no acknowledging watcher considers the
-// instance healthy. All times use one clock. A watcher records a message when it applies it, before
-// acknowledging it.
+// instance or a copy of it healthy. All times use one clock. A watcher records a message when it
+// applies it, before acknowledging it.
 import type { DrainRecord, LookupRecord, Violation, WatchMessageRecord } from './history.ts';
 import { addressOf } from './instance-text.ts';
 
@@ -35,7 +35,12 @@ export function checkDrains(
   });
 }
 
-/** When a watcher last stopped considering each instance healthy; Infinity if it never did. */
+const originalOf = (id: string): string => id.split('@', 1)[0] ?? id;
+
+/**
+ * When a watcher last stopped considering each instance and all its copies healthy; Infinity if it
+ * never did.
+ */
 function healthyUntil(
   messages: readonly WatchMessageRecord[],
   ids: ReadonlySet<string>,
@@ -45,8 +50,8 @@ function healthyUntil(
   for (const { atMs, reset, more, changes } of messages) {
     if (reset) resetIds = new Set();
     for (const { kind, instanceId, content } of changes) {
-      if (!ids.has(instanceId)) continue;
-      const healthy = kind === 'put' && content.split(' ', 2)[1] === 'HEALTHY';
+      if (!ids.has(originalOf(instanceId))) continue;
+      const healthy = kind === 'put' && content.split(' ', 2)[1]?.toUpperCase() === 'HEALTHY';
       if (resetIds !== undefined) {
         if (healthy) resetIds.add(instanceId);
         else resetIds.delete(instanceId);
@@ -58,6 +63,9 @@ function healthyUntil(
     for (const [id, ms] of until) if (ms === Infinity && !resetIds.has(id)) until.set(id, atMs);
     for (const id of resetIds) until.set(id, Infinity);
     resetIds = undefined;
+  }
+  for (const [id, ms] of until) {
+    until.set(originalOf(id), Math.max(ms, until.get(originalOf(id)) ?? 0));
   }
   return until;
 }

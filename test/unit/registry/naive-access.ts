@@ -2,6 +2,7 @@
 // and one check per kind of command.
 import type { ApplyResult, Command, CommandBody, Rule } from '../../../src/registry/index.ts';
 import { rev } from './fixtures.ts';
+import type { NaiveDefinitions } from './naive-definitions.ts';
 
 interface NaiveGrant {
   readonly number: number;
@@ -19,6 +20,11 @@ const matches = (pattern: string, name: string): boolean =>
 export class NaiveAccess {
   isClosed = false;
   readonly #grants = new Map<string, NaiveGrant>();
+  readonly #definitions: NaiveDefinitions;
+
+  constructor(definitions: NaiveDefinitions) {
+    this.#definitions = definitions;
+  }
 
   /** Returns undefined if permitted. Only the kind of a denial is significant. */
   denial(command: Command, revision: number, serviceOf: ServiceOf): ApplyResult | undefined {
@@ -40,10 +46,11 @@ export class NaiveAccess {
       case 'verdict':
       case 'silence':
       case 'allocate':
-      // Tested in definitions/access.test.ts.
+        return undefined;
       case 'putDefinition':
       case 'deleteDefinition':
-        return undefined;
+        if (grant === undefined) return unknown;
+        return this.#mayDefine(body, may) ? undefined : denied;
       case 'makeGrant':
       case 'changeGrant':
       case 'revokeGrant': {
@@ -85,6 +92,22 @@ export class NaiveAccess {
         return service === undefined && mayAll ? undefined : { kind: 'notFound', revision: now };
       }
     }
+  }
+
+  /** Only the pattern `*` matches the service `*`, which stands for the whole namespace. */
+  #mayDefine(
+    body: Extract<CommandBody, { readonly kind: `${string}Definition` }>,
+    may: (right: Right, namespace: string, service: string) => boolean,
+  ): boolean {
+    const isPut = body.kind === 'putDefinition';
+    const { namespace, name } = isPut ? body.definition : body;
+    const { selector, failover = [] } =
+      (isPut ? body.definition : this.#definitions.get(name)) ?? {};
+    const selected = selector?.services.length === 0 ? ['*'] : (selector?.services ?? []);
+    return (
+      may('operate', namespace, name) &&
+      [...selected, ...failover].every((service) => may('read', namespace, service))
+    );
   }
 
   /**

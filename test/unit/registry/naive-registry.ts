@@ -15,11 +15,11 @@ import {
   type Status,
   type CheckResultItem,
 } from '../../../src/registry/index.ts';
-import { isDefinitionCommand } from '../../../src/registry/definitions/apply-definition.ts';
 import { isAccessCommand } from '../../../src/registry/access/apply-access.ts';
 import { deriveStatus } from '../../../src/registry/status.ts';
 import { hex, rev } from './fixtures.ts';
 import { NaiveAccess, type ServiceOf } from './naive-access.ts';
+import { NaiveDefinitions } from './naive-definitions.ts';
 import { type NaiveDeduplicationEntry, NaiveDeduplicationTable } from './naive-deduplication.ts';
 
 export interface NaiveInstance {
@@ -76,7 +76,8 @@ export class NaiveRegistry {
   /** Instances removed during maintenance, with the time of removal. From level 2 on. */
   #overrides = new Map<string, number>();
   readonly #dedup: NaiveDeduplicationTable;
-  readonly #access = new NaiveAccess();
+  readonly definitions = new NaiveDefinitions();
+  readonly #access = new NaiveAccess(this.definitions);
   level = 1;
   constructor(limits: NaiveLimits) {
     this.#limits = limits;
@@ -130,8 +131,19 @@ export class NaiveRegistry {
       this.revision = granted.revision;
       return granted;
     }
+    const { body, header } = command;
+    if (body.kind === 'putDefinition' || body.kind === 'deleteDefinition') {
+      const result = this.definitions.apply(
+        body,
+        header,
+        [...this.instances.values()],
+        this.revision,
+      );
+      this.revision = result.revision;
+      return result;
+    }
     const before = new Map(this.instances);
-    const result = this.#execute(command.body, command.header.unixTimeMs);
+    const result = this.#execute(body, header.unixTimeMs);
     this.#bumpRevision(before);
     return result;
   }
@@ -157,12 +169,14 @@ export class NaiveRegistry {
     }
   }
 
-  #execute(body: CommandBody, unixMs: number): ApplyResult {
+  #execute(
+    body: Exclude<CommandBody, { readonly kind: `${string}Definition` }>,
+    unixMs: number,
+  ): ApplyResult {
     const now = rev(this.revision);
     const next = rev(this.revision + 1);
     // Virtual addresses are tested in virtual-addresses.test.ts.
     if (isAccessCommand(body)) throw new Error('handled by naive-access.ts');
-    if (isDefinitionCommand(body)) throw new Error('tested in definitions/');
     if (body.kind === 'allocate') return { kind: 'noted', revision: now, count: 0 };
     if (body.kind === 'register') {
       const { item, ifGeneration, ifAbsent = false } = body;

@@ -1,0 +1,262 @@
+// Checks G22: the instances that clients see equal the service definitions resolved from scratch.
+// Follows routing.proto and shares no code with the registry. Covers one namespace, below the limits.
+import type { Violation } from './history.ts';
+
+export interface ModelSelector {
+  readonly services: readonly string[];
+  readonly tags: readonly string[];
+  readonly metadata: ReadonlyMap<string, string>;
+  /** '' matches any value. */
+  readonly version: string;
+  readonly zone: string;
+  readonly region: string;
+}
+
+interface ModelPort {
+  readonly name: string;
+  readonly targetPort: number;
+  readonly targetName: string;
+}
+
+export interface ModelDefinition {
+  readonly name: string;
+  readonly selector: ModelSelector | undefined;
+  readonly ports: readonly ModelPort[];
+  readonly split: readonly { readonly selector: ModelSelector; readonly percent: number }[];
+  readonly failover: readonly string[];
+  /** At least 1. */
+  readonly minHealthy: number;
+}
+
+/** An instance as it was registered, with its own status, or as clients see it. */
+export interface ModelInstance extends Omit<ModelSelector, 'services'> {
+  readonly serviceName: string;
+  readonly instanceId: string;
+  readonly host: string;
+  readonly port: number;
+  readonly ports: ReadonlyMap<string, number>;
+  readonly weight: number;
+  readonly registeredWeight: number;
+  readonly copyOf: string;
+  /** In lower case. */
+  readonly status: string;
+  readonly generation: number;
+  readonly ttlMs: number;
+  readonly checks: readonly unknown[];
+}
+
+/** The fields of DefinitionStatus that depend only on the instances. */
+interface ModelStatus {
+  readonly healthy: number;
+  readonly total: number;
+  readonly copies: number;
+  readonly activeFailover: readonly string[];
+  readonly splitHealthy: readonly number[];
+}
+
+export interface Resolution {
+  readonly instances: readonly ModelInstance[];
+  readonly status: ModelStatus;
+}
+
+const WEIGHT_PER_PERCENT = 600;
+const DATACENTER_KEY = 'rollcall.datacenter';
+const MAX_VIOLATIONS = 5;
+
+const isHealthy = ({ status }: ModelInstance): boolean => status === 'healthy';
+const sum = (numbers: readonly number[]): number => numbers.reduce((all, one) => all + one, 0);
+
+const hasAttributes = (selector: ModelSelector, instance: ModelInstance): boolean =>
+  selector.tags.every((tag) => instance.tags.includes(tag)) &&
+  [...selector.metadata].every(([key, value]) => instance.metadata.get(key) === value) &&
+  (['version', 'zone', 'region'] as const).every(
+    (field) => selector[field] === '' || selector[field] === instance[field],
+  );
+
+function isSelected({ name, selector }: ModelDefinition, instance: ModelInstance): boolean {
+  if (selector === undefined || instance.serviceName === name) return false;
+  if (!hasAttributes(selector, instance)) return false;
+  if (selector.services.length > 0) return selector.services.includes(instance.serviceName);
+  return !instance.metadata.has(DATACENTER_KEY) || selector.metadata.has(DATACENTER_KEY);
+}
+
+const copyInto = (serviceName: string, original: ModelInstance): ModelInstance => ({
+  ...original,
+  serviceName,
+  instanceId: `${original.instanceId}@${serviceName}`,
+  copyOf: original.instanceId,
+  ttlMs: 0,
+  checks: [],
+});
+
+/** Returns nothing if the instance lacks the main port. */
+function withPorts(maps: readonly ModelPort[], instance: ModelInstance): readonly ModelInstance[] {
+  if (maps.length === 0) return [instance];
+  const targets = maps.map(({ targetPort, targetName }) =>
+    targetName === '' ? targetPort || instance.port : instance.ports.get(targetName),
+  );
+  const ports = new Map<string, number>();
+  for (const [at, { name }] of maps.entries()) {
+    const target = targets[at];
+    if (name !== '' && target !== undefined) ports.set(name, target);
+  }
+  const [port] = targets;
+  return port === undefined ? [] : [{ ...instance, port, ports }];
+}
+
+/** The position of the instance's subset; -1 for the other members. */
+const subsetOf = ({ split }: ModelDefinition, instance: ModelInstance): number =>
+  split.findIndex(({ selector }) => hasAttributes(selector, instance));
+
+const remainderOf = ({ split }: ModelDefinition): number =>
+  100 - sum(split.map(({ percent }) => percent));
+
+/** `rest` is the percentage of the members that are in no subset. */
+const percentOf = (
+  definition: ModelDefinition,
+  instance: ModelInstance,
+  rest = remainderOf(definition),
+): number => definition.split[subsetOf(definition, instance)]?.percent ?? rest;
+
+function applySplit(
+  definition: ModelDefinition,
+  members: readonly ModelInstance[],
+  rest: number,
+): readonly ModelInstance[] {
+  if (definition.split.length === 0) return members;
+  return members.map((registered) => {
+    const member = { ...registered, registeredWeight: registered.weight };
+    if (!isHealthy(member)) return member;
+    const percent = percentOf(definition, member, rest);
+    if (percent === 0) return { ...member, status: 'starting' };
+    const subset = subsetOf(definition, member);
+    const peers = members.filter((one) => isHealthy(one) && subsetOf(definition, one) === subset);
+    const total = sum(peers.map(({ weight }) => weight));
+    const weight = Math.max(1, Math.round((WEIGHT_PER_PERCENT * percent * member.weight) / total));
+    return { ...member, weight };
+  });
+}
+
+/** Resolves one of the `definitions` against the `registered` instances. */
+export function resolveService(
+  definition: ModelDefinition,
+  definitions: readonly ModelDefinition[],
+  registered: readonly ModelInstance[],
+  rest = remainderOf(definition),
+): Resolution {
+  const { name, ports, split, failover, minHealthy } = definition;
+  const members = [
+    ...registered.filter(({ serviceName }) => serviceName === name),
+    ...registered
+      .filter((one) => isSelected(definition, one))
+      .flatMap((one) => withPorts(ports, copyInto(name, one))),
+  ];
+  const activeFailover: string[] = [];
+  for (const service of failover) {
+    if (applySplit(definition, members, rest).filter(isHealthy).length >= minHealthy) break;
+    const source = definitions.find((one) => one.name === service);
+    const joining = registered
+      .filter((one) => one.serviceName === service && isHealthy(one))
+      .filter((one) => source === undefined || percentOf(source, one) > 0)
+      .filter((one) => percentOf(definition, one, rest) > 0)
+      .filter((one) => !members.some(({ copyOf }) => copyOf === one.instanceId));
+    members.push(...joining.map((one) => copyInto(name, one)));
+    if (joining.length > 0) activeFailover.push(service);
+  }
+  const instances = applySplit(definition, members, rest);
+  const healthy = instances.filter(isHealthy);
+  if (rest === 0 && healthy.length === 0) {
+    return resolveService(definition, definitions, registered, 100);
+  }
+  const subsets = split.length === 0 ? [] : [...split.keys(), -1];
+  const status = {
+    healthy: healthy.length,
+    total: instances.length,
+    copies: instances.filter(({ copyOf }) => copyOf !== '').length,
+    activeFailover,
+    splitHealthy: subsets.map(
+      (at) => healthy.filter((one) => subsetOf(definition, one) === at).length,
+    ),
+  };
+  return { instances, status };
+}
+
+/** Every instance that clients must see. */
+export const resolveAll = (
+  definitions: readonly ModelDefinition[],
+  registered: readonly ModelInstance[],
+): readonly ModelInstance[] => [
+  ...registered.filter(({ serviceName }) => !definitions.some(({ name }) => name === serviceName)),
+  ...definitions.flatMap((one) => resolveService(one, definitions, registered).instances),
+];
+
+/** The simulator compares the same instances after every command. */
+const texts = new WeakMap<object, string>();
+
+function textOf(collection: readonly string[] | ReadonlyMap<string, string | number>): string {
+  const text = texts.get(collection) ?? [...collection].map(String).toSorted().join(' ');
+  texts.set(collection, text);
+  return text;
+}
+
+const COMPARED = Object.entries<(instance: ModelInstance) => string | number>({
+  service: (one) => one.serviceName,
+  status: (one) => one.status,
+  weight: (one) => one.weight,
+  registered_weight: (one) => one.registeredWeight,
+  copy_of: (one) => one.copyOf,
+  generation: (one) => one.generation,
+  host: (one) => one.host,
+  port: (one) => one.port,
+  ports: (one) => textOf(one.ports),
+  metadata: (one) => textOf(one.metadata),
+  tags: (one) => textOf(one.tags),
+  version: (one) => one.version,
+  zone: (one) => one.zone,
+  region: (one) => one.region,
+  ttl_ms: (one) => one.ttlMs,
+  checks: (one) => one.checks.length,
+});
+
+/** Describes each difference between two lists of instances, in any order. */
+export function differences(
+  actual: readonly ModelInstance[],
+  expected: readonly ModelInstance[],
+): readonly string[] {
+  const missing = new Map(expected.map((one) => [one.instanceId, one]));
+  const found = actual.flatMap((one) => {
+    const wanted = missing.get(one.instanceId);
+    if (wanted === undefined) return [`${one.instanceId} must not exist`];
+    missing.delete(one.instanceId);
+    return COMPARED.filter(([, read]) => read(one) !== read(wanted)).map(
+      ([field, read]) => `${one.instanceId} has ${field} ${read(one)}, not ${read(wanted)}`,
+    );
+  });
+  return [...found, ...Array.from(missing.keys(), (id) => `${id} is missing`)];
+}
+
+/** A namespace at one point in the log. */
+export interface DefinedState {
+  /** The source of `seen`, for the evidence. */
+  readonly where: string;
+  readonly definitions: readonly (ModelDefinition & { readonly status?: ModelStatus })[];
+  readonly registered: readonly ModelInstance[];
+  readonly seen: readonly ModelInstance[];
+}
+
+const statusText = (status: ModelStatus): string =>
+  `${status.healthy} of ${status.total} healthy, ${status.copies} copies, ` +
+  `failover [${status.activeFailover.join()}], split [${status.splitHealthy.join()}]`;
+
+export function checkDefinitions(state: DefinedState): readonly Violation[] {
+  const { where, definitions, registered, seen } = state;
+  const statuses = definitions.flatMap((definition) => {
+    if (definition.status === undefined) return [];
+    const actual = statusText(definition.status);
+    const expected = statusText(resolveService(definition, definitions, registered).status);
+    return actual === expected ? [] : [`${definition.name} reports ${actual}, not ${expected}`];
+  });
+  return [...differences(seen, resolveAll(definitions, registered)), ...statuses]
+    .slice(0, MAX_VIOLATIONS)
+    .map((text) => ({ guarantee: 'G22', evidence: `${where}: ${text}`, checker: 'definitions' }));
+}
