@@ -27,6 +27,8 @@ import { inspectLog } from '../../../src/storage/wal/inspect.ts';
 import { openWal } from '../../../src/storage/wal/open-wal.ts';
 import { tempDirForAll } from '../../support/hooks.ts';
 import { repositoryRoot } from '../../support/repository-root.ts';
+import { instancesOf, weightsOf } from '../../unit/registry/definitions/definition-fixture.ts';
+import { commandOf, deregister } from '../../unit/registry/fixtures.ts';
 import type { GoldenManifest } from './manifest.ts';
 import { unpack } from './pack.ts';
 import { describeDataDir, describeBackup } from './description.ts';
@@ -73,6 +75,7 @@ test('golden files exist for the first version, the first release and the curren
       'v9',
       'v10',
       'v11',
+      'v12',
     ]),
   );
   expect(dataDirs.length).toBeGreaterThanOrEqual(14);
@@ -193,6 +196,23 @@ test.for(['stopped', 'restored'])(
     expect(changes.map(({ name, from }) => `${name} ${from}`)).toEqual(
       ['bootstrap', 'ci', 'ann', 'anyone'].map((name) => `${name} 127.0.0.1`),
     );
+  },
+);
+
+test.for(['stopped', 'restored', 'recovered'])(
+  'the data-dir "%s" keeps its service definitions, which go on following their instances',
+  async (which) => {
+    const { rebuilt } = await checkData(unpacked('v12', which));
+    const { registry } = defined(rebuilt, 'the state');
+    const names = registry.definitions.list('*').map(({ definition }) => definition.name);
+    expect(names).toEqual(['canary', 'shop', 'standby']);
+    expect(weightsOf(registry, 'shop')).toEqual({ 'shop-v1': 54_000, 'shop-v2': 6000 });
+    expect(weightsOf(registry, 'standby')).toEqual({ 'shop-v1@standby': 7, 'shop-v2@standby': 7 });
+    expect(instancesOf(registry, 'canary')).toMatchObject([{ copyOf: 'shop-v2', port: 9090 }]);
+    const grant = defined(registry.grants.byName('bootstrap'), 'the grant').number;
+    registry.apply(commandOf(deregister('shop-v2'), { grant }));
+    expect(weightsOf(registry, 'standby')).toEqual({ 'shop-v1@standby': 7 });
+    expect(instancesOf(registry, 'canary')).toEqual([]);
   },
 );
 

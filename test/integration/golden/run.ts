@@ -16,7 +16,7 @@ import { brotliCompressSync } from 'node:zlib';
 import { Command } from 'commander';
 import { defined } from '../../../src/lib/assert.ts';
 import { setTokenFor } from '../../support/client-credentials.ts';
-import { registryClient, rpc } from '../../support/grpc-client.ts';
+import { definitionsClient, registryClient, rpc } from '../../support/grpc-client.ts';
 import { ProcessCluster } from '../../support/process-cluster.ts';
 import { repositoryRoot } from '../../support/repository-root.ts';
 import { readIdentity } from '../../../src/storage/data-dir/identity.ts';
@@ -113,6 +113,7 @@ async function runCluster(workspace: Workspace, name: string, count: number): Pr
   try {
     await write(cluster, count);
     if (workspace.hasGrants) inheritMaintenance(workspace, cluster);
+    if (workspace.hasGrants) await defineServices(cluster);
     if (workspace.hasGrants) await retryWithTokens(cluster, enableAccess(workspace, cluster));
     const hash = await cluster.waitForEqualHashes();
     if (count >= 100) {
@@ -141,6 +142,34 @@ function inheritMaintenance({ main }: Workspace, cluster: ProcessCluster): void 
   run('maintenance on checked-0000000a');
   run('deregister checked-0000000a');
   run(`register ${instance} ${check} --id checked-0000000b`);
+}
+
+/** Level 11: selected copies, failover copies, reweighted instances and a deleted definition. */
+async function defineServices({ endpoints }: ProcessCluster): Promise<void> {
+  const endpoint = defined(endpoints[0], 'an endpoint');
+  using registry = registryClient(endpoint);
+  using client = definitionsClient(endpoint);
+  for (const version of ['v1', 'v2', 'v3']) {
+    const address = { host: '10.0.0.9', port: 8080, ports: { admin: 9090 } };
+    const names = { service_name: 'shop', instance_id: `shop-${version}` };
+    const instance = { ...names, ...address, version, weight: 7, ttl_ms: 3_600_000 };
+    await rpc(registry, 'register', { instance }, TIMEOUT_MS);
+  }
+  const split = [
+    { selector: { version: 'v2' }, percent: 10 },
+    { selector: { version: 'v3' }, percent: 0 },
+  ];
+  const ports = [{ name: 'web', port: 80, target_name: 'admin' }];
+  for (const definition of [
+    { name: 'shop', split },
+    { name: 'canary', selector: { version: 'v2' }, ports },
+    { name: 'standby', failover: ['shop'], min_healthy: 2 },
+    { name: 'deleted', selector: { services: ['shop'] } },
+  ]) {
+    const request = { definition, request_id: `golden-${definition.name}` };
+    await rpc(client, 'putDefinition', request, TIMEOUT_MS);
+  }
+  await rpc(client, 'deleteDefinition', { name: 'deleted', request_id: 'golden' }, TIMEOUT_MS);
 }
 
 /** Enables access control with one grant of each kind. Returns the directory of the tokens. */

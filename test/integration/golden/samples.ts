@@ -30,6 +30,7 @@ import { decodeMeta, encodeMeta, type StateMeta } from '../../../src/storage/sta
 import { decodeMessage, encodeHello, encodeRejection } from '../../../src/transport/wire.ts';
 import { tempDir } from '../../support/disposable.ts';
 import { checkOf, commandOf, register } from '../../unit/registry/fixtures.ts';
+import { fullPut } from '../../unit/registry/definitions/definition-fixture.ts';
 import { sampleHello } from '../../support/peer-frames.ts';
 
 interface Sample {
@@ -106,6 +107,7 @@ const levelTenCommand = commandOf({
   rules: [{ rights: ['dns'], namespace: '*', service: '*' }],
   endsAtMs: undefined,
 });
+const levelElevenCommand = commandOf(fullPut);
 const chunk = {
   header: {
     clusterId: 'golden',
@@ -228,6 +230,12 @@ export const samples: readonly Sample[] = [
     encode: () => encodeCommand(levelTenCommand),
     decode: (bytes) => decodeCommand(bytes),
     value: levelTenCommand,
+  },
+  {
+    name: 'command of level 11',
+    encode: () => encodeCommand(levelElevenCommand),
+    decode: (bytes) => decodeCommand(bytes),
+    value: levelElevenCommand,
   },
   {
     name: 'snapshot of one chunk',

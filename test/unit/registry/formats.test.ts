@@ -24,6 +24,14 @@ import {
 import { encodeInstance } from '../../../src/registry/codec/instance-writer.ts';
 import { hashRecord, hashText } from '../../../src/registry/state-hash.ts';
 import {
+  fullPut,
+  newSession,
+  portMap,
+  put,
+  undefine,
+  weightsOf,
+} from './definitions/definition-fixture.ts';
+import {
   bodyOf,
   checkOf,
   commandOf,
@@ -34,6 +42,7 @@ import {
   register,
   registerBatch,
   rev,
+  selectorOf,
   sessionOf,
   setStatus,
   silence,
@@ -134,6 +143,8 @@ const commands: Readonly<Record<string, Command>> = {
   changeGrant: commandOf({ kind: 'changeGrant', name: 'ci', rules, endsAtMs: undefined }),
   endGrant: commandOf({ kind: 'changeGrant', name: 'ci', rules: undefined, endsAtMs: 7 }),
   revokeGrant: commandOf({ kind: 'revokeGrant', name: 'ci' }),
+  putDefinition: commandOf(fullPut, header),
+  deleteDefinition: commandOf(undefine()),
 };
 const results: Readonly<Record<string, ApplyResult>> = {
   registered: { kind: 'registered', revision: rev(300), generations: [rev(300), rev(5)] },
@@ -150,6 +161,22 @@ const results: Readonly<Record<string, ApplyResult>> = {
   notGranted: { kind: 'notGranted', revision: rev(4), why: 'taken' },
   unknownCaller: { kind: 'unknownCaller', revision: rev(4) },
   denied: { kind: 'denied', revision: rev(4), right: 'deregister', what: 'shop/web' },
+  defined: {
+    kind: 'defined',
+    revision: rev(4),
+    version: 2,
+    status: {
+      healthy: 3,
+      total: 5,
+      copies: 4,
+      activeFailover: ['west'],
+      splitHealthy: [1, 2],
+      incomplete: true,
+      updatedAtMs: 9,
+      updatedBy: 'ci',
+    },
+  },
+  notDefined: { kind: 'notDefined', revision: rev(4), why: 'capacity', version: 2 },
 };
 const bodies: Readonly<Record<string, InstanceBody>> = { full, plain: bodyOf(), checked };
 
@@ -202,6 +229,18 @@ function grantRecords(level = 6): RegistryImage {
   apply(makeGrant('office', { kind: 'network', ranges: ['10.0.0.0/8', '::/0'] }), by);
   apply(makeGrant('web', { kind: 'certificate' }), by);
   if (level > 6) apply({ kind: 'revokeGrant', name: 'office' }, by);
+  return image();
+}
+
+/** A definition with a reweighted instance and a copy at 0 %. */
+function definitionRecords(): RegistryImage {
+  const { requestId: _, ...times } = header;
+  const { apply, image, registry } = newSession();
+  apply(register({ instanceId: 'a', serviceName: 'web', version: 'v2', weight: 7 }), times);
+  apply(register({ instanceId: 'b', serviceName: 'pods', version: 'v3' }), times);
+  const selector = selectorOf({ services: ['pods'] });
+  const ports = [portMap({ name: 'http', targetPort: 81 })];
+  apply(put(registry, { selector, ports, split: fullPut.definition.split }), times);
   return image();
 }
 
@@ -314,6 +353,16 @@ describe('formats', () => {
       { revision: 4, before: { rules, proof }, after: undefined },
       { revision: 2, atMs: 1_700_000_000_000, actor: 'node n1', after: { rules, proof } },
     ]);
+  });
+
+  test('the stored definitions, copies and reweighted instances', () => {
+    const image = definitionRecords();
+    const found = vectorsIn(image).filter(({ name }) => /^[fi]\//.test(name));
+    expect(found).toEqual(vectorsOf('definitionRecords'));
+    // Throws if the records cannot be loaded.
+    const { registry } = sessionOf({}, image);
+    expect(weightsOf(registry)).toEqual({ a: 6000 });
+    expect(registry.get('default', 'b@web')).toMatchObject({ status: 'starting' });
   });
 
   test.for(vectorsOf('hashes'))('the hash of $name', ({ name, hex: pinned }) => {

@@ -21,7 +21,15 @@ import {
   type Rule,
 } from '../../../../src/registry/index.ts';
 import { forAll, tagged } from '../../../support/properties.ts';
-import { commandOf, deregister, register, registerBatch, verdicts } from '../fixtures.ts';
+import { fullPut, undefine } from '../definitions/definition-fixture.ts';
+import {
+  commandOf,
+  deregister,
+  register,
+  registerBatch,
+  selectorOf,
+  verdicts,
+} from '../fixtures.ts';
 
 const text = fc.string({ unit: 'grapheme', maxLength: 20 });
 const count = fc.maxSafeNat();
@@ -40,7 +48,33 @@ const item = fc.record(
   { requiredKeys: ['namespace', 'serviceName', 'instanceId', 'lifecycle', 'ttlMs', 'body'] },
 );
 const registration = { namespace: text, instanceId: text, generation };
+const texts = fc.array(text, { maxLength: 3 });
+/** A definition's selectors have its namespace. */
+const definition = text.chain((namespace) => {
+  const metadata = fc.array(fc.tuple(text, text), { maxLength: 3 }).map((pairs) => new Map(pairs));
+  const selector = fc
+    .record({ services: texts, tags: texts, metadata, zone: text, region: text, version: text })
+    .map((fields) => selectorOf({ ...fields, namespace }));
+  const port = fc.record({ name: text, port: count, targetPort: count, targetName: text });
+  return fc.record({
+    namespace: fc.constant(namespace),
+    name: text,
+    selector: fc.option(selector, { nil: undefined }),
+    ports: fc.array(port, { maxLength: 2 }),
+    split: fc.array(fc.record({ selector, percent: fc.nat(100) }), { maxLength: 2 }),
+    failover: texts,
+    minHealthy: count,
+  });
+});
 const body: fc.Arbitrary<CommandBody> = fc.oneof(
+  tagged('putDefinition', {
+    definition,
+    ifVersion: count,
+    ifAbsent: fc.boolean(),
+    memberLimit: count,
+    scan: fc.record({ revision: generation, instanceIds: texts }),
+  }),
+  tagged('deleteDefinition', { namespace: text, name: text }),
   tagged('register', { item, ifGeneration: generation }),
   tagged('registerBatch', { items: fc.array(item) }),
   tagged('deregister', { namespace: text, instanceId: text, generation, reason: text }),
@@ -153,6 +187,25 @@ const result: fc.Arbitrary<ApplyResult> = fc.oneof(
     right: fc.constantFrom('read', 'register', 'deregister', 'operate'),
     what: text,
   }),
+  tagged('defined', {
+    revision: generation,
+    version: count,
+    status: fc.record({
+      healthy: count,
+      total: count,
+      copies: count,
+      activeFailover: texts,
+      splitHealthy: fc.array(count),
+      incomplete: fc.boolean(),
+      updatedAtMs: count,
+      updatedBy: text,
+    }),
+  }),
+  tagged('notDefined', {
+    revision: generation,
+    why: fc.constantFrom('version', 'exists', 'definitions', 'members', 'capacity'),
+    version: count,
+  }),
 );
 
 /** The level that the encoded command starts with. */
@@ -171,6 +224,7 @@ describe('a command', () => {
     expect(levelIn(commandOf(register(), withSource))).toBe(5);
     expect(levelIn(commandOf(verdicts()))).toBe(3);
     expect(levelIn(commandOf(register(), { grant: revision(1) }))).toBe(6);
+    expect([fullPut, undefine()].map((one) => levelIn(commandOf(one)))).toEqual([11, 11]);
   });
 
   test('is encoded into an exactly sized buffer', () => {
@@ -269,10 +323,18 @@ describe('the fingerprint', () => {
       deregister('a'),
       deregister('a', 1),
       deregister('a', 0, 'why'),
+      fullPut,
+      { ...fullPut, ifVersion: 4 },
+      undefine('a'),
     ];
     const fingerprints = bodies.map(fingerprintOf);
     for (const fingerprint of fingerprints) expect(fingerprint).toMatch(/^[0-9a-f]{16}$/);
     expect(new Set(fingerprints).size).toBe(bodies.length);
+  });
+
+  test('of a put ignores the scan and the limit, which depend on the receiving node', () => {
+    const scan = { revision: revision(1), instanceIds: [] };
+    expect(fingerprintOf({ ...fullPut, scan, memberLimit: 1 })).toBe(fingerprintOf(fullPut));
   });
 
   test('is unchanged after the body passes through the log or a peer', () => {

@@ -11,7 +11,7 @@ import {
   type Registry,
   type Subset,
 } from '../../../../src/registry/index.ts';
-import { NO_LIMIT, selectorOf, type Session, sessionOf } from '../fixtures.ts';
+import { NO_LIMIT, rev, selectorOf, type Session, sessionOf } from '../fixtures.ts';
 
 export const MEMBER_LIMIT = 2000;
 
@@ -64,6 +64,28 @@ export const portMap = (fields: Partial<PortMap>): PortMap => ({
 export const label = (value: string): { readonly metadata: ReadonlyMap<string, string> } => ({
   metadata: new Map([['app', value]]),
 });
+
+/** A put that uses every field, for the format tests. */
+export const fullPut: PutDefinition = {
+  kind: 'putDefinition',
+  definition: definitionOf({
+    selector: selectorOf({
+      ...label('x'),
+      services: ['a', 'b'],
+      tags: ['t'],
+      zone: 'z',
+      region: 'r',
+    }),
+    ports: [portMap({ targetPort: 8080 }), portMap({ name: 'admin', port: 81, targetName: 'ops' })],
+    split: [subset('v2', 10), subset('v3', 0)],
+    failover: ['west', 'east'],
+    minHealthy: 2,
+  }),
+  ifVersion: 3,
+  ifAbsent: false,
+  memberLimit: 5000,
+  scan: { revision: rev(2 ** 40), instanceIds: ['a-1', 'b-1'] },
+};
 
 export const instancesOf = (registry: Registry, service = 'web'): readonly DecodedInstance[] =>
   registry
