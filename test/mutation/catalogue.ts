@@ -5,6 +5,7 @@ import { accessMutants } from './mutants/access-mutants.ts';
 import { addressMutants } from './mutants/address-mutants.ts';
 import { checkMutants } from './mutants/check-mutants.ts';
 import { corruptionMutants } from './mutants/corruption-mutants.ts';
+import { definitionMutants } from './mutants/definition-mutants.ts';
 import { dnsMutants } from './mutants/dns-mutants.ts';
 import { drainMutants } from './mutants/drain-mutants.ts';
 import { electionMutants } from './mutants/election-mutants.ts';
@@ -32,6 +33,7 @@ export const mutants: readonly Mutant[] = [
   ...addressMutants,
   ...watchMutants,
   ...drainMutants,
+  ...definitionMutants,
   ...dnsMutants,
   ...tlsMutants,
   ...accessMutants,

@@ -23,8 +23,8 @@ export function runDetector(
       return runTests(directory, detector.files);
     case 'simulation': {
       const seeds = ['--seed', String(seed), '--seeds', String(tries)];
-      const args = detector.guarded === true ? [...seeds, '--guarded'] : seeds;
-      return simulate(directory, args, limits);
+      const flags = (['guarded', 'defined'] as const).filter((flag) => detector[flag] === true);
+      return simulate(directory, [...seeds, ...flags.map((flag) => `--${flag}`)], limits);
     }
     case 'scenario':
       return simulate(directory, ['--scenario', detector.name], limits);

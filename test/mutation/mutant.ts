@@ -18,9 +18,9 @@ export type Detector =
   | { readonly kind: 'tests'; readonly files: readonly string[] }
   /**
    * Whole-system simulation over many seeds. With `guarded`, every seed has access control instead
-   * of the usual fraction.
+   * of the usual fraction. Likewise with `defined` for service definitions.
    */
-  | { readonly kind: 'simulation'; readonly guarded?: true }
+  | { readonly kind: 'simulation'; readonly guarded?: true; readonly defined?: true }
   /** A scenario from test/sim/scenarios, for mutants that need a rare sequence of events. */
   | { readonly kind: 'scenario'; readonly name: string }
   /** Chaos runs on real server processes, with these faults for this duration. */

@@ -3,7 +3,7 @@
 import { parseArgs } from 'node:util';
 import { defined } from '../../src/lib/assert.ts';
 import type { Violation } from '../support/checkers/history.ts';
-import { drawGuardedPlan, drawCampaignPlan } from '../sim/plan/plan.ts';
+import { drawGuardedPlan, drawCampaignPlan, withDefinitions } from '../sim/plan/plan.ts';
 import { runPlan } from '../sim/run-plan.ts';
 import { scenarios } from '../sim/scenarios/scenarios.ts';
 
@@ -80,10 +80,13 @@ const { values } = parseArgs({
     seeds: { type: 'string' },
     scenario: { type: 'string' },
     guarded: { type: 'boolean' },
+    defined: { type: 'boolean' },
   },
 });
 if (values.scenario === undefined) {
-  const draw = values.guarded === true ? drawGuardedPlan : drawCampaignPlan;
+  const base = values.guarded === true ? drawGuardedPlan : drawCampaignPlan;
+  const draw: typeof base = (seed, chaosMs) =>
+    values.defined === true ? withDefinitions(base(seed, chaosMs)) : base(seed, chaosMs);
   await runSeeds(Number(values.seed ?? 1), Number(values.seeds ?? 2000), draw);
 } else {
   const scenario = scenarios.find(({ name }) => name === values.scenario);
