@@ -8,7 +8,7 @@ import { pollUntil } from '../../../support/poll.ts';
 import { ProcessCluster, ProcessNode, serverCommand } from '../../../support/process-cluster.ts';
 
 /** Allows for a very busy machine. */
-const timeoutMs = 240_000;
+export const timeoutMs = 240_000;
 
 /** The same node, with its name, addresses and data, running another build. */
 function asBuild(cluster: ProcessCluster, node: ProcessNode, build: Build): ProcessNode {
@@ -35,7 +35,7 @@ async function replaceBy(cluster: ProcessCluster, id: string, build: Build): Pro
   return next;
 }
 
-async function switchNode(cluster: ProcessCluster, id: string, build: Build): Promise<void> {
+export async function switchNode(cluster: ProcessCluster, id: string, build: Build): Promise<void> {
   const next = await replaceBy(cluster, id, build);
   const { commit_index: commit } = await (await cluster.waitForLeader(timeoutMs)).status(5000);
   await pollUntil(

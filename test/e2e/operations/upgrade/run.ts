@@ -7,6 +7,7 @@ import { summarize, interruption, print, runTrials, type Trial } from '../../../
 import { usageOrExit } from '../../../support/usage.ts';
 import { saveWithEarlier } from './backups.ts';
 import { Builds, type EarlierBuild } from './builds.ts';
+import { enableDefinitions } from './definitions.ts';
 import { orders, parseOptions, type UpgradeOptions } from './options.ts';
 import { rejectsCompacted } from './refusal.ts';
 import { type Build, raiseLevel, rollUpgrade } from './roll.ts';
@@ -18,10 +19,17 @@ interface Earlier {
   readonly canRollBack: boolean;
   /** It supports TLS for clients, but not between nodes. */
   readonly secure?: true;
+  /** Its SDK must see the results of service definitions. */
+  readonly hasSdk?: true;
 }
 
 const earlierBuilds: readonly Earlier[] = [
-  { commit: '3b0f2b9', what: 'the last version of command level 8', canRollBack: true },
+  {
+    commit: '3b0f2b9',
+    what: 'the last version of command level 8',
+    canRollBack: true,
+    hasSdk: true,
+  },
   {
     commit: '826bf54',
     what: 'with client TLS, before peer TLS',
@@ -91,7 +99,13 @@ function trialsOf(earlier: Earlier, build: Built, options: UpgradeOptions): Tria
     replay: `${command} --quick`,
     run: () => saveWithEarlier({ name: commit, main: build.main }, to),
   };
-  if (commit !== FIRST_RELEASE) return [backup, ...rolls, levelTrial(commit, build, to)];
+  const definitions = {
+    name: `${commit}, service definitions`,
+    replay: `${command} --quick`,
+    run: () => enableDefinitions({ name: commit, main: build.main }, to),
+  };
+  const levels = [levelTrial(commit, build, to), ...(earlier.hasSdk ? [definitions] : [])];
+  if (commit !== FIRST_RELEASE) return [backup, ...rolls, ...levels];
   const rejection = {
     name: `${commit}, compacted log`,
     replay: `${command} --quick`,
