@@ -147,6 +147,14 @@ export interface DrainRecord {
   readonly pending: number;
 }
 
+/** A read of defined services, compared with the result of the definition checker. */
+export interface ResolvedRecord {
+  readonly atMs: number;
+  /** The number of copies that the read returned. */
+  readonly copies: number;
+  readonly differences: readonly string[];
+}
+
 /** An actively checked service went up or down. */
 export interface UpDownRecord {
   readonly instanceId: string;
@@ -212,6 +220,11 @@ export interface History {
   readonly order?: readonly (readonly ChangeRecord[])[];
   /** Revisions that changed a grant and no instance. */
   readonly empty?: readonly number[];
+  /**
+   * Whether service definitions may change the instance in the revision of another write. Default:
+   * false for all.
+   */
+  readonly isRouted?: (instanceId: string) => boolean;
   /** The first revision that the journal must contain. Default: that of its oldest change. */
   readonly journalFrom?: number;
   /** Instances removed during maintenance at command level 1, which also drops the override. */

@@ -34,7 +34,7 @@ const commonDetails = (changes: readonly ChangeRecord[]): readonly Detail[] =>
  * other revisions, the nodes' journals are compared with each other.
  */
 export function checkJournals(
-  { finals, journalFrom }: Pick<History, 'finals' | 'journalFrom'>,
+  { finals, journalFrom, isRouted }: Pick<History, 'finals' | 'journalFrom' | 'isRouted'>,
   order: RevisionOrder,
   witnessed: RevisionOrder = order,
 ): readonly Violation[] {
@@ -56,9 +56,13 @@ export function checkJournals(
       const all = text(changes, ALL_DETAILS);
       const other = firstSeen.get(at);
       if (other === undefined) firstSeen.set(at, { node, changes: all });
+      // The changes that definitions made in a hole cannot all be inferred.
+      const isKnown = ({ instanceId }: ChangeRecord): boolean =>
+        witnessed.has(at) || isRouted?.(instanceId) !== true;
+      const observed = witnessed.get(at) ?? order.get(at);
       const problem = differenceFrom(
-        changes,
-        witnessed.get(at) ?? order.get(at),
+        changes.filter(isKnown),
+        observed?.filter(isKnown),
         witnessed.has(at),
       );
       if (problem !== undefined) {

@@ -158,3 +158,28 @@ describe('an unknown write outcome', () => {
     expect(outcomeOf(one, [one, one])).toEqual({ happened: 'perhaps', byMs: 60_400 });
   });
 });
+
+const isRouted = (id: string): boolean => id.includes('@');
+
+test('a hole may add and remove copies along with an acknowledged write, but nothing else', () => {
+  const known = { outcome: 'acknowledged', changed: true } as const;
+  const ids = ['b', 'c', 'd'];
+  const writes = ids.map((id, at) => ({
+    ...write('register', id, id),
+    ...known,
+    revision: at + 2,
+  }));
+  const registered = ids.map((id, at) => put(id, at + 2, id));
+  const check = (held: string, added: string): readonly string[] => {
+    const history = afterCrash([stillA, ...registered, put(added, 3, 'c')], writes);
+    const [first, ...later] = history.watches[0]?.messages ?? [];
+    const messages = [
+      ...(first ? [{ ...first, changes: [stillA, put(held, 1, 'm1')] }] : []),
+      ...later,
+    ];
+    return guaranteesOf({ ...history, watches: [{ watcher: 'w', messages }], isRouted });
+  };
+  expect(check('a@web', 'c@web')).toEqual([]);
+  expect(check('x', 'c@web')).toContain('G5');
+  expect(check('a@web', 'x')).toContain('G5');
+});

@@ -26,7 +26,9 @@ export function fillHoles(order: RevisionOrder, history: History): FilledOrder {
   const states = reportedAcross(holes, history);
   const filled = new Map<number, ChangeRecord[]>();
   const hidden = fillWrites(filled, holes, states, history);
-  if (hidden.length > 0) inferRemovals({ order, filled, hidden, history, last }, states);
+  if (hidden.length > 0 || history.isRouted !== undefined) {
+    inferRemovals({ order, filled, holes, hidden, history, last }, states);
+  }
   return { order: new Map([...order, ...filled]), holes, hidden };
 }
 
@@ -58,7 +60,13 @@ function fillWrites(
     const own = writes.get(revision);
     const reported = puts.get(revision) ?? [];
     // If no trace is left, the change was undone before it could be observed.
-    filled.set(revision, own?.map((write) => changeOf(write, reported, contents)) ?? [...reported]);
+    const changes = own?.map((write) => changeOf(write, reported, contents)) ?? reported;
+    const derived = reported.filter(
+      ({ instanceId }) =>
+        history.isRouted?.(instanceId) === true &&
+        !changes.some((one) => one.instanceId === instanceId),
+    );
+    filled.set(revision, [...changes, ...derived]);
     if (own === undefined) hidden.push(revision);
   }
   return hidden;
@@ -136,6 +144,7 @@ function addFilteredPuts(
 interface Replay {
   readonly order: RevisionOrder;
   readonly filled: Map<number, ChangeRecord[]>;
+  readonly holes: Holes;
   readonly hidden: Holes;
   readonly history: History;
   readonly last: number;
@@ -154,7 +163,8 @@ interface Tracked {
 
 /**
  * Attributes a vanished instance to a hidden revision if a removal with unknown outcome or an
- * expiry explains it. Otherwise nothing is filled in, and the checkers report it as missing.
+ * expiry explains it, and a vanished copy to any hole. Otherwise nothing is filled in, and the
+ * checkers report it as missing.
  */
 function inferRemovals(replay: Replay, states: readonly ReportedState[]): void {
   const { order, filled, history, last } = replay;
@@ -175,8 +185,10 @@ function inferRemovals(replay: Replay, states: readonly ReportedState[]): void {
         continue;
       }
       if (!state.showsAbsent(instanceId, one.content)) continue;
-      const wanted = (removals.get(instanceId) ?? Number.POSITIVE_INFINITY) < state.atMs;
-      const revision = lastHidden(replay.hidden, one.presentAt, state.revision);
+      const isCopy = instanceId.includes('@');
+      const wanted = isCopy || (removals.get(instanceId) ?? Number.POSITIVE_INFINITY) < state.atMs;
+      const candidates = isCopy ? replay.holes : replay.hidden;
+      const revision = lastHidden(candidates, one.presentAt, state.revision);
       if (revision === undefined) continue;
       const expired = !wanted;
       if (expired && !mayHaveExpired(order, one, revision, state.atMs)) continue;

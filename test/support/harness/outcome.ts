@@ -21,10 +21,10 @@ const truncate = (text: string): string =>
 export function linesOf({ run, verdict, kept }: RunResult): readonly string[] {
   const { counts, violations, voids, outcome } = verdict;
   const { acknowledged, rejected, unknown, reads, messages, resumes, beats, lookups } = counts;
-  const { drained, witnessed } = counts;
+  const { drained, resolved, witnessed } = counts;
   const lines = [
     `seed ${run.seed}: ${outcome}; ${acknowledged} writes acknowledged, ${rejected} rejected, ${unknown} unknown; ` +
-      `${reads} reads, ${beats} heartbeats, ${lookups} DNS responses, ${drained} drains, ${witnessed} revisions witnessed, ${messages} watch messages, ${resumes} resumes, ` +
+      `${reads} reads, ${beats} heartbeats, ${lookups} DNS responses, ${drained} drains, ${resolved} reads of copies, ${witnessed} revisions witnessed, ${messages} watch messages, ${resumes} resumes, ` +
       `${run.faults.length} faults`,
     ...violations
       .slice(0, maxViolations)

@@ -24,6 +24,7 @@ const writers: ClientCounts = {
   checked: 3,
   sessions: 2,
   principals: 2,
+  definers: 1,
 };
 
 export class Workload {

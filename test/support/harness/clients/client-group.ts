@@ -1,6 +1,7 @@
 // Runs all clients of one process and executes the harness's commands, either over IPC (program.ts)
 // or in-process.
 import type { ClientResponse, ClientCommand, ClientSettings, EventSink } from './event.ts';
+import { startDefiners } from './definer.ts';
 import { startDnsClients } from './dns-clients.ts';
 import { CheckedServices } from './checked-services.ts';
 import { ClientContext } from './client-context.ts';
@@ -58,6 +59,7 @@ export class ClientGroup {
       startPinned,
       startSilent,
       startDrainers,
+      startDefiners,
     ];
     for (const start of [
       ...workloads,

@@ -7,6 +7,7 @@ import type {
   KeepAliveRecord,
   LookupRecord,
   ReadRecord,
+  ResolvedRecord,
   UpDownRecord,
   WatchMessageRecord,
   WriteRecord,
@@ -32,6 +33,7 @@ export type ClientEvent =
   | { readonly kind: 'beat'; readonly beat: HeartbeatRecord }
   | { readonly kind: 'keep'; readonly keep: KeepAliveRecord }
   | { readonly kind: 'drain'; readonly drain: DrainRecord }
+  | { readonly kind: 'resolved'; readonly resolved: ResolvedRecord }
   | { readonly kind: 'served'; readonly served: UpDownRecord }
   | { readonly kind: 'lookup'; readonly lookup: LookupRecord }
   /**
@@ -120,6 +122,8 @@ export interface ClientCounts {
   readonly dnsClients: number;
   /** Register and remove the only instance of a service. */
   readonly principals: number;
+  /** Change service definitions and their instances, and check the result. */
+  readonly definers: number;
 }
 
 export const noClients: ClientCounts = {
@@ -137,6 +141,7 @@ export const noClients: ClientCounts = {
   callers: 0,
   dnsClients: 0,
   principals: 0,
+  definers: 0,
 };
 
 export interface ClientSettings extends ClientCounts {

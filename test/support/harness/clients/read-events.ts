@@ -112,6 +112,14 @@ const kinds = z.discriminatedUnion('kind', [
   }),
   z.strictObject({ kind: z.literal('drain'), drain }),
   z.strictObject({
+    kind: z.literal('resolved'),
+    resolved: z.strictObject({
+      atMs,
+      copies: z.int().nonnegative(),
+      differences: z.array(z.string()),
+    }),
+  }),
+  z.strictObject({
     kind: z.literal('served'),
     served: z.strictObject({ instanceId: z.string(), atMs, up: z.boolean() }),
   }),

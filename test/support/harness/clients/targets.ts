@@ -9,6 +9,8 @@ export const DNS_SERVICE = 'stock';
 export const SERVICES = ['orders', 'payments', DNS_SERVICE] as const;
 /** Services that appear and disappear entirely. */
 export const TRANSIENTS = Array.from({ length: 60 }, (_, number) => `guest-${number}`);
+/** Starts the ids of the instances that definitions copy or reweight, and those of their copies. */
+export const ROUTED_PREFIX = 'r.';
 /** Long enough never to expire during a run. */
 export const LONG_TTL_MS = 3_600_000;
 /** The shortest TTL that a server accepts by default. */

@@ -26,6 +26,8 @@ export interface Counts {
   readonly lookups: number;
   /** Drains that completed with no pending watchers. */
   readonly drained: number;
+  /** Checked reads of defined services that returned copies. */
+  readonly resolved: number;
   /** Revisions that watchers observed individually. */
   readonly witnessed: number;
   /**

@@ -7,6 +7,7 @@ import { checkDrains, checkDnsDrains } from '../../checkers/drain-checker.ts';
 import { firstReported } from '../../checkers/first-reported.ts';
 import type { History, LeaseHistory, LookupHistory, Violation } from '../../checkers/history.ts';
 import { REMOVED_AFTER_MS } from '../clients/checked-services.ts';
+import { ROUTED_PREFIX } from '../clients/targets.ts';
 import { faultFreeTimes, checkHealthyTimes } from './availability.ts';
 import { checkElections } from './election-bound.ts';
 import { gapsOf, type Gap } from './fail-over.ts';
@@ -32,6 +33,7 @@ export function judge(loaded: LoadedRun): Verdict {
   const violations = [
     ...checked.violations,
     ...checkDrained(loaded),
+    ...checkResolved(loaded),
     ...checkHealthChecks(loaded),
     ...checkHashes(loaded),
     ...(access === undefined ? [] : checkAccess(access)),
@@ -50,10 +52,12 @@ export function judge(loaded: LoadedRun): Verdict {
   return { outcome, violations, voids, gaps: gapsOf(loaded), counts };
 }
 
+const isRouted = (instanceId: string): boolean => instanceId.startsWith(ROUTED_PREFIX);
+
 export function historyOf(loaded: LoadedRun): History {
   const { writes, reads, watches, finals } = loaded;
   const { grants: empty = [] } = loaded.run;
-  const history: History = { writes, reads, watches, finals, empty };
+  const history: History = { writes, reads, watches, finals, empty, isRouted };
   return { ...history, leases: leasesOf(loaded, history), lookups: lookupsOf(loaded) };
 }
 
@@ -106,6 +110,16 @@ function checkDrained({ drains, watches, lookups }: LoadedRun): readonly Violati
   return found.map((violation) => ({ ...violation, checker: 'drains' }));
 }
 
+/** Reports only the first wrong read, because later ones repeat its differences. */
+function checkResolved({ resolved }: LoadedRun): readonly Violation[] {
+  const first = resolved.find(({ differences }) => differences.length > 0);
+  return (first?.differences ?? []).map((evidence) => ({
+    guarantee: 'G22',
+    evidence,
+    checker: 'definitions',
+  }));
+}
+
 function checkHealthChecks(loaded: LoadedRun): readonly Violation[] {
   const { served, watches } = loaded;
   const reader = watches.find(({ service }) => service === undefined);
@@ -139,6 +153,7 @@ function countsOf(loaded: LoadedRun, { witnessed, hidden, undecided }: Checked):
     beats: beats.length,
     lookups: lookups.filter(({ code }) => code !== '').length,
     drained: drains.filter(({ pending }) => pending === 0).length,
+    resolved: loaded.resolved.filter(({ copies }) => copies > 0).length,
     witnessed,
     hidden,
     undecided: undecided.length,

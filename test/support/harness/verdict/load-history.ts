@@ -10,6 +10,7 @@ import type {
   KeepAliveRecord,
   LookupRecord,
   ReadRecord,
+  ResolvedRecord,
   UpDownRecord,
   WatchMessageRecord,
   WriteRecord,
@@ -39,6 +40,7 @@ export interface LoadedRun {
   readonly beats: readonly HeartbeatRecord[];
   readonly keeps: readonly KeepAliveRecord[];
   readonly drains: readonly DrainRecord[];
+  readonly resolved: readonly ResolvedRecord[];
   readonly served: readonly UpDownRecord[];
   readonly lookups: readonly LookupRecord[];
   readonly watches: readonly LoadedWatch[];
@@ -65,7 +67,7 @@ export async function loadHistory(directory: string): Promise<LoadedRun> {
     events += end.lines;
   }
   const { writes, reads, failedReads, beats, keeps, drains } = collector;
-  const { served, lookups, resumes, stalls } = collector;
+  const { resolved, served, lookups, resumes, stalls } = collector;
   const watches = [...collector.watches.values()];
   const finals = run.finals.map((one) => ({ ...one, instances: new Map(one.instances) }));
   return {
@@ -78,6 +80,7 @@ export async function loadHistory(directory: string): Promise<LoadedRun> {
     beats,
     keeps,
     drains,
+    resolved,
     served,
     lookups,
     watches,
@@ -98,6 +101,7 @@ export class Collector {
   readonly beats: HeartbeatRecord[] = [];
   readonly keeps: KeepAliveRecord[] = [];
   readonly drains: DrainRecord[] = [];
+  readonly resolved: ResolvedRecord[] = [];
   readonly served: UpDownRecord[] = [];
   readonly lookups: LookupRecord[] = [];
   readonly watches = new Map<string, LoadedWatch>();
@@ -124,6 +128,9 @@ export class Collector {
         return;
       case 'drain':
         this.drains.push(event.drain);
+        return;
+      case 'resolved':
+        this.resolved.push(event.resolved);
         return;
       case 'served':
         this.served.push(event.served);
