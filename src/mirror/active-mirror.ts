@@ -69,7 +69,10 @@ export class ActiveMirror {
     // Watches every instance, because a local one may have the id that a record needs.
     this.#localWatch = new CheckedWatch(client, {
       selector: { namespace: '*' },
-      onMessage: (message) => table.applyLocal(message),
+      onMessage: (message) => {
+        lease.observe(message);
+        table.applyLocal(message);
+      },
       onError: (error) => this.#noteLocalError(error),
     });
   }

@@ -1,5 +1,6 @@
 // The instance that makes one process the active mirror, and that carries its status.
 import { type CallContext, ClientError, type RegistryClient } from '../client/index.ts';
+import { DEFAULT_NAMESPACE } from '../lib/label.ts';
 import {
   leaseId,
   MIRROR_SERVICE,
@@ -8,6 +9,7 @@ import {
   statusMetadata,
 } from '../lib/mirror-status.ts';
 import type { Instance__Output } from '../schema/gen/rollcall/v1/Instance.ts';
+import type { WatchResponse__Output } from '../schema/gen/rollcall/v1/WatchResponse.ts';
 
 const MAX_TTL_MS = 10_000;
 /** The lowest TTL that a node accepts by default. */
@@ -21,6 +23,7 @@ export interface LeaseOptions {
   readonly name: string;
   /** The TTL of the records, in milliseconds. */
   readonly staleAfterMs: number;
+  readonly process: string;
   readonly requestId: () => string;
 }
 
@@ -59,6 +62,7 @@ export class Lease {
   readonly ttlMs: number;
   readonly #options: LeaseOptions;
   #generation = '0';
+  #isLost = false;
   #validUntilMs = Number.NEGATIVE_INFINITY;
 
   constructor(options: LeaseOptions) {
@@ -68,6 +72,7 @@ export class Lease {
 
   /** The time for which the lease cannot expire, measured from before its last renewal. */
   get remainingMs(): number {
+    if (this.#isLost) return 0;
     return Math.max(0, this.#validUntilMs - this.#options.client.runtime.now());
   }
 
@@ -76,6 +81,20 @@ export class Lease {
     const condition =
       generation === undefined ? { if_absent: true } : { if_generation: generation };
     return this.#register(status, condition, { signal });
+  }
+
+  /**
+   * Ends the lease if a local watch shows that it was removed or taken over. The watch shows that
+   * before any write of the successor, which this process would otherwise undo.
+   */
+  observe({ changes }: WatchResponse__Output): void {
+    const { name, process } = this.#options;
+    const id = leaseId(name);
+    for (const { instance } of changes) {
+      if (instance?.instance_id !== id || instance.namespace !== DEFAULT_NAMESPACE) continue;
+      // A removal has no metadata.
+      if (instance.metadata['process'] !== process) this.#isLost = true;
+    }
   }
 
   /** Replaces the published status, which also renews the lease. */

@@ -7,7 +7,7 @@ export interface MirrorOptions extends TableOptions {
   /** The client of the local cluster. */
   readonly client: RegistryClient;
   readonly source: MirrorSource;
-  /** Identifies this process. Must differ from that of every other mirror process. */
+  /** Identifies this process among all mirror processes, in printable ASCII. */
   readonly process: string;
   readonly requestId: () => string;
   /** `event` is machine-readable. */

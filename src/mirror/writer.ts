@@ -80,7 +80,7 @@ export class Writer {
   async #call<T>(call: (context: CallContext) => Promise<T>): Promise<T> {
     const timeoutMs = this.#options.lease.remainingMs;
     if (this.#isClosed || timeoutMs === 0) {
-      throw new ClientError('the mirror is no longer active', { fate: 'retry', status: 'ABORTED' });
+      throw new ClientError('the lease has ended', { fate: 'retry', status: 'CANCELLED' });
     }
     const controller = new AbortController();
     this.#calls.add(controller);

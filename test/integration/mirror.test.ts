@@ -303,6 +303,19 @@ test.concurrent('a standby that reaches the source replaces a mirror that does n
   await first.logs('standby');
 });
 
+test.concurrent('a replaced mirror does not undo the writes of its successor', async () => {
+  await using west = await startSite();
+  await using east = await startSite();
+  await using mirror = startMirror(west, east);
+  await until('the status', async () => (await east.mirror())?.state === 'synced');
+  const metadata = { state: 'synced', process: 'successor' };
+  await east.put(record('mirror:west', { service_name: 'rollcall-mirror', metadata }));
+  const owned = { service_name: 'payment-west', metadata: { 'rollcall.mirror': 'west' } };
+  await east.put(record('west:new', owned));
+  await mirror.logs('standby: successor');
+  expect(await historyOf(east)).toEqual(['PUT west:new']);
+});
+
 test.concurrent('copies and split weights are mirrored, and local ones cause no write', async () => {
   await using west = await startSite();
   await using east = await startSite();

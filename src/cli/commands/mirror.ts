@@ -132,7 +132,7 @@ async function mirrorRollcall(flags: MirrorFlags, context: CliContext): Promise<
           client,
           source: new RollcallSource(remote, { name, only }),
           staleAfterMs: Math.round(flags.staleAfter * 1000),
-          process: `${hostname()}/${process.pid}/${context.randomHex(4)}`,
+          process: `${encodeURIComponent(hostname())}/${process.pid}/${context.randomHex(4)}`,
           requestId: () => newRequestId(context),
           log: (level, event, text) => log.write(level, event, text, { mirror: name }),
         };
