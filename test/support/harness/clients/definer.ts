@@ -1,6 +1,7 @@
 // Service definition workload (G22). A sequential client changes its own instances and definitions.
 // After each write it compares what a random node returns with the definition checker's result.
 import { type ServiceError, status } from '@grpc/grpc-js';
+import { defined } from '../../../../src/lib/assert.ts';
 import { type Random, seededRandom } from '../../../../src/lib/random.ts';
 import type { DefinitionsClient } from '../../../../src/schema/gen/rollcall/v1/Definitions.ts';
 import type { Instance__Output } from '../../../../src/schema/gen/rollcall/v1/Instance.ts';
@@ -154,12 +155,16 @@ class Definer {
     return false;
   }
 
-  /** Both reads are linearizable, and no other client changes these services. */
+  /** All reads are linearizable, and no other client changes these services. */
   async #read(): Promise<DefinedState> {
     const selector = { services: [...this.#services] };
+    const position = this.#random.integer(0, this.#clients.length);
+    const client = defined(this.#clients[position], 'there is a node');
     const [{ revision, instances }, listed] = await Promise.all([
-      listAll(this.#ctx.nodes.any(this.#random), { selector }),
-      Promise.all(Array.from(this.#definitions.values(), (draft) => this.#withStatus(draft))),
+      listAll(this.#ctx.nodes.at(position), { selector }),
+      Promise.all(
+        Array.from(this.#definitions.values(), (draft) => this.#withStatus(client, draft)),
+      ),
     ]);
     return {
       where: `the list at revision ${revision}`,
@@ -169,9 +174,11 @@ class Definer {
     };
   }
 
-  async #withStatus(draft: DefinitionDraft): Promise<DefinedState['definitions'][number]> {
+  async #withStatus(
+    client: DefinitionsClient,
+    draft: DefinitionDraft,
+  ): Promise<DefinedState['definitions'][number]> {
     const { name, selector, split } = draft;
-    const client = pick(this.#random, this.#clients);
     const { definition } = await rpc(client, 'getDefinition', { name }, ATTEMPT_MS).catch(
       // The checker reports a lost definition by its status.
       (error: ServiceError) =>
