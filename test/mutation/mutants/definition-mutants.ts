@@ -39,7 +39,7 @@ export const definitionMutants: readonly Mutant[] = [
     { ...simulation, guarded: true },
     'registry/access/authorize.ts',
     'const { selector, failover = [] } = definition ?? {};',
-    'const { selector, failover = [] } = { ...definition, selector: undefined };',
+    'const { selector, failover = [] }: Partial<Definition> = { failover: definition?.failover };',
   ),
   definitions(
     'failover copies stay after a recovery',
