@@ -25,7 +25,7 @@ export function noTrafficReason({
   if (status === 'healthy') return undefined;
   if (status !== 'unhealthy') return status;
   if (maintenance) return 'in maintenance';
-  if (silent || checks.length === 0) return 'silent';
+  if (silent || checks.length === 0) return 'without heartbeats';
   const failing = checks.filter(({ failure }) => failure !== undefined);
   if (failing.length === 0) return `failing ${checks.map(({ label }) => label).join(' or ')}`;
   return `failing ${failing.map(({ label, failure }) => `${label} (${failure})`).join(' and ')}`;

@@ -32,7 +32,7 @@ const LOCAL_FAULTS = new Set(['EMFILE', 'ENFILE', 'ENOBUFS', 'ENOMEM', 'EADDRNOT
 const REACHABLE_CODES = new Set(['ECONNREFUSED', 'ECONNRESET', 'EPIPE', 'EPROTO']);
 
 /** The TLS server supports none of the offered application protocols. */
-export const ALPN_MISMATCH = 'another protocol over TLS';
+export const ALPN_MISMATCH = 'TLS server supports none of the offered protocols';
 
 export interface Failure {
   readonly message: string;

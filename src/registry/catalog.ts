@@ -50,7 +50,10 @@ interface NamespaceEntry {
 export interface Catalog {
   readonly namespaces: Map<string, NamespaceEntry>;
   readonly sortedNamespaces: SortedList<NamespaceEntry>;
-  /** Instances in maintenance that have a generated id, by `maintenanceAddress`. */
+  /**
+   * Instances in maintenance that have a generated id, by service, host and port, so that a restart
+   * with a new id inherits maintenance mode.
+   */
   readonly inMaintenance: Map<string, Set<InstanceEntry>>;
   /** Registered instances. Copies do not count. */
   instanceCount: number;

@@ -68,7 +68,7 @@ class GrpcPeerTransport implements PeerTransport {
       tls,
     };
     const server = new PeerServer(context, {
-      onAdmitted: (peer) => this.#links.get(peer)?.onPeerDialed(),
+      onAdmitted: (peer) => this.#links.get(peer)?.onInboundConnection(),
       onReceived: (peer) => this.#links.get(peer)?.onReceived(),
     });
     this.#running = { context, server };

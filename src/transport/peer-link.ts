@@ -98,7 +98,7 @@ export class PeerLink {
    * sent during a partition may be stuck in TCP retransmission backoff, so an unresponsive dial or
    * link is dropped and redialed now.
    */
-  onPeerDialed(): void {
+  onInboundConnection(): void {
     const state = this.#state;
     if (state.kind === 'connected') {
       // A ping response may have arrived but not been read yet, so process pending I/O first.

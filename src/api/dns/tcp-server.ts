@@ -59,7 +59,7 @@ class Connection {
   readonly #client: QueryClient;
   #received: Buffer = Buffer.alloc(0);
   #lastQueryMs: number;
-  /** Set while waiting for the node, for the client to read, or for the next loop iteration. */
+  /** Set while waiting for a lookup, for the client to read, or for the next loop iteration. */
   #paused = false;
   /** The client has half-closed the connection. */
   #isHalfClosed = false;

@@ -45,7 +45,7 @@ export async function putDefinition(
   if (ifAbsent && ifVersion !== 0) {
     throw invalidArgument('if_absent', 'cannot be combined with definition.version');
   }
-  // A scan of current state leaves `apply` few records to examine.
+  // Read first, so that the scan is current and `apply` rechecks only the latest changes.
   const read = readOptions(parseCurrentRead(defaultRead), caller);
   const { principal } = await authorizeRead(context, read, caller);
   if (dryRun && node.registry.level < DEFINITIONS_LEVEL) {
@@ -213,7 +213,7 @@ const definitionMessage = (
   status,
 });
 
-/** Without the namespace, so that the definition can be put into another one. */
+/** Omits the namespace, so that the definition can be reused in another namespace. */
 const selectorMessage = (selector: Selector): MessageOf<'Selector'> => ({
   ...selector,
   namespace: '',

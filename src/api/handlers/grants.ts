@@ -146,8 +146,8 @@ async function create(
   const generated = secret === '' ? randomToken() : deriveToken(secret, name, requestId);
   const token = request.proof === undefined ? generated : '';
   const proof = request.proof ?? tokenProof(digestOfToken(token));
-  // The first attempt wins and a late one has no effect. The command's `requestId` is therefore
-  // empty: a matching id would let a retry replace the grant's token.
+  // `MakeGrant.requestId` stays empty: if it matched, a retry would replace the grant's token.
+  // Retries are deduplicated by the request id of the call instead.
   const command = { kind: 'makeGrant', proof, ...fields, requestId: '' } as const;
   // Values that are generated or computed per attempt are excluded from the fingerprint.
   const fixed = { purpose: 'create', endsAtMs: rawExpiry(request) } as const;

@@ -3,7 +3,7 @@ import type { Revision } from '../../lib/ids.ts';
 import type { Steps } from '../../lib/time-slicing.ts';
 import type { CallContext } from './caller.ts';
 import { type FinishBuild, ListCache } from './list-cache.ts';
-import type { OpenList, Page } from './lists.ts';
+import type { AuthorizedList, Page } from './lists.ts';
 
 /** Page metadata. */
 export type PageMeta = Omit<Page<never>, 'items'>;
@@ -40,10 +40,10 @@ export class ListResponses {
 
   /**
    * Returns the encoded page, from the cache if possible. Call it in the event loop iteration that
-   * opened the list. `encodeItems` must not depend on the format.
+   * fixed the list's revision. `encodeItems` must not depend on the format.
    */
   encode<T>(
-    list: OpenList<T>,
+    list: AuthorizedList<T>,
     encodeItems: (items: readonly T[]) => Steps<Buffer>,
     format: ListFormat,
   ): ListResponse | Promise<ListResponse> {
@@ -56,7 +56,7 @@ export class ListResponses {
   }
 
   *#build<T>(
-    { cacheKey, revision, ageMs, read }: OpenList<T>,
+    { cacheKey, revision, ageMs, read }: AuthorizedList<T>,
     encodeItems: (items: readonly T[]) => Steps<Buffer>,
     format: ListFormat,
     finish: FinishBuild<CachedList> | undefined,

@@ -52,7 +52,7 @@ export interface Page<T> {
 }
 
 /** An authorized list at a fixed revision. */
-export interface OpenList<T> {
+export interface AuthorizedList<T> {
   /** Cache key of the complete list; undefined for later pages and past revisions. */
   readonly cacheKey: string | undefined;
   /**
@@ -95,7 +95,7 @@ interface Pagination<T> {
 interface Listing<T> {
   /** May depend on registry state, so use it in the event loop iteration in which it was read. */
   readonly cacheKey: string;
-  readonly scope: OpenList<T>['scope'];
+  readonly scope: AuthorizedList<T>['scope'];
   /** The items that follow `after`. */
   readonly slice: (
     after: readonly string[] | undefined,
@@ -111,7 +111,7 @@ export function openInstanceList(
   context: CallContext,
   input: InputOf<'ListInstancesRequest'>,
   caller: Caller,
-): Promise<OpenList<InstanceRecord>> {
+): Promise<AuthorizedList<InstanceRecord>> {
   const selector = parseSelector(input.selector ?? defaultSelector, context.limits);
   const pageSize = parsePageSize(input.pageSize, context.limits);
   const query: Pagination<InstanceRecord> = {
@@ -133,7 +133,7 @@ export function openServiceList(
   input: InputOf<'ListServicesRequest'>,
   caller: Caller,
   summaryBytes: SummaryBytes,
-): Promise<OpenList<ServiceSummary>> {
+): Promise<AuthorizedList<ServiceSummary>> {
   const namespace = parseNamespaceOrAll('namespace', input.namespace, context.limits);
   const pageSize = parsePageSize(input.pageSize, context.limits);
   const query: Pagination<ServiceSummary> = {
@@ -150,7 +150,7 @@ async function open<T>(
   query: Pagination<T>,
   { pageToken, read }: { readonly pageToken: string; readonly read: ReadInput },
   caller: Caller,
-): Promise<OpenList<T>> {
+): Promise<AuthorizedList<T>> {
   const { node } = context;
   const { atRevision } = read;
   if (pageToken === '' && atRevision === 0) {

@@ -72,7 +72,7 @@ const SET_STATUS = {
   status: [readStatus, 'starting, healthy or draining.'],
   maintenance: [
     readMaintenance,
-    'on takes the instance out of rotation, regardless of its status.',
+    'If on, the instance is out of rotation, regardless of its status.',
   ],
   ...GENERATION,
   ...REASON,

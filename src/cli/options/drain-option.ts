@@ -13,7 +13,7 @@ export interface DrainFlags {
 export const drainOption = (): Option =>
   new Option(
     '--drain-ms <n>',
-    'maximum time to wait for acknowledging watchers to stop using the instance',
+    'maximum time to wait for watchers to acknowledge that they have stopped using the instance',
   ).argParser(durationArg('milliseconds', 1, MAX_DRAIN_MS));
 
 /** Makes the call and, with --drain-ms, waits for the drain. */

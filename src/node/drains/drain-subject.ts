@@ -12,8 +12,8 @@ export class DrainSubject {
   readonly #registry: Registry;
   /** Of the instance, and of each copy that exists or was removed recently. */
   readonly #histories: readonly InstanceHistory[];
-  /** Copies that were removed up to this revision are unknown. */
-  readonly #knownFrom: number;
+  /** The ring buffer has no record of copies that were removed at or before this revision. */
+  readonly #evictedUpTo: number;
   /** The cached results of `healthyUntil`, because thousands of watchers share a selector. */
   readonly #healthyUntil = new Map<Selector, number>();
 
@@ -29,7 +29,7 @@ export class DrainSubject {
     this.#histories = Array.from(ids, (id) =>
       buildHistory({ namespace, instanceId: id }, revision, changes, registry.get(namespace, id)),
     );
-    this.#knownFrom = Math.min(changes.evictedRevision, revision);
+    this.#evictedUpTo = Math.min(changes.evictedRevision, revision);
   }
 
   /**
@@ -41,7 +41,7 @@ export class DrainSubject {
     if (until === undefined) {
       until = this.#histories.reduce(
         (latest, history) => Math.max(latest, history.healthyUntil(selector)),
-        this.#selectsDefinedService(selector) ? this.#knownFrom : 0,
+        this.#selectsDefinedService(selector) ? this.#evictedUpTo : 0,
       );
       this.#healthyUntil.set(selector, until);
     }

@@ -156,7 +156,7 @@ export interface StoredDefinition
   extends Pick<DefinitionStatus, 'incomplete' | 'updatedAtMs' | 'updatedBy'> {
   readonly definition: Definition;
   readonly version: number;
-  /** That of the last put. */
+  /** The `max_definition_members` that the last put carried. */
   readonly memberLimit: number;
 }
 

@@ -111,7 +111,7 @@ describe('an instance without traffic', () => {
   test('missed heartbeats together with many others', () => {
     expect(explain({}, silence(['a', 1, true]))).toEqual([
       'a gets no traffic: it sent no heartbeat within its TTL of 30 s, last heartbeat 4 s ago (19:31:57 UTC). A heartbeat restores traffic. Many instances missed heartbeats at once, so the expiry brake keeps it for up to two minutes.',
-      'silent',
+      'without heartbeats',
     ]);
   });
 });

@@ -178,7 +178,9 @@ describe('a gRPC check', () => {
     const port = await httpInstance((_, response) => response.end());
     expect(await probe(port, grpc())).toEqual(failed('no HTTP/2 answer'));
     const secure = await httpsInstance((_, response) => response.end());
-    expect(await probe(secure, grpc('', true))).toEqual(failed('another protocol over TLS'));
+    expect(await probe(secure, grpc('', true))).toEqual(
+      failed('TLS server supports none of the offered protocols'),
+    );
   });
 
   test('enforces the timeout locally, regardless of the clock of the instance', async () => {
