@@ -45,14 +45,15 @@ export function removalText(change: PastChange | undefined, nowMs: number): stri
   if (change?.before === undefined || change.after !== undefined) return undefined;
   const { instanceId, reason, before } = change;
   const attribution = actorText(change, nowMs);
-  if (isCopyId(instanceId) && reason === 'no_longer_matches') {
-    return `${instanceId} was removed ${attribution}, because the definition of ${before.serviceName} no longer includes its original`;
+  if (isCopyId(instanceId)) {
+    const why = reason === 'no_longer_matches' ? '' : reasonText(change);
+    return `${instanceId} was removed ${attribution}, because the definition of ${before.serviceName} no longer includes its original${why}`;
   }
   switch (reason) {
     case 'deregistered':
       return `${instanceId} was deregistered ${attribution}`;
     case 'ttl_expired':
-      return `${instanceId} was removed ${attribution}, because it sent no heartbeat within its TTL${before.ttlMs === 0 ? '' : ` of ${durationText(before.ttlMs)}`}`;
+      return `${instanceId} was removed ${attribution}, because it sent no heartbeat within its TTL of ${durationText(before.ttlMs)}`;
     case 'checks_failed':
       return `${instanceId} was removed ${attribution}, because ${failureText(before)}`;
     case 'moved':

@@ -7,8 +7,11 @@ export class MsgpackShapeError extends Error {
   override readonly name = 'MsgpackShapeError';
 }
 
-/** The deepest nesting in use is batch, frame, command body, list of items, item. */
-const MAX_DEPTH = 8;
+/**
+ * The deepest nesting in use is 9: batch, frame, command body, definition, split, subset, selector,
+ * metadata, pair.
+ */
+const MAX_DEPTH = 12;
 
 /** Throws MsgpackShapeError unless the bytes are exactly one value. */
 export function checkShape(bytes: Uint8Array): void {

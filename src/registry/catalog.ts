@@ -6,7 +6,7 @@ import { type Revision, revision } from '../lib/ids.ts';
 import { tagsOf } from './codec/body-scan.ts';
 import { maintenanceAddress } from './holder.ts';
 import type { RecordHash } from './record-tracker.ts';
-import { insert, remove, type SortedList, sortedList } from './sorted-list.ts';
+import { cursorFrom, insert, remove, type SortedList, sortedList } from './sorted-list.ts';
 import type { InstanceRecord, Status } from './types.ts';
 
 /** An instance's slot in the catalogue. Each change replaces its record. */
@@ -246,5 +246,18 @@ export function addTags(
     const count = (counts.get(label) ?? 0) + difference;
     if (count === 0) counts.delete(label);
     else counts.set(label, count);
+  }
+}
+
+/** Yields the instances of a service that have one of the statuses, by status and id. */
+export function* entriesOf(
+  service: ServiceEntry | undefined,
+  statuses: readonly Status[],
+): Generator<InstanceEntry> {
+  for (const status of statuses) {
+    const list = service?.byStatus.get(status);
+    if (list === undefined) continue;
+    const next = cursorFrom(list, undefined, false);
+    for (let entry = next(); entry !== undefined; entry = next()) yield entry;
   }
 }

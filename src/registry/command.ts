@@ -205,6 +205,8 @@ export interface DeleteDefinition {
   readonly kind: 'deleteDefinition';
   readonly namespace: string;
   readonly name: string;
+  /** Delete only if this version is current. */
+  readonly ifVersion?: number;
 }
 export type CommandBody =
   | Register

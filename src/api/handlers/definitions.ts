@@ -17,7 +17,13 @@ import {
 } from '../../registry/index.ts';
 import type { MessageOf } from '../../schema/messages.ts';
 import { accessDenied } from '../auth/access-error.ts';
-import { authorizeRead, type Principal, submitAsClient, viewOf } from '../auth/principal.ts';
+import {
+  authorizeRead,
+  type Principal,
+  resolvePrincipal,
+  submitAsClient,
+  viewOf,
+} from '../auth/principal.ts';
 import { parseDefinition } from '../validation/definition.ts';
 import type { ApiLimits } from '../validation/limits.ts';
 import { parseCurrentRead, parseNamespaceOrAll, parsePageSize } from '../validation/request.ts';
@@ -45,9 +51,11 @@ export async function putDefinition(
   if (ifAbsent && ifVersion !== 0) {
     throw invalidArgument('if_absent', 'cannot be combined with definition.version');
   }
-  // Read first, so that the scan is current and `apply` rechecks only the latest changes.
-  const read = readOptions(parseCurrentRead(defaultRead), caller);
-  const { principal } = await authorizeRead(context, read, caller);
+  // A write must not fail in a read: that would report an earlier attempt as not applied.
+  const principal = dryRun
+    ? (await authorizeRead(context, readOptions(parseCurrentRead(defaultRead), caller), caller))
+        .principal
+    : await resolvePrincipal(context, caller);
   if (dryRun && node.registry.level < DEFINITIONS_LEVEL) {
     const reasons = node.status().commandLevelAwaits.join('; ') || 'retry shortly';
     throw new RegistryError(
@@ -55,7 +63,9 @@ export async function putDefinition(
       `not every node supports service definitions: ${reasons}`,
     );
   }
-  const scan = await node.slicer.run(node.registry.definitions.scan(definition));
+  const scan = await node.slicer.run(
+    node.registry.definitions.scan(definition, principal.grant?.number),
+  );
   const command = {
     kind: 'putDefinition',
     definition,
@@ -82,7 +92,11 @@ export async function deleteDefinition(
 ): Promise<Response> {
   const target = parseName(input, context.limits);
   checkText('request_id', input.requestId, context.limits.requestIdBytes);
-  const command = { kind: 'deleteDefinition', ...target } as const;
+  const command = {
+    kind: 'deleteDefinition',
+    ...target,
+    ...(input.version > 0 && { ifVersion: input.version }),
+  } as const;
   const { revision, version, status } = await write(context, command, input.requestId, caller);
   const empty = { selector: undefined, ports: [], split: [], failover: [], minHealthy: 0 };
   const definition =

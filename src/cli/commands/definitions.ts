@@ -255,12 +255,7 @@ async function warningsOf(
   { basedOn = '0' }: UserUpdate,
   { outcome, before, response: { definition } }: UpdateResult,
 ): Promise<readonly string[]> {
-  if (definition === null) return [];
-  if (outcome === 'removed') {
-    // A delete has no compare-and-swap.
-    if (definition.version === before?.version) return [];
-    return [`a concurrent change (version ${definition.version}) was removed too: apply it again`];
-  }
+  if (definition === null || outcome === 'removed') return [];
   const isOutdated = outcome === 'updated' && basedOn !== '0' && basedOn !== before?.version;
   return [
     ...(isOutdated

@@ -57,7 +57,7 @@ async function attemptUpdate(
   const definition = { ...modify(before ?? {}), namespace, name, version, status: null };
   if (!hasRules(definition)) {
     if (found === undefined) return { outcome: 'absent', before, response: NO_DEFINITION };
-    const request = { namespace, name, request_id: newRequestId() };
+    const request = { namespace, name, version, request_id: newRequestId() };
     const response = dryRun ? found : await client.definitions.delete(request);
     return { outcome: 'removed', before, response };
   }

@@ -6,6 +6,20 @@ import type { RecentChanges } from '../../ports/watch-hub.ts';
 import type { Registry, Selector } from '../../registry/index.ts';
 import { buildHistory, type InstanceHistory, type InstanceName } from './instance-history.ts';
 
+const coversNamespace = (selector: Selector, namespace: string): boolean =>
+  selector.namespace === '*' || selector.namespace === namespace;
+
+/** Cached, because every pending drain checks the same report of a watcher. */
+const originals = new WeakMap<ReadonlySet<string>, ReadonlySet<string>>();
+
+/** The originals of the copies among the ids. */
+function originalsOf(ids: ReadonlySet<string>): ReadonlySet<string> {
+  const found =
+    originals.get(ids) ?? new Set([...ids].flatMap((id) => parseCopyId(id)?.originalId ?? []));
+  originals.set(ids, found);
+  return found;
+}
+
 /** An instance and its copies as of a revision at which it is out of rotation. */
 export class DrainSubject {
   readonly #name: InstanceName;
@@ -53,17 +67,18 @@ export class DrainSubject {
    * if the watcher's selector may match them.
    */
   isInUse(inUse: ReadonlySet<string>, selector: Selector): boolean {
-    const { instanceId } = this.#name;
-    const isNamed =
-      inUse.has(instanceId) ||
-      inUse.has(ALL_IN_USE) ||
-      [...inUse].some((id) => parseCopyId(id)?.originalId === instanceId);
+    const { namespace, instanceId } = this.#name;
+    // The id of a copy names its service, so it needs no history.
+    if (originalsOf(inUse).has(instanceId) && coversNamespace(selector, namespace)) return true;
+    const isNamed = inUse.has(instanceId) || inUse.has(ALL_IN_USE);
     return isNamed && this.#histories.some((history) => history.mayMatch(selector));
   }
 
-  #selectsDefinedService({ namespace: selected, services }: Selector): boolean {
+  #selectsDefinedService(selector: Selector): boolean {
     const { namespace } = this.#name;
-    if (selected !== '*' && selected !== namespace) return false;
-    return services.some((name) => this.#registry.definitions.get(namespace, name) !== undefined);
+    if (!coversNamespace(selector, namespace)) return false;
+    return selector.services.some(
+      (name) => this.#registry.definitions.get(namespace, name) !== undefined,
+    );
   }
 }

@@ -229,7 +229,7 @@ export class Leases {
     const slots = new LeaseSlots(capacity, wheel);
     const find: Leadership['find'] = (namespace, instanceId) => {
       const record = this.#isGranting && this.#node.registry.get(namespace, instanceId);
-      if (record) grantOnce(leadership, record, this.#time.now());
+      if (record && !isCopyId(instanceId)) grantOnce(leadership, record, this.#time.now());
       return slots.find(namespace, instanceId);
     };
     const base = { time: this.#time, wheel, slots, find };

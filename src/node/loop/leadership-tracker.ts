@@ -70,7 +70,8 @@ export class LeadershipTracker {
     if (result.kind !== 'registered') return;
     const items = registerItems(body);
     // New instances have just been given a lease.
-    if (group?.changes.length === items.length && group.changes.every(isNewInstance)) return;
+    const changes = group?.isDerived === true ? [] : (group?.changes ?? []);
+    if (changes.length === items.length && changes.every(isNewInstance)) return;
     const { registry, leases, checks } = this.#node;
     for (const [position, { namespace, instanceId }] of items.entries()) {
       const current = registry.get(namespace, instanceId)?.generation;

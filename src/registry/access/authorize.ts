@@ -154,6 +154,17 @@ function denyStatus(
     : undefined;
 }
 
+/** Whether `checkAccess` would permit a put of the definition. */
+export function mayDefine(
+  state: RegistryState,
+  definition: Definition,
+  grantId: Revision | undefined,
+): boolean {
+  if (state.grants.access === undefined) return true;
+  const grant = grantId === undefined ? undefined : state.grants.byNumber.get(grantId);
+  return grant !== undefined && denyDefinition(state, grant, definition, definition) === undefined;
+}
+
 /**
  * A definition shows the instances that it copies to every reader of its service, so its author must
  * be allowed to read all that it can ever copy.

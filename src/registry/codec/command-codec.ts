@@ -164,7 +164,12 @@ export function commandBodyToArray(body: CommandBody): readonly unknown[] {
     case 'putDefinition':
       return [KIND.putDefinition, ...putToFields(body)];
     case 'deleteDefinition':
-      return [KIND.deleteDefinition, body.namespace, body.name];
+      return [
+        KIND.deleteDefinition,
+        body.namespace,
+        body.name,
+        ...(body.ifVersion === undefined ? [] : [body.ifVersion]),
+      ];
   }
 }
 

@@ -121,9 +121,14 @@ export function putFromFields(array: Fields): PutDefinition {
 }
 
 export function deleteFromFields(array: Fields): DeleteDefinition {
-  const fields = asFields(array, 3, 'deleteDefinition');
+  const fields = asFields(array, array.length === 4 ? 4 : 3, 'deleteDefinition');
   const namespace = textAt(fields, 1, 'namespace');
-  return { kind: 'deleteDefinition', namespace, name: textAt(fields, 2, 'service name') };
+  const body = {
+    kind: 'deleteDefinition',
+    namespace,
+    name: textAt(fields, 2, 'service name'),
+  } as const;
+  return fields.length === 3 ? body : { ...body, ifVersion: uintAt(fields, 3, 'version') };
 }
 
 export const statusToArray = (status: DefinitionStatus): readonly unknown[] => [

@@ -1,7 +1,7 @@
 // Applies, previews and rejects the commands that put and delete service definitions.
 import { isCopyId } from '../../lib/copy-id.ts';
 import type { Revision } from '../../lib/ids.ts';
-import { findInstance, findService, type InstanceEntry } from '../catalog.ts';
+import { entriesOf, findInstance, findService, type InstanceEntry } from '../catalog.ts';
 import { sameBytes } from '../codec/body-scan.ts';
 import { encodeDefinition, type StoredDefinition } from '../codec/definition-codec.ts';
 import type {
@@ -22,11 +22,13 @@ import {
   type Member,
   newMember,
   saveDefinition,
+  sortedById,
 } from './defined-services.ts';
 import { type Definition, MAX_DEFINITIONS, MAX_MEMBERS, selects } from './definition.ts';
 import { currentStatus, plannedStatus } from './definition-status.ts';
-import { countOthers, entriesOf, planService } from './plan.ts';
-import { NO_LONGER_MATCHES, Resolution, sortedById } from './resolution.ts';
+import { FailoverSources } from './failover-sources.ts';
+import { countOthers, planService } from './plan.ts';
+import { NO_LONGER_MATCHES, Resolution } from './resolution.ts';
 
 export type DefinitionCommand = PutDefinition | DeleteDefinition;
 type Author = Pick<CommandHeader, 'actor' | 'unixTimeMs'>;
@@ -69,6 +71,8 @@ function checkPut(
   if (ifVersion !== 0 && ifVersion !== version) return reject('version');
   if (body.ifAbsent && existing !== undefined) return reject('exists');
   if (existing === undefined && definitions.count >= MAX_DEFINITIONS) return reject('definitions');
+  // The scan stopped early, so it does not name every selected instance.
+  if (body.scan.instanceIds.length > MAX_MEMBERS) return reject('members');
   const members = new Map<string, Member>();
   for (const entry of originalsOf(state, body, existing)) {
     const { instanceId, serviceName } = entry.record;
@@ -111,7 +115,10 @@ function* originalsOf(
   existing: DefinedService | undefined,
 ): Generator<InstanceEntry> {
   const { namespace, selector, split } = definition;
-  for (const entry of entriesOf(catalog, definition, split.length > 0 ? STATUSES : [])) {
+  for (const entry of entriesOf(
+    findService(catalog, namespace, definition.name),
+    split.length > 0 ? STATUSES : [],
+  )) {
     if (!isCopyId(entry.record.instanceId)) yield entry;
   }
   if (selector === undefined) return;
@@ -154,7 +161,12 @@ export function previewPut(state: RegistryState, body: PutDefinition, author: Au
           total: unweighted.total + weighted.length,
           healthy: unweighted.healthy + weighted.filter(({ isHealthy }) => isHealthy).length,
         };
-  const plan = planService(state, { definition, members, otherHealthy: others.healthy, capacity });
+  const plan = planService(new FailoverSources(state), {
+    definition,
+    members,
+    otherHealthy: others.healthy,
+    capacity,
+  });
   const status = plannedStatus(stored, plan, others.total);
   return { kind: 'defined', revision: state.revision, version, status };
 }
@@ -169,12 +181,19 @@ export function applyDefinition(
   const resolution = new Resolution(state, at, header.actor, []);
   const { namespace, name } = body.kind === 'putDefinition' ? body.definition : body;
   let service = findDefined(state.definitions, namespace, name);
+  const version = service?.stored.version ?? 0;
+  if (body.kind === 'deleteDefinition' && (body.ifVersion ?? version) !== version) {
+    return {
+      result: { kind: 'notDefined', revision: state.revision, why: 'version', version },
+      changes: [],
+    };
+  }
   if (body.kind === 'putDefinition') {
     const put = checkPut(state, body, header);
     if (put.kind !== 'accepted') return { result: put, changes: [] };
     service = saveDefinition(state, put.stored);
     replaceMembers(resolution, service, put);
-    resolution.settle(service, REASON);
+    resolution.settle(service, REASON, put.capacity);
   } else if (service !== undefined) {
     releaseAll(resolution, service, () => true);
     dropDefinition(state, service);

@@ -100,6 +100,12 @@ export const findDefined = (
 export const byKey = (one: DefinedService, other: DefinedService): number =>
   one.key < other.key ? -1 : 1;
 
+export const idOf = (member: Member): string => member.original.record.instanceId;
+
+/** The order of a service's members differs between nodes, and the order of changes must not. */
+export const sortedById = (members: readonly Member[]): readonly Member[] =>
+  members.toSorted((one, other) => (idOf(one) < idOf(other) ? -1 : 1));
+
 export function indexesOf(namespace: DefinedNamespace): Indexes {
   if (namespace.indexes !== undefined) return namespace.indexes;
   const sorted = [...namespace.services.values()].toSorted(byKey);

@@ -1,8 +1,8 @@
 // Read access to the service definitions, for the node and the APIs.
 import { copyId } from '../../lib/copy-id.ts';
-import type { Revision } from '../../lib/ids.ts';
+import { type Revision, revision } from '../../lib/ids.ts';
 import type { Steps } from '../../lib/time-slicing.ts';
-import { checkAccess } from '../access/authorize.ts';
+import { checkAccess, mayDefine } from '../access/authorize.ts';
 import type { ApplyResult, CommandHeader, PutDefinition } from '../command.ts';
 import type { RegistryState } from '../registry-state.ts';
 import { previewPut } from './apply-definition.ts';
@@ -37,8 +37,11 @@ export interface DefinitionTable {
   /** The total cost of all members, and the limit on it; 0 without definitions. */
   readonly used: number;
   readonly limit: number;
-  /** Searches the namespace for the instances that a definition selects. */
-  scan(definition: Definition): Steps<PutDefinition['scan']>;
+  /**
+   * Searches the namespace for the instances that a definition selects. Skips the search if `grant`
+   * may not put the definition, so that its duration reveals nothing.
+   */
+  scan(definition: Definition, grant?: Revision): Steps<PutDefinition['scan']>;
   /** The result that the put would have now. */
   preview(
     body: PutDefinition,
@@ -84,7 +87,7 @@ export function definitionTable(state: RegistryState): DefinitionTable {
     get limit() {
       return state.definitions.limit;
     },
-    scan: (definition) => scan(state, definition),
+    scan: (definition, grant) => scan(state, definition, grant),
     preview: (body, author) =>
       checkAccess(state, body, author.grant) ?? previewPut(state, body, author),
   };
@@ -94,14 +97,20 @@ export function definitionTable(state: RegistryState): DefinitionTable {
  * The catalogue may change between steps. A record that the scan misses for that reason has a later
  * revision, so `apply` examines it. One id more than the limit is enough to reject the put.
  */
-function* scan(state: RegistryState, definition: Definition): Steps<PutDefinition['scan']> {
-  const revision: Revision = state.revision;
+function* scan(
+  state: RegistryState,
+  definition: Definition,
+  grant: Revision | undefined,
+): Steps<PutDefinition['scan']> {
   const instanceIds: string[] = [];
+  // If this node's grants are outdated and the put is permitted, `apply` examines every record.
+  if (!mayDefine(state, definition, grant)) return { revision: revision(0), instanceIds };
+  const { revision: startedAt } = state;
   const namespace = definition.selector && state.catalog.namespaces.get(definition.namespace);
   let visited = 0;
   for (const { record } of namespace?.instances.values() ?? []) {
     if (selects(definition, record) && instanceIds.push(record.instanceId) > MAX_MEMBERS) break;
     if (++visited % INSTANCES_PER_STEP === 0) yield INSTANCES_PER_STEP;
   }
-  return { revision, instanceIds };
+  return { revision: startedAt, instanceIds };
 }

@@ -1,18 +1,11 @@
 // Decides which failover instances join a service and which weight each member has. Read-only.
-import { isCopyId } from '../../lib/copy-id.ts';
 import { type Catalog, countByStatus, findService, type InstanceEntry } from '../catalog.ts';
-import { cursorFrom } from '../sorted-list.ts';
-import type { Status } from '../types.ts';
-import { type Definitions, findDefined, type Member, newMember } from './defined-services.ts';
-import { type Definition, MAX_MEMBERS, selects, sharesOf, subsetOf } from './definition.ts';
+import { type Member, newMember } from './defined-services.ts';
+import { type Definition, MAX_MEMBERS, selects, sharesOf } from './definition.ts';
+import type { FailoverSources } from './failover-sources.ts';
 
 /** The total weight of one percent. 100 percent fit in the 16 bits of a DNS SRV weight. */
 const WEIGHT_PER_PERCENT = 600;
-
-interface State {
-  readonly catalog: Catalog;
-  readonly definitions: Definitions;
-}
 
 export interface PlanInput {
   readonly definition: Definition;
@@ -34,18 +27,18 @@ export interface Plan {
   readonly serving: number;
 }
 
-export function planService(state: State, input: PlanInput): Plan {
+export function planService(sources: FailoverSources, input: PlanInput): Plan {
   const shares = sharesOf(input.definition);
-  const plan = planWith(state, input, shares);
+  const plan = planWith(sources, input, shares);
   if (plan.serving > 0 || shares.at(-1) !== 0) return plan;
   // The subsets take all traffic but have no healthy member, so the other members serve.
-  return planWith(state, input, [...shares.slice(0, -1), 100]);
+  return planWith(sources, input, [...shares.slice(0, -1), 100]);
 }
 
 export const isServing = ({ isHealthy, subset }: Member, shares: readonly number[]): boolean =>
   isHealthy && shares[subset] !== 0;
 
-function planWith(state: State, input: PlanInput, shares: readonly number[]): Plan {
+function planWith(sources: FailoverSources, input: PlanInput, shares: readonly number[]): Plan {
   const { definition } = input;
   const members: Member[] = [];
   let { otherHealthy: serving, capacity } = input;
@@ -56,56 +49,29 @@ function planWith(state: State, input: PlanInput, shares: readonly number[]): Pl
   }
   for (const name of definition.failover) {
     if (serving >= definition.minHealthy) break;
-    for (const member of failoverCandidates(state, input, name)) {
-      if (member === undefined || member.cost > capacity || members.length >= MAX_MEMBERS) {
-        return { members, isIncomplete: true, shares, serving };
+    const { entries, isTruncated } = sources.of(definition.namespace, name);
+    const incomplete = (): Plan => ({ members, isIncomplete: true, shares, serving });
+    for (const entry of entries) {
+      const member = candidateOf(input, entry);
+      if (member === undefined || !isServing(member, shares)) {
+        if (sources.maySkip()) continue;
+        return incomplete();
       }
-      if (!isServing(member, shares)) continue;
+      if (member.cost > capacity || members.length >= MAX_MEMBERS) return incomplete();
       members.push(member);
       capacity -= member.cost;
       serving += 1;
     }
+    if (isTruncated) return incomplete();
   }
   return { members, isIncomplete: false, shares, serving };
 }
 
-/** Yields the instances of a service that have one of the statuses, by status and id. */
-export function* entriesOf(
-  catalog: Catalog,
-  { namespace, name }: Pick<Definition, 'namespace' | 'name'>,
-  statuses: readonly Status[],
-): Generator<InstanceEntry> {
-  for (const status of statuses) {
-    const list = findService(catalog, namespace, name)?.byStatus.get(status);
-    if (list === undefined) continue;
-    const next = cursorFrom(list, undefined, false);
-    for (let entry = next(); entry !== undefined; entry = next()) yield entry;
-  }
-}
-
-/**
- * Yields the healthy instances registered under `name` that may join, sorted by id. Yields undefined
- * if there are more than can be examined.
- */
-function* failoverCandidates(
-  { catalog, definitions }: State,
-  { definition, members }: PlanInput,
-  name: string,
-): Generator<Member | undefined> {
-  const { namespace } = definition;
-  const target = findDefined(definitions, namespace, name)?.stored.definition;
-  const targetShares = target && sharesOf(target);
-  let examined = 0;
-  for (const entry of entriesOf(catalog, { namespace, name }, ['healthy'])) {
-    const { record } = entry;
-    if (isCopyId(record.instanceId)) continue;
-    if (++examined > MAX_MEMBERS) return yield undefined;
-    // Evaluated here rather than read from the status, which that service may not have updated yet.
-    if (target !== undefined && targetShares?.[subsetOf(target, record)] === 0) continue;
-    const known = members.get(record.instanceId);
-    if (known?.role === 'failover') yield known;
-    else if (!selects(definition, record)) yield newMember(definition, 'failover', entry);
-  }
+/** The failover member for an instance; undefined if the selector covers it. */
+function candidateOf({ definition, members }: PlanInput, entry: InstanceEntry): Member | undefined {
+  const known = members.get(entry.record.instanceId);
+  if (known?.role === 'failover') return known;
+  return selects(definition, entry.record) ? undefined : newMember(definition, 'failover', entry);
 }
 
 /** Returns a function that gives a member's weight; 0 if the definition has no split. */

@@ -13,20 +13,17 @@ import {
   type DefinedService,
   deleteMember,
   freeCapacity,
+  idOf,
   type Member,
   saveDefinition,
   setMember,
+  sortedById,
 } from './defined-services.ts';
+import { FailoverSources } from './failover-sources.ts';
 import { countOthers, planService, weigher } from './plan.ts';
 
 /** The reason of a copy's removal while its original is still registered. */
 export const NO_LONGER_MATCHES = 'no_longer_matches';
-
-const idOf = (member: Member): string => member.original.record.instanceId;
-
-/** The order of a service's members differs between nodes, and the order of changes must not. */
-export const sortedById = (members: readonly Member[]): readonly Member[] =>
-  members.toSorted((one, other) => (idOf(one) < idOf(other) ? -1 : 1));
 
 interface Wanted {
   readonly status: Status;
@@ -39,9 +36,10 @@ export class Resolution {
   readonly #at: Revision;
   readonly #actor: string;
   readonly #changes: Change[];
+  readonly #sources: FailoverSources;
   /** The position in `#changes` of each record written in this revision. */
   #positions: Map<InstanceRecord, number> | undefined;
-  /** The position of each copy's removal, since a copy can return in another role. */
+  /** The position of each copy's removal, since a copy can return in the same revision. */
   readonly #removals = new Map<string, number>();
   /** Members whose original or definition has changed, each with the reason. */
   readonly #outdated = new Map<Member, string>();
@@ -49,6 +47,7 @@ export class Resolution {
   /** `changes` are those of the command itself. */
   constructor(state: RegistryState, at: Revision, actor: string, changes: readonly Change[]) {
     this.#state = state;
+    this.#sources = new FailoverSources(state);
     this.#at = at;
     this.#actor = actor;
     this.#changes = [...changes];
@@ -77,8 +76,6 @@ export class Resolution {
     const position = this.#changes.push(
       removeRecord(this.#state, record, this.#at, this.#cause(reason)),
     );
-    // A copy changes its role only between selected and failover.
-    if (service.stored.definition.failover.length === 0) return;
     this.#removals.set(`${record.namespace}/${record.instanceId}`, position - 1);
   }
 
@@ -89,23 +86,25 @@ export class Resolution {
 
   /**
    * Applies failover and the split, and writes the members whose records differ. `reason` is for
-   * those whose weight alone changes.
+   * those whose weight alone changes. `capacity` replaces the cost that failover members may have.
    */
-  settle(service: DefinedService, reason: string): void {
+  settle(service: DefinedService, reason: string, capacity?: number): void {
     const { catalog, definitions } = this.#state;
     const { definition } = service.stored;
     const { members } = service;
     const remote = [...members.values()].filter(({ role }) => role === 'failover');
-    const plan = planService(this.#state, {
+    const plan = planService(this.#sources, {
       definition,
       members,
       otherHealthy: countOthers(catalog, definition, members.values()).healthy,
-      capacity: remote.reduce((sum, { cost }) => sum + cost, freeCapacity(definitions)),
+      capacity: capacity ?? remote.reduce((sum, { cost }) => sum + cost, freeCapacity(definitions)),
     });
     if (plan.isIncomplete) this.markIncomplete(service);
     const joined = new Set(plan.members.filter(({ role }) => role === 'failover'));
     for (const member of sortedById(remote.filter((one) => !joined.delete(one)))) {
-      this.release(service, member, NO_LONGER_MATCHES);
+      // The SDK keeps a failed instance as a last resort, and recognizes it by the reason.
+      const failure = member.isHealthy ? undefined : this.#outdated.get(member);
+      this.release(service, member, failure && failure !== reason ? failure : NO_LONGER_MATCHES);
     }
     for (const member of joined) this.admit(service, member, 'failover');
     const weightOf = weigher(plan);

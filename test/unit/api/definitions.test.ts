@@ -229,6 +229,17 @@ describe('a drain waits for a watcher of a copy', () => {
   });
 });
 
+test('a drain waits for a copy in use whose removal the node no longer knows', async () => {
+  const namespace = 'forgotten';
+  await register(namespace);
+  using watcher = await watch({ namespace, services: ['web'] });
+  watcher.stream.write({ partial: { revision: '0', in_use: ['p1@web'] } });
+  await pollUntil(async () => (await drain(namespace)) === 1, {
+    what: 'the drain to wait',
+    timeoutMs: 5000,
+  });
+});
+
 test('a revision that is too large for one message arrives as a reset', async () => {
   const namespace = 'large';
   for (const name of ['a', 'b', 'c']) await put({ namespace, ...FROM_PAYMENT, name });

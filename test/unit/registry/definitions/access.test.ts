@@ -1,14 +1,26 @@
 // A definition never exposes an instance that its author may not read.
 import { expect, test } from 'vitest';
+import { runSteps } from '../../../../src/lib/time-slicing.ts';
 import type { Definition } from '../../../../src/registry/index.ts';
 import { fixtureOf } from '../access-fixture.ts';
-import { selectorOf } from '../fixtures.ts';
+import { register, selectorOf } from '../fixtures.ts';
 import { label, newSession, put, undefine } from './definition-fixture.ts';
 
 const from = (...services: string[]): Partial<Definition> => ({
   selector: selectorOf({ services }),
 });
 const byLabel = { selector: selectorOf(label('x')) };
+
+test('a scan for a principal that may not put the definition searches nothing', () => {
+  const session = newSession();
+  const { as, send } = fixtureOf({ author: 'operate:default/web' }, session);
+  send('bootstrap', register(label('x')));
+  const { definition } = put(session.registry, byLabel);
+  const scanAs = (name: string) =>
+    runSteps(session.registry.definitions.scan(definition, as(name).grant));
+  expect(scanAs('author')).toEqual({ revision: 0, instanceIds: [] });
+  expect(scanAs('bootstrap').instanceIds).toEqual(['a']);
+});
 
 test.for([
   { allow: 'read:default/*', fields: {}, denied: 'operate default/web' },

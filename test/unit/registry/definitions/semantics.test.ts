@@ -18,6 +18,7 @@ import {
   registerBatch,
   selectorOf,
   setStatus,
+  silence,
 } from '../fixtures.ts';
 import {
   instancesOf,
@@ -193,6 +194,72 @@ test('failover begins and ends in the revision that changes the healthy count', 
   ]);
 });
 
+const west = (instanceId: string, version: string): ItemFields => ({
+  serviceName: 'west',
+  instanceId,
+  version,
+});
+
+describe('failover', () => {
+  test("skips the 0 % of its target's split, unless the target's canary is empty", () => {
+    const { registry, apply } = newSession();
+    apply(put(registry, { name: 'west', split: [subset('v0', 0), subset('v2', 100)] }));
+    apply(put(registry, { failover: ['west'] }));
+    apply(registerBatch(west('off', 'v0'), west('old', 'v1')));
+    expect(weightsOf(registry)).toEqual({ 'old@web': 100 });
+    apply(register(west('new', 'v2')));
+    expect(weightsOf(registry)).toEqual({ 'new@web': 100 });
+    apply(deregister('new'));
+    expect(weightsOf(registry)).toEqual({ 'old@web': 100 });
+  });
+
+  test('removes a failing copy with the reason of its original', () => {
+    const { registry, apply } = newSession();
+    apply(register(west('w', 'v1')));
+    apply(put(registry, { failover: ['west'] }));
+    expect(changesOf(apply(silence(['w', 1, true])))).toEqual([
+      'unhealthy w silent',
+      'removed w@web silent',
+    ]);
+  });
+
+  test('stays within the limit when a put turns selected copies into failover copies', () => {
+    const { registry, apply } = newSession();
+    apply(
+      registerBatch(
+        ...many(2, { serviceName: 'a' }),
+        own('b', { serviceName: 'b', lifecycle: 'starting' }),
+      ),
+    );
+    const from = (name: string, failover: string[]) => ({
+      ...put(registry, { selector: selectorOf({ services: [name] }), failover }),
+      memberLimit: 2,
+    });
+    apply(from('a', []));
+    expect(apply(from('b', ['a'])).result).toMatchObject({
+      status: { copies: 2, incomplete: true },
+    });
+  });
+
+  test('gives up after skipping a bounded number of instances in one command', () => {
+    const { registry, apply } = newSession();
+    for (let at = 0; at < 30; at++)
+      apply(put(registry, { name: `s${at}`, split: [subset('v1', 0)], failover: ['west'] }));
+    apply(registerBatch(...many(MAX_MEMBERS, west('', 'v1'))));
+    expect(registry.definitions.incomplete()).toHaveLength(10);
+  });
+});
+
+test('a delete with a version removes only that version', () => {
+  const { registry, apply } = newSession();
+  apply(put(registry));
+  const remove = (ifVersion: number) =>
+    apply({ kind: 'deleteDefinition', namespace: 'default', name: 'web', ifVersion }).result;
+  expect(remove(2)).toMatchObject({ why: 'version', version: 1 });
+  expect(remove(1)).toMatchObject({ kind: 'defined', version: 1 });
+  expect(remove(1)).toMatchObject({ why: 'version', version: 0 });
+});
+
 test('the version increases only with a change, and guards a put', () => {
   const { registry, apply } = newSession();
   const first = put(registry, { failover: ['west'] });
@@ -232,6 +299,14 @@ describe('limits', () => {
     apply(undefine('other'));
     apply(registerBatch(...many(3, { ...label('x'), weight: 5 })));
     expect(weightsOf(registry)).toEqual({ 'i0@web': 5, 'i1@web': 5 });
+  });
+
+  test('reject a put whose scan stopped at the limit, even if an instance has left since', () => {
+    const { registry, apply } = newSession();
+    apply(registerBatch(...many(MAX_MEMBERS + 2, label('x'))));
+    const command = put(registry, { selector });
+    apply(deregister('i0'));
+    expect(apply(command).result).toMatchObject({ why: 'members' });
   });
 
   test('leave a registration without a copy, and report that until the next put', () => {
