@@ -38,7 +38,17 @@ export async function openWorkspace(root: string): Promise<Workspace> {
   copySources(workspace, base, root);
   const problem = await compile(workspace, base, { include: ['src', 'test'] });
   if (problem !== undefined) throw new Error(`the sources do not compile: ${problem}`);
+  addThreadEntries(base);
   return workspace;
+}
+
+/** A node looks for its threads where the bundler puts them. Mutants are compiled, not bundled. */
+function addThreadEntries(base: string): void {
+  const directory = join(base, 'build', 'src', 'cli', 'server');
+  mkdirSync(directory, { recursive: true });
+  for (const file of ['check-thread.js', 'dns-thread.js']) {
+    writeFileSync(join(directory, file), `import '../../server/${file}';\n`);
+  }
 }
 
 export function closeWorkspace({ directory }: Workspace): void {

@@ -137,6 +137,17 @@ function applySplit(
   });
 }
 
+/** The instances with a share of the split. If there are none, those outside all subsets. */
+function servingIn(
+  definition: ModelDefinition,
+  healthy: readonly ModelInstance[],
+): readonly ModelInstance[] {
+  const serving = healthy.filter((one) => percentOf(definition, one) > 0);
+  return serving.length > 0
+    ? serving
+    : healthy.filter((one) => percentOf(definition, one, 100) > 0);
+}
+
 /** Resolves one of the `definitions` against the `registered` instances. */
 export function resolveService(
   definition: ModelDefinition,
@@ -155,9 +166,8 @@ export function resolveService(
   for (const service of failover) {
     if (applySplit(definition, members, rest).filter(isHealthy).length >= minHealthy) break;
     const source = definitions.find((one) => one.name === service);
-    const joining = registered
-      .filter((one) => one.serviceName === service && isHealthy(one))
-      .filter((one) => source === undefined || percentOf(source, one) > 0)
+    const usable = registered.filter((one) => one.serviceName === service && isHealthy(one));
+    const joining = (source === undefined ? usable : servingIn(source, usable))
       .filter((one) => percentOf(definition, one, rest) > 0)
       .filter((one) => !members.some(({ copyOf }) => copyOf === one.instanceId));
     members.push(...joining.map((one) => copyInto(name, one)));

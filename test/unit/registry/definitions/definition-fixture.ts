@@ -17,7 +17,7 @@ export const MEMBER_LIMIT = 2000;
 
 export const newSession = (): Session => sessionOf({}, undefined, NEWEST_LEVEL);
 
-const definitionOf = (fields: Partial<Definition> = {}): Definition => ({
+export const definitionOf = (fields: Partial<Definition> = {}): Definition => ({
   namespace: 'default',
   name: 'web',
   selector: undefined,
