@@ -128,7 +128,10 @@ export function deleteFromFields(array: Fields): DeleteDefinition {
     namespace,
     name: textAt(fields, 2, 'service name'),
   } as const;
-  return fields.length === 3 ? body : { ...body, ifVersion: uintAt(fields, 3, 'version') };
+  if (fields.length === 3) return body;
+  const ifVersion = uintAt(fields, 3, 'version');
+  if (ifVersion === 0) throw new MalformedArrayError('version: must be omitted if 0');
+  return { ...body, ifVersion };
 }
 
 export const statusToArray = (status: DefinitionStatus): readonly unknown[] => [

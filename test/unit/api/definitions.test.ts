@@ -104,6 +104,14 @@ test('a dry run and a retry return the result of the put, and what is read can b
   );
 });
 
+test('a delete with an outdated version is rejected', async () => {
+  const target = { namespace: 'deleting', name: 'web' };
+  await put(target);
+  const remove = (version: number) => rpc(client, 'DeleteDefinition', { ...target, version });
+  expect((await failure(remove(2))).code).toBe(status.FAILED_PRECONDITION);
+  expect((await remove(1)).definition).toMatchObject({ ...target, version: '1' });
+});
+
 test('ListDefinitions pages through the namespaces', async () => {
   for (const namespace of ['page-b', 'page', 'page-a'])
     for (const name of ['y', 'x']) await put({ namespace, name });
