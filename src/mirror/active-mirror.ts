@@ -184,10 +184,12 @@ export class ActiveMirror {
     for (const entry of table.hasLocal ? table.dirty : []) {
       const write = table.plan(entry);
       const withdraws = write !== undefined && isWithdrawal(write);
-      if (withdraws && table.isComplete && ++updates > UPDATES_PER_ROUND) continue;
+      // A withdrawal needs freshness too, or it would overtake the registration of a replacement.
+      const isAllowed = isFresh && (!withdraws || table.isComplete);
+      if (withdraws && isAllowed && ++updates > UPDATES_PER_ROUND) continue;
       table.dirty.delete(entry);
       if (!withdraws) this.#drains.settle(entry);
-      if (write !== undefined && (withdraws ? table.isComplete : isFresh)) writes.push(write);
+      if (write !== undefined && isAllowed) writes.push(write);
     }
     if (!table.hasLocal) table.dirty.clear();
     return writes;

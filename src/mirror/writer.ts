@@ -25,6 +25,8 @@ const BATCH_BYTES = 512 << 10;
 const CONCURRENT_BATCHES = 4;
 const CONCURRENT_UPDATES = 64;
 const BEATS_PER_CALL = 5000;
+/** Bounds how long a registration that keeps failing delays withdrawals. */
+const MAX_DEFERRED_ROUNDS = 3;
 
 export class Writer {
   readonly #options: WriterOptions;
@@ -33,6 +35,10 @@ export class Writer {
   readonly #denied = new Map<string, string>();
   /** The last error of this round. */
   #failure: ClientError | undefined;
+  /** True if a write of this round has failed, and may succeed in the next. */
+  #hasTransientFailure = false;
+  /** The consecutive rounds in which that applied to a registration or a restoration. */
+  #failedRounds = 0;
   #isClosed = false;
 
   constructor(options: WriterOptions) {
@@ -46,13 +52,18 @@ export class Writer {
   async apply(writes: readonly Write[]): Promise<ClientError | undefined> {
     this.#denied.clear();
     this.#failure = undefined;
+    this.#hasTransientFailure = false;
     const batches = batchesOf(writes.filter((write) => write.kind === 'register'));
     const updates = writes.filter((write) => write.kind !== 'register');
     const update = (write: Update) => this.#attempt([write], () => this.#update(write));
     await forEachConcurrently(batches, CONCURRENT_BATCHES, (batch) => this.#register(batch));
     const restorations = updates.filter((write) => !isWithdrawal(write));
     await forEachConcurrently(restorations, CONCURRENT_UPDATES, update);
-    await forEachConcurrently(updates.filter(isWithdrawal), CONCURRENT_UPDATES, update);
+    const withdrawals = updates.filter(isWithdrawal);
+    this.#failedRounds = this.#hasTransientFailure ? this.#failedRounds + 1 : 0;
+    if (this.#failedRounds > 0 && this.#failedRounds <= MAX_DEFERRED_ROUNDS) {
+      for (const { entry } of withdrawals) this.#options.table.mark(entry);
+    } else await forEachConcurrently(withdrawals, CONCURRENT_UPDATES, update);
     return this.#failure;
   }
 
@@ -99,6 +110,7 @@ export class Writer {
       // The local watch reports the conflicting change, which marks the entry.
       if (isConflict(error)) return;
       this.#failure = error;
+      this.#hasTransientFailure ||= error.fate !== 'final';
       for (const { entry } of writes) this.#options.table.mark(entry);
     }
   }

@@ -1,0 +1,112 @@
+// The mirror engine with a scripted source, and a real local node behind a fault-injecting proxy.
+import { once } from 'node:events';
+import { expect, test } from 'vitest';
+import { deferred } from '../../../src/lib/deferred.ts';
+import type { MirrorOptions } from '../../../src/mirror/options.ts';
+import type { MirrorSource, SourceSink } from '../../../src/mirror/source.ts';
+import { systemRuntime } from '../../../src/server/system-clock.ts';
+import { clientFor } from '../../support/client-for.ts';
+import { instanceMessage } from '../../support/instance-message.ts';
+import { until } from '../../support/poll.ts';
+import { startFaultyProxy } from './faulty-proxy.ts';
+import { record, startMirror, startSite } from './mirror-fixture.ts';
+
+const OWNED = { service_name: 'payment-west', metadata: { 'rollcall.mirror': 'west' } };
+
+async function startScripted(options: Partial<MirrorOptions> = {}, maxInstances = 100) {
+  const east = await startSite({ limits: { maxInstances } });
+  const proxy = await startFaultyProxy(east.address);
+  const clock = { offsetMs: 0, sleeps: [] as { ms: number; wake: () => void }[] };
+  const runtime = {
+    ...systemRuntime,
+    now: () => systemRuntime.now() + clock.offsetMs,
+    sleep(ms: number, signal?: AbortSignal) {
+      const woken = deferred<void>();
+      clock.sleeps.push({ ms, wake: () => woken.resolve() });
+      return Promise.race([systemRuntime.sleep(ms, signal), woken.promise]);
+    },
+  };
+  const started = deferred<SourceSink>();
+  const follows: AbortSignal[] = [];
+  const source: MirrorSource = {
+    description: 'script',
+    probe: () => Promise.resolve(),
+    async follow(sink, signal) {
+      follows.push(signal);
+      started.resolve(sink);
+      await once(signal, 'abort');
+    },
+  };
+  const client = clientFor([proxy.address], { runtime });
+  const mirror = startMirror(east, proxy, { client, source, ...options });
+  const sink = await started.promise;
+  const put = (id: string, port = 8080): void => {
+    const fields = instanceMessage({ service_name: 'payment-west', host: '127.0.0.1', port });
+    sink.put({ namespace: 'default', id, lifecycle: 'SERVING', fields });
+  };
+  return {
+    east,
+    faults: proxy.faults,
+    clock,
+    follows,
+    sink,
+    put,
+    remove: (id: string) => sink.remove('default', id),
+    confirm: (aheadMs = 0) => sink.confirm(runtime.now() + aheadMs),
+    async sync(...ids: string[]): Promise<void> {
+      sink.beginSnapshot();
+      for (const id of ids) put(id);
+      sink.endSnapshot();
+      sink.confirm(runtime.now());
+      await mirror.logs('synced');
+    },
+    history: async () =>
+      (await east.client.history({ service_name: 'payment-west' })).entries
+        .toReversed()
+        .map(({ change }) => `${change?.kind} ${change?.instance?.instance_id}`),
+    /** Returns after a round has been planned, which releases an instance without a record. */
+    async nextRound(): Promise<void> {
+      put('marker');
+      sink.remove('default', 'marker');
+      await until('a round', () => !sink.inUse.ids().includes('marker'));
+    },
+    async [Symbol.asyncDispose]() {
+      await mirror.stop();
+      proxy[Symbol.dispose]();
+      await east[Symbol.asyncDispose]();
+    },
+  };
+}
+
+test('without a recent proof, a removal waits for its replacement', async () => {
+  await using it = await startScripted();
+  await it.east.put(record('west:a', OWNED));
+  it.clock.offsetMs = -20_000;
+  it.sink.beginSnapshot();
+  it.clock.offsetMs = 0;
+  it.put('b');
+  it.sink.endSnapshot();
+  await it.nextRound();
+  it.confirm();
+  await it.east.shows('west:b HEALTHY');
+  expect(await it.history()).toEqual(['PUT west:a', 'PUT west:b', 'REMOVE west:a']);
+});
+
+test('a removal waits for a replacement that fails once', async () => {
+  await using it = await startScripted();
+  await it.sync('a');
+  it.faults.rejects = ['RegisterBatch'];
+  for (const id of ['b', 'c']) it.put(id);
+  it.remove('a');
+  await it.east.shows('west:b HEALTHY, west:c HEALTHY');
+  expect((await it.history()).at(-1)).toBe('REMOVE west:a');
+});
+
+test('a registration that keeps failing does not block removals', async () => {
+  await using it = await startScripted();
+  await it.sync('a');
+  it.faults.rejects = Array.from({ length: 1000 }, () => 'RegisterBatch');
+  for (const id of ['b', 'c']) it.put(id);
+  it.remove('a');
+  await it.east.shows('');
+});
