@@ -7,7 +7,7 @@ import { CheckedWatch } from './checked-watch.ts';
 import { Drains } from './drains.ts';
 import type { Lease } from './lease.ts';
 import type { MirrorOptions } from './options.ts';
-import { isWithdrawal, RecordTable, type Write } from './record-table.ts';
+import { type Entry, isWithdrawal, RecordTable, type Write } from './record-table.ts';
 import type { SourceSink } from './source.ts';
 import { StatusReporter } from './status-reporter.ts';
 import { runTogether } from './tasks.ts';
@@ -182,7 +182,7 @@ export class ActiveMirror {
     const writes: Write[] = [];
     let updates = 0;
     for (const entry of table.hasLocal ? table.dirty : []) {
-      const write = table.plan(entry);
+      const write = this.#plan(entry);
       const withdraws = write !== undefined && isWithdrawal(write);
       // A withdrawal needs freshness too, or it would overtake the registration of a replacement.
       const isAllowed = isFresh && (!withdraws || table.isComplete);
@@ -193,6 +193,14 @@ export class ActiveMirror {
     }
     if (!table.hasLocal) table.dirty.clear();
     return writes;
+  }
+
+  /** Drains a withdrawn instance before a successor with the same id replaces its record. */
+  #plan(entry: Entry): Write | undefined {
+    const write = this.#table.plan(entry);
+    if (write?.kind !== 'register' || write.actual?.lifecycle !== 'SERVING') return write;
+    if (!this.#drains.needsStart(entry)) return write;
+    return { kind: 'status', entry, lifecycle: 'DRAINING', actual: write.actual };
   }
 
   /** Renews the records once for each proof of freshness, at most RENEWALS_PER_TTL times a TTL. */

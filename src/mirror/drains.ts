@@ -58,12 +58,17 @@ export class Drains implements InstancesInUse {
     this.#held.set(entry, { sourceId, untilMs: this.#client.runtime.now() + this.#timeoutMs });
   }
 
+  /** True if the source waits for the entry, and no local drain is in progress. */
+  needsStart(entry: Entry): boolean {
+    return this.#held.has(entry) && !this.#latest.has(entry);
+  }
+
   /** The entry needs no further withdrawal. Releases it unless its drain is in progress. */
   settle(entry: Entry): void {
     if (!this.#latest.has(entry)) this.#release(entry);
   }
 
-  /** Waits for the local watchers of a withdrawal that has been applied, if the source waits. */
+  /** Waits for the local watchers of a withdrawal that may be applied, if the source waits. */
   start(entry: Entry, call: DrainCall): void {
     if (!this.#held.has(entry)) return;
     this.#latest.set(entry, call);

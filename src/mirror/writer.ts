@@ -180,7 +180,7 @@ export class Writer {
   }
 
   async #update(write: Update): Promise<void> {
-    const { client, name, table, drains, requestId } = this.#options;
+    const { client, name, lease, table, drains, requestId } = this.#options;
     const { entry, actual } = write;
     const request = {
       namespace: entry.namespace,
@@ -195,9 +195,19 @@ export class Writer {
       status === undefined
         ? client.deregister({ ...request, ...extra }, context)
         : client.setStatus({ ...request, status, ...extra }, context);
-    const { revision } = await this.#call((context) => send({}, context));
     // A separate call waits for the drain, so that later changes are not delayed.
-    if (isWithdrawal(write)) drains.start(entry, (drain, context) => send({ drain }, context));
+    const startDrain = (): void => {
+      if (isWithdrawal(write)) drains.start(entry, (drain, context) => send({ drain }, context));
+    };
+    const { revision } = await this.#call((context) => send({}, context)).catch(
+      (error: unknown) => {
+        // If the write was applied, the next round has no withdrawal that could start the drain.
+        const isUnknown = error instanceof ClientError && error.fate === 'unknown';
+        if (isUnknown && !this.#isClosed && lease.remainingMs > 0) startDrain();
+        throw error;
+      },
+    );
+    startDrain();
     table.observe(entry, Number(revision), lifecycle && { ...actual, lifecycle });
   }
 }

@@ -9,7 +9,7 @@ import { clientFor } from '../../support/client-for.ts';
 import { instanceMessage } from '../../support/instance-message.ts';
 import { until } from '../../support/poll.ts';
 import { startFaultyProxy } from './faulty-proxy.ts';
-import { record, startMirror, startSite } from './mirror-fixture.ts';
+import { record, startMirror, startSite, useInstance } from './mirror-fixture.ts';
 
 const OWNED = { service_name: 'payment-west', metadata: { 'rollcall.mirror': 'west' } };
 
@@ -109,4 +109,31 @@ test('a registration that keeps failing does not block removals', async () => {
   for (const id of ['b', 'c']) it.put(id);
   it.remove('a');
   await it.east.shows('');
+});
+
+test('a drain waits for local callers although a successor has taken the id', async () => {
+  await using it = await startScripted();
+  await it.sync('a');
+  await using caller = await useInstance(it.east, 'payment-west', 'west:a');
+  it.remove('a');
+  it.put('a', 9090);
+  await until('the successor', async () => (await it.east.list('payment-west'))[0]?.port === 9090);
+  await it.nextRound();
+  expect(it.sink.inUse.ids()).toEqual(['a']);
+  await caller.release();
+  await until('the release', () => it.sink.inUse.ids().length === 0);
+  expect(await it.east.statuses()).toBe('west:a HEALTHY');
+});
+
+test('a drain waits for local callers after a removal with an unknown outcome', async () => {
+  await using it = await startScripted();
+  await it.sync('a');
+  await using caller = await useInstance(it.east, 'payment-west', 'west:a');
+  it.faults.loses = ['Deregister'];
+  it.remove('a');
+  await it.east.shows('');
+  await it.nextRound();
+  expect(it.sink.inUse.ids()).toEqual(['a']);
+  await caller.release();
+  await until('the release', () => it.sink.inUse.ids().length === 0);
 });
