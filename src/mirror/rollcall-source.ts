@@ -47,6 +47,9 @@ export class RollcallSource implements MirrorSource {
     const { runtime } = this.#client;
     const { only, probeMs = 1000 } = this.#options;
     let isInSnapshot = false;
+    let hasMessage = false;
+    /** A time before the first snapshot was requested. It is linearizable, so it is a proof. */
+    let requestedMs = runtime.now();
     /** A successful read does not clear this error, because the watch may still be rejected. */
     let watchProblem: string | undefined;
     const changes = new CheckedWatch(this.#client, {
@@ -54,14 +57,18 @@ export class RollcallSource implements MirrorSource {
       inUse: originalsInUse(sink.inUse),
       onMessage: (message) => {
         watchProblem = undefined;
+        hasMessage = true;
         if (message.reset) sink.beginSnapshot();
         this.#deliver(message, sink);
         const wasInSnapshot = isInSnapshot || message.reset;
         isInSnapshot = message.more;
-        if (wasInSnapshot && !message.more) sink.endSnapshot();
+        if (!wasInSnapshot || message.more) return;
+        sink.endSnapshot();
+        sink.confirm(requestedMs);
       },
       onCurrent: (asOfMs) => sink.confirm(asOfMs),
       onError: ({ message }) => {
+        if (!hasMessage) requestedMs = runtime.now();
         watchProblem = message;
         sink.reportProbe({ problem: message });
       },

@@ -137,3 +137,19 @@ test('a drain waits for local callers after a removal with an unknown outcome', 
   await caller.release();
   await until('the release', () => it.sink.inUse.ids().length === 0);
 });
+
+test('the first snapshot renews the records, before any probe succeeds', async () => {
+  await using west = await startSite();
+  await using east = await startSite();
+  await west.put(record('a'));
+  using link = await startFaultyProxy(west.address);
+  link.faults.rejects = Array.from({ length: 1000 }, () => 'ListInstances');
+  await using first = startMirror(west, east);
+  await first.logs('synced');
+  await first.stop();
+  const renewedMs = async () =>
+    Number((await east.client.getInstance({ instance_id: 'west:a' })).instance?.last_heartbeat_ms);
+  const beforeMs = await renewedMs();
+  await using _ = startMirror(link, east);
+  await until('a renewal', async () => (await renewedMs()) > beforeMs, 4000);
+});
