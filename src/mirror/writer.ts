@@ -78,8 +78,20 @@ export class Writer {
         instance_id: entry.id,
         generation: ownRecord(entry)?.generation ?? 0,
       }));
-      // The local watch reports the records that are unknown or fenced.
-      if (beats.length > 0) await this.#call((context) => client.heartbeat({ beats }, context));
+      if (beats.length === 0) continue;
+      const response = await this.#call((context) => client.heartbeat({ beats }, context));
+      // The local watch reports fenced records, but a merged message omits a record that was
+      // created and removed within it.
+      const unknown = new Set(
+        response.failures.filter(({ reason }) => reason === 'UNKNOWN').map(keyOfBeat),
+      );
+      if (unknown.size === 0) continue;
+      for (const [at, entry] of current.entries()) {
+        const beat = beats[at];
+        if (beat === undefined || ownRecord(entry)?.generation !== beat.generation) continue;
+        if (unknown.has(keyOfBeat(beat)))
+          table.observe(entry, Number(response.revision), undefined);
+      }
     }
   }
 
@@ -211,6 +223,9 @@ export class Writer {
     table.observe(entry, Number(revision), lifecycle && { ...actual, lifecycle });
   }
 }
+
+const keyOfBeat = (beat: { readonly namespace: string; readonly instance_id: string }): string =>
+  `${beat.namespace}/${beat.instance_id}`;
 
 const scopeOf = ({ entry, desired }: Registration): string =>
   `${entry.namespace}/${serviceOf(desired.body)}`;

@@ -153,3 +153,13 @@ test('the first snapshot renews the records, before any probe succeeds', async (
   await using _ = startMirror(link, east);
   await until('a renewal', async () => (await renewedMs()) > beforeMs, 4000);
 });
+
+test('a record is restored if only a heartbeat shows that it is missing', async () => {
+  await using it = await startScripted();
+  await it.sync('a');
+  it.faults.dropsWatchMessages = true;
+  await it.east.client.deregister({ instance_id: 'west:a' });
+  // A proof that is one renewal interval later.
+  it.confirm(5000);
+  await until('the record', async () => (await it.east.statuses()) === 'west:a HEALTHY', 4000);
+});
