@@ -33,6 +33,8 @@ export class Writer {
   readonly #calls = new Set<AbortController>();
   /** The services that this round may not register, with the error. */
   readonly #denied = new Map<string, string>();
+  /** Set to the error once this round has found no capacity for a single addition. */
+  #fullMessage: string | undefined;
   /** The last error of this round. */
   #failure: ClientError | undefined;
   /** True if a write of this round has failed, and may succeed in the next. */
@@ -51,6 +53,7 @@ export class Writer {
    */
   async apply(writes: readonly Write[]): Promise<ClientError | undefined> {
     this.#denied.clear();
+    this.#fullMessage = undefined;
     this.#failure = undefined;
     this.#hasTransientFailure = false;
     const batches = batchesOf(writes.filter((write) => write.kind === 'register'));
@@ -130,8 +133,9 @@ export class Writer {
   #register(batch: readonly Registration[]): Promise<void> {
     const allowed = batch.filter((write) => {
       const denial = this.#denied.size === 0 ? undefined : this.#denied.get(scopeOf(write));
-      if (denial !== undefined) this.#skip(write, denial);
-      return denial === undefined;
+      const reason = denial ?? (write.actual === undefined ? this.#fullMessage : undefined);
+      if (reason !== undefined) this.#skip(write, reason);
+      return reason === undefined;
     });
     return this.#attempt(allowed, async () => {
       try {
@@ -170,14 +174,10 @@ export class Writer {
   async #isolateRejected(batch: readonly Registration[], error: ClientError): Promise<void> {
     const { status, message } = error;
     const isFull = status === 'RESOURCE_EXHAUSTED' && message.includes('too many instances');
-    const added = isFull ? batch.filter(({ actual }) => actual === undefined) : [];
-    if (added.length > 0) {
-      for (const write of added) this.#skip(write, message);
-      return this.#register(batch.filter(({ actual }) => actual !== undefined));
-    }
-    if (status !== 'INVALID_ARGUMENT' && status !== 'PERMISSION_DENIED') throw error;
+    if (!isFull && status !== 'INVALID_ARGUMENT' && status !== 'PERMISSION_DENIED') throw error;
     const [only] = batch;
     if (batch.length === 1 && only !== undefined) {
+      if (isFull) this.#fullMessage = message;
       if (message.endsWith(` register ${scopeOf(only)}`)) this.#denied.set(scopeOf(only), message);
       return this.#skip(only, message.replace(/^instance[.:] ?/, ''));
     }

@@ -157,7 +157,7 @@ test.concurrent('records beyond a limit are added once there is capacity', async
   await west.put(record('a'), record('b'), record('c'));
   await east.put(record('local'));
   await using mirror = startMirror(west, east, { maxRecords: 2, staleAfterMs: 1500 });
-  await mirror.logs('synced: 0 records, 3 skipped');
+  await mirror.logs('synced: 1 record, 2 skipped');
   await east.client.deregister({ instance_id: 'local' });
   await west.client.deregister({ instance_id: 'a' });
   await east.shows('west:b HEALTHY, west:c HEALTHY');

@@ -163,3 +163,10 @@ test('a record is restored if only a heartbeat shows that it is missing', async 
   it.confirm(5000);
   await until('the record', async () => (await it.east.statuses()) === 'west:a HEALTHY', 4000);
 });
+
+test('near the instance limit, the records that fit are registered', async () => {
+  // The lease is an instance too.
+  await using it = await startScripted({}, 4);
+  await it.sync('a', 'b', 'c', 'd', 'e', 'f', 'g', 'h');
+  expect(await it.east.statuses()).toBe('west:a HEALTHY, west:b HEALTHY, west:c HEALTHY');
+});
