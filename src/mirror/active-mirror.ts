@@ -137,6 +137,10 @@ export class ActiveMirror {
         await this.#runtime.sleep(2 * staleAfterMs, signal);
         this.#table.retrySkipped();
       } while (!signal.aborted && !this.#table.hasSpareCapacity);
+      // A new snapshot cancels the watch, and the source's drains would stop waiting for it.
+      while (!signal.aborted && this.#drains.ids().length > 0) {
+        await this.#runtime.sleep(TICK_MS, signal);
+      }
     };
     while (!stop.aborted) {
       await runTogether(stop, [

@@ -170,3 +170,15 @@ test('near the instance limit, the records that fit are registered', async () =>
   await it.sync('a', 'b', 'c', 'd', 'e', 'f', 'g', 'h');
   expect(await it.east.statuses()).toBe('west:a HEALTHY, west:b HEALTHY, west:c HEALTHY');
 });
+
+test('a new snapshot waits until no drain is pending', async () => {
+  await using it = await startScripted({ maxRecords: 2 });
+  await it.sync('a', 'b', 'c');
+  await using caller = await useInstance(it.east, 'payment-west', 'west:a');
+  it.remove('a');
+  it.clock.sleeps.find(({ ms }) => ms === 60_000)?.wake();
+  await it.east.shows('west:b HEALTHY');
+  expect(it.follows.map(({ aborted }) => aborted)).toEqual([false]);
+  await caller.release();
+  await until('the snapshot', () => it.follows.length === 2);
+});
