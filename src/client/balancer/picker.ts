@@ -175,8 +175,9 @@ export class Picker {
     for (const instance of instances) {
       const key = keyOf(instance);
       const known = before.get(key);
-      const { weight, version } = known?.instance ?? instance;
-      isRegrouped ||= weight !== instance.weight || version !== instance.version;
+      const { weight, version, registeredWeight } = known?.instance ?? instance;
+      const isSplit = registeredWeight > 0 || instance.registeredWeight > 0;
+      isRegrouped ||= isSplit && (weight !== instance.weight || version !== instance.version);
       known?.update(instance);
       this.#endpoints.set(key, known ?? new Endpoint(instance, sinceMs));
     }

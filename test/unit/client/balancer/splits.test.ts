@@ -168,3 +168,24 @@ test.for([
   service.apply(1, [{ kind: 'PUT', instance: instanceMessage(fields), reason: '', actor: '' }]);
   expect(view.explain()).toBe(`1 registered: 1 ${reason}`);
 });
+
+/** Three records without a split. The first has a new version in each revision. */
+const plainRecords = (revision: number) =>
+  splitRecords([{ version: `v${revision}` }, V1, V1]).map((change) => ({
+    ...change,
+    instance: { ...change.instance, revision: `${revision}`, weight: 100, registered_weight: 0 },
+  }));
+
+test('without a split, a change of version does not disturb the rotation', () => {
+  const runtime = new ManualClock();
+  runtime.random = () => 0;
+  const { service, view } = watched(runtime);
+  service.applySnapshot(1, plainRecords(1));
+  const picker = new Picker({ view, runtime, policy: 'least-connections', zone: undefined });
+  const ids = [2, 3, 4].map((revision) => {
+    service.apply(revision, plainRecords(revision));
+    using picked = picker.pick();
+    return picked?.instance.id;
+  });
+  expect(new Set(ids)).toEqual(new Set(['0', '1', '2']));
+});
