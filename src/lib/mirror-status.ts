@@ -41,7 +41,10 @@ export interface MirrorStatus {
 
 /** At most 480 bytes in UTF-8, which fits a metadata value. */
 const shortened = (text: string): string =>
-  text.replaceAll(/[^ -~]/g, '?').replace(/^(.{477}).{4,}$/, '$1...');
+  text
+    .replaceAll('…', '...')
+    .replaceAll(/[^ -~]/g, '?')
+    .replace(/^(.{477}).{4,}$/, '$1...');
 
 export const statusMetadata = (status: MirrorStatus): Record<string, string> => ({
   state: status.state,

@@ -67,7 +67,8 @@ export class RollcallSource implements MirrorSource {
         sink.confirm(requestedMs);
       },
       onCurrent: (asOfMs) => sink.confirm(asOfMs),
-      onError: ({ message }) => {
+      onError: (error) => {
+        const message = problemOf(error);
         if (!hasMessage) requestedMs = runtime.now();
         watchProblem = message;
         sink.reportProbe({ problem: message });
@@ -82,7 +83,7 @@ export class RollcallSource implements MirrorSource {
           changes.check(revision, asOfMs);
         } catch (error) {
           if (!(error instanceof ClientError)) throw error;
-          if (!signal.aborted) sink.reportProbe({ problem: error.message });
+          if (!signal.aborted) sink.reportProbe({ problem: problemOf(error) });
         }
         await runtime.sleep(probeMs, signal);
       }
@@ -148,3 +149,10 @@ const originalsInUse = (inUse: InstancesInUse): InstancesInUse => ({
   ids: () => [...new Set(inUse.ids().map((id) => id.replace(/@.*/, '')))],
   onChange: (listener) => inUse.onChange(listener),
 });
+
+/** The source's advice names the local token, which the mirror never sends to it. */
+const problemOf = ({ message }: Error): string =>
+  message.replace(
+    /send a token as authorization: .*/,
+    'give the mirror one with --from-token-file',
+  );

@@ -54,7 +54,10 @@ export class StatusReporter {
       return log('info', state, `synced: ${plural(records, 'record')}, ${skipped} skipped`);
     }
     const ttl = durationText(staleAfterMs);
-    const effect = state === 'stale' ? `the records expire after ${ttl} without proof` : 'retrying';
+    const effect =
+      state === 'stale'
+        ? `the records expire after ${ttl} without contact to the source`
+        : 'retrying';
     log('warn', state, `${state}, ${effect}${problem === '' ? '' : `: ${problem}`}`);
   }
 

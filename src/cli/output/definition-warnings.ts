@@ -63,7 +63,11 @@ async function selectorWarning(
   const isSelectable = (one: Instance): boolean =>
     isOriginal(one) && (selector.services.length > 0 || !('rollcall.datacenter' in one.metadata));
   if (await matchesNone(selector, isSelectable)) {
-    return `no instance matches the selector ${selectorText(selector)}`;
+    const hint =
+      'version' in selector.metadata
+        ? ': labels match metadata, so register with --meta version=…, not only --service-version'
+        : '';
+    return `no instance matches the selector ${selectorText(selector)}${hint}`;
   }
   const portName = ports[0]?.target_name ?? '';
   const hasPort = (one: Instance): boolean =>
