@@ -111,7 +111,13 @@ function staticRegistry(records: ReadonlyMap<string, readonly Instance__Output[]
       respond(read, () => ({ services: [...records].flatMap(summarize), next_page_token: '' })),
     explain: (request) => Promise.resolve(explainFixed(records, request)),
     history: () =>
-      Promise.resolve({ revision: '1', entries: [], next_page_token: '', oldest_ms: '0' }),
+      Promise.resolve({
+        revision: '1',
+        entries: [],
+        definition_changes: [],
+        next_page_token: '',
+        oldest_ms: '0',
+      }),
     close: () => undefined,
     async *watch({ selector, signal }) {
       const changes = (selector.services ?? []).flatMap(changesOf);

@@ -5,9 +5,11 @@ import { printable } from '../lib/printable.ts';
 import { timeAgo } from '../lib/time-text.ts';
 import {
   decodeInstance,
+  type DefinitionChange,
   type DefinitionTable,
   type InstanceRecord,
   ownStatus,
+  type PortMap,
   type Selector,
 } from '../registry/index.ts';
 
@@ -37,11 +39,11 @@ export function definitionText(
   const { activeFailover, splitHealthy, updatedBy } = status;
   const subsets = split.map(
     (subset, at) =>
-      `${subset.percent} % to ${selectorText(subset.selector)} (${splitHealthy[at]} healthy)`,
+      `${subset.percent}% to ${selectorText(subset.selector)} (${splitHealthy[at]} healthy)`,
   );
   const threshold = `fewer than ${plural(minHealthy, 'instance')} ${minHealthy === 1 ? 'is' : 'are'} healthy`;
   return [
-    `Its definition (version ${found.version}) was put ${updatedBy && `by ${updatedBy} `}${timeAgo(status.updatedAtMs, nowMs)}.`,
+    `Its definition was last changed ${updatedBy && `by ${updatedBy} `}${timeAgo(status.updatedAtMs, nowMs)}.`,
     selector && `It selects ${selectorText(selector)}.`,
     split.length > 0 &&
       `It sends ${subsets.join(', ')} and the rest to the others (${splitHealthy.at(-1)} healthy).`,
@@ -53,6 +55,29 @@ export function definitionText(
   ]
     .filter((sentence) => typeof sentence === 'string')
     .join(' ');
+}
+
+const MAX_CHANGE_LENGTH = 300;
+
+/** Describes an entry of the audit log, with all the rules that a put has left. */
+export function definitionChangeText({ definition, version, isDeleted }: DefinitionChange): string {
+  if (isDeleted) return `definition ${version} removed`;
+  const { selector, ports, split, failover, minHealthy } = definition;
+  const rules = [
+    selector && `selects ${selectorText(selector)}`,
+    split.length > 0 &&
+      `split ${split.map((one) => `${one.percent}% to ${selectorText(one.selector)}`).join(', ')}`,
+    failover.length > 0 && `failover to ${failover.join(', ')} (min_healthy ${minHealthy})`,
+    ports.length > 0 && `ports ${ports.map(portText).join(', ')}`,
+  ].filter((rule) => typeof rule === 'string');
+  const text = `definition ${version}: ${rules.join('; ') || 'no rules'}`;
+  return text.length > MAX_CHANGE_LENGTH ? `${text.slice(0, MAX_CHANGE_LENGTH)}…` : text;
+}
+
+/** As in the flag, for example `http=80:8080`. */
+function portText({ name, port, targetPort, targetName }: PortMap): string {
+  const target = targetName || targetPort;
+  return `${name && `${name}=`}${port}${target === 0 ? '' : `:${target}`}`;
 }
 
 /** Whether the instance would get traffic, but for a split that gives its subset none. */

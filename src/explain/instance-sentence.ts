@@ -17,7 +17,7 @@ import { durationText, timeAgo } from '../lib/time-text.ts';
 /** The short reason for getting no traffic, in the same words that the SDK uses. */
 export function shortReason(record: InstanceRecord, original = record): string | undefined {
   if (record.status === 'healthy') return undefined;
-  if (isSplitOff(record, original)) return 'at 0 % of the split';
+  if (isSplitOff(record, original)) return 'at 0% of the split';
   if (record !== original && !record.maintenance) return record.status;
   return noTrafficReason(trafficStateOf(record));
 }
@@ -58,7 +58,7 @@ export function describeInstance(
 ): string {
   const { instanceId, serviceName, status } = record;
   if (isSplitOff(record, original)) {
-    return `${instanceId} gets no traffic: the split of ${serviceName} gives its subset 0 %. To change that, use rollcall split.`;
+    return `${instanceId} gets no traffic: the split of ${serviceName} gives its subset 0%. To change that, use rollcall split.`;
   }
   // The client may read the copy but not the original, so only the status is described.
   if (record !== original) {

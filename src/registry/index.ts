@@ -38,7 +38,7 @@ export {
   loadGrant,
   storeGrant,
 } from './codec/grant-codec.ts';
-export { encodeDefinition, putBytes } from './codec/definition-codec.ts';
+export { type DefinitionChange, encodeDefinition, putBytes } from './codec/definition-codec.ts';
 export {
   type Definition,
   type DefinitionStatus,

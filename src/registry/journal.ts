@@ -232,6 +232,10 @@ export function findBlock(
   return { key, cached: tracker.dirty.get(key), hash: { a: block.hashA, b: block.hashB }, first };
 }
 
+/** The position that the next change will have. */
+export const nextPosition = ({ number, open }: Journal): number =>
+  number * BLOCK_CHANGES + open.entries.length;
+
 export const oldestMs = ({ blocks, open }: Journal): number =>
   blocks[0]?.oldestMs ?? open.entries[0]?.atMs ?? 0;
 

@@ -8,6 +8,7 @@ import { FIRST_LEVEL } from './command-level.ts';
 import type { LoadedRegistry, RegistryLoader } from './contract.ts';
 import { emptyGrants, loadAccessRecord } from './access/grants.ts';
 import { definitionsLoader, emptyDefinitions } from './definitions/defined-services.ts';
+import { loadLoggedChange } from './definitions/definition-log.ts';
 import { emptyJournal, journalLoader } from './journal.ts';
 import { emptyOverrides, overridesLoader } from './overrides.ts';
 import {
@@ -78,6 +79,8 @@ export function createRegistryLoader(): RegistryLoader {
     else if (key.type === 'o') overrides.add(rawKey, instanceKey(key.scope, key.name), value);
     else if (key.type === 'v') addresses.add(rawKey, value);
     else if (key.type === 'f') definitions.add(rawKey, value);
+    else if (key.type === 'h')
+      loadLoggedChange(state.definitions.log, state.tracker, rawKey, value);
     else if (key.type === 'j') journal.add(rawKey, value);
     else if (rawKey === RANGE_KEY) addresses.addRange(value);
     else if (key.type === 'a') loadAccessRecord(state, rawKey, key.name, value);

@@ -1,7 +1,7 @@
 // The memory scrubber. It rehashes all replicated records a few at a time, so that memory
 // corruption shows up in the state hash that nodes compare (guarantee G12).
 import { grantRecords } from './access/grants.ts';
-import { storeDefinition } from './codec/definition-codec.ts';
+import { storeChange, storeDefinition } from './codec/definition-codec.ts';
 import { definedServices } from './definitions/defined-services.ts';
 import { instanceKey, serviceKey, storeService } from './codec/record-codec.ts';
 import { type RecordHash, verifyRecord } from './record-tracker.ts';
@@ -45,6 +45,9 @@ function* memoryRecords(state: RegistryState): Generator<MemoryRecord> {
   }
   yield* addressRecords(state.addresses);
   yield* grantRecords(state.grants);
+  for (const logged of state.definitions.log) {
+    yield { key: logged.key, hash: logged, stored: storeChange(logged.change) };
+  }
   for (const service of definedServices(state.definitions)) {
     yield { key: service.key, hash: service, stored: storeDefinition(service.stored) };
   }

@@ -1,10 +1,20 @@
 // The paginated audit log of instance changes, read from the journal, newest first.
+import { definitionChangeText } from '../../explain/definition-text.ts';
 import { describeDiff } from '../../explain/difference.ts';
 import { RegistryError } from '../../lib/registry-error.ts';
 import { mapInSteps } from '../../lib/time-slicing.ts';
 import { decodePageToken, encodePageToken } from '../../ports/page-token.ts';
 import { digestOf } from '../../ports/watch-token.ts';
-import { JOURNAL_LEVEL, type PastChange, redact, secretScope } from '../../registry/index.ts';
+import {
+  canSee,
+  type DefinitionChange,
+  type JournalQuery,
+  type Registry,
+  JOURNAL_LEVEL,
+  type PastChange,
+  redact,
+  secretScope,
+} from '../../registry/index.ts';
 import type { MessageOf } from '../../schema/messages.ts';
 import type { CallContext, Caller } from './caller.ts';
 import { authorizeRead, viewOf } from '../auth/principal.ts';
@@ -16,6 +26,9 @@ import { checkReadableId, checkLabel } from '../validation/text.ts';
 export const DEFAULT_PAGE_SIZE = 100;
 /** Size allowance for an entry's text fields, excluding the instance. */
 const ENTRY_BYTES = 4096;
+
+/** Size allowance for a change to a definition, with its longest description. */
+const DEFINITION_CHANGE_BYTES = 1400;
 
 export async function history(
   context: CallContext,
@@ -50,6 +63,7 @@ export async function history(
   };
   const beforePosition =
     pageToken === '' ? Infinity : Number(decodePageToken(pageToken, tokenScope, 1).position[0]);
+  const redefined = definitionChangesFor(registry, query, beforePosition);
   const { changes: stored, more } = await node.history(query, beforePosition, pageSize);
   const scope = secretScope(principal.grant);
   const changes = await node.slicer.run(
@@ -59,17 +73,57 @@ export async function history(
       return { ...change, before, after, what: describeDiff(before, after) };
     }),
   );
-  const fitting = countFitting(changes.map(bytesOf), limits.messageOutBytes);
+  const fitting = countFitting(
+    changes.map(bytesOf),
+    limits.messageOutBytes - redefined.length * DEFINITION_CHANGE_BYTES,
+  );
   const last = changes[fitting - 1];
   const hasMore = last !== undefined && (more || fitting < changes.length);
+  const page = changes.slice(0, fitting);
+  const inPage = redefined.filter(({ position }) => !hasMore || position > last.position);
   return {
     revision,
-    entries: changes.slice(0, fitting).map(entryOf),
+    entries: page.map(entryOf),
+    definitionChanges: await node.slicer.run(
+      mapInSteps(inPage, (one) => definitionChangeOf(one, page)),
+    ),
     nextPageToken: hasMore
       ? encodePageToken(tokenScope, { revision, position: [String(last.position)] })
       : '',
     // The oldest change may be outside the client's visible scope.
     oldestMs: view === undefined ? registry.journal.oldestMs : 0,
+  };
+}
+
+/** The visible changes to definitions that are older than the entry at `beforePosition`. */
+function definitionChangesFor(
+  { definitions }: Registry,
+  { namespace, serviceName, instanceId, sinceMs, view }: JournalQuery,
+  beforePosition: number,
+): readonly DefinitionChange[] {
+  const isWanted = ({ definition, position, atMs }: DefinitionChange): boolean =>
+    position <= beforePosition &&
+    atMs >= sinceMs &&
+    (namespace === '*' || namespace === definition.namespace) &&
+    (serviceName === '' || serviceName === definition.name) &&
+    canSee(view, definition.namespace, definition.name);
+  return instanceId === '' ? definitions.changes().filter(isWanted) : [];
+}
+
+function definitionChangeOf(
+  change: DefinitionChange,
+  page: readonly PastChange[],
+): MessageOf<'DefinitionChange'> {
+  const { revision, atMs, actor, from, definition } = change;
+  return {
+    revision,
+    atMs,
+    actor,
+    from,
+    namespace: definition.namespace,
+    serviceName: definition.name,
+    what: definitionChangeText(change),
+    newerEntries: page.findLastIndex(({ position }) => position >= change.position) + 1,
   };
 }
 

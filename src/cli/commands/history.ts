@@ -1,9 +1,11 @@
-// `rollcall history`: shows the audit log of instance changes.
+// `rollcall history`: shows the audit log of changes to instances and service definitions.
 import type { Command } from 'commander';
 import { ConfigError } from '../../config/config-error.ts';
 import type { RegistryClient } from '../../client/index.ts';
 import { printable } from '../../lib/printable.ts';
+import type { DefinitionChange__Output } from '../../schema/gen/rollcall/v1/DefinitionChange.ts';
 import type { HistoryEntry__Output } from '../../schema/gen/rollcall/v1/HistoryEntry.ts';
+import type { Instance__Output } from '../../schema/gen/rollcall/v1/Instance.ts';
 import { addClientOptions, normalizeName } from '../options/client-options.ts';
 import type { CliContext } from '../context.ts';
 import { warnOfEmptyList } from '../output/empty-list-hint.ts';
@@ -31,7 +33,7 @@ interface HistoryFlags extends ReadFlags, PagingFlags {
 export function addHistory(program: Command, context: CliContext): void {
   const command = program
     .command('history')
-    .summary('show the audit log of instance changes')
+    .summary('show the audit log of instances and definitions')
     .argument('[id]', 'only this instance', normalizeName)
     .option('--service <name>', 'only instances of this service', normalizeName)
     .option('--id <id>', 'same as the id argument', normalizeName);
@@ -44,13 +46,21 @@ export function addHistory(program: Command, context: CliContext): void {
           throw new ConfigError('--id: conflicts with the id argument');
         const target = { namespace, service_name: service, instance_id: id };
         const read = readOptions(flags);
-        const result = await fetchHistory(flags, context, (page) =>
-          client.history({ ...target, ...page, read }),
-        );
-        if (flags.json === true) return context.print(jsonLine(result.page));
-        const { entries } = result.page;
+        const redefined: DefinitionChange__Output[] = [];
+        let newer = 0;
+        const result = await fetchHistory(flags, context, async (request) => {
+          const page = await client.history({ ...target, ...request, read });
+          for (const change of page.definition_changes) {
+            redefined.push({ ...change, newer_entries: newer + change.newer_entries });
+          }
+          newer += page.entries.length;
+          return page;
+        });
+        if (flags.json === true)
+          return context.print(jsonLine({ ...result.page, definition_changes: redefined }));
+        const entries = withDefinitions(result.page.entries, redefined);
         if (entries.length > 0) context.print(historyTable(entries, namespace === '*'));
-        warnIfIncomplete(result, flags, context);
+        warnIfIncomplete({ ...result, page: { ...result.page, entries } }, flags, context);
         if (entries.length > 0 || result.isFuture) return;
         if (service === '' && id !== '') await suggestName(client, target, context);
         if (service !== '' && id === '') {
@@ -72,7 +82,26 @@ async function suggestName(
   if (reasons.length === 0) context.warn(printable(summary));
 }
 
-function historyTable(entries: readonly HistoryEntry__Output[], showScope: boolean): string {
+interface Row extends Omit<HistoryEntry__Output, 'change'> {
+  readonly change: {
+    readonly instance: Pick<Instance__Output, 'namespace' | 'service_name' | 'instance_id'> | null;
+  } | null;
+}
+
+/** Merges both lists, newest first. */
+function withDefinitions(
+  entries: readonly Row[],
+  redefined: readonly DefinitionChange__Output[],
+): readonly Row[] {
+  const rows = [...entries];
+  for (const change of redefined.toReversed()) {
+    const instance = { ...change, instance_id: '' };
+    rows.splice(change.newer_entries, 0, { ...change, reason: '', change: { instance } });
+  }
+  return rows;
+}
+
+function historyTable(entries: readonly Row[], showScope: boolean): string {
   return formatTable(
     ['time', 'who', 'from', ...(showScope ? ['namespace'] : []), 'service', 'id', 'what', 'why'],
     entries.map(({ at_ms: at, actor, from, reason, change, what }) => {

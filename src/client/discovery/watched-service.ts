@@ -254,7 +254,7 @@ function exclusionText(
   const isCopy = record.copy_of !== '';
   if (status === 'STARTING' && record.lifecycle === 'SERVING' && record.registered_weight > 0) {
     // Checks that have not passed yet, of the instance or its original, give the same record.
-    return `${isCopy || checks.length > 0 ? 'starting or ' : ''}at 0 % of the split`;
+    return `${isCopy || checks.length > 0 ? 'starting or ' : ''}at 0% of the split`;
   }
   // A copy has no checks, so their absence does not mean that its original missed heartbeats.
   if (isCopy && status === 'UNHEALTHY' && !maintenance && !details.silent) return 'unhealthy';

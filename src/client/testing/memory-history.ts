@@ -113,6 +113,7 @@ export function history(
     revision: String(registry.revision),
     entries: page.map(entryOf),
     next_page_token: page.length < found.length ? String(page.at(-1)?.position) : '',
+    definition_changes: [],
     oldest_ms: String(journal.oldestMs),
   };
 }

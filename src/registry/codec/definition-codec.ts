@@ -1,6 +1,6 @@
 // Encodes service definitions as positional arrays: in commands, in results, and in the state store
-// under `f/<namespace>/<name>`.
-import { revision } from '../../lib/ids.ts';
+// under `f/<namespace>/<name>`, with their audit log under `h/definitions/<sequence>`.
+import { type Revision, revision } from '../../lib/ids.ts';
 import {
   asFields,
   asList,
@@ -189,5 +189,57 @@ export function loadDefinition(value: Uint8Array): StoredDefinition {
     updatedAtMs: uintAt(fields, 4, 'unix time'),
     updatedBy: textAt(fields, 5, 'actor'),
     memberLimit: uintAt(fields, 6, 'member limit'),
+  };
+}
+
+/** A put that changed a definition, or a delete that removed one. */
+export interface DefinitionChange {
+  readonly sequence: number;
+  /** The journal position of the first instance change that is not older than this change. */
+  readonly position: number;
+  /** The registry's revision after the change. */
+  readonly revision: Revision;
+  /** Unix time on the leader's clock. */
+  readonly atMs: number;
+  readonly actor: string;
+  readonly from: string;
+  /** As it was put, or as it was when it was deleted. */
+  readonly definition: Definition;
+  readonly version: number;
+  readonly isDeleted: boolean;
+}
+
+/** Zero-padded, so that keys sort by sequence. */
+export const definitionChangeKey = (sequence: number): string =>
+  `h/definitions/${String(sequence).padStart(12, '0')}`;
+
+export const storeChange = (change: DefinitionChange): Uint8Array =>
+  pack([
+    FORMAT_VERSION,
+    change.sequence,
+    change.position,
+    change.revision,
+    change.atMs,
+    change.actor,
+    change.from,
+    definitionToArray(change.definition),
+    change.version,
+    change.isDeleted,
+  ]);
+
+export function loadChange(value: Uint8Array): DefinitionChange {
+  const fields = asFields(unpack(value), 10, 'definition change');
+  if (fields[0] !== FORMAT_VERSION)
+    throw new MalformedArrayError('definition change: unknown format');
+  return {
+    sequence: uintAt(fields, 1, 'sequence'),
+    position: uintAt(fields, 2, 'journal position'),
+    revision: revision(uintAt(fields, 3, 'revision')),
+    atMs: uintAt(fields, 4, 'unix time'),
+    actor: textAt(fields, 5, 'actor'),
+    from: textAt(fields, 6, 'origin'),
+    definition: definitionFromArray(fields[7]),
+    version: uintAt(fields, 8, 'version'),
+    isDeleted: flagAt(fields, 9, 'deleted'),
   };
 }

@@ -11,6 +11,7 @@ import type {
   DeleteDefinition,
   PutDefinition,
 } from '../command.ts';
+import { nextPosition } from '../journal.ts';
 import type { RegistryState } from '../registry-state.ts';
 import { STATUSES } from '../selector.ts';
 import type { Change } from '../types.ts';
@@ -25,6 +26,7 @@ import {
   sortedById,
 } from './defined-services.ts';
 import { type Definition, MAX_DEFINITIONS, MAX_MEMBERS, selects } from './definition.ts';
+import { logChange } from './definition-log.ts';
 import { currentStatus, plannedStatus } from './definition-status.ts';
 import { FailoverSources } from './failover-sources.ts';
 import { countOthers, planService } from './plan.ts';
@@ -207,6 +209,22 @@ export function applyDefinition(
   }
   const { changes } = resolution;
   const revision = changes.length > 0 ? at : state.revision;
+  const isDeleted = body.kind === 'deleteDefinition';
+  if (service !== undefined && (isDeleted || service.stored.version !== version)) {
+    const { actor, from, unixTimeMs: atMs } = header;
+    const position = nextPosition(state.journal);
+    const { definition, version: written } = service.stored;
+    logChange(state.definitions.log, state.tracker, {
+      position,
+      revision,
+      atMs,
+      actor,
+      from,
+      definition,
+      version: written,
+      isDeleted,
+    });
+  }
   const status = currentStatus(state, namespace, name);
   return {
     result: { kind: 'defined', revision, version: service?.stored.version ?? 0, status },

@@ -21,6 +21,7 @@ import {
 import { ownStatus } from '../status.ts';
 import type { InstanceRecord } from '../types.ts';
 import { type Definition, selects, subsetOf } from './definition.ts';
+import type { DefinitionLog } from './definition-log.ts';
 import { type Conditions, conditionsOf, SelectorIndex } from './selector-index.ts';
 
 /**
@@ -65,6 +66,7 @@ interface Indexes {
 
 export interface Definitions {
   readonly namespaces: Map<string, DefinedNamespace>;
+  readonly log: DefinitionLog;
   count: number;
   /** The total cost of all members. */
   used: number;
@@ -83,6 +85,7 @@ interface State {
 
 export const emptyDefinitions = (): Definitions => ({
   namespaces: new Map(),
+  log: [],
   count: 0,
   used: 0,
   limit: 0,

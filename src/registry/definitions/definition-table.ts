@@ -3,6 +3,7 @@ import { copyId } from '../../lib/copy-id.ts';
 import { type Revision, revision } from '../../lib/ids.ts';
 import type { Steps } from '../../lib/time-slicing.ts';
 import { checkAccess, mayDefine } from '../access/authorize.ts';
+import type { DefinitionChange } from '../codec/definition-codec.ts';
 import type { ApplyResult, CommandHeader, PutDefinition } from '../command.ts';
 import type { RegistryState } from '../registry-state.ts';
 import { previewPut } from './apply-definition.ts';
@@ -26,6 +27,8 @@ export interface DefinitionTable {
   /** The definitions of a namespace, or of all with '*', sorted by namespace and name. */
   list(namespace: string): readonly VersionedDefinition[];
   status(namespace: string, name: string): DefinitionStatus;
+  /** The audit log of puts and deletes, newest first. */
+  changes(): readonly DefinitionChange[];
   /** The ids of an instance's current copies. */
   copiesOf(namespace: string, instanceId: string): readonly string[];
   /** Whether the instance is in the service because failover is active. */
@@ -64,6 +67,7 @@ export function definitionTable(state: RegistryState): DefinitionTable {
       });
     },
     status: (namespace, name) => currentStatus(state, namespace, name),
+    changes: () => state.definitions.log.map(({ change }) => change).toReversed(),
     copiesOf: (namespace, instanceId) =>
       (state.definitions.namespaces.get(namespace)?.memberships.get(instanceId) ?? [])
         .filter(({ members }) => members.get(instanceId)?.role !== 'own')

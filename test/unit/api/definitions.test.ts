@@ -1,11 +1,13 @@
 // Service definitions through the APIs: validation, pagination, copies in reads, writes, drains and
 // watches, and what explain, history, the metrics and Prometheus discovery show.
-import { status } from '@grpc/grpc-js';
+import { credentials, status } from '@grpc/grpc-js';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { clientConstructors } from '../../../src/schema/clients.ts';
 import type { Definition } from '../../../src/schema/gen/rollcall/v1/Definition.ts';
 import type { Selector } from '../../../src/schema/gen/rollcall/v1/Selector.ts';
 import type { WatchResponse__Output } from '../../../src/schema/gen/rollcall/v1/WatchResponse.ts';
-import { definitionsClient, rpc } from '../../support/grpc-client.ts';
+import { closing } from '../../support/disposable.ts';
+import { definitionsClient, rpc, withToken } from '../../support/grpc-client.ts';
 import { disposeAfterAll } from '../../support/hooks.ts';
 import { pollUntil } from '../../support/poll.ts';
 import { failure, instance, newestLevel, startFixture } from './grpc/server-fixture.ts';
@@ -112,6 +114,67 @@ test('a delete with an outdated version is rejected', async () => {
   expect((await remove(1)).definition).toMatchObject({ ...target, version: '1' });
 });
 
+test('History has each change of a definition once, in order with the entries', async () => {
+  const namespace = 'audited';
+  await register(namespace);
+  await put({ namespace, name: 'payment', failover: ['west'] });
+  await put({ namespace, name: 'payment', failover: ['west'] });
+  await put({ namespace, name: 'payment', split: [{ ...v2, percent: 10 }], ports: [{ port: 80 }] });
+  await rpc(client, 'DeleteDefinition', { namespace, name: 'payment' });
+  for (const page_size of [1, 2, 100]) {
+    const rows: string[] = [];
+    let page_token = '';
+    do {
+      const page = await rpc(registry, 'History', { namespace, page_size, page_token });
+      const texts = page.entries.map(({ what }) => what.split(' ', 2).join(' '));
+      for (const { newer_entries, what } of page.definition_changes.toReversed())
+        texts.splice(newer_entries, 0, what);
+      rows.push(...texts);
+      page_token = page.next_page_token;
+    } while (page_token !== '');
+    expect(rows).toEqual([
+      'weight 100,',
+      'definition 2 removed',
+      'weight 54000,',
+      'definition 2: split 10% to version v2; ports 80',
+      'definition 1: failover to west (min_healthy 1)',
+      'registered at',
+    ]);
+  }
+  for (const filter of [{ service_name: 'other' }, { instance_id: 'p1' }]) {
+    expect((await rpc(registry, 'History', { namespace, ...filter })).definition_changes).toEqual(
+      [],
+    );
+  }
+});
+
+test('a definition and its history are hidden from a client that may not read it', async () => {
+  await using env = await startFixture();
+  await newestLevel(env.node);
+  const { Access, Definitions } = clientConstructors();
+  const as = (token: string) =>
+    [env.address, credentials.createInsecure(), withToken(token)] as const;
+  using anonymous = closing(new Access(...as('')));
+  const { token: admin } = await rpc(anonymous, 'Bootstrap', {});
+  using access = closing(new Access(...as(admin)));
+  const { token } = await rpc(access, 'CreateGrant', { name: 'ann', allow: ['read:default/web'] });
+  using writer = closing(new Definitions(...as(admin)));
+  for (const name of ['web', 'secret'])
+    await rpc(writer, 'PutDefinition', { definition: { name } });
+  using reader = closing(new Definitions(...as(token)));
+  expect((await rpc(reader, 'ListDefinitions', {})).definitions).toMatchObject([{ name: 'web' }]);
+  expect((await failure(rpc(reader, 'GetDefinition', { name: 'secret' }))).code).toBe(
+    status.NOT_FOUND,
+  );
+  const registryAsAnn = env.registry(withToken(token));
+  expect((await rpc(registryAsAnn, 'History', {})).definition_changes).toMatchObject([
+    { service_name: 'web', actor: 'bootstrap' },
+  ]);
+  expect((await rpc(registryAsAnn, 'Explain', { service_name: 'secret' })).summary).not.toContain(
+    'definition',
+  );
+});
+
 test('ListDefinitions pages through the namespaces', async () => {
   for (const namespace of ['page-b', 'page', 'page-a'])
     for (const name of ['y', 'x']) await put({ namespace, name });
@@ -168,10 +231,10 @@ describe('a copy', () => {
       'p1@web gets traffic: its original is healthy. It is a copy of p1, which the definition of web selects. The split of web sets its weight to 60000 (registered: 5).',
     );
     expect(await summary({ instance_id: 'p2@web' })).toContain(
-      'the split of web gives its subset 0 %',
+      'the split of web gives its subset 0%',
     );
     expect(await summary({ service_name: 'web' })).toMatch(
-      /^2 registered: 1 at 0 % of the split\. .* It sends 0 % to version v2 .* It fails over to west when/,
+      /^2 registered: 1 at 0% of the split\. .* It sends 0% to version v2 .* It fails over to west when/,
     );
     const { entries } = await rpc(registry, 'History', target);
     expect(entries).toMatchObject([

@@ -44,6 +44,18 @@ test('each command changes only its own part, and a Definition file replaces all
   );
 });
 
+test('history shows the changes of a definition among those of its instances', async () => {
+  await using env = await setup();
+  await env.cli('failover web west');
+  await env.cli('define web --from pay');
+  expect((await env.cli('history --service web')).out.split('\n').slice(1)).toEqual([
+    expect.stringContaining('v2@web'),
+    expect.stringContaining('v1@web'),
+    expect.stringContaining('definition 2: selects service pay; failover to west'),
+    expect.stringContaining('definition 1: failover to west'),
+  ]);
+});
+
 test('concurrent commands keep each other’s changes', async () => {
   await using env = await setup();
   const lines = [

@@ -158,9 +158,9 @@ test('session affinity gives a canary 10% of the keys', () => {
 });
 
 test.for([
-  [{ status: 'STARTING', registered_weight: 100 }, 'at 0 % of the split'],
+  [{ status: 'STARTING', registered_weight: 100 }, 'at 0% of the split'],
   [{ status: 'STARTING', registered_weight: 100, lifecycle: 'STARTING' }, 'starting'],
-  [{ status: 'STARTING', registered_weight: 100, copy_of: 'a' }, 'starting or at 0 % of the split'],
+  [{ status: 'STARTING', registered_weight: 100, copy_of: 'a' }, 'starting or at 0% of the split'],
   [{ status: 'UNHEALTHY', copy_of: 'a' }, 'unhealthy'],
 ] as const)('explain() describes %j as %s', ([fields, reason]) => {
   const { service, view } = watched(new ManualClock());

@@ -289,6 +289,13 @@ describe('limits', () => {
     expect(apply(put(registry, { name: 's0', selector })).result).toMatchObject({ why: 'members' });
     for (let at = fitting; at < MAX_DEFINITIONS; at++) apply(put(registry, { name: `s${at}` }));
     expect(apply(put(registry)).result).toMatchObject({ why: 'definitions' });
+    apply(undefine('s0'));
+    const log = registry.definitions.changes();
+    expect([log.length, log[0]?.isDeleted, log.at(-1)?.definition.name]).toEqual([
+      1000,
+      true,
+      's1',
+    ]);
   });
 
   test('follow the highest setting that a definition was put with, and keep members if lowered', () => {

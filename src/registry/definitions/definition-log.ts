@@ -1,0 +1,50 @@
+// The audit log of service definitions. The journal holds only changes to instances, and a put need
+// not change any.
+import {
+  type DefinitionChange,
+  definitionChangeKey,
+  loadChange,
+  storeChange,
+} from '../codec/definition-codec.ts';
+import {
+  addRecord,
+  deleteRecord,
+  type RecordHash,
+  type RecordTracker,
+  trackStored,
+} from '../record-tracker.ts';
+
+/** All nodes must apply the same limit, so changing it requires a new command level. */
+const RETAINED_CHANGES = 1000;
+
+interface LoggedChange extends RecordHash {
+  readonly key: string;
+  readonly change: DefinitionChange;
+}
+
+/** Oldest first. */
+export type DefinitionLog = LoggedChange[];
+
+export function logChange(
+  log: DefinitionLog,
+  tracker: RecordTracker,
+  fields: Omit<DefinitionChange, 'sequence'>,
+): void {
+  const change = { ...fields, sequence: (log.at(-1)?.change.sequence ?? 0) + 1 };
+  const key = definitionChangeKey(change.sequence);
+  log.push({ key, change, ...addRecord(tracker, key, storeChange(change)) });
+  const evicted = log.length > RETAINED_CHANGES ? log.shift() : undefined;
+  if (evicted !== undefined)
+    deleteRecord(tracker, evicted.key, evicted, storeChange(evicted.change));
+}
+
+/** Loads a record from a state store or snapshot, in any order. */
+export function loadLoggedChange(
+  log: DefinitionLog,
+  tracker: RecordTracker,
+  key: string,
+  value: Uint8Array,
+): void {
+  const position = log.findLastIndex((other) => other.key < key) + 1;
+  log.splice(position, 0, { key, change: loadChange(value), ...trackStored(tracker, key, value) });
+}
