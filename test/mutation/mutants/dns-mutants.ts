@@ -28,8 +28,8 @@ export const dnsMutants: readonly Mutant[] = [
     '',
   ),
   dns(
-    'the DNS thread is not notified that the node has caught up',
-    campaign,
+    "the DNS thread is not notified when the node's readiness changes",
+    tests('unit/api/dns/availability.test.ts'),
     'api/dns/server.ts',
     'node.onHealthChange(() => this.#sendHealth()),',
     'node.onHealthChange(() => undefined),',
