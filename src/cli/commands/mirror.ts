@@ -1,6 +1,5 @@
 // `rollcall mirror` and `rollcall mirrors`: copy instances from another cluster, and inspect that.
 import { hostname } from 'node:os';
-import { setFlagsFromString } from 'node:v8';
 import { type Command, Option } from 'commander';
 import { watchGrantExpiry } from '../../client/index.ts';
 import { ConfigError } from '../../config/config-error.ts';
@@ -147,7 +146,7 @@ async function mirrorRollcall(flags: MirrorFlags, context: CliContext): Promise<
             warn(`source: ${sentence}`, 'grant-ends'),
           );
         }
-        await withSmallHeap(() => runMirror(options, context.interruption()));
+        await runMirror(options, context.interruption());
         log.write('info', 'ended', 'ended; the records stay until their TTL expires');
       },
       warn,
@@ -156,16 +155,6 @@ async function mirrorRollcall(flags: MirrorFlags, context: CliContext): Promise<
     throw error instanceof SourceError ? sourceFailure(error) : error;
   } finally {
     remote.close();
-  }
-}
-
-/** By default V8 lets the heap grow to four times its live size, which a large sync reaches. */
-async function withSmallHeap(work: () => Promise<void>): Promise<void> {
-  setFlagsFromString('--heap-growing-percent=50');
-  try {
-    await work();
-  } finally {
-    setFlagsFromString('--heap-growing-percent=0');
   }
 }
 

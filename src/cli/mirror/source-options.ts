@@ -2,6 +2,7 @@
 import { type Command, InvalidArgumentError } from 'commander';
 import { RegistryClient, TokenSource } from '../../client/index.ts';
 import { ConfigError } from '../../config/config-error.ts';
+import { MIB } from '../../config/limit-spec.ts';
 import { openTls } from '../../config/open-tls.ts';
 import { messageOf } from '../../lib/errors.ts';
 import { EXIT } from '../../lib/exit-codes.ts';
@@ -89,6 +90,8 @@ export function sourceClient(flags: SourceFlags, context: CliContext, warn: Warn
   const token = sourceToken(flags, context);
   const useProxy = usesHttpProxy(context);
   return new RegistryClient({
+    // A snapshot arrives at one window per round trip.
+    windowBytes: 4 * MIB,
     endpoints,
     timeoutMs: flags.timeoutMs,
     runtime,

@@ -43,6 +43,8 @@ export interface RegistryClientOptions {
   readonly token?: TokenSource | undefined;
   /** If true, connections do not keep the process alive. Default: false. */
   readonly background?: boolean;
+  /** The HTTP/2 flow control window in bytes. Default: 64 KiB, which is enough within a site. */
+  readonly windowBytes?: number;
 }
 
 export interface CallContext {
@@ -124,7 +126,10 @@ export class RegistryClient {
     this.#background = options.background === true;
     // Off by default: grpc-js would use an HTTP proxy even for loopback addresses.
     const proxy = { 'grpc.enable_http_proxy': options.useProxy === true ? 1 : 0 };
-    this.#channelOptions = { ...CHANNEL_OPTIONS, ...proxy, ...tokenOptions(options.token) };
+    const { token, windowBytes } = options;
+    const window =
+      windowBytes === undefined ? {} : { 'grpc-node.flow_control_window': windowBytes };
+    this.#channelOptions = { ...CHANNEL_OPTIONS, ...proxy, ...window, ...tokenOptions(token) };
   }
 
   /**
