@@ -1,6 +1,7 @@
 // The cost of service definitions: registration with 1000 of them as a ratio to a cluster without,
 // and the longest event-loop stall of the commands that change the most records.
 import { setTimeout as sleep } from 'node:timers/promises';
+import { limitSpecs } from '../../src/config/limits.ts';
 import { defined } from '../../src/lib/assert.ts';
 import { MAX_DEFINITIONS, MAX_MEMBERS, NEWEST_LEVEL } from '../../src/registry/index.ts';
 import type { Definition } from '../../src/schema/gen/rollcall/v1/Definition.ts';
@@ -22,6 +23,8 @@ import { figure, type Figure, type Workload } from './workload.ts';
 const CATALOGUE_SIZE = 200_000;
 /** Wait after a response, so that the probe can log the iteration that sent it. */
 const SETTLE_MS = 100;
+
+const MEMBER_LIMIT = limitSpecs.maxDefinitionMembers.default;
 
 const range = (count: number): readonly number[] => Array.from({ length: count }, (_, at) => at);
 
@@ -109,16 +112,24 @@ export const definitions: Workload = {
   },
 };
 
-/** A full batch. Each record is just below 1 KiB, the largest size that counts once. */
-const batchOf = (app: string, version: string) => ({
+/**
+ * A full batch, of which `labelled` instances have the label. Each record is just below 1 KiB, the
+ * largest size that counts once.
+ */
+const batchOf = (namespace: string, app: string, version: string, labelled: number) => ({
   instances: range(MAX_MEMBERS).map((at) => ({
+    namespace,
     service_name: 'pods',
     instance_id: `pod-${at}`,
     host: '10.20.30.40',
     port: 8080,
     ttl_ms: ttlMs,
     version,
-    metadata: { app, first: 'x'.repeat(400), second: 'x'.repeat(400) },
+    metadata: {
+      app: at < labelled ? app : 'other',
+      first: 'x'.repeat(400),
+      second: 'x'.repeat(400),
+    },
   })),
 });
 
@@ -145,16 +156,17 @@ async function measureStalls(
     figures.push(figure(name, longestStall(), 'ms', 'lower'));
   };
   const register = (app: string, version = 'v1') =>
-    rpc(registry, 'RegisterBatch', batchOf(app, version));
+    rpc(registry, 'RegisterBatch', batchOf('default', app, version, MEMBER_LIMIT));
   const deleteAll = async (all: readonly Definition[]): Promise<void> => {
-    for (const { name = '' } of all) await rpc(client, 'DeleteDefinition', { name });
+    for (const { namespace = '', name = '' } of all)
+      await rpc(client, 'DeleteDefinition', { namespace, name });
   };
   await measure('a batch without definitions', () => register('blue'));
   const both = [...selecting('blue', 1), ...selecting('green', 1)];
-  await measure('a put that copies 1000 instances', () => putAll(address, both));
+  await measure('a put that makes every copy', () => putAll(address, both));
   await measure('a batch that changes every copy', () => register('blue', 'v2'));
   await measure('a batch that removes every copy and adds as many', () => register('green'));
-  await measure('a delete of 1000 copies', () => deleteAll(both));
+  await measure('a delete of every copy', () => deleteAll(both));
 
   const primary = {
     service_name: 'primary',
@@ -171,11 +183,17 @@ async function measureStalls(
   );
   await deleteAll(failing);
 
-  const overlapping = selecting('all', MAX_DEFINITIONS);
+  // In an empty namespace, so that the setup does not search the catalogue a thousand times.
+  const namespace = 'overlap';
+  const overlapping = selecting('all', MAX_DEFINITIONS).map((one) => ({ ...one, namespace }));
+  const registerAll = (version: string) =>
+    rpc(registry, 'RegisterBatch', batchOf(namespace, 'all', version, MAX_MEMBERS));
   await putAll(address, overlapping);
-  await measure('a batch that all 1000 selectors match', () => register('all'));
-  await measure('a batch that changes their copies', () => register('all', 'v2'));
+  await measure('a batch that all 1000 selectors match', () => registerAll('v1'));
+  await measure('a batch that changes their copies', () => registerAll('v2'));
   await deleteAll(overlapping);
+  // The next round's puts must not find these instances.
+  await rpc(registry, 'RegisterBatch', batchOf(namespace, 'all', 'v1', 0));
   return figures;
 }
 

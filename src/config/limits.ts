@@ -69,7 +69,7 @@ export const limitSpecs = {
     help: 'maximum metadata pairs per selector',
   },
   maxDefinitionMembers: {
-    default: 1000,
+    default: 500,
     min: 100,
     max: 20_000,
     unit: 'count',

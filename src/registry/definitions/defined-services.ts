@@ -209,7 +209,7 @@ export function saveDefinition(
     return addService(definitions, stored, (key) => addRecord(tracker, key, value));
   }
   replaceRecord(tracker, service.key, service, storeDefinition(service.stored), value);
-  if (definition !== service.stored.definition) {
+  if (definition !== service.stored.definition || service.stored.incomplete) {
     service.conditions = conditionsOf(definition);
     namespaceOf(definitions, service).indexes = undefined;
   }

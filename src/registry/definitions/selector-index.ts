@@ -63,10 +63,10 @@ interface Indexed {
   readonly stored: { readonly incomplete: boolean };
 }
 
-const NONE: readonly never[] = [];
-
 export class SelectorIndex<T extends Indexed> {
   readonly #byHash = new Map<number, Filed<T>[]>();
+  /** The same, without the definitions that were incomplete when the hash was last looked up. */
+  readonly #completeByHash = new Map<number, readonly Filed<T>[]>();
 
   /** `items` must be sorted by name. */
   constructor(items: readonly T[]) {
@@ -98,11 +98,21 @@ export class SelectorIndex<T extends Indexed> {
     const hashes = hashesOf(record);
     const isMet = (hash: number): boolean => hashes.has(hash);
     for (const hash of hashes) {
-      for (const { item, others } of this.#byHash.get(hash) ?? NONE) {
-        if (onlyComplete && item.stored.incomplete) continue;
+      const filed = this.#byHash.get(hash);
+      if (filed === undefined) continue;
+      for (const { item, others } of onlyComplete ? this.#complete(hash, filed) : filed) {
         if (others.every(isMet)) found.push(item);
       }
     }
     return found;
+  }
+
+  /** A definition becomes complete again only in a put, which replaces the index. */
+  #complete(hash: number, all: readonly Filed<T>[]): readonly Filed<T>[] {
+    const complete = (this.#completeByHash.get(hash) ?? all).filter(
+      ({ item }) => !item.stored.incomplete,
+    );
+    this.#completeByHash.set(hash, complete);
+    return complete;
   }
 }

@@ -316,6 +316,19 @@ describe('limits', () => {
     expect(apply(command).result).toMatchObject({ why: 'members' });
   });
 
+  test('mark a definition as incomplete again after a put has cleared that', () => {
+    const { registry, apply } = newSession();
+    const limited = () => ({ ...put(registry, { selector }), memberLimit: 1 });
+    apply(limited());
+    for (const round of ['first', 'second']) {
+      apply(registerBatch(...many(3, label('x'))));
+      expect(registry.definitions.incomplete(), round).toEqual(['default/web']);
+      for (const id of ['i1', 'i2']) apply(deregister(id));
+      apply(limited());
+      expect(registry.definitions.incomplete(), round).toEqual([]);
+    }
+  });
+
   test('leave a registration without a copy, and report that until the next put', () => {
     const { registry, apply } = newSession();
     apply(put(registry, { selector }));
