@@ -1,5 +1,5 @@
 // Parses access rules, such as `register,deregister:payments/* read:*`.
-import { DefinitionError } from './definition-error.ts';
+import { InputError } from './input-error.ts';
 import { DEFAULT_NAMESPACE } from '../lib/label.ts';
 import { nearestWord } from '../lib/nearest-word.ts';
 import { invalidCharacter } from './invalid-character.ts';
@@ -21,13 +21,13 @@ const ALL_ALIASES: ReadonlySet<string> = new Set([ALL, '*', 'everything', 'any']
 const LABEL_BYTES = 63;
 
 /**
- * Each string may contain several rules. Throws DefinitionError, naming `field` and quoting the
+ * Each string may contain several rules. Throws InputError, naming `field` and quoting the
  * invalid part.
  */
 export function parseRules(field: string, texts: readonly string[]): readonly RawRule[] {
   const rules = texts.flatMap((text) => parseText(field, text));
   if (rules.length > 0) return mergeRules(rules);
-  throw new DefinitionError(field, 'is empty: specify a rule, such as read:* to read everything');
+  throw new InputError(field, 'is empty: specify a rule, such as read:* to read everything');
 }
 
 /** Formats a rule in the syntax that parseRules accepts. */
@@ -45,7 +45,7 @@ function parseText(field: string, text: string): readonly RawRule[] {
     const colon = part.indexOf(':');
     const isScope = colon < 0 && hasScope && /[/*]/.test(part);
     if (colon < 0 && !hasScope && /[/*]/.test(part)) {
-      throw new DefinitionError(
+      throw new InputError(
         field,
         `"${part}" has no colon before it: use ${formatRights(rights)}:${part}`,
       );
@@ -57,11 +57,11 @@ function parseText(field: string, text: string): readonly RawRule[] {
       hasScope = colon >= 0;
     }
     // An empty variable in register:$SCOPE must not grant access to everything.
-    if (part.endsWith(':')) throw new DefinitionError(field, noScopeError(part, rights));
+    if (part.endsWith(':')) throw new InputError(field, noScopeError(part, rights));
     if (hasScope) rules.push({ rights, ...parseScope(field, part.slice(colon + 1)) });
   }
   if (hasScope || rights.length === 0) return rules;
-  throw new DefinitionError(field, noScopeError(text.trim(), rights));
+  throw new InputError(field, noScopeError(text.trim(), rights));
 }
 
 /** Normalizes alternative separators, spaces around them and leftover shell quotes. */
@@ -86,12 +86,12 @@ function parsePermission(field: string, text: string): readonly Permission[] {
   const right = PERMISSIONS.find((one) => one === name);
   if (right !== undefined) return [right];
   if (name === '') {
-    throw new DefinitionError(field, 'has no permission before the colon: use read:*');
+    throw new InputError(field, 'has no permission before the colon: use read:*');
   }
   const match = nearestWord(name, PERMISSIONS);
   const all = `${PERMISSIONS.slice(0, -1).join(', ')} or ${PERMISSIONS.at(-1)}`;
   const hint = match ?? `${all}, then a colon and a scope, as in read:*`;
-  throw new DefinitionError(field, `"${text}" is not a permission: use ${hint}`);
+  throw new InputError(field, `"${text}" is not a permission: use ${hint}`);
 }
 
 function parseScope(field: string, text: string): Pick<RawRule, 'namespace' | 'service'> {
@@ -100,15 +100,15 @@ function parseScope(field: string, text: string): Pick<RawRule, 'namespace' | 's
   const [namespace = '', service, ...others] = scope.split('/');
   if (service === undefined) {
     const problem = `"${text}" could be a namespace or a service: use ${text}/* for the namespace, or ${DEFAULT_NAMESPACE}/${text} for the service`;
-    throw new DefinitionError(field, problem);
+    throw new InputError(field, problem);
   }
   if (others.length > 0) {
-    throw new DefinitionError(field, `"${text}" has two slashes: use NAMESPACE/SERVICE`);
+    throw new InputError(field, `"${text}" has two slashes: use NAMESPACE/SERVICE`);
   }
   if (namespace === '' || service === '') {
     const fixed = `${namespace === '' ? DEFAULT_NAMESPACE : namespace}/${service === '' ? '*' : service}`;
     const missing = namespace === '' ? 'namespace' : 'service';
-    throw new DefinitionError(field, `"${text}" has no ${missing}: did you mean ${fixed}?`);
+    throw new InputError(field, `"${text}" has no ${missing}: did you mean ${fixed}?`);
   }
   return { namespace: parsePattern(field, namespace), service: parsePattern(field, service) };
 }
@@ -119,20 +119,17 @@ function parsePattern(field: string, text: string): string {
   const name = text.slice(0, end);
   if (name.includes('*')) {
     const problem = `"${text}" has an asterisk in the middle: a wildcard must end the name, as in ${name.split('*')[0]}*`;
-    throw new DefinitionError(field, problem);
+    throw new InputError(field, problem);
   }
   const invalid = invalidCharacter(name, /[a-z0-9-]/);
   if (invalid !== undefined) {
-    throw new DefinitionError(
+    throw new InputError(
       field,
       `"${text}" has ${invalid}; names may contain only letters, digits and -`,
     );
   }
   if (name.length > LABEL_BYTES) {
-    throw new DefinitionError(
-      field,
-      `"${text}" has ${name.length} characters, limit ${LABEL_BYTES}`,
-    );
+    throw new InputError(field, `"${text}" has ${name.length} characters, limit ${LABEL_BYTES}`);
   }
   return text.slice(0, end + 1);
 }

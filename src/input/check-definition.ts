@@ -11,7 +11,7 @@ import {
   parseTarget,
   parseShorthand,
 } from './check-text.ts';
-import { DefinitionError } from './definition-error.ts';
+import { InputError } from './input-error.ts';
 import { readMilliseconds } from './duration.ts';
 import { listOf, mapOf, integerReader, oneOf, readName, readBoolean, readText } from './fields.ts';
 import { protoName, type MappingSpec, matchFields, readFields } from './named-fields.ts';
@@ -118,7 +118,7 @@ const GRPC: MappingSpec = {
 
 const SPECS: Readonly<Record<CheckKind, MappingSpec>> = { http: HTTP, tcp: TCP, grpc: GRPC };
 
-/** Throws DefinitionError. */
+/** Throws InputError. */
 export function readCheck(path: string, value: RawValue, address: CheckedAddress): HealthCheck {
   if (!isRawMap(value)) return parseShorthand(path, readText(path, value), address);
   const pathTo = (key: string): string => `${path}.${key}`;
@@ -143,10 +143,10 @@ function keywordOf(
   const words = named.length > 0 ? named : Object.keys(raw).map(protoName).filter(isKeyword);
   const [word, other] = words;
   if (word === undefined || (named.length === 0 && other !== undefined)) {
-    throw new DefinitionError(path, `has no check type: use ${CHECK_EXAMPLES}`);
+    throw new InputError(path, `has no check type: use ${CHECK_EXAMPLES}`);
   }
   if (other === undefined) return word;
-  throw new DefinitionError(path, `has both ${word} and ${other}: use a separate check for each`);
+  throw new InputError(path, `has both ${word} and ${other}: use a separate check for each`);
 }
 
 function readTarget(path: string, word: string, value: RawValue, address: CheckedAddress): Target {
@@ -157,19 +157,19 @@ function readTarget(path: string, word: string, value: RawValue, address: Checke
     const given = CHECK_KEYWORDS.get(scheme.toLowerCase());
     if (given === undefined) return parseTarget(path, word, text, address);
     if (given.kind === kind && (given.tls || !tls)) return parseShorthand(path, text, address);
-    throw new DefinitionError(
+    throw new InputError(
       path,
       `has scheme ${scheme}, which conflicts with the key ${word}: use only one of them`,
     );
   }
   if (tls) {
-    throw new DefinitionError(path, `has nested fields: use ${kind} with tls: true instead`);
+    throw new InputError(path, `has nested fields: use ${kind} with tls: true instead`);
   }
   const spec = SPECS[kind];
   const pathTo = (key: string): string => `${path}.${key}`;
   const fields = readFields(spec, matchFields(spec, value, pathTo), pathTo);
   if (fields['tls_verify'] === false && Boolean(fields['tls_ca'])) {
-    throw new DefinitionError(
+    throw new InputError(
       pathTo('tls_ca'),
       'turns verification on: remove either it or tls_verify: false',
     );

@@ -3,7 +3,7 @@
 // checks.
 import { isIP } from 'node:net';
 import type { HealthCheck } from '../schema/gen/rollcall/v1/HealthCheck.ts';
-import { DefinitionError } from './definition-error.ts';
+import { InputError } from './input-error.ts';
 import { integerReader, quoted } from './fields.ts';
 import { cleanHost } from './host.ts';
 
@@ -33,10 +33,10 @@ export const CHECK_EXAMPLES = 'http:/healthz, tcp or grpc:my.Service';
 
 const readPort = integerReader(1, 65_535);
 
-/** Parses a complete check. Throws DefinitionError with a suggested fix. */
+/** Parses a complete check. Throws InputError with a suggested fix. */
 export function parseShorthand(path: string, text: string, instance: CheckedAddress): Target {
   const plain = text.trim();
-  if (plain === '') throw new DefinitionError(path, `is empty: use ${CHECK_EXAMPLES}`);
+  if (plain === '') throw new InputError(path, `is empty: use ${CHECK_EXAMPLES}`);
   if (plain.startsWith('/')) return parseTarget(path, 'http', plain, instance);
   const [, word = '', rest = ''] = /^([a-z]+)(?::(.*))?$/is.exec(plain) ?? [];
   if (CHECK_KEYWORDS.has(word.toLowerCase()))
@@ -44,7 +44,7 @@ export function parseShorthand(path: string, text: string, instance: CheckedAddr
   const known = [...CHECK_KEYWORDS.keys()].join('|');
   if (new RegExp(`^(?:${known})\\b.*[\\s,](?:${known})\\b`, 'is').test(plain))
     throw multipleChecksError(path);
-  throw new DefinitionError(path, `${quoted(text)} is not a valid check: use ${CHECK_EXAMPLES}`);
+  throw new InputError(path, `${quoted(text)} is not a valid check: use ${CHECK_EXAMPLES}`);
 }
 
 /**
@@ -61,7 +61,7 @@ export function parseTarget(
   const { kind, tls } = CHECK_KEYWORDS.get(word.toLowerCase()) ?? { kind: 'http', tls: false };
   const spec = { path, text: text.trim(), instance, prefix, kind, tls };
   if (/^(?:false|no|off)$/i.test(spec.text)) {
-    throw new DefinitionError(path, 'is disabled: remove the check instead');
+    throw new InputError(path, 'is disabled: remove the check instead');
   }
   const address = parseAddress(spec);
   const secure = tls ? { tls } : {};
@@ -70,7 +70,7 @@ export function parseTarget(
       return { http: { path: pathOf(spec, address), ...portOf(spec, address), ...secure } };
     case 'tcp':
       if (address.tail.length <= 1) return { tcp: portOf(spec, address) };
-      throw new DefinitionError(path, `has a path: use http:${address.tail} for an HTTP check`);
+      throw new InputError(path, `has a path: use http:${address.tail} for an HTTP check`);
     case 'grpc': {
       const service = `${address.word}${address.tail}`.replace(/^\//, '');
       const named = service === '' ? {} : { service };
@@ -95,8 +95,8 @@ interface Address {
   readonly tail: string;
 }
 
-const multipleChecksError = (path: string): DefinitionError =>
-  new DefinitionError(path, 'contains several checks: specify each one separately');
+const multipleChecksError = (path: string): InputError =>
+  new InputError(path, 'contains several checks: specify each one separately');
 
 /** Parses `8080/healthz`, `//localhost:8080/healthz`, `/healthz` or `my.Service`. */
 function parseAddress(spec: CheckSpec): Address {
@@ -108,15 +108,12 @@ function parseAddress(spec: CheckSpec): Address {
     throw multipleChecksError(path);
   if (/\s/.test(text)) {
     const fix = kind === 'http' ? `use ${prefix}${text.replaceAll(/\s/g, '%20')}` : 'remove it';
-    throw new DefinitionError(path, `${quoted(text)} contains a space: ${fix}`);
+    throw new InputError(path, `${quoted(text)} contains a space: ${fix}`);
   }
   const isUrl = text.startsWith('//');
   const [, name = '', tail = ''] = /^([^/?#]*)(.*)$/.exec(isUrl ? text.slice(2) : text) ?? [];
   if (name.includes('@')) {
-    throw new DefinitionError(
-      path,
-      'contains a user name or password: use an Authorization header',
-    );
+    throw new InputError(path, 'contains a user name or password: use an Authorization header');
   }
   if (name === '') return { ...noAddress, tail };
   const [, host, digits] = /^(?:(.*):)?(\d+)$/.exec(isIP(name) === 0 ? name : '') ?? [];
@@ -141,7 +138,7 @@ function pathOf({ path, text, prefix }: CheckSpec, { word, tail }: Address): str
   if (word !== '') {
     const fix = isAddress(word) ? tail || '/' : `/${word}${tail}`;
     const problem = `${quoted(text)} is not a path starting with /`;
-    throw new DefinitionError(path, `${problem}: use ${prefix}${fix}`);
+    throw new InputError(path, `${problem}: use ${prefix}${fix}`);
   }
   return tail.startsWith('/') ? tail : `/${tail}`;
 }
@@ -162,7 +159,7 @@ function checkSameHost({ path, instance, prefix }: CheckSpec, host: string, rest
   if (isLoopback || name === instance.host) return;
   const { port = '', tail } = rest;
   const fix = `${port === instance.port ? '' : port}${tail}`;
-  throw new DefinitionError(
+  throw new InputError(
     path,
     `targets ${name}, but checks always probe the instance's own host, ${instance.host}: use ${prefix}${fix || instance.port}`,
   );

@@ -2,7 +2,7 @@
 import type { HealthCheck } from '../schema/gen/rollcall/v1/HealthCheck.ts';
 import { readCheck } from './check-definition.ts';
 import type { CheckedAddress } from './check-text.ts';
-import { DefinitionError } from './definition-error.ts';
+import { InputError } from './input-error.ts';
 import { parseDuration } from './duration.ts';
 import { isRawMap, type RawValue, type RawMap } from './raw-value.ts';
 
@@ -70,7 +70,7 @@ function translateCheck(check: RawMap, address: CheckedAddress): readonly Health
     if (!read.grpc || check['grpcusetls'] !== 'true') return [read];
     return [{ ...read, grpc: { ...read.grpc, tls: true, ...tlsFields(check) } }];
   } catch (error) {
-    if (error instanceof DefinitionError) return [];
+    if (error instanceof InputError) return [];
     throw error;
   }
 }

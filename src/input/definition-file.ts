@@ -2,7 +2,7 @@
 // documents, several documents, lists or API responses.
 import { messageOf } from '../lib/errors.ts';
 import type { Definition } from '../schema/gen/rollcall/v1/Definition.ts';
-import { DefinitionError } from './definition-error.ts';
+import { InputError } from './input-error.ts';
 import { listOf, readName } from './fields.ts';
 import { isRawMap, parseRawDocuments, type RawMap, type RawValue } from './raw-value.ts';
 import { readDefinition, unwrapResponse } from './service-definition.ts';
@@ -25,7 +25,7 @@ export interface DefinitionFile {
   readonly warnings: readonly string[];
 }
 
-/** Throws DefinitionError, or an Error with the position if the text is neither YAML nor JSON. */
+/** Throws InputError, or an Error with the position if the text is neither YAML nor JSON. */
 export function readDefinitionFile(text: string): DefinitionFile {
   try {
     // JSON Lines, as `define --json` prints them, become YAML documents.
@@ -34,7 +34,7 @@ export function readDefinitionFile(text: string): DefinitionFile {
   } catch (error) {
     // YAML reads `{{ .Values.name }}` as nested mappings, so its errors would be misleading.
     if (!/^[^#"'\n]*\{\{/m.test(text)) throw error;
-    throw new DefinitionError('', 'is a template: render it first, as with helm template');
+    throw new InputError('', 'is a template: render it first, as with helm template');
   }
 }
 
@@ -71,7 +71,7 @@ function readItems(items: readonly RawValue[]): DefinitionFile {
       const { namespace, name } = manifest;
       return [{ kind: 'manifest', label, namespace, name, manifest }];
     } catch (error) {
-      throw error instanceof DefinitionError ? new DefinitionError(label, messageOf(error)) : error;
+      throw error instanceof InputError ? new InputError(label, messageOf(error)) : error;
     }
   });
   const skipped = [...otherKinds].map(([kind, count]) => (count > 1 ? `${kind} (${count})` : kind));
@@ -85,7 +85,7 @@ const isManifest = (item: RawValue): item is RawMap =>
 /** Other API groups, such as Knative's, also have a kind named Service. */
 function kindOf({ kind, apiVersion }: RawMap): string {
   const name = readName('kind', kind ?? '');
-  if (name === '') throw new DefinitionError('kind', 'is missing: use kind: Service');
+  if (name === '') throw new InputError('kind', 'is missing: use kind: Service');
   if (name.toLowerCase() !== 'service') return name;
   const group = readName('apiVersion', apiVersion ?? 'v1');
   return group === 'v1' ? 'Service' : `Service of ${group}`;
@@ -101,13 +101,10 @@ function labelOf(item: RawValue, at: number): string {
 
 function definitionEntry(label: string, item: RawValue): FileEntry {
   if (typeof item === 'string') {
-    throw new DefinitionError(
-      '',
-      'is plain text: comments begin with #, and kubectl needs -o yaml',
-    );
+    throw new InputError('', 'is plain text: comments begin with #, and kubectl needs -o yaml');
   }
   const definition = readDefinition('', item);
   const { namespace = '', name = '' } = definition;
-  if (name === '') throw new DefinitionError('name', 'is missing: name the service');
+  if (name === '') throw new InputError('name', 'is missing: name the service');
   return { kind: 'definition', label, namespace, name, definition };
 }

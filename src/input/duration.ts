@@ -1,5 +1,5 @@
 // Parses durations with a unit: 10s, 500ms, 1m30s, 5 minutes, 90d.
-import { DefinitionError } from './definition-error.ts';
+import { InputError } from './input-error.ts';
 import { quoted, reader, readText } from './fields.ts';
 import { parseWholeNumber } from './whole-number.ts';
 
@@ -51,6 +51,6 @@ export const readMilliseconds = reader(
     const ms = parseWholeNumber(text) ?? parseDuration(text);
     if (ms !== undefined && ms >= 0 && ms <= MAX_MS) return ms;
     const problem = `invalid duration ${quoted(text)}: use 10s, or 10000 for milliseconds`;
-    throw new DefinitionError(path, problem);
+    throw new InputError(path, problem);
   },
 );

@@ -23,7 +23,7 @@ export function parseExpiry(raw: string, nowMs: number): Expiry | string {
     );
   }
   // A time of day such as 18:00 means its next occurrence.
-  const endMs = unixTimeOf(end, nowMs) + (end.kind === 'clock' ? DAY_MS : 0);
+  const endMs = unixTimeOf(end, nowMs) + (end.kind === 'timeOfDay' ? DAY_MS : 0);
   if (endMs > nowMs) return { expiresInMs: Math.ceil(endMs - nowMs), expiresAtMs: endMs };
   return `is in the past: ${utcMinute(endMs)} UTC`;
 }

@@ -1,6 +1,6 @@
-// Field readers, which convert raw values to API types. Each throws DefinitionError with the field
+// Field readers, which convert raw values to API types. Each throws InputError with the field
 // path, the problem and a suggested fix.
-import { DefinitionError } from './definition-error.ts';
+import { InputError } from './input-error.ts';
 import { cleanHost } from './host.ts';
 import { isRawMap, type RawValue } from './raw-value.ts';
 import { parseWholeNumber } from './whole-number.ts';
@@ -30,7 +30,7 @@ const STRING_SCHEMA = { type: 'string' } as const;
 
 export const readText = reader<string>(STRING_SCHEMA, (path, value) => {
   if (typeof value === 'string') return value;
-  throw new DefinitionError(
+  throw new InputError(
     path,
     value === null
       ? 'is null: omit the key, or quote "null" if you mean the string'
@@ -44,7 +44,7 @@ export const readName = reader(STRING_SCHEMA, (path, value) => readText(path, va
 export const readHost = reader(STRING_SCHEMA, (path, value) => {
   const clean = cleanHost(readText(path, value));
   if (clean.kind === 'host') return clean.host;
-  throw new DefinitionError(path, clean.problem);
+  throw new InputError(path, clean.problem);
 });
 
 export const integerReader = (min: number, max: number): FieldReader<number> =>
@@ -52,21 +52,21 @@ export const integerReader = (min: number, max: number): FieldReader<number> =>
     const text = readText(path, value);
     const number = parseWholeNumber(text);
     if (number !== undefined && number >= min && number <= max) return number;
-    throw new DefinitionError(path, `${quoted(text)} is not a whole number, ${min} to ${max}`);
+    throw new InputError(path, `${quoted(text)} is not a whole number, ${min} to ${max}`);
   });
 
 /** 64-bit integers stay strings, as in the API's JSON. */
 export const readInt64 = reader({ type: 'string', format: 'int64' }, (path, value) => {
   const text = readText(path, value).trim();
   if (/^-?\d{1,19}$/.test(text)) return text;
-  throw new DefinitionError(path, `${quoted(text)} is not a whole number`);
+  throw new InputError(path, `${quoted(text)} is not a whole number`);
 });
 
 export const readBoolean = reader({ type: 'boolean' }, (path, value) => {
   const text = readText(path, value);
   const word = text.trim().toLowerCase();
   if (word === 'true' || word === 'false') return word === 'true';
-  throw new DefinitionError(path, `${quoted(text)} is not true or false`);
+  throw new InputError(path, `${quoted(text)} is not true or false`);
 });
 
 /** Reads an enum, ignoring case. `words` are upper case, as in the proto. */
@@ -76,10 +76,7 @@ export const oneOf = <const Word extends string>(words: readonly Word[]): FieldR
     const wanted = text.trim().toUpperCase();
     const word = words.find((known) => known === wanted);
     if (word !== undefined) return word;
-    throw new DefinitionError(
-      path,
-      `${quoted(text)} is not one of ${words.join(', ').toLowerCase()}`,
-    );
+    throw new InputError(path, `${quoted(text)} is not one of ${words.join(', ').toLowerCase()}`);
   });
 
 export const listOf = <T>(read: FieldReader<T>): FieldReader<readonly T[]> =>
@@ -87,13 +84,13 @@ export const listOf = <T>(read: FieldReader<T>): FieldReader<readonly T[]> =>
     if (Array.isArray(value)) {
       return value.map((item: RawValue, position) => read(`${path}[${position}]`, item));
     }
-    throw new DefinitionError(path, `is ${kindOf(value)}: expected a list, as in [a, b]`);
+    throw new InputError(path, `is ${kindOf(value)}: expected a list, as in [a, b]`);
   });
 
 export const mapOf = <T>(read: FieldReader<T>): FieldReader<Readonly<Record<string, T>>> =>
   reader({ type: 'object', additionalProperties: read.schema ?? {} }, (path, value) => {
     if (!isRawMap(value)) {
-      throw new DefinitionError(path, `is ${kindOf(value)}: expected a mapping, as in {a: 1}`);
+      throw new InputError(path, `is ${kindOf(value)}: expected a mapping, as in {a: 1}`);
     }
     return Object.fromEntries(
       Object.entries(value).map(([key, inner]) => [key, read(`${path}.${key}`, inner)]),

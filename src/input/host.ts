@@ -50,7 +50,7 @@ function nameProblem(host: string): string | undefined {
 export type CleanHost =
   | { readonly kind: 'host'; readonly host: string }
   /** `problem` names the invalid part and suggests a fix. */
-  | { readonly kind: 'refused'; readonly problem: string };
+  | { readonly kind: 'invalid'; readonly problem: string };
 
 export function cleanHost(text: string): CleanHost {
   const host = normalizeHost(text);
@@ -66,7 +66,7 @@ export function cleanHost(text: string): CleanHost {
   return { kind: 'host', host };
 }
 
-const invalid = (problem: string): CleanHost => ({ kind: 'refused', problem });
+const invalid = (problem: string): CleanHost => ({ kind: 'invalid', problem });
 
 function normalizeHost(text: string): string {
   const host = text.trim().toLowerCase();

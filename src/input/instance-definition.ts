@@ -5,7 +5,7 @@ import type { HealthCheck } from '../schema/gen/rollcall/v1/HealthCheck.ts';
 import type { Instance } from '../schema/gen/rollcall/v1/Instance.ts';
 import { readCheck } from './check-definition.ts';
 import type { CheckedAddress } from './check-text.ts';
-import { DefinitionError } from './definition-error.ts';
+import { InputError } from './input-error.ts';
 import { readMilliseconds } from './duration.ts';
 import {
   type FieldReader,
@@ -107,7 +107,7 @@ const INSTANCE: MappingSpec = {
  */
 type OnIgnored = (key: string) => void;
 
-/** Throws DefinitionError, or an Error with the position if the text is neither YAML nor JSON. */
+/** Throws InputError, or an Error with the position if the text is neither YAML nor JSON. */
 export function readInstanceDefinitions(
   text: string,
   onIgnored?: OnIgnored,
@@ -123,13 +123,13 @@ export function readInstanceDefinitions(
 /** Keys that appear next to `instances` or `instance` in --json output. */
 const RESPONSE_KEYS = new Set(['revision', 'age_ms', 'next_page_token', 'all_unhealthy']);
 
-/** Returns the raw instances in a document, for readInstance. Throws DefinitionError. */
+/** Returns the raw instances in a document, for readInstance. Throws InputError. */
 export function extractInstances(document: RawValue, onIgnored?: OnIgnored): readonly RawValue[] {
   if (document === null) return [];
   const isWrapper =
     isRawMap(document) && (document['instances'] ?? document['instance']) !== undefined;
   const foreign = isWrapper ? undefined : foreignFormatError(document);
-  if (foreign !== undefined) throw new DefinitionError('', foreign);
+  if (foreign !== undefined) throw new InputError('', foreign);
   if (!isRawMap(document)) return Array.isArray(document) ? document : [document];
   const { instances, instance, ...others } = document;
   if (instances === undefined && instance === undefined) return [document];
@@ -138,12 +138,12 @@ export function extractInstances(document: RawValue, onIgnored?: OnIgnored): rea
   if (instance !== undefined && Array.isArray(instances))
     onIgnored?.(isList ? 'instance' : 'instances');
   if (!Array.isArray(listed)) {
-    throw new DefinitionError('instances', 'is not a list: put - before each instance');
+    throw new InputError('instances', 'is not a list: put - before each instance');
   }
   for (const [key, value] of Object.entries(others)) {
     if (isCheckResults(key, value) || !isMisplaced(key, listed)) continue;
     if (onIgnored === undefined) {
-      throw new DefinitionError(key, 'is outside the instances: set it in each of them');
+      throw new InputError(key, 'is outside the instances: set it in each of them');
     }
     onIgnored(key);
   }
@@ -173,17 +173,17 @@ function isMisplaced(key: string, instances: readonly RawValue[]): boolean {
   return !instances.every(hasField);
 }
 
-/** `path` is '' for a single instance. Throws DefinitionError. */
+/** `path` is '' for a single instance. Throws InputError. */
 export function readInstance(path: string, raw: RawValue): InstanceDefinition {
   if (!isRawMap(raw)) {
-    throw new DefinitionError(path, 'is not an instance: specify service_name, host and port');
+    throw new InputError(path, 'is not an instance: specify service_name, host and port');
   }
   const pathTo = (key: string): string => (path === '' ? key : `${path}.${key}`);
   const fields = matchFields(INSTANCE, raw, pathTo);
   const instance = readFields<InstanceDefinition>(INSTANCE, fields, pathTo);
   for (const [name, what] of Object.entries(REQUIRED_FIELDS)) {
     if (instance[name] === undefined) {
-      throw new DefinitionError(pathTo(name), `is missing: specify ${what}`);
+      throw new InputError(pathTo(name), `is missing: specify ${what}`);
     }
   }
   const { checks: _, ...definition } = instance as InstanceDefinition;
@@ -207,7 +207,7 @@ function readChecks(
   if (field === undefined) return [];
   const { key, value } = field;
   if (Array.isArray(value) && value.length > MAX_CHECKS_READ) {
-    throw new DefinitionError(pathTo(key), `${value.length} checks, limit ${MAX_CHECKS}`);
+    throw new InputError(pathTo(key), `${value.length} checks, limit ${MAX_CHECKS}`);
   }
   const read: FieldReader<HealthCheck> = (path, one) => readCheck(path, one, address);
   return Array.isArray(value) ? [...listOf(read)(pathTo(key), value)] : [read(pathTo(key), value)];

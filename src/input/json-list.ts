@@ -1,7 +1,7 @@
 // Large JSON batches: finds the elements of the list with a linear scan, so that each can be
 // checked for size and parsed separately, with time slicing.
 import type { Steps } from '../lib/time-slicing.ts';
-import { DefinitionError } from './definition-error.ts';
+import { InputError } from './input-error.ts';
 import { isRawMap, parseRawJson, type RawValue } from './raw-value.ts';
 
 /**
@@ -18,7 +18,7 @@ const CHARACTERS_PER_COST = 32;
 const LIST_KEY = /"instances"\s*:\s*\[/y;
 
 /**
- * Parses `[…]` or `{"instances": […]}` like `parseRawJson`. Throws DefinitionError if a size or
+ * Parses `[…]` or `{"instances": […]}` like `parseRawJson`. Throws InputError if a size or
  * count limit is exceeded, and an Error with a one-line message for invalid JSON.
  */
 export function* parseJsonList(text: string, maxElements: number): Steps<RawValue> {
@@ -46,7 +46,7 @@ function checkSize(path: string, text: string): void {
   if (text.length <= MAX_VALUE_CHARACTERS) return;
   const what = path === '' ? 'has, outside a list of instances,' : 'has';
   const problem = `${what} ${text.length} characters, limit ${MAX_VALUE_CHARACTERS}`;
-  throw new DefinitionError(path, problem);
+  throw new InputError(path, problem);
 }
 
 /** Offsets of the list's opening bracket, its commas and its end. Empty if there is no list. */
@@ -67,7 +67,7 @@ function* findElements(text: string, maxElements: number): Steps<readonly number
       isInString = true;
       LIST_KEY.lastIndex = at;
       if (depth !== 1 || listDepth === 1 || !LIST_KEY.test(text)) continue;
-      if (isDone) throw new DefinitionError('instances', 'is given twice: use one list');
+      if (isDone) throw new InputError('instances', 'is given twice: use one list');
       listDepth = 2;
     } else if (character === '[' || character === '{') {
       if (++depth === listDepth && !isDone) bounds.push(at);
@@ -81,5 +81,5 @@ function* findElements(text: string, maxElements: number): Steps<readonly number
   }
   if (bounds.length > 0 && !isDone) bounds.push(text.length);
   if (bounds.length - 1 <= maxElements) return bounds;
-  throw new DefinitionError('instances', `${bounds.length - 1} instances, limit ${maxElements}`);
+  throw new InputError('instances', `${bounds.length - 1} instances, limit ${maxElements}`);
 }

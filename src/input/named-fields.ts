@@ -1,6 +1,6 @@
 // Matches the keys of a mapping to proto field names, in any naming style. Unknown keys are
 // rejected with a suggestion.
-import { DefinitionError } from './definition-error.ts';
+import { InputError } from './input-error.ts';
 import type { FieldReader } from './fields.ts';
 import { nearestWord } from '../lib/nearest-word.ts';
 import type { RawValue, RawMap } from './raw-value.ts';
@@ -35,14 +35,11 @@ export function matchFields(
     const value = raw[key] ?? null;
     const normalized = protoName(key);
     const name = resolveField(spec, normalized);
-    if (name === undefined) throw new DefinitionError(pathTo(key), unknownKey(spec, normalized));
+    if (name === undefined) throw new InputError(pathTo(key), unknownKey(spec, normalized));
     if (name === `${normalized}_ms`) checkUnit(pathTo(key), value);
     const duplicate = fields.get(name);
     if (duplicate !== undefined) {
-      throw new DefinitionError(
-        pathTo(key),
-        `sets ${name} again, which ${duplicate.key} already sets`,
-      );
+      throw new InputError(pathTo(key), `sets ${name} again, which ${duplicate.key} already sets`);
     }
     if (value !== null) fields.set(name, { key, value });
   }
@@ -62,7 +59,7 @@ export function resolveField(
 function checkUnit(path: string, value: RawValue): void {
   const number = typeof value === 'string' ? parseWholeNumber(value) : undefined;
   if (number === undefined) return;
-  throw new DefinitionError(path, `${number} has no unit: use ${number}s or ${number}ms`);
+  throw new InputError(path, `${number} has no unit: use ${number}s or ${number}ms`);
 }
 
 /** Applies each field's reader. Undefined results are omitted. */

@@ -4,7 +4,7 @@ import type { Definition } from '../schema/gen/rollcall/v1/Definition.ts';
 import type { PortMap } from '../schema/gen/rollcall/v1/PortMap.ts';
 import type { Selector } from '../schema/gen/rollcall/v1/Selector.ts';
 import type { Subset } from '../schema/gen/rollcall/v1/Subset.ts';
-import { DefinitionError } from './definition-error.ts';
+import { InputError } from './input-error.ts';
 import {
   type FieldReader,
   integerReader,
@@ -34,12 +34,12 @@ function messageReader<Message extends object>(spec: MessageSpec<Message>): Fiel
   const fields = Object.entries<FieldReader>(spec.readers);
   const properties = Object.fromEntries(fields.map(([name, { schema }]) => [name, schema ?? {}]));
   return reader({ type: 'object', properties }, (path, raw) => {
-    if (!isRawMap(raw)) throw new DefinitionError(path, `is not a mapping, as in ${spec.example}`);
+    if (!isRawMap(raw)) throw new InputError(path, `is not a mapping, as in ${spec.example}`);
     const inner = (key: string): string => pathTo(path, key);
     const message = readFields<Message>(spec, matchFields(spec, raw, inner), inner);
     const missing = spec.required?.find((name) => message[name] === undefined);
     if (missing === undefined) return message as Message;
-    throw new DefinitionError(inner(missing), `is missing: use the form ${spec.example}`);
+    throw new InputError(inner(missing), `is missing: use the form ${spec.example}`);
   });
 }
 
@@ -53,13 +53,13 @@ export const readPercent = reader({ type: 'integer', minimum: 0, maximum: 100 },
   const text = readText(path, value);
   const percent = parseWholeNumber(text.replace(/%\s*$/, ''));
   if (percent !== undefined && percent >= 0 && percent <= 100) return percent;
-  throw new DefinitionError(path, `${quoted(text)} is not a whole percentage, 0 to 100`);
+  throw new InputError(path, `${quoted(text)} is not a whole percentage, 0 to 100`);
 });
 
 const readVersion = reader({ type: 'string', format: 'int64' }, (path, value) => {
   const text = readName(path, value);
   if (/^\d{1,15}$/.test(text)) return text;
-  throw new DefinitionError(
+  throw new InputError(
     path,
     `${quoted(text)} is not the number of a stored definition: to select a version of the instances, use selector.version`,
   );
@@ -110,7 +110,7 @@ const readSubset = messageReader<Subset>({
   example: '{selector: {version: v2}, percent: 10}',
 });
 
-/** The name is optional, because an HTTP request has it in the path. Throws DefinitionError. */
+/** The name is optional, because an HTTP request has it in the path. Throws InputError. */
 export const readDefinition = messageReader<Definition>({
   readers: {
     namespace: readName,
@@ -140,5 +140,5 @@ export function unwrapResponse(
   if (!isRawMap(document) || document[key] === undefined) return undefined;
   const stray = Object.keys(document).find((other) => other !== key && !RESPONSE_KEYS.has(other));
   if (stray === undefined) return document[key];
-  throw new DefinitionError(stray, `is not allowed next to ${key}`);
+  throw new InputError(stray, `is not allowed next to ${key}`);
 }

@@ -1,7 +1,7 @@
 // Converts a Kubernetes v1 Service manifest to the selector and ports of a service definition.
 import { nearestWord } from '../lib/nearest-word.ts';
 import type { PortMap } from '../schema/gen/rollcall/v1/PortMap.ts';
-import { DefinitionError } from './definition-error.ts';
+import { InputError } from './input-error.ts';
 import { integerReader, listOf, mapOf, oneOf, readName, readText } from './fields.ts';
 import { isRawMap, type RawMap, type RawValue } from './raw-value.ts';
 import { pathTo } from './service-definition.ts';
@@ -54,7 +54,7 @@ const NESTED_FIELDS: readonly string[] = [...USED.metadata, ...USED.spec, ...USE
 const readPort = integerReader(1, 65_535);
 const readProtocol = oneOf(['TCP', 'UDP', 'SCTP']);
 
-/** Returns undefined for a Service that has no equivalent. Throws DefinitionError. */
+/** Returns undefined for a Service that has no equivalent. Throws InputError. */
 export function readServiceManifest(
   manifest: RawMap,
   warn: (message: string) => void,
@@ -63,7 +63,7 @@ export function readServiceManifest(
   const root = readMapping('', manifest, USED.root, ignored);
   const metadata = readMapping('metadata', root['metadata'] ?? {}, USED.metadata, ignored);
   const name = readName('metadata.name', metadata['name'] ?? '');
-  if (name === '') throw new DefinitionError('metadata.name', 'is missing: name the service');
+  if (name === '') throw new InputError('metadata.name', 'is missing: name the service');
   const spec = readMapping('spec', root['spec'] ?? null, USED.spec, ignored);
   if (spec['type'] === 'ExternalName') {
     const host = readName('spec.externalName', spec['externalName'] ?? 'HOST');
@@ -103,15 +103,15 @@ function readMapping(
   ignored: string[],
 ): RawMap {
   if (!isRawMap(raw)) {
-    throw new DefinitionError(path, `is ${raw === null ? 'missing' : 'not a mapping'}`);
+    throw new InputError(path, `is ${raw === null ? 'missing' : 'not a mapping'}`);
   }
   for (const [key, value] of Object.entries(raw)) {
     const field = pathTo(path, key);
     if (used.includes(key) || BOOKKEEPING.has(field)) continue;
     const meant = nearestWord(key, used);
-    if (meant !== undefined) throw new DefinitionError(field, `no such field: use ${meant}`);
+    if (meant !== undefined) throw new InputError(field, `no such field: use ${meant}`);
     if (key === 'spec' || NESTED_FIELDS.includes(key)) {
-      throw new DefinitionError(field, 'is not allowed here: check its indentation');
+      throw new InputError(field, 'is not allowed here: check its indentation');
     }
     const [first, ...others] = isRawMap(value) ? Object.keys(value) : [value ?? []].flat();
     const isEquivalent = typeof first === 'string' && EQUIVALENT.has(`${field}=${first}`);
@@ -123,10 +123,10 @@ function readMapping(
 function readLabels(spec: RawMap): Readonly<Record<string, string>> {
   const { selector = {} } = spec;
   if (selector === null) {
-    throw new DefinitionError('spec.selector', 'is empty: indent the labels below it, or omit it');
+    throw new InputError('spec.selector', 'is empty: indent the labels below it, or omit it');
   }
   if (isRawMap(selector) && isRawMap(selector['matchLabels'])) {
-    throw new DefinitionError(
+    throw new InputError(
       'spec.selector.matchLabels',
       'is not allowed in a Service: put the labels directly in spec.selector',
     );
@@ -141,7 +141,7 @@ function readServicePort(
   ignored: string[],
 ): { readonly path: string; readonly map: PortMap } | undefined {
   const fields = readMapping(path, raw, USED.port, ignored);
-  if ((fields['port'] ?? null) === null) throw new DefinitionError(`${path}.port`, 'is missing');
+  if ((fields['port'] ?? null) === null) throw new InputError(`${path}.port`, 'is missing');
   const port = readPort(`${path}.port`, fields['port'] ?? null);
   const protocol = readProtocol(`${path}.protocol`, fields['protocol'] || 'TCP');
   if (protocol !== 'TCP') {

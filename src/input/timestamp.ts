@@ -1,7 +1,7 @@
 // Parses timestamps: 10m and 2h (ago), 2026-12-23, 2026-12-23 19:20, 19:20, today, yesterday 19:20,
 // and common log and command output formats. Times without a zone are UTC, as in Rollcall's output.
 import { unquote } from '../lib/unquote.ts';
-import { DefinitionError } from './definition-error.ts';
+import { InputError } from './input-error.ts';
 import { MAX_TIME_CHARACTERS, parseDuration } from './duration.ts';
 import { type FieldReader, quoted, reader, readText } from './fields.ts';
 
@@ -10,7 +10,7 @@ export type Timestamp =
   | { readonly kind: 'at'; readonly ms: number }
   | { readonly kind: 'ago'; readonly ms: number }
   /** A time of day in milliseconds since midnight, meaning its most recent occurrence. */
-  | { readonly kind: 'clock'; readonly ms: number }
+  | { readonly kind: 'timeOfDay'; readonly ms: number }
   /** A time of day on the day `agoMs` before today; `agoMs` is negative for tomorrow. */
   | { readonly kind: 'day'; readonly agoMs: number; readonly ms: number };
 
@@ -36,7 +36,7 @@ export function parseTimestamp(raw: string): Timestamp | undefined {
     const agoMs = DAYS_AGO[day.toLowerCase()] ?? 0;
     return ms === undefined ? undefined : { kind: 'day', agoMs, ms };
   }
-  if (ms !== undefined) return { kind: 'clock', ms };
+  if (ms !== undefined) return { kind: 'timeOfDay', ms };
   const ago = parseDuration(text);
   return ago === undefined ? parseDate(numericMonth(yearFirst(text))) : { kind: 'ago', ms: ago };
 }
@@ -141,5 +141,5 @@ export const readTimestamp: FieldReader<Timestamp> = reader({ type: 'string' }, 
   const text = readText(path, value);
   const time = parseTimestamp(text) ?? parseTimestamp(restorePlus(text));
   if (time !== undefined) return time;
-  throw new DefinitionError(path, `${quoted(text)} ${timestampProblem(text)}`);
+  throw new InputError(path, `${quoted(text)} ${timestampProblem(text)}`);
 });

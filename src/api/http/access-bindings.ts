@@ -1,5 +1,5 @@
 // HTTP parameters of the Access calls, which manage grants and read their audit log.
-import { DefinitionError } from '../../input/definition-error.ts';
+import { InputError } from '../../input/input-error.ts';
 import { type Expiry, parseExpiry } from '../../input/expiry.ts';
 import {
   type FieldReader,
@@ -25,7 +25,7 @@ const expiryReader = ({ clock }: HandlerContext): FieldReader<Expiry> =>
     const text = readText(path, value);
     const expiry = parseExpiry(text, clock.unixNow());
     if (typeof expiry !== 'string') return expiry;
-    throw new DefinitionError(path, `${quoted(text)} ${expiry}`);
+    throw new InputError(path, `${quoted(text)} ${expiry}`);
   });
 
 const expiryFields = (expiry: Expiry | undefined) => ({

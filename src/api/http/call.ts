@@ -12,7 +12,7 @@ import { Credentials } from '../auth/credentials.ts';
 import { isExpected } from '../handlers/failure.ts';
 import { resolvePrincipal } from '../auth/principal.ts';
 import { clientOriginOf } from '../auth/origin.ts';
-import { DefinitionError } from '../../input/definition-error.ts';
+import { InputError } from '../../input/input-error.ts';
 import type { RawValue } from '../../input/raw-value.ts';
 import type { Schema } from './schema.ts';
 import { HttpError, type HttpFailure } from './status.ts';
@@ -135,7 +135,7 @@ export function sendError(
   reply: FastifyReply,
   error: unknown,
 ): void {
-  const isClientError = error instanceof HttpError || error instanceof DefinitionError;
+  const isClientError = error instanceof HttpError || error instanceof InputError;
   if (!isClientError && !isExpected(error)) {
     // Log the route pattern, not the URL, to keep client input out of the log.
     const method = request.routeOptions.url ?? '';
@@ -163,7 +163,7 @@ function readCall(
   response: ServerResponse,
 ): Call<unknown, unknown> {
   if (body === undefined && rawBody !== undefined) {
-    throw new DefinitionError(
+    throw new InputError(
       '',
       'is not accepted in the body: pass it in the query string, as in ?namespace=…',
     );

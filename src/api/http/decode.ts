@@ -1,5 +1,5 @@
 // Converts parsed requests to handler inputs, with the same tables as the gRPC decoder.
-import { DefinitionError } from '../../input/definition-error.ts';
+import { InputError } from '../../input/input-error.ts';
 import { type Revision, revision } from '../../lib/ids.ts';
 import { runSteps, mapInSteps, type Steps } from '../../lib/time-slicing.ts';
 import type { Protos } from '../../schema/messages.ts';
@@ -59,7 +59,7 @@ export function mergeNamespace(
   if (fromBody === undefined || fromQuery === undefined || fromBody === fromQuery) {
     return fromBody ?? fromQuery ?? '';
   }
-  throw new DefinitionError(
+  throw new InputError(
     'namespace',
     'conflicts with the namespace in the query string: set only one of them',
   );

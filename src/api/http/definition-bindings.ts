@@ -1,5 +1,5 @@
 // HTTP parameters of PutDefinition.
-import { DefinitionError } from '../../input/definition-error.ts';
+import { InputError } from '../../input/input-error.ts';
 import { readBoolean } from '../../input/fields.ts';
 import { isRawMap, type RawValue } from '../../input/raw-value.ts';
 import { readDefinition, unwrapResponse } from '../../input/service-definition.ts';
@@ -18,10 +18,10 @@ const PUT = {
 /** Also accepts the response of a GET, for read-modify-write. */
 function readBody(raw: RawValue | undefined): Definition {
   if (raw === undefined) {
-    throw new DefinitionError('', 'is empty: send a definition, as in {"failover": ["backup"]}');
+    throw new InputError('', 'is empty: send a definition, as in {"failover": ["backup"]}');
   }
   if (isRawMap(raw) && raw['kind'] !== undefined) {
-    throw new DefinitionError('', 'is a Kubernetes manifest: use rollcall define --file');
+    throw new InputError('', 'is a Kubernetes manifest: use rollcall define --file');
   }
   // The same field paths as in the handler's errors.
   return readDefinition('definition', unwrapResponse(raw, 'definition') ?? raw);
@@ -36,10 +36,7 @@ export const definitionBindings: Bindings = {
         const { query, body } = call;
         const { name = '' } = call.path;
         if (body.name && body.name !== name) {
-          throw new DefinitionError(
-            'definition.name',
-            'differs from the name in the path: omit it',
-          );
+          throw new InputError('definition.name', 'differs from the name in the path: omit it');
         }
         const namespace = mergeNamespace(body.namespace || undefined, query.namespace);
         return invoke(call, { ...query, definition: { ...body, namespace, name } });

@@ -1,7 +1,7 @@
 // The heartbeat route for one instance, optionally with its full record.
 import { RegistryError } from '../../lib/registry-error.ts';
 import { runSteps } from '../../lib/time-slicing.ts';
-import { DefinitionError } from '../../input/definition-error.ts';
+import { InputError } from '../../input/input-error.ts';
 import { readName } from '../../input/fields.ts';
 import { readInstance } from '../../input/instance-definition.ts';
 import { protoName } from '../../input/named-fields.ts';
@@ -33,7 +33,7 @@ const heartbeatBody = customSchema<HeartbeatBody>(
   (raw) => {
     const body = raw ?? {};
     if (!isRawMap(body)) {
-      throw new DefinitionError('', 'must be an object: send {"generation": "1"}, or an instance');
+      throw new InputError('', 'must be an object: send {"generation": "1"}, or an instance');
     }
     const fields = new Map(Object.entries(body).map(([key, value]) => [protoName(key), value]));
     const text = (name: 'instance_id' | 'namespace'): string | undefined => {
@@ -97,8 +97,5 @@ function recordOf(raw: RawValue, instanceId: string, namespace: string | undefin
 
 function checkSameId(inBody: string | undefined, inPath: string): void {
   if (inBody === undefined || inBody === inPath) return;
-  throw new DefinitionError(
-    'instance_id',
-    'conflicts with the id in the path: set only one of them',
-  );
+  throw new InputError('instance_id', 'conflicts with the id in the path: set only one of them');
 }

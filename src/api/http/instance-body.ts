@@ -6,7 +6,7 @@ import {
   readInstance,
   REQUIRED_FIELDS,
 } from '../../input/instance-definition.ts';
-import { DefinitionError } from '../../input/definition-error.ts';
+import { InputError } from '../../input/input-error.ts';
 import type { FieldReader } from '../../input/fields.ts';
 import { protoName } from '../../input/named-fields.ts';
 import { isRawMap, type RawValue } from '../../input/raw-value.ts';
@@ -27,7 +27,7 @@ export const instanceBody: Schema<InstanceDefinition> = customSchema(
     const found = rawInstances(raw);
     const [first] = found;
     if (first === undefined || found.length > 1) {
-      throw new DefinitionError(
+      throw new InputError(
         '',
         `has ${found.length} instances: send one, or use /v1/register/batch`,
       );
@@ -71,17 +71,14 @@ const DEFAULTS = new Set<RawValue>([null, '', '0', 'false']);
 
 function rawInstances(raw: RawValue | undefined): readonly RawValue[] {
   if (raw === undefined) {
-    throw new DefinitionError(
-      '',
-      'is empty: send an instance, as in {"service_name": "payment", …}',
-    );
+    throw new InputError('', 'is empty: send an instance, as in {"service_name": "payment", …}');
   }
   const fields = isRawMap(raw) ? raw : {};
   const { length } = Object.keys(fields);
-  if (length > MAX_KEYS) throw new DefinitionError('', `has ${length} keys, limit ${MAX_KEYS}`);
+  if (length > MAX_KEYS) throw new InputError('', `has ${length} keys, limit ${MAX_KEYS}`);
   for (const [key, value] of Object.entries(fields)) {
     const hint = UNSUPPORTED_FIELDS.get(protoName(key));
-    if (hint !== undefined && !DEFAULTS.has(value)) throw new DefinitionError(key, hint);
+    if (hint !== undefined && !DEFAULTS.has(value)) throw new InputError(key, hint);
   }
   return extractInstances(raw);
 }
@@ -89,5 +86,5 @@ function rawInstances(raw: RawValue | undefined): readonly RawValue[] {
 /** Requires an instance id, because the client would not learn an id that the server generated. */
 function requireId(instance: InstanceDefinition, path: string): InstanceDefinition {
   if (instance.instance_id !== undefined) return instance;
-  throw new DefinitionError(`${path}instance_id`, 'is missing: set a unique instance id');
+  throw new InputError(`${path}instance_id`, 'is missing: set a unique instance id');
 }

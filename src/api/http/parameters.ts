@@ -1,6 +1,6 @@
 // Request parameters shared by several routes.
 import { integerReader, oneOf, readInt64, readName, reader, readText } from '../../input/fields.ts';
-import { DefinitionError } from '../../input/definition-error.ts';
+import { InputError } from '../../input/input-error.ts';
 import { readMilliseconds } from '../../input/duration.ts';
 import { type Timestamp, readTimestamp, unixTimeOf } from '../../input/timestamp.ts';
 import type { Revision } from '../../lib/ids.ts';
@@ -15,7 +15,7 @@ export const readRevision = reader<Revision>(
   { type: 'string', format: 'uint64' },
   (path, value) => {
     const text = readInt64(path, value);
-    if (text.startsWith('-')) throw new DefinitionError(path, `is ${text}; must not be negative`);
+    if (text.startsWith('-')) throw new InputError(path, `is ${text}; must not be negative`);
     return parseRevision(text);
   },
 );

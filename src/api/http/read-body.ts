@@ -4,7 +4,7 @@ import type { IncomingMessage } from 'node:http';
 import { messageOf } from '../../lib/errors.ts';
 import type { Steps } from '../../lib/time-slicing.ts';
 import { decodeText } from '../../input/decode-text.ts';
-import { DefinitionError } from '../../input/definition-error.ts';
+import { InputError } from '../../input/input-error.ts';
 import { MAX_VALUE_CHARACTERS, parseJsonList } from '../../input/json-list.ts';
 import { protoName } from '../../input/named-fields.ts';
 import { parseRawJson, type RawValue } from '../../input/raw-value.ts';
@@ -18,7 +18,7 @@ const MAX_UNSLICED_CHARACTERS = 64 * 1024;
 
 /**
  * Returns undefined for a missing or blank body. `maxElements` limits the length of a JSON list.
- * Throws DefinitionError, or HttpError for a compressed body.
+ * Throws InputError, or HttpError for a compressed body.
  */
 export function* readBody(
   bytes: Buffer | undefined,
@@ -38,10 +38,10 @@ export function* readBody(
   if (text.trim() === '') return undefined;
   if (FORM_PATTERN.test(text)) return parseForm(text.trim());
   if (/^\s*--/.test(text)) {
-    throw new DefinitionError('', 'multipart forms are not supported: send JSON, as in {"a": "b"}');
+    throw new InputError('', 'multipart forms are not supported: send JSON, as in {"a": "b"}');
   }
   if (/^\s*'/.test(text)) {
-    throw new DefinitionError(
+    throw new InputError(
       '',
       'begins with \', which the shell did not strip: use "{\\"a\\": \\"b\\"}"',
     );
@@ -50,7 +50,7 @@ export function* readBody(
     if (text.length <= MAX_UNSLICED_CHARACTERS) return parseRawJson(text);
     return yield* parseJsonList(text, maxElements);
   } catch (cause) {
-    throw inputError(cause);
+    throw toInputError(cause);
   }
 }
 
@@ -65,7 +65,7 @@ function decodeBody(bytes: Buffer, request: IncomingMessage): string {
     const [, charset] = /;\s*charset\s*=\s*"?([\w.:-]+)/i.exec(type) ?? [];
     const problem = messageOf(cause);
     if (charset === undefined || /^utf-?(?:8|16)/i.test(charset)) {
-      throw new DefinitionError('', `${problem}, or set its charset in Content-Type`);
+      throw new InputError('', `${problem}, or set its charset in Content-Type`);
     }
     return decodeAs(charset, bytes);
   }
@@ -75,12 +75,12 @@ function decodeAs(charset: string, bytes: Buffer): string {
   try {
     return new TextDecoder(charset, { fatal: true }).decode(bytes);
   } catch (cause) {
-    throw inputError(cause);
+    throw toInputError(cause);
   }
 }
 
-const inputError = (cause: unknown): DefinitionError =>
-  cause instanceof DefinitionError ? cause : new DefinitionError('', messageOf(cause));
+const toInputError = (cause: unknown): InputError =>
+  cause instanceof InputError ? cause : new InputError('', messageOf(cause));
 
 /**
  * Parses a form such as service_name=payment&port=8080&tags=a&tags=b&metadata.team=checkout. A name
@@ -89,21 +89,18 @@ const inputError = (cause: unknown): DefinitionError =>
 function parseForm(text: string): RawValue {
   if (text.length > MAX_VALUE_CHARACTERS) {
     const problem = `is form data with ${text.length} characters, limit ${MAX_VALUE_CHARACTERS}`;
-    throw new DefinitionError('', `${problem}: send a batch as JSON`);
+    throw new InputError('', `${problem}: send a batch as JSON`);
   }
   const pairs = new URLSearchParams(text);
   if (pairs.size > MAX_FORM_FIELDS) {
-    throw new DefinitionError(
-      '',
-      `is form data with ${pairs.size} fields, limit ${MAX_FORM_FIELDS}`,
-    );
+    throw new InputError('', `is form data with ${pairs.size} fields, limit ${MAX_FORM_FIELDS}`);
   }
   const fields = new Map<string, RawValue>();
   const mappings = new Map<string, Map<string, RawValue>>();
   const hasReplacement = text.includes('\ufffd');
   for (const [key, value] of pairs) {
     if (!hasReplacement && value.includes('\ufffd')) {
-      throw new DefinitionError(key, 'is not valid UTF-8 after percent-decoding');
+      throw new InputError(key, 'is not valid UTF-8 after percent-decoding');
     }
     const [, name = key, inner] = /^(\w+)(?:\.|(?=\[))\[?(.+?)\]?$/.exec(key) ?? [];
     if (inner === undefined) add(fields, key, value);

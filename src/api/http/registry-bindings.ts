@@ -2,7 +2,7 @@
 import { mapInSteps } from '../../lib/time-slicing.ts';
 import { ZERO_WEIGHT_WARNING } from '../../lib/zero-weight.ts';
 import type { Instance } from '../../schema/gen/rollcall/v1/Instance.ts';
-import { DefinitionError } from '../../input/definition-error.ts';
+import { InputError } from '../../input/input-error.ts';
 import { readMilliseconds } from '../../input/duration.ts';
 import { oneOf, readName, reader, readBoolean, readText } from '../../input/fields.ts';
 import { isRawMap } from '../../input/raw-value.ts';
@@ -59,7 +59,7 @@ const readDrain = reader(readMilliseconds.schema ?? {}, (path, value) => {
   const { timeout_ms: timeout = '0', ...others } = value;
   const [other] = Object.keys(others);
   if (other === undefined) return readMilliseconds(path, timeout);
-  throw new DefinitionError(`${path}.${other}`, 'no such field: use timeout_ms');
+  throw new InputError(`${path}.${other}`, 'no such field: use timeout_ms');
 });
 
 const REGISTER = {
@@ -129,7 +129,7 @@ export const registryBindings: Bindings = {
       async handle(call) {
         const { query, body } = call;
         if (body.status === undefined && body.maintenance === undefined) {
-          throw new DefinitionError('status', 'is missing: use starting, healthy or draining');
+          throw new InputError('status', 'is missing: use starting, healthy or draining');
         }
         return invoke(call, { drain: drainOf(body.drain_ms), ...query, ...body });
       },

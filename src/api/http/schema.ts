@@ -1,7 +1,7 @@
 // Builds the zod schemas for query strings and bodies, which validate requests and generate
 // /openapi.json. The lenient field parsers in input/ parse the values.
 import { z } from 'zod';
-import { DefinitionError } from '../../input/definition-error.ts';
+import { InputError } from '../../input/input-error.ts';
 import type { FieldReader, FieldSchema } from '../../input/fields.ts';
 import { matchFields } from '../../input/named-fields.ts';
 import { isRawMap, type RawValue } from '../../input/raw-value.ts';
@@ -59,5 +59,5 @@ function requireObject(raw: unknown): { readonly [key: string]: RawValue } {
   const value = raw as RawValue | undefined;
   if (value === undefined || value === null) return {};
   if (isRawMap(value)) return value;
-  throw new DefinitionError('', 'must be an object, as in {"name": value}');
+  throw new InputError('', 'must be an object, as in {"name": value}');
 }

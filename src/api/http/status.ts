@@ -2,7 +2,7 @@
 // Fields are reported under their HTTP names.
 import { jsonText } from '../../lib/json-text.ts';
 import { maskTokens } from '../../lib/token-text.ts';
-import { DefinitionError } from '../../input/definition-error.ts';
+import { InputError } from '../../input/input-error.ts';
 import { type Failure, type FailureStatus, toFailure } from '../handlers/failure.ts';
 
 const STATUSES = {
@@ -51,7 +51,7 @@ export function toHttpFailure(error: unknown): HttpFailure {
     const { statusCode, headers, code, message } = error;
     return { statusCode, headers, body: errorBody(code, '', message) };
   }
-  const failure = error instanceof DefinitionError ? inputFailure(error) : toFailure(error);
+  const failure = error instanceof InputError ? inputFailure(error) : toFailure(error);
   const { status, reason, retryAfterMs } = failure;
   const field = failure.violation?.field;
   const message = field === undefined ? failure.message : withHttpField(failure.message);
@@ -75,7 +75,7 @@ function errorBody(code: string, reason: string, message: string, field?: string
   return maskTokens(jsonText({ error }));
 }
 
-function inputFailure({ field, message }: DefinitionError): Failure {
+function inputFailure({ field, message }: InputError): Failure {
   const [path, text] = field === '' ? ['body', `body: ${message}`] : [field, message];
   const violation = { field: path, description: text };
   return { status: 'invalid_argument', reason: 'invalid_argument', message: text, violation };

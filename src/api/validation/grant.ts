@@ -5,7 +5,7 @@ import { invalidArgument } from '../../lib/registry-error.ts';
 import { hasToken, TOKEN_AS_NAME_ERROR } from '../../lib/token-text.ts';
 import { isDnsRule, type MakeGrant, type Credential, type Rule } from '../../registry/index.ts';
 import { parseRules } from '../../input/access-rules.ts';
-import { DefinitionError } from '../../input/definition-error.ts';
+import { InputError } from '../../input/input-error.ts';
 import { invalidCharacter } from '../../input/invalid-character.ts';
 import type { ApiLimits } from './limits.ts';
 import type { ChangeGrantInput, CreateGrantInput } from './request-types.ts';
@@ -114,7 +114,7 @@ function parseAllowed(allow: readonly string[]): readonly Rule[] {
     checkCount('allow', rules.length, 'rules', MAX_RULES);
     return rules;
   } catch (error) {
-    if (!(error instanceof DefinitionError)) throw error;
+    if (!(error instanceof InputError)) throw error;
     throw invalidArgument('allow', error.message.slice('allow: '.length));
   }
 }

@@ -194,7 +194,7 @@ function parseHosts(texts: readonly string[]): readonly string[] {
     .flatMap((text) => text.split(','))
     .map((text) => {
       const clean = cleanHost(text);
-      if (clean.kind === 'refused') throw new ConfigError(`--host: ${clean.problem}`);
+      if (clean.kind === 'invalid') throw new ConfigError(`--host: ${clean.problem}`);
       return clean.host;
     });
 }

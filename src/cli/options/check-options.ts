@@ -5,7 +5,7 @@ import { messageOf } from '../../lib/errors.ts';
 import type { HealthCheck } from '../../schema/gen/rollcall/v1/HealthCheck.ts';
 import { readCheck } from '../../input/check-definition.ts';
 import type { CheckedAddress } from '../../input/check-text.ts';
-import { DefinitionError } from '../../input/definition-error.ts';
+import { InputError } from '../../input/input-error.ts';
 import { parseRawDocuments } from '../../input/raw-value.ts';
 import { collect, durationArg, integerArg } from './client-options.ts';
 import type { CliContext } from '../context.ts';
@@ -123,7 +123,7 @@ function parseCheck(text: string, address: CheckedAddress): HealthCheck {
     return readCheck('--check', definition, address);
   } catch (error) {
     if (!(error instanceof Error)) throw error;
-    const prefix = error instanceof DefinitionError ? '' : '--check: ';
+    const prefix = error instanceof InputError ? '' : '--check: ';
     throw new ConfigError(prefix + error.message);
   }
 }

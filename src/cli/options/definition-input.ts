@@ -2,7 +2,7 @@
 // own part of the stored definition, except for a Definition in a file, which replaces it.
 import { type DefinitionUpdate, hasRules } from '../../client/index.ts';
 import { ConfigError } from '../../config/config-error.ts';
-import { DefinitionError } from '../../input/definition-error.ts';
+import { InputError } from '../../input/input-error.ts';
 import { type FileEntry, readDefinitionFile } from '../../input/definition-file.ts';
 import { integerReader } from '../../input/fields.ts';
 import { readPercent } from '../../input/service-definition.ts';
@@ -116,7 +116,7 @@ function asUsageError<T>(read: () => T): T {
   try {
     return read();
   } catch (error) {
-    throw error instanceof DefinitionError ? new ConfigError(error.message) : error;
+    throw error instanceof InputError ? new ConfigError(error.message) : error;
   }
 }
 
@@ -173,7 +173,7 @@ function readFile(path: string, context: CliContext): readonly FileEntry[] {
     return entries;
   } catch (error) {
     const problem = messageOf(error).split('\n')[0] ?? '';
-    if (!(error instanceof DefinitionError)) {
+    if (!(error instanceof InputError)) {
       throw new ConfigError(`--file: ${path} cannot be read: ${problem}`);
     }
     throw new ConfigError(`--file: ${path}${error.field === '' ? '' : ':'} ${problem}`);

@@ -9,7 +9,7 @@ import { DEFAULT_NAMESPACE } from '../../lib/label.ts';
 import { printable } from '../../lib/printable.ts';
 import { ZERO_WEIGHT_WARNING } from '../../lib/zero-weight.ts';
 import type { Instance } from '../../schema/gen/rollcall/v1/Instance.ts';
-import { DefinitionError } from '../../input/definition-error.ts';
+import { InputError } from '../../input/input-error.ts';
 import { cleanHost } from '../../input/host.ts';
 import {
   type InstanceDefinition,
@@ -85,7 +85,7 @@ export function instanceFromFlags(
   const { service, host, port } = flags;
   // Validate the host first: host:port in --host would explain a missing --port.
   const clean = host === undefined ? undefined : cleanHost(host);
-  if (clean?.kind === 'refused') throw new ConfigError(`--host: ${clean.problem}`);
+  if (clean?.kind === 'invalid') throw new ConfigError(`--host: ${clean.problem}`);
   if (service === undefined || clean === undefined || port === undefined) {
     const missing = Object.entries({ service, host, port }).find(
       ([, value]) => value === undefined,
@@ -180,7 +180,7 @@ function readFile(path: string, context: CliContext): readonly InstanceDefinitio
     });
   } catch (error) {
     const problem = messageOf(error).split('\n')[0] ?? '';
-    if (!(error instanceof DefinitionError)) {
+    if (!(error instanceof InputError)) {
       throw new ConfigError(`--file: ${path} cannot be read: ${problem}`);
     }
     throw new ConfigError(`--file: ${path}${error.field === '' ? '' : ':'} ${problem}`);

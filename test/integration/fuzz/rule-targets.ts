@@ -4,7 +4,7 @@ import { RegistryError } from '../../../src/lib/registry-error.ts';
 import { EMPTY_HTTP_TARGET, type HttpTarget } from '../../../src/registry/index.ts';
 import { normalizePem } from '../../../src/net/tls/pem.ts';
 import { parseRules } from '../../../src/input/access-rules.ts';
-import { DefinitionError } from '../../../src/input/definition-error.ts';
+import { InputError } from '../../../src/input/input-error.ts';
 import { defaultLimits } from '../../support/default-limits.ts';
 import { checkOf } from '../../unit/registry/fixtures.ts';
 import { growthTarget } from './growth.ts';
@@ -27,7 +27,7 @@ export const ruleTargets: readonly Target[] = [
     what: 'the cost of parsing the rules of a grant',
     seeds: ['register,deregister:payments/* read:*', 'read = shop / web*; dns:a/b c/d'],
     pieces: [' ', '*', 'read,', 'read+', 'all ', '/b ', ':', '"'],
-    run: (input) => unlessRejected(() => parseRules('allow', [input.toString()]), DefinitionError),
+    run: (input) => unlessRejected(() => parseRules('allow', [input.toString()]), InputError),
   }),
   growthTarget({
     name: 'check-fields',

@@ -3,7 +3,7 @@ import type { IncomingMessage } from 'node:http';
 import { readBatchItem, batchBody } from '../../../src/api/http/instance-body.ts';
 import { readBody } from '../../../src/api/http/read-body.ts';
 import { runSteps } from '../../../src/lib/time-slicing.ts';
-import { DefinitionError } from '../../../src/input/definition-error.ts';
+import { InputError } from '../../../src/input/input-error.ts';
 import { readMilliseconds } from '../../../src/input/duration.ts';
 import { readTimestamp } from '../../../src/input/timestamp.ts';
 import { parseExpiry } from '../../../src/input/expiry.ts';
@@ -52,15 +52,15 @@ const REQUEST = { headers: {}, headersDistinct: {} } as IncomingMessage;
 const parseBody = (bytes: Buffer): Promise<unknown> =>
   unlessRejected(
     () => batchBody.parse(runSteps(readBody(bytes, REQUEST, 1000))).map(readBatchItem),
-    DefinitionError,
+    InputError,
   );
 
 const parseDuration = (bytes: Buffer): Promise<unknown> =>
-  unlessRejected(() => readMilliseconds('ttl_ms', bytes.toString()), DefinitionError);
+  unlessRejected(() => readMilliseconds('ttl_ms', bytes.toString()), InputError);
 
 function parseDate(bytes: Buffer): Promise<unknown> {
   parseExpiry(bytes.toString(), NOW_MS);
-  return unlessRejected(() => readTimestamp('since', bytes.toString()), DefinitionError);
+  return unlessRejected(() => readTimestamp('since', bytes.toString()), InputError);
 }
 
 /** Two targets for one parser: mutated inputs for crashes, and repeated pieces for its cost. */

@@ -5,18 +5,18 @@ import { cleanHost } from '../../../src/input/host.ts';
 
 const read = (text: string): string => {
   const clean = cleanHost(text);
-  return clean.kind === 'host' ? clean.host : `refused: ${clean.problem}`;
+  return clean.kind === 'host' ? clean.host : `invalid: ${clean.problem}`;
 };
 
 test('each name in the sample list is normalized, or rejected with a reason and a fix', () => {
   const names = readFileSync(new URL('files/host-names.txt', import.meta.url), 'utf8').trim();
   expect(names.split('\n').map(read)).toEqual([
     'desktop-7k2l',
-    'refused: "payment_web_1" has an underscore; a host is an IP address or a name of lower-case letters, digits, hyphens and dots',
+    'invalid: "payment_web_1" has an underscore; a host is an IP address or a name of lower-case letters, digits, hyphens and dots',
     'payment.internal',
     '2001:db8::1',
-    'refused: "http://10.0.0.1" has a scheme: use 10.0.0.1',
-    'refused: 0.0.0.0 is a wildcard address: use the address that clients connect to',
+    'invalid: "http://10.0.0.1" has a scheme: use 10.0.0.1',
+    'invalid: 0.0.0.0 is a wildcard address: use the address that clients connect to',
   ]);
 });
 
@@ -55,13 +55,13 @@ describe('a host with extra parts is rejected, with the bare host suggested if t
     [`${'a.'.repeat(127)}a`, 'has 255 characters, limit 253'],
   ] as const)('%j %s', ([text, problem]) => {
     expect(read(text)).toContain(problem);
-    expect(read(text)).toMatch(/^refused: /);
+    expect(read(text)).toMatch(/^invalid: /);
   });
 
   test.for(['::', '[::]', '0:0:0:0:0:0:0:0', '::ffff:0.0.0.0', '0.0.0.0'])(
     '%s, which is a wildcard address',
     (text) => {
-      expect(read(text)).toMatch(/^refused: \S+ is a wildcard address/);
+      expect(read(text)).toMatch(/^invalid: \S+ is a wildcard address/);
     },
   );
 });
