@@ -3,7 +3,11 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { limitSpecs } from '../../src/config/limits.ts';
 import { defined } from '../../src/lib/assert.ts';
-import { MAX_DEFINITIONS, MAX_MEMBERS, NEWEST_LEVEL } from '../../src/registry/index.ts';
+import {
+  MAX_DEFINITIONS,
+  MAX_MEMBERS_PER_DEFINITION,
+  NEWEST_LEVEL,
+} from '../../src/registry/index.ts';
 import type { Definition } from '../../src/schema/gen/rollcall/v1/Definition.ts';
 import {
   clusterClient,
@@ -117,7 +121,7 @@ export const definitions: Workload = {
  * largest size that counts once.
  */
 const batchOf = (namespace: string, app: string, version: string, labelled: number) => ({
-  instances: range(MAX_MEMBERS).map((at) => ({
+  instances: range(MAX_MEMBERS_PER_DEFINITION).map((at) => ({
     namespace,
     service_name: 'pods',
     instance_id: `pod-${at}`,
@@ -187,7 +191,7 @@ async function measureStalls(
   const namespace = 'overlap';
   const overlapping = selecting('all', MAX_DEFINITIONS).map((one) => ({ ...one, namespace }));
   const registerAll = (version: string) =>
-    rpc(registry, 'RegisterBatch', batchOf(namespace, 'all', version, MAX_MEMBERS));
+    rpc(registry, 'RegisterBatch', batchOf(namespace, 'all', version, MAX_MEMBERS_PER_DEFINITION));
   await putAll(address, overlapping);
   await measure('a batch that all 1000 selectors match', () => registerAll('v1'));
   await measure('a batch that changes their copies', () => registerAll('v2'));

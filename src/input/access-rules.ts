@@ -10,7 +10,7 @@ const PERMISSIONS = [...API_PERMISSIONS, 'dns'] as const;
 type Permission = (typeof PERMISSIONS)[number];
 
 export interface RawRule {
-  readonly rights: readonly Permission[];
+  readonly permissions: readonly Permission[];
   /** An exact name, a prefix followed by `*`, or `*` alone. */
   readonly namespace: string;
   readonly service: string;
@@ -31,15 +31,15 @@ export function parseRules(field: string, texts: readonly string[]): readonly Ra
 }
 
 /** Formats a rule in the syntax that parseRules accepts. */
-export function ruleText({ rights, namespace, service }: RawRule): string {
+export function ruleText({ permissions, namespace, service }: RawRule): string {
   const scope = namespace === '*' && service === '*' ? '*' : `${namespace}/${service}`;
-  return `${formatRights(rights)}:${scope}`;
+  return `${formatPermissions(permissions)}:${scope}`;
 }
 
 function parseText(field: string, text: string): readonly RawRule[] {
   const parts = normalize(text).split(/[\s,;]+/);
   const rules: RawRule[] = [];
-  let rights: Permission[] = [];
+  let permissions: Permission[] = [];
   let hasScope = false;
   for (const part of parts.filter((one) => one !== '')) {
     const colon = part.indexOf(':');
@@ -47,21 +47,21 @@ function parseText(field: string, text: string): readonly RawRule[] {
     if (colon < 0 && !hasScope && /[/*]/.test(part)) {
       throw new InputError(
         field,
-        `"${part}" has no colon before it: use ${formatRights(rights)}:${part}`,
+        `"${part}" has no colon before it: use ${formatPermissions(permissions)}:${part}`,
       );
     }
     if (!isScope) {
       const typed = (colon < 0 ? part : part.slice(0, colon)).split(/[+|&]/);
       const named = typed.flatMap((name) => parsePermission(field, name));
-      rights = [...new Set(hasScope ? named : [...rights, ...named])];
+      permissions = [...new Set(hasScope ? named : [...permissions, ...named])];
       hasScope = colon >= 0;
     }
     // An empty variable in register:$SCOPE must not grant access to everything.
-    if (part.endsWith(':')) throw new InputError(field, noScopeError(part, rights));
-    if (hasScope) rules.push({ rights, ...parseScope(field, part.slice(colon + 1)) });
+    if (part.endsWith(':')) throw new InputError(field, noScopeError(part, permissions));
+    if (hasScope) rules.push({ permissions, ...parseScope(field, part.slice(colon + 1)) });
   }
-  if (hasScope || rights.length === 0) return rules;
-  throw new InputError(field, noScopeError(text.trim(), rights));
+  if (hasScope || permissions.length === 0) return rules;
+  throw new InputError(field, noScopeError(text.trim(), permissions));
 }
 
 /** Normalizes alternative separators, spaces around them and leftover shell quotes. */
@@ -74,17 +74,19 @@ const normalize = (text: string): string =>
     .replaceAll(/(:[^\s,;:/\\]+)[:\\](?=[^\s,;])/g, '$1/');
 
 /** Formats the permissions part of a rule, before the colon. */
-const formatRights = (rights: readonly Permission[]): string =>
-  API_PERMISSIONS.every((right) => rights.includes(right)) ? ALL : rights.join(',') || 'read';
+const formatPermissions = (permissions: readonly Permission[]): string =>
+  API_PERMISSIONS.every((permission) => permissions.includes(permission))
+    ? ALL
+    : permissions.join(',') || 'read';
 
-const noScopeError = (text: string, rights: readonly Permission[]): string =>
-  `"${text}" has no scope: use ${formatRights(rights)}:* for all services, or ${formatRights(rights)}:NAMESPACE/SERVICE`;
+const noScopeError = (text: string, permissions: readonly Permission[]): string =>
+  `"${text}" has no scope: use ${formatPermissions(permissions)}:* for all services, or ${formatPermissions(permissions)}:NAMESPACE/SERVICE`;
 
 function parsePermission(field: string, text: string): readonly Permission[] {
   const name = text.toLowerCase();
   if (ALL_ALIASES.has(name)) return API_PERMISSIONS;
-  const right = PERMISSIONS.find((one) => one === name);
-  if (right !== undefined) return [right];
+  const permission = PERMISSIONS.find((one) => one === name);
+  if (permission !== undefined) return [permission];
   if (name === '') {
     throw new InputError(field, 'has no permission before the colon: use read:*');
   }
@@ -139,9 +141,9 @@ function mergeRules(rules: readonly RawRule[]): readonly RawRule[] {
   const scopes = new Map<string, RawRule>();
   for (const rule of rules) {
     const scope = `${rule.namespace}/${rule.service}`;
-    const named = [...(scopes.get(scope)?.rights ?? []), ...rule.rights];
-    const rights = API_PERMISSIONS.filter((right) => named.includes(right));
-    scopes.set(scope, { ...rule, rights: rights.length > 0 ? rights : ['dns'] });
+    const named = [...(scopes.get(scope)?.permissions ?? []), ...rule.permissions];
+    const permissions = API_PERMISSIONS.filter((permission) => named.includes(permission));
+    scopes.set(scope, { ...rule, permissions: permissions.length > 0 ? permissions : ['dns'] });
   }
   return [...scopes.values()];
 }

@@ -2,10 +2,10 @@
 // and clients.
 import { durationText } from './time-text.ts';
 
-/** When a grant was created (`madeAtMs`) and expires (`endsAtMs`, 0 for never), in Unix ms. */
+/** When a grant was created (`createdAtMs`) and expires (`expiresAtMs`, 0 for never), in Unix ms. */
 export interface Validity {
-  readonly madeAtMs: number;
-  readonly endsAtMs: number;
+  readonly createdAtMs: number;
+  readonly expiresAtMs: number;
 }
 
 const DAY_MS = 86_400_000;
@@ -17,18 +17,18 @@ const MAX_WARNING_MS = 14 * DAY_MS;
 const WARNING_FRACTION = 0.2;
 
 /** The Unix time at which warnings start, or Infinity if the grant never expires. */
-export const warnAtMs = ({ madeAtMs, endsAtMs }: Validity): number =>
-  endsAtMs === 0
+export const warnAtMs = ({ createdAtMs, expiresAtMs }: Validity): number =>
+  expiresAtMs === 0
     ? Infinity
-    : endsAtMs - Math.min(MAX_WARNING_MS, (endsAtMs - madeAtMs) * WARNING_FRACTION);
+    : expiresAtMs - Math.min(MAX_WARNING_MS, (expiresAtMs - createdAtMs) * WARNING_FRACTION);
 
 /** Returns false once the grant has expired. */
 export const expiresSoon = (validity: Validity, nowMs: number): boolean =>
-  nowMs >= warnAtMs(validity) && nowMs < validity.endsAtMs;
+  nowMs >= warnAtMs(validity) && nowMs < validity.expiresAtMs;
 
 /** "expires in 6 days (2026-12-30 10:00 UTC)". */
-export const expiryText = ({ endsAtMs }: Validity, nowMs: number): string =>
-  `expires in ${durationText(endsAtMs - nowMs)} (${utcMinute(endsAtMs)} UTC)`;
+export const expiryText = ({ expiresAtMs }: Validity, nowMs: number): string =>
+  `expires in ${durationText(expiresAtMs - nowMs)} (${utcMinute(expiresAtMs)} UTC)`;
 
 /** Formats a time in UTC, as in "2026-12-30 10:00". */
 export const utcMinute = (unixMs: number): string =>

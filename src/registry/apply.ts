@@ -131,7 +131,7 @@ function applyBody(state: RegistryState, header: CommandHeader, body: CommandBod
   if (body.kind === 'allocate') {
     // Address allocation is not reported to watchers.
     const count = allocate(state, body.range);
-    return { result: { kind: 'noted', revision: state.revision, count }, group: undefined };
+    return { result: { kind: 'updated', revision: state.revision, count }, group: undefined };
   }
   const at = nextRevision(state.revision);
   if (isDefinitionCommand(body)) {
@@ -392,7 +392,7 @@ function writeResult(
       return { kind: 'expired', revision: at, count: changes.length };
     case 'verdict':
     case 'silence':
-      return { kind: 'noted', revision: at, count: changes.length };
+      return { kind: 'updated', revision: at, count: changes.length };
   }
 }
 

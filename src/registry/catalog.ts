@@ -4,7 +4,7 @@ import { defined } from '../lib/assert.ts';
 import { isCopyId } from '../lib/copy-id.ts';
 import { type Revision, revision } from '../lib/ids.ts';
 import { tagsOf } from './codec/body-scan.ts';
-import { maintenanceAddress } from './holder.ts';
+import { maintenanceKey } from './holder.ts';
 import type { RecordHash } from './record-tracker.ts';
 import { cursorFrom, insert, remove, type SortedList, sortedList } from './sorted-list.ts';
 import type { InstanceRecord, Status } from './types.ts';
@@ -162,7 +162,7 @@ export function replaceInstance(
 }
 
 function indexMaintenance(catalog: Catalog, entry: InstanceEntry, record: InstanceRecord): void {
-  const address = record.maintenance ? maintenanceAddress(record, record.encoded) : '';
+  const address = record.maintenance ? maintenanceKey(record, record.encoded) : '';
   if (address === '') return;
   const entries = catalog.inMaintenance.get(address) ?? new Set();
   catalog.inMaintenance.set(address, entries.add(entry));
@@ -171,7 +171,7 @@ function indexMaintenance(catalog: Catalog, entry: InstanceEntry, record: Instan
 function unindexMaintenance(catalog: Catalog, entry: InstanceEntry): void {
   const { record } = entry;
   if (!record.maintenance) return;
-  const address = maintenanceAddress(record, record.encoded);
+  const address = maintenanceKey(record, record.encoded);
   const entries = catalog.inMaintenance.get(address);
   entries?.delete(entry);
   if (entries?.size === 0) catalog.inMaintenance.delete(address);

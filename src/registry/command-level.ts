@@ -53,7 +53,7 @@ export function requiredLevel(body: CommandBody): number {
       return 4;
     case 'makeGrant':
     case 'changeGrant':
-      return body.rules?.some(({ rights }) => rights.includes('dns'))
+      return body.rules?.some(({ permissions }) => permissions.includes('dns'))
         ? DNS_RULE_LEVEL
         : GRANTS_LEVEL;
     case 'revokeGrant':

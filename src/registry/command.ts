@@ -150,15 +150,15 @@ export interface Allocate {
   readonly kind: 'allocate';
   readonly range: Ipv4Range;
 }
-/** Creates a grant for clients that present `proof`. Since level 6. */
+/** Creates a grant for clients that present `credential`. Since level 6. */
 export interface MakeGrant {
   readonly kind: 'makeGrant';
   readonly name: string;
-  readonly proof: Credential;
+  readonly credential: Credential;
   /** At least one. */
   readonly rules: readonly Rule[];
   /** Expiry time (Unix); 0 means never. */
-  readonly endsAtMs: number;
+  readonly expiresAtMs: number;
   /**
    * If the grant of this name was created with the same request id, this command is a retry and
    * replaces its credential.
@@ -178,7 +178,7 @@ export interface ChangeGrant {
   /** Undefined means unchanged. */
   readonly rules: readonly Rule[] | undefined;
   /** Undefined means unchanged. */
-  readonly endsAtMs: number | undefined;
+  readonly expiresAtMs: number | undefined;
 }
 /** Since level 6. */
 export interface RevokeGrant {
@@ -274,7 +274,7 @@ export type ApplyResult =
    * For `verdict` (check results) and `silence` (missed TTL), both since level 3, `count` is the
    * number of changed instances. For `allocate`, it is the number of services that got an address.
    */
-  | { readonly kind: 'noted'; readonly revision: Revision; readonly count: number }
+  | { readonly kind: 'updated'; readonly revision: Revision; readonly count: number }
   | { readonly kind: 'notFound'; readonly revision: Revision }
   | {
       readonly kind: 'generationNotCurrent';
@@ -287,26 +287,26 @@ export type ApplyResult =
   | { readonly kind: 'granted'; readonly revision: Revision }
   | { readonly kind: 'revoked'; readonly revision: Revision; readonly existed: boolean }
   /**
-   * `closed`: access control is already enabled. `taken`: the name is in use. `full`: the grant
+   * `alreadyBootstrapped`: access control is already enabled. `taken`: the name is in use. `full`: the grant
    * limit is reached.
    */
   | {
       readonly kind: 'notGranted';
       readonly revision: Revision;
-      readonly why: 'closed' | 'taken' | 'full';
+      readonly why: 'alreadyBootstrapped' | 'taken' | 'full';
     }
   /** The client presented no grant, or one that no longer exists. */
   | { readonly kind: 'unknownCaller'; readonly revision: Revision }
-  /** The grant lacks the permission `right`. `what` is the resource, e.g. `payments/web`. */
+  /** The grant lacks the permission `permission`. `what` is the resource, e.g. `payments/web`. */
   | {
       readonly kind: 'denied';
       readonly revision: Revision;
-      readonly right: Permission;
+      readonly permission: Permission;
       readonly what: string;
     }
   /** A put or delete, since level 11. `version` is 0 if there was no definition to delete. */
   | {
-      readonly kind: 'defined';
+      readonly kind: 'definitionWritten';
       readonly revision: Revision;
       readonly version: number;
       readonly status: DefinitionStatus;
@@ -316,7 +316,7 @@ export type ApplyResult =
    * service's members or on those of the cluster. `version` is the current one, or 0.
    */
   | {
-      readonly kind: 'notDefined';
+      readonly kind: 'definitionRejected';
       readonly revision: Revision;
       readonly why: 'version' | 'exists' | 'definitions' | 'members' | 'capacity';
       readonly version: number;

@@ -110,7 +110,7 @@ export interface GrantTable {
    */
   allow(
     number: Revision | undefined,
-    right: Permission,
+    permission: Permission,
     namespace: string,
     serviceName: string,
   ): boolean;

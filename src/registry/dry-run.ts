@@ -55,11 +55,11 @@ export function noopResult(
     case 'silence':
       return healthChanges(state, body).size > 0
         ? undefined
-        : { kind: 'noted', revision: state.revision, count: 0 };
+        : { kind: 'updated', revision: state.revision, count: 0 };
     case 'allocate':
       return mayAllocate(state, body.range, state.registryTimeMs)
         ? undefined
-        : { kind: 'noted', revision: state.revision, count: 0 };
+        : { kind: 'updated', revision: state.revision, count: 0 };
     case 'makeGrant':
     case 'changeGrant':
     case 'revokeGrant':

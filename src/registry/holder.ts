@@ -35,7 +35,7 @@ const GENERATED_ID = /[0-9a-f]{8}$/i;
  * The key under which maintenance survives a change of id (maintenance.ts): namespace, service,
  * host and port. Returns '' if the id is fixed rather than generated.
  */
-export function maintenanceAddress(
+export function maintenanceKey(
   { namespace, serviceName, instanceId }: Pick<Holder, 'namespace' | 'serviceName' | 'instanceId'>,
   encoded: Uint8Array,
 ): string {

@@ -43,7 +43,7 @@ export {
   type Definition,
   type DefinitionStatus,
   MAX_DEFINITIONS,
-  MAX_MEMBERS,
+  MAX_MEMBERS_PER_DEFINITION,
   type PortMap,
   type Subset,
 } from './definitions/definition.ts';

@@ -3,7 +3,7 @@
 import { compareBytewise } from './byte-order.ts';
 import { findInstance } from './catalog.ts';
 import type { RegisterItem, SetStatus } from './command.ts';
-import { maintenanceAddress } from './holder.ts';
+import { maintenanceKey } from './holder.ts';
 import { addressOfOverride, hasOverrideAt } from './overrides.ts';
 import type { RegistryState } from './registry-state.ts';
 import type { InstanceRecord } from './types.ts';
@@ -17,7 +17,7 @@ const MAX_RESTORED = 100;
 
 /** The address under which the maintenance of this instance is tracked; '' if only by id. */
 export const trackedAddress = ({ level }: RegistryState, record: InstanceRecord): string =>
-  level < BY_ADDRESS_LEVEL ? '' : maintenanceAddress(record, record.encoded);
+  level < BY_ADDRESS_LEVEL ? '' : maintenanceKey(record, record.encoded);
 
 /** Whether a new instance replaces one that is in maintenance, or was when it was removed. */
 export function inheritsMaintenance(state: RegistryState, item: RegisterItem): boolean {
@@ -25,7 +25,7 @@ export function inheritsMaintenance(state: RegistryState, item: RegisterItem): b
   // Fast path: this runs for every registration, and most clusters have nothing in maintenance.
   if (inMaintenance.size + state.overrides.byAddress.size === 0) return false;
   if (state.level < BY_ADDRESS_LEVEL) return false;
-  const address = maintenanceAddress(item, item.body);
+  const address = maintenanceKey(item, item.body);
   return inMaintenance.has(address) || hasOverrideAt(state, address);
 }
 

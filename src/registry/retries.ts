@@ -97,7 +97,7 @@ function tookEffect({ level }: RegistryState, result: ApplyResult): boolean {
     case 'registered':
     case 'statusSet':
       return true;
-    case 'defined':
+    case 'definitionWritten':
       return result.version > 0;
     case 'deregistered':
       return result.existed;
@@ -106,14 +106,14 @@ function tookEffect({ level }: RegistryState, result: ApplyResult): boolean {
     case 'revoked':
       return level >= CONTENT_KEY_LEVEL && result.existed;
     case 'expired':
-    case 'noted':
+    case 'updated':
     case 'taken':
     case 'notFound':
     case 'generationNotCurrent':
     case 'requestIdReused':
     case 'tooManyInstances':
     case 'notGranted':
-    case 'notDefined':
+    case 'definitionRejected':
     case 'unknownCaller':
     case 'denied':
       return false;

@@ -30,11 +30,11 @@ export function logGrantExpiry({ node, clock, log }: GrantExpiryParts): () => vo
       return;
     }
     const expiring = node.registry.grants.all().filter((one) => expiresSoon(one, clock.unixNow()));
-    for (const { name, endsAtMs } of expiring) {
+    for (const { name, expiresAtMs } of expiring) {
       if (clock.now() - (warnedAtMs.get(name) ?? -DAY_MS) < DAY_MS) continue;
       warnedAtMs.set(name, clock.now());
       log.warn(
-        { event: 'grant_ends', name, valid_until: `${utcMinute(endsAtMs)} UTC` },
+        { event: 'grant_ends', name, valid_until: `${utcMinute(expiresAtMs)} UTC` },
         'grant expires soon: rotate it, or extend it with rollcall token change',
       );
     }

@@ -21,8 +21,11 @@ type Denial = Extract<ApplyResult, { readonly kind: 'unknownCaller' | 'denied' }
 /** Converts an access denial by the state machine to an AccessError. */
 export function accessDenied(result: Denial, { name }: { readonly name: string }): AccessError {
   if (result.kind === 'denied') {
-    const { right, what } = result;
-    return new AccessError('permission_denied', `${name} has no permission to ${right} ${what}`);
+    const { permission, what } = result;
+    return new AccessError(
+      'permission_denied',
+      `${name} has no permission to ${permission} ${what}`,
+    );
   }
   const subject = name === '' ? 'a call without a token' : name;
   return new AccessError('unauthenticated', `${subject} no longer has a grant`);

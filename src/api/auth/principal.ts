@@ -56,7 +56,7 @@ function toPrincipal(
     throw new AccessError('unauthenticated', problem);
   }
   if (!isExpired(grant, clock.unixNow())) return { name: grant.name, grant };
-  const expiry = new Date(grant.endsAtMs).toISOString();
+  const expiry = new Date(grant.expiresAtMs).toISOString();
   throw new AccessError('unauthenticated', `the grant ${grant.name} expired at ${expiry}`);
 }
 

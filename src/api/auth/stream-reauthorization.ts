@@ -87,9 +87,9 @@ function subscribe(
   };
   const scheduleExpiry = ({ grant }: Principal): void => {
     cancelTimer();
-    const endsAtMs = grant?.endsAtMs ?? 0;
-    if (endsAtMs === 0) return;
-    const leftMs = Math.max(0, endsAtMs - clock.unixNow());
+    const expiresAtMs = grant?.expiresAtMs ?? 0;
+    if (expiresAtMs === 0) return;
+    const leftMs = Math.max(0, expiresAtMs - clock.unixNow());
     cancelTimer = clock.after(Math.min(leftMs, MAX_TIMER_MS), check);
   };
   const unsubscribe = node.onGrantsChange(check);

@@ -28,7 +28,7 @@ export function networkViews(grants: readonly Grant[], unixMs: number): readonly
     .toSorted((one, other) => Number(isDnsOnly(other)) - Number(isDnsOnly(one)))
     .flatMap((grant) => {
       const view = dnsViewOf(grant);
-      const ranges = grant.proof.kind === 'network' ? grant.proof.ranges : [];
+      const ranges = grant.credential.kind === 'network' ? grant.credential.ranges : [];
       return ranges.map((range) => ({ bits: parseAddressRange(range)?.bits ?? 0, range, view }));
     })
     .toSorted((one, other) => other.bits - one.bits);

@@ -170,8 +170,8 @@ class DnsServer implements DnsListener {
       [],
     );
     const expiryTimes = networks
-      .map(({ endsAtMs }) => endsAtMs)
-      .filter((endsAtMs) => endsAtMs > unixMs);
+      .map(({ expiresAtMs }) => expiresAtMs)
+      .filter((expiresAtMs) => expiresAtMs > unixMs);
     this.#cancelExpiry();
     if (expiryTimes.length === 0) return;
     const nextMs = Math.min(Math.min(...expiryTimes) - unixMs, MAX_TIMER_MS);

@@ -10,7 +10,7 @@ import {
   type DefinitionStatus,
   type DeleteDefinition,
   MAX_DEFINITIONS,
-  MAX_MEMBERS,
+  MAX_MEMBERS_PER_DEFINITION,
   type PutDefinition,
   type Selector,
   type VersionedDefinition,
@@ -33,7 +33,7 @@ import type { CallContext, Caller } from './caller.ts';
 import { readOptions } from './lists.ts';
 
 type Response = MessageOf<'DefinitionResponse'>;
-type Defined = Extract<ApplyResult, { readonly kind: 'defined' }>;
+type Defined = Extract<ApplyResult, { readonly kind: 'definitionWritten' }>;
 
 /** At 16 KiB each, a page stays below the message size limit. */
 const MAX_PAGE_SIZE = 100;
@@ -184,19 +184,20 @@ async function write(
 
 /** Throws if the result is a rejection. */
 function accepted(result: ApplyResult, principal: Principal, limits: ApiLimits): Defined {
-  if (result.kind === 'defined') return result;
+  if (result.kind === 'definitionWritten') return result;
   if (result.kind === 'denied' || result.kind === 'unknownCaller')
     throw accessDenied(result, principal);
   if (result.kind === 'requestIdReused')
     throw invalidArgument('request_id', 'was used for another request');
-  if (result.kind !== 'notDefined') throw new Error(`unexpected result of a write: ${result.kind}`);
+  if (result.kind !== 'definitionRejected')
+    throw new Error(`unexpected result of a write: ${result.kind}`);
   const { why, version } = result;
   const current = version === 0 ? 'there is no such definition' : `the current one is ${version}`;
   const messages = {
     exists: 'name: the service already has a definition',
     version: `version: does not match: ${current}`,
     definitions: `limit: too many service definitions in the cluster, limit ${MAX_DEFINITIONS}`,
-    members: `limit: the definition would copy or reweight too many instances, limit ${MAX_MEMBERS}`,
+    members: `limit: the definition would copy or reweight too many instances, limit ${MAX_MEMBERS_PER_DEFINITION}`,
     capacity: `limit: too many copied or reweighted instances in the cluster, limit ${limits.maxDefinitionMembers}: narrow the definitions, or raise max_definition_members`,
   };
   throw new RegistryError(why === 'exists' ? 'alreadyExists' : 'failedPrecondition', messages[why]);

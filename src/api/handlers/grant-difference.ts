@@ -12,7 +12,7 @@ export function describeGrantChange({ before, after }: GrantChange): string {
 
 function describeChanges(before: GrantFields | undefined, after: GrantFields | undefined): string {
   if (after === undefined) return before === undefined ? '' : `revoked, was ${rulesOf(before)}`;
-  const until = after.endsAtMs === 0 ? '' : ` ${expiryOf(after)}`;
+  const until = after.expiresAtMs === 0 ? '' : ` ${expiryOf(after)}`;
   if (before?.number !== after.number) {
     const verb = before === undefined ? 'created' : 'recreated';
     return `${verb}${authMethodText(after)}, allows ${rulesOf(after)}${until}`;
@@ -21,17 +21,20 @@ function describeChanges(before: GrantFields | undefined, after: GrantFields | u
   if (rulesOf(after) !== rulesOf(before)) {
     all.push(`allows ${rulesOf(after)}, was ${rulesOf(before)}`);
   }
-  if (after.endsAtMs !== before.endsAtMs) all.push(`${expiryOf(after)}, was ${expiryOf(before)}`);
+  if (after.expiresAtMs !== before.expiresAtMs)
+    all.push(`${expiryOf(after)}, was ${expiryOf(before)}`);
   return all.length === 0 ? 'updated without changes' : all.join('; ');
 }
 
 const rulesOf = ({ rules }: GrantFields): string => rules.map(ruleText).join(' ');
 
-const expiryOf = ({ endsAtMs }: GrantFields): string =>
-  endsAtMs === 0 ? 'no expiry' : `until ${utcMinute(endsAtMs)}`;
+const expiryOf = ({ expiresAtMs }: GrantFields): string =>
+  expiresAtMs === 0 ? 'no expiry' : `until ${utcMinute(expiresAtMs)}`;
 
 /** Tokens are the default and are not mentioned. */
-function authMethodText({ proof }: GrantFields): string {
-  if (proof.kind === 'token') return '';
-  return proof.kind === 'certificate' ? ' for a certificate' : ` for ${proof.ranges.join(',')}`;
+function authMethodText({ credential }: GrantFields): string {
+  if (credential.kind === 'token') return '';
+  return credential.kind === 'certificate'
+    ? ' for a certificate'
+    : ` for ${credential.ranges.join(',')}`;
 }

@@ -49,7 +49,7 @@ export async function listGrants(
 const OVERHEAD_BYTES = 64;
 
 const bytesOf = (grant: Grant): number => {
-  const { name, madeBy, proof } = grant;
-  const ranges = proof.kind === 'network' ? proof.ranges.join('  ').length : 0;
-  return OVERHEAD_BYTES + name.length + madeBy.length + ranges + rulesBytes(grant);
+  const { name, createdBy, credential } = grant;
+  const ranges = credential.kind === 'network' ? credential.ranges.join('  ').length : 0;
+  return OVERHEAD_BYTES + name.length + createdBy.length + ranges + rulesBytes(grant);
 };

@@ -39,17 +39,17 @@ export type GrantResponse = MessageOf<'GrantResponse'>;
 export const grantMessage = (grant: GrantFields): MessageOf<'Grant'> => ({
   name: grant.name,
   allow: grant.rules.map(ruleText),
-  proof: grant.proof.kind,
-  networks: grant.proof.kind === 'network' ? grant.proof.ranges : [],
-  createdAtMs: grant.madeAtMs,
-  expiresAtMs: grant.endsAtMs,
-  createdBy: grant.madeBy,
+  proof: grant.credential.kind,
+  networks: grant.credential.kind === 'network' ? grant.credential.ranges : [],
+  createdAtMs: grant.createdAtMs,
+  expiresAtMs: grant.expiresAtMs,
+  createdBy: grant.createdBy,
 });
 
 /** Name of the admin grant that bootstrapping creates, or recreates if its token is lost. */
 const BOOTSTRAP_NAME = 'bootstrap';
 const ADMIN_RULE: Rule = {
-  rights: ['read', 'register', 'deregister', 'operate'],
+  permissions: ['read', 'register', 'deregister', 'operate'],
   namespace: '*',
   service: '*',
 };
@@ -61,14 +61,16 @@ export async function bootstrap(
   input: InputOf<'BootstrapRequest'>,
   caller: Caller,
 ): Promise<GrantResponse> {
-  const { proof } = input;
+  const { proof: bootstrapSecret } = input;
   checkIdempotency(input, context.limits);
-  if (proof === '') requireAdminHost(context, caller);
-  else await checkBootstrapSecret(context, proof);
+  if (bootstrapSecret === '') requireAdminHost(context, caller);
+  else await checkBootstrapSecret(context, bootstrapSecret);
   const purpose =
-    proof !== '' && (await isAccessEnabled(context, caller)) ? 'rebootstrap' : 'bootstrap';
-  const fields = { name: BOOTSTRAP_NAME, rules: [ADMIN_RULE], endsAtMs: 0, purpose } as const;
-  return create(context, fields, { ...input, expiresInMs: 0, proof: undefined }, caller);
+    bootstrapSecret !== '' && (await isAccessEnabled(context, caller))
+      ? 'rebootstrap'
+      : 'bootstrap';
+  const fields = { name: BOOTSTRAP_NAME, rules: [ADMIN_RULE], expiresAtMs: 0, purpose } as const;
+  return create(context, fields, { ...input, expiresInMs: 0, credential: undefined }, caller);
 }
 
 export async function createGrant(
@@ -76,9 +78,9 @@ export async function createGrant(
   input: CreateGrantInput,
   caller: Caller,
 ): Promise<GrantResponse> {
-  const { proof, ...fields } = parseGrant(input, context.limits, context.clock.unixNow());
+  const { credential, ...fields } = parseGrant(input, context.limits, context.clock.unixNow());
   requireAdminHost(context, caller);
-  return create(context, { ...fields, purpose: 'create' }, { ...input, proof }, caller);
+  return create(context, { ...fields, purpose: 'create' }, { ...input, credential }, caller);
 }
 
 export async function changeGrant(
@@ -94,11 +96,11 @@ export async function changeGrant(
     const { grant } = await resolvePrincipal(context, caller);
     const mayChange = grant === undefined || allowsAllOf(grant, 'operate', ADMIN_RULE);
     const known = context.node.registry.grants.byName(change.name);
-    if (mayChange && known !== undefined) checkDnsRules(change.rules, known.proof);
+    if (mayChange && known !== undefined) checkDnsRules(change.rules, known.credential);
   }
   const { requestId } = input;
   const command = { kind: 'changeGrant', ...change } as const;
-  const fingerprint = fingerprintOf({ ...command, endsAtMs: rawExpiry(input) });
+  const fingerprint = fingerprintOf({ ...command, expiresAtMs: rawExpiry(input) });
   const { revision, grant } = await submitGrant(
     context,
     command,
@@ -129,14 +131,14 @@ export async function revokeGrant(
   return result;
 }
 
-/** Request fields for a new grant. An undefined `proof` means a token grant. */
+/** Request fields for a new grant. An undefined `credential` means a token grant. */
 interface GrantRequest extends Omit<CreateGrantInput, 'name' | 'allow' | 'networks' | 'proof'> {
-  readonly proof: Credential | undefined;
+  readonly credential: Credential | undefined;
 }
 
 async function create(
   context: CallContext,
-  fields: Omit<MakeGrant, 'kind' | 'proof' | 'requestId'>,
+  fields: Omit<MakeGrant, 'kind' | 'credential' | 'requestId'>,
   request: GrantRequest,
   caller: Caller,
 ): Promise<GrantResponse> {
@@ -144,20 +146,20 @@ async function create(
   const { requestId, secret } = request;
   const randomToken = (): string => formatToken(context.secrets.random(TOKEN_BYTES));
   const generated = secret === '' ? randomToken() : deriveToken(secret, name, requestId);
-  const token = request.proof === undefined ? generated : '';
-  const proof = request.proof ?? tokenProof(digestOfToken(token));
+  const token = request.credential === undefined ? generated : '';
+  const credential = request.credential ?? tokenCredential(digestOfToken(token));
   // `MakeGrant.requestId` stays empty: if it matched, a retry would replace the grant's token.
   // Retries are deduplicated by the request id of the call instead.
-  const command = { kind: 'makeGrant', proof, ...fields, requestId: '' } as const;
+  const command = { kind: 'makeGrant', credential, ...fields, requestId: '' } as const;
   // Values that are generated or computed per attempt are excluded from the fingerprint.
-  const fixed = { purpose: 'create', endsAtMs: rawExpiry(request) } as const;
-  const isRandom = request.proof === undefined && secret === '';
-  const stable = { ...command, ...fixed, proof: isRandom ? tokenProof('') : proof };
+  const fixed = { purpose: 'create', expiresAtMs: rawExpiry(request) } as const;
+  const isRandom = request.credential === undefined && secret === '';
+  const stable = { ...command, ...fixed, credential: isRandom ? tokenCredential('') : credential };
   const call = { requestId, fingerprint: fingerprintOf(stable) };
   const { revision, grant } = await submitGrant(context, command, call, caller);
-  const stored = grant.proof;
+  const stored = grant.credential;
   const hasOtherToken =
-    proof.kind === 'token' && stored.kind === 'token' && stored.digest !== proof.digest;
+    credential.kind === 'token' && stored.kind === 'token' && stored.digest !== credential.digest;
   if (!hasOtherToken) return { revision, grant: grantMessage(grant), token };
   throw new RegistryError(
     'alreadyExists',
@@ -171,7 +173,7 @@ const rawExpiry = ({
   expiresAtMs = 0,
 }: Pick<CreateGrantInput, 'expiresInMs' | 'expiresAtMs'>): number => expiresAtMs || expiresInMs;
 
-const tokenProof = (digest: string): Credential => ({ kind: 'token', digest });
+const tokenCredential = (digest: string): Credential => ({ kind: 'token', digest });
 
 async function submitGrant(
   context: CallContext,
@@ -223,9 +225,9 @@ function requireAdminHost(context: CallContext, caller: Caller): void {
   );
 }
 
-/** Rejects unless `proof` equals the bootstrap secret in this node's data directory. */
-async function checkBootstrapSecret({ secrets }: CallContext, proof: string): Promise<void> {
-  const [given, expected] = [proof, await secrets.bootstrapSecret()].map((one) =>
+/** Rejects unless `secret` equals the bootstrap secret in this node's data directory. */
+async function checkBootstrapSecret({ secrets }: CallContext, secret: string): Promise<void> {
+  const [given, expected] = [secret, await secrets.bootstrapSecret()].map((one) =>
     Buffer.from(digestOfToken(one)),
   );
   if (given !== undefined && expected !== undefined && timingSafeEqual(given, expected)) return;
@@ -252,20 +254,20 @@ function toError(result: ApplyResult, principal: Principal): Error {
     case 'deregistered':
     case 'statusSet':
     case 'expired':
-    case 'noted':
+    case 'updated':
     case 'generationNotCurrent':
     case 'tooManyInstances':
     case 'granted':
     case 'revoked':
-    case 'defined':
-    case 'notDefined':
+    case 'definitionWritten':
+    case 'definitionRejected':
       return new Error(`unexpected result of a grant command: ${result.kind}`);
   }
 }
 
 function grantError(why: Extract<ApplyResult, { readonly kind: 'notGranted' }>['why']): Error {
   switch (why) {
-    case 'closed':
+    case 'alreadyBootstrapped':
       return new RegistryError(
         'failedPrecondition',
         'access control is already bootstrapped: if the admin token is lost, run rollcall token bootstrap --data-dir DIR on the host of a member',

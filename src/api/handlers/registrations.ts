@@ -168,12 +168,12 @@ function toError(result: ApplyResult, principal: Principal): Error {
     case 'deregistered':
     case 'statusSet':
     case 'expired':
-    case 'noted':
+    case 'updated':
     case 'granted':
     case 'revoked':
     case 'notGranted':
-    case 'defined':
-    case 'notDefined':
+    case 'definitionWritten':
+    case 'definitionRejected':
       return new Error(`unexpected result of a write: ${result.kind}`);
   }
 }

@@ -3,7 +3,7 @@ import { invalidArgument } from '../../lib/registry-error.ts';
 import {
   type Definition,
   encodeDefinition,
-  MAX_MEMBERS,
+  MAX_MEMBERS_PER_DEFINITION,
   type PortMap,
   type Selector,
   type Subset,
@@ -30,8 +30,8 @@ export function parseDefinition(input: DefinitionInput, limits: ApiLimits): Defi
   const namespace = parseNamespace('definition.namespace', input.namespace, limits.labelBytes);
   checkLabel('definition.name', name, limits.labelBytes);
   const scope = { namespace, name, limits };
-  if (minHealthy > MAX_MEMBERS) {
-    throw invalidArgument('definition.min_healthy', `is ${minHealthy}`, MAX_MEMBERS);
+  if (minHealthy > MAX_MEMBERS_PER_DEFINITION) {
+    throw invalidArgument('definition.min_healthy', `is ${minHealthy}`, MAX_MEMBERS_PER_DEFINITION);
   }
   const definition = {
     namespace,

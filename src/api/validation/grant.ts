@@ -20,26 +20,26 @@ const MAX_NETWORK_BYTES = 256;
 /** 100 years. A later expiry is assumed to be a mistake. */
 const MAX_LIFETIME_MS = 100 * 365 * 24 * 60 * 60 * 1000;
 
-type ParsedGrant = Pick<MakeGrant, 'name' | 'rules' | 'endsAtMs'>;
+type ParsedGrant = Pick<MakeGrant, 'name' | 'rules' | 'expiresAtMs'>;
 
-/** An undefined `proof` means a token grant. */
+/** An undefined `credential` means a token grant. */
 export function parseGrant(
   input: CreateGrantInput,
   limits: ApiLimits,
   unixMs: number,
-): ParsedGrant & { readonly proof: Credential | undefined } {
+): ParsedGrant & { readonly credential: Credential | undefined } {
   const name = parseGrantName(input.name);
   checkIdempotency(input, limits);
   const rules = parseAllowed(input.allow);
-  const endsAtMs = parseExpiryMs(input, unixMs) ?? 0;
-  const proof = parseProof(input, name);
-  checkDnsRules(rules, proof);
-  return { name, rules, endsAtMs, proof };
+  const expiresAtMs = parseExpiryMs(input, unixMs) ?? 0;
+  const credential = parseCredential(input, name);
+  checkDnsRules(rules, credential);
+  return { name, rules, expiresAtMs, credential };
 }
 
-/** A DNS query carries no token or certificate. An undefined `proof` means a token grant. */
-export function checkDnsRules(rules: readonly Rule[], proof: Credential | undefined): void {
-  if (proof?.kind === 'network' || !rules.some(isDnsRule)) return;
+/** A DNS query carries no token or certificate. An undefined `credential` means a token grant. */
+export function checkDnsRules(rules: readonly Rule[], credential: Credential | undefined): void {
+  if (credential?.kind === 'network' || !rules.some(isDnsRule)) return;
   throw invalidArgument(
     'allow',
     'dns applies only to network grants: grant it to a network, or use read',
@@ -73,18 +73,18 @@ export function parseGrantChange(
 ): {
   readonly name: string;
   readonly rules: readonly Rule[] | undefined;
-  readonly endsAtMs: number | undefined;
+  readonly expiresAtMs: number | undefined;
 } {
   const name = parseGrantName(input.name);
   checkText('request_id', input.requestId, limits.requestIdBytes);
-  const endsAtMs = parseExpiryMs(input, unixMs);
-  if (input.allow.length === 0 && endsAtMs === undefined) {
+  const expiresAtMs = parseExpiryMs(input, unixMs);
+  if (input.allow.length === 0 && expiresAtMs === undefined) {
     throw invalidArgument('allow', 'is missing: set allow, expires_in_ms or both');
   }
   return {
     name,
     rules: input.allow.length === 0 ? undefined : parseAllowed(input.allow),
-    endsAtMs,
+    expiresAtMs,
   };
 }
 
@@ -126,14 +126,14 @@ function parseExpiryMs(
 ): number | undefined {
   if (expiresAtMs === 0 && expiresInMs === 0) return undefined;
   const field = expiresAtMs === 0 ? 'expires_in_ms' : 'expires_at_ms';
-  const endsAtMs = expiresAtMs || Math.ceil(unixMs) + expiresInMs;
-  if (endsAtMs > Math.ceil(unixMs) + MAX_LIFETIME_MS) {
+  const expiryMs = expiresAtMs || Math.ceil(unixMs) + expiresInMs;
+  if (expiryMs > Math.ceil(unixMs) + MAX_LIFETIME_MS) {
     throw invalidArgument(field, 'is more than 100 years');
   }
-  if (endsAtMs > unixMs) return endsAtMs;
+  if (expiryMs > unixMs) return expiryMs;
   throw invalidArgument(
     field,
-    `is in the past according to this node's clock: ${utcMinute(endsAtMs)} UTC`,
+    `is in the past according to this node's clock: ${utcMinute(expiryMs)} UTC`,
   );
 }
 
@@ -144,7 +144,10 @@ const NETWORK = 3;
 /** A certificate grant's name must match this, like every name read from a client certificate. */
 const CERTIFICATE_NAME = /^[a-z0-9-]+$/;
 
-function parseProof({ proof, networks }: CreateGrantInput, name: string): Credential | undefined {
+function parseCredential(
+  { proof, networks }: CreateGrantInput,
+  name: string,
+): Credential | undefined {
   if (networks.length > 0 && proof !== NETWORK) {
     throw invalidArgument('networks', 'apply only to grants with proof NETWORK');
   }

@@ -315,9 +315,12 @@ async function listGrants(flags: ClientFlags, context: CliContext): Promise<void
 }
 
 function expiryNote(grant: Grant__Output, nowMs: number): string {
-  const lifetime = { madeAtMs: Number(grant.created_at_ms), endsAtMs: Number(grant.expires_at_ms) };
-  if (lifetime.endsAtMs !== 0 && lifetime.endsAtMs <= nowMs) return ', expired';
-  return expiresSoon(lifetime, nowMs) ? `, in ${durationText(lifetime.endsAtMs - nowMs)}` : '';
+  const lifetime = {
+    createdAtMs: Number(grant.created_at_ms),
+    expiresAtMs: Number(grant.expires_at_ms),
+  };
+  if (lifetime.expiresAtMs !== 0 && lifetime.expiresAtMs <= nowMs) return ', expired';
+  return expiresSoon(lifetime, nowMs) ? `, in ${durationText(lifetime.expiresAtMs - nowMs)}` : '';
 }
 
 const grantTable = (grants: readonly Grant__Output[], nowMs: number): string =>
@@ -336,8 +339,8 @@ const grantTable = (grants: readonly Grant__Output[], nowMs: number): string =>
 /** True if the grant has `operate:*`, which includes creating and revoking tokens. */
 const isAdmin = ({ allow }: Grant__Output): boolean =>
   parseRules('allow', allow).some(
-    ({ rights, namespace, service }) =>
-      rights.includes('operate') && namespace === '*' && service === '*',
+    ({ permissions, namespace, service }) =>
+      permissions.includes('operate') && namespace === '*' && service === '*',
   );
 
 /** Explains how to recover if no remaining grant can create tokens. */

@@ -10,7 +10,9 @@ const validGrants = ({ grants }: AccessSummary, nowMs: number): readonly Grant[]
   grants.filter((grant) => !isExpired(grant, nowMs));
 
 const formatRules = ({ rules }: Grant): readonly string[] =>
-  rules.map(({ rights, namespace, service }) => `${rights.join(',')}:${namespace}/${service}`);
+  rules.map(
+    ({ permissions, namespace, service }) => `${permissions.join(',')}:${namespace}/${service}`,
+  );
 
 /** `since` names the point after which changes are lost, as in "the backup". */
 export function accessReport(
@@ -29,8 +31,8 @@ export function accessReport(
   return [
     `Access control is enabled. Valid tokens and other grants: ${valid.length}`,
     ...valid.slice(0, MAX_LISTED).map((grant) => {
-      const created = new Date(grant.madeAtMs).toISOString();
-      return `  ${grant.name} (${grant.proof.kind}, created ${created}): ${formatRules(grant).join(' ')}`;
+      const created = new Date(grant.createdAtMs).toISOString();
+      return `  ${grant.name} (${grant.credential.kind}, created ${created}): ${formatRules(grant).join(' ')}`;
     }),
     ...(unlisted > 0 ? [`  and ${unlisted} more: see rollcall token list`] : []),
     `A token that was revoked or changed after ${since} is valid as listed: revoke or change it again. Later tokens are invalid.`,
@@ -42,9 +44,9 @@ export const accessJson = (access: AccessSummary, nowMs: number): object => ({
   enabled: access.enabled,
   valid_grants: validGrants(access, nowMs).map((grant) => ({
     name: grant.name,
-    kind: grant.proof.kind,
+    kind: grant.credential.kind,
     allow: formatRules(grant),
-    created_at_ms: String(grant.madeAtMs),
-    expires_at_ms: String(grant.endsAtMs),
+    created_at_ms: String(grant.createdAtMs),
+    expires_at_ms: String(grant.expiresAtMs),
   })),
 });

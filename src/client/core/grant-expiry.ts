@@ -23,8 +23,8 @@ const RETRY_MS = 3_600_000;
 const TIMEOUT_MS = 1000;
 
 const validityOf = ({ created_at_ms: created, expires_at_ms: end }: Grant__Output): Validity => ({
-  madeAtMs: Number(created),
-  endsAtMs: Number(end),
+  createdAtMs: Number(created),
+  expiresAtMs: Number(end),
 });
 
 /** The grants that expire soon, earliest first. */
@@ -37,7 +37,7 @@ function expiringSoon(grants: readonly Grant__Output[], nowMs: number): readonly
       const subject = proof === 'TOKEN' ? 'the token' : 'the grant';
       const remedy = `extend it with rollcall token change ${name} --expires 90d`;
       const sentence = `${subject} ${name} ${expiryText(validity, nowMs)}: ${remedy}`;
-      return { name, endsAtMs: validity.endsAtMs, sentence };
+      return { name, endsAtMs: validity.expiresAtMs, sentence };
     })
     .toSorted((one, other) => one.endsAtMs - other.endsAtMs);
 }

@@ -6,11 +6,11 @@ import type { TlsEvents } from './tls-files.ts';
 /** Each message is one sentence without a final period. */
 export const clientEvents = (warn: (message: string) => void): TlsEvents => ({
   onExpiring(notAfter) {
-    const [endsAtMs, nowMs] = [Date.parse(notAfter), Date.now()];
+    const [expiresAtMs, nowMs] = [Date.parse(notAfter), Date.now()];
     const expiry =
-      endsAtMs > nowMs
-        ? expiryText({ madeAtMs: 0, endsAtMs }, nowMs)
-        : `expired ${timeAgo(endsAtMs, nowMs)}`;
+      expiresAtMs > nowMs
+        ? expiryText({ createdAtMs: 0, expiresAtMs }, nowMs)
+        : `expired ${timeAgo(expiresAtMs, nowMs)}`;
     warn(`the client certificate ${expiry}: rotate it`);
   },
   onRejected: (reason) =>

@@ -130,7 +130,7 @@ export class TlsFiles {
     const now = Date.now();
     if (keyPair === undefined || now < (this.#warnAtMs ?? 0)) return;
     const { validFrom, validTo } = new X509Certificate(keyPair.cert);
-    const validity = { madeAtMs: Date.parse(validFrom), endsAtMs: Date.parse(validTo) };
+    const validity = { createdAtMs: Date.parse(validFrom), expiresAtMs: Date.parse(validTo) };
     this.#warnAtMs ??= warnAtMs(validity);
     if (now < this.#warnAtMs) return;
     this.#warnAtMs = now + DAY_MS;

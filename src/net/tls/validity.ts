@@ -14,11 +14,11 @@ export interface CertificateValidity {
 }
 
 const validityOf = ({ validFrom, validTo }: X509Certificate): Validity => ({
-  madeAtMs: Date.parse(validFrom),
-  endsAtMs: Date.parse(validTo),
+  createdAtMs: Date.parse(validFrom),
+  expiresAtMs: Date.parse(validTo),
 });
 
-const byExpiry = (a: Validity, b: Validity): number => a.endsAtMs - b.endsAtMs;
+const byExpiry = (a: Validity, b: Validity): number => a.expiresAtMs - b.expiresAtMs;
 
 export function certificateValidity({ ca, keyPair }: TlsContent): CertificateValidity {
   const chain = keyPair === undefined ? [] : certificatesIn(keyPair.cert);

@@ -20,7 +20,7 @@ export function certificateExpiries({ clock, options }: Context): readonly Certi
     const validity = validities[certificate];
     if (validity === undefined) return [];
     const isDue = clock.unixNow() >= warnAtMs(validity);
-    return { certificate, expiresAtMs: validity.endsAtMs, isDue };
+    return { certificate, expiresAtMs: validity.expiresAtMs, isDue };
   });
 }
 

@@ -20,13 +20,14 @@ export interface Rule extends RuleScope {
   /**
    * The permissions: non-empty, in PERMISSIONS order. Every permission except `dns` implies `read`.
    */
-  readonly rights: readonly Permission[];
+  readonly permissions: readonly Permission[];
 }
 
 /**
  * Whether the rule permits DNS answers and nothing else. Every other rule permits DNS answers too.
  */
-export const isDnsRule = ({ rights }: Rule): boolean => rights.every((right) => right === 'dns');
+export const isDnsRule = ({ permissions }: Rule): boolean =>
+  permissions.every((permission) => permission === 'dns');
 
 const WILDCARD: NamePattern = '*';
 export const ALL_SERVICES: RuleScope = { namespace: WILDCARD, service: WILDCARD };

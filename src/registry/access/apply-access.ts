@@ -38,7 +38,7 @@ function noopResult(
       const isRetry = existing !== undefined && existing.requestId === body.requestId;
       if (isRetry && body.requestId !== '') return undefined;
       if (body.purpose === 'bootstrap' && grants.access !== undefined) {
-        return { kind: 'notGranted', revision, why: 'closed' };
+        return { kind: 'notGranted', revision, why: 'alreadyBootstrapped' };
       }
       if (body.purpose !== 'create') return undefined;
       if (existing !== undefined && !isExpired(existing, unixTimeMs)) {
@@ -54,8 +54,8 @@ function noopResult(
   }
 }
 
-const isExpired = ({ endsAtMs }: Grant, unixTimeMs: number): boolean =>
-  endsAtMs !== 0 && endsAtMs <= unixTimeMs;
+const isExpired = ({ expiresAtMs }: Grant, unixTimeMs: number): boolean =>
+  expiresAtMs !== 0 && expiresAtMs <= unixTimeMs;
 
 export function applyAccess(
   state: RegistryState,
@@ -80,7 +80,7 @@ export function applyAccess(
 
 function write(
   state: RegistryState,
-  { actor: madeBy, unixTimeMs: madeAtMs }: CommandHeader,
+  { actor: createdBy, unixTimeMs: createdAtMs }: CommandHeader,
   body: AccessCommand,
   at: Revision,
 ): ApplyResult {
@@ -89,15 +89,15 @@ function write(
     return { kind: 'revoked', revision: at, existed: dropGrant(state, name) };
   }
   if (body.kind === 'makeGrant') {
-    const { proof, rules, endsAtMs, requestId } = body;
-    const fields = { madeAtMs, endsAtMs, madeBy, requestId };
-    putGrant(state, { name, number: at, proof, rules, view: apiViewOf(rules), ...fields });
-    if (body.purpose === 'bootstrap') enableAccessControl(state, madeAtMs);
+    const { credential, rules, expiresAtMs, requestId } = body;
+    const fields = { createdAtMs, expiresAtMs, createdBy, requestId };
+    putGrant(state, { name, number: at, credential, rules, view: apiViewOf(rules), ...fields });
+    if (body.purpose === 'bootstrap') enableAccessControl(state, createdAtMs);
   } else {
     const existing = state.grants.byName.get(name)?.grant;
     assert(existing !== undefined, 'the grant to change must exist');
-    const { rules = existing.rules, endsAtMs = existing.endsAtMs } = body;
-    putGrant(state, { ...existing, rules, view: apiViewOf(rules), endsAtMs });
+    const { rules = existing.rules, expiresAtMs = existing.expiresAtMs } = body;
+    putGrant(state, { ...existing, rules, view: apiViewOf(rules), expiresAtMs });
   }
   return { kind: 'granted', revision: at };
 }

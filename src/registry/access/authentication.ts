@@ -33,7 +33,7 @@ export function resolveGrant(
   // Access control is off.
   if (!enabled) return { enabled, grant: undefined };
   const byActor = actor === '' ? undefined : grants.byName(actor);
-  const certGrant = byActor?.proof.kind === 'certificate' ? byActor : undefined;
+  const certGrant = byActor?.credential.kind === 'certificate' ? byActor : undefined;
   if (certGrant !== undefined && !isExpired(certGrant, unixMs))
     return { enabled, grant: certGrant };
   const network = networkGrant(grants, from, unixMs);

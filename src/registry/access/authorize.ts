@@ -80,12 +80,12 @@ function needsNoGrant(body: CommandBody): boolean {
 
 const deniedResult = (
   { revision }: RegistryState,
-  right: Permission,
+  permission: Permission,
   what: string,
 ): ApplyResult => ({
   kind: 'denied',
   revision,
-  right,
+  permission,
   what,
 });
 
@@ -137,12 +137,12 @@ function denyStatus(
   { namespace, instanceId, lifecycle, maintenance }: SetStatus,
 ): ApplyResult | undefined {
   const record = findRecord(state, namespace, instanceId);
-  const rights: Permission[] = [];
-  if (maintenance !== undefined) rights.push('operate');
+  const permissions: Permission[] = [];
+  if (maintenance !== undefined) permissions.push('operate');
   // The lifecycle is set by the instance itself. An empty update also requires `register`.
-  if (lifecycle !== undefined || rights.length === 0) rights.push('register');
-  const denial = firstDefined(rights, (right) =>
-    denyChange(state, grant, right, namespace, record),
+  if (lifecycle !== undefined || permissions.length === 0) permissions.push('register');
+  const denial = firstDefined(permissions, (permission) =>
+    denyChange(state, grant, permission, namespace, record),
   );
   if (denial !== undefined) return denial;
   // The service of an unregistered instance is unknown, so the grant needs `operate` on the whole
@@ -197,13 +197,14 @@ const isHidden = ({ view }: Grant, record: InstanceRecord | undefined): boolean 
 function denyChange(
   state: RegistryState,
   grant: Grant,
-  right: Permission,
+  permission: Permission,
   namespace: string,
   record: InstanceRecord | undefined,
 ): ApplyResult | undefined {
-  if (!allowsSomeIn(grant, right, namespace)) return deniedResult(state, right, `${namespace}/*`);
+  if (!allowsSomeIn(grant, permission, namespace))
+    return deniedResult(state, permission, `${namespace}/*`);
   if (record === undefined || isHidden(grant, record)) return undefined;
   const { serviceName } = record;
-  if (allows(grant, right, namespace, serviceName)) return undefined;
-  return deniedResult(state, right, `${namespace}/${serviceName}`);
+  if (allows(grant, permission, namespace, serviceName)) return undefined;
+  return deniedResult(state, permission, `${namespace}/${serviceName}`);
 }

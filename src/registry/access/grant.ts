@@ -26,22 +26,22 @@ export interface Grant {
   /** The grant's id: the revision that created it. Never reused, even for the same name. */
   readonly number: Revision;
   /** The credential that a client must present to use this grant. */
-  readonly proof: Credential;
+  readonly credential: Credential;
   readonly rules: readonly Rule[];
   /** What is visible through gRPC and HTTP; undefined: everything. */
   readonly view: View | undefined;
   /** Creation time (Unix). */
-  readonly madeAtMs: number;
+  readonly createdAtMs: number;
   /** Expiry time (Unix); 0 means never. Enforced by the API layer. */
-  readonly endsAtMs: number;
+  readonly expiresAtMs: number;
   /** The principal that created the grant. */
-  readonly madeBy: string;
+  readonly createdBy: string;
   /** Request id of the creating call. A retry carries a new token, which replaces the first. */
   readonly requestId: string;
 }
 
-export const isExpired = ({ endsAtMs }: Pick<Grant, 'endsAtMs'>, unixMs: number): boolean =>
-  endsAtMs !== 0 && endsAtMs <= unixMs;
+export const isExpired = ({ expiresAtMs }: Pick<Grant, 'expiresAtMs'>, unixMs: number): boolean =>
+  expiresAtMs !== 0 && expiresAtMs <= unixMs;
 
 /** Computes `Grant.view`: what the rules make visible through gRPC and HTTP. */
 export const apiViewOf = (rules: readonly Rule[]): View | undefined =>
@@ -55,13 +55,20 @@ export const isDnsOnly = ({ rules }: Grant): boolean => rules.every(isDnsRule);
 
 export const allows = (
   { rules }: Grant,
-  right: Permission,
+  permission: Permission,
   namespace: string,
   service: string,
-): boolean => rules.some((rule) => rule.rights.includes(right) && covers(rule, namespace, service));
+): boolean =>
+  rules.some((rule) => rule.permissions.includes(permission) && covers(rule, namespace, service));
 
-export const allowsSomeIn = ({ rules }: Grant, right: Permission, namespace: string): boolean =>
-  rules.some((rule) => rule.rights.includes(right) && coversName(rule.namespace, namespace));
+export const allowsSomeIn = (
+  { rules }: Grant,
+  permission: Permission,
+  namespace: string,
+): boolean =>
+  rules.some(
+    (rule) => rule.permissions.includes(permission) && coversName(rule.namespace, namespace),
+  );
 
-export const allowsAllOf = ({ rules }: Grant, right: Permission, scope: RuleScope): boolean =>
-  rules.some((rule) => rule.rights.includes(right) && coversScope(rule, scope));
+export const allowsAllOf = ({ rules }: Grant, permission: Permission, scope: RuleScope): boolean =>
+  rules.some((rule) => rule.permissions.includes(permission) && coversScope(rule, scope));

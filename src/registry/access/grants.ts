@@ -83,11 +83,11 @@ export function putGrant({ grants, tracker }: GrantState, grant: Grant): void {
 export function dropGrant({ grants, tracker }: GrantState, name: string): boolean {
   const entry = grants.byName.get(name);
   if (entry === undefined) return false;
-  const { number, proof } = entry.grant;
+  const { number, credential } = entry.grant;
   grants.byName.delete(name);
   grants.byNumber.delete(number);
-  if (proof.kind === 'token') grants.byDigest.delete(proof.digest);
-  if (proof.kind === 'network') grants.networks = undefined;
+  if (credential.kind === 'token') grants.byDigest.delete(credential.digest);
+  if (credential.kind === 'network') grants.networks = undefined;
   grants.changes += 1;
   deleteRecord(tracker, grantKey(name), entry, entry.stored);
   return true;
@@ -97,8 +97,8 @@ function indexGrant(grants: Grants, entry: GrantEntry): void {
   const { grant } = entry;
   grants.byName.set(grant.name, entry);
   grants.byNumber.set(grant.number, grant);
-  if (grant.proof.kind === 'token') grants.byDigest.set(grant.proof.digest, grant);
-  if (grant.proof.kind === 'network') grants.networks = undefined;
+  if (grant.credential.kind === 'token') grants.byDigest.set(grant.credential.digest, grant);
+  if (grant.credential.kind === 'network') grants.networks = undefined;
   grants.changes += 1;
 }
 
@@ -120,7 +120,7 @@ export const grantTable = (state: { readonly grants: Grants }): GrantTable => ({
   get networks() {
     const { grants } = state;
     grants.networks ??= sortByName(
-      allGrants(grants).filter(({ proof }) => proof.kind === 'network'),
+      allGrants(grants).filter(({ credential }) => credential.kind === 'network'),
     );
     return grants.networks;
   },
@@ -131,11 +131,11 @@ export const grantTable = (state: { readonly grants: Grants }): GrantTable => ({
   get changesSinceMs() {
     return oldestChangeMs(state.grants.auditLog);
   },
-  allow(number, right, namespace, serviceName) {
+  allow(number, permission, namespace, serviceName) {
     const { access, byNumber } = state.grants;
     if (access === undefined) return true;
     const grant = number === undefined ? undefined : byNumber.get(number);
-    return grant !== undefined && allows(grant, right, namespace, serviceName);
+    return grant !== undefined && allows(grant, permission, namespace, serviceName);
   },
 });
 

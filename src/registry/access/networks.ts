@@ -40,7 +40,7 @@ function parseNetworks(grants: readonly Grant[]): readonly Network[] {
   return grants
     .toSorted((one, other) => Number(isDnsOnly(one)) - Number(isDnsOnly(other)))
     .flatMap((grant) => {
-      const ranges = grant.proof.kind === 'network' ? grant.proof.ranges : [];
+      const ranges = grant.credential.kind === 'network' ? grant.credential.ranges : [];
       return ranges
         .flatMap((text) => parseAddressRange(text) ?? [])
         .map((range) => ({ bits: range.bits, contains: rangeMatcher([range]), grant }));

@@ -24,7 +24,7 @@ export function secretScope(grant: Grant | undefined, selector?: Selector): View
   return viewOf(
     grant.rules.filter(
       (rule) =>
-        rule.rights.includes('register') &&
+        rule.permissions.includes('register') &&
         (namespace === '*' || coversName(rule.namespace, namespace)) &&
         (services.length === 0 || services.some((name) => coversName(rule.service, name))),
     ),

@@ -54,9 +54,9 @@ export const storeGrantChange = (change: GrantChange): Uint8Array =>
  * Blanks the token digest and request id, so that the audit log keeps neither after a revocation.
  */
 function withoutSecrets(grant: GrantFields): GrantFields {
-  const { proof } = grant;
-  const redacted = proof.kind === 'token' ? { ...proof, digest: '' } : proof;
-  return { ...grant, proof: redacted, requestId: '' };
+  const { credential } = grant;
+  const redacted = credential.kind === 'token' ? { ...credential, digest: '' } : credential;
+  return { ...grant, credential: redacted, requestId: '' };
 }
 
 /** The fields that queries filter on. */

@@ -33,15 +33,15 @@ export const loadAccess = (value: Uint8Array): number =>
 export type GrantFields = Omit<Grant, 'view'>;
 
 export function storeGrant(grant: GrantFields): Uint8Array {
-  const { number, proof, rules, madeAtMs, endsAtMs, madeBy, requestId } = grant;
+  const { number, credential, rules, createdAtMs, expiresAtMs, createdBy, requestId } = grant;
   return pack([
     FORMAT_VERSION,
     number,
-    encodeCredential(proof),
+    encodeCredential(credential),
     rules.map(ruleToArray),
-    madeAtMs,
-    endsAtMs,
-    madeBy,
+    createdAtMs,
+    expiresAtMs,
+    createdBy,
     requestId,
   ]);
 }
@@ -56,11 +56,11 @@ export function loadGrantFields(name: string, value: Uint8Array): GrantFields {
   return {
     name,
     number: revision(uintAt(fields, 1, 'grant number')),
-    proof: decodeCredential(fields[2]),
+    credential: decodeCredential(fields[2]),
     rules: rulesAt(fields, 3),
-    madeAtMs: uintAt(fields, 4, 'grant creation time'),
-    endsAtMs: uintAt(fields, 5, 'grant expiry'),
-    madeBy: textAt(fields, 6, 'grant creator'),
+    createdAtMs: uintAt(fields, 4, 'grant creation time'),
+    expiresAtMs: uintAt(fields, 5, 'grant expiry'),
+    createdBy: textAt(fields, 6, 'grant creator'),
     requestId: textAt(fields, 7, 'request id'),
   };
 }
@@ -72,37 +72,37 @@ function unpackVersioned(value: Uint8Array, length: number): Fields {
   throw new MalformedArrayError(`grant: format ${version}, this version reads ${FORMAT_VERSION}`);
 }
 
-export function encodeCredential(proof: Credential): readonly unknown[] {
-  switch (proof.kind) {
+export function encodeCredential(credential: Credential): readonly unknown[] {
+  switch (credential.kind) {
     case 'token':
-      return [CREDENTIAL.token, proof.digest];
+      return [CREDENTIAL.token, credential.digest];
     case 'certificate':
       return [CREDENTIAL.certificate];
     case 'network':
-      return [CREDENTIAL.network, proof.ranges];
+      return [CREDENTIAL.network, credential.ranges];
   }
 }
 
 export function decodeCredential(value: unknown): Credential {
-  const fields = asList(value, 'proof');
+  const fields = asList(value, 'credential');
   switch (fields[0]) {
     case CREDENTIAL.token:
-      return { kind: 'token', digest: textAt(asFields(fields, 2, 'proof'), 1, 'digest') };
+      return { kind: 'token', digest: textAt(asFields(fields, 2, 'credential'), 1, 'digest') };
     case CREDENTIAL.certificate:
-      asFields(fields, 1, 'proof');
+      asFields(fields, 1, 'credential');
       return { kind: 'certificate' };
     case CREDENTIAL.network: {
-      const ranges = asList(asFields(fields, 2, 'proof')[1], 'ranges');
+      const ranges = asList(asFields(fields, 2, 'credential')[1], 'ranges');
       return { kind: 'network', ranges: ranges.map((_, at) => textAt(ranges, at, 'range')) };
     }
     default:
-      throw new MalformedArrayError('proof: unknown kind');
+      throw new MalformedArrayError('credential: unknown kind');
   }
 }
 
 /** Permissions are encoded as a bitmask of their indexes in PERMISSIONS. */
-export const ruleToArray = ({ rights, namespace, service }: Rule): readonly unknown[] => [
-  rights.reduce((bits, right) => bits | (1 << PERMISSIONS.indexOf(right)), 0),
+export const ruleToArray = ({ permissions, namespace, service }: Rule): readonly unknown[] => [
+  permissions.reduce((bits, permission) => bits | (1 << PERMISSIONS.indexOf(permission)), 0),
   namespace,
   service,
 ];
@@ -111,7 +111,7 @@ export function rulesAt(fields: Fields, position: number): readonly Rule[] {
   return asList(fields[position], 'rules').map((value) => {
     const rule = asFields(value, 3, 'rule');
     return {
-      rights: decodePermissions(uintAt(rule, 0, 'permissions')),
+      permissions: decodePermissions(uintAt(rule, 0, 'permissions')),
       namespace: textAt(rule, 1, 'namespace'),
       service: textAt(rule, 2, 'service'),
     };

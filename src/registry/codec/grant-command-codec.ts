@@ -16,20 +16,20 @@ const PURPOSES = ['create', 'bootstrap', 'rebootstrap'] as const;
 export function accessCommandToFields(body: AccessCommand): readonly unknown[] {
   switch (body.kind) {
     case 'makeGrant': {
-      const { name, proof, rules, endsAtMs, requestId, purpose } = body;
-      const head = [name, encodeCredential(proof), rules.map(ruleToArray), endsAtMs];
+      const { name, credential, rules, expiresAtMs, requestId, purpose } = body;
+      const head = [name, encodeCredential(credential), rules.map(ruleToArray), expiresAtMs];
       return [...head, requestId, PURPOSES.indexOf(purpose)];
     }
     case 'changeGrant':
       // For both rules and expiry, an empty list means unchanged.
-      return [body.name, (body.rules ?? []).map(ruleToArray), expiryToArray(body.endsAtMs)];
+      return [body.name, (body.rules ?? []).map(ruleToArray), expiryToArray(body.expiresAtMs)];
     case 'revokeGrant':
       return [body.name];
   }
 }
 
-const expiryToArray = (endsAtMs: number | undefined): readonly number[] =>
-  endsAtMs === undefined ? [] : [endsAtMs];
+const expiryToArray = (expiresAtMs: number | undefined): readonly number[] =>
+  expiresAtMs === undefined ? [] : [expiresAtMs];
 
 /**
  * The inverse of accessCommandToFields, except that `fields` starts with the kind number. Throws
@@ -47,9 +47,9 @@ export function accessCommandFromFields(
       return {
         kind,
         name,
-        proof: decodeCredential(fields[2]),
+        credential: decodeCredential(fields[2]),
         rules: rulesAt(fields, 3),
-        endsAtMs: uintAt(fields, 4, 'grant expiry'),
+        expiresAtMs: uintAt(fields, 4, 'grant expiry'),
         requestId: textAt(fields, 5, 'request id'),
         purpose,
       };
@@ -61,7 +61,7 @@ export function accessCommandFromFields(
         kind,
         name,
         rules: rules.length === 0 ? undefined : rules,
-        endsAtMs: expiry.length === 0 ? undefined : uintAt(expiry, 0, 'grant expiry'),
+        expiresAtMs: expiry.length === 0 ? undefined : uintAt(expiry, 0, 'grant expiry'),
       };
     }
     case 'revokeGrant':

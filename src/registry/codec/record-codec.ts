@@ -247,7 +247,7 @@ interface StoredOverride {
   /** Position in the eviction order. */
   readonly sequence: number;
   /**
-   * The `maintenanceAddress` of the instance; '' if it had a fixed id or the command level was
+   * The `maintenanceKey` of the instance; '' if it had a fixed id or the command level was
    * below 9.
    */
   readonly address: string;

@@ -25,20 +25,26 @@ const KIND = {
   requestIdReused: 7,
   tooManyInstances: 8,
   taken: 9,
-  noted: 10,
+  updated: 10,
   granted: 11,
   revoked: 12,
   notGranted: 13,
   unknownCaller: 14,
   denied: 15,
-  defined: 16,
-  notDefined: 17,
+  definitionWritten: 16,
+  definitionRejected: 17,
 } as const satisfies Record<ApplyResult['kind'], number>;
 
 /** Values of `why` in a `notGranted` result (command.ts). Encoded by index: append only. */
-const NOT_GRANTED_REASONS = ['closed', 'taken', 'full'] as const;
-/** Likewise for `notDefined`. */
-const NOT_DEFINED_REASONS = ['version', 'exists', 'definitions', 'members', 'capacity'] as const;
+const NOT_GRANTED_REASONS = ['alreadyBootstrapped', 'taken', 'full'] as const;
+/** Likewise for `definitionRejected`. */
+const DEFINITION_REJECTION_REASONS = [
+  'version',
+  'exists',
+  'definitions',
+  'members',
+  'capacity',
+] as const;
 
 /** Encodes [kind, revision, ...kind-specific fields]. */
 export function applyResultToArray(result: ApplyResult): readonly unknown[] {
@@ -56,7 +62,7 @@ export function applyResultToArray(result: ApplyResult): readonly unknown[] {
     case 'deregistered':
       return [kind, result.revision, result.existed];
     case 'expired':
-    case 'noted':
+    case 'updated':
       return [kind, result.revision, result.count];
     case 'generationNotCurrent':
       return [kind, result.revision, result.current];
@@ -67,11 +73,16 @@ export function applyResultToArray(result: ApplyResult): readonly unknown[] {
     case 'notGranted':
       return [kind, result.revision, NOT_GRANTED_REASONS.indexOf(result.why)];
     case 'denied':
-      return [kind, result.revision, PERMISSIONS.indexOf(result.right), result.what];
-    case 'defined':
+      return [kind, result.revision, PERMISSIONS.indexOf(result.permission), result.what];
+    case 'definitionWritten':
       return [kind, result.revision, result.version, statusToArray(result.status)];
-    case 'notDefined':
-      return [kind, result.revision, NOT_DEFINED_REASONS.indexOf(result.why), result.version];
+    case 'definitionRejected':
+      return [
+        kind,
+        result.revision,
+        DEFINITION_REJECTION_REASONS.indexOf(result.why),
+        result.version,
+      ];
     case 'statusSet':
     case 'notFound':
     case 'requestIdReused':
@@ -115,8 +126,8 @@ export function applyResultFromArray(array: unknown): ApplyResult {
       };
     case KIND.statusSet:
       return withoutPayload(fields, { kind: 'statusSet', revision: at });
-    case KIND.noted:
-      return { kind: 'noted', revision: at, count: uintAt(threeFields(fields), 2, 'count') };
+    case KIND.updated:
+      return { kind: 'updated', revision: at, count: uintAt(threeFields(fields), 2, 'count') };
     case KIND.notFound:
       return withoutPayload(fields, { kind: 'notFound', revision: at });
     case KIND.requestIdReused:
@@ -134,8 +145,8 @@ export function applyResultFromArray(array: unknown): ApplyResult {
         why: enumAt(NOT_GRANTED_REASONS, threeFields(fields), 'reason'),
       };
     case KIND.denied: {
-      const right = enumAt(PERMISSIONS, asFields(fields, 4, 'result'), 'right');
-      return { kind: 'denied', revision: at, right, what: textAt(fields, 3, 'resource') };
+      const permission = enumAt(PERMISSIONS, asFields(fields, 4, 'result'), 'permission');
+      return { kind: 'denied', revision: at, permission, what: textAt(fields, 3, 'resource') };
     }
     default:
       return definitionResultFrom(fields, at);
@@ -143,13 +154,13 @@ export function applyResultFromArray(array: unknown): ApplyResult {
 }
 
 function definitionResultFrom(fields: Fields, at: Revision): ApplyResult {
-  if (fields[0] === KIND.defined) {
+  if (fields[0] === KIND.definitionWritten) {
     const version = uintAt(asFields(fields, 4, 'result'), 2, 'version');
-    return { kind: 'defined', revision: at, version, status: statusFromArray(fields[3]) };
+    return { kind: 'definitionWritten', revision: at, version, status: statusFromArray(fields[3]) };
   }
-  if (fields[0] !== KIND.notDefined) throw unknownKind(fields, 'result');
-  const why = enumAt(NOT_DEFINED_REASONS, asFields(fields, 4, 'result'), 'reason');
-  return { kind: 'notDefined', revision: at, why, version: uintAt(fields, 3, 'version') };
+  if (fields[0] !== KIND.definitionRejected) throw unknownKind(fields, 'result');
+  const why = enumAt(DEFINITION_REJECTION_REASONS, asFields(fields, 4, 'result'), 'reason');
+  return { kind: 'definitionRejected', revision: at, why, version: uintAt(fields, 3, 'version') };
 }
 
 function withoutPayload(fields: Fields, result: ApplyResult): ApplyResult {

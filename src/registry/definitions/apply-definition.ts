@@ -25,7 +25,12 @@ import {
   saveDefinition,
   sortedById,
 } from './defined-services.ts';
-import { type Definition, MAX_DEFINITIONS, MAX_MEMBERS, selects } from './definition.ts';
+import {
+  type Definition,
+  MAX_DEFINITIONS,
+  MAX_MEMBERS_PER_DEFINITION,
+  selects,
+} from './definition.ts';
 import { logChange } from './definition-log.ts';
 import { currentStatus, plannedStatus } from './definition-status.ts';
 import { FailoverSources } from './failover-sources.ts';
@@ -34,7 +39,7 @@ import { NO_LONGER_MATCHES, Resolution } from './resolution.ts';
 
 export type DefinitionCommand = PutDefinition | DeleteDefinition;
 type Author = Pick<CommandHeader, 'actor' | 'unixTimeMs'>;
-type Rejection = Extract<ApplyResult, { readonly kind: 'notDefined' }>;
+type Rejection = Extract<ApplyResult, { readonly kind: 'definitionRejected' }>;
 
 export const isDefinitionCommand = (body: CommandBody): body is DefinitionCommand =>
   body.kind === 'putDefinition' || body.kind === 'deleteDefinition';
@@ -65,7 +70,7 @@ function checkPut(
   const existing = findDefined(definitions, definition.namespace, definition.name);
   const version = existing?.stored.version ?? 0;
   const reject = (why: Rejection['why']): Rejection => ({
-    kind: 'notDefined',
+    kind: 'definitionRejected',
     revision,
     why,
     version,
@@ -74,13 +79,13 @@ function checkPut(
   if (body.ifAbsent && existing !== undefined) return reject('exists');
   if (existing === undefined && definitions.count >= MAX_DEFINITIONS) return reject('definitions');
   // The scan stopped early, so it does not name every selected instance.
-  if (body.scan.instanceIds.length > MAX_MEMBERS) return reject('members');
+  if (body.scan.instanceIds.length > MAX_MEMBERS_PER_DEFINITION) return reject('members');
   const members = new Map<string, Member>();
   for (const entry of originalsOf(state, body, existing)) {
     const { instanceId, serviceName } = entry.record;
     const role = serviceName === definition.name ? 'own' : 'selected';
     members.set(instanceId, newMember(definition, role, entry));
-    if (members.size > MAX_MEMBERS) return reject('members');
+    if (members.size > MAX_MEMBERS_PER_DEFINITION) return reject('members');
   }
   const usedByOthers = definitions.used - costOfAll(existing?.members.values() ?? []);
   const capacity = memberLimit - usedByOthers - costOfAll(members.values());
@@ -170,7 +175,7 @@ export function previewPut(state: RegistryState, body: PutDefinition, author: Au
     capacity,
   });
   const status = plannedStatus(stored, plan, others.total);
-  return { kind: 'defined', revision: state.revision, version, status };
+  return { kind: 'definitionWritten', revision: state.revision, version, status };
 }
 
 /** Returns the result and the changed instances. The revision is `at` only if there are any. */
@@ -186,7 +191,7 @@ export function applyDefinition(
   const version = service?.stored.version ?? 0;
   if (body.kind === 'deleteDefinition' && (body.ifVersion ?? version) !== version) {
     return {
-      result: { kind: 'notDefined', revision: state.revision, why: 'version', version },
+      result: { kind: 'definitionRejected', revision: state.revision, why: 'version', version },
       changes: [],
     };
   }
@@ -227,7 +232,7 @@ export function applyDefinition(
   }
   const status = currentStatus(state, namespace, name);
   return {
-    result: { kind: 'defined', revision, version: service?.stored.version ?? 0, status },
+    result: { kind: 'definitionWritten', revision, version: service?.stored.version ?? 0, status },
     changes,
   };
 }

@@ -13,7 +13,12 @@ import {
   findDefined,
   indexesOf,
 } from './defined-services.ts';
-import { type Definition, type DefinitionStatus, MAX_MEMBERS, selects } from './definition.ts';
+import {
+  type Definition,
+  type DefinitionStatus,
+  MAX_MEMBERS_PER_DEFINITION,
+  selects,
+} from './definition.ts';
 import { currentStatus } from './definition-status.ts';
 
 export interface VersionedDefinition {
@@ -113,7 +118,11 @@ function* scan(
   const namespace = definition.selector && state.catalog.namespaces.get(definition.namespace);
   let visited = 0;
   for (const { record } of namespace?.instances.values() ?? []) {
-    if (selects(definition, record) && instanceIds.push(record.instanceId) > MAX_MEMBERS) break;
+    if (
+      selects(definition, record) &&
+      instanceIds.push(record.instanceId) > MAX_MEMBERS_PER_DEFINITION
+    )
+      break;
     if (++visited % INSTANCES_PER_STEP === 0) yield INSTANCES_PER_STEP;
   }
   return { revision: startedAt, instanceIds };

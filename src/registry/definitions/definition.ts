@@ -8,7 +8,7 @@ import type { InstanceRecord } from '../types.ts';
 /** All nodes must apply the same limits, so changing any requires a new command level. */
 export const MAX_DEFINITIONS = 1000;
 /** Copied or reweighted instances of one service. */
-export const MAX_MEMBERS = 1000;
+export const MAX_MEMBERS_PER_DEFINITION = 1000;
 
 /** The metadata key that marks an instance mirrored from another data centre. */
 export const DATACENTER_KEY = 'rollcall.datacenter';

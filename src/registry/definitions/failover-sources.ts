@@ -8,7 +8,7 @@ import {
   findDefined,
   sortedById,
 } from './defined-services.ts';
-import { MAX_MEMBERS, sharesOf } from './definition.ts';
+import { MAX_MEMBERS_PER_DEFINITION, sharesOf } from './definition.ts';
 
 /**
  * Limit on the instances that one command examines without copying them, because these count
@@ -58,7 +58,7 @@ export class FailoverSources {
     const entries: InstanceEntry[] = [];
     for (const entry of entriesOf(findService(catalog, namespace, name), ['healthy'])) {
       if (isCopyId(entry.record.instanceId)) continue;
-      if (entries.length === MAX_MEMBERS) return { entries, isTruncated: true };
+      if (entries.length === MAX_MEMBERS_PER_DEFINITION) return { entries, isTruncated: true };
       entries.push(entry);
     }
     return { entries, isTruncated: false };

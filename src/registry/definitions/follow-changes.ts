@@ -15,7 +15,7 @@ import {
   type Member,
   newMember,
 } from './defined-services.ts';
-import { MAX_MEMBERS, selects } from './definition.ts';
+import { MAX_MEMBERS_PER_DEFINITION, selects } from './definition.ts';
 import { NO_LONGER_MATCHES, Resolution } from './resolution.ts';
 
 interface Update {
@@ -95,7 +95,8 @@ function addMemberships(
     const { members, stored } = service;
     const { definition } = stored;
     const fits =
-      members.size < MAX_MEMBERS && costOf(definition, record) <= freeCapacity(definitions);
+      members.size < MAX_MEMBERS_PER_DEFINITION &&
+      costOf(definition, record) <= freeCapacity(definitions);
     if ((!fits && stored.incomplete) || members.has(record.instanceId)) return;
     if (role === 'selected' && !selects(definition, record)) return;
     if (!fits) return resolution.markIncomplete(service);

@@ -1,7 +1,7 @@
 // Decides which failover instances join a service and which weight each member has. Read-only.
 import { type Catalog, countByStatus, findService, type InstanceEntry } from '../catalog.ts';
 import { type Member, newMember } from './defined-services.ts';
-import { type Definition, MAX_MEMBERS, selects, sharesOf } from './definition.ts';
+import { type Definition, MAX_MEMBERS_PER_DEFINITION, selects, sharesOf } from './definition.ts';
 import type { FailoverSources } from './failover-sources.ts';
 
 /** The total weight of one percent. 100 percent fit in the 16 bits of a DNS SRV weight. */
@@ -57,7 +57,8 @@ function planWith(sources: FailoverSources, input: PlanInput, shares: readonly n
         if (sources.maySkip()) continue;
         return incomplete();
       }
-      if (member.cost > capacity || members.length >= MAX_MEMBERS) return incomplete();
+      if (member.cost > capacity || members.length >= MAX_MEMBERS_PER_DEFINITION)
+        return incomplete();
       members.push(member);
       capacity -= member.cost;
       serving += 1;

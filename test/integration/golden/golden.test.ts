@@ -159,7 +159,7 @@ test.for(['stopped', 'restored'])(
     });
     expect(instanceBefore(removal)).toHaveProperty('serviceName', 'service-7');
     expect(grants.enabled).toBe(true);
-    expect(grants.all().map(({ name, proof }) => `${name} ${proof.kind}`)).toEqual([
+    expect(grants.all().map(({ name, credential }) => `${name} ${credential.kind}`)).toEqual([
       'ann certificate',
       'anyone network',
       'bootstrap token',

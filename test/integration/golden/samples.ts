@@ -104,8 +104,8 @@ const levelNineCommand = commandOf(register({ instanceId: 'pay-1', checks: [exte
 const levelTenCommand = commandOf({
   kind: 'changeGrant',
   name: 'resolvers',
-  rules: [{ rights: ['dns'], namespace: '*', service: '*' }],
-  endsAtMs: undefined,
+  rules: [{ permissions: ['dns'], namespace: '*', service: '*' }],
+  expiresAtMs: undefined,
 });
 const levelElevenCommand = commandOf(fullPut);
 const chunk = {

@@ -54,8 +54,8 @@ export const accessMutants: readonly Mutant[] = [
     'a retried call rotates a token that was already issued',
     streams,
     'api/handlers/grants.ts',
-    "const command = { kind: 'makeGrant', proof, ...fields, requestId: '' } as const;",
-    "const command = { kind: 'makeGrant', proof, ...fields, requestId } as const;",
+    "const command = { kind: 'makeGrant', credential, ...fields, requestId: '' } as const;",
+    "const command = { kind: 'makeGrant', credential, ...fields, requestId } as const;",
     patch(
       'api/handlers/grants.ts',
       'const call = { requestId, fingerprint: fingerprintOf(stable) };',
@@ -158,8 +158,8 @@ export const accessMutants: readonly Mutant[] = [
     'a snapshot has only the first rule of a grant',
     guarded,
     'registry/codec/grant-codec.ts',
-    'rules.map(ruleToArray),\n    madeAtMs',
-    'rules.slice(0, 1).map(ruleToArray),\n    madeAtMs',
+    'rules.map(ruleToArray),\n    createdAtMs',
+    'rules.slice(0, 1).map(ruleToArray),\n    createdAtMs',
   ),
   access(
     'streams are not re-authorized after a snapshot',

@@ -58,7 +58,7 @@ export function observeDefinitions(
   const replace = registry.replace.bind(registry);
   registry.apply = (command) => {
     const outcome = apply(command);
-    if (outcome.group !== undefined || outcome.result.kind === 'defined') check();
+    if (outcome.group !== undefined || outcome.result.kind === 'definitionWritten') check();
     return outcome;
   };
   registry.replace = (loaded) => {

@@ -30,9 +30,9 @@ async function runTenant(hasOther: boolean): Promise<Transcript> {
     {
       kind: 'makeGrant',
       name: 'bootstrap',
-      proof: { kind: 'certificate' },
-      rules: [{ rights: ['operate'], namespace: '*', service: '*' }],
-      endsAtMs: 0,
+      credential: { kind: 'certificate' },
+      rules: [{ permissions: ['operate'], namespace: '*', service: '*' }],
+      expiresAtMs: 0,
       requestId: '',
       purpose: 'bootstrap',
     },

@@ -51,12 +51,12 @@ test('an expired grant is not reported as valid', () => {
   const grant = {
     name: 'ann',
     number: revision(1),
-    proof: { kind: 'certificate' },
+    credential: { kind: 'certificate' },
     rules: [],
     view: undefined,
-    madeAtMs: 1,
-    endsAtMs: 1000,
-    madeBy: '',
+    createdAtMs: 1,
+    expiresAtMs: 1000,
+    createdBy: '',
     requestId: '',
   } as const;
   const access = { enabled: true, grants: [grant] };

@@ -9,9 +9,9 @@ export const LEVEL = 6;
 
 export function makeGrant(name: string, allow: string, more: Partial<MakeGrant> = {}): MakeGrant {
   const rules = parseRules('allow', [allow]);
-  const proof = { kind: 'token', digest: `digest of ${name}` } as const;
-  const rest = { endsAtMs: 0, requestId: '', purpose: 'create' } as const;
-  return { kind: 'makeGrant', name, proof, rules, ...rest, ...more };
+  const credential = { kind: 'token', digest: `digest of ${name}` } as const;
+  const rest = { expiresAtMs: 0, requestId: '', purpose: 'create' } as const;
+  return { kind: 'makeGrant', name, credential, rules, ...rest, ...more };
 }
 export const bootstrapGrant = makeGrant('bootstrap', 'all:*', { purpose: 'bootstrap' });
 

@@ -112,15 +112,15 @@ const checked: InstanceBody = bodyOf({
 });
 
 const rules: readonly Rule[] = [
-  { rights: ['operate'], namespace: '*', service: '*' },
-  { rights: ['register', 'deregister'], namespace: 'shop', service: 'web*' },
+  { permissions: ['operate'], namespace: '*', service: '*' },
+  { permissions: ['register', 'deregister'], namespace: 'shop', service: 'web*' },
 ];
-const makeGrant = (name: string, proof: Credential): MakeGrant => ({
+const makeGrant = (name: string, credential: Credential): MakeGrant => ({
   kind: 'makeGrant',
   name,
-  proof,
+  credential,
   rules,
-  endsAtMs: 9,
+  expiresAtMs: 9,
   requestId: 'r',
   purpose: 'create',
 });
@@ -140,8 +140,8 @@ const commands: Readonly<Record<string, Command>> = {
   allocate: commandOf({ kind: 'allocate', range: { first: 0x0a_01_02_10, bits: 28 } }, header),
   askedByGrant: commandOf(deregister('a'), { ...header, grant: rev(2 ** 33) }),
   makeGrant: commandOf(makeGrant('ci', { kind: 'token', digest: 'ab'.repeat(32) }), header),
-  changeGrant: commandOf({ kind: 'changeGrant', name: 'ci', rules, endsAtMs: undefined }),
-  endGrant: commandOf({ kind: 'changeGrant', name: 'ci', rules: undefined, endsAtMs: 7 }),
+  changeGrant: commandOf({ kind: 'changeGrant', name: 'ci', rules, expiresAtMs: undefined }),
+  endGrant: commandOf({ kind: 'changeGrant', name: 'ci', rules: undefined, expiresAtMs: 7 }),
   revokeGrant: commandOf({ kind: 'revokeGrant', name: 'ci' }),
   putDefinition: commandOf(fullPut, header),
   deleteDefinition: commandOf(undefine()),
@@ -155,14 +155,14 @@ const results: Readonly<Record<string, ApplyResult>> = {
   generationNotCurrent: { kind: 'generationNotCurrent', revision: rev(4), current: rev(3) },
   requestIdReused: { kind: 'requestIdReused', revision: rev(4) },
   tooManyInstances: { kind: 'tooManyInstances', revision: rev(4), limit: 1_000_000 },
-  noted: { kind: 'noted', revision: rev(4), count: 2 },
+  updated: { kind: 'updated', revision: rev(4), count: 2 },
   granted: { kind: 'granted', revision: rev(4) },
   revoked: { kind: 'revoked', revision: rev(4), existed: true },
   notGranted: { kind: 'notGranted', revision: rev(4), why: 'taken' },
   unknownCaller: { kind: 'unknownCaller', revision: rev(4) },
-  denied: { kind: 'denied', revision: rev(4), right: 'deregister', what: 'shop/web' },
-  defined: {
-    kind: 'defined',
+  denied: { kind: 'denied', revision: rev(4), permission: 'deregister', what: 'shop/web' },
+  definitionWritten: {
+    kind: 'definitionWritten',
     revision: rev(4),
     version: 2,
     status: {
@@ -176,7 +176,7 @@ const results: Readonly<Record<string, ApplyResult>> = {
       updatedBy: 'ci',
     },
   },
-  notDefined: { kind: 'notDefined', revision: rev(4), why: 'capacity', version: 2 },
+  definitionRejected: { kind: 'definitionRejected', revision: rev(4), why: 'capacity', version: 2 },
 };
 const bodies: Readonly<Record<string, InstanceBody>> = { full, plain: bodyOf(), checked };
 
@@ -217,7 +217,7 @@ function addressRecords(): RegistryImage {
   return image();
 }
 
-/** One grant for each kind of proof. */
+/** One grant for each kind of credential. */
 function grantRecords(level = 6): RegistryImage {
   const { requestId: _, ...times } = header;
   const { apply, image } = sessionOf({}, undefined, level);
@@ -335,9 +335,9 @@ describe('formats', () => {
     // Throws if the records cannot be loaded.
     const { registry } = sessionOf({}, image);
     expect(registry.grants.all()).toMatchObject([
-      { name: 'bootstrap', number: 1, rules, endsAtMs: 9 },
-      { proof: { ranges: ['10.0.0.0/8', '::/0'] } },
-      { proof: { kind: 'certificate' } },
+      { name: 'bootstrap', number: 1, rules, expiresAtMs: 9 },
+      { credential: { ranges: ['10.0.0.0/8', '::/0'] } },
+      { credential: { kind: 'certificate' } },
     ]);
   });
 
@@ -348,10 +348,10 @@ describe('formats', () => {
     // Throws if the records cannot be loaded.
     const { registry } = sessionOf({}, image);
     const query = { name: 'office', sinceMs: 0, beforeRevision: Infinity, limit: 9 };
-    const proof = { kind: 'network', ranges: ['10.0.0.0/8', '::/0'] };
+    const credential = { kind: 'network', ranges: ['10.0.0.0/8', '::/0'] };
     expect(registry.grants.changes(query)).toMatchObject([
-      { revision: 4, before: { rules, proof }, after: undefined },
-      { revision: 2, atMs: 1_700_000_000_000, actor: 'node n1', after: { rules, proof } },
+      { revision: 4, before: { rules, credential }, after: undefined },
+      { revision: 2, atMs: 1_700_000_000_000, actor: 'node n1', after: { rules, credential } },
     ]);
   });
 

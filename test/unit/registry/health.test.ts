@@ -37,7 +37,7 @@ describe('verdicts', () => {
     ] as const;
     for (const [given, status, reason] of steps) {
       const { result } = session.apply(verdicts(verdict('a', 1, given)));
-      expect(result).toMatchObject({ kind: 'noted', count: 1 });
+      expect(result).toMatchObject({ kind: 'updated', count: 1 });
       expect([statusOf(session), reasonOf(session)]).toEqual([status, reason]);
     }
     // A verdict does not count as a heartbeat.
@@ -58,7 +58,7 @@ describe('verdicts', () => {
       verdict('b', 1, 'healthy'),
     );
     expect(session.apply(noop)).toEqual({
-      result: { kind: 'noted', revision: 2, count: 0 },
+      result: { kind: 'updated', revision: 2, count: 0 },
       group: undefined,
     });
   });
@@ -179,7 +179,7 @@ describe('a missed TTL', () => {
     const session = sessionOf({}, undefined, 3);
     session.apply(register({ instanceId: 'a' }));
     const { result, group } = session.apply(silence(['a', 1, true], ['a', 1, false]));
-    expect([result, group]).toEqual([{ kind: 'noted', revision: 1, count: 0 }, undefined]);
+    expect([result, group]).toEqual([{ kind: 'updated', revision: 1, count: 0 }, undefined]);
   });
 
   test('is cleared by an unchanged registration, which keeps its generation', () => {

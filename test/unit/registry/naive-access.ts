@@ -10,7 +10,7 @@ interface NaiveGrant {
   readonly requestId: string;
 }
 
-type Right = Rule['rights'][number];
+type Right = Rule['permissions'][number];
 /** Returns the service of the instance that currently has this id. */
 export type ServiceOf = (namespace: string, instanceId: string) => string | undefined;
 
@@ -31,16 +31,16 @@ export class NaiveAccess {
     const { body } = command;
     if (!this.isClosed) return undefined;
     const grant = this.#grantOf(command);
-    const may = (right: Right, namespace: string, service?: string): boolean =>
+    const may = (permission: Right, namespace: string, service?: string): boolean =>
       grant?.rules.some(
         (rule) =>
-          (right === 'read' || rule.rights.includes(right)) &&
+          (permission === 'read' || rule.permissions.includes(permission)) &&
           matches(rule.namespace, namespace) &&
           (service === undefined || matches(rule.service, service)),
       ) === true;
     const now = rev(revision);
     const unknown = { kind: 'unknownCaller', revision: now } as const;
-    const denied = { kind: 'denied', revision: now, right: 'read', what: '' } as const;
+    const denied = { kind: 'denied', revision: now, permission: 'read', what: '' } as const;
     switch (body.kind) {
       case 'expire':
       case 'verdict':
@@ -76,7 +76,9 @@ export class NaiveAccess {
         const service = serviceOf(namespace, instanceId);
         const isVisible = service !== undefined && may('read', namespace, service);
         const needed = rightsFor(body);
-        if (!needed.every((right) => may(right, namespace, isVisible ? service : undefined))) {
+        if (
+          !needed.every((permission) => may(permission, namespace, isVisible ? service : undefined))
+        ) {
           return denied;
         }
         if (isVisible) return undefined;
@@ -85,7 +87,7 @@ export class NaiveAccess {
         }
         const mayAll = grant.rules.some(
           (rule) =>
-            rule.rights.includes('operate') &&
+            rule.permissions.includes('operate') &&
             matches(rule.namespace, namespace) &&
             rule.service === '*',
         );
@@ -97,7 +99,7 @@ export class NaiveAccess {
   /** Only the pattern `*` matches the service `*`, which stands for the whole namespace. */
   #mayDefine(
     body: Extract<CommandBody, { readonly kind: `${string}Definition` }>,
-    may: (right: Right, namespace: string, service: string) => boolean,
+    may: (permission: Right, namespace: string, service: string) => boolean,
   ): boolean {
     const isPut = body.kind === 'putDefinition';
     const { namespace, name } = isPut ? body.definition : body;
@@ -157,7 +159,7 @@ export class NaiveAccess {
       const known = this.#grants.get(body.name);
       const isRetry = body.requestId !== '' && known?.requestId === body.requestId;
       if (!isRetry && body.purpose === 'bootstrap' && this.isClosed) {
-        return { kind: 'notGranted', revision: now, why: 'closed' };
+        return { kind: 'notGranted', revision: now, why: 'alreadyBootstrapped' };
       }
       if (!isRetry && body.purpose === 'create' && known !== undefined) {
         return { kind: 'notGranted', revision: now, why: 'taken' };
@@ -179,8 +181,8 @@ export class NaiveAccess {
   }
 }
 
-const isAdminRule = ({ rights, namespace, service }: Rule): boolean =>
-  rights.includes('operate') && namespace === '*' && service === '*';
+const isAdminRule = ({ permissions, namespace, service }: Rule): boolean =>
+  permissions.includes('operate') && namespace === '*' && service === '*';
 
 function rightsFor(
   body: Extract<CommandBody, { readonly kind: 'deregister' | 'setStatus' }>,

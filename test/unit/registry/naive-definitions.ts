@@ -71,7 +71,7 @@ export class NaiveDefinitions {
     if (body.kind === 'deleteDefinition') this.#stored.delete(name);
     else {
       const { definition, ifAbsent, ifVersion } = body;
-      const rejection = { kind: 'notDefined', revision: rev(now), version } as const;
+      const rejection = { kind: 'definitionRejected', revision: rev(now), version } as const;
       if (ifAbsent && known !== undefined) return { ...rejection, why: 'exists' };
       if (ifVersion !== 0 && ifVersion !== version) return { ...rejection, why: 'version' };
       if (!isDeepStrictEqual(known?.definition, definition)) {
@@ -83,7 +83,7 @@ export class NaiveDefinitions {
     const { status } = resolveService(definition, this.#all, registrations.map(modelOf));
     const isChanged = differences(this.resolve(registrations), before).length > 0;
     return {
-      kind: 'defined',
+      kind: 'definitionWritten',
       revision: rev(isChanged ? now + 1 : now),
       version: stored?.version ?? version,
       status: {

@@ -177,7 +177,7 @@ export class NaiveRegistry {
     const next = rev(this.revision + 1);
     // Virtual addresses are tested in virtual-addresses.test.ts.
     if (isAccessCommand(body)) throw new Error('handled by naive-access.ts');
-    if (body.kind === 'allocate') return { kind: 'noted', revision: now, count: 0 };
+    if (body.kind === 'allocate') return { kind: 'updated', revision: now, count: 0 };
     if (body.kind === 'register') {
       const { item, ifGeneration, ifAbsent = false } = body;
       return this.#register([item], { ifGeneration, ifAbsent }, unixMs);
@@ -206,7 +206,7 @@ export class NaiveRegistry {
         this.instances.set(name, isSame ? was : changed);
         if (!isSame) count += 1;
       }
-      return { kind: 'noted', revision: count > 0 ? next : now, count };
+      return { kind: 'updated', revision: count > 0 ? next : now, count };
     }
     const key = `${body.namespace}/${body.instanceId}`;
     const instance = this.instances.get(key);

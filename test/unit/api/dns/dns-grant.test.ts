@@ -16,7 +16,7 @@ import { startHttpFixture } from '../http/http-fixture.ts';
 import { startDnsFixture } from './dns-fixture.ts';
 
 const network = (name: string, allow: string, range: string) =>
-  makeGrant(name, allow, { proof: { kind: 'network', ranges: [range] } });
+  makeGrant(name, allow, { credential: { kind: 'network', ranges: [range] } });
 
 test('a dns grant resolves the names it covers, and gRPC still needs a token', async () => {
   await using dns = await startDnsFixture();
@@ -88,7 +88,9 @@ test.for([
   const rules = parseRules('allow', [allow]);
   expect(rules.map(ruleText).join(' ')).toBe(stored);
   expect(requiredLevel(makeGrant('x', allow))).toBe(level);
-  expect(requiredLevel({ kind: 'changeGrant', name: 'x', rules, endsAtMs: undefined })).toBe(level);
+  expect(requiredLevel({ kind: 'changeGrant', name: 'x', rules, expiresAtMs: undefined })).toBe(
+    level,
+  );
 });
 
 test.for(['a', 'z'])(

@@ -41,7 +41,7 @@ beforeAll(async () => {
     return node.writes.execute(body, { requestId: '', actor: '', from: '', grant });
   };
   const allow = (name: string, rules: string, address: string) =>
-    write(makeGrant(name, rules, { proof: { kind: 'network', ranges: [`${address}/32`] } }));
+    write(makeGrant(name, rules, { credential: { kind: 'network', ranges: [`${address}/32`] } }));
   await write(makeGrant('bootstrap', 'all:*', { purpose: 'bootstrap' }));
   await allow('restricted', 'read:*/web', RESTRICTED);
   await allow('unrestricted', 'read:*', UNRESTRICTED);

@@ -12,8 +12,8 @@ import { type DnsFixture, startDnsFixture } from './dns-fixture.ts';
 
 const NOW_MS = 1_000_000;
 
-const network = (name: string, allow: string, ranges: readonly string[], endsAtMs = 0) =>
-  makeGrant(name, allow, { proof: { kind: 'network', ranges }, endsAtMs });
+const network = (name: string, allow: string, ranges: readonly string[], expiresAtMs = 0) =>
+  makeGrant(name, allow, { credential: { kind: 'network', ranges }, expiresAtMs });
 
 describe('the longest matching prefix wins on every API', () => {
   const { send, registry } = fixtureOf({});

@@ -118,7 +118,9 @@ describe('the command level', () => {
 
   test('a DNS-only grant is rejected until the level is 10', async () => {
     const { cluster } = await withOldNode();
-    const body = makeGrant('office', 'dns:*', { proof: { kind: 'network', ranges: ['::/0'] } });
+    const body = makeGrant('office', 'dns:*', {
+      credential: { kind: 'network', ranges: ['::/0'] },
+    });
     expect(await submit(cluster, 'n1', body)).toMatch(/needs commands of level 10, .*n3 runs/);
     cluster.legacyNodes.delete('n3');
     await restart(cluster, 'n3');

@@ -14,7 +14,7 @@ const change = (name: string, allow: string): CommandBody => ({
   kind: 'changeGrant',
   name,
   rules: parseRules('allow', [allow]),
-  endsAtMs: undefined,
+  expiresAtMs: undefined,
 });
 const revoke = (name: string): CommandBody => ({ kind: 'revokeGrant', name });
 const at = (level: number): Session => sessionOf({}, undefined, level);

@@ -29,7 +29,7 @@ describe('access control', () => {
     }
     expect(session.apply(bootstrapGrant).result).toMatchObject({
       kind: 'notGranted',
-      why: 'closed',
+      why: 'alreadyBootstrapped',
     });
   });
 
@@ -42,26 +42,28 @@ describe('access control', () => {
   test('replacing a lost bootstrap token invalidates the old one', () => {
     const { apply, registry, send } = fixtureOf({});
     const lost = registry.grants.byName('bootstrap')?.number;
-    const proof = { kind: 'token', digest: 'another' } as const;
-    expect(apply({ ...bootstrapGrant, proof, purpose: 'rebootstrap' }).result.kind).toBe('granted');
+    const credential = { kind: 'token', digest: 'another' } as const;
+    expect(apply({ ...bootstrapGrant, credential, purpose: 'rebootstrap' }).result.kind).toBe(
+      'granted',
+    );
     expect(registry.grants.byDigest('digest of bootstrap')).toBeUndefined();
     expect(registry.grants.byNumber(lost ?? NONE)).toBeUndefined();
     expect(apply(at('a', 'web'), { grant: lost ?? NONE }).result.kind).toBe('unknownCaller');
     expect(send('bootstrap', at('a', 'web')).kind).toBe('registered');
   });
 
-  test('a retry replaces the proof that the client never received', () => {
+  test('a retry replaces the credential that the client never received', () => {
     const { send, registry } = fixtureOf({});
     const made = makeGrant('ci', 'read:*', { requestId: 'r' });
     send('bootstrap', made);
-    const proof = { kind: 'token', digest: 'second' } as const;
-    expect(send('bootstrap', { ...made, proof }).kind).toBe('granted');
+    const credential = { kind: 'token', digest: 'second' } as const;
+    expect(send('bootstrap', { ...made, credential }).kind).toBe('granted');
     expect(registry.grants.byDigest('second')?.name).toBe('ci');
     expect(registry.grants.byDigest('digest of ci')).toBeUndefined();
     const other = { ...made, requestId: 'other' };
     expect(send('bootstrap', other)).toMatchObject({ kind: 'notGranted', why: 'taken' });
     // The name of an expired grant can be reused.
-    const expired = makeGrant('old', 'read:*', { endsAtMs: 1000 });
+    const expired = makeGrant('old', 'read:*', { expiresAtMs: 1000 });
     send('bootstrap', expired);
     const again = makeGrant('old', 'read:*');
     expect(send('bootstrap', again, { unixTimeMs: 999 }).kind).toBe('notGranted');
@@ -72,10 +74,10 @@ describe('access control', () => {
     const { send } = fixtureOf({ some: 'operate:default/* all:other/*', all: 'operate:*' });
     const request: readonly CommandBody[] = [
       makeGrant('x', 'read:*'),
-      { kind: 'changeGrant', name: 'x', rules: undefined, endsAtMs: 5 },
+      { kind: 'changeGrant', name: 'x', rules: undefined, expiresAtMs: 5 },
       { kind: 'revokeGrant', name: 'x' },
     ];
-    const denial = { kind: 'denied', right: 'operate', what: '*' };
+    const denial = { kind: 'denied', permission: 'operate', what: '*' };
     for (const body of request) expect(send('some', body)).toMatchObject(denial);
     expect(request.map((body) => send('all', body).kind)).toEqual([
       'granted',
@@ -86,7 +88,7 @@ describe('access control', () => {
   });
 });
 
-const denied = (right: string, what: string): object => ({ kind: 'denied', right, what });
+const denied = (permission: string, what: string): object => ({ kind: 'denied', permission, what });
 
 const removal = (id: string): CommandBody => inNamespace(deregister(id), 'shop');
 
@@ -169,7 +171,7 @@ describe('a permission', () => {
     const header = as('web');
     const rules = parseRules('allow', ['register:shop/pay']);
     expect(send('web', at('a', 'web', 'shop')).kind).toBe('registered');
-    send('bootstrap', { kind: 'changeGrant', name: 'web', rules, endsAtMs: undefined });
+    send('bootstrap', { kind: 'changeGrant', name: 'web', rules, expiresAtMs: undefined });
     expect(send('web', at('b', 'web', 'shop')).kind).toBe('denied');
     expect(send('web', at('b', 'pay', 'shop')).kind).toBe('registered');
     send('bootstrap', { kind: 'revokeGrant', name: 'web' });
@@ -224,7 +226,7 @@ describe('request ids', () => {
     const header = { requestId: 'r' };
     const done = send('one', at('a', 'web', 'one'), header);
     const rules = parseRules('allow', ['read:one/*']);
-    send('bootstrap', { kind: 'changeGrant', name: 'one', rules, endsAtMs: undefined });
+    send('bootstrap', { kind: 'changeGrant', name: 'one', rules, expiresAtMs: undefined });
     expect(send('one', at('a', 'web', 'one'), header)).toEqual(done);
     expect(send('one', at('a', 'web', 'one')).kind).toBe('denied');
   });
@@ -233,8 +235,9 @@ describe('request ids', () => {
 test('the list of network grants is rebuilt only when one of them changes', () => {
   const { send, registry } = fixtureOf({ web: 'read:*' });
   const names = (): readonly string[] => registry.grants.networks.map(({ name }) => name);
-  const proof = { kind: 'network', ranges: ['10.0.0.0/8'] } as const;
-  for (const name of ['office', 'desk']) send('bootstrap', makeGrant(name, 'read:*', { proof }));
+  const credential = { kind: 'network', ranges: ['10.0.0.0/8'] } as const;
+  for (const name of ['office', 'desk'])
+    send('bootstrap', makeGrant(name, 'read:*', { credential }));
   const before = registry.grants.networks;
   expect(names()).toEqual(['desk', 'office']);
   send('bootstrap', makeGrant('ci', 'read:*'));
@@ -252,11 +255,11 @@ test('grants survive a restart and are part of the state hash', () => {
   const fixture = fixtureOf({ web: 'register:shop/web', gone: 'read:*' });
   fixture.send(
     'bootstrap',
-    makeGrant('net', 'read:*', { proof: { kind: 'network', ranges: ['10.0.0.0/8'] } }),
+    makeGrant('net', 'read:*', { credential: { kind: 'network', ranges: ['10.0.0.0/8'] } }),
   );
   fixture.send(
     'bootstrap',
-    makeGrant('cert', 'all:*', { proof: { kind: 'certificate' }, endsAtMs: 7 }),
+    makeGrant('cert', 'all:*', { credential: { kind: 'certificate' }, expiresAtMs: 7 }),
   );
   fixture.send('bootstrap', { kind: 'revokeGrant', name: 'gone' });
   const again = sessionOf({}, fixture.image(), LEVEL);

@@ -120,13 +120,17 @@ const longBody: fc.Arbitrary<CommandBody> = fc.oneof(
 const patterns = fc.constantFrom('*', 'web', 'web*');
 const rules = fc.array(
   fc.record({
-    rights: fc.constantFrom<Rule['rights'][]>(['read'], ['register', 'operate'], ['deregister']),
+    permissions: fc.constantFrom<Rule['permissions'][]>(
+      ['read'],
+      ['register', 'operate'],
+      ['deregister'],
+    ),
     namespace: patterns,
     service: patterns,
   }),
   { minLength: 1, maxLength: 3 },
 );
-const proof: fc.Arbitrary<Credential> = fc.oneof(
+const credential: fc.Arbitrary<Credential> = fc.oneof(
   tagged('token', { digest: text }),
   fc.constant({ kind: 'certificate' as const }),
   tagged('network', { ranges: fc.array(text) }),
@@ -134,16 +138,16 @@ const proof: fc.Arbitrary<Credential> = fc.oneof(
 const grantBody: fc.Arbitrary<CommandBody> = fc.oneof(
   tagged('makeGrant', {
     name: text,
-    proof,
+    credential,
     rules,
-    endsAtMs: count,
+    expiresAtMs: count,
     requestId: text,
     purpose: fc.constantFrom('create', 'bootstrap', 'rebootstrap'),
   }),
   tagged('changeGrant', {
     name: text,
     rules: fc.option(rules, { nil: undefined }),
-    endsAtMs: fc.option(count, { nil: undefined }),
+    expiresAtMs: fc.option(count, { nil: undefined }),
   }),
   tagged('revokeGrant', { name: text }),
 );
@@ -177,17 +181,20 @@ const result: fc.Arbitrary<ApplyResult> = fc.oneof(
     ),
     revision: generation,
   }),
-  fc.record({ kind: fc.constantFrom('expired' as const, 'noted'), revision: generation, count }),
+  fc.record({ kind: fc.constantFrom('expired' as const, 'updated'), revision: generation, count }),
   tagged('generationNotCurrent', { revision: generation, current: generation }),
   tagged('tooManyInstances', { revision: generation, limit: count }),
   tagged('revoked', { revision: generation, existed: fc.boolean() }),
-  tagged('notGranted', { revision: generation, why: fc.constantFrom('closed', 'taken', 'full') }),
+  tagged('notGranted', {
+    revision: generation,
+    why: fc.constantFrom('alreadyBootstrapped', 'taken', 'full'),
+  }),
   tagged('denied', {
     revision: generation,
-    right: fc.constantFrom('read', 'register', 'deregister', 'operate'),
+    permission: fc.constantFrom('read', 'register', 'deregister', 'operate'),
     what: text,
   }),
-  tagged('defined', {
+  tagged('definitionWritten', {
     revision: generation,
     version: count,
     status: fc.record({
@@ -201,7 +208,7 @@ const result: fc.Arbitrary<ApplyResult> = fc.oneof(
       updatedBy: text,
     }),
   }),
-  tagged('notDefined', {
+  tagged('definitionRejected', {
     revision: generation,
     why: fc.constantFrom('version', 'exists', 'definitions', 'members', 'capacity'),
     version: count,

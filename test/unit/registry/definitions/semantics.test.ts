@@ -4,7 +4,7 @@ import {
   type ApplyOutcome,
   fingerprintOf,
   MAX_DEFINITIONS,
-  MAX_MEMBERS,
+  MAX_MEMBERS_PER_DEFINITION,
   withLastHeartbeat,
   decodeInstance,
 } from '../../../../src/registry/index.ts';
@@ -245,7 +245,7 @@ describe('failover', () => {
     const { registry, apply } = newSession();
     for (let at = 0; at < 30; at++)
       apply(put(registry, { name: `s${at}`, split: [subset('v1', 0)], failover: ['west'] }));
-    apply(registerBatch(...many(MAX_MEMBERS, west('', 'v1'))));
+    apply(registerBatch(...many(MAX_MEMBERS_PER_DEFINITION, west('', 'v1'))));
     expect(registry.definitions.incomplete()).toHaveLength(10);
   });
 });
@@ -256,7 +256,7 @@ test('a delete with a version removes only that version', () => {
   const remove = (ifVersion: number) =>
     apply({ kind: 'deleteDefinition', namespace: 'default', name: 'web', ifVersion }).result;
   expect(remove(2)).toMatchObject({ why: 'version', version: 1 });
-  expect(remove(1)).toMatchObject({ kind: 'defined', version: 1 });
+  expect(remove(1)).toMatchObject({ kind: 'definitionWritten', version: 1 });
   expect(remove(1)).toMatchObject({ why: 'version', version: 0 });
 });
 
@@ -264,11 +264,14 @@ test('the version increases only with a change, and guards a put', () => {
   const { registry, apply } = newSession();
   const first = put(registry, { failover: ['west'] });
   expect(apply({ ...first, ifVersion: 1 }).result).toMatchObject({ why: 'version', version: 0 });
-  expect(apply({ ...first, ifAbsent: true }).result).toMatchObject({ kind: 'defined', version: 1 });
+  expect(apply({ ...first, ifAbsent: true }).result).toMatchObject({
+    kind: 'definitionWritten',
+    version: 1,
+  });
   expect(apply({ ...first, ifAbsent: true }).result).toMatchObject({ why: 'exists' });
   expect(apply(first).result).toMatchObject({ version: 1 });
   expect(apply({ ...put(registry), ifVersion: 1 }).result).toMatchObject({
-    kind: 'defined',
+    kind: 'definitionWritten',
     version: 2,
   });
   expect(apply({ ...first, ifVersion: 1 }).result).toMatchObject({ why: 'version', version: 2 });
@@ -279,8 +282,8 @@ test('the version increases only with a change, and guards a put', () => {
 describe('limits', () => {
   test('reject a put, which then changes nothing', () => {
     const { registry, apply } = newSession();
-    apply(registerBatch(...many(MAX_MEMBERS, label('x'))));
-    const fitting = MEMBER_LIMIT / MAX_MEMBERS;
+    apply(registerBatch(...many(MAX_MEMBERS_PER_DEFINITION, label('x'))));
+    const fitting = MEMBER_LIMIT / MAX_MEMBERS_PER_DEFINITION;
     for (let at = 0; at < fitting; at++) apply(put(registry, { name: `s${at}`, selector }));
     const { hash } = registry.meta();
     expect(apply(put(registry, { selector })).result).toMatchObject({ why: 'capacity' });
@@ -310,7 +313,7 @@ describe('limits', () => {
 
   test('reject a put whose scan stopped at the limit, even if an instance has left since', () => {
     const { registry, apply } = newSession();
-    apply(registerBatch(...many(MAX_MEMBERS + 2, label('x'))));
+    apply(registerBatch(...many(MAX_MEMBERS_PER_DEFINITION + 2, label('x'))));
     const command = put(registry, { selector });
     apply(deregister('i0'));
     expect(apply(command).result).toMatchObject({ why: 'members' });
@@ -332,7 +335,7 @@ describe('limits', () => {
   test('leave a registration without a copy, and report that until the next put', () => {
     const { registry, apply } = newSession();
     apply(put(registry, { selector }));
-    apply(registerBatch(...many(MAX_MEMBERS, label('x'))));
+    apply(registerBatch(...many(MAX_MEMBERS_PER_DEFINITION, label('x'))));
     expect(registry.definitions.incomplete()).toEqual([]);
     expect(changesOf(apply(register(label('x'))))).toEqual(['healthy a']);
     apply(deregister('i0'));
