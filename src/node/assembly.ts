@@ -66,8 +66,8 @@ export function assemble(options: NodeOptions): NodeParts {
 }
 
 /**
- * The methods of higher-layer components that lower layers call. No constructor may make these
- * calls.
+ * The methods of higher-layer components that lower layers call. Constructors must not call them,
+ * because the node is not fully built yet.
  */
 interface Upcalls {
   readonly reads: Pick<Reads, 'refresh'>;
@@ -119,7 +119,7 @@ function upcalls(node: () => NodeParts): Upcalls {
   };
 }
 
-/** The Raft handle, the peers, and the paths into and out of the log. */
+/** The Raft handle, the peers, proposals, reads, and applying committed entries. */
 function withConsensus(environment: Environment, up: Upcalls) {
   const core = new RaftHandle({ ...environment, loop: up.loop });
   const membership = new MembershipView(environment.self, environment.logStore.image);
@@ -152,7 +152,7 @@ function withConsensus(environment: Environment, up: Upcalls) {
   };
 }
 
-/** Leases, watches, drains, health checks, and what the leader maintains in the background. */
+/** Leases, watches, drains, health checks, and the leader's background tasks. */
 function withServices(base: ReturnType<typeof withConsensus>) {
   const leases = new Leases(base);
   const router = new HeartbeatRouter({ ...base, leases });
@@ -230,7 +230,8 @@ function componentOrder(node: ReturnType<typeof withRequests>): readonly Compone
     node.writes,
     {
       needsRaft: true,
-      // The process may also have been paused between the timer and this iteration.
+      // Leases get `accountedMs` instead of the current time, because the process may have been
+      // paused between the timer firing and this iteration.
       tick: (_nowMs, accountedMs) => leases.tick(accountedMs),
       onStepDown: () => leases.stepDown(),
     },

@@ -62,8 +62,8 @@ export function createFatalHandler(
 }
 
 /**
- * The text of the disk failure marker, a file that makes the next start verify all data. Corruption
- * detected by a hash has no `cause`.
+ * The text of the disk failure marker, a file that makes the next start verify all data. `cause` is
+ * undefined if a hash mismatch revealed the corruption.
  */
 export const markerText = (reason: string, cause: unknown): string =>
   cause === undefined || messageOf(cause) === reason ? reason : `${reason}: ${messageOf(cause)}`;

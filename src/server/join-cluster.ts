@@ -10,7 +10,7 @@ import type { NodeTls } from '../net/tls/acceptor.ts';
 import type { TlsFiles } from '../net/tls/tls-files.ts';
 import { systemRuntime } from './system-clock.ts';
 
-/** Timeout of one request; the node retries. */
+/** The timeout of one AddMember request. The node retries after a timeout. */
 const REQUEST_MS = 5000;
 
 /**

@@ -51,7 +51,7 @@ interface Binding {
   release(): Promise<void>;
 }
 
-/** Attempts to find a port that is free for both TCP and UDP. */
+/** The maximum number of attempts to find a port that is free for both TCP and UDP. */
 const MAX_ATTEMPTS = 20;
 
 async function bind(spec: ListenSpec, conflict = ''): Promise<Binding> {

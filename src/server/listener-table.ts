@@ -20,13 +20,16 @@ export interface ListenerContext extends HandlerContext, Omit<ListenerOptions, '
 export interface ListenerRow {
   /** The listen address. Undefined disables the listener. */
   listen(config: NodeConfig): Address | undefined;
-  /** Default: the listen address. */
+  /** The address that other nodes and clients are given. Default: the listen address. */
   advertise?(config: NodeConfig): string | undefined;
   /** The port is also needed for UDP. */
   readonly udp?: true;
   /** The listener accepts no writes and serves only data that any client may read. */
   readonly readOnly?: true;
-  /** Opens before the others, so that health checks report a ready node only once it listens. */
+  /**
+   * The listener opens before the others, so that it is already serving when their health endpoints
+   * report the node as ready.
+   */
   readonly opensFirst?: true;
   /** Imports the listener's code and resolves with its factory. */
   load?(config: NodeConfig): Promise<ListenerFactory>;

@@ -49,7 +49,10 @@ const tlsEvents = (config: NodeConfig, log: Logger): TlsEvents => ({
     ),
 });
 
-/** Logged at every start, because nothing else reveals the risk. */
+/**
+ * Warns about non-loopback listeners that accept plaintext. The warning is logged at every start,
+ * because nothing else reveals the risk.
+ */
 export function warnOfPlaintextListeners(
   endpoints: Endpoints,
   { tls, tlsMode }: NodeConfig,

@@ -1,4 +1,5 @@
-// SIGHUP, which certificate renewal hooks and logrotate send: the node reloads and keeps running.
+// Handles SIGHUP, which certificate renewal hooks and logrotate send. The node reloads its TLS
+// files and keeps running.
 import { isDeepStrictEqual } from 'node:util';
 import type { NodeConfig } from '../config/load-config.ts';
 import { messageOf } from '../lib/errors.ts';

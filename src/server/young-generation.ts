@@ -10,7 +10,7 @@ const POLL_INTERVAL_MS = 5000;
  * collects often enough and needs the space.
  */
 const IDLE_UTILIZATION = 0.1;
-/** An idle node needs less than this. */
+/** No collection is forced up to this size, which is more than an idle node needs. */
 const IDLE_YOUNG_BYTES = 4 << 20;
 
 export function youngGenerationBytes(): number {

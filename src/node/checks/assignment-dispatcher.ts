@@ -66,8 +66,8 @@ export class AssignmentDispatcher {
   }
 
   /**
-   * Whether the node's result counts: it must own the instance, and have probed it under the
-   * current assignment. `instance` is the result of `instanceHash`.
+   * Whether a check result from `node` is accepted: the node must own the instance, and have probed
+   * it under the current assignment. `instance` is the result of `instanceHash`.
    */
   isOwner(node: NodeId, spec: Pick<AssignmentSpec, 'term' | 'number'>, instance: number): boolean {
     const assignment: Assignment | undefined = this.#leases?.table.assignment;

@@ -23,7 +23,9 @@ export class AssignmentLeases {
   readonly #notBeforeMs: number;
   #assignment: Assignment | undefined;
 
-  /** Covers one leadership term, which begins at `nowMs`. */
+  /**
+   * The leader creates a new table for each term. `nowMs` is the time at which it began to lead.
+   */
   constructor(term: number, nowMs: number) {
     this.#term = term;
     this.#notBeforeMs = nowMs + ASSIGNMENT_LEASE_MS;

@@ -9,8 +9,8 @@ export interface AssignmentSpec {
   readonly number: number;
   readonly checkers: readonly NodeId[];
   /**
-   * No checker can reach any instance. Their results count anyway, because no other node could do
-   * better.
+   * True if no checker can reach any instance. The checkers' results count anyway, because no other
+   * node could do better.
    */
   readonly allPartitioned: boolean;
 }

@@ -1,6 +1,6 @@
 // Records check results in the Raft log (`verdict` commands). Members send results to the leader,
-// which proposes a result only if its sender currently owns the instance in the check assignment. A
-// lost result is produced again by the probe a second later.
+// which proposes a result only if its sender currently owns the instance in the check assignment.
+// Lost results are not resent, because the next probe produces the same result a second later.
 import type { NodeId } from '../../lib/ids.ts';
 import type { CheckResults } from '../../ports/peer-protocol.ts';
 import type { CheckResultItem } from '../../registry/index.ts';
@@ -67,7 +67,7 @@ export class CheckResultQueue {
   #sendToLeader(nowMs: number): void {
     const { self, core, outbox } = this.#node;
     const assignment = this.#dispatcher.current.at(nowMs);
-    // Results from another assignment would be rejected.
+    // Drop results from an earlier assignment, which the leader would reject.
     const items = this.#results
       .filter((result) => result.assignment === assignment)
       .map((result) => this.#item(result));

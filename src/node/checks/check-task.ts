@@ -12,7 +12,7 @@ export interface CheckedInstance {
   readonly hash: number;
   /** How long the checks must fail before the instance is removed; 0 means never. */
   deregisterAfterMs: number;
-  /** The time that the checks need to detect that the instance has recovered. */
+  /** The longest time that the checks need to detect and record that the instance has recovered. */
   readonly recoveryMs: number;
 }
 
@@ -21,7 +21,7 @@ export interface CheckTask {
   readonly check: HealthCheck;
   /** Determines the offset within each interval at which the check is due. */
   readonly jitterHash: number;
-  /** The slot in the schedule. */
+  /** The task's slot number in `CheckSchedule`. */
   readonly slot: number;
   /** When the check was last due; initially, when it was registered. */
   dueMs: number;

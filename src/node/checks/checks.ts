@@ -50,7 +50,7 @@ interface Context extends Pick<Environment, 'options' | 'clock' | 'log' | 'self'
  */
 const MAX_SCANNED = 2000;
 const MAX_DECODED = 100;
-/** A node whose oldest queued check is this overdue cannot keep up. */
+/** If the oldest queued check is overdue by more than this, the node reports that it is behind. */
 const BEHIND_MS = 5000;
 /** How long the result of `areOnLoopback` is cached. */
 const LOOPBACK_CACHE_MS = 1000;
@@ -70,12 +70,12 @@ export class Checks implements Component {
   readonly #runner: ProbeRunner;
   readonly #results: CheckResultQueue;
   readonly #removals: Removals;
-  /** By namespace and id. */
+  /** The instances that have checks, by `namespace/id`. */
   readonly #entries = new Map<string, Entry>();
   /** Iterator for the initial scan of existing records. Undefined until the scan starts. */
   #scan: Iterator<InstanceRecord> | undefined;
   #isScanned = false;
-  /** Counts added and removed instances. */
+  /** Incremented whenever an instance is added or removed, which invalidates `#countCache`. */
   #changeCount = 0;
   #countCache = { assignment: undefined as Assignment | undefined, changes: 0, owned: 0 };
   /** The cached result of `areOnLoopback`. */

@@ -12,8 +12,8 @@ type Context = Pick<Environment, 'clock' | 'log'>;
 
 const WITNESSES = 5;
 /**
- * With fewer witnesses, a failure is attributed to the host. A single witness proves nothing,
- * because it may be down too.
+ * If fewer witnesses than this are available, a failure is attributed to the host. A single witness
+ * proves nothing, because it may be down too.
  */
 const MIN_WITNESSES = 2;
 /** The number of checks scanned to find witnesses. */

@@ -9,7 +9,7 @@ export class HeldAssignment {
 
   /** Accepts the lease granted for the report sent at `reportedMs`. */
   accept(spec: AssignmentSpec, reportedMs: number, nowMs: number): void {
-    // The lease is for a report from before a restart, when the clock had another origin.
+    // A report time in the future is from before a restart, which reset the monotonic clock.
     if (reportedMs > nowMs) return;
     const known = this.#assignment?.spec;
     if (known !== undefined && isBefore(spec, known)) return;

@@ -50,7 +50,8 @@ const STARTS_PER_TICK = 10;
 const LATE_MS = 1000;
 /**
  * After a reassignment, the new owner runs the checks that were due within this time, because the
- * previous owner may have missed them. Longer than it takes to detect that an owner has left.
+ * previous owner may have missed them. The window is longer than it takes to detect that an owner
+ * has left.
  */
 const MISSED_WINDOW_MS = 2000;
 
@@ -154,8 +155,8 @@ export class ProbeRunner {
     let started = 0;
     for (const task of this.#waiting) {
       if (started === STARTS_PER_TICK || this.#inFlight === MAX_IN_FLIGHT) return;
-      // The previous probe has taken longer than an interval, which means that this process is
-      // lagging.
+      // Leave the check queued while its previous probe is still running. A probe outlasts the
+      // interval only if this process is lagging.
       if (task.inFlight) continue;
       this.#waiting.delete(task);
       if (assignment === undefined || !this.#isOwned(task)) continue;

@@ -36,13 +36,14 @@ export class Removals {
   /** The total time for which this node was running and instances were being probed. */
   #activeMs = 0;
   #lastTickMs: number | undefined;
-  /** When a check assignment was last in effect. */
+  /** The last time at which a check assignment was in effect. */
   #assignedMs = Number.NEGATIVE_INFINITY;
   /** The start of the current period in which instances can be probed, on the `#activeMs` clock. */
   #probedFromMs = 0;
   #nextPollMs = Number.NEGATIVE_INFINITY;
-  /** The term of the proposal in flight, and the generations that it removes. */
+  /** The term of the removal proposal in flight, if there is one. */
   #proposedTerm: number | undefined;
+  /** The instances that the proposal in flight removes, each with its generation. */
   #removing: ReadonlyMap<CheckedInstance, Revision> = new Map();
 
   constructor(node: Context) {

@@ -20,15 +20,15 @@ interface Context extends Pick<Environment, 'self'> {
 /** The frame type number of the report (docs/internals/protocol.md). */
 const DISK_REPORT = 13;
 /**
- * Reports are resent in case they were lost. A shortage is resent more often, because a node
- * without a report is assumed to have space.
+ * Reports are resent in case they were lost. A report of low space is resent more often, because a
+ * node without a report is assumed to have space.
  */
 const SHORTAGE_RESEND_MS = 1000;
 const RESEND_MS = 10_000;
 
 export class DiskSpaceReports implements Component {
   readonly #node: Context;
-  /** Members whose latest report was a shortage. */
+  /** Members that last reported being low on disk space. */
   readonly #lowOnSpace = new Set<NodeId>();
   #reportedMs = Number.NEGATIVE_INFINITY;
   #reportedLow = false;

@@ -37,7 +37,10 @@ interface PendingDrain {
 /** The frame number of a drain request (docs/internals/protocol.md). */
 const DRAIN_REQUEST_FRAME = 14;
 const POLL_MS = 50;
-/** Resend interval. A request or response may be lost, and a restarted node has forgotten both. */
+/**
+ * Requests are resent because a request or its response may be lost, and because a restarted node
+ * forgets the requests that it had received.
+ */
 const RESEND_MS = 500;
 const MAX_WAITING = 10_000;
 const RETRY_AFTER_MS = 1000;
@@ -126,7 +129,7 @@ export class Barrier implements DrainBarrier, Component {
     if (this.#pendingCount(drain) === 0) this.#finish(drain);
   }
 
-  /** A drain is waiting for a response or a timeout. */
+  /** Whether a drain is waiting for a response or a timeout. */
   get busy(): boolean {
     return this.#waiting.size > 0;
   }
@@ -135,7 +138,7 @@ export class Barrier implements DrainBarrier, Component {
     if (nowMs < this.#nextPollMs) return;
     this.#nextPollMs = nowMs + POLL_MS;
     for (const drain of this.#waiting.values()) {
-      // The last pending member may have been removed.
+      // The count also drops to 0 if the last member with pending watchers leaves the cluster.
       if (nowMs >= drain.untilMs || this.#pendingCount(drain) === 0) this.#finish(drain);
       else if (nowMs >= drain.resendAtMs) this.#queryAll(drain);
     }
@@ -160,13 +163,15 @@ export class Barrier implements DrainBarrier, Component {
   #queryAll(drain: PendingDrain): void {
     const nowMs = this.#node.clock.now();
     drain.resendAtMs = nowMs + RESEND_MS;
-    // The write may have used up the whole timeout. Each member then still reports its count once.
+    // Ask for at least 1 ms, so that each member reports its count once even if the write used up
+    // the whole timeout.
     const forMs = Math.max(1, Math.ceil(drain.untilMs - nowMs));
     for (const member of this.#members()) this.#query(drain, member, forMs);
   }
 
   /**
-   * Requests the member's count of pending watchers for the next `forMs`; 0 cancels the request.
+   * Asks the member to keep reporting its count of pending watchers for the next `forMs`. A `forMs`
+   * of 0 cancels the request.
    */
   #query({ id, target }: PendingDrain, member: NodeId, forMs: number): void {
     const { self, pendingWatchers, outbox } = this.#node;

@@ -9,10 +9,13 @@ import { buildHistory, type InstanceHistory, type InstanceName } from './instanc
 const coversNamespace = (selector: Selector, namespace: string): boolean =>
   selector.namespace === '*' || selector.namespace === namespace;
 
-/** Cached, because every pending drain checks the same report of a watcher. */
+/**
+ * Caches `originalsOf`, because every pending drain checks the same set of in-use ids that a
+ * watcher reported.
+ */
 const originals = new WeakMap<ReadonlySet<string>, ReadonlySet<string>>();
 
-/** The originals of the copies among the ids. */
+/** For each copy id in `ids`, returns the id of the instance that it is a copy of. */
 function originalsOf(ids: ReadonlySet<string>): ReadonlySet<string> {
   const found =
     originals.get(ids) ?? new Set([...ids].flatMap((id) => parseCopyId(id)?.originalId ?? []));
@@ -24,7 +27,7 @@ function originalsOf(ids: ReadonlySet<string>): ReadonlySet<string> {
 export class DrainSubject {
   readonly #name: InstanceName;
   readonly #registry: Registry;
-  /** Of the instance, and of each copy that exists or was removed recently. */
+  /** The history of the instance, and of each copy that exists or was removed recently. */
   readonly #histories: readonly InstanceHistory[];
   /** The ring buffer has no record of copies that were removed at or before this revision. */
   readonly #evictedUpTo: number;
@@ -68,7 +71,7 @@ export class DrainSubject {
    */
   isInUse(inUse: ReadonlySet<string>, selector: Selector): boolean {
     const { namespace, instanceId } = this.#name;
-    // The id of a copy names its service, so it needs no history.
+    // A copy's id contains the id of its original, so the match needs no history.
     if (originalsOf(inUse).has(instanceId) && coversNamespace(selector, namespace)) return true;
     const isNamed = inUse.has(instanceId) || inUse.has(ALL_IN_USE);
     return isNamed && this.#histories.some((history) => history.mayMatch(selector));

@@ -96,7 +96,8 @@ export function buildHistory(
   let at: Revision | undefined = revision;
   if (change === undefined) {
     at = record?.revision ?? changes.removedAt(name.namespace, name.instanceId);
-    // Unknown instance: it is absent from every state that the recent changes can rebuild.
+    // The instance does not exist and was not removed recently, so it can only have existed in
+    // states older than the ring buffer.
     if (at === undefined)
       return new InstanceHistory(name, [], Math.min(changes.evictedRevision, revision));
     // Skip changes after the revision.

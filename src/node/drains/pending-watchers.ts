@@ -1,6 +1,7 @@
 // Counts this node's watchers that may still consider an instance healthy as of a revision. Reports
 // the count once the node has applied that revision, and again when the count drops to zero or
-// rises from zero.
+// rises from zero. A "holder" (holders.ts) is a watcher or a cache that may still act on an old
+// state.
 import type { Revision } from '../../lib/ids.ts';
 import type { StateHolder, StateHolders } from '../watches/holders.ts';
 import { DrainSubject } from './drain-subject.ts';
@@ -28,7 +29,10 @@ interface PendingQuery {
   readonly untilMs: number;
   readonly report: (pending: number) => void;
   subject: DrainSubject | undefined;
-  /** The watchers that were pending at their last check. Checked from the end. */
+  /**
+   * The watchers that were pending at their last check. They are rechecked from the end of the
+   * array.
+   */
   pending: StateHolder[];
   /** The last count reported. */
   reported: number | undefined;
@@ -55,7 +59,7 @@ export class PendingWatchers implements Component {
     node.holders.listen(this);
   }
 
-  /** `key` identifies the request. A repeated request is answered again. */
+  /** `key` identifies the request. If a request is resent, its count is reported again. */
   query(key: string, query: DrainQuery, report: (pending: number) => void): void {
     const before = this.#requests.get(key);
     this.#requests.delete(key);
@@ -74,7 +78,7 @@ export class PendingWatchers implements Component {
     this.#node.clock.defer(() => this.#checkAll());
   }
 
-  /** A drain on this or another node is waiting for this node's watchers. */
+  /** Whether a drain on this or another node is waiting for this node's watchers. */
   get busy(): boolean {
     return this.#requests.size > 0;
   }
@@ -91,8 +95,8 @@ export class PendingWatchers implements Component {
     let checks = 0;
     for (const request of this.#requests.values()) {
       checks += this.#check(request);
-      // Continue in the next iteration of the event loop. It starts over, but a request that was
-      // already answered costs only one check.
+      // Continue in the next iteration of the event loop. The scan then starts from the first
+      // request, but a request whose count was already reported costs only one check.
       if (checks > MAX_CHECKS) return this.changed();
     }
   }
@@ -112,7 +116,8 @@ export class PendingWatchers implements Component {
       this.#report(request);
       return before;
     }
-    // While one holder is pending, the others need no check.
+    // Later reports only say when the count reaches zero, so stop at the first holder that is still
+    // pending.
     const { pending } = request;
     while (pending.length > 0 && !this.#isPending(request, pending.at(-1))) pending.pop();
     if (pending.length === 0 && reported > 0) this.#report(request);

@@ -230,7 +230,8 @@ export class History {
       const value = cached ?? unwritten.get(key) ?? read.get(key);
       const actual = value && hashRecord(key, value);
       if (value === undefined || actual?.a !== hash.a || actual.b !== hash.b) {
-        // A snapshot is about to replace the state. Detecting corruption is left to the scrub.
+        // A missing or different block means that a snapshot is about to replace the state. If the
+        // cause is corruption instead, the scrub detects it.
         if (registry.journal.block(first) === undefined) return;
         throw new RegistryError('behind', 'the journal on disk is lagging: retry');
       }
@@ -244,7 +245,10 @@ export class History {
 const keyOf = ({ namespace, instanceId }: Pick<InstanceRecord, 'namespace' | 'instanceId'>) =>
   `${namespace}/${instanceId}`;
 
-/** `firstChanges` has each instance's first change after the revision. */
+/**
+ * Builds the overlay that undoes all changes after a revision. `firstChanges` has each instance's
+ * first change after the revision.
+ */
 function* buildOverlay(
   registry: Pick<Registry, 'get'>,
   firstChanges: ReadonlyMap<string, JournalEntry>,

@@ -1,8 +1,8 @@
-// Maps journal positions to service names, for access control. The in-memory index uses hashes of
-// full names, which cannot match a prefix and do not exist for an instance that moved between
-// services. If a restricted client's view has a prefix or the journal has such a move, the node
-// scans all changes once, regardless of the query. A query then never reads changes hidden from its
-// client, which avoids a timing side channel.
+// Maps journal positions to service names, for access control. The in-memory index stores a hash of
+// each change's service name. A hash cannot be matched against a prefix, and a change that moved an
+// instance between services has none. If a restricted client's view has a prefix or the journal has
+// such a move, the node scans all changes once, regardless of the query. A query then never reads
+// changes hidden from its client, which avoids a timing side channel.
 import {
   BLOCK_CHANGES,
   type Hash64,
@@ -24,7 +24,7 @@ interface Services {
 /** Blocks scanned per event loop iteration, which keeps each to a few milliseconds. */
 const BLOCKS_PER_STEP = 8;
 
-/** Whether the pattern is a prefix, which a hash cannot match. */
+/** Whether the pattern is a prefix such as `web-*`, which a hash cannot match. */
 const isPrefix = (pattern: string): boolean => pattern.length > 1 && pattern.endsWith('*');
 
 export class JournalServices {

@@ -17,7 +17,8 @@ interface Context extends Pick<Environment, 'clock' | 'registry' | 'options' | '
 const WINDOW_MS = 30_000;
 /**
  * The fraction of the cluster, and of a service, that may be removed immediately within the window.
- * Below the `_MIN` thresholds the brake never engages.
+ * The cluster limit applies only from `CLUSTER_MIN` expiries on, and the service limit only to
+ * services with at least `SERVICE_MIN` instances.
  */
 const CLUSTER_FRACTION = 0.15;
 const CLUSTER_MIN = 10;
@@ -41,7 +42,7 @@ interface HeldService {
   count: number;
 }
 
-/** The brake's state for one leadership. */
+/** The brake's state while this node leads in one term. */
 export class ExpiryBrake {
   readonly #node: Context;
   /** Recent immediate expiries, and recent removals for any reason. */
@@ -78,7 +79,8 @@ export class ExpiryBrake {
   }
 
   /**
-   * Reverts the count of an immediate removal that did not happen. The instance is checked again.
+   * Undoes the count that `holdUntil` made for an immediate removal whose entry was not applied.
+   * The instance is counted again if it is still overdue.
    */
   undoExpiry(record: InstanceRecord): void {
     if (hasMissedTtl(record)) return;
@@ -103,7 +105,7 @@ export class ExpiryBrake {
     this.#countHeld(before, -1);
   }
 
-  /** undefined if no instance is held. */
+  /** A summary of the held instances, or undefined if there are none. */
   get held(): HeldInstances | undefined {
     if (this.#heldCount === 0) return undefined;
     const { clock, registryTime } = this.#node;

@@ -1,8 +1,8 @@
 // Handles heartbeat calls on the leader. A call carries one beat (lease renewal) per instance. Each
 // is acknowledged only after a quorum round that began after it arrived (ARCHITECTURE.md, lease
 // rule 1). At low rates every call gets a round immediately. At higher rates calls share rounds,
-// down to one per 100 ms, because rounds dominate the cost and heartbeat latency does not matter. A
-// call for an instance with a proposed expiry waits for the outcome (rule 3).
+// which start up to 100 ms apart, because rounds dominate the cost and heartbeat latency does not
+// matter. A call for an instance with a proposed expiry waits for the outcome (rule 3).
 import type { LeaseHandle, LeaseSlots } from './lease-slots.ts';
 import type { LeaseTime } from './lease-time.ts';
 import { RecentCounts } from './recent-counts.ts';
@@ -34,7 +34,7 @@ interface LeaseAccess {
 
 interface Call {
   readonly beats: readonly Beat[];
-  /** The lease of each beat on arrival; NONE if there was none to renew. */
+  /** For each beat, the handle of the lease that it renewed on arrival, or NONE. */
   readonly handles: Float64Array;
   /** Lease time and Unix time of the arrival. */
   readonly arrivedMs: number;
@@ -45,7 +45,9 @@ interface Call {
 }
 
 const NONE: LeaseHandle = -1;
-/** Maximum batching interval between round starts. Small compared with the minimum TTL of 2 s. */
+/**
+ * Maximum batching interval between round starts. It is small compared with the minimum TTL of 2 s.
+ */
 const ROUND_GAP_MS = 100;
 /** Up to this many calls per second, rounds start without delay. */
 const BATCHING_RATE = 20;
@@ -112,7 +114,7 @@ export class HeartbeatRounds {
     if (this.#arriving.length === 1) this.#scheduleRound();
   }
 
-  /** Answers the calls that were waiting for a proposal's outcome. */
+  /** Completes the calls that were waiting for a proposal's outcome. */
   release(): void {
     for (const call of this.#undecided) this.#settle(call);
   }
@@ -141,7 +143,10 @@ export class HeartbeatRounds {
     else clock.defer(begin);
   }
 
-  /** Grows gradually above BATCHING_RATE, so that one extra call does not incur the full delay. */
+  /**
+   * The minimum time between round starts. It grows gradually above BATCHING_RATE, so that one
+   * extra call does not incur the full delay.
+   */
   #gapMs(): number {
     const excess = this.#recentCalls.total(this.#node.clock.now()) - BATCHING_RATE;
     return ROUND_GAP_MS * Math.min(1, Math.max(0, excess / BATCHING_RATE));
@@ -224,7 +229,10 @@ export class HeartbeatRounds {
     return this.#slots.handle(slot);
   }
 
-  /** An instance that the sender may not renew is reported as unknown. */
+  /**
+   * Returns the instance's lease slot. Returns undefined if there is none or the client lacks
+   * permission to renew it; both cases are reported as `unknown`.
+   */
   #find({ namespace, instanceId, grant }: Beat): number | undefined {
     const slot = this.#findSlot(namespace, instanceId);
     if (slot === undefined) return undefined;

@@ -144,7 +144,8 @@ export class HeartbeatRouter implements Component {
 
   onLeaderChange({ leader, isNew }: LeaderChange): void {
     if (leader === undefined) return;
-    // A leader that was only briefly unreachable still has what it was sent, and will respond.
+    // Resend only to a different leader. One that was only briefly unreachable still has the frames
+    // that it received, and will respond.
     if (isNew) this.requeue();
     this.flush();
   }

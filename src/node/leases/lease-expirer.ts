@@ -17,7 +17,7 @@ import type { LeaseWheel } from './lease-wheel.ts';
 import type { HeartbeatRounds } from './heartbeat-rounds.ts';
 import type { ExpiryBrake } from './expiry-brake.ts';
 
-/** The lease state of one leadership. */
+/** The lease state that exists while this node leads in one term. */
 export interface LeaseState {
   readonly time: LeaseTime;
   readonly slots: LeaseSlots;
@@ -57,8 +57,8 @@ const MAX_ITEMS_PER_ENTRY = 1000;
 const MAX_ENTRIES_IN_FLIGHT = 4;
 
 /**
- * Proposes expiries while this node leads in one term. Call `stop` when it steps down. Each list
- * element is a lease, so the size of the lease table bounds the lists.
+ * Proposes expiries while this node leads in one term. Call `stop` when it steps down. Its queues
+ * hold leases, so the size of the lease table bounds them.
  */
 export class LeaseExpirer {
   readonly #node: Context;
@@ -104,7 +104,7 @@ export class LeaseExpirer {
     return this.#suspects.length > 0 || this.#confirmed.length > 0;
   }
 
-  /** Proposes confirmed expiries and starts a round for new suspects. */
+  /** Proposes confirmed expiries and starts a quorum round for newly overdue leases. */
   tick(): void {
     if (this.#confirmed.length > 0) this.#propose();
     if (this.#suspects.length === 0 || this.#roundInFlight) return;
@@ -166,7 +166,8 @@ export class LeaseExpirer {
   }
 
   /**
-   * Takes one entry's worth of confirmed leases whose `logEnd` is applied. They are in round order.
+   * Takes up to one entry's worth of confirmed leases whose `logEnd` is applied. The list is
+   * ordered by round, so these leases are at its start.
    */
   #takeConfirmed(): readonly OverdueLease[] {
     const { index } = this.#node.applier;

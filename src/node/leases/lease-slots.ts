@@ -24,7 +24,7 @@ export class LeaseSlots {
   #undecided: Uint8Array;
   readonly #records: (InstanceRecord | undefined)[] = [];
   readonly #free: number[] = [];
-  // By namespace, then id: no key is built per heartbeat.
+  // Slots by namespace, then by id. Nested maps avoid building a key string for each heartbeat.
   readonly #slots = new Map<string, Map<string, number>>();
   #size = 0;
 

@@ -50,8 +50,8 @@ export class Leases {
   readonly #time: LeaseTime;
   #current: Leadership | undefined;
   /**
-   * Some instances have no lease yet. Nothing expires meanwhile, because the brake needs to count
-   * them all.
+   * True while a new leader is still granting leases to the existing instances. Nothing expires
+   * meanwhile, because the brake needs to count them all.
    */
   #isGranting = false;
 
@@ -77,8 +77,8 @@ export class Leases {
   }
 
   /**
-   * Instances that change or send a heartbeat meanwhile get their lease at the time of that change
-   * or heartbeat.
+   * Grants a lease to every existing instance, in steps. Instances that change or send a heartbeat
+   * meanwhile get their lease at the time of that change or heartbeat.
    */
   *#grantAll(leadership: Leadership, startMs: number): Steps<void> {
     let fromMs = startMs;

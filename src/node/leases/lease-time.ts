@@ -17,8 +17,8 @@ const SHORT_PAUSE_MS = 600;
  */
 const AWAKE_MS = 200;
 /**
- * A node not seen running for longer than this is resuming from a long pause that is about to be
- * reported.
+ * If two clock readings are further apart than this, the process has resumed from a long pause that
+ * the loop has not reported through `pause` yet.
  */
 export const PAUSE_THRESHOLD_MS = SHORT_PAUSE_MS + AWAKE_MS;
 

@@ -82,7 +82,7 @@ export class LeaseWheel {
     while (this.#cursor < target) {
       this.#cursor++;
       const bucket = this.#cursor % this.#buckets;
-      // A visitor can only arm into other buckets, so this loop terminates.
+      // `visit` can only arm slots in other buckets, so this loop terminates.
       for (
         let slot = this.#heads[bucket] ?? NONE;
         slot !== NONE;

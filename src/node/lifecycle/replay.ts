@@ -21,8 +21,8 @@ interface Context extends Pick<Environment, 'logStore' | 'stateStore' | 'lifecyc
 const CHUNK_BYTES = 4 << 20;
 
 /**
- * Resolves with Raft's initial state, or undefined if the node ended meanwhile. Rejects if the log
- * cannot be read.
+ * Resolves with Raft's initial state, or undefined if the node stopped meanwhile. Rejects if the
+ * log cannot be read.
  */
 export async function replay(
   node: Context,
@@ -38,7 +38,8 @@ export async function replay(
       `the state store holds everything up to index ${appliedIndex} and the log ends at ${image.lastIndex}: the log has lost acknowledged entries; restore the whole data directory as it was, or remove this member and join it again with an empty one`,
     );
   }
-  // The stored state is committed, and the log's commit index hint may be older.
+  // Everything in the stored state is committed, even if the commit index saved in the log is
+  // older.
   const { compacted, configurations, runs, lastIndex } = image;
   const committed = logIndex(Math.max(image.hardState.commitIndex, appliedIndex, compacted.index));
   assert(committed <= lastIndex, 'the commit index is within the log');
@@ -64,7 +65,7 @@ export async function replay(
   };
 }
 
-/** Returns false if the node ended meanwhile. */
+/** Applies the entries up to `committed`. Returns false if the node stopped meanwhile. */
 async function applyUpTo(committed: LogIndex, node: Context): Promise<boolean> {
   const { logStore, applier, flusher, lifecycle } = node;
   for await (const chunk of chunks(logStore, applier.index, committed)) {

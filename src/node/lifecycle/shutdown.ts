@@ -69,8 +69,8 @@ export async function shutDown(
 }
 
 /**
- * Resolves once another node leads and has had time for the pending writes, or the transfer times
- * out. Meanwhile, writes queued on this node are forwarded to the new leader.
+ * Resolves once another node leads and has had time to commit the pending writes, or the transfer
+ * times out. Meanwhile, writes queued on this node are forwarded to the new leader.
  */
 function transferLeadership(node: Context, endMs: number): Promise<void> {
   const { core, clock, options } = node;

@@ -12,8 +12,9 @@ interface Context extends Pick<Environment, 'clock'> {
 }
 
 /**
- * Longer than the interval between the leader's messages, so that they wake a follower before its
- * own timer does. Shorter than what leases treat as a pause (leases/lease-time.ts).
+ * The maximum sleep. It is longer than the interval between the leader's messages, so that they
+ * wake a follower before its own timer does, and shorter than the gap that leases treat as a pause
+ * (leases/lease-time.ts).
  */
 const MAX_SLEEP_MS = 700;
 

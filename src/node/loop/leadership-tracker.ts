@@ -26,7 +26,7 @@ const isNewInstance = ({ before }: Change): boolean => before === undefined;
 export class LeadershipTracker {
   readonly #node: Context;
   #leader: NodeId | undefined;
-  /** The last known leader. */
+  /** The last known leader. Unlike `#leader`, it is kept while there is no leader. */
   #lastLeader: NodeId | undefined;
 
   constructor(node: Context) {

@@ -258,8 +258,8 @@ export class PeerDispatcher implements Component {
   }
 
   /**
-   * Returns a function that replies only if the stream has not broken since, because a restarted
-   * peer restarts its request ids.
+   * Returns a function that replies only if the stream has not broken since, because the peer may
+   * have restarted and could mistake the reply for one to a new request.
    */
   #reply(to: NodeId): (frame: PeerFrame) => void {
     const breakCount = this.#breakCount(to);
@@ -328,6 +328,7 @@ export class PeerDispatcher implements Component {
   }
 }
 
+/** Removes the `exhausted` field, for a peer whose version does not support disk reports. */
 function withoutDiskHint(outcome: WriteOutcome): WriteOutcome {
   if (outcome.kind === 'applied') return outcome;
   const { kind, code, message } = outcome;

@@ -109,8 +109,9 @@ export class RaftLoop {
   }
 
   /**
-   * Monotonic time has reached `atMs`. `gapMs` is 0, or how long the process was paused after an
-   * idle sleep of `sleptMs`. Input that arrived meanwhile is stepped first.
+   * Called by the ticker when monotonic time has reached `atMs`. `gapMs` is how long the process
+   * was paused, or 0. `sleptMs` is the length of the idle sleep before that pause. Input that
+   * arrived meanwhile is stepped first.
    */
   elapsed(ticks: number, gapMs: number, atMs: number, sleptMs: number): void {
     if (this.#raft === undefined) return this.#tickBeforeReplay(atMs);
@@ -137,7 +138,7 @@ export class RaftLoop {
     this.#node.outbox.add(to, { kind: 'raft', message });
   }
 
-  /** One iteration. RaftHandle schedules it. */
+  /** Runs one iteration. RaftHandle schedules the calls. */
   iterate(raft: Raft): void {
     const { core, ticker, components, idleSleep, leases, clock, crash } = this.#node;
     try {
@@ -173,7 +174,9 @@ export class RaftLoop {
     if (token !== undefined) raft.step({ kind: 'readIndex', token });
   }
 
-  /** Ends the iteration: responses, timeouts and frames to peers. */
+  /**
+   * Ends the iteration: handles leader changes and timeouts, then sends the queued frames to peers.
+   */
   #endIteration(raft: Raft): void {
     this.#node.leadership.observe(raft.view());
     this.#syncMembers();
@@ -260,7 +263,10 @@ export class RaftLoop {
     components.tick(clock.now(), this.#accountedMs);
   }
 
-  /** No iterations run yet, but the cluster has to form and requests have to time out. */
+  /**
+   * Ticks the components until the log is replayed. No iterations run yet, but the cluster has to
+   * form and requests have to time out.
+   */
   #tickBeforeReplay(atMs: number): void {
     const { clock, lifecycle, outbox, components } = this.#node;
     const nowMs = clock.now();

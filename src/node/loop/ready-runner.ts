@@ -87,8 +87,8 @@ export class ReadyRunner {
     rounds.confirmed(ready.reads);
     for (const rejected of ready.rejected) this.#onRejected(rejected);
     for (const request of ready.fetch) {
-      // Skip a fetch that compaction overtook in the same iteration: Raft now needs something else
-      // for that peer.
+      // Skip a fetch of entries that were compacted in the same iteration. Raft no longer needs
+      // them for that peer.
       if (request.from > this.#compactedIndex) this.#fetch(request);
     }
     for (const event of ready.events) this.#trace(event);

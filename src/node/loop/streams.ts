@@ -129,9 +129,9 @@ export class Streams implements Component {
       readLost ||= frame.message.kind === 'readIndexRequest';
     }
     if (readLost) core.push({ kind: 'responsesLost', peer: to });
-    // If the queue is full but the stream is intact, the core must restart from the peer's match
-    // index. Its probe would hit the same full queue, so notify it at most once per heartbeat
-    // interval. It probes again on each heartbeat response.
+    // If the queue is full but the stream is intact, the core must restart replication from the
+    // peer's match index. Its AppendEntries probe would hit the same full queue, so notify the core
+    // at most once per heartbeat interval. The core probes again on each heartbeat response.
     const now = clock.now();
     const lastMs = this.#overflowMs.get(to) ?? Number.NEGATIVE_INFINITY;
     if (!entriesLost || !peers.isConnected(to) || now < lastMs + options.heartbeatMs) return;

@@ -12,8 +12,8 @@ interface Context extends Pick<Environment, 'clock' | 'options' | 'counters'> {
 
 export const TICK_MS = 10;
 /**
- * If the node is awake anyway and the timer last fired this long ago, it fires early, which saves a
- * separate wakeup.
+ * If the node is awake anyway and the timer last fired at least this long ago, the timer fires
+ * early, which saves a separate wakeup.
  */
 const POLL_MS = 80;
 
@@ -49,7 +49,8 @@ export class Ticker {
   }
 
   /**
-   * Called at the end of an iteration: nothing is due until `ticks` after the last delivered tick.
+   * Called at the end of an iteration to arm the timer for `ticks` ticks after the last delivered
+   * one. Nothing is due before then.
    */
   sleep(ticks: number): void {
     if (this.#stopped || this.#delivering) return;

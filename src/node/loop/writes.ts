@@ -235,7 +235,7 @@ export class Writes implements Writer, Component {
     if (!proposals.isPending(requestId)) {
       return this.#fail(write, 'resourceExhausted', shortage, 'diskSpace');
     }
-    // An earlier attempt is about to get its outcome.
+    // An earlier attempt with this request_id is still pending, so retry until it has an outcome.
     write.uncertain = true;
     this.tracker.retry(write);
   }
@@ -259,8 +259,9 @@ export class Writes implements Writer, Component {
       // Fast path: most instances are new and have nothing to renew.
       if (!registry.isRegistered(item)) return all;
       const result = registry.resultIfUnchanged({ kind: 'register', item, ifGeneration }, grant);
-      // The recovery of an instance that missed its TTL has to be written; until then it must
-      // not be expired.
+      // Skip a registration that would be rejected. One that needs a log entry (`result` is
+      // undefined) is still renewed: it may be the recovery of an instance that missed its TTL,
+      // which must not expire before that entry is applied.
       if (result !== undefined && result.kind !== 'registered') return all;
       const { namespace, instanceId } = item;
       const isKept = checks.renew(namespace, instanceId);

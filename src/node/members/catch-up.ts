@@ -20,12 +20,12 @@ interface Context extends Pick<Environment, 'clock' | 'options' | 'registry'> {
 
 /**
  * After this many catch-up rounds, the remaining delay is assumed to be network latency, which
- * waiting cannot reduce.
+ * waiting cannot reduce, so slower rounds also count as caught up.
  */
 const MAX_QUICK_ROUNDS = 5;
 /**
  * How long to wait for the target to reconnect, because a target that was paused has a broken
- * stream as well as a backlog. Longer than the redial backoff.
+ * stream as well as a backlog. This is longer than the redial backoff.
  */
 const RECONNECT_MS = 1500;
 

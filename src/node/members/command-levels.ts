@@ -40,7 +40,10 @@ export class CommandLevels implements Component {
     this.#node = node;
   }
 
-  /** The operator wants to keep a downgrade to the previous version possible. */
+  /**
+   * Whether the operator has pinned the level (`--hold-command-level`) to keep a downgrade
+   * possible.
+   */
   get #isPinned(): boolean {
     return this.#node.options.holdCommandLevel === true;
   }

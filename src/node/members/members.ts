@@ -57,8 +57,8 @@ interface Context
  */
 const TRANSFER_START_MS = 50;
 /**
- * How long a transfer waits for its target to catch up. Shorter than the 10 s for which a follower
- * awaits the outcome of a request that it forwarded.
+ * How long a transfer waits for its target to catch up. This is shorter than the 10 s for which a
+ * follower awaits the outcome of a request that it forwarded.
  */
 const CATCH_UP_MS = 8000;
 const MAX_PENDING = 64;
@@ -80,8 +80,8 @@ export class Members implements Component {
   }
 
   /**
-   * Calls `done` exactly once. The returned function detaches the caller; it never cancels the
-   * change.
+   * Calls `done` exactly once. The returned function stops waiting for the outcome; it never
+   * cancels the change.
    */
   submit(
     change: MemberChange,

@@ -27,8 +27,9 @@ const PROPOSAL_TIMEOUT_MS = 30_000;
 export class Readmission implements Component {
   readonly #node: Context;
   #nextMs = Number.NEGATIVE_INFINITY;
-  /** Selects the pending readmissions round-robin. */
+  /** The position of the next pending readmission to advance, in round-robin order. */
   #cursor = 0;
+  /** Whether `options.restored` was called, which reports that this node is a full member. */
   #restored = false;
 
   constructor(node: Context) {

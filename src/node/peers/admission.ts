@@ -32,7 +32,7 @@ export interface AdmissionRules {
 export interface JoinState {
   /** The members listed in the join response. */
   readonly members: readonly MemberIdentity[];
-  /** Taken from the first admitted member; '' until then. */
+  /** The cluster's UUID, taken from the first admitted member; '' until then. */
   readonly clusterUuid: string;
 }
 
@@ -75,7 +75,7 @@ export function checkAdmission(hello: Hello, rules: AdmissionRules): Rejection |
 function rejectOutdated(hello: Hello, level: number, { clusterId }: AdmissionRules): Rejection {
   const { nodeId, softwareVersion } = hello;
   return {
-    // A reason that versions without command levels also understand.
+    // Use `protocolVersion`, because versions without command levels understand that reason too.
     reason: 'protocolVersion',
     message: `${nodeId} runs a version of rollcall (${softwareVersion}) that reads commands up to level ${peerLevel(hello)}, and cluster "${clusterId}" is at level ${level}: start ${nodeId} with the version that the other nodes run; its data directory stays as it is`,
   };
@@ -123,7 +123,7 @@ export function copyRejection(hello: Hello, running: Hello | undefined): Rejecti
   if (running.peerAddress === hello.peerAddress) return undefined;
   const { nodeId, peerAddress } = hello;
   return {
-    // Versions without command levels do not know the reason `copy` either.
+    // Versions too old to report a command level do not know the reason `copy`.
     reason: hello.commandLevel === undefined ? 'notAMember' : 'copy',
     message: `the data directory of the node at ${peerAddress} is a copy of ${nodeId}'s, which runs at ${running.peerAddress}: keep one of the two; another node starts with an empty data directory, a different name and --join`,
   };

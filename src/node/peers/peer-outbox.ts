@@ -81,7 +81,8 @@ function laneOf(frame: PeerFrame): Lane {
     case 'raft':
       return frame.message.kind === 'appendEntries' ? 'bulk' : 'urgent';
     case 'snapshotChunk':
-    // Refers to an index that the receiver has only after the preceding entries arrive.
+    // A state hash refers to an index that the receiver has only after the preceding entries
+    // arrive.
     case 'stateHash':
       return 'bulk';
     case 'writeRequest':

@@ -41,8 +41,9 @@ interface RecentRejection {
 /** A rejection recurs at each redial, so a rejection older than this no longer applies. */
 const REJECTION_TTL_MS = 15_000;
 /**
- * Longer than any peer takes to detect a vanished host, so that a node that restarted at another
- * address is admitted before it concludes that its data directory is a copy and exits.
+ * How long peers must report a copied data directory before this node exits. It is longer than any
+ * peer takes to detect a vanished host, so that a node that restarted at another address is
+ * admitted instead of exiting.
  */
 const COPY_GRACE_MS = 10_000;
 /**
@@ -82,7 +83,10 @@ export class Peers {
     };
   }
 
-  /** This node lost its log. It connects only to members of its former cluster. */
+  /**
+   * Called if this node lost its log. From then on it connects only to members of its former
+   * cluster.
+   */
   rejoining({ members, clusterUuid }: LostLog): void {
     const known = [...members, ...this.#node.options.initialMembers];
     this.#joining = {
@@ -91,7 +95,7 @@ export class Peers {
     };
   }
 
-  /** This node is joining, and these are the members that it knows of. */
+  /** Records that this node is joining, and which members it knows of. */
   joining(members: readonly MemberIdentity[]): void {
     this.#joining = { members, clusterUuid: this.#joining?.clusterUuid ?? '' };
   }
@@ -155,8 +159,8 @@ export class Peers {
   }
 
   /**
-   * Whether the peer is connected and supports leadership transfer. The previous version,
-   * recognizable by reporting no configuration index, cannot parse the request.
+   * Whether the peer is connected and supports leadership transfer. An older version, which reports
+   * no configuration index in its handshake, cannot parse the request.
    */
   canTakeOver(peer: NodeId): boolean {
     const hello = this.#connected.get(peer);
@@ -238,7 +242,7 @@ export class Peers {
   /**
    * The peers to keep streams to: members, peers with a more up-to-date log, and the current
    * leader, which keeps leading until its own removal is committed and needs responses for that.
-   * Uses the address that the peer announced, else the configured one, else the one in the cluster
+   * Uses the address in the peer's handshake, else the configured one, else the one in the cluster
    * record.
    */
   others(
@@ -274,7 +278,8 @@ export class Peers {
   }
 
   /**
-   * The members of the configuration in effect, with their currently announced addresses if known.
+   * The members of the configuration in effect, each with the addresses from its current handshake
+   * if it is connected.
    */
   members(): readonly Member[] {
     const { options, membership } = this.#node;
@@ -363,6 +368,7 @@ export class Peers {
     return hasNewerLog(hello, { configurationIndex: membership.index, lastTerm: core.lastTerm });
   }
 
+  /** Whether the peer is a new, empty node that an operator added as a member in advance. */
   #isAnnounced({ nodeId, clusterUuid, replaces }: Hello): boolean {
     const isNew = clusterUuid === '' && replaces === undefined;
     return isNew && this.#node.membership.member(nodeId, '') !== undefined;

@@ -15,8 +15,9 @@ const TRAFFIC: Readonly<Record<Message['kind'], Traffic>> = {
   appendEntriesResponse: 'response',
   heartbeat: 'request',
   heartbeatResponse: 'response',
-  // The leader treats this request as evidence that the sender follows it. A follower accepts the
-  // response only from its leader.
+  // A ReadIndex request is classed as a response, because the leader treats it as evidence that the
+  // sender follows it. The ReadIndex response needs no restriction, because a follower accepts it
+  // only from its leader.
   readIndexRequest: 'response',
   readIndexResponse: 'unrestricted',
   installSnapshot: 'request',

@@ -1,5 +1,6 @@
-// Proposes `allocate` commands, which set the virtual address range and process the services that
-// are waiting for an address or have had no instances for a day. Writes nothing unless needed.
+// Proposes `allocate` commands, which set the virtual address range, assign addresses to services
+// that are waiting for one, and release those of services that have had no instances for a day.
+// Writes nothing unless needed.
 import { DEFAULT_VIRTUAL_RANGE, type Ipv4Range, rangeText } from '../../lib/ipv4.ts';
 import { plural } from '../../lib/plural.ts';
 import { requiredLevel } from '../../registry/index.ts';

@@ -188,5 +188,5 @@ export class Proposals {
   }
 }
 
-/** The log is not replayed yet. */
+/** The outcome of a proposal that is made before the log is replayed. */
 const NOT_RUNNING = { kind: 'rejected', reason: 'noLeader' } as const;

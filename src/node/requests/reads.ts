@@ -18,7 +18,7 @@ interface Context extends Pick<Environment, 'clock' | 'registry' | 'quorumMs'> {
 
 interface PendingRead {
   readonly options: ReadOptions;
-  /** Deadlines for the quorum and for minRevision. */
+  /** The deadlines for the quorum round and for reaching `minRevision`, in monotonic time. */
   quorumByMs: number;
   readonly revisionByMs: number;
   stage: 'round' | 'retry' | 'revision';
@@ -38,6 +38,7 @@ const REFRESH_MS = 500;
 /** How long background rounds continue after the last bounded read, and their minimum interval. */
 const RENEW_FOR_MS = 5000;
 const MIN_RENEW_MS = 20;
+/** The age reported if no quorum round has succeeded yet: the largest uint32. */
 const UNKNOWN_AGE = 4_294_967_295;
 const MAX_PENDING = 100_000;
 const BEHIND_MESSAGE =
@@ -62,7 +63,7 @@ export class Reads implements Component {
     this.#suspendDetector = new SuspendDetector(node.clock);
   }
 
-  /** A read is waiting at the barrier, or background rounds are running. */
+  /** Whether a read is waiting at the barrier, or background rounds are running. */
   get busy(): boolean {
     return this.#pending.size > 0 || this.#node.clock.now() < this.#renewUntilMs;
   }

@@ -1,7 +1,7 @@
-// Tracks requests to append to the log until they have an outcome: through the local log on the
-// leader, otherwise by forwarding. A request waits for a leader, is retried if nothing was written,
-// and eventually times out. Guarantee G3: it is reported as failed only if it definitely was
-// never appended or definitely was overwritten.
+// Tracks writes and membership changes until they have an outcome. The leader appends them to its
+// own log, and other nodes forward them to the leader. A request waits for a leader, is retried if
+// nothing was written, and eventually times out. Guarantee G3: it is reported as failed only if it
+// definitely was never appended or definitely was overwritten.
 import type { NodeId } from '../../lib/ids.ts';
 import type { ErrorCode } from '../../lib/registry-error.ts';
 import type { Environment } from '../runtime/environment.ts';
@@ -15,7 +15,7 @@ export interface TrackedCall<Success> {
   readonly deadlineMs: number;
   /** The node to forward to while no leader is known. Default: none. */
   readonly via?: NodeId | undefined;
-  /** Called once. */
+  /** Called once, with the outcome. */
   readonly done: (outcome: Success | Failure) => void;
 }
 
@@ -48,7 +48,9 @@ export interface PendingRequest<Call> {
   readonly call: Call;
   /** Correlation id, used when the request is forwarded to the leader. */
   readonly id: number;
-  /** `handling`: this node is handling it as leader, and it is not in any log yet. */
+  /**
+   * `handling` means that this node is handling the request as leader and it is not in any log yet.
+   */
   stage: 'waiting' | 'handling' | 'appended' | 'forwarded';
   /** The error on timeout if nothing was appended; undefined means noQuorum. */
   rejection: Failure | undefined;
@@ -187,8 +189,8 @@ export class RequestTracker<Call extends TrackedCall<Success>, Success> {
   }
 
   /**
-   * The request is definitely not in any log, because another node leads or is about to. A client's
-   * request is retried. A request that a peer forwarded fails, and that peer retries it.
+   * Call when another node leads or is about to, and the request is definitely not in any log. A
+   * client's request is retried. A request that a peer forwarded fails, and that peer retries it.
    */
   redirect(request: PendingRequest<Call>, delayMs = 0): void {
     request.rejection = {

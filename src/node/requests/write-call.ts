@@ -18,7 +18,8 @@ export interface WriteCall extends TrackedCall<Applied> {
   /** The id of the client's access grant, if it has one. */
   readonly grant?: Revision | undefined;
   /**
-   * Called once. `execute` uses it to respond to the client, `PeerDispatcher` to the peer.
+   * Called once. `Writes.execute` uses it to respond to the client, and `PeerDispatcher` to respond
+   * to the peer.
    */
   readonly done: (outcome: Applied | Failure) => void;
 }

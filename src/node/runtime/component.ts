@@ -4,7 +4,7 @@ import type { Environment } from './environment.ts';
 import type { RaftHandle } from './raft-handle.ts';
 
 export interface LeaderChange {
-  /** May be this node. undefined: no leader is known. */
+  /** The leader, which may be this node. Undefined if no leader is known. */
   readonly leader: NodeId | undefined;
   readonly term: Term;
   /** A leader is known, and it differs from the previously known leader. */
@@ -15,7 +15,7 @@ export interface LeaderChange {
 export interface Component {
   /** If true, `tick` is not called until the log is replayed. */
   readonly needsRaft?: boolean;
-  /** Something is waiting for a response or a timeout, so the node must not sleep. */
+  /** True while the component waits for a response or a timeout, so the node must not sleep. */
   readonly busy?: boolean;
   /**
    * Called as time passes. Process pauses have been reported up to `accountedMs`. Both arguments
@@ -37,9 +37,15 @@ interface Context extends Pick<Environment, 'lifecycle'> {
 export class Components {
   readonly #node: Context;
   readonly #all: readonly Component[];
-  /** `busy` is read in every loop iteration, and few components have it. */
+  /**
+   * The few components that have `busy`. They are listed separately because it is read in every
+   * loop iteration.
+   */
   readonly #mayBeBusy: readonly Component[];
-  /** Bound once: looking up `tick` on many different classes is slow for a call every 10 ms. */
+  /**
+   * The `tick` methods, bound once. Looking up `tick` on many different classes is slow for a call
+   * every 10 ms.
+   */
   readonly #tickers: readonly Required<Pick<Component, 'needsRaft' | 'tick'>>[];
 
   constructor(node: Context, all: readonly Component[]) {

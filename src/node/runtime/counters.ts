@@ -60,7 +60,10 @@ export class NodeCounters {
     this.writes.set(outcome, (this.writes.get(outcome) ?? 0) + 1);
   }
 
-  /** Called for every applied change. Copies are not registered or removed by themselves. */
+  /**
+   * Called for every applied change. Copies made by service definitions do not count as
+   * registrations or removals.
+   */
   applied({ before, after, reason }: Change): void {
     if (isCopyId((after ?? before)?.instanceId ?? '')) return;
     if (after !== undefined) {

@@ -12,7 +12,10 @@ interface Context extends Pick<Environment, 'clock'> {
   readonly reads: { refresh(): void };
 }
 
-/** After this long without a leader, the replayed state counts as caught up. */
+/**
+ * After this long without a leader, the node reports itself as caught up with the state from its
+ * own log.
+ */
 const LEADERLESS_MS = 2000;
 
 export class Health implements Component {

@@ -57,7 +57,7 @@ export class RaftHandle {
     return this.#raft?.view().leader;
   }
 
-  /** This node leads and has applied its own no-op. */
+  /** Whether this node leads and has applied its own no-op. */
   get leading(): boolean {
     if (this.#raft === undefined) return false;
     const { role, term } = this.#raft.view();

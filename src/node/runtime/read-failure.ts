@@ -1,6 +1,6 @@
-// The exit code of a node that cannot read its log. Corruption needs an operator's decision. A read
-// that failed because of the disk or the open file limit needs no such decision, and must not be
-// mistaken for corruption.
+// The exit code of a node that cannot read its log. After corruption, an operator must decide how
+// to recover. A read that failed because of the disk or the open file limit needs no such decision,
+// and must not be mistaken for corruption.
 import { InvariantError } from '../../lib/assert.ts';
 import { EXIT, type FatalCode } from '../../lib/exit-codes.ts';
 import { UnknownFormatError } from '../../lib/unknown-format.ts';

@@ -1,6 +1,6 @@
 // Quorum rounds (ReadIndex, dissertation 6.4). All requests of one loop iteration share a round and
 // complete once its read index is applied locally. A request never joins a round that has already
-// started. Raft resolves every round, with a failure once no response can arrive.
+// started. Rounds need no timeout here, because Raft rejects a round once no response can arrive.
 import type { LogIndex } from '../../lib/ids.ts';
 import type { ReadConfirmed, Rejection, Token } from '../../raft/index.ts';
 import type { Component } from './component.ts';

@@ -8,7 +8,10 @@ interface ClockJump {
   readonly byMs: number;
 }
 
-/** Exceeds the clock drift and rounding error between two checks. */
+/**
+ * The smallest jump that is recorded. It exceeds the clock drift and rounding error between two
+ * checks.
+ */
 const MIN_JUMP_MS = 5;
 const MAX_JUMPS = 16;
 
@@ -33,6 +36,7 @@ export class SuspendDetector {
     this.#offsetMs = offsetMs;
     if (byMs < 0) return;
     const [first, second, ...others] = this.#jumps;
+    // At the limit, merge the two oldest jumps, which keeps the result an upper bound.
     const full = first !== undefined && second !== undefined && this.#jumps.length === MAX_JUMPS;
     const kept = full
       ? [{ atMs: second.atMs, byMs: first.byMs + second.byMs }, ...others]

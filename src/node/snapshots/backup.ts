@@ -114,7 +114,7 @@ export class Backups {
     }
   }
 
-  /** A corrupt state is fatal, and its last chunk is never sent. */
+  /** Stops the node if the state is corrupt, so that the last chunk of the backup is never sent. */
   #verify(corruption: string | undefined): void {
     if (corruption === undefined) return;
     this.#node.fatal(EXIT.diskError, corruption);

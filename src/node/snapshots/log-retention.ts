@@ -1,6 +1,7 @@
 // Log compaction: deletes entries that the state store covers, so that the log never fills the
 // disk. There are limits on both entry count and size, because either limit alone may be reached
-// too late or never. The limits are polled on the tick, so no trigger has to be re-armed.
+// too late or never. The limits are polled on the tick, so compaction does not depend on an event
+// that could be missed.
 import { EXIT } from '../../lib/exit-codes.ts';
 import { type LogIndex, logIndex, type NodeId } from '../../lib/ids.ts';
 import { OutOfSpace } from '../../lib/errors.ts';
@@ -49,7 +50,9 @@ export class LogRetention implements Component {
   #polledMs = Number.NEGATIVE_INFINITY;
   #compacting = false;
   #stopped = false;
-  /** Lagging peers that block compaction of more than half of `logBytesForTransfer`. */
+  /**
+   * The lagging peers that block compaction, once the log exceeds half of `logBytesForTransfer`.
+   */
   #atRisk: readonly RetainedPeer[] = [];
 
   constructor(node: Context, limits: Limits) {

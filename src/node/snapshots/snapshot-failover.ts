@@ -11,18 +11,18 @@ const MAX_SWITCH_MS = 5000;
 const WAIT_FACTOR = 5;
 
 /**
- * How long a source may be unresponsive once another node leads. A paused source is
- * indistinguishable from a partitioned one, and the new leader may have no quorum without this
- * node, so the timeout grows with the progress that restarting the transfer would discard. After
- * one change of source the timeout is `STALLED_MS`, so that successive leaders that each pause
- * cannot starve the transfer.
+ * How long to wait for an unresponsive source before pulling from the new leader instead. A paused
+ * source is indistinguishable from a partitioned one, and the new leader may have no quorum without
+ * this node, so the timeout grows with the progress that restarting the transfer would discard.
+ * After one change of source the timeout is `STALLED_MS`, so that successive leaders that each
+ * pause cannot starve the transfer.
  */
 export function switchTimeoutMs(transferredForMs: number, hasSwitched: boolean): number {
   if (hasSwitched) return STALLED_MS;
   return Math.min(Math.max(MIN_SWITCH_MS, WAIT_FACTOR * transferredForMs), MAX_SWITCH_MS);
 }
 
-/** The frame type number. Earlier versions do not support this frame. */
+/** The type number of the `logHold` frame, which earlier versions do not support. */
 const LOG_HOLD = 21;
 const RENEW_MS = 500;
 

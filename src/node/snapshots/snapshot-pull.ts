@@ -53,7 +53,7 @@ interface Pull {
   /** The disk write of the previous chunk, which overlaps with loading the next into memory. */
   staged: Promise<void>;
   pulled: PulledSnapshot | undefined;
-  /** `offering`: ready to be offered to the Raft core. `taken`: accepted by the core. */
+  /** `offering`: ready to be offered to the Raft core. `accepted`: the core has accepted it. */
   phase: 'pulling' | 'offering' | 'offered' | 'taken';
   records: number;
   bytes: number;
@@ -235,7 +235,7 @@ export class SnapshotPull implements Component {
     return `receiving a snapshot from ${pull.source}: ${mebibytes} MiB so far`;
   }
 
-  /** Resolves when work on the stage has ended and the store can be closed. */
+  /** Resolves when work on the staging area has ended and the store can be closed. */
   stop(): Promise<void> {
     this.#stopped = true;
     if (this.#pull !== undefined && this.#pull.phase !== 'taken') this.#pull = undefined;
@@ -334,7 +334,7 @@ export class SnapshotPull implements Component {
 
   #checkCluster({ clusterId, clusterUuid }: StreamHeader): void {
     const { options, peers } = this.#node;
-    // A node without a cluster UUID accepts any snapshot with its cluster id.
+    // A node that does not know its cluster's UUID yet accepts any snapshot with its cluster id.
     const same = peers.clusterUuid === '' || peers.clusterUuid === clusterUuid;
     if (clusterId === options.clusterId && same) return;
     throw new SnapshotFormatError('the snapshot belongs to another cluster');
@@ -385,7 +385,7 @@ export class SnapshotPull implements Component {
     try {
       await stage.discard();
     } catch (error) {
-      // The next stage or the next startup discards it anyway.
+      // The next pull or the next startup deletes the staged data anyway.
       this.#node.log.warn({ event: 'snapshot_not_discarded', err: error });
     }
   }

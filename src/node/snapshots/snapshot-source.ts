@@ -33,7 +33,10 @@ interface Transfer {
   readonly view: StateSnapshot;
   /** For each chunk, the key after which it begins and the number of records before it. */
   readonly starts: { readonly after: string; readonly records: number }[];
-  /** Covers the first `hashed` chunks, each exactly once however often it is requested. */
+  /**
+   * The hash of the first `hashed` chunks. Each chunk is hashed once, however often it is
+   * requested.
+   */
   readonly hasher: StateHasher;
   hashed: number;
   readonly openedMs: number;

@@ -48,7 +48,7 @@ export class ChunkWindow {
   readonly #pull: ChunkRequester;
   readonly #source: NodeId;
   readonly #slots = new Map<number, Slot>();
-  /** Taken from chunk 0. */
+  /** The source's id for this snapshot; '' until chunk 0 arrives. */
   #snapshotId = '';
   /** The id of the first request. Responses with lower ids belong to an earlier pull. */
   #firstId: number | undefined;

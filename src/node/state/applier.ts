@@ -19,7 +19,7 @@ export interface AppliedPoint {
   readonly configuration: Configuration;
 }
 
-/** Before the first entry. */
+/** The position before the first entry. */
 export const nothingApplied: AppliedPoint = UNCOMPACTED;
 
 /**
@@ -64,8 +64,8 @@ interface Context
 /** Maximum entries applied per iteration, so that a long replay does not block the node. */
 export const SLICE_ENTRIES = 2048;
 /**
- * Approximate time limit of a slice. Entries take many times longer in a process that has just
- * started, or if they are batches of a thousand instances.
+ * Approximate time limit of a slice. A count limit alone is not enough: entries take many times
+ * longer in a process that has just started, or if they are batches of a thousand instances.
  */
 const SLICE_MS = 10;
 /**
@@ -75,7 +75,7 @@ const SLICE_MS = 10;
 const WORK_RATIO = 2;
 /**
  * Limit for a leader's slice plus its other work since the last iteration. A leader sends no Raft
- * heartbeats while applying, so another node could be elected.
+ * heartbeats while applying, so a longer stall could cause an election.
  */
 const MAX_STALL_MS = 200;
 /** Cap on the time counted as other work, because a long process pause is not work. */
@@ -172,7 +172,8 @@ export class Applier {
     const { clock, core, self } = this.#node;
     const beganMs = clock.now();
     const otherWorkMs = Math.min(MAX_OTHER_WORK_MS, beganMs - (this.#sliceEndedMs ?? beganMs));
-    // Not `leading`: a new leader may have a long backlog to apply before its own no-op.
+    // `core.leading` would not do: it stays false until a new leader has applied its backlog and
+    // its own no-op.
     const isElected = core.leader === self.nodeId;
     const maxMs = isElected ? MAX_STALL_MS - otherWorkMs : Number.POSITIVE_INFINITY;
     const endsMs = beganMs + Math.max(SLICE_MS, Math.min(WORK_RATIO * otherWorkMs, maxMs));

@@ -1,6 +1,6 @@
-// Detects state divergence by comparing all nodes' hashes at the same indexes (guarantee G12).
-// A node that differs from an agreeing majority is wrong, whatever its role. Without such a
-// majority, the faulty node cannot be identified.
+// Detects state divergence by comparing all nodes' hashes at the same indexes (guarantee G12). If a
+// majority agrees on a hash, a node with another hash is faulty, even if it is the leader. Without
+// such a majority, the faulty node cannot be identified.
 import type { LogIndex, NodeId } from '../../lib/ids.ts';
 import type { Environment } from '../runtime/environment.ts';
 import type { MembershipView } from '../runtime/membership.ts';

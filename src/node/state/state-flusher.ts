@@ -165,7 +165,7 @@ export class StateFlusher {
       (error: unknown) => {
         if (error instanceof OutOfSpace) return this.#postpone(batch, error);
         this.#stopped = true;
-        // The directory can no longer be trusted.
+        // After a failed write, the data directory can no longer be trusted.
         this.#node.fatal(EXIT.diskError, 'the state store could not be written', error);
       },
     );

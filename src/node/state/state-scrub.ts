@@ -125,7 +125,7 @@ export class StateScrub implements Component {
       return { view, hasher: stateHasher(), beganMs: clock.now(), after: '' };
     } catch (error) {
       this.#nextMs = clock.now() + this.#retryMs;
-      // The store reports a disk failure.
+      // Only an I/O error is fatal here. After any other error, the pass is retried later.
       if (readFailureCode(error) === 10 && !this.#stopped) {
         this.#node.fatal(EXIT.diskError, UNREADABLE, error);
       }

@@ -29,7 +29,10 @@ export function copyDetector({ peers, fatal }: Context): Component {
   };
 }
 
-/** Ticks the watch hub once a second. On a removed node, ends the watches and the queued writes. */
+/**
+ * Ticks the watch hub once a second. If this node was removed from the cluster, ends the watches
+ * and the queued writes.
+ */
 export function watchHousekeeping({ peers, hub, writes }: Context): Component {
   let tickedMs = Number.NEGATIVE_INFINITY;
   return {

@@ -35,7 +35,7 @@ interface Context
 export const REMOVED =
   'this node was removed from its cluster and serves only stale reads: to rejoin, start it with an empty data directory and --join';
 
-/** Number of incomplete service definitions that a problem names. */
+/** The maximum number of incomplete service definitions listed in the problem message. */
 const MAX_NAMED = 5;
 
 export class Problems {

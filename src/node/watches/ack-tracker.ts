@@ -4,7 +4,8 @@
 
 /**
  * Higher than every revision. As `#oldest`, it means that nothing has been sent yet. As `#unacked`,
- * it means that no acknowledgement can clear the field.
+ * it means that no acknowledgement can cover what was sent, as with a partial state or a closed
+ * stream.
  */
 const NO_STATE = Number.POSITIVE_INFINITY;
 /**

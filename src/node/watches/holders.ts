@@ -22,7 +22,8 @@ export interface StateHolder {
 }
 
 /**
- * The grace period: a watcher that lost its node has reconnected to another by then, or is gone.
+ * The grace period. After this long, a watcher that lost its connection has either reconnected to
+ * another node or exited.
  */
 const GRACE_MS = 5000;
 
@@ -33,7 +34,9 @@ const FORMER_WATCHERS: StateHolder = { selector: selectAll('*'), heldSince: UNKN
 export interface HoldersListener {
   /** A holder was added. It may have resumed from an old state. */
   joined(holder: StateHolder): void;
-  /** The holder has added to `inUse`. Called before its acknowledged revision advances. */
+  /**
+   * The holder has reported new ids in `inUse`. Called before its acknowledged revision advances.
+   */
   onInUseAdded(holder: StateHolder): void;
   /** A change was applied or acknowledged, or a holder stopped counting. */
   changed(): void;
@@ -49,7 +52,8 @@ export class StateHolders implements Component {
   #listener: HoldersListener | undefined;
 
   /**
-   * `restarted`: the node restarted, so it may have had watchers whose connections just broke.
+   * `restarted` is true if the node has run before, and so may have had watchers whose connections
+   * just broke.
    */
   constructor(node: Context, restarted: boolean) {
     this.#node = node;
@@ -83,7 +87,10 @@ export class StateHolders implements Component {
     if (this.#connected.delete(holder)) this.#startGrace(holder, GRACE_MS);
   }
 
-  /** Makes drains wait until the scope's current state is released (`Subscription.hold`). */
+  /**
+   * Implements `Subscription.hold`: a consumer in this process is using the current state of these
+   * services, so drains wait until it calls `release`.
+   */
   hold({ namespace, services, view }: ServiceScope): DrainHold {
     const selector = { ...selectAll(namespace), services, view };
     const holder: StateHolder = { selector, heldSince: this.#node.registry.revision };

@@ -1,6 +1,7 @@
-// Revisions that queries read across loop iterations. An undo overlay holds the earlier records of
-// the instances that have changed since a revision. It is built once per revision and scope,
-// extended from the ring buffer of recent changes, and shared by all pages and queries.
+// Pins revisions, so that a query can read one consistent state across loop iterations. An undo
+// overlay holds the earlier records of the instances that have changed since a revision. It is
+// built once per revision and scope, extended from the ring buffer of recent changes, and shared by
+// all pages and queries.
 import { nextRevision, type Revision } from '../../lib/ids.ts';
 import { RegistryError } from '../../lib/registry-error.ts';
 import type { Steps } from '../../lib/time-slicing.ts';

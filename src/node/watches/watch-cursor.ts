@@ -57,7 +57,7 @@ type Position =
   /** Everything up to the ring's last revision was sent or did not match. */
   | { readonly kind: 'current' };
 
-/** The position in a valid resume token of this cluster. */
+/** The position stored in a valid resume token from this cluster. */
 export interface ResumeFrom {
   readonly revision: Revision;
   /**
@@ -95,7 +95,10 @@ export class Watcher implements WatchCursor, StateHolder {
   #format: WatchFormat;
   readonly #sink: WatchSink;
   #position: Position;
-  /** No merging up to this revision: the watcher resumed to get exactly what it missed. */
+  /**
+   * Changes up to this revision are not merged, because a resumed watcher expects every change that
+   * it missed.
+   */
   #noMergeUntil: Revision = revision(0);
   #blocked = false;
   /** Set when backpressure left the watcher behind, cleared once it has caught up. */
@@ -110,7 +113,10 @@ export class Watcher implements WatchCursor, StateHolder {
   #lastSentMs: number;
   #sentRevision: Revision = revision(0);
   readonly #acks: AckTracker;
-  /** The previous selector, which the client may rely on until it acknowledges `until`. */
+  /**
+   * The selector from before the visible scope changed. The client may use instances that it
+   * matched until the client acknowledges revision `until`.
+   */
   #oldSelector: { readonly selector: Selector; until: Revision | undefined } | undefined;
 
   constructor(options: WatcherOptions) {
@@ -205,7 +211,7 @@ export class Watcher implements WatchCursor, StateHolder {
     this.#source.hub.leave(this);
   }
 
-  /** The hub ends the watch. */
+  /** Called by the hub to end the watch with an error. */
   end(error: RegistryError): void {
     if (this.#closed) return;
     this.close('broken');
@@ -402,7 +408,7 @@ export class Watcher implements WatchCursor, StateHolder {
     try {
       callSink();
     } catch (error) {
-      // A bug in the API server's sink. It ends only this watcher.
+      // An exception here is a bug in the API server's sink, and ends only this watcher.
       this.close('broken');
       this.#source.node.log.error({ event: 'watch_sink_failed', err: error });
     }

@@ -34,8 +34,8 @@ const CACHED_BYTES = 16 * 1024 * 1024;
 const PROJECTION_BYTES = 150;
 
 /**
- * Allowance for a change, apart from its record and texts. It exceeds the framing, so that it also
- * limits the number of changes that are encoded at once.
+ * The size assumed for each change, excluding its record, reason and actor. It is deliberately more
+ * than the real overhead, so that the size limit also bounds the number of changes encoded at once.
  */
 const CHANGE_BYTES = 1024;
 

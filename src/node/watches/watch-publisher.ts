@@ -40,7 +40,8 @@ export interface WatchLimits {
   readonly maxWatches: number;
   /**
    * Maximum encoded size of a message. A message exceeds it only if one revision alone is larger,
-   * because revisions are never split. Default and maximum: 512 KiB.
+   * because revisions are never split. Default 3 MiB. Full states and merged messages are split at
+   * this size or 512 KiB, whichever is less.
    */
   readonly messageOutBytes?: number;
   /**
@@ -54,7 +55,10 @@ export interface WatchLimits {
 const RING_BYTES = 128 * 1024 * 1024;
 const DEFAULT_MERGE_BEHIND = 100;
 const DEFAULT_MESSAGE_BYTES = 3 * 1024 * 1024;
-/** Below the message size limit, so that a stalled watcher holds well under 1 MiB. */
+/**
+ * The size of state parts and merged messages. It is below the message size limit, so that a
+ * stalled watcher holds well under 1 MiB.
+ */
 const PART_BYTES = 512 * 1024;
 const WATCHERS_PER_SLICE = 256;
 /** Stands in for the view digest of an unrestricted view. */

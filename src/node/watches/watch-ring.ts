@@ -35,7 +35,10 @@ export class WatchRing implements RecentChanges {
   #bytes = 0;
   /** The revision of each instance's last removal within the ring. */
   readonly #removals = new Map<string, Revision>();
-  /** The copies among `#removals`, by original. */
+  /**
+   * The ids of the removed copies in `#removals`, by the key of the instance that they were copied
+   * from.
+   */
   readonly #removedCopies = new Map<string, Set<string>>();
 
   constructor(options: WatchRingOptions) {
@@ -95,7 +98,9 @@ export class WatchRing implements RecentChanges {
     return this.#removedCopies.get(removalKey(namespace, instanceId)) ?? [];
   }
 
-  /** undefined outside (evictedRevision, last]. */
+  /**
+   * Returns the change group of a revision, or undefined if it is outside (evictedRevision, last].
+   */
   at(target: Revision): ChangeGroup | undefined {
     if (target <= this.#evictedRevision) return undefined;
     return this.#groups[this.#head + target - this.#evictedRevision - 1];
@@ -146,8 +151,8 @@ function originalKey({ namespace, instanceId }: InstanceRecord): string | undefi
 }
 
 /**
- * A record is charged to the change that replaced or removed it. Current records are held by the
- * catalogue anyway.
+ * Estimates the memory that a group keeps alive. Only `before` records count, because the registry
+ * holds the current records anyway.
  */
 function sizeOf(group: ChangeGroup): number {
   let bytes = 0;

@@ -24,11 +24,11 @@ interface StatePart {
 
 /** Encoding overhead per instance in a part. */
 const CHANGE_OVERHEAD_BYTES = 24;
-/** Most states fit into the first part. */
+/** The limit on instances in the first part, which is large enough for most full states. */
 const FIRST_PART_INSTANCES = 2048;
 /**
- * The buffers of a small part are freed by minor garbage collections. The buffers of large parts
- * survive these, so sending a large state would cause major collections, which stall the event
+ * The limit on instances in later parts. It is small so that minor garbage collections free their
+ * buffers. Larger buffers would survive those and cause major collections, which stall the event
  * loop.
  */
 const LATER_PART_INSTANCES = 256;
@@ -40,8 +40,8 @@ interface StatePosition {
 }
 
 /**
- * Continues after `sent` if the ring still reaches its revision, or restarts with the current
- * state.
+ * Pins the revision from which the next part is read. Continues after `sent` if the ring buffer
+ * still covers its revision, and otherwise starts over at the current revision.
  */
 export function pinState(
   { node: { registry }, hub }: Source,
