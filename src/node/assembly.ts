@@ -49,7 +49,7 @@ import { SnapshotSource } from './snapshots/snapshot-source.ts';
 import { StateFlusher } from './state/state-flusher.ts';
 import { StateScrub } from './state/state-scrub.ts';
 import { Supervisor } from './lifecycle/supervisor.ts';
-import { copyDetector, watchHousekeeping } from './status/housekeeping.ts';
+import { copiedDataDirDetector, watchHousekeeping } from './status/housekeeping.ts';
 import { Hub } from './watches/watch-publisher.ts';
 
 export type NodeParts = ReturnType<typeof withLoop>;
@@ -244,7 +244,7 @@ function componentOrder(node: ReturnType<typeof withRequests>): readonly Compone
     node.snapshotSource,
     node.retention,
     node.stateScrub,
-    copyDetector(node),
+    copiedDataDirDetector(node),
     node.dispatcher,
     node.members,
     node.reachability,

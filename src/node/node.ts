@@ -128,7 +128,7 @@ class Node implements RegistryNode {
     return new Promise((resolve, reject) => {
       const cancel = this.#parts.members.submit(
         change,
-        { origin: 'caller', deadlineMs },
+        { origin: 'client', deadlineMs },
         (outcome) => {
           if (outcome.kind === 'done') resolve(outcome.members);
           else reject(requestError(outcome));

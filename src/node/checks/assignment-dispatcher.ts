@@ -2,7 +2,7 @@
 // receives a lease on its assignment in return.
 import type { NodeId } from '../../lib/ids.ts';
 import type { CheckReport, CheckAssignment, PeerFrame } from '../../ports/peer-protocol.ts';
-import { HeldAssignment } from './held-assignment.ts';
+import { LeasedAssignment } from './leased-assignment.ts';
 import type { Assignment, AssignmentSpec } from './assignment.ts';
 import { AssignmentLeases } from './assignment-leases.ts';
 import type { Environment } from '../runtime/environment.ts';
@@ -28,7 +28,7 @@ export const REPORT_INTERVAL_MS = 200;
 
 export class AssignmentDispatcher {
   /** This node's own lease on the check assignment. */
-  readonly current = new HeldAssignment();
+  readonly lease = new LeasedAssignment();
   readonly #node: Context;
   #leases: { readonly term: number; readonly table: AssignmentLeases } | undefined;
   #reportedMs = Number.NEGATIVE_INFINITY;
@@ -62,7 +62,7 @@ export class AssignmentDispatcher {
 
   onAssignment(from: NodeId, { reportedMs, ...spec }: CheckAssignment): void {
     if (from === this.#node.core.leader)
-      this.current.accept(spec, reportedMs, this.#node.clock.now());
+      this.lease.accept(spec, reportedMs, this.#node.clock.now());
   }
 
   /**
@@ -101,12 +101,12 @@ export class AssignmentDispatcher {
     const leases = this.#leases?.table;
     leases?.onReport(self.nodeId, canProbe, reportedMs, nowMs);
     if (leases?.assignment !== undefined)
-      this.current.accept(leases.assignment.spec, reportedMs, nowMs);
+      this.lease.accept(leases.assignment.spec, reportedMs, nowMs);
   }
 
   #grantLease(to: NodeId, spec: AssignmentSpec, reportedMs: number): void {
     const { self, clock, outbox } = this.#node;
-    if (to === self.nodeId) this.current.accept(spec, reportedMs, clock.now());
+    if (to === self.nodeId) this.lease.accept(spec, reportedMs, clock.now());
     else outbox.add(to, leaseFrame(spec, reportedMs));
   }
 

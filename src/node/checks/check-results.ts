@@ -66,7 +66,7 @@ export class CheckResultQueue {
 
   #sendToLeader(nowMs: number): void {
     const { self, core, outbox } = this.#node;
-    const assignment = this.#dispatcher.current.at(nowMs);
+    const assignment = this.#dispatcher.lease.at(nowMs);
     // Drop results from an earlier assignment, which the leader would reject.
     const items = this.#results
       .filter((result) => result.assignment === assignment)

@@ -93,7 +93,7 @@ export class Checks implements Component {
     this.#removals = new Removals(node);
     this.#runner = new ProbeRunner(node, {
       schedule,
-      current: this.#dispatcher.current,
+      lease: this.#dispatcher.lease,
       connectivity: this.#connectivity,
       probe,
       report: (result) => {
@@ -115,7 +115,7 @@ export class Checks implements Component {
   /** The number of instances assigned to this node. Recounted only when it may have changed. */
   get instances(): number {
     const { clock, self } = this.#node;
-    const assignment = this.#dispatcher.current.at(clock.now());
+    const assignment = this.#dispatcher.lease.at(clock.now());
     const changes = this.#changeCount;
     if (assignment !== this.#countCache.assignment || changes !== this.#countCache.changes) {
       let owned = 0;
@@ -132,8 +132,9 @@ export class Checks implements Component {
     const { clock } = this.#node;
     const { count, ms } = this.#runner.backlog(clock.now());
     const problems: string[] = [];
-    const allPartitioned = this.#dispatcher.current.at(clock.now())?.spec.allPartitioned === true;
-    if (this.#connectivity.isCutOff) problems.push(allPartitioned ? ALL_PARTITIONED : PARTITIONED);
+    const allPartitioned = this.#dispatcher.lease.at(clock.now())?.spec.allPartitioned === true;
+    if (this.#connectivity.isPartitioned)
+      problems.push(allPartitioned ? ALL_PARTITIONED : PARTITIONED);
     if (ms > BEHIND_MS) {
       problems.push(`this node is behind with its checks: ${plural(count, 'check')} overdue`);
     }
@@ -179,13 +180,13 @@ export class Checks implements Component {
     const runsChecks = options.prober !== undefined && this.#entries.size > 0;
     this.#dispatcher.tick(
       nowMs,
-      runsChecks ? !this.#connectivity.isCutOff && !health.stopping : undefined,
+      runsChecks ? !this.#connectivity.isPartitioned && !health.stopping : undefined,
     );
     this.#connectivity.tick(nowMs);
     this.#runner.tick(nowMs);
     this.#results.tick(nowMs);
     // Pause removals if no member reaches any instance, because the instances may be healthy.
-    this.#removals.tick(nowMs, this.#dispatcher.current.at(nowMs)?.spec.allPartitioned === false);
+    this.#removals.tick(nowMs, this.#dispatcher.lease.at(nowMs)?.spec.allPartitioned === false);
   }
 
   onReport(from: NodeId, report: CheckReport, reply: (frame: PeerFrame) => void): void {

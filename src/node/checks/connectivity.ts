@@ -29,7 +29,7 @@ export class Connectivity {
   #reachedMs = Number.NEGATIVE_INFINITY;
   #probedMs = Number.NEGATIVE_INFINITY;
   #isProbing = false;
-  #isCutOff = false;
+  #isPartitioned = false;
 
   constructor(
     node: Context,
@@ -47,8 +47,8 @@ export class Connectivity {
    * Whether this node reaches no instance, although some were recorded as healthy. A response from
    * any instance, healthy or not, clears the flag.
    */
-  get isCutOff(): boolean {
-    return this.#isCutOff;
+  get isPartitioned(): boolean {
+    return this.#isPartitioned;
   }
 
   /** Records that a probe started at `beganMs` reached its host, whether or not it passed. */
@@ -62,7 +62,7 @@ export class Connectivity {
    */
   isHostDown(host: string, beganMs: number): boolean {
     if (this.#reachedMs >= beganMs) return true;
-    if (this.#isCutOff || this.#isProbing) return false;
+    if (this.#isPartitioned || this.#isProbing) return false;
     const witnesses = this.#witnesses(host);
     if (witnesses.length < MIN_WITNESSES) return true;
     void this.#probeWitnesses(witnesses);
@@ -71,9 +71,9 @@ export class Connectivity {
 
   /** While partitioned, probes periodically to detect recovery. */
   tick(nowMs: number): void {
-    if (!this.#isCutOff || this.#isProbing || nowMs < this.#probedMs + RETRY_MS) return;
+    if (!this.#isPartitioned || this.#isProbing || nowMs < this.#probedMs + RETRY_MS) return;
     const witnesses = this.#witnesses(undefined, 'anyStatus');
-    if (witnesses.length < MIN_WITNESSES) this.#setCutOff(false);
+    if (witnesses.length < MIN_WITNESSES) this.#setPartitioned(false);
     else void this.#probeWitnesses(witnesses);
   }
 
@@ -86,14 +86,14 @@ export class Connectivity {
     if (outcomes.some(({ reached }) => reached)) this.reachedHost(beganMs);
     // Probes that failed because of a local error prove nothing.
     if (outcomes.every(({ result }) => result === 'unknown')) return;
-    this.#setCutOff(this.#reachedMs < beganMs);
+    this.#setPartitioned(this.#reachedMs < beganMs);
   }
 
-  #setCutOff(isCutOff: boolean): void {
-    if (isCutOff === this.#isCutOff) return;
-    this.#isCutOff = isCutOff;
+  #setPartitioned(isPartitioned: boolean): void {
+    if (isPartitioned === this.#isPartitioned) return;
+    this.#isPartitioned = isPartitioned;
     const { log } = this.#node;
-    if (isCutOff) log.warn({ event: 'no_instance_reached' });
+    if (isPartitioned) log.warn({ event: 'no_instance_reached' });
     else log.info({ event: 'instances_reached_again' });
   }
 

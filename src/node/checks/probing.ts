@@ -11,7 +11,7 @@ import {
   probeInterval,
 } from './check-task.ts';
 import type { Connectivity } from './connectivity.ts';
-import type { HeldAssignment } from './held-assignment.ts';
+import type { LeasedAssignment } from './leased-assignment.ts';
 import type { Assignment } from './assignment.ts';
 import type { CheckSchedule } from './schedule.ts';
 import type { Environment } from '../runtime/environment.ts';
@@ -20,7 +20,7 @@ type Context = Pick<Environment, 'clock' | 'self'>;
 
 export interface ProbeRunnerParts {
   readonly schedule: CheckSchedule<CheckTask>;
-  readonly current: HeldAssignment;
+  readonly lease: LeasedAssignment;
   readonly connectivity: Connectivity;
   readonly probe: (task: CheckTask) => Promise<ProbeOutcome>;
   readonly report: (result: CheckResult) => void;
@@ -93,8 +93,8 @@ export class ProbeRunner {
   }
 
   tick(nowMs: number): void {
-    const { schedule, current } = this.#parts;
-    const assignment = current.at(nowMs);
+    const { schedule, lease } = this.#parts;
+    const assignment = lease.at(nowMs);
     if (assignment !== this.#assignment) {
       this.#assignment = assignment;
       if (assignment !== undefined) this.#queueMissed(nowMs);

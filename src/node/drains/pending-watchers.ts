@@ -173,7 +173,7 @@ export class PendingWatchers implements Component {
 
 /** Whether the holder may still act on a state in which the instance was healthy. */
 const isBehind = ({ subject }: PendingQuery, holder: StateHolder): boolean =>
-  subject !== undefined && holder.heldSince < subject.healthyUntil(holder.selector);
+  subject !== undefined && holder.oldestRevisionInUse < subject.healthyUntil(holder.selector);
 
 const usesInstance = ({ subject }: PendingQuery, { inUse, selector }: StateHolder): boolean =>
   inUse !== undefined && subject?.isInUse(inUse, selector) === true;

@@ -27,7 +27,7 @@ interface LeaseAccess {
   readonly find: (namespace: string, instanceId: string) => number | undefined;
   /**
    * Handles a heartbeat for an instance that the expiry brake holds: proposes its recovery, and
-   * calls `HeartbeatRounds.release` once the proposal has an outcome.
+   * calls `HeartbeatRounds.onProposalOutcome` once the proposal has an outcome.
    */
   readonly revive: (slot: number) => void;
 }
@@ -65,7 +65,7 @@ export class HeartbeatRounds {
   // All unanswered calls, in arrival order.
   readonly #pending = new Set<Call>();
   // Calls whose round has finished and that await the outcome of a proposal.
-  readonly #undecided = new Set<Call>();
+  readonly #awaitingProposal = new Set<Call>();
   #pendingBeats = 0;
   readonly #recentCalls = new RecentCounts(1000);
   /** When the last round began. */
@@ -115,8 +115,8 @@ export class HeartbeatRounds {
   }
 
   /** Completes the calls that were waiting for a proposal's outcome. */
-  release(): void {
-    for (const call of this.#undecided) this.#settle(call);
+  onProposalOutcome(): void {
+    for (const call of this.#awaitingProposal) this.#settle(call);
   }
 
   /** Times out calls. `nowMs` is monotonic. */
@@ -168,13 +168,13 @@ export class HeartbeatRounds {
   #settle(call: Call): void {
     if (!this.#pending.has(call)) return;
     const outcome = this.#outcomeOf(call);
-    if (outcome === undefined) this.#undecided.add(call);
+    if (outcome === undefined) this.#awaitingProposal.add(call);
     else this.#finish(call, outcome);
   }
 
   #finish(call: Call, outcome: HeartbeatOutcome): void {
     if (!this.#pending.delete(call)) return;
-    this.#undecided.delete(call);
+    this.#awaitingProposal.delete(call);
     this.#pendingBeats -= call.beats.length + 1;
     call.done(outcome);
   }
@@ -185,7 +185,7 @@ export class HeartbeatRounds {
    */
   #outcomeOf(call: Call): HeartbeatOutcome | undefined {
     const failures: BeatFailure[] = [];
-    let undecided = false;
+    let awaitsProposal = false;
     let smallestTtlMs = Number.POSITIVE_INFINITY;
     for (const [position, beat] of call.beats.entries()) {
       const slot = this.#slots.resolve(call.handles[position] ?? NONE) ?? this.#find(beat);
@@ -203,15 +203,15 @@ export class HeartbeatRounds {
       }
       // Before the heartbeat of an instance that missed its TTL is acknowledged, its recovery must
       // be in the log, so that every later leader sees it as healthy too.
-      if (hasMissedTtl(record) && !this.#slots.undecided(slot)) this.#revive(slot);
-      if (this.#slots.undecided(slot)) {
-        undecided = true;
+      if (hasMissedTtl(record) && !this.#slots.hasPendingProposal(slot)) this.#revive(slot);
+      if (this.#slots.hasPendingProposal(slot)) {
+        awaitsProposal = true;
         continue;
       }
       this.#renew(slot, ttlMs, call);
       if (ttlMs > 0 && ttlMs < smallestTtlMs) smallestTtlMs = ttlMs;
     }
-    if (undecided) return undefined;
+    if (awaitsProposal) return undefined;
     return {
       kind: 'acknowledged',
       revision: this.#node.registry.revision,

@@ -65,7 +65,7 @@ export class LeaseExpirer {
   readonly #leadership: LeaseState;
   readonly #slots: LeaseSlots;
   /** Overdue leases that wait for a quorum round. */
-  #suspects: LeaseHandle[] = [];
+  #unconfirmed: LeaseHandle[] = [];
   /** Overdue leases whose quorum round has succeeded, waiting to be proposed. */
   #confirmed: OverdueLease[] = [];
   /** Silent instances that have sent a heartbeat again. */
@@ -84,8 +84,8 @@ export class LeaseExpirer {
    * Queues an overdue slot that has left the timing wheel. The slot is re-armed if its lease turns
    * out to have been renewed.
    */
-  suspect(slot: number): void {
-    this.#suspects.push(this.#slots.handle(slot));
+  addOverdue(slot: number): void {
+    this.#unconfirmed.push(this.#slots.handle(slot));
   }
 
   /**
@@ -93,7 +93,7 @@ export class LeaseExpirer {
    * heartbeat.
    */
   revive(slot: number): void {
-    this.#slots.setUndecided(slot, true);
+    this.#slots.setPendingProposal(slot, true);
     this.#revived.push(this.#slots.handle(slot));
     // Deferred, so that all instances that recover in this iteration share one entry.
     if (this.#revived.length === 1) this.#node.clock.defer(() => this.#propose());
@@ -101,13 +101,13 @@ export class LeaseExpirer {
 
   /** Whether a tick may have work to do. */
   get busy(): boolean {
-    return this.#suspects.length > 0 || this.#confirmed.length > 0;
+    return this.#unconfirmed.length > 0 || this.#confirmed.length > 0;
   }
 
   /** Proposes confirmed expiries and starts a quorum round for newly overdue leases. */
   tick(): void {
     if (this.#confirmed.length > 0) this.#propose();
-    if (this.#suspects.length === 0 || this.#roundInFlight) return;
+    if (this.#unconfirmed.length === 0 || this.#roundInFlight) return;
     this.#roundInFlight = true;
     // Deferred, so that heartbeats already in the socket buffers are read first (rule 5).
     this.#node.clock.defer(() => this.#beginRound());
@@ -115,7 +115,7 @@ export class LeaseExpirer {
 
   stop(): void {
     this.#stopped = true;
-    this.#suspects = [];
+    this.#unconfirmed = [];
     this.#confirmed = [];
     this.#revived = [];
   }
@@ -124,20 +124,20 @@ export class LeaseExpirer {
     if (this.#stopped) return;
     const roundBeganMs = this.#leadership.time.now();
     const logEnd = this.#node.core.view?.lastIndex ?? 0;
-    const suspects = this.#suspects.filter(
+    const unconfirmed = this.#unconfirmed.filter(
       (handle) => this.#overdue(handle, roundBeganMs) !== undefined,
     );
-    this.#suspects = [];
-    this.#roundInFlight = suspects.length > 0;
+    this.#unconfirmed = [];
+    this.#roundInFlight = unconfirmed.length > 0;
     if (!this.#roundInFlight) return;
     this.#node.rounds.confirmLeadership((isConfirmed) => {
       if (this.#stopped) return;
       this.#roundInFlight = false;
       if (isConfirmed) {
-        for (const handle of suspects) this.#confirmed.push({ handle, roundBeganMs, logEnd });
+        for (const handle of unconfirmed) this.#confirmed.push({ handle, roundBeganMs, logEnd });
         this.#propose();
       } else {
-        this.#suspects = this.#suspects.concat(suspects);
+        this.#unconfirmed = this.#unconfirmed.concat(unconfirmed);
       }
     });
   }
@@ -180,9 +180,9 @@ export class LeaseExpirer {
   #expirable({ handle, roundBeganMs }: OverdueLease): number | undefined {
     // A pause detected since the round began may have moved the deadline into the future.
     const slot = this.#overdue(handle, Math.min(roundBeganMs, this.#leadership.time.now()));
-    if (slot === undefined || !this.#slots.undecided(slot)) return slot;
+    if (slot === undefined || !this.#slots.hasPendingProposal(slot)) return slot;
     // The instance's recovery is being proposed. Check it again after the outcome.
-    this.#suspects.push(handle);
+    this.#unconfirmed.push(handle);
     return undefined;
   }
 
@@ -214,7 +214,7 @@ export class LeaseExpirer {
   #proposeEntry(body: Expire | MarkMissedTtl, slots: readonly number[]): void {
     if (slots.length === 0) return;
     const proposed = slots.map((slot): ProposedLease => {
-      this.#slots.setUndecided(slot, true);
+      this.#slots.setPendingProposal(slot, true);
       return { handle: this.#slots.handle(slot), generation: this.#slots.record(slot).generation };
     });
     this.#entriesInFlight++;
@@ -241,13 +241,13 @@ export class LeaseExpirer {
         !(isApplied && isExpiry),
         'an applied expiry removes every instance whose generation matches',
       );
-      this.#slots.setUndecided(slot, false);
+      this.#slots.setPendingProposal(slot, false);
       if (isApplied) continue;
       if (isExpiry) this.#leadership.brake.undoExpiry(this.#slots.record(slot));
       // If the lease was renewed meanwhile, the next check re-arms it.
-      this.#suspects.push(handle);
+      this.#unconfirmed.push(handle);
     }
-    this.#leadership.rounds.release();
+    this.#leadership.rounds.onProposalOutcome();
     this.#propose();
   }
 }

@@ -21,7 +21,7 @@ export class LeaseSlots {
   #deadlines: Float64Array;
   #heartbeats: Float64Array;
   #reuses: Uint32Array;
-  #undecided: Uint8Array;
+  #pendingProposals: Uint8Array;
   readonly #records: (InstanceRecord | undefined)[] = [];
   readonly #free: number[] = [];
   // Slots by namespace, then by id. Nested maps avoid building a key string for each heartbeat.
@@ -34,7 +34,7 @@ export class LeaseSlots {
     this.#deadlines = new Float64Array(capacity);
     this.#heartbeats = new Float64Array(capacity);
     this.#reuses = new Uint32Array(capacity);
-    this.#undecided = new Uint8Array(capacity);
+    this.#pendingProposals = new Uint8Array(capacity);
   }
 
   get size(): number {
@@ -73,7 +73,7 @@ export class LeaseSlots {
     if (byId?.size === 0) this.#slots.delete(namespace);
     this.#records[slot] = undefined;
     this.#reuses[slot] = ((this.#reuses[slot] ?? 0) + 1) % REUSE_SPAN;
-    this.#undecided[slot] = 0;
+    this.#pendingProposals[slot] = 0;
     this.#free.push(slot);
     this.#size--;
   }
@@ -115,12 +115,12 @@ export class LeaseSlots {
    * True while a proposal is pending that expires this lease, marks its instance as having missed
    * its TTL, or marks the instance as recovered.
    */
-  undecided(slot: number): boolean {
-    return this.#undecided[slot] === 1;
+  hasPendingProposal(slot: number): boolean {
+    return this.#pendingProposals[slot] === 1;
   }
 
-  setUndecided(slot: number, undecided: boolean): void {
-    this.#undecided[slot] = undecided ? 1 : 0;
+  setPendingProposal(slot: number, isPending: boolean): void {
+    this.#pendingProposals[slot] = isPending ? 1 : 0;
   }
 
   #grow(): void {
@@ -129,7 +129,7 @@ export class LeaseSlots {
     this.#deadlines = copyInto(new Float64Array(capacity), this.#deadlines);
     this.#heartbeats = copyInto(new Float64Array(capacity), this.#heartbeats);
     this.#reuses = copyInto(new Uint32Array(capacity), this.#reuses);
-    this.#undecided = copyInto(new Uint8Array(capacity), this.#undecided);
+    this.#pendingProposals = copyInto(new Uint8Array(capacity), this.#pendingProposals);
     this.#capacity = capacity;
     this.#wheel.grow(capacity);
   }

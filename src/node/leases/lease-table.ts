@@ -155,7 +155,7 @@ export class Leases {
     const slots = this.#current?.slots;
     const slot = this.#current?.find(namespace, instanceId);
     if (slots === undefined || slot === undefined) return true;
-    if (slots.undecided(slot)) return false;
+    if (slots.hasPendingProposal(slot)) return false;
     extend(slots, slot, this.#time.now());
     slots.setLastHeartbeat(slot, this.#node.clock.unixNow());
     return true;
@@ -194,7 +194,7 @@ export class Leases {
       // Lazy re-arming: a heartbeat only updates the deadline, and the slot is moved when it comes
       // due.
       if (slots.deadline(slot) > nowLeaseMs) wheel.arm(slot, slots.deadline(slot));
-      else expirer.suspect(slot);
+      else expirer.addOverdue(slot);
     });
     expirer.tick();
     rounds.tick(nowMs);
@@ -262,7 +262,7 @@ function grantOnce(leadership: Leadership, record: InstanceRecord, fromMs: numbe
 function grant(leadership: Leadership, record: InstanceRecord, fromMs: number): void {
   const { slots } = leadership;
   const slot = slots.put(record);
-  slots.setUndecided(slot, false);
+  slots.setPendingProposal(slot, false);
   slots.setLastHeartbeat(slot, record.lastHeartbeatMs);
   arm(leadership, slot, fromMs);
 }

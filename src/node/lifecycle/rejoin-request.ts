@@ -81,7 +81,7 @@ export class RejoinRequest {
     const { self, members, clock } = this.#node;
     const change = { kind: 'replace', lost: this.#lostLog.incarnations, member: self } as const;
     const deadlineMs = clock.now() + REQUEST_TIMEOUT_MS;
-    members.submit(change, { origin: 'caller', deadlineMs, via }, (outcome) => {
+    members.submit(change, { origin: 'client', deadlineMs, via }, (outcome) => {
       this.#responded = true;
       if (!this.#stopped) this.#onResponse(via, outcome);
     });

@@ -112,7 +112,7 @@ function hasSuccessor({ core, applier }: Context): boolean {
 function pickSuccessor({ core, peers }: Context): NodeId | undefined {
   const candidates = core
     .peers()
-    .filter((one) => !one.learner && one.active && peers.canTakeOver(one.peer));
+    .filter((one) => !one.learner && one.active && peers.supportsTransfer(one.peer));
   return candidates.toSorted((a, b) => b.matchIndex - a.matchIndex)[0]?.peer;
 }
 

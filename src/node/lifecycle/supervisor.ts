@@ -93,7 +93,7 @@ export class Supervisor {
     membership.setLatest(configuration);
     membership.setApplied(configuration);
     log.info({ event: 'cluster_formed', cluster_uuid: record.clusterUuid });
-    for (const { nodeId } of peers.others(undefined)) {
+    for (const { nodeId } of peers.dialTargets(undefined)) {
       transport.send(nodeId, [formedFrame(record)]);
     }
     void this.#run(image);

@@ -75,7 +75,7 @@ export class Streams implements Component {
       onConnected: guarded((_peer: NodeId, hello: Hello) => this.#onConnected(hello)),
       onBroken: guarded((peer: NodeId) => this.#onBroken(peer)),
       onUnreachable: guarded((peer, dial) => {
-        if (dial === 'failed') snapshotPull.peerGone(peer);
+        if (dial === 'failed') snapshotPull.onConnectionRefused(peer);
         core.push({ kind: 'peerDisconnected', peer });
       }),
       onRejected: guarded((peer, rejection) => peers.rejected(peer, rejection)),
@@ -87,7 +87,7 @@ export class Streams implements Component {
     const { lifecycle, core, peers, transport } = this.#node;
     if (lifecycle.ended) return;
     this.#leader = core.leader;
-    const others = peers.others(this.#leader);
+    const others = peers.dialTargets(this.#leader);
     const kept = new Set(others.map(({ nodeId }) => nodeId));
     for (const peer of peers.connectedPeers) if (!kept.has(peer)) this.#onBroken(peer);
     for (const peer of this.#unsent.keys()) if (!kept.has(peer)) this.#unsent.delete(peer);
@@ -152,10 +152,10 @@ export class Streams implements Component {
     // the old one are lost.
     if (peers.isConnected(hello.nodeId)) {
       this.#responsesLost(hello.nodeId);
-      snapshotPull.linkChanged(hello.nodeId);
+      snapshotPull.onReconnected(hello.nodeId);
     }
     this.#connectSoon();
-    this.#bindAnnounced(hello);
+    this.#bindAnnouncedMember(hello);
     return undefined;
   }
 
@@ -163,7 +163,7 @@ export class Streams implements Component {
    * An announced member is one that an operator added before it first started. When an empty node
    * connects under such a member's id, the leader records that node's incarnation for the member.
    */
-  #bindAnnounced(hello: Hello): void {
+  #bindAnnouncedMember(hello: Hello): void {
     const { membership, members, core } = this.#node;
     const announced = membership.record?.members.find(({ nodeId }) => nodeId === hello.nodeId);
     if (announced?.incarnation !== '' || !core.leading) return;
@@ -204,7 +204,7 @@ export class Streams implements Component {
     if (membership.record === undefined) lifecycle.firstBoot?.connected(hello);
     else if (hello.clusterUuid === '') this.#sendFirstRecord(nodeId);
     if (core.leader === nodeId) router.flush();
-    snapshotPull.linkChanged(nodeId);
+    snapshotPull.onReconnected(nodeId);
     core.wake();
   }
 

@@ -54,9 +54,9 @@ export class Writes implements Writer, Component {
     this.tracker = new RequestTracker(node, {
       // A write with a request_id is idempotent.
       isIdempotent: ({ requestId }) => requestId !== '',
-      isUndecided: ({ requestId }) => node.proposals.isPending(requestId),
+      hasPendingAttempt: ({ requestId }) => node.proposals.isPending(requestId),
       bytesOf: ({ body }) => writeBytes(body),
-      lostLeaderWait: 0.75,
+      lostLeaderWaitFraction: 0.75,
       unknownMessage: OUTCOME_UNKNOWN,
       leaderChangedMessage: LEADER_CHANGED,
     });
@@ -80,7 +80,7 @@ export class Writes implements Writer, Component {
     const from = registry.level < JOURNAL_LEVEL ? '' : options.from;
     return new Promise((resolve, reject) => {
       const cancel = this.submit({
-        origin: 'caller',
+        origin: 'client',
         body,
         requestId,
         fingerprint,
@@ -254,7 +254,7 @@ export class Writes implements Writer, Component {
    */
   #renew(body: CommandBody, grant: Revision | undefined): boolean {
     const { registry, leases, checks } = this.#node;
-    const ifGeneration = body.kind === 'register' ? body.ifGeneration : NO_GENERATION;
+    const ifGeneration = body.kind === 'register' ? body.ifGeneration : ANY_GENERATION;
     return registerItems(body).reduce((all, item) => {
       // Fast path: most instances are new and have nothing to renew.
       if (!registry.isRegistered(item)) return all;
@@ -271,7 +271,7 @@ export class Writes implements Writer, Component {
 }
 
 /** In a register command, matches any generation. */
-const NO_GENERATION = revision(0);
+const ANY_GENERATION = revision(0);
 
 const OUTCOME_UNKNOWN =
   'the write may or may not have been applied: retry it with the same request_id, or read before trying again';

@@ -29,10 +29,10 @@ export class FirstBoot {
 
   constructor(node: Context) {
     const { self, options, peers } = node;
-    const listed = peers.initialIds();
-    assert(listed.includes(self.nodeId), 'this node is one of the initial members');
+    const initialIds = peers.initialIds();
+    assert(initialIds.includes(self.nodeId), 'this node is one of the initial members');
     this.#node = node;
-    this.#formation = createFormation({ self, clusterId: options.clusterId, listed });
+    this.#formation = createFormation({ self, clusterId: options.clusterId, initialIds });
   }
 
   get problem(): string {

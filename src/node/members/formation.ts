@@ -31,12 +31,12 @@ export interface FormationOptions {
   readonly self: MemberIdentity;
   readonly clusterId: string;
   /** The node ids in --initial-members, including this node's. */
-  readonly listed: readonly NodeId[];
+  readonly initialIds: readonly NodeId[];
 }
 
 export function createFormation(options: FormationOptions): Formation {
   const { self, clusterId } = options;
-  const others = options.listed.filter((peer) => peer !== self.nodeId).toSorted();
+  const others = options.initialIds.filter((peer) => peer !== self.nodeId).toSorted();
   const hellos = new Map<NodeId, Hello>();
   const received = new Map<NodeId, FormationFrame>();
 
@@ -102,6 +102,6 @@ export function createFormation(options: FormationOptions): Formation {
 
 /** `n1`, `n1 and n2`, `n1, n2 and n3`. */
 function joinNames(names: readonly string[]): string {
-  const last = names.at(-1) ?? 'nobody';
+  const last = names.at(-1) ?? 'no member';
   return names.length < 2 ? last : `${names.slice(0, -1).join(', ')} and ${last}`;
 }

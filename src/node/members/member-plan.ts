@@ -13,7 +13,7 @@ import type {
 export type MemberPlan =
   | { readonly kind: 'done' }
   | { readonly kind: 'propose'; readonly record: ClusterRecord }
-  | { readonly kind: 'refused'; readonly code: ErrorCode; readonly message: string };
+  | { readonly kind: 'rejected'; readonly code: ErrorCode; readonly message: string };
 
 /** Includes learners. */
 const MAX_MEMBERS = 32;
@@ -193,5 +193,5 @@ function rejectNonMember(nodeId: string): MemberPlan {
 }
 
 function rejectPlan(code: ErrorCode, message: string): MemberPlan {
-  return { kind: 'refused', code, message };
+  return { kind: 'rejected', code, message };
 }

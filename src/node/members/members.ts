@@ -71,9 +71,9 @@ export class Members implements Component {
     this.#node = node;
     this.tracker = new RequestTracker(node, {
       isIdempotent: () => true,
-      isUndecided: () => false,
+      hasPendingAttempt: () => false,
       bytesOf: () => 0,
-      lostLeaderWait: Number.POSITIVE_INFINITY,
+      lostLeaderWaitFraction: Number.POSITIVE_INFINITY,
       unknownMessage: OUTCOME_UNKNOWN,
       leaderChangedMessage: LEADER_CHANGED,
     });
@@ -165,7 +165,7 @@ export class Members implements Component {
     switch (plan.kind) {
       case 'done':
         return this.#isCommitted() ? this.#succeed(request) : this.#wait(request, CHANGE_PENDING);
-      case 'refused':
+      case 'rejected':
         if (!this.#isCommitted()) return this.#wait(request, CHANGE_PENDING);
         return this.#reject(request, failed(plan.code, plan.message));
       case 'propose':
@@ -342,7 +342,7 @@ const WOULD_LOSE_QUORUM = failed(
   'failedPrecondition',
   'after this change, a majority of the voters would not be reachable: restore the unreachable voters first',
 );
-const INVALID = failed('failedPrecondition', 'members are changed one at a time');
+const INVALID = failed('failedPrecondition', 'only one member can be changed at a time');
 const OVERLOADED = failed(
   'resourceExhausted',
   'the leader has too many uncommitted bytes in its log, retry later',

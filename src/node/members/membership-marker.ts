@@ -15,7 +15,7 @@ interface Context extends Pick<Environment, 'options'> {
 
 export class MembershipMarker {
   readonly #node: Context;
-  #state: 'open' | 'writing' | 'written' = 'open';
+  #state: 'unwritten' | 'writing' | 'written' = 'unwritten';
 
   constructor(node: Context) {
     this.#node = node;

@@ -14,7 +14,7 @@ export interface AdmissionRules {
   readonly self: MemberIdentity;
   readonly clusterId: string;
   /** The nodes of --initial-members, which are admitted before the cluster has formed. */
-  readonly listed: readonly NodeId[];
+  readonly initialIds: readonly NodeId[];
   /**
    * The configurations whose members are admitted, newest first (runtime/membership.ts). Empty if
    * this node knows of no cluster yet.
@@ -62,7 +62,7 @@ export function checkAdmission(hello: Hello, rules: AdmissionRules): Rejection |
   const [record] = records;
   if (record !== undefined) return memberAdmission(hello, rules, record);
   if (joining !== undefined) return joinerAdmission(hello, self, joining);
-  if (rules.listed.includes(hello.nodeId)) return undefined;
+  if (rules.initialIds.includes(hello.nodeId)) return undefined;
   return {
     reason: 'notAMember',
     message: `${hello.nodeId} is not among the --initial-members of ${self.nodeId}: list the same members on every node`,
@@ -118,7 +118,10 @@ export function mayRejoin(hello: Hello, records: readonly ClusterRecord[]): bool
  * one id. `running` is the peer currently connected under that id. A process that restarted at
  * another address has closed its old streams first.
  */
-export function copyRejection(hello: Hello, running: Hello | undefined): Rejection | undefined {
+export function copiedDataDirRejection(
+  hello: Hello,
+  running: Hello | undefined,
+): Rejection | undefined {
   if (running?.incarnation !== hello.incarnation) return undefined;
   if (running.peerAddress === hello.peerAddress) return undefined;
   const { nodeId, peerAddress } = hello;

@@ -5,7 +5,7 @@ import { peerLevel, clusterLevel } from '../../ports/cluster-record.ts';
 import { NEWEST_LEVEL } from '../../registry/index.ts';
 import {
   checkAdmission,
-  copyRejection,
+  copiedDataDirRejection,
   type JoinState,
   hasNewerLog,
   mayRejoin,
@@ -45,7 +45,7 @@ const REJECTION_TTL_MS = 15_000;
  * peer takes to detect a vanished host, so that a node that restarted at another address is
  * admitted instead of exiting.
  */
-const COPY_GRACE_MS = 10_000;
+const COPIED_DATA_DIR_GRACE_MS = 10_000;
 /**
  * The maximum number of node ids remembered, including non-members. Non-members are rejected, so
  * there are few of them.
@@ -111,13 +111,13 @@ export class Peers {
     const rejection = checkAdmission(hello, {
       self,
       clusterId,
-      listed: this.initialIds(),
+      initialIds: this.initialIds(),
       records,
       configurationIndex: index,
       lastTerm: this.#node.core.lastTerm,
       joining: this.#joining,
     });
-    const reason = rejection ?? copyRejection(hello, this.#connected.get(hello.nodeId));
+    const reason = rejection ?? copiedDataDirRejection(hello, this.#connected.get(hello.nodeId));
     if (reason !== undefined) return reason;
     if (this.#joining?.clusterUuid === '') {
       this.#joining = { ...this.#joining, clusterUuid: hello.clusterUuid };
@@ -162,7 +162,7 @@ export class Peers {
    * Whether the peer is connected and supports leadership transfer. An older version, which reports
    * no configuration index in its handshake, cannot parse the request.
    */
-  canTakeOver(peer: NodeId): boolean {
+  supportsTransfer(peer: NodeId): boolean {
     const hello = this.#connected.get(peer);
     return hello !== undefined && (hello.clusterUuid === '' || hello.configurationIndex > 0);
   }
@@ -245,7 +245,7 @@ export class Peers {
    * Uses the address in the peer's handshake, else the configured one, else the one in the cluster
    * record.
    */
-  others(
+  dialTargets(
     leader: NodeId | undefined,
   ): readonly { readonly nodeId: NodeId; readonly address: string }[] {
     const { options, membership } = this.#node;
@@ -318,14 +318,17 @@ export class Peers {
   }
 
   /**
-   * The rejection message if peers have reported for `COPY_GRACE_MS` that another process has a
-   * copy of this data directory, in which case this node must exit. The rejecting peers must
-   * outnumber the connected ones, so that neither process exits when the peers are split.
+   * The rejection message if peers have reported for `COPIED_DATA_DIR_GRACE_MS` that another
+   * process has a copy of this data directory, in which case this node must exit. The rejecting
+   * peers must outnumber the connected ones, so that neither process exits when the peers are
+   * split.
    */
-  get copyError(): string | undefined {
+  get copiedDataDirError(): string | undefined {
     const rejections = this.#recentRejections().filter(([, { reason }]) => reason === 'copy');
     if (rejections.length <= this.#connected.size) return undefined;
-    return rejections.find(([, { atMs, sinceMs }]) => atMs >= sinceMs + COPY_GRACE_MS)?.[1].message;
+    return rejections.find(
+      ([, { atMs, sinceMs }]) => atMs >= sinceMs + COPIED_DATA_DIR_GRACE_MS,
+    )?.[1].message;
   }
 
   /** Whether this node was removed from its cluster and will receive no further updates. */

@@ -19,8 +19,8 @@ interface Context extends Pick<Environment, 'clock' | 'registry' | 'quorumMs'> {
 interface PendingRead {
   readonly options: ReadOptions;
   /** The deadlines for the quorum round and for reaching `minRevision`, in monotonic time. */
-  quorumByMs: number;
-  readonly revisionByMs: number;
+  quorumDeadlineMs: number;
+  readonly revisionDeadlineMs: number;
   stage: 'round' | 'retry' | 'revision';
   retryAtMs: number;
   /** The start time of the quorum round that confirmed this read; undefined until then. */
@@ -79,8 +79,8 @@ export class Reads implements Component {
       const cancel = (): void => this.#fail(read, 'noQuorum', 'the client canceled the request');
       const read: PendingRead = {
         options,
-        quorumByMs: this.#quorumDeadline(options),
-        revisionByMs: Math.min(deadline, now + REVISION_TIMEOUT_MS),
+        quorumDeadlineMs: this.#quorumDeadline(options),
+        revisionDeadlineMs: Math.min(deadline, now + REVISION_TIMEOUT_MS),
         stage: 'round',
         retryAtMs: 0,
         begunMs: undefined,
@@ -119,8 +119,8 @@ export class Reads implements Component {
     for (const read of this.#retrying) if (read.retryAtMs <= now) this.#joinRound(read);
     for (const read of this.#pending) {
       if (read.stage === 'revision') {
-        if (now >= read.revisionByMs) this.#fail(read, 'behind', this.#behindMessage(read));
-      } else if (now >= read.quorumByMs) {
+        if (now >= read.revisionDeadlineMs) this.#fail(read, 'behind', this.#behindMessage(read));
+      } else if (now >= read.quorumDeadlineMs) {
         if (this.#node.rounds.isBehind) this.#fail(read, 'behind', BEHIND_MESSAGE);
         else this.#fail(read, 'noQuorum', this.#node.problems.noQuorum());
       }
@@ -149,7 +149,7 @@ export class Reads implements Component {
     // A watch would wait here forever for its resume token's revision.
     if (!this.#node.health.serving) return this.#joinRound(read);
     const { consistency, maxStalenessMs } = read.options;
-    const ageMs = this.#freshAgeMs(now);
+    const ageMs = this.#stalenessMs(now);
     if (consistency === 'bounded') this.#keepFresh(maxStalenessMs, now);
     if (consistency === 'stale') {
       if (ageMs > REFRESH_MS) this.refresh();
@@ -173,13 +173,13 @@ export class Reads implements Component {
   }
 
   #refreshIfDue(now: number): void {
-    if (now < this.#renewUntilMs && this.#freshAgeMs(now) >= this.#renewAgeMs) this.refresh();
+    if (now < this.#renewUntilMs && this.#stalenessMs(now) >= this.#renewAgeMs) this.refresh();
   }
 
-  #freshAgeMs(now: number): number {
-    const fresh = this.#node.rounds.freshMs;
-    if (fresh === undefined) return Number.POSITIVE_INFINITY;
-    return now - fresh + this.#suspendDetector.suspendedMs(fresh);
+  #stalenessMs(now: number): number {
+    const confirmedMs = this.#node.rounds.lastConfirmedMs;
+    if (confirmedMs === undefined) return Number.POSITIVE_INFINITY;
+    return now - confirmedMs + this.#suspendDetector.suspendedMs(confirmedMs);
   }
 
   #joinRound(read: PendingRead): void {
@@ -210,7 +210,7 @@ export class Reads implements Component {
     // The state may have become too stale while waiting for the revision.
     if (read.stage === 'revision' && this.#isTooStale(read)) {
       this.#awaitingRevision.delete(read);
-      read.quorumByMs = this.#quorumDeadline(read.options);
+      read.quorumDeadlineMs = this.#quorumDeadline(read.options);
       return this.#joinRound(read);
     }
     this.#forget(read);
@@ -232,7 +232,7 @@ export class Reads implements Component {
     // Use the later of this read's own round and any round confirmed since.
     const begun = Math.max(
       read.begunMs ?? Number.NEGATIVE_INFINITY,
-      this.#node.rounds.freshMs ?? Number.NEGATIVE_INFINITY,
+      this.#node.rounds.lastConfirmedMs ?? Number.NEGATIVE_INFINITY,
     );
     const ageMs = this.#node.clock.now() - begun + this.#suspendDetector.suspendedMs(begun);
     return Math.min(UNKNOWN_AGE, Math.ceil(ageMs));

@@ -10,7 +10,7 @@ import type { QuorumDiagnosis } from '../runtime/request-error.ts';
 
 /** A request from a client of this node, or forwarded by a peer for one of its clients. */
 export interface TrackedCall<Success> {
-  readonly origin: 'caller' | 'peer';
+  readonly origin: 'client' | 'peer';
   /** Monotonic milliseconds, or Infinity if there is no deadline. */
   readonly deadlineMs: number;
   /** The node to forward to while no leader is known. Default: none. */
@@ -32,13 +32,13 @@ export interface RetryPolicy<Call> {
   /** Whether the request is idempotent: applied once, however often it is sent. */
   readonly isIdempotent: (call: Call) => boolean;
   /** Whether an earlier attempt of the same request is in this node's log without an outcome. */
-  readonly isUndecided: (call: Call) => boolean;
+  readonly hasPendingAttempt: (call: Call) => boolean;
   readonly bytesOf: (call: Call) => number;
   /**
    * After the leader is lost, how long to wait for the next leader to commit its entries, as a
    * fraction of the quorum timeout.
    */
-  readonly lostLeaderWait: number;
+  readonly lostLeaderWaitFraction: number;
   /** Error messages for an unknown outcome, and for a leader change with nothing written. */
   readonly unknownMessage: string;
   readonly leaderChangedMessage: string;
@@ -237,7 +237,8 @@ export class RequestTracker<Call extends TrackedCall<Success>, Success> {
    * outcomeUnknown.
    */
   giveUp(request: PendingRequest<Call>, failure: Failure): void {
-    if (mayBeInLog(request) || this.#policy.isUndecided(request.call)) request.uncertain = true;
+    if (mayBeInLog(request) || this.#policy.hasPendingAttempt(request.call))
+      request.uncertain = true;
     this.fail(request, failure);
   }
 
@@ -333,7 +334,7 @@ export class RequestTracker<Call extends TrackedCall<Success>, Success> {
   }
 
   #count({ call }: PendingRequest<Call>, by: 1 | -1): void {
-    if (call.origin !== 'caller') return;
+    if (call.origin !== 'client') return;
     this.#clientCount += by;
     this.#clientBytes += by * this.#policy.bytesOf(call);
   }
@@ -342,7 +343,7 @@ export class RequestTracker<Call extends TrackedCall<Success>, Success> {
     const { clock, quorumMs } = this.#node;
     request.commitDeadlineMs = Math.min(
       request.commitDeadlineMs,
-      clock.now() + this.#policy.lostLeaderWait * quorumMs,
+      clock.now() + this.#policy.lostLeaderWaitFraction * quorumMs,
     );
   }
 

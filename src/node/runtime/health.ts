@@ -89,7 +89,7 @@ export class Health implements Component {
       this.#leaderlessSinceMs !== undefined && now - this.#leaderlessSinceMs >= LEADERLESS_MS;
     // Once a quorum round is confirmed and its index applied, this node has everything that was
     // committed at that time.
-    if (rounds.freshMs !== undefined || isLeaderless) this.#caughtUp = true;
+    if (rounds.lastConfirmedMs !== undefined || isLeaderless) this.#caughtUp = true;
     else reads.refresh();
   }
 

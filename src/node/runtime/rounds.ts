@@ -44,7 +44,7 @@ export class QuorumRounds implements Component {
   #unapplied: ConfirmedRound[] = [];
   #logWaiters: LogWaiter[] = [];
   #appliedIndex = 0;
-  #freshMs: number | undefined;
+  #lastConfirmedMs: number | undefined;
 
   constructor(node: Context) {
     this.#node = node;
@@ -144,8 +144,8 @@ export class QuorumRounds implements Component {
    * The start time of the latest round whose index is applied locally, or undefined if there is
    * none.
    */
-  get freshMs(): number | undefined {
-    return this.#freshMs;
+  get lastConfirmedMs(): number | undefined {
+    return this.#lastConfirmedMs;
   }
 
   #resumeLogWaiters(applied: LogIndex): void {
@@ -155,7 +155,7 @@ export class QuorumRounds implements Component {
   }
 
   #finish(round: Round): void {
-    this.#freshMs = Math.max(this.#freshMs ?? round.begunMs, round.begunMs);
+    this.#lastConfirmedMs = Math.max(this.#lastConfirmedMs ?? round.begunMs, round.begunMs);
     for (const done of round.waiting) done({ kind: 'confirmed', begunMs: round.begunMs });
   }
 }

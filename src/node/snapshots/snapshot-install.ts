@@ -49,7 +49,7 @@ export class SnapshotInstaller {
   /** The core accepted the snapshot. Nothing more may be applied until it is installed. */
   onAccepted(install: SnapshotInstall): void {
     this.#node.snapshotPull.onAccepted(install);
-    this.#node.applier.hold();
+    this.#node.applier.suspend();
   }
 
   /**

@@ -54,17 +54,17 @@ interface Pull {
   staged: Promise<void>;
   pulled: PulledSnapshot | undefined;
   /** `offering`: ready to be offered to the Raft core. `accepted`: the core has accepted it. */
-  phase: 'pulling' | 'offering' | 'offered' | 'taken';
+  phase: 'pulling' | 'offering' | 'offered' | 'accepted';
   records: number;
   bytes: number;
   /** When a chunk was last staged. */
   progressMs: number;
   /** Whether received chunks are being staged. */
-  working: boolean;
+  isStaging: boolean;
   /** The source timed out or was disconnected, and the request was resent. */
   wasStalled: boolean;
   /** The source's address refuses connections. */
-  sourceGone: boolean;
+  isSourceDown: boolean;
 }
 
 /** The backoff after a failure, which lets the cause clear and avoids flooding the source. */
@@ -103,10 +103,10 @@ export class SnapshotPull implements Component {
     if (this.#stopped || now < this.#notBeforeMs) return;
     if (pull !== undefined) {
       const timeoutMs = switchTimeoutMs(pull.progressMs - pull.beganMs, this.#hasSwitched);
-      const isUnresponsive = pull.sourceGone || now >= pull.progressMs + timeoutMs;
-      const isStuck = pull.phase === 'pulling' && isUnresponsive && !pull.working;
+      const isUnresponsive = pull.isSourceDown || now >= pull.progressMs + timeoutMs;
+      const isStuck = pull.phase === 'pulling' && isUnresponsive && !pull.isStaging;
       if (pull.source === from || !isStuck) return;
-      this.#hasSwitched ||= !pull.sourceGone && pull.bytes > 0;
+      this.#hasSwitched ||= !pull.isSourceDown && pull.bytes > 0;
       this.#abort(pull, `${pull.source} is not responding`);
     }
     this.#begin(from, now);
@@ -128,9 +128,9 @@ export class SnapshotPull implements Component {
           pull,
           `chunk ${chunk.chunk} of the snapshot of ${from} is still corrupt after retries`,
         );
-      case 'taken':
+      case 'accepted':
         this.#logResumed(pull, chunk);
-        if (!pull.working) this.#stageWork = this.#work(pull);
+        if (!pull.isStaging) this.#stageWork = this.#stageReceived(pull);
     }
   }
 
@@ -149,7 +149,7 @@ export class SnapshotPull implements Component {
   tick(nowMs: number): void {
     const pull = this.#pull;
     if (pull?.header !== undefined) this.#logHolds.renew(pull.source, pull.header.index, nowMs);
-    if (pull === undefined || pull.phase !== 'pulling' || pull.working) return;
+    if (pull === undefined || pull.phase !== 'pulling' || pull.isStaging) return;
     if (nowMs >= pull.progressMs + STALLED_MS) {
       this.#fail(pull, `${pull.source} is not responding`);
     } else if (pull.window.tick(nowMs)) {
@@ -158,19 +158,19 @@ export class SnapshotPull implements Component {
   }
 
   /** Called when a new stream to or from the peer opens. */
-  linkChanged(peer: NodeId): void {
+  onReconnected(peer: NodeId): void {
     const pull = this.#pull;
     if (pull?.source !== peer || pull.phase !== 'pulling') return;
-    pull.sourceGone = false;
-    if (pull.window.linkChanged()) pull.wasStalled = true;
+    pull.isSourceDown = false;
+    if (pull.window.onReconnected()) pull.wasStalled = true;
   }
 
   /**
    * Called when the peer refuses connections. The pull continues, because the peer may be back
    * before the Raft core names another source.
    */
-  peerGone(peer: NodeId): void {
-    if (this.#pull?.source === peer) this.#pull.sourceGone = true;
+  onConnectionRefused(peer: NodeId): void {
+    if (this.#pull?.source === peer) this.#pull.isSourceDown = true;
   }
 
   /** Returns a newly completed snapshot once, to be offered to the core. */
@@ -190,7 +190,7 @@ export class SnapshotPull implements Component {
     assert(pull?.phase === 'offered', 'only an offered snapshot is accepted');
     const { header } = pull;
     assert(header?.index === index && header.term === term, 'the offered snapshot is accepted');
-    pull.phase = 'taken';
+    pull.phase = 'accepted';
   }
 
   /** Discards a snapshot that was offered in this loop iteration and not accepted. */
@@ -203,13 +203,13 @@ export class SnapshotPull implements Component {
 
   /** The snapshot that the core accepted. */
   get installing(): PulledSnapshot | undefined {
-    return this.#pull?.phase === 'taken' ? this.#pull.pulled : undefined;
+    return this.#pull?.phase === 'accepted' ? this.#pull.pulled : undefined;
   }
 
   /** Called once the snapshot is installed. */
   onInstalled(): void {
     const pull = this.#pull;
-    assert(pull?.phase === 'taken', 'only an accepted snapshot is installed');
+    assert(pull?.phase === 'accepted', 'only an accepted snapshot is installed');
     this.#pull = undefined;
     this.#failure = undefined;
     this.#hasSwitched = false;
@@ -238,7 +238,7 @@ export class SnapshotPull implements Component {
   /** Resolves when work on the staging area has ended and the store can be closed. */
   stop(): Promise<void> {
     this.#stopped = true;
-    if (this.#pull !== undefined && this.#pull.phase !== 'taken') this.#pull = undefined;
+    if (this.#pull !== undefined && this.#pull.phase !== 'accepted') this.#pull = undefined;
     return this.#stageWork;
   }
 
@@ -265,18 +265,18 @@ export class SnapshotPull implements Component {
       records: 0,
       bytes: 0,
       progressMs: now,
-      working: false,
+      isStaging: false,
       wasStalled: false,
-      sourceGone: false,
+      isSourceDown: false,
     };
     this.#node.log.info({ event: 'snapshot_pull_begun', peer: source });
     window.begin();
   }
 
   /** Stages the received chunks in order, until one is missing. */
-  async #work(pull: Pull): Promise<void> {
+  async #stageReceived(pull: Pull): Promise<void> {
     const before = this.#stageWork;
-    pull.working = true;
+    pull.isStaging = true;
     await before;
     try {
       for (
@@ -291,7 +291,7 @@ export class SnapshotPull implements Component {
       if (this.#pull === pull) this.#fail(pull, failureReason(error), error);
     } finally {
       await pull.staged.catch(() => undefined);
-      pull.working = false;
+      pull.isStaging = false;
       if (this.#pull !== pull) await this.#discard(pull);
     }
   }
@@ -377,11 +377,11 @@ export class SnapshotPull implements Component {
       reason,
       err: error,
     });
-    if (!pull.working) this.#stageWork = this.#stageWork.then(() => this.#discard(pull));
+    if (!pull.isStaging) this.#stageWork = this.#stageWork.then(() => this.#discard(pull));
   }
 
   async #discard({ stage, phase }: Pull): Promise<void> {
-    if (stage === undefined || phase === 'taken') return;
+    if (stage === undefined || phase === 'accepted') return;
     try {
       await stage.discard();
     } catch (error) {

@@ -23,7 +23,7 @@ interface Slot {
 }
 
 export type ChunkStatus =
-  | 'taken'
+  | 'accepted'
   /** The response is no longer needed. */
   | 'stale'
   /** The checksum is wrong, and the chunk was requested again. */
@@ -90,7 +90,7 @@ export class ChunkWindow {
     slot.arrived = chunk;
     if (chunk.last) this.#endAt(chunk.chunk);
     this.#resendLost(chunk.id);
-    return 'taken';
+    return 'accepted';
   }
 
   /** Returns the next chunk in order if it has arrived. Each is returned once. */
@@ -124,7 +124,7 @@ export class ChunkWindow {
    * Called after a reconnect, which loses everything in flight. Returns true if a request was
    * resent.
    */
-  linkChanged(): boolean {
+  onReconnected(): boolean {
     this.#timeoutMs = TIMEOUT_MS;
     const missing = this.#firstMissing();
     if (missing !== undefined) this.#send(missing.chunk, missing.slot);

@@ -120,7 +120,7 @@ export class Applier {
    * Suspends applying until `moveTo`, because a snapshot is about to replace the registry's
    * content.
    */
-  hold(): void {
+  suspend(): void {
     this.#isSuspended = true;
     this.#queue.cancelRead();
   }

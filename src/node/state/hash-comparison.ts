@@ -11,7 +11,7 @@ interface Context extends Pick<Environment, 'self'> {
 }
 
 export type ComparisonResult =
-  | { readonly kind: 'nothing' }
+  | { readonly kind: 'noMismatch' }
   /** A peer's state differs from this node's, but no majority agrees on another state. */
   | { readonly kind: 'differs'; readonly index: LogIndex; readonly peers: readonly NodeId[] }
   /** A majority of the voters agrees on a state that differs from this node's. */
@@ -26,7 +26,7 @@ export const HASH_INTERVAL = 1024;
 const MAX_AHEAD = 64;
 /** How many of the newest indexes are kept. A node that lags further is compared at later ones. */
 const MAX_INDEXES = 2 * MAX_AHEAD;
-const NO_MISMATCH: ComparisonResult = { kind: 'nothing' };
+const NO_MISMATCH: ComparisonResult = { kind: 'noMismatch' };
 
 /**
  * All members are compared, including learners, but only current voters count towards a majority.

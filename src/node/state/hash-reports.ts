@@ -47,12 +47,12 @@ export class HashReports {
   }
 
   #handle(result: ComparisonResult): void {
-    if (result.kind === 'nothing') return;
+    if (result.kind === 'noMismatch') return;
     const { fatal, log } = this.#node;
     const others = result.peers.join(' and ');
     const difference = `the state of this node at index ${result.index} differs from that of ${others}`;
     if (result.kind === 'outvoted')
-      return fatal(EXIT.stateDiffers, `${difference}, which are a majority`);
+      return fatal(EXIT.stateDiffers, `${difference}, which form a majority`);
     if (this.#difference === undefined) {
       log.error({ event: 'state_differs', detail: difference });
     }

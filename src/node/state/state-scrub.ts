@@ -126,7 +126,7 @@ export class StateScrub implements Component {
     } catch (error) {
       this.#nextMs = clock.now() + this.#retryMs;
       // Only an I/O error is fatal here. After any other error, the pass is retried later.
-      if (readFailureCode(error) === 10 && !this.#stopped) {
+      if (readFailureCode(error) === EXIT.diskError && !this.#stopped) {
         this.#node.fatal(EXIT.diskError, UNREADABLE, error);
       }
       return undefined;

@@ -20,11 +20,11 @@ const HUB_TICK_MS = 1000;
  * Stops the node with a fatal error once its data directory turns out to be a copy of another
  * node's.
  */
-export function copyDetector({ peers, fatal }: Context): Component {
+export function copiedDataDirDetector({ peers, fatal }: Context): Component {
   return {
     tick() {
-      const { copyError } = peers;
-      if (copyError !== undefined) fatal(EXIT.dataDirRefused, copyError);
+      const { copiedDataDirError } = peers;
+      if (copiedDataDirError !== undefined) fatal(EXIT.dataDirRefused, copiedDataDirError);
     },
   };
 }

@@ -84,7 +84,7 @@ export class Problems {
     const names = this.#node.registry.definitions.incomplete();
     if (names.length === 0) return undefined;
     const more = names.length > MAX_NAMED ? ` and ${names.length - MAX_NAMED} more` : '';
-    return `a limit has left instances of ${names.slice(0, MAX_NAMED).join(', ')}${more} without a copy or weight: narrow the service definitions or raise max_definition_members, then put these again`;
+    return `a limit has left instances of ${names.slice(0, MAX_NAMED).join(', ')}${more} without a copy or weight: narrow the service definitions or raise max_definition_members, then put the listed definitions again`;
   }
 
   /** Explains why this node is not, or not yet, taking part in a cluster. */

@@ -13,7 +13,7 @@ type Context = Pick<Environment, 'clock' | 'registry'>;
 export interface StateHolder {
   readonly selector: Selector;
   /** The oldest revision that the holder may still use (see AckTracker). */
-  readonly heldSince: number;
+  readonly oldestRevisionInUse: number;
   /**
    * Ids of the instances to which the holder has requests in flight, regardless of its acknowledged
    * revision.
@@ -28,7 +28,10 @@ export interface StateHolder {
 const GRACE_MS = 5000;
 
 /** Stands in for the watchers from before a restart, whose selectors and states are unknown. */
-const FORMER_WATCHERS: StateHolder = { selector: selectAll('*'), heldSince: UNKNOWN_STATE };
+const FORMER_WATCHERS: StateHolder = {
+  selector: selectAll('*'),
+  oldestRevisionInUse: UNKNOWN_STATE,
+};
 
 /** Receives changes to the set of holders. */
 export interface HoldersListener {
@@ -93,7 +96,7 @@ export class StateHolders implements Component {
    */
   hold({ namespace, services, view }: ServiceScope): DrainHold {
     const selector = { ...selectAll(namespace), services, view };
-    const holder: StateHolder = { selector, heldSince: this.#node.registry.revision };
+    const holder: StateHolder = { selector, oldestRevisionInUse: this.#node.registry.revision };
     this.joined(holder);
     return {
       release: (usedForMs) => {

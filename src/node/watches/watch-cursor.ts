@@ -49,7 +49,7 @@ type Position =
    */
   | { readonly kind: 'waiting'; readonly until: ResumeFrom }
   /** The watcher needs the full state, which is read once the sink has capacity. */
-  | { readonly kind: 'unset' }
+  | { readonly kind: 'needsState' }
   /** The full state at revision `at` is being sent, and was sent up to and including `after`. */
   | { readonly kind: 'resetting'; readonly at: Revision; readonly after: ListPosition }
   /** Everything below `from` was sent or did not match. */
@@ -139,7 +139,7 @@ export class Watcher implements WatchCursor, StateHolder {
     return this.#oldSelector?.selector ?? this.#watcherGroup.selector;
   }
 
-  get heldSince(): number {
+  get oldestRevisionInUse(): number {
     return this.#acks.oldestInUse(this.#sentUpTo);
   }
 
@@ -241,7 +241,7 @@ export class Watcher implements WatchCursor, StateHolder {
   restart(): void {
     this.#noMergeUntil = revision(0);
     if (this.#position.kind === 'waiting') return this.onRevision(this.#source.ring.last);
-    this.#position = { kind: 'unset' };
+    this.#position = { kind: 'needsState' };
     if (!this.#blocked) this.#source.hub.schedule(this);
   }
 
@@ -269,9 +269,9 @@ export class Watcher implements WatchCursor, StateHolder {
   #startPosition(resumeAt: ResumeFrom | undefined): Position {
     const { ring } = this.#source;
     if (resumeAt === undefined || resumeAt.revision < ring.evictedRevision)
-      return { kind: 'unset' };
+      return { kind: 'needsState' };
     if (resumeAt.revision > ring.last) return { kind: 'waiting', until: resumeAt };
-    if (resumeAt.more) return { kind: 'unset' };
+    if (resumeAt.more) return { kind: 'needsState' };
     this.#noMergeUntil = ring.last;
     return this.#after(resumeAt.revision);
   }
@@ -287,13 +287,13 @@ export class Watcher implements WatchCursor, StateHolder {
   #step(): boolean {
     const { ring } = this.#source;
     if (this.#position.kind === 'behind' && this.#position.from <= ring.evictedRevision) {
-      this.#position = { kind: 'unset' };
+      this.#position = { kind: 'needsState' };
     }
     switch (this.#position.kind) {
       case 'waiting':
       case 'current':
         return false;
-      case 'unset':
+      case 'needsState':
       case 'resetting':
         this.#isReading = true;
         void this.#source.node.slicer.run(this.#sendState());
@@ -337,26 +337,26 @@ export class Watcher implements WatchCursor, StateHolder {
       this.#merging = this.#backlog.groups > mergeBehind;
     }
     if (this.#merging) return this.#sendMerged(from);
-    let reached = from;
+    let upTo = from;
     for (const group of groupsFrom(ring, from)) {
       if (this.#resetIfOversized(group)) return true;
-      reached = group.revision;
+      upTo = group.revision;
       const message = messages.messageFor(this.#watcherGroup, this.#format, group);
       if (message === undefined) continue;
-      if (reached <= this.#backlog.upTo) this.#backlog.groups--;
-      this.#acks.sent(this.#sentUpTo, reached, true);
-      this.#position = this.#after(reached);
-      this.#send(message, reached);
+      if (upTo <= this.#backlog.upTo) this.#backlog.groups--;
+      this.#acks.sent(this.#sentUpTo, upTo, true);
+      this.#position = this.#after(upTo);
+      this.#send(message, upTo);
       return true;
     }
-    this.#position = this.#after(reached);
+    this.#position = this.#after(upTo);
     return this.#position.kind === 'behind';
   }
 
   #resetIfOversized(group: ChangeGroup): boolean {
     const { messages, messageBytes } = this.#source;
     if (!messages.isOversized(this.#watcherGroup, group, messageBytes)) return false;
-    this.#position = { kind: 'unset' };
+    this.#position = { kind: 'needsState' };
     return true;
   }
 
@@ -369,7 +369,7 @@ export class Watcher implements WatchCursor, StateHolder {
     if (merged === undefined) return false;
     const changes = merged.changes.flatMap((change) => projectChange(selector, change));
     const sentUpTo = this.#sentUpTo;
-    this.#position = this.#after(merged.reached);
+    this.#position = this.#after(merged.upTo);
     // Instances that were added and removed again leave nothing to send.
     if (changes.length === 0 || merged.revision === undefined) {
       return this.#position.kind === 'behind';

@@ -39,7 +39,7 @@ export function asPut(record: InstanceRecord): ProjectedChange {
  */
 export interface MergedGroups {
   /** The revision of the last group included. */
-  readonly reached: Revision;
+  readonly upTo: Revision;
   /** The revision of the last included group that matches the selector, if any. */
   readonly revision: Revision | undefined;
   readonly changes: readonly Change[];
@@ -55,7 +55,7 @@ export function mergeGroups(
   maxBytes: number,
 ): MergedGroups | undefined {
   const merged = new Map<string, Change>();
-  let reached: Revision | undefined;
+  let upTo: Revision | undefined;
   let revision: Revision | undefined;
   let bytes = 0;
   for (const group of groups) {
@@ -65,7 +65,7 @@ export function mergeGroups(
       const earlier = merged.get(keyOf(change));
       newBytes += estimateBytes(change) - (earlier === undefined ? 0 : estimateBytes(earlier));
     }
-    if (reached !== undefined && newBytes > maxBytes) break;
+    if (upTo !== undefined && newBytes > maxBytes) break;
     for (const change of matching) {
       const key = keyOf(change);
       const earlier = merged.get(key);
@@ -74,10 +74,10 @@ export function mergeGroups(
       merged.set(key, earlier === undefined ? change : { ...change, before: earlier.before });
     }
     bytes = newBytes;
-    reached = group.revision;
+    upTo = group.revision;
     if (matching.length > 0) revision = group.revision;
   }
-  return reached === undefined ? undefined : { reached, revision, changes: [...merged.values()] };
+  return upTo === undefined ? undefined : { upTo, revision, changes: [...merged.values()] };
 }
 
 function affects(selector: Selector, { before, after }: Change): boolean {

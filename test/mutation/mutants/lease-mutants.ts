@@ -27,8 +27,8 @@ export const leaseMutants: readonly Mutant[] = [
     'a heartbeat is acknowledged while its expiry is in the log',
     simulation,
     'node/leases/heartbeat-rounds.ts',
-    'if (this.#slots.undecided(slot)) {',
-    'if (this.#slots.undecided(slot) && hasMissedTtl(record)) {',
+    'if (this.#slots.hasPendingProposal(slot)) {',
+    'if (this.#slots.hasPendingProposal(slot) && hasMissedTtl(record)) {',
   ),
   leases(
     'a pause of the leader is counted twice',
@@ -42,7 +42,7 @@ export const leaseMutants: readonly Mutant[] = [
     tests('unit/node/leases/lease-table.test.ts'),
     'node/leases/lease-expirer.ts',
     'if (isConfirmed) {',
-    'if (isConfirmed || suspects.length > 0) {',
+    'if (isConfirmed || unconfirmed.length > 0) {',
   ),
   leases(
     'leases use the wall clock',
@@ -93,7 +93,7 @@ export const leaseMutants: readonly Mutant[] = [
     'the heartbeat of a held instance is acknowledged before it is committed',
     tests('unit/node/leases/expiry-brake.test.ts'),
     'node/leases/lease-expirer.ts',
-    '    this.#slots.setUndecided(slot, true);\n    this.#revived.push(this.#slots.handle(slot));',
+    '    this.#slots.setPendingProposal(slot, true);\n    this.#revived.push(this.#slots.handle(slot));',
     '    this.#revived.push(this.#slots.handle(slot));',
   ),
   leases(

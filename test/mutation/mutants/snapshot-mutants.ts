@@ -49,7 +49,7 @@ export const snapshotMutants: readonly Mutant[] = [
     'a snapshot is awaited from a dead node despite a new leader',
     tests('unit/node/snapshots/lost-source.test.ts'),
     'node/snapshots/snapshot-pull.ts',
-    'pull.sourceGone || now',
+    'pull.isSourceDown || now',
     'now',
   ),
   snapshots(

@@ -102,7 +102,7 @@ export const stateMutants: readonly Mutant[] = [
     'a write whose response was lost is reported as failed',
     chaos(['isolateLeader', 'pauseLeader'], 40),
     'node/requests/request-tracker.ts',
-    'if (mayBeInLog(request) || this.#policy.isUndecided(request.call)) request.uncertain = true;\n',
+    'if (mayBeInLog(request) || this.#policy.hasPendingAttempt(request.call))\n      request.uncertain = true;\n',
     '',
     patch(
       'node/requests/request-tracker.ts',

@@ -44,7 +44,7 @@ export const watchMutants: readonly Mutant[] = [
     'a token of a partial state is treated as complete',
     simulation,
     'node/watches/watch-cursor.ts',
-    "if (resumeAt.more) return { kind: 'unset' };",
+    "if (resumeAt.more) return { kind: 'needsState' };",
     '',
   ),
   resume(
@@ -52,7 +52,7 @@ export const watchMutants: readonly Mutant[] = [
     simulation,
     'node/watches/watch-cursor.ts',
     "if (resumeAt.revision > ring.last) return { kind: 'waiting', until: resumeAt };",
-    "if (resumeAt.revision > ring.last) return { kind: 'unset' };",
+    "if (resumeAt.revision > ring.last) return { kind: 'needsState' };",
   ),
   resume(
     'a node that lags a partial-state token sends its older state',

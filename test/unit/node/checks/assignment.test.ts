@@ -1,7 +1,7 @@
 // Check assignment and its leases.
 import { describe, expect, test } from 'vitest';
 import { nodeId } from '../../../../src/lib/ids.ts';
-import { HeldAssignment } from '../../../../src/node/checks/held-assignment.ts';
+import { LeasedAssignment } from '../../../../src/node/checks/leased-assignment.ts';
 import {
   instanceHash,
   Assignment,
@@ -114,7 +114,7 @@ const terms = (number: number, term = 7): AssignmentSpec => ({
 
 describe('a member', () => {
   test('counts its lease from its report, not from the response', () => {
-    const held = new HeldAssignment();
+    const held = new LeasedAssignment();
     held.accept(terms(1), 1000, 1700);
     expect(held.at(1000 + ASSIGNMENT_LEASE_MS - 1)?.spec.number).toBe(1);
     expect(held.at(1000 + ASSIGNMENT_LEASE_MS)).toBeUndefined();
@@ -123,7 +123,7 @@ describe('a member', () => {
   });
 
   test('ignores a response that is outdated or predates its restart', () => {
-    const held = new HeldAssignment();
+    const held = new LeasedAssignment();
     held.accept(terms(3), 1000, 1000);
     held.accept(terms(2), 1100, 1100);
     held.accept(terms(9, 6), 1100, 1100);

@@ -366,7 +366,7 @@ describe('a node', () => {
     const holders = Array.from({ length: 1000 }, () => ({
       selector: everything,
       seen: 1,
-      get heldSince(): number {
+      get oldestRevisionInUse(): number {
         checks++;
         return this.seen;
       },

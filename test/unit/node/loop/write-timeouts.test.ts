@@ -38,7 +38,7 @@ class Follower {
       }),
     );
     this.writes.submit({
-      origin: 'caller',
+      origin: 'client',
       body: registration('a'),
       requestId: '',
       fingerprint: '',

@@ -36,7 +36,7 @@ function retried(change: MemberChange) {
     }),
   );
   const outcomes: MemberOutcome[] = [];
-  const options = { origin: 'caller', deadlineMs: Number.POSITIVE_INFINITY } as const;
+  const options = { origin: 'client', deadlineMs: Number.POSITIVE_INFINITY } as const;
   members.submit(change, options, (outcome) => outcomes.push(outcome));
   core.leader = n3;
   members.tracker.peerBroken(n1);

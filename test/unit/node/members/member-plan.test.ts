@@ -25,7 +25,7 @@ const promote = (id: string) => planChange(record, { kind: 'promote', nodeId: no
 const remove = (id: string) => planChange(record, { kind: 'remove', nodeId: nodeId(id) });
 /** Returns `n1 n2 n3? n4?`, or the rejection. */
 const summary = (plan: MemberPlan): string => {
-  if (plan.kind === 'refused') return `${plan.code}: ${plan.message}`;
+  if (plan.kind === 'rejected') return `${plan.code}: ${plan.message}`;
   if (plan.kind === 'done') return 'done';
   const names = plan.record.members.map(({ nodeId: id, learner }) => `${id}${learner ? '?' : ''}`);
   return names.join(' ');

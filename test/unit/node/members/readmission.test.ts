@@ -26,7 +26,7 @@ const replace = (record: ClusterRecord, member: MemberIdentity, lost: readonly s
 const proposed = (plan: MemberPlan): ClusterRecord =>
   plan.kind === 'propose' ? plan.record : expect.fail(JSON.stringify(plan));
 const rejection = (plan: MemberPlan): string =>
-  plan.kind === 'refused' ? `${plan.code}: ${plan.message}` : expect.fail(JSON.stringify(plan));
+  plan.kind === 'rejected' ? `${plan.code}: ${plan.message}` : expect.fail(JSON.stringify(plan));
 const advance = (record: ClusterRecord): MemberPlan =>
   planReadmission(record, record.replacing?.[0] ?? expect.fail());
 const shortId = ({ incarnation }: MemberIdentity): string => incarnation.replace(/0+$/, '');

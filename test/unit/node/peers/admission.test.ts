@@ -59,7 +59,7 @@ describe('admission', () => {
   const forming: AdmissionRules = {
     self: n1,
     clusterId: 'rollcall',
-    listed: [n1.nodeId, n2.nodeId],
+    initialIds: [n1.nodeId, n2.nodeId],
     records: [],
     configurationIndex: logIndex(0),
     lastTerm: term(0),
@@ -116,7 +116,7 @@ describe('admission', () => {
 });
 
 const begin = () =>
-  createFormation({ self: n1, clusterId: 'rollcall', listed: ['n1', 'n2', 'n3'].map(nodeId) });
+  createFormation({ self: n1, clusterId: 'rollcall', initialIds: ['n1', 'n2', 'n3'].map(nodeId) });
 const proposal = (proposedUuid: string, more: Partial<FormationFrame> = {}): FormationFrame => ({
   kind: 'formation',
   known: [n1, n2, n3],
@@ -242,7 +242,10 @@ describe('trust (G14)', () => {
     expect(peers.admit({ ...newHello, configurationIndex: logIndex(1) })?.reason).toBe('removed');
     expect(peers.admit(newHello)).toBeUndefined();
     expect(peers.isTrusted(n7.nodeId, undefined)).toBe(true);
-    expect(peers.others(undefined)).toContainEqual({ nodeId: n7.nodeId, address: n7.peerAddress });
+    expect(peers.dialTargets(undefined)).toContainEqual({
+      nodeId: n7.nodeId,
+      address: n7.peerAddress,
+    });
     const known = at(9, [...record.members, { ...n7, learner: false }]);
     membership.setLatest(known);
     membership.setApplied(known);
@@ -251,7 +254,10 @@ describe('trust (G14)', () => {
     membership.setLatest(gone);
     membership.setApplied(gone);
     expect(peers.isTrusted(n7.nodeId, undefined)).toBe(false);
-    expect(peers.others(undefined).map(({ nodeId: id }) => id)).toEqual([n2.nodeId, n3.nodeId]);
+    expect(peers.dialTargets(undefined).map(({ nodeId: id }) => id)).toEqual([
+      n2.nodeId,
+      n3.nodeId,
+    ]);
   });
 
   test('compares the last term before the index, which an uncommitted change may have raised', () => {
@@ -289,16 +295,16 @@ describe('trust (G14)', () => {
 
   test('excludes the previous version from leadership transfer, which it does not support', () => {
     const { peers } = setUp();
-    expect(peers.canTakeOver(n2.nodeId)).toBe(false);
+    expect(peers.supportsTransfer(n2.nodeId)).toBe(false);
     peers.connected(helloOf(n2, { clusterUuid: record.clusterUuid }));
-    expect(peers.canTakeOver(n2.nodeId)).toBe(false);
+    expect(peers.supportsTransfer(n2.nodeId)).toBe(false);
     peers.connected(
       helloOf(n2, { clusterUuid: record.clusterUuid, configurationIndex: logIndex(1) }),
     );
-    expect(peers.canTakeOver(n2.nodeId)).toBe(true);
+    expect(peers.supportsTransfer(n2.nodeId)).toBe(true);
     // The peer had not formed when the stream opened.
     peers.connected(helloOf(n2));
-    expect(peers.canTakeOver(n2.nodeId)).toBe(true);
+    expect(peers.supportsTransfer(n2.nodeId)).toBe(true);
   });
 
   test('forgets a rejection that is not repeated', async () => {

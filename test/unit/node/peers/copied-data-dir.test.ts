@@ -25,11 +25,11 @@ test('a copy is rejected with both addresses while the original is connected, an
   const { peers } = peersOf('n2');
   expect(peers.admit(original)).toBeUndefined();
   peers.connected(original);
-  const before = peers.others(undefined);
+  const before = peers.dialTargets(undefined);
   const rejection = peers.admit(copy);
   expect(rejection?.reason).toBe('copy');
   expect(rejection?.message).toMatch(/at elsewhere:7401 is a copy of n1's, which runs at n1:7401/);
-  expect(peers.others(undefined)).toEqual(before);
+  expect(peers.dialTargets(undefined)).toEqual(before);
   // An older version does not know this reason.
   const { commandLevel: _, ...older } = copy;
   expect(peers.admit(older)?.reason).toBe('notAMember');
@@ -51,15 +51,15 @@ test('a copy exits once it has been rejected for longer than it takes to detect 
       peers.rejected(nodeId(name), { reason: 'copy', message: 'it runs elsewhere' });
   };
   reject();
-  expect(peers.copyError).toBeUndefined();
+  expect(peers.copiedDataDirError).toBeUndefined();
   for (let second = 1; second <= 9; second++) {
     await clock.advance(1000);
     reject();
   }
-  expect(peers.copyError).toBeUndefined();
+  expect(peers.copiedDataDirError).toBeUndefined();
   await clock.advance(1000);
   reject();
-  expect(peers.copyError).toBe('it runs elsewhere');
+  expect(peers.copiedDataDirError).toBe('it runs elsewhere');
 });
 
 test('neither process exits if the peers disagree, and one that is later admitted continues', async () => {
@@ -70,9 +70,9 @@ test('neither process exits if the peers disagree, and one that is later admitte
   reject('n2');
   await clock.advance(11_000);
   reject('n2');
-  expect(peers.copyError).toBeUndefined();
+  expect(peers.copiedDataDirError).toBeUndefined();
   expect(peers.problems()).toEqual(['it runs elsewhere']);
   peers.connected(hello('n2'));
   peers.disconnected(nodeId('n3'));
-  expect(peers.copyError).toBeUndefined();
+  expect(peers.copiedDataDirError).toBeUndefined();
 });

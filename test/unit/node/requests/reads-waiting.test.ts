@@ -13,7 +13,7 @@ test('a leader change before the node can serve leaves reads waiting and the nod
   const { registry } = createCatalogue();
   const rounds: Partial<QuorumRounds> = {
     join: (done) => done({ kind: 'confirmed', begunMs: clock.now() }),
-    freshMs: undefined,
+    lastConfirmedMs: undefined,
   };
   const reads = new Reads(nodeOf({ clock, registry, health, rounds, quorumMs: 2000 }));
   const read = reads.read({

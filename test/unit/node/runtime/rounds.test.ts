@@ -37,10 +37,10 @@ describe('a round', () => {
     rounds.applied(logIndex(4));
     rounds.confirmed([{ token, index: logIndex(5) }]);
     expect(outcomes).toEqual([]);
-    expect(rounds.freshMs).toBeUndefined();
+    expect(rounds.lastConfirmedMs).toBeUndefined();
     rounds.applied(logIndex(5));
     expect(outcomes).toEqual([{ kind: 'confirmed', begunMs: 100 }]);
-    expect(rounds.freshMs).toBe(100);
+    expect(rounds.lastConfirmedMs).toBe(100);
   });
 
   test('completes only once', () => {
@@ -61,7 +61,7 @@ describe('a round', () => {
     expect(outcomes).toEqual([{ kind: 'failed' }]);
     rounds.confirmed([{ token, index: logIndex(0) }]);
     expect(outcomes).toHaveLength(1);
-    expect(rounds.freshMs).toBeUndefined();
+    expect(rounds.lastConfirmedMs).toBeUndefined();
   });
 
   test('counts for freshness from its start, in any order of responses', () => {
@@ -72,7 +72,7 @@ describe('a round', () => {
     const late = rounds.begin(200) ?? 0;
     rounds.confirmed([{ token: late, index: logIndex(0) }]);
     rounds.confirmed([{ token: early, index: logIndex(0) }]);
-    expect(rounds.freshMs).toBe(200);
+    expect(rounds.lastConfirmedMs).toBe(200);
   });
 
   test('runs concurrently with others up to a limit; further callers share the next one', () => {

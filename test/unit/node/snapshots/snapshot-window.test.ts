@@ -48,7 +48,7 @@ describe('the window', () => {
     const { window, sent, reply } = harness();
     expect(sent).toMatchObject([{ snapshotId: '', chunk: 0 }]);
     expect(window.next()).toBeUndefined();
-    expect(window.receive(reply(0))).toBe('taken');
+    expect(window.receive(reply(0))).toBe('accepted');
     expect(window.next()).toMatchObject({ chunk: 0 });
     expect(window.next()).toBeUndefined();
     window.advance();
@@ -57,7 +57,7 @@ describe('the window', () => {
 
   test('delivers chunks once and in order, whatever order they arrive in', () => {
     const { window, reply } = afterFirstChunk();
-    expect(window.receive(reply(2))).toBe('taken');
+    expect(window.receive(reply(2))).toBe('accepted');
     expect(window.receive(reply(2))).toBe('stale');
     expect(window.next()).toBeUndefined();
     window.receive(reply(1));
@@ -72,7 +72,7 @@ describe('the window', () => {
     expect(sent).toHaveLength(17);
     advance(1);
     expect(chunks()).toEqual([0, ...sixteen, 1]);
-    expect(window.receive(late)).toBe('taken');
+    expect(window.receive(late)).toBe('accepted');
     expect(chunks()).toHaveLength(18);
   });
 
@@ -88,7 +88,7 @@ describe('the window', () => {
     const { window, reply, advance, chunks } = afterFirstChunk();
     for (let waitedMs = 0; waitedMs < 5000; waitedMs += 100) advance(100);
     const before = chunks().length;
-    expect(window.linkChanged()).toBe(true);
+    expect(window.onReconnected()).toBe(true);
     expect(chunks().slice(before)).toEqual([1]);
     // The source's own stream may reopen slightly later.
     advance(500);

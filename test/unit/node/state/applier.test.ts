@@ -71,7 +71,7 @@ describe('the applier', () => {
     const { applier, applied } = harness();
     applier.add([entry(1), entry(2), entry(3)]);
     applier.run(1);
-    applier.hold();
+    applier.suspend();
     expect(applier.run(10)).toBe(false);
     expect(applied).toEqual([1]);
     applier.add([entry(4), entry(5), entry(6)]);

@@ -104,7 +104,7 @@ describe('the comparison', () => {
 
   test('outvotes no node unless a majority agrees', () => {
     const comparison = comparisonOf(a);
-    expect(comparison.report(a, index, 'x')).toEqual({ kind: 'nothing' });
+    expect(comparison.report(a, index, 'x')).toEqual({ kind: 'noMismatch' });
     expect(comparison.report(b, index, 'y')).toEqual({ kind: 'differs', index, peers: [b] });
     expect(comparison.report(c, index, 'z')).toEqual({ kind: 'differs', index, peers: [b, c] });
   });
@@ -128,7 +128,7 @@ describe('the comparison', () => {
     comparison.report(a, index, 'x');
     comparison.report(b, index, 'y');
     expect(comparison.report(b, index, 'y').kind).toBe('differs');
-    expect(comparison.report(nodeId('d'), index, 'y').kind).toBe('nothing');
+    expect(comparison.report(nodeId('d'), index, 'y').kind).toBe('noMismatch');
   });
 
   test('compares learners too, but counts only voters towards a majority', () => {
@@ -147,7 +147,7 @@ describe('the comparison', () => {
     let members = abc.members.slice(0, 1);
     const comparison = comparisonOf(a, () => ({ ...abc, members }));
     comparison.report(a, index, 'x');
-    expect(comparison.report(b, index, 'y').kind).toBe('nothing');
+    expect(comparison.report(b, index, 'y').kind).toBe('noMismatch');
     members = abc.members;
     comparison.report(b, index, 'y');
     expect(comparison.report(c, index, 'y').kind).toBe('outvoted');
@@ -156,7 +156,7 @@ describe('the comparison', () => {
   test('keeps a bounded number of the newest indexes', () => {
     const comparison = comparisonOf(a, () => abc, 200 * 1024);
     for (let at = 1; at <= 200; at++) comparison.report(b, logIndex(at * 1024), 'y');
-    expect(comparison.report(a, logIndex(72 * 1024), 'x').kind).toBe('nothing');
+    expect(comparison.report(a, logIndex(72 * 1024), 'x').kind).toBe('noMismatch');
     expect(comparison.report(a, logIndex(73 * 1024), 'x').kind).toBe('differs');
     expect(comparison.report(a, logIndex(200 * 1024), 'x').kind).toBe('differs');
   });
@@ -166,11 +166,11 @@ describe('the comparison', () => {
     comparison.report(a, index, 'x');
     for (let at = 1; at <= 1000; at++) comparison.report(b, logIndex(at * 2 ** 40), 'y');
     for (let at = 2; at <= 1000; at++) comparison.report(b, logIndex(at * 1024), 'y');
-    expect(comparison.report(b, logIndex(1025), 'y').kind).toBe('nothing');
+    expect(comparison.report(b, logIndex(1025), 'y').kind).toBe('noMismatch');
     expect(comparison.report(c, index, 'y').kind).toBe('differs');
     // A node up to 64 comparison indexes ahead is compared once this node gets there.
     expect(comparison.report(a, logIndex(65 * 1024), 'x').kind).toBe('differs');
-    expect(comparison.report(a, logIndex(66 * 1024), 'x').kind).toBe('nothing');
+    expect(comparison.report(a, logIndex(66 * 1024), 'x').kind).toBe('noMismatch');
   });
 
   test('keeps its own indexes when a member reports ones that are not comparison points (G12)', () => {

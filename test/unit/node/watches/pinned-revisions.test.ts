@@ -100,7 +100,9 @@ test('a watch gets a large state over several loop iterations, then every change
   env.clock.step();
   expect(watcher.received).toEqual([]);
   // A drain that starts now must wait for the watcher, which is about to get this revision.
-  expect([...env.holders.all()].map(({ heldSince }) => heldSince)).toEqual([revision]);
+  expect([...env.holders.all()].map(({ oldestRevisionInUse }) => oldestRevisionInUse)).toEqual([
+    revision,
+  ]);
   for (let round = 0; round < 5; round++) {
     write();
     env.clock.step();

@@ -3,7 +3,7 @@
 import { Assignment, type AssignmentSpec } from './assignment.ts';
 import { ASSIGNMENT_LEASE_MS } from './assignment-leases.ts';
 
-export class HeldAssignment {
+export class LeasedAssignment {
   #assignment: Assignment | undefined;
   #untilMs = Number.NEGATIVE_INFINITY;
 
