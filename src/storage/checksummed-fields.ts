@@ -2,7 +2,7 @@
 // value from a later version can be distinguished from a corrupt one.
 import { crc32 } from 'node:zlib';
 
-/** Eight hex digits. */
+/** Returns the CRC-32 of the fields as JSON, in eight hex digits. */
 export const checksumOf = (fields: object): string =>
   crc32(JSON.stringify(fields)).toString(16).padStart(8, '0');
 

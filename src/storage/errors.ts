@@ -1,4 +1,4 @@
-// Storage error types. Each carries its process exit code, so the composition root never matches on
+// Storage error types. Each carries its process exit code, so that the server never has to match on
 // message text.
 import { errorCode } from '../lib/errors.ts';
 import { EXIT } from '../lib/exit-codes.ts';
@@ -77,8 +77,8 @@ const RESOURCE_ERRORS: readonly (ResourceError & {
 ];
 
 /**
- * Returns undefined for other errors. Also matches messages, because LevelDB reports only text,
- * which varies by C library.
+ * Classifies a resource or permission error, and returns undefined for any other. Also matches
+ * messages, because LevelDB reports only text, which varies by C library.
  */
 export function resourceErrorOf(error: unknown): ResourceError | undefined {
   if (!(error instanceof Error)) return undefined;
@@ -124,15 +124,15 @@ export function isReadOnly(error: unknown): boolean {
 }
 
 /**
- * Operator advice for a member whose disk is lost or corrupt. It must not vote under its old
- * identity.
+ * Operator advice for a member whose disk is lost or corrupt. That member must not vote under its
+ * old identity.
  */
 export const replaceAdvice =
   'Keep its files; the cluster stays available while a majority is healthy. Remove this ' +
   'member (`rollcall member remove ID` on another node), then rejoin with an empty data-dir ' +
   '(`--join`): see "Replace a dead node" in docs/operations/operations.md.';
 
-const advice =
+const damagedLogAdvice =
   'Keep its files. Restart it without `--repair never`: the other members readmit it if ' +
   'they form a majority. See "The log is damaged" in docs/operations/recovery.md.';
 
@@ -145,12 +145,12 @@ export class DamagedLogError extends Error {
   readonly file: string;
   /** Byte offset of the corrupt frame or header in `file`. */
   readonly offset: number;
-  /** The description, without advice or a trailing period. */
+  /** The error message without advice or a trailing period. */
   readonly damage: string;
 
   constructor(file: string, offset: number, reason: string, cause?: unknown) {
     const damage = `The log is damaged: ${file}, byte ${offset}: ${reason}`;
-    super(`${damage}. ${advice}`, cause === undefined ? undefined : { cause });
+    super(`${damage}. ${damagedLogAdvice}`, cause === undefined ? undefined : { cause });
     this.damage = damage;
     this.file = file;
     this.offset = offset;
@@ -158,8 +158,8 @@ export class DamagedLogError extends Error {
 }
 
 /**
- * The data directory is unusable. Exit code 11: corrupt, needs an operator. 14: in use, or belongs
- * to another node or cluster.
+ * The data directory is unusable. The exit code is 11 if it is corrupt and needs an operator, and
+ * 14 if it is in use or belongs to another node or cluster.
  */
 export class DataDirError extends Error {
   override readonly name = 'DataDirError';

@@ -1,6 +1,6 @@
 // Proof of write access to a node's data directory, which authorizes replacing a lost admin token.
-// The caller writes a secret to a file there and sends the same secret to the node. The file exists
-// only while the caller waits for the response.
+// The CLI writes a secret to a file there and sends the same secret to the node. The file exists
+// only while the CLI waits for the response.
 import { chown, readFile, rm, stat, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { IDENTITY_FILE } from './identity.ts';

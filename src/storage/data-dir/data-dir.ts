@@ -46,7 +46,7 @@ export interface DataDir {
   /**
    * Handles a lost log: takes a new identity and quarantines the log and state (lost-log.ts). The
    * stores must be closed. @throws DataDirError (exit code 11), without changing anything, if no
-   * known member could readmit the node or it has no cluster to rejoin.
+   * known member could readmit the node or if the node has no cluster to rejoin.
    */
   quarantineLog(loss: Pick<LostLog, 'found' | 'members'>): Promise<void>;
   /** Removes the quarantined data after the node has been readmitted. */
@@ -56,10 +56,10 @@ export interface DataDir {
 
 /**
  * Creates or opens the directory, locks it, and reads or creates its identity.
- * @throws DataDirError (exit code 14): in use, or belongs to another node or cluster. Exit code 11:
- * identity corrupt or missing.
- * @throws UnknownFormatError (exit code 14): written by a later version.
- * @throws DiskError (exit code 10): the directory cannot be created, read or written.
+ * @throws DataDirError with exit code 14 if the directory is in use or belongs to another node or
+ * cluster, and with exit code 11 if its identity file is corrupt or missing.
+ * @throws UnknownFormatError (exit code 14) if a later version wrote it.
+ * @throws DiskError (exit code 10) if the directory cannot be created, read or written.
  */
 export async function openDataDir(path: string, options: DataDirOptions): Promise<DataDir> {
   const directory = resolve(path);
@@ -87,7 +87,7 @@ async function removeEmpty(directory: string, top: string): Promise<void> {
   try {
     for (let path = directory; path.startsWith(top); path = dirname(path)) await rmdir(path);
   } catch {
-    // Not empty.
+    // A directory that is not empty stays.
   }
 }
 
@@ -118,7 +118,7 @@ async function openLocked(
   // must not replace data written from now on.
   await stateFiles.remove(join(directory, NEW_EPOCH_DIR));
   let current = await finishQuarantine(directory, identity);
-  const onDisk = async <T>(run: () => Promise<T>): Promise<T> => {
+  const withDiskErrors = async <T>(run: () => Promise<T>): Promise<T> => {
     try {
       return await run();
     } catch (error) {
@@ -149,13 +149,15 @@ async function openLocked(
       }
       const { incarnation } = current;
       const formed = { formatVersion: 1, nodeId, clusterId, incarnation, clusterUuid } as const;
-      await onDisk(() => writeIdentity(directory, formed));
+      await withDiskErrors(() => writeIdentity(directory, formed));
       current = formed;
     },
     quarantineLog: async (loss) => {
-      current = await onDisk(() => quarantineLog(directory, current, loss, hex(entropy(16))));
+      current = await withDiskErrors(() =>
+        quarantineLog(directory, current, loss, hex(entropy(16))),
+      );
     },
-    deleteQuarantinedLog: () => onDisk(() => deleteQuarantinedLog(directory)),
+    deleteQuarantinedLog: () => withDiskErrors(() => deleteQuarantinedLog(directory)),
     release: () => lock.release(),
   };
 }
@@ -178,7 +180,6 @@ async function holdsData(directory: string): Promise<boolean> {
   return hasQuarantinedState(directory);
 }
 
-/** True if there is a quarantined state. */
 async function hasQuarantinedState(directory: string): Promise<boolean> {
   const names = await readdir(directory).catch((error: unknown): string[] => {
     if (isNotFound(error)) return [];
@@ -206,7 +207,7 @@ async function isUnused(directory: string, { clusterUuid, replaces }: Identity):
 }
 
 const wrongOwnerAdvice =
-  'Start it with its own data-dir, or restore identity.json if that file was replaced.';
+  'Start the node with its own data-dir, or restore identity.json if that file was replaced.';
 
 function wrongOwnerError(
   directory: string,

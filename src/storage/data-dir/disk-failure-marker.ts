@@ -19,7 +19,7 @@ export interface FailureMarker {
   readonly lostIncarnation?: string | undefined;
 }
 
-/** Durable when it resolves. Rejects if even this write fails. */
+/** Writes the marker durably. Rejects if the disk cannot take this write either. */
 export async function writeFailureMarker(
   directory: string,
   { reason, unixTimeMs, lostIncarnation }: FailureMarker,
@@ -49,7 +49,7 @@ export async function readFailureMarker(directory: string): Promise<string | und
     return text.slice(0, 2 * maxReasonCharacters).trim();
   } catch (error) {
     if (errorCode(error) === 'ENOENT') return undefined;
-    return 'it cannot be read';
+    return 'the marker file cannot be read';
   }
 }
 

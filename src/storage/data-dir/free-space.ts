@@ -21,20 +21,20 @@ const STAT_TIMEOUT_MS = 5000;
 export function freeSpaceReader(
   directory: string,
   getStats: (path: string) => Promise<FsStats> = statfs,
-  fragment: (path: string) => Promise<number | undefined> = fragmentBytes,
+  getFragmentBytes: (path: string) => Promise<number | undefined> = fragmentBytes,
 ): () => Promise<number> {
   let cached: Promise<number | undefined> | undefined;
   return async () => {
     const { bavail, bsize, frsize } = await getStats(directory);
-    const unit = frsize ?? (await (cached ??= fragment(directory))) ?? bsize;
+    const unit = frsize ?? (await (cached ??= getFragmentBytes(directory))) ?? bsize;
     return Math.min(bavail * unit, Number.MAX_SAFE_INTEGER);
   };
 }
 
 /**
  * Returns the fragment size, or undefined if unknown. It usually equals the block size, but ZFS and
- * some FUSE file systems report the optimal I/O size as the block size, which is up to 256 times
- * larger.
+ * some FUSE file systems report their optimal I/O size as the block size, and that can be 256 times
+ * the fragment size.
  */
 async function fragmentBytes(directory: string): Promise<number | undefined> {
   if (process.platform !== 'linux') return undefined;

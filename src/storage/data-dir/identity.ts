@@ -79,7 +79,7 @@ function decodeIdentity(text: string, path: string): Identity {
     clusterUuid: stringField('clusterUuid', /^[0-9a-f]*$/),
     ...(format === 2 ? { replaces: parseReplaces(fields.get('replaces')) } : {}),
   };
-  // Re-encoding must give the same text, which verifies every byte outside the known fields.
+  // Re-encoding must give the same text, which rules out unknown fields.
   if (encodeIdentity(identity) !== text) throw new Error('it has unexpected fields');
   return identity;
 }

@@ -1,6 +1,6 @@
 // Finds the members that a node with a lost log can contact (docs/adr/0018), from the intact part
-// of the log and from the state. These are only candidate names and addresses: responders are
-// identified by the cluster UUID.
+// of the log and from the state. The names and addresses may be outdated, so a node that responds
+// is trusted only if it has this cluster's UUID.
 import { logIndex } from '../../lib/ids.ts';
 import { UnknownFormatError } from '../../lib/unknown-format.ts';
 import { decodeClusterRecord } from '../../ports/cluster-record.ts';
@@ -31,7 +31,7 @@ export async function knownMembers(
     .map(({ nodeId, peerAddress }) => ({ nodeId, peerAddress }));
 }
 
-/** The configurations in the log before any corruption, whose frames have valid checksums. */
+/** Returns the configurations that precede the first corrupt frame of the log. */
 async function configsInLog(directory: string, owner: string): Promise<readonly Configuration[]> {
   const replay = emptyReplay(owner);
   try {

@@ -15,8 +15,9 @@ export interface DataDirLock {
 }
 
 /**
- * `claiming` becomes `holding` once no other socket in the directory is live. A process whose
- * socket closes the connection without responding is `leaving`.
+ * The state that a process reports on its lock socket. It goes from `claiming` to `holding` once no
+ * other socket in the directory is live. A process that closes the connection without responding is
+ * taken to be `leaving` (exiting or releasing the lock).
  */
 type State = 'claiming' | 'holding' | 'leaving';
 
@@ -39,8 +40,9 @@ const maxSocketPathBytes = 100;
  * Each process listens on a uniquely named socket before it looks for others, so of two processes
  * at least the later one sees the other. A claimant yields immediately to a holder or to a claimant
  * with a lower name; otherwise it waits until the other exits or holds the lock. So there are never
- * two holders, and exactly one of several simultaneous claimants wins. Only a holder removes dead
- * sockets, so a process whose socket was removed before it listened still sees that live holder.
+ * two holders, and exactly one of several simultaneous claimants wins. A socket that is bound but
+ * not yet listening looks dead and may be removed. That is safe because only the holder removes
+ * dead sockets, so the owner of the removed socket finds the lock taken.
  *
  * @throws DataDirError (exit code 14) if another process holds the lock.
  * @throws DiskError (exit code 10) if the socket file cannot be created, for example on a file
@@ -85,7 +87,8 @@ export async function lockDataDir(directory: string, uniqueName: string): Promis
 /**
  * Acquires the lock for a read-only tool. On a read-only file system no lock can be taken, so this
  * checks that no live process uses the directory and returns undefined. A node cannot start on a
- * read-only mount, but one that reaches the directory through another mount is not excluded.
+ * read-only mount, but nothing stops one from starting through another, writable mount of the
+ * directory.
  *
  * @throws the same errors as lockDataDir.
  */
@@ -146,6 +149,7 @@ function inUseError(directory: string, label: string): DataDirError {
   return new DataDirError(EXIT.dataDirRefused, `The data-dir ${directory} is in use by ${by}`);
 }
 
+/** Returns a path to `entry` that fits in a Unix socket address. `fd` is the open directory. */
 function shortPath(directory: string, fd: number, entry: string): string {
   const path = join(directory, entry);
   if (Buffer.byteLength(path) <= maxSocketPathBytes) return path;

@@ -1,6 +1,6 @@
-// Quarantine of a lost log (docs/adr/0018). The node takes a new incarnation and moves all files of
-// the former one into a nested data directory. Each step is durable before the next begins, and
-// startup resumes after a crash:
+// Quarantine of a lost (corrupt, missing or incomplete) log (docs/adr/0018). The node takes a new
+// incarnation and moves all files of the former one into a nested data directory. Each step is
+// durable before the next begins, and startup resumes after a crash:
 // 1. Write the former identity to damaged-log/identity.json. Nothing else has changed yet, so a
 //    restart detects the corruption again.
 // 2. Write identity.json with the new incarnation, what it replaces, and `setAside: false`. The
@@ -53,9 +53,9 @@ const dataFilesIn = (names: readonly string[]): readonly string[] => [
 const DROPPED_FILE = 'dropped.json';
 
 /**
- * Returns true if an operator has moved files of damaged-log/ by hand. `names` lists a damaged-log/
- * whose identity file is missing or equals that of the data directory. Its files may be the only
- * copy of a log, so they are never quarantined or removed.
+ * Returns true if an operator has moved or copied the identity file out of damaged-log/. Call it
+ * with the names in a damaged-log/ whose identity file is missing or equals the data directory's.
+ * The remaining files may be the only copy of a log, so they are never overwritten or removed.
  */
 export function isMovedByHand(names: readonly string[]): boolean {
   return !names.includes(DROPPED_FILE) && dataFilesIn(names).length > 0;
@@ -146,17 +146,18 @@ export async function deleteQuarantinedLog(
 async function saveFormerIdentity(
   directory: string,
   former: Identity,
-  found: string,
+  problem: string,
   files: StateFiles,
 ): Promise<void> {
   const quarantine = join(directory, QUARANTINE_DIR);
   if ((await files.list(directory)).includes(QUARANTINE_DIR)) {
     const before = await formerIdentity(quarantine);
     // Only one log can be quarantined, and it is unknown which of the two may hold unique data.
-    if (before === 'unreadable') throw unreadableQuarantine(found, quarantine);
+    if (before === 'unreadable') throw unreadableQuarantine(problem, quarantine);
+    // damaged-log/ holds an earlier incarnation's log, which stays (see finishQuarantine).
     if (before !== undefined && before.incarnation !== former.incarnation) return;
-    if (isMovedByHand(await files.list(quarantine))) throw movedByHandError(found, quarantine);
-    // Partially created or removed: start over.
+    if (isMovedByHand(await files.list(quarantine))) throw movedByHandError(problem, quarantine);
+    // damaged-log/ was only partially created or removed, so start over.
     await files.remove(quarantine);
   }
   await files.makeDirectory(quarantine);
@@ -171,28 +172,28 @@ async function formerIdentity(quarantine: string): Promise<Identity | 'unreadabl
   }
 }
 
-function cannotRejoinError(found: string, reason: string): DataDirError {
+function cannotRejoinError(problem: string, reason: string): DataDirError {
   const advice = 'See "The log is damaged" in docs/operations/recovery.md';
   return new DataDirError(
     EXIT.damagedData,
-    `${found}. This node cannot rejoin automatically: ${reason}. Nothing was changed. ${advice}`,
+    `${problem}. This node cannot rejoin automatically: ${reason}. Nothing was changed. ${advice}`,
   );
 }
 
-function movedByHandError(found: string, quarantine: string): DataDirError {
+function movedByHandError(problem: string, quarantine: string): DataDirError {
   return new DataDirError(
     EXIT.damagedData,
-    `${found}. ${quarantine} holds a log that may be the intact one: its identity.json was moved or copied ` +
+    `${problem}. ${quarantine} holds a log that may be the intact one: its identity.json was moved or copied ` +
       'out of it. Nothing was changed. See ' +
       '"Temporary loss of all logs" in docs/operations/recovery.md; if that log is not needed, ' +
       'move it out of the data directory',
   );
 }
 
-function unreadableQuarantine(found: string, quarantine: string): DataDirError {
+function unreadableQuarantine(problem: string, quarantine: string): DataDirError {
   return new DataDirError(
     EXIT.damagedData,
-    `${found}. ${quarantine} holds a previously quarantined log whose identity.json cannot be read, so its ` +
+    `${problem}. ${quarantine} holds a previously quarantined log whose identity.json cannot be read, so its ` +
       'owner is unknown. Nothing was removed. Move that directory out of the data directory, ' +
       'keep it, and restart the node',
   );

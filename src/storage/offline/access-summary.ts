@@ -1,5 +1,5 @@
-// The access control state in a set of stored records, for `snapshot restore` and `recover`, which
-// reinstate old grants.
+// The access control state in a set of stored records, which `snapshot restore` and `recover` show
+// to the operator because they bring old grants back into effect.
 import {
   ACCESS_KEY,
   type Grant,

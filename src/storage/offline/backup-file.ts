@@ -41,7 +41,8 @@ export async function identifyFile(path: string): Promise<ExistingFile> {
   try {
     file = await open(path, 'r');
   } catch {
-    // Treat an unreadable file as absent; the rename reports any real obstacle.
+    // Treat an unreadable file as absent; if the path is really unusable, writing the backup fails
+    // later.
     return { kind: 'nothing' };
   }
   try {

@@ -15,6 +15,7 @@ import { isQuarantineName } from '../state/quarantine.ts';
 const KNOWN_NAMES =
   /^(identity\.json(\.tmp)?|node\.log(\.1)?|disk-error\.json|wal|state(\.incoming|\.sealed|\.sealed\.tmp|\.old)?|damaged-log|former-.*|epoch\.new)$/;
 
+/** Reports what the file names in the data directory reveal, such as an interrupted restore. */
 export function checkNames(names: readonly string[], findings: Finding[]): void {
   const add = findingAdder(findings, 'directory');
   if (names.includes(NEW_EPOCH_DIR) && names.includes(IDENTITY_FILE)) {
@@ -64,13 +65,13 @@ export async function checkIdentity(
     if (error instanceof UnknownFormatError)
       add('later', `${error.message}.`, advice.useNewerVersion);
     else if (!(error instanceof DataDirError)) throw error;
-    else add('damaged', `${join(directory, IDENTITY_FILE)} is corrupt.`, advice.replace);
+    else add('damaged', `${join(directory, IDENTITY_FILE)} is corrupt.`, advice.replaceNode);
     return undefined;
   }
   if (identity === undefined) {
     const text = "There is data, but no identity.json: the node's identity is unknown.";
     const hasData = names.some((name) => /^(wal|state|damaged-log)/.test(name));
-    if (hasData) add('damaged', text, advice.replace);
+    if (hasData) add('damaged', text, advice.replaceNode);
     return undefined;
   }
   const { nodeId, clusterId, clusterUuid, incarnation } = identity;
@@ -114,13 +115,14 @@ export async function checkQuarantine(
   if (!names.includes(QUARANTINE_DIR)) return false;
   const inside = await readdir(quarantine);
   const hasIdentity = inside.includes(IDENTITY_FILE);
-  const copied = hasIdentity && identity !== undefined && (await isOwner(identity, quarantine));
-  if (lostLog !== undefined && !copied) {
+  const isIdentityCopied =
+    hasIdentity && identity !== undefined && (await isOwner(identity, quarantine));
+  if (lostLog !== undefined && !isIdentityCopied) {
     const text = `This node quarantined its log and state in damaged-log, and is rejoining the cluster. Cause: ${lostLog.found}.`;
     add('note', text, `${rejoinAdvice} ${inspectAdvice(quarantine)}`);
     return false;
   }
-  if (hasIdentity && !copied) {
+  if (hasIdentity && !isIdentityCopied) {
     const text = 'A quarantined log is kept in damaged-log, which is a separate data-dir.';
     add('note', text, `${promotionAdvice} ${inspectAdvice(quarantine)}`);
     return false;
@@ -130,7 +132,7 @@ export async function checkQuarantine(
     add('note', text, 'Nothing to do: the next start recreates or removes it.');
     return false;
   }
-  const text = copied
+  const text = isIdentityCopied
     ? 'damaged-log holds a log whose identity.json was copied out of it by hand.'
     : 'damaged-log holds a log without its identity.json, which was moved by hand.';
   add(

@@ -91,12 +91,12 @@ function checkCluster(
       add(
         'damaged',
         `The log belongs to cluster ${record.clusterId} (${record.clusterUuid}), but identity.json belongs to another cluster.`,
-        advice.replace,
+        advice.replaceNode,
       );
     } else add('sound', `Cluster members at the end of the log: ${members.join(', ')}.`);
   } catch (error) {
     if (error instanceof UnknownFormatError)
       add('later', `${error.message}.`, advice.useNewerVersion);
-    else add('damaged', 'The log contains no cluster membership.', advice.replace);
+    else add('damaged', 'The log contains no cluster membership.', advice.replaceNode);
   }
 }

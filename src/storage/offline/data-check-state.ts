@@ -15,7 +15,7 @@ import { findCorruptFiles } from '../state/leveldb-files.ts';
 import { isQuarantineName } from '../state/quarantine.ts';
 import type { InspectedLog } from '../wal/inspect.ts';
 
-/** `log` is undefined if the log is unreadable. */
+/** `owner` is the node's incarnation. `log` is undefined if the log is unreadable. */
 export async function checkState(
   directory: string,
   owner: string,
@@ -37,16 +37,16 @@ export async function checkState(
   }
   const hasFullLog = log !== undefined && compactedIndex === 0;
   const remedy = hasFullLog
-    ? advice.fromLog
+    ? advice.rebuildFromLog
     : log === undefined
-      ? advice.replace
-      : advice.fromLeader;
+      ? advice.replaceNode
+      : advice.fetchSnapshot;
   switch (state.kind) {
     case 'absent':
       if (hasFullLog) {
         const text =
           log.image.lastIndex === 0 ? 'There is no state yet.' : 'There is no state store.';
-        add('note', text, log.image.lastIndex === 0 ? '' : advice.fromLog);
+        add('note', text, log.image.lastIndex === 0 ? '' : advice.rebuildFromLog);
       } else if (log !== undefined) {
         const text = `There is no state, and the log is compacted up to entry ${compactedIndex}.`;
         add('damaged', text, remedy);
@@ -100,11 +100,12 @@ async function checkFiles(
   if (await isEmptyOrAbsent(path)) return;
   for (const { name, reason } of await findCorruptFiles(path)) {
     const file = join(basename(path), name);
-    const remedy = name.endsWith('.log') ? advice.restFromLog : advice.moveState;
+    const remedy = name.endsWith('.log') ? advice.replayMissingWrites : advice.moveState;
     add('damaged', `${file} is corrupt: ${reason}.`, remedy);
   }
 }
 
+/** Checks that the state's last applied entry is in the log, with the same term. */
 function checkRange(
   { image }: InspectedLog,
   appliedIndex: LogIndex,
@@ -124,7 +125,7 @@ function checkRange(
     add(
       'damaged',
       `The state ends at entry ${appliedIndex} and the log begins after ${compacted.index}: the entries in between are missing.`,
-      advice.fromLeader,
+      advice.fetchSnapshot,
     );
     return;
   }
@@ -134,7 +135,7 @@ function checkRange(
     add(
       'damaged',
       `Entry ${appliedIndex} has term ${expected} in the log but term ${appliedTerm} in the state.`,
-      advice.replace,
+      advice.replaceNode,
     );
   }
 }

@@ -73,7 +73,10 @@ const EMPTY_CHECK = {
 /** Maximum number of subdirectories listed in the hint. */
 const MAX_LISTED = 5;
 
-/** Points to subdirectories with node data, because passing their parent is a common mistake. */
+/**
+ * The result for a directory without node data. It lists subdirectories that have some, because
+ * passing their parent is a common mistake.
+ */
 async function noDataResult(directory: string): Promise<DataCheck> {
   const entries = await readdir(directory, { withFileTypes: true });
   const nodeDirs: string[] = [];
@@ -101,8 +104,8 @@ export async function checkLocked(directory: string): Promise<DataCheck> {
   const found: Finding[] = [];
   checkNames(names, found);
   const identity = await checkIdentity(directory, names, found);
-  const byHand = await checkQuarantine(directory, names, identity, found);
-  // The log and state still belong to the former incarnation.
+  const wasQuarantineEdited = await checkQuarantine(directory, names, identity, found);
+  // A quarantine was interrupted, so the log and state still belong to the former incarnation.
   if (identity?.replaces?.setAside === false)
     return { directory, ...EMPTY_CHECK, identity, findings: found };
   const walPath = join(directory, 'wal');
@@ -119,11 +122,14 @@ export async function checkLocked(directory: string): Promise<DataCheck> {
   const owner = identity?.incarnation ?? (await ownerOfLog(walPath)) ?? '';
   const state = await checkState(directory, owner, log, found);
   const rebuilt = log === undefined ? undefined : await checkContent(log, state, found);
-  const findings = byHand ? found.map(withManualAdvice) : found;
+  const findings = wasQuarantineEdited ? found.map(withManualAdvice) : found;
   return { directory, identity, findings, log, state, rebuilt };
 }
 
-/** A lost log cannot be quarantined while damaged-log holds files moved by hand. */
+/**
+ * Replaces the advice to rejoin automatically: a lost log cannot be quarantined after an operator
+ * has moved files of damaged-log by hand.
+ */
 const withManualAdvice = (finding: Finding): Finding =>
   finding.advice === advice.autoRejoin ? { ...finding, advice: advice.manualRestore } : finding;
 
@@ -156,7 +162,11 @@ async function checkContent(
       add('later', `${error.message}.`, advice.useNewerVersion);
       return undefined;
     }
-    add('damaged', `The log cannot be applied to the state: ${messageOf(error)}.`, advice.replace);
+    add(
+      'damaged',
+      `The log cannot be applied to the state: ${messageOf(error)}.`,
+      advice.replaceNode,
+    );
     return undefined;
   }
 }

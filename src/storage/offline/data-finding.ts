@@ -7,6 +7,7 @@ import { UnknownFormatError } from '../../lib/unknown-format.ts';
  */
 type Severity = 'absent' | 'sound' | 'note' | 'later' | 'damaged';
 
+/** What a finding is about. `content` is the result of applying the log to the state. */
 type Component = 'directory' | 'identity' | 'log' | 'state' | 'content';
 
 export interface Finding {
@@ -28,7 +29,7 @@ export const findingAdder =
   };
 
 export const advice = {
-  replace:
+  replaceNode:
     'Do not delete anything. If the other members are a majority, keep these files and replace this node ("Replace a dead node" in ' +
     'docs/operations/operations.md); otherwise see docs/operations/recovery.md.',
   useNewerVersion: 'No data is lost. Leave it unchanged, and use the version that wrote it.',
@@ -40,15 +41,15 @@ export const advice = {
     'Do not delete anything. The node cannot start with this damaged-log: restore the log ' +
     'from it ("Temporary loss of all logs" in docs/operations/recovery.md) or, if it is not ' +
     'needed, move damaged-log out of the data directory.',
-  fromLog: 'Nothing to do: the next start rebuilds it from the log, which is intact.',
-  restFromLog:
+  rebuildFromLog: 'Nothing to do: the next start rebuilds it from the log, which is intact.',
+  replayMissingWrites:
     'Nothing to do: the next start uses what remains of it and replays the rest from the log.',
   moveState:
     'Move the directory `state` out of the data directory and start the node: before serving, ' +
     'it rebuilds the state from the log if that is complete, or else from the leader. Without ' +
     'a majority, leave it unchanged and see docs/operations/recovery.md.',
   quarantinedState: 'Do not delete it: see "Quarantined state" in docs/operations/recovery.md.',
-  fromLeader:
+  fetchSnapshot:
     'Start the node while the other members form a majority: before serving, it gets a ' +
     'snapshot from the leader. Without a majority, see docs/operations/recovery.md: this node ' +
     'cannot rebuild the state alone.',

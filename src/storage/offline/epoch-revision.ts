@@ -9,8 +9,8 @@ import { type Revision, revision } from '../../lib/ids.ts';
  */
 const REVISIONS_PER_MS = 2 ** 10;
 /**
- * Added to the highest known revision if the clock-based revision does not exceed it, which means
- * that the clock is wrong. It amounts to years of revisions.
+ * If the clock-based revision does not exceed the highest known one, the clock is wrong, and the
+ * epoch starts this far above the known revision. A cluster needs years to issue that many.
  */
 const REVISION_JUMP = 2 ** 40;
 /** The number of revisions that must remain for the new epoch, out of the 2^53 safe integers. */
@@ -31,7 +31,8 @@ export interface KnownRevisions {
 export function epochRevision({ from, above }: KnownRevisions, unixNowMs: number): Revision {
   const known = Math.max(from, above);
   const byClock = Math.floor(unixNowMs) * REVISIONS_PER_MS;
-  // Do not add JUMP to a clock-based revision, or the next epoch could not rely on the clock.
+  // REVISION_JUMP is not added to a clock-based revision: revisions would then run ahead of the
+  // clock, and a later epoch's clock-based revision could be lower.
   const first = byClock > known ? byClock : known + REVISION_JUMP;
   if (first <= MAX_FIRST_REVISION) return revision(first);
   const cause =

@@ -1,6 +1,7 @@
-// Writes a new cluster epoch to disk (docs/adr/0017). It has a single voter, a log compacted at
-// entry 1 with a new cluster record, and the restored or recovered state at entry 1. To higher
-// layers it is an ordinary single-node cluster with a compacted log.
+// Writes a new cluster epoch to disk (docs/adr/0017). An epoch is a new cluster identity, started
+// by a restore or a recovery. It has a single voter, a log compacted at entry 1 with a new cluster
+// record (the Raft configuration), and the restored or recovered state at entry 1. To higher layers
+// it is an ordinary single-node cluster with a compacted log.
 import { randomBytes } from 'node:crypto';
 import { join } from 'node:path';
 import { EXIT } from '../../lib/exit-codes.ts';
@@ -70,8 +71,8 @@ export async function buildEpoch(directory: string, plan: EpochPlan): Promise<Ep
   try {
     return await build(directory, plan);
   } catch (error) {
-    // The disk may be full, and the former node needs the space if it restarts. Startup removes any
-    // leftovers.
+    // Free the space now: the disk may be full, and the node may be restarted on its old data. If
+    // the removal fails, startup removes the leftovers.
     await discardStaging(directory).catch(() => undefined);
     throw error;
   }
@@ -80,19 +81,19 @@ export async function buildEpoch(directory: string, plan: EpochPlan): Promise<Ep
 async function build(directory: string, plan: EpochPlan): Promise<Epoch> {
   const staging = join(directory, STAGING);
   const { source } = plan;
-  const at = epochRevision(
+  const initialRevision = epochRevision(
     { from: source.meta.revision, above: plan.aboveRevision },
     plan.unixNowMs,
   );
-  const meta = await metaAt(source, at);
+  const meta = await metaAt(source, initialRevision);
   // Random, so that two epochs always differ, even from the same source (guarantee G14).
   const incarnation = randomBytes(16).toString('hex');
   const { clusterId, peerAddress, clientAddress } = plan;
   const self = { nodeId: nodeId(plan.nodeId), incarnation, peerAddress, clientAddress };
-  const first = bootstrapRecord(clusterId, [self]);
-  const record = withLevel(first, meta.level ?? FIRST_LEVEL);
+  const baseRecord = bootstrapRecord(clusterId, [self]);
+  const record = withLevel(baseRecord, meta.level ?? FIRST_LEVEL);
   const payload =
-    record.level === undefined ? encodeClusterRecord(first) : encodeMembership(record);
+    record.level === undefined ? encodeClusterRecord(baseRecord) : encodeMembership(record);
   const configuration = { index: FIRST_INDEX, payload };
   const header: SnapshotHeader = { index: FIRST_INDEX, term: term(1), configuration, meta };
   await discardStaging(directory);
@@ -109,14 +110,14 @@ async function build(directory: string, plan: EpochPlan): Promise<Epoch> {
   });
   await stateFiles.syncDirectory(directory);
   await verifyIntact(staging);
-  return { clusterUuid, incarnation, revision: at };
+  return { clusterUuid, incarnation, revision: initialRevision };
 }
 
 /**
  * Verifies the records against their metadata, and returns the metadata and hash for the new
  * revision.
  */
-async function metaAt({ meta, records }: EpochSource, at: Revision): Promise<RegistryMeta> {
+async function metaAt({ meta, records }: EpochSource, revision: Revision): Promise<RegistryMeta> {
   const hasher = stateHasher();
   for await (const batch of records()) for (const record of batch) hasher.add(record);
   const { hash: expected, ...fields } = meta;
@@ -128,7 +129,7 @@ async function metaAt({ meta, records }: EpochSource, at: Revision): Promise<Reg
       `The data changed after it was verified: ${detail}. ${RETRY_ADVICE}`,
     );
   }
-  const next = { ...fields, revision: at };
+  const next = { ...fields, revision };
   return { ...next, hash: hasher.hash(next) };
 }
 
@@ -163,7 +164,7 @@ async function writeState(
         throw new DiskError(action, error);
       }
     },
-    reopen: (exchange: () => Promise<void>) => exchange(),
+    reopen: (swap: () => Promise<void>) => swap(),
   };
   await stateFiles.makeDirectory(paths.current);
   const stage = await openStage(stageContext, header);
@@ -183,7 +184,7 @@ async function writeState(
 /** Writes a log compacted at entry 1, as if a snapshot had been installed there. */
 async function writeLog(
   directory: string,
-  { index, term: at, configuration }: SnapshotHeader,
+  { index, term: entryTerm, configuration }: SnapshotHeader,
   owner: string,
 ): Promise<void> {
   // Later segments use the node's configured size.
@@ -191,10 +192,10 @@ async function writeLog(
   try {
     await wal.append({
       sequence: 0,
-      term: at,
-      hardState: { term: at, votedFor: undefined, commitIndex: index },
+      term: entryTerm,
+      hardState: { term: entryTerm, votedFor: undefined, commitIndex: index },
       truncateAfter: undefined,
-      compacted: { index, term: at, configuration },
+      compacted: { index, term: entryTerm, configuration },
       entries: [],
     });
   } finally {
@@ -232,12 +233,13 @@ export async function installEpoch(
   for (const entry of ['identity.json', QUARANTINE_DIR]) {
     if ((await namesIn(directory)).has(entry)) await moveAway(entry);
   }
-  for (const [part, older] of Object.entries(REPLACED_FILES)) {
+  for (const [part, replaced] of Object.entries(REPLACED_FILES)) {
     // Skip a part that was already installed before a crash.
     if (!(await namesIn(staging)).has(part)) continue;
     const existing = await namesIn(directory);
     const quarantined = part === 'state' ? [...existing].filter(isQuarantineName) : [];
-    for (const entry of [...quarantined, ...older]) if (existing.has(entry)) await moveAway(entry);
+    for (const entry of [...quarantined, ...replaced])
+      if (existing.has(entry)) await moveAway(entry);
     await files.rename(join(staging, part), join(directory, part));
     await files.syncDirectory(directory);
   }

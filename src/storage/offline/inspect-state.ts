@@ -20,7 +20,7 @@ import { presentPaths, stateFiles, statePaths } from '../state/state-files.ts';
 import { detectCrash } from '../state/state-probe.ts';
 import type { InspectedLog } from '../wal/inspect.ts';
 
-/** One state store directory. Its contents are in `image.loaded`. */
+/** The result of verifying one state store directory. The loaded registry is in `image.loaded`. */
 export type InspectedState =
   | { readonly kind: 'absent' }
   | { readonly kind: 'unusable'; readonly path: string; readonly reason: string }
@@ -55,20 +55,21 @@ export async function inspectState(
   const path = found.has(paths.current) ? paths.current : paths.old;
   const state = found.has(path) ? await verify(path, owner) : ABSENT;
   const useSnapshot = sealed !== undefined && appliedIndexOf(state) < sealed.index;
-  const next = useSnapshot ? await verifySealed(paths.incoming, owner, sealed) : state;
+  const chosen = useSnapshot ? await verifySealed(paths.incoming, owner, sealed) : state;
   const quarantined: { path: string; reason: string }[] = [];
   const rest = { sealed, leftovers, quarantined };
-  if (next.kind === 'verified' && appliedIndexOf(next) >= compactedIndex)
-    return { state: next, ...rest };
+  if (chosen.kind === 'verified' && appliedIndexOf(chosen) >= compactedIndex)
+    return { state: chosen, ...rest };
   for (const candidate of await listQuarantined(stateFiles, paths, 'doubted')) {
-    const retry = await verify(candidate, owner);
-    if (retry.kind === 'verified' && appliedIndexOf(retry) >= compactedIndex) {
-      return { state: retry, ...rest, quarantined: [] };
+    const reverified = await verify(candidate, owner);
+    if (reverified.kind === 'verified' && appliedIndexOf(reverified) >= compactedIndex) {
+      return { state: reverified, ...rest, quarantined: [] };
     }
-    const reason = retry.kind === 'unusable' ? retry.reason : 'it ends before the log begins';
+    const reason =
+      reverified.kind === 'unusable' ? reverified.reason : 'it ends before the log begins';
     quarantined.push({ path: candidate, reason });
   }
-  return { state: next, ...rest };
+  return { state: chosen, ...rest };
 }
 
 async function verifySealed(

@@ -85,8 +85,8 @@ export type RecoverResult =
     };
 
 /**
- * Holds the lock throughout. @throws DataDirError (exit code 11) if the data is corrupt or
- * incomplete, exit code 14 if in use; DiskError (exit code 10).
+ * Holds the data directory lock throughout. @throws DataDirError with exit code 11 if the data is
+ * corrupt or incomplete, and 14 if it is in use; DiskError (exit code 10).
  */
 export async function recoverSurvivor(path: string, plan: RecoverPlan): Promise<RecoverResult> {
   const directory = resolve(path);

@@ -6,10 +6,10 @@ import type { Configuration } from '../../raft/index.ts';
 import { requireKnownLevel, type RegistryMeta } from '../../registry/index.ts';
 import { encodeWithCrc, decodeWithCrc } from '../checksummed-fields.ts';
 
-/** Sorts before every record. */
+/** The key of the metadata value. It sorts before every record. */
 export const metaKey = '!meta';
 const recordPrefix = 'r/';
-/** Sorts after every record. */
+/** The upper bound for scans: it sorts after every record. */
 export const recordsEnd = 'r0';
 
 export const recordKey = (key: string): string => recordPrefix + key;
@@ -31,8 +31,8 @@ export interface StateMeta {
 
 function fieldsOf(state: StateMeta): readonly (string | number)[] {
   const { appliedIndex, appliedTerm, owner, configuration, meta } = state;
-  const { revision: at, registryTimeMs, hash, level } = meta;
-  const common = [appliedIndex, appliedTerm, owner, at, registryTimeMs, hash];
+  const { revision: storedRevision, registryTimeMs, hash, level } = meta;
+  const common = [appliedIndex, appliedTerm, owner, storedRevision, registryTimeMs, hash];
   if (configuration === undefined) return [1, ...common];
   const payload = Buffer.from(configuration.payload).toString('base64');
   const all = [...common, configuration.index, payload];
@@ -55,11 +55,11 @@ export function encodeMeta(state: StateMeta): Uint8Array {
 export function decodeMeta(value: Uint8Array): StateMeta | undefined {
   const fields = decodeWithCrc(value);
   if (fields === undefined) return undefined;
-  const [format, appliedIndex, appliedTerm, owner, at, registryTimeMs, hash] = fields;
+  const [format, appliedIndex, appliedTerm, owner, storedRevision, registryTimeMs, hash] = fields;
   if (format !== 1 && format !== 2 && format !== 3) {
     throw new UnknownFormatError('the state store', `format ${String(format)}`, 'formats 1 to 3');
   }
-  if (!isCounter(appliedIndex) || !isCounter(appliedTerm) || !isCounter(at)) return undefined;
+  if (!isUint(appliedIndex) || !isUint(appliedTerm) || !isUint(storedRevision)) return undefined;
   if (typeof registryTimeMs !== 'number') return undefined;
   if (typeof owner !== 'string' || typeof hash !== 'string') return undefined;
   const configuration = format === 1 ? undefined : configurationOf(fields);
@@ -69,7 +69,7 @@ export function decodeMeta(value: Uint8Array): StateMeta | undefined {
     appliedTerm,
     owner,
     configuration,
-    meta: { revision: revision(at), registryTimeMs, hash, ...level },
+    meta: { revision: revision(storedRevision), registryTimeMs, hash, ...level },
   };
   // Re-encoding must give the same bytes, which rules out extra content.
   return Buffer.compare(encodeMeta(state), value) === 0 ? state : undefined;
@@ -77,15 +77,15 @@ export function decodeMeta(value: Uint8Array): StateMeta | undefined {
 
 function configurationOf(fields: readonly unknown[]): Configuration | undefined {
   const [index, payload] = fields.slice(7);
-  if (!isCounter(index) || typeof payload !== 'string') return undefined;
+  if (!isUint(index) || typeof payload !== 'string') return undefined;
   return { index: logIndex(index), payload: new Uint8Array(Buffer.from(payload, 'base64')) };
 }
 
 function levelOf(fields: readonly unknown[]): { readonly level?: number } {
   const level = fields[9];
-  return isCounter(level) ? { level: requireKnownLevel(level, 'the state store') } : {};
+  return isUint(level) ? { level: requireKnownLevel(level, 'the state store') } : {};
 }
 
-function isCounter(value: unknown): value is number {
+function isUint(value: unknown): value is number {
   return Number.isSafeInteger(value) && Number(value) >= 0;
 }

@@ -6,12 +6,15 @@ import { EXIT } from '../../lib/exit-codes.ts';
 import { DataDirError } from '../errors.ts';
 import { isEmptyStore, type StateFiles, type StatePaths } from './state-files.ts';
 
-/** `doubted`: this node's own state. `foreign`: another node's state, left for an operator. */
+/**
+ * `doubted`: this node's own state, which failed verification. `foreign`: another node's state,
+ * left for an operator.
+ */
 export type QuarantineKind = 'doubted' | 'foreign';
 
 /**
- * Limit on quarantined states per kind. Corruption leaves one such state; more appear only through
- * manual intervention.
+ * Limit on quarantined states per kind. Corruption leaves only one; more appear only after an
+ * operator has moved files by hand.
  */
 const MAX_QUARANTINED = 3;
 /** Appended to the store's directory name. */

@@ -19,8 +19,8 @@ export async function withReadOnlyView<T>(
       const { name } = entry;
       if (!entry.isFile() || OWN_FILES.has(name)) continue;
       const original = resolve(directory, name);
-      // LevelDB replaces CURRENT by rename, so a copy suffices, and a symlink would expose the
-      // original.
+      // LevelDB replaces CURRENT on open. It does so by rename, but the file is tiny, so copy it
+      // instead of exposing the original through a symlink.
       if (name === 'CURRENT') await writeFile(join(view, name), await readFile(original));
       else await symlink(original, join(view, name));
     }

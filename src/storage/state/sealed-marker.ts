@@ -1,6 +1,6 @@
-// The marker file that identifies the staged snapshot and records that it is complete and durable.
-// Staged data is garbage if the marker is missing or its index differs from the log's compaction
-// point.
+// The marker file that identifies the staged snapshot and records that it is sealed, which means
+// complete, verified and durable. Staged data is garbage if the marker is missing or its index
+// differs from the log's compaction point.
 import { logIndex, type LogIndex, term, type Term } from '../../lib/ids.ts';
 import { UnknownFormatError } from '../../lib/unknown-format.ts';
 import type { StateImage } from '../../ports/ports.ts';
@@ -18,20 +18,20 @@ export interface SealedMarker {
 
 const FORMAT = 1;
 
-const encode = ({ index, term: at, hash, owner }: SealedMarker): Uint8Array =>
-  encodeWithCrc([FORMAT, index, at, hash, owner]);
+const encode = ({ index, term: markerTerm, hash, owner }: SealedMarker): Uint8Array =>
+  encodeWithCrc([FORMAT, index, markerTerm, hash, owner]);
 
 function decode(bytes: Uint8Array, path: string): SealedMarker | undefined {
   const fields = decodeWithCrc(bytes);
   if (fields === undefined) return undefined;
-  const [format, index, atTerm, hash, owner] = fields;
+  const [format, index, markerTerm, hash, owner] = fields;
   if (format !== FORMAT) {
     throw new UnknownFormatError(path, `format ${String(format)}`, `format ${FORMAT}`);
   }
-  if (!Number.isSafeInteger(index) || !Number.isSafeInteger(atTerm)) return undefined;
-  if (Number(index) < 0 || Number(atTerm) < 0) return undefined;
+  if (!Number.isSafeInteger(index) || !Number.isSafeInteger(markerTerm)) return undefined;
+  if (Number(index) < 0 || Number(markerTerm) < 0) return undefined;
   if (typeof hash !== 'string' || typeof owner !== 'string') return undefined;
-  const marker = { index: logIndex(Number(index)), term: term(Number(atTerm)), hash, owner };
+  const marker = { index: logIndex(Number(index)), term: term(Number(markerTerm)), hash, owner };
   // Re-encoding must give the same bytes, which rules out extra content.
   return Buffer.compare(encode(marker), bytes) === 0 ? marker : undefined;
 }
@@ -47,12 +47,12 @@ export async function readMarker(paths: StatePaths): Promise<SealedMarker | unde
  * Even an intact snapshot owned by this node can differ, if it was replaced with an older copy.
  */
 export function markerMismatch(
-  { index, term: at, hash }: Omit<SealedMarker, 'owner'>,
+  { index, term: markerTerm, hash }: Omit<SealedMarker, 'owner'>,
   { appliedIndex, appliedTerm, meta }: Pick<StateImage, 'appliedIndex' | 'appliedTerm' | 'meta'>,
 ): string | undefined {
-  if (appliedIndex === index && appliedTerm === at && meta.hash === hash) return undefined;
+  if (appliedIndex === index && appliedTerm === markerTerm && meta.hash === hash) return undefined;
   const found = `the received snapshot ends at entry ${appliedIndex}, term ${appliedTerm}, hash ${meta.hash}`;
-  return `${found}, but the sealed marker expects entry ${index}, term ${at}, hash ${hash}`;
+  return `${found}, but the sealed marker expects entry ${index}, term ${markerTerm}, hash ${hash}`;
 }
 
 /** Atomic, and durable when it resolves. */

@@ -47,7 +47,7 @@ export async function swapStates(files: StateFiles, paths: StatePaths): Promise<
   await files.remove(paths.old);
 }
 
-/** Any previously staged snapshot must have been discarded. */
+/** Starts receiving a snapshot. Any previously staged one must have been discarded. */
 export async function openStage(
   context: StageContext,
   header: SnapshotHeader,
@@ -135,7 +135,10 @@ export class LevelStage implements SnapshotStage {
     return true;
   }
 
-  /** A snapshot mismatch leaves the phase unchanged; a disk error fails the whole store. */
+  /**
+   * Runs `step` as the transition from phase `from` to phase `to`. If it fails, as on a snapshot
+   * mismatch, the phase stays `from`. A disk error also fails the whole store.
+   */
   async #run(
     from: 'open' | 'sealed',
     to: 'open' | 'sealed' | 'ended',

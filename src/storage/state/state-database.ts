@@ -112,7 +112,8 @@ async function scan(database: Database, content: ContentBuilder): Promise<ScanRe
     while (rows.length > 0) {
       // Prefetch: LevelDB reads the next rows on another thread while these are processed.
       const following = iterator.nextv(scanRows);
-      // Avoid an unhandled rejection if these rows are from a later version and decoding throws.
+      // If decoding throws below (on rows from a later version), the prefetch is never awaited and
+      // must not become an unhandled rejection.
       following.catch(() => undefined);
       const records: StoredRecord[] = [];
       for (const [key, value] of rows) {

@@ -6,7 +6,8 @@ import { createRequire } from 'node:module';
 import type { Readable } from 'node:stream';
 
 /**
- * The child prints this just before it reads. An earlier crash says nothing about the directory.
+ * The child prints this just before it opens the directory. A crash before that point is not the
+ * directory's fault.
  */
 const READING = 'reading';
 /** The child's exit code when LevelDB is in an infinite loop. */
@@ -55,7 +56,7 @@ const CRASH_SIGNALS: ReadonlySet<string> = new Set([
 /** Output of an out-of-memory abort, which also says nothing about the directory. */
 const NO_MEMORY = /bad_alloc|out of memory|cannot allocate memory/i;
 
-/** Limit on attempts if the child keeps being killed externally. The probe is then inconclusive. */
+/** The probe is inconclusive after the child has been killed externally this many times. */
 const MAX_ATTEMPTS = 3;
 const maxOutputBytes = 1024;
 

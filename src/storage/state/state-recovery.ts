@@ -34,7 +34,7 @@ export interface RecoveredState {
 /** Problems found while opening the store. */
 interface Problems {
   /** Why each quarantined state is unusable, by path. */
-  readonly kept: Map<string, string>;
+  readonly quarantined: Map<string, string>;
   /** Why the most recently rejected state was unusable. */
   lastReason: string | undefined;
 }
@@ -47,11 +47,11 @@ export async function openRecovered(
   options: RecoveryOptions,
 ): Promise<RecoveredState> {
   const { files } = options;
-  const problems: Problems = { kept: new Map(), lastReason: undefined };
+  const problems: Problems = { quarantined: new Map(), lastReason: undefined };
   let attempt = await openExisting(paths, options, problems);
-  if (!coversLog(attempt, options))
+  if (!reachesCompactionPoint(attempt, options))
     attempt = await openQuarantined(paths, options, attempt, problems);
-  if (coversLog(attempt, options)) await dropQuarantined(files, paths);
+  if (reachesCompactionPoint(attempt, options)) await dropQuarantined(files, paths);
   if (attempt.kind === 'verified') return { ...attempt, ...recoveryReport(problems) };
   await discardOrQuarantine(paths, paths.current, options, attempt, problems);
   await files.makeDirectory(paths.current);
@@ -61,7 +61,7 @@ export async function openRecovered(
 }
 
 /** True if the state reaches the compaction point, so that state and log together are complete. */
-function coversLog(
+function reachesCompactionPoint(
   attempt: OpenResult,
   { compactedIndex }: Pick<RecoveryOptions, 'compactedIndex'>,
 ): boolean {
@@ -113,7 +113,8 @@ async function installSnapshot(
 }
 
 /**
- * Verifies quarantined states again, because the earlier failure may have been the machine's fault.
+ * Verifies quarantined states again, because the earlier failure may have been a transient fault of
+ * the machine. Returns the first usable one, or else `attempt`.
  */
 async function openQuarantined(
   paths: StatePaths,
@@ -123,12 +124,13 @@ async function openQuarantined(
 ): Promise<OpenResult> {
   const { files, log } = options;
   for (const path of await listQuarantined(files, paths, 'doubted')) {
-    if (problems.kept.has(path)) continue;
-    const retry = await openVerified(path, options);
-    if (retry.kind === 'verified') await retry.database.close();
-    if (!coversLog(retry, options)) {
-      const reason = retry.kind === 'unusable' ? retry.reason : 'it ends before the log begins';
-      problems.kept.set(path, reason);
+    if (problems.quarantined.has(path)) continue;
+    const reverified = await openVerified(path, options);
+    if (reverified.kind === 'verified') await reverified.database.close();
+    if (!reachesCompactionPoint(reverified, options)) {
+      const reason =
+        reverified.kind === 'unusable' ? reverified.reason : 'it ends before the log begins';
+      problems.quarantined.set(path, reason);
       continue;
     }
     if (attempt.kind === 'verified') await attempt.database.close();
@@ -139,7 +141,7 @@ async function openQuarantined(
     await files.rename(path, paths.current);
     await files.syncDirectory(paths.parent);
     await files.remove(paths.old);
-    problems.kept.clear();
+    problems.quarantined.clear();
     const event = 'state_put_back';
     log?.warn({ event, from: path }, 'the quarantined state is intact and is used again');
     return openVerified(paths.current, options);
@@ -166,16 +168,16 @@ async function discardOrQuarantine(
   }
   const name = await quarantineState(files, paths, path, foreign ? 'foreign' : 'doubted');
   if (name === undefined) return;
-  if (!foreign) problems.kept.set(name, reason);
+  if (!foreign) problems.quarantined.set(name, reason);
   const event = 'state_set_aside';
   log?.warn({ event, directory: name, reason }, 'the stored state is quarantined');
 }
 
 function recoveryReport({
-  kept,
+  quarantined,
   lastReason,
 }: Problems): Pick<RecoveredState, 'discarded' | 'quarantineReason'> {
-  const [first] = kept;
+  const [first] = quarantined;
   if (first === undefined) return { discarded: lastReason, quarantineReason: undefined };
   const [path, reason] = first;
   const what = `the state on disk could not be verified and is kept in ${basename(path)} (${reason})`;

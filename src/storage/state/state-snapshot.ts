@@ -56,9 +56,10 @@ async function readChunk(
   });
   try {
     const rows = await iterator.nextv(maxRows);
-    const [further] = await iterator.nextv(1);
-    if (further !== undefined) rows.push(further);
-    return { records: rows.map(recordOf), done: further === undefined };
+    // Read one more row to find out whether this chunk is the last.
+    const [nextRow] = await iterator.nextv(1);
+    if (nextRow !== undefined) rows.push(nextRow);
+    return { records: rows.map(recordOf), done: nextRow === undefined };
   } finally {
     await iterator.close();
   }

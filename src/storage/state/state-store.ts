@@ -1,5 +1,6 @@
-// The persisted state machine on LevelDB (docs/adr/0005). It avoids replaying the log and holds the
-// effect of compacted entries. Contents that fail verification are never used.
+// The persisted state machine on LevelDB (docs/adr/0005). It saves replaying the whole log at
+// startup, and preserves the effect of entries that were compacted away. Contents that fail
+// verification are never used.
 import type { Logger } from 'pino';
 import { assert, InvariantError } from '../../lib/assert.ts';
 import { type LogIndex, logIndex } from '../../lib/ids.ts';
@@ -20,7 +21,7 @@ import { discardStaged, type LevelStage, openStage, type StageContext } from './
 import { listQuarantined, dropQuarantined } from './quarantine.ts';
 import { type Database, databaseAt } from './state-database.ts';
 import { bytesUnder, stateFiles, type StateFiles, statePaths } from './state-files.ts';
-import { detectCrash as crashInProcess } from './state-probe.ts';
+import { detectCrash as detectCrashInChild } from './state-probe.ts';
 import { openRecovered, type RecoveredState } from './state-recovery.ts';
 import { openSnapshot } from './state-snapshot.ts';
 import { retryOnFileLimit } from '../wal/wal-files.ts';
@@ -63,7 +64,7 @@ export async function openStateStore(
   options: StateStoreOptions,
 ): Promise<StateStore> {
   const { owner = '', compactedIndex = logIndex(0), files = stateFiles, log } = options;
-  const { stateHasher, createLoader, detectCrash = crashInProcess } = options;
+  const { stateHasher, createLoader, detectCrash = detectCrashInChild } = options;
   const paths = statePaths(directory);
   const base = { owner, files, stateHasher, paths, detectCrash };
   try {
@@ -159,7 +160,9 @@ class LevelStateStore implements StateStore {
     const value = await this.#database.get(metaKey);
     const found = value === undefined ? undefined : decodeMeta(value);
     if ((found?.appliedIndex ?? 0) < this.#appliedIndex) {
-      throw new Error(`reopening after a full disk lost writes up to ${this.#appliedIndex}`);
+      throw new Error(
+        `after a full disk, the reopened store no longer reaches entry ${this.#appliedIndex}`,
+      );
     }
     this.#needsReopen = false;
   }
@@ -276,8 +279,8 @@ class LevelStateStore implements StateStore {
   }
 
   /**
-   * A failure is permanent, because the disk contents are then unknown. A resource shortage such as
-   * a full disk does not count as a failure.
+   * Runs a disk operation. A failure makes the store permanently unusable, because the disk
+   * contents are then unknown. A resource shortage such as a full disk does not count as a failure.
    */
   async #onDisk<T>(action: string, run: () => Promise<T>): Promise<T> {
     if (this.#failure !== undefined) throw this.#failure;

@@ -83,14 +83,17 @@ export interface FoundState {
   readonly content: ContentBuilder;
 }
 
-// An intact older state also passes verification. LevelDB drops a corrupt or missing log tail or
-// log file, and each batch carries the metadata for exactly its records. This is safe: appliedIndex
-// is older too, and the Raft log, which keeps every entry not covered by a synced batch, replays
-// the rest. A batch lost in the middle is detected, because the records no longer match the hash in
-// a later batch's metadata.
 export const FOREIGN_REASON = 'it was written by another node';
 
-/** Returns the image, or the reason it is unusable. */
+/**
+ * Returns the image, or the reason it is unusable.
+ *
+ * If LevelDB drops a corrupt or missing log tail or log file, the result is an older state that
+ * still passes verification, because each batch carries the metadata for exactly its records. This
+ * is safe: appliedIndex is older too, and the Raft log, which keeps every entry not covered by a
+ * synced batch, replays the rest. A batch lost in the middle is detected, because the records no
+ * longer match the hash in a later batch's metadata.
+ */
 export function validateState(
   { state, content }: FoundState,
   { owner, stateHasher }: Pick<ContentOptions, 'stateHasher'> & { readonly owner: string },

@@ -1,5 +1,5 @@
 // Codec for frame bodies: the batches of one group commit, with payloads stored verbatim. Format 1
-// is append-only and pinned by golden vectors.
+// may only be extended, and golden files pin its bytes.
 import { assert } from '../../lib/assert.ts';
 import { UnknownFormatError } from '../../lib/unknown-format.ts';
 import { logIndex, nodeId, term, type LogIndex, type Term } from '../../lib/ids.ts';
@@ -83,10 +83,10 @@ export function encodePiece(target: Buffer, at: number, piece: BatchPiece): numb
   writeUint64(target, entries[0]?.index ?? 0, at + 26);
   target.writeUInt32LE(entries.length, at + 34);
   let end = at + batchHeaderBytes;
-  const nameBytes = target.write(hardState.votedFor ?? '', end);
-  assert(nameBytes < 256, 'a node id is at most 255 bytes');
-  target[at + 1] = nameBytes;
-  end += nameBytes;
+  const votedForBytes = target.write(hardState.votedFor ?? '', end);
+  assert(votedForBytes < 256, 'a node id is at most 255 bytes');
+  target[at + 1] = votedForBytes;
+  end += votedForBytes;
   if (compacted !== undefined) {
     target[at] = flags | HAS_COMPACTION | (piece.resetsLog === true ? RESETS_LOG : 0);
     end = encodeCompaction(target, end, compacted);
@@ -111,12 +111,15 @@ function encodeCompaction(target: Buffer, at: number, compacted: CompactionPoint
   return at + compactionBytes + configuration.payload.length;
 }
 
-/** Called in log order. `payload` is the entry's byte range in the body. */
+/**
+ * Receives the contents of a frame body in log order. `payload` is the entry's byte range in the
+ * body.
+ */
 export interface BodyVisitor {
   batch(hardState: HardState, truncateAfter: LogIndex | undefined): void;
   /**
-   * Called after `batch` if the batch has a compaction point. `resetsLog`: it replaces all earlier
-   * entries.
+   * Called after `batch` if the batch has a compaction point. If `resetsLog` is true, all entries
+   * before this batch are dropped.
    */
   compacted(compacted: CompactionPoint, resetsLog: boolean): void;
   entry(
@@ -143,20 +146,21 @@ function walkBatch(body: Buffer, at: number, visitor: BodyVisitor): number {
   if ((flags & ~KNOWN_FLAGS) !== 0) {
     throw new UnknownFormatError('the log', `a batch with flags ${flags}`, `flags ${KNOWN_FLAGS}`);
   }
-  const nameBytes = body.readUInt8(at + 1);
+  const votedForBytes = body.readUInt8(at + 1);
   const entryCount = body.readUInt32LE(at + 34);
   const firstIndex = readUint64(body, at + 26);
   let end = at + batchHeaderBytes;
   const hardState: HardState = {
     term: term(readUint64(body, at + 2)),
-    votedFor: flags & HAS_VOTE ? nodeId(body.toString('utf8', end, end + nameBytes)) : undefined,
+    votedFor:
+      flags & HAS_VOTE ? nodeId(body.toString('utf8', end, end + votedForBytes)) : undefined,
     commitIndex: logIndex(readUint64(body, at + 10)),
   };
   visitor.batch(
     hardState,
     flags & HAS_TRUNCATION ? logIndex(readUint64(body, at + 18)) : undefined,
   );
-  end += nameBytes;
+  end += votedForBytes;
   if (flags & HAS_COMPACTION) {
     const to = end + compactionBytes + body.readUInt32LE(end + 24);
     assert(to <= body.length, 'a compaction point fits in its frame');

@@ -1,6 +1,6 @@
 // In-memory index of each entry's disk location and term: 20 bytes per frame with entries, plus one
-// index range per term (term-runs.ts). Truncation and compaction are logical and only shrink these
-// tables.
+// index range per term (term-runs.ts). Truncation and compaction only shrink these tables and do
+// not touch the files.
 import { assert, defined } from '../../lib/assert.ts';
 import { logIndex, type LogIndex, type Term } from '../../lib/ids.ts';
 import { sectorBytes } from './frame.ts';

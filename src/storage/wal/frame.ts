@@ -12,8 +12,8 @@ const firstSectorCapacity = sectorBytes - headerBytes;
 const sectorCapacity = sectorBytes - tagBytes;
 
 /**
- * `batches`: data that Raft asked to persist. `seal`: the last frame of a full segment; the log
- * continues in the next one.
+ * `batches`: data that Raft asked to persist. `seal`: the last frame of a full segment, which says
+ * that the log continues in the next segment.
  */
 export type FrameType = 'batches' | 'seal';
 const typeCodes: Record<FrameType, number> = { batches: 1, seal: 2 };
@@ -108,7 +108,11 @@ export function encodeFrame(
 function frameType(sector: Buffer): FrameType {
   const code = sector[32];
   if (sector[33] !== 0 || sector.readUInt32LE(36) !== 0) {
-    throw new UnknownFormatError('the log', 'a frame that uses reserved bytes', 'none that does');
+    throw new UnknownFormatError(
+      'the log',
+      'a frame that uses reserved bytes',
+      'only frames that do not',
+    );
   }
   if (code === typeCodes.batches) return 'batches';
   if (code === typeCodes.seal) return 'seal';

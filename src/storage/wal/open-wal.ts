@@ -212,7 +212,7 @@ export async function replayAll(
     if (segment.result.kind === 'open') end = segment.result;
   }
   if (end === undefined && ids.length > 0) throw missing(first + ids.length);
-  // Earlier segments may be missing only if compaction freed them.
+  // Segments before the first one found may be missing only if compaction freed them.
   const wasFreed = replay.compactionSegment !== undefined && hasAllEntries(replay);
   if (first > 1 && !wasFreed) throw missing(first - 1);
   return { segments, end: end ?? { nextSector: 0, torn: undefined }, unused };
@@ -237,7 +237,8 @@ async function scanFile(
     if (end === undefined) {
       return { segment, result: await scanSegment(file, segment, replay, isFirst) };
     }
-    // The log ended in an earlier, unsealed segment, so this one must be empty.
+    // The log ended in an earlier, unsealed segment, so this one must be empty. No sector tag
+    // matches sequence -1, so any written sector is reported as corruption.
     const empty = await scanSegment(file, segment, { ...replay, sequence: -1 }, false);
     assert(empty.kind === 'open' && empty.torn === undefined, 'a spare segment is empty');
     return { segment, result: empty };

@@ -85,7 +85,7 @@ async function readSpan(
   const first = defined(refs[0], 'a span has a frame');
   const last = defined(refs.at(-1), 'a span has a frame');
   const bytes = Buffer.allocUnsafeSlow((last.sector + last.sectors - first.sector) * sectorBytes);
-  const got = await readExtent(files, segment, first.sector, bytes);
+  const bytesRead = await readExtent(files, segment, first.sector, bytes);
   const entries: LogEntry[] = [];
   for (const ref of refs) {
     const offset = (ref.sector - segment.baseSector) * sectorBytes;
@@ -93,7 +93,7 @@ async function readSpan(
       new DamagedLogError(segment.path, offset, reason, cause);
     const start = (ref.sector - first.sector) * sectorBytes;
     const frame = bytes.subarray(start, start + ref.sectors * sectorBytes);
-    if (start + frame.length > got) throw corrupt('a frame extends past the end of the file');
+    if (start + frame.length > bytesRead) throw corrupt('a frame extends past the end of the file');
     const header = decodeHeader(frame);
     const intact =
       header !== undefined &&

@@ -131,6 +131,7 @@ export async function scanSegment(
       const end = at + header.sectors;
       const torn = hasZeroSector(frame) && (await firstWritten(window, end)) === undefined;
       if (!torn) throw corrupt(at, 'a frame does not match its checksum');
+      // A segment's first frame is written together with the segment header, so both are torn.
       const from = at === 1 ? 0 : at;
       if (from === 0) replay.previousCrc = crcBefore;
       return { kind: 'open', nextSector: from, torn: { segment, from, to: end } };
@@ -149,12 +150,14 @@ export async function scanSegment(
     }
   }
   if (at > 1) return endOfLog(window, segment, at, replay.sequence);
-  // A header without a frame is a torn write, because the two are written together.
+  // A segment header without a frame is a torn write, because the header is written together with
+  // the segment's first frame.
   replay.previousCrc = crcBefore;
   const { torn } = await endOfLog(window, segment, 1, replay.sequence);
   return { kind: 'open', nextSector: 0, torn: { segment, from: 0, to: torn?.to ?? 1 } };
 }
 
+/** Continues the replay with this segment header, or returns why it is invalid. */
 function acceptSegmentHeader(
   sector: Buffer,
   segment: Segment,

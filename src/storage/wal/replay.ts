@@ -24,7 +24,10 @@ export interface Extent {
 export interface Replay {
   /** The incarnation that every segment header must name. */
   readonly owner: string;
-  /** The live entries. Those up to `entries.compacted.index` are unknown. */
+  /**
+   * The entries that were neither truncated nor compacted. Those up to `entries.compacted.index`
+   * are unknown.
+   */
   entries: EntryMap;
   hardState: HardState;
   compacted: CompactionPoint;
@@ -54,7 +57,8 @@ export function emptyReplay(owner: string): Replay {
 }
 
 /**
- * Starts an empty replay in the middle of the log. `hasAllEntries` validates this after the replay.
+ * Makes an empty replay start in the middle of the log, at the first remaining segment. Afterwards,
+ * `hasAllEntries` checks that the skipped entries were all compacted.
  */
 export function beginAt(
   replay: Replay,
@@ -121,9 +125,9 @@ function applyCompaction(compacted: CompactionPoint, resetsLog: boolean, replay:
     configurations.length = 0;
     return;
   }
-  const known = compacted.index > entries.compacted.index;
+  const isReplayed = compacted.index > entries.compacted.index;
   assert(
-    !known || entries.runs.has(compacted),
+    !isReplayed || entries.runs.has(compacted),
     'a compaction point that keeps later entries is in the log',
   );
   if (compacted.index >= entries.compacted.index) entries.compact(compacted);

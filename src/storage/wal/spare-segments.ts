@@ -25,7 +25,7 @@ export interface SpareSettings {
 interface Spare {
   readonly id: number;
   settled: boolean;
-  /** Preparation failed for lack of disk space. */
+  /** Preparation failed for lack of disk space, file descriptors or memory. */
   outOfSpace: boolean;
   /** Never rejects; resolves with the error, if any. */
   readonly failure: Promise<Error | undefined>;
@@ -55,7 +55,7 @@ export class SpareSegments {
     this.#spare = { id: ready, failure, settled: true, outOfSpace: false };
   }
 
-  /** Disk usage once prepared: at most two segments. */
+  /** The disk space of the spare and the recycled segment, counted at full size. */
   get bytes(): number {
     const count = (this.#spare === undefined ? 0 : 1) + (this.#recycled === undefined ? 0 : 1);
     return count * this.#settings.segmentBytes;
@@ -75,8 +75,8 @@ export class SpareSegments {
   }
 
   /**
-   * `spare`: there was no disk space for the next segment. `appends`: in addition, appends are
-   * blocked until that segment exists.
+   * What a lack of disk space is holding up. `spare`: the next segment could not be prepared.
+   * `appends`: the active segment is full as well, so appends wait for the next one.
    */
   get outOfSpace(): 'no' | 'spare' | 'appends' {
     if (this.#spaceFreed !== undefined) return 'appends';
@@ -128,8 +128,8 @@ export class SpareSegments {
     if (recycle) this.#recycled = recycledPath;
   }
 
-  /** Stops waiting for disk space, now and in future. */
-  end(): void {
+  /** Makes current and future calls of `take` fail instead of waiting for disk space. */
+  stopWaiting(): void {
     this.#isClosing = true;
     this.#spaceFreed?.resolve();
   }

@@ -41,8 +41,8 @@ export interface WalFiles {
 }
 
 /**
- * How long to wait for closing connections to free file descriptors. A leader whose log stalls for
- * more than a moment transfers leadership in the meantime.
+ * How long to wait for closing connections to free file descriptors. The wait does not hold up the
+ * cluster, because a leader whose log stalls transfers leadership.
  */
 const FD_WAIT_MS = 10_000;
 const FD_POLL_MS = 50;

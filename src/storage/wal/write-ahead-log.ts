@@ -157,7 +157,7 @@ export class WriteAheadLog implements LogStore {
   async close(): Promise<void> {
     if (this.#closed) return;
     this.#closed = true;
-    this.#spares.end();
+    this.#spares.stopWaiting();
     await this.#writing;
     await this.#freeing;
     await this.#spares.close();
@@ -304,6 +304,7 @@ export class WriteAheadLog implements LogStore {
     return at;
   }
 
+  /** Adds a written group to the in-memory index and resolves its appends. */
   #indexGroup(group: readonly QueuedPiece[], sector: number, sectors: number): void {
     const ref = { sector: this.#active.baseSector + sector, sectors };
     for (const { piece, done } of group) {
@@ -350,12 +351,12 @@ export class WriteAheadLog implements LogStore {
   }
 
   /**
-   * The base sector of the oldest segment to keep. The log needs both the frame that records the
+   * The first sector of the oldest segment to keep. The log needs both the frame that records the
    * compaction point and the frame with the first entry after that point.
    */
   #firstNeededSector(): number {
-    const pointAt = this.#compactionSegment?.baseSector ?? 0;
-    const needed = Math.min(pointAt, this.#entries.firstSector ?? pointAt);
+    const compactionSector = this.#compactionSegment?.baseSector ?? 0;
+    const needed = Math.min(compactionSector, this.#entries.firstSector ?? compactionSector);
     const segment = this.#segments.findLast(({ baseSector }) => baseSector <= needed);
     return defined(segment, 'a sector of the log lies in a segment').baseSector;
   }

@@ -162,7 +162,7 @@ export const corruptionMutants: readonly Mutant[] = [
     'a staged state is installed without matching its marker',
     simulation,
     'storage/state/sealed-marker.ts',
-    'if (appliedIndex === index && appliedTerm === at && meta.hash === hash) return undefined;',
+    'if (appliedIndex === index && appliedTerm === markerTerm && meta.hash === hash) return undefined;',
     'if (appliedIndex >= 0) return undefined;',
   ),
   damagedState(

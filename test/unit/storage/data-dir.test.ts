@@ -107,7 +107,7 @@ describe('the identity', () => {
     const otherNode = await rejection(open('n2'));
     expect(otherNode).toMatchObject({ exitCode: 14 });
     expect(otherNode.message).toContain('belongs to node n1, not to n2');
-    expect(otherNode.message).toContain('Start it with its own data-dir');
+    expect(otherNode.message).toContain('Start the node with its own data-dir');
     const otherCluster = await rejection(open('n1', 'production'));
     expect(otherCluster).toMatchObject({ exitCode: 14 });
     expect(otherCluster.message).toContain('belongs to cluster test, not to production');

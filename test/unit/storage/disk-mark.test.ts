@@ -51,7 +51,7 @@ describe('the disk failure marker', () => {
     expect(await readFailureMarker(directory)).toBe('');
     await rm(join(directory, FAILURE_MARKER));
     await mkdir(join(directory, FAILURE_MARKER));
-    expect(await readFailureMarker(directory)).toBe('it cannot be read');
+    expect(await readFailureMarker(directory)).toBe('the marker file cannot be read');
   });
 
   test('cannot be written if the directory is missing', async () => {
