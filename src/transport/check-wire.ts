@@ -14,7 +14,7 @@ import { nodeIdAt } from './fields.ts';
 
 type CheckFrame = CheckReport | CheckAssignment | CheckResults;
 
-/** Returns the fields that follow the frame number. */
+/** Returns the fields that follow the frame kind. */
 export function checkFrameToFields(frame: CheckFrame): Fields {
   switch (frame.kind) {
     case 'checkReport':
@@ -30,7 +30,7 @@ export function checkFrameToFields(frame: CheckFrame): Fields {
   }
 }
 
-/** `fields` is the whole frame, including its number. */
+/** `fields` is the whole frame, including its kind. */
 export function checkFrameFromFields(kind: CheckFrame['kind'], fields: Fields): CheckFrame {
   switch (kind) {
     case 'checkReport':

@@ -1,4 +1,4 @@
-// Wire encoding of a failed peer request: [outcome number, code, message].
+// Wire encoding of a failed peer request: [outcome kind, code, message].
 import { type Fields, asFields, textAt } from '../lib/positional.ts';
 import type { ErrorCode } from '../lib/registry-error.ts';
 import { enumCodec } from './fields.ts';

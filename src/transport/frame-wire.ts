@@ -1,5 +1,5 @@
-// Wire encoding of peer frames as positional arrays: [frame number, ...]. ports/peer-protocol.ts
-// documents each frame and field. The format is append-only, and the golden files in
+// Wire encoding of peer frames as positional arrays: [frame kind, ...]. ports/peer-protocol.ts
+// documents each frame and field. The format may only be extended, and the golden files in
 // test/unit/transport/golden verify it.
 import {
   bytesAt,
@@ -46,8 +46,8 @@ import { requestFromFields, requestToFields } from './request-wire.ts';
 import { messageFromArray, messageToArray } from './raft-wire.ts';
 
 /**
- * Frame numbers. `formation` bootstraps a cluster. `logHold` asks the receiver to retain its log
- * after an index while the sender fetches a snapshot.
+ * The wire number of each frame kind. `formation` bootstraps a cluster. `logHold` asks the receiver
+ * to retain its log after an index while the sender fetches a snapshot.
  */
 const frameKinds = enumCodec<PeerFrame['kind']>({
   raft: 0,
@@ -82,55 +82,55 @@ const heartbeatOutcomes = enumCodec<HeartbeatOutcome['kind']>({ acknowledged: 0,
 const beatFailures = enumCodec<BeatFailure['reason']>({ unknown: 0, fenced: 1 });
 
 export function frameToArray(frame: PeerFrame): readonly unknown[] {
-  const number = frameKinds.numberOf(frame.kind);
+  const tag = frameKinds.numberOf(frame.kind);
   switch (frame.kind) {
     case 'raft':
-      return [number, messageToArray(frame.message)];
+      return [tag, messageToArray(frame.message)];
     case 'formation':
-      return [number, frame.known.map(memberToArray), frame.proposedUuid, frame.formed];
+      return [tag, frame.known.map(memberToArray), frame.proposedUuid, frame.formed];
     case 'writeRequest': {
       const { id, body, requestId, fingerprint, actor, from, grant } = frame;
-      const fields = [number, id, commandBodyToArray(body), requestId, fingerprint, actor];
+      const fields = [tag, id, commandBodyToArray(body), requestId, fingerprint, actor];
       if (grant !== undefined) return [...fields, from, grant];
       return from === '' ? fields : [...fields, from];
     }
     case 'writeResponse':
-      return [number, frame.id, writeOutcomeToArray(frame.outcome)];
+      return [tag, frame.id, writeOutcomeToArray(frame.outcome)];
     case 'heartbeatRelay':
-      return [number, frame.id, frame.beats.map(beatToArray)];
+      return [tag, frame.id, frame.beats.map(beatToArray)];
     case 'heartbeatRelayResponse':
-      return [number, frame.id, heartbeatOutcomeToArray(frame.outcome)];
+      return [tag, frame.id, heartbeatOutcomeToArray(frame.outcome)];
     case 'lastHeartbeatRequest':
     case 'lastHeartbeatResponse':
     case 'authRequest':
     case 'authResponse':
-      return [number, frame.id, ...requestToFields(frame)];
+      return [tag, frame.id, ...requestToFields(frame)];
     case 'stateHash':
-      return [number, frame.index, frame.hash];
+      return [tag, frame.index, frame.hash];
     case 'logHold':
-      return [number, frame.index];
+      return [tag, frame.index];
     case 'snapshotRequest':
-      return [number, frame.id, frame.snapshotId, frame.chunk];
+      return [tag, frame.id, frame.snapshotId, frame.chunk];
     case 'snapshotChunk': {
       const { id, snapshotId, chunk, crc, data, last } = frame;
-      return [number, id, snapshotId, chunk, crc, data, last];
+      return [tag, id, snapshotId, chunk, crc, data, last];
     }
     case 'memberRequest':
-      return [number, frame.id, memberChangeToArray(frame.change)];
+      return [tag, frame.id, memberChangeToArray(frame.change)];
     case 'memberResponse':
-      return [number, frame.id, memberOutcomeToArray(frame.outcome)];
+      return [tag, frame.id, memberOutcomeToArray(frame.outcome)];
     case 'diskReport':
-      return [number, frame.freeBytes, frame.short];
+      return [tag, frame.freeBytes, frame.short];
     case 'drainRequest': {
       const { id, namespace, instanceId, revision, forMs } = frame;
-      return [number, id, namespace, instanceId, revision, forMs];
+      return [tag, id, namespace, instanceId, revision, forMs];
     }
     case 'drainResponse':
-      return [number, frame.id, frame.pending];
+      return [tag, frame.id, frame.pending];
     case 'checkReport':
     case 'checkAssignment':
     case 'checkResults':
-      return [number, ...checkFrameToFields(frame)];
+      return [tag, ...checkFrameToFields(frame)];
   }
 }
 
@@ -216,7 +216,10 @@ function diskReportFromFields(fields: Fields): DiskReport {
   };
 }
 
-/** `forMs` is how long the sender wants responses; 0 cancels the request. */
+/**
+ * `forMs` is how long the receiver should keep reporting its pending watchers; 0 cancels the
+ * request.
+ */
 function drainRequestFromFields(fields: Fields): DrainRequest {
   const kind = 'drainRequest';
   return {
@@ -327,17 +330,17 @@ function writeOutcomeFromFields(fields: Fields): WriteOutcome {
 }
 
 function heartbeatOutcomeToArray(outcome: HeartbeatOutcome): readonly unknown[] {
-  const number = heartbeatOutcomes.numberOf(outcome.kind);
+  const tag = heartbeatOutcomes.numberOf(outcome.kind);
   switch (outcome.kind) {
     case 'acknowledged': {
       const failures = outcome.failures.map(({ position, reason }) => [
         position,
         beatFailures.numberOf(reason),
       ]);
-      return [number, outcome.revision, failures, Math.round(outcome.heartbeatIntervalMs)];
+      return [tag, outcome.revision, failures, Math.round(outcome.heartbeatIntervalMs)];
     }
     case 'failed':
-      return [number, errorCodes.numberOf(outcome.code), outcome.message];
+      return [tag, errorCodes.numberOf(outcome.code), outcome.message];
   }
 }
 

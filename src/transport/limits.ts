@@ -45,13 +45,14 @@ export interface PeerTransportLimits {
   readonly pingTimeoutMs: number;
   /**
    * If a node has been sending to a peer for this long without receiving anything, it pings the
-   * peer at once. Longer than the heartbeat interval during quiescence. Default 600 ms.
+   * peer at once. It must exceed the slower heartbeat interval of an idle (quiescent) cluster.
+   * Default 600 ms.
    */
   readonly silenceMs: number;
   /**
-   * Keepalive for bulk and inbound streams, which also close when their link's urgent stream does.
-   * Longer than the urgent stream's keepalive, because a ping can queue behind bulk data. Default
-   * 30 s each.
+   * Keepalive interval and timeout for bulk streams (link-streams.ts) and inbound streams. They are
+   * long because a ping can queue behind bulk data. A dead peer is still detected quickly, because
+   * a link closes when its urgent stream does. Default 30 s each.
    */
   readonly bulkPingIntervalMs: number;
   readonly bulkPingTimeoutMs: number;

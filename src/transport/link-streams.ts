@@ -1,5 +1,6 @@
-// The streams of a link to one peer: urgent and bulk, on separate connections to avoid head-of-line
-// blocking. They open and close together. Peers that run an older version use one stream for both.
+// The two streams of a link to one peer, which open and close together. The bulk stream carries
+// large frames such as log entries, and the urgent stream the rest, on a separate connection to
+// avoid head-of-line blocking. Peers that run an older version use one stream for both.
 import type { Lane } from '../ports/ports.ts';
 import type { OutboundStream } from './outbound-stream.ts';
 

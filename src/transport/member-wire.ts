@@ -1,5 +1,5 @@
-// Wire encoding of members and membership requests as positional arrays. The format is append-only,
-// and the golden files in test/unit/transport/golden verify it.
+// Wire encoding of members and membership requests as positional arrays. The format may only be
+// extended, and the golden files in test/unit/transport/golden verify it.
 import type { NodeId } from '../lib/ids.ts';
 import {
   type Fields,
@@ -54,16 +54,16 @@ function memberFromRow(value: unknown): Member {
 }
 
 export function memberChangeToArray(change: MemberChange): readonly unknown[] {
-  const number = changeKinds.numberOf(change.kind);
+  const tag = changeKinds.numberOf(change.kind);
   switch (change.kind) {
     case 'add':
-      return [number, memberToRow(change.member)];
+      return [tag, memberToRow(change.member)];
     case 'promote':
     case 'remove':
     case 'transfer':
-      return [number, change.nodeId];
+      return [tag, change.nodeId];
     case 'replace':
-      return [number, [...memberToArray(change.member), change.lost]];
+      return [tag, [...memberToArray(change.member), change.lost]];
   }
 }
 
@@ -94,12 +94,12 @@ export function incarnationsAt(fields: Fields, position: number, label: string):
 }
 
 export function memberOutcomeToArray(outcome: MemberOutcome): readonly unknown[] {
-  const number = outcomeKinds.numberOf(outcome.kind);
+  const tag = outcomeKinds.numberOf(outcome.kind);
   switch (outcome.kind) {
     case 'done':
-      return [number, outcome.members.map(memberToRow)];
+      return [tag, outcome.members.map(memberToRow)];
     case 'failed':
-      return [number, errorCodes.numberOf(outcome.code), outcome.message];
+      return [tag, errorCodes.numberOf(outcome.code), outcome.message];
   }
 }
 

@@ -56,10 +56,12 @@ export class OutboundQueue {
     return { bytes, messages };
   }
 
-  /** Releases the message's capacity once the stream has handed it to the operating system. */
-  markFlushed(message: MessageBatch): void {
-    this.#messages -= message.messages;
-    this.#bytes -= message.bytes.length;
+  /**
+   * Releases the batch's share of the limits once the stream has handed it to the operating system.
+   */
+  markFlushed(batch: MessageBatch): void {
+    this.#messages -= batch.messages;
+    this.#bytes -= batch.bytes.length;
   }
 
   /** True if all messages have been flushed. */

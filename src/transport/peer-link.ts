@@ -47,7 +47,7 @@ type LinkState =
 const NO_RESPONSE = 'no response';
 const MAX_LINK_NUMBER = 2 ** 48;
 
-/** A stream that stayed up for this long is always reconnected without backoff. */
+/** A stream that stayed up for this long before it broke is reconnected without backoff. */
 const STABLE_MS = 1000;
 
 export class PeerLink {
@@ -64,7 +64,10 @@ export class PeerLink {
    * much extra time before the peer is reported unreachable.
    */
   #handshakeMs = 0;
-  /** When this node first sent a frame after it last received one from the peer. */
+  /**
+   * Since when this node has been sending without receiving anything from the peer. It restarts at
+   * each ping that the silence triggers.
+   */
   #silentSinceMs: number | undefined;
 
   /** Starts dialing `address` (host:port). */
@@ -95,8 +98,8 @@ export class PeerLink {
 
   /**
    * Called when the peer has just dialed this node, which shows that the network path works. Data
-   * sent during a partition may be stuck in TCP retransmission backoff, so an unresponsive dial or
-   * link is dropped and redialed now.
+   * that this node sent during a partition may be stuck in TCP retransmission backoff, so an
+   * unresponsive dial or link is dropped and redialed now.
    */
   onInboundConnection(): void {
     const state = this.#state;
@@ -165,7 +168,7 @@ export class PeerLink {
     let wasReported = false;
     const options = {
       address: this.address,
-      secure: this.#security(plaintextReason),
+      secure: this.#tlsOptions(plaintextReason),
       limits,
       clock,
     };
@@ -193,7 +196,7 @@ export class PeerLink {
   }
 
   /** With TLS, the server certificate must identify the expected peer before any data is sent. */
-  #security(plaintextReason: string | undefined): SecurePeer | undefined {
+  #tlsOptions(plaintextReason: string | undefined): SecurePeer | undefined {
     const { tls } = this.#context;
     if (tls === undefined || plaintextReason !== undefined) return undefined;
     const { files, cluster } = tls;
@@ -250,7 +253,7 @@ export class PeerLink {
       pingTimeoutMs: limits.bulkPingTimeoutMs,
     };
     const hello = encodeBulkHello({ nodeId: self, link });
-    const secure = this.#security(plaintextReason);
+    const secure = this.#tlsOptions(plaintextReason);
     const options = { address: this.address, secure, limits: bulkLimits, clock };
     return new OutboundStream(options, hello, {
       onMessage: () => this.#onEnd(status.INTERNAL, 'unexpected bulk response', false),
@@ -266,6 +269,10 @@ export class PeerLink {
     this.#context.handlers.onRejected(this.#peer, rejection);
   }
 
+  /**
+   * Handles a failed dial or a broken stream. `wasReported`: this dial has already reported the
+   * peer as unreachable.
+   */
   #onEnd(code: number, details: string, wasReported: boolean): void {
     const { clock, handlers, tls, warn } = this.#context;
     const state = this.#state;
@@ -281,6 +288,7 @@ export class PeerLink {
       state.cancel();
       state.stream.close();
       const reason = explainPeerError(details, this.address) ?? details;
+      // With --tls-mode optional, a peer that fails the TLS dial is tried once in plaintext.
       if (tls?.optional === true && state.plaintextReason === undefined && isListening(details)) {
         this.#state = this.#dial(reason);
         return;

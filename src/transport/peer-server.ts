@@ -1,6 +1,7 @@
-// The server for inbound peer streams. It admits peers, receives their frames and sends only its
-// hello. A peer's link consists of an urgent stream and optionally a bulk stream, which ends when
-// the urgent stream does. Each connection carries one stream and closes when that stream ends.
+// The server for inbound peer streams. It admits peers and receives their frames. It sends only its
+// handshake message (the hello). A peer's link consists of an urgent stream and optionally a bulk
+// stream, which ends when the urgent stream does. Each connection carries one stream and closes
+// when that stream ends.
 import { createServer, type Server, type Socket } from 'node:net';
 import { TLSSocket } from 'node:tls';
 import { messageOf } from '../lib/errors.ts';
@@ -48,7 +49,7 @@ interface Inbound {
   bulk: Call | undefined;
 }
 
-/** Allowance for framing on top of the largest batch. */
+/** Extra bytes allowed for framing, on top of maxMessageBytes. */
 const MESSAGE_SLACK_BYTES = 64 * 1024;
 const MAX_HEADER_BYTES = 16_384;
 /** Token bucket for flood protection. Pings are the only overhead frames that a peer sends. */
@@ -85,7 +86,7 @@ export class PeerServer {
         [EXCHANGE_PATH, { requests: 'many', begin: (call: Call) => this.#onStream(call) }],
       ]),
       clock,
-      // Raft messages must not share a time slice budget with clients.
+      // A separate slicer, so that Raft messages never wait behind the deferred work of clients.
       slicer: new Slicer(clock),
       limits: {
         streams: 1,

@@ -1,6 +1,6 @@
-// Wire encoding of Raft messages as positional arrays: [message number, term, ...].
-// raft/messages.ts documents the fields, such as `session` and `round`. The format is append-only,
-// and the golden files in test/unit/transport/golden verify it.
+// Wire encoding of Raft messages as positional arrays: [message kind, term, ...]. raft/messages.ts
+// documents the fields, such as `session` and `round`. The format may only be extended, and the
+// golden files in test/unit/transport/golden verify it.
 import type { LogIndex, Term } from '../lib/ids.ts';
 import {
   bytesAt,
@@ -64,8 +64,8 @@ export function messageToArray(message: Message): unknown[] {
         message.conflictIndex,
       ];
     case 'heartbeat': {
-      // `quiesceTicks` was also added later. Quiescence is announced only to members known to
-      // support it.
+      // `quiesceTicks` was also added without a new protocol version. It announces slower
+      // heartbeats while idle, and is set only for members known to support it.
       const quiesce = message.quiesceTicks > 0 ? [message.quiesceTicks] : [];
       return [...head, message.session, message.leaderCommit, message.round, ...quiesce];
     }

@@ -19,7 +19,7 @@ import { loadGrant, type Authentication, storeGrant } from '../registry/index.ts
 
 type RequestFrame = LastHeartbeatRequest | LastHeartbeatResponse | AuthRequest | AuthResponse;
 
-/** Returns the fields that follow the frame number and id. */
+/** Returns the fields that follow the frame kind and id. */
 export function requestToFields(frame: RequestFrame): Fields {
   switch (frame.kind) {
     case 'lastHeartbeatRequest':
@@ -36,7 +36,7 @@ export function requestToFields(frame: RequestFrame): Fields {
   }
 }
 
-/** `fields` is the whole frame, including its number and id. */
+/** `fields` is the whole frame, including its kind and id. */
 export function requestFromFields(kind: RequestFrame['kind'], fields: Fields): RequestFrame {
   const id = uintAt(fields, 1, `${kind}.id`);
   switch (kind) {

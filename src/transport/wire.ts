@@ -1,5 +1,5 @@
 // The wire format of peer streams. Each gRPC message is a rollcall.peer.v1.PeerMessage whose
-// `payload` values are msgpack arrays [payload number, ...]. Because `payload` is a repeated field,
+// `payload` values are msgpack arrays [payload kind, ...]. Because `payload` is a repeated field,
 // protobuf messages can be merged by concatenation.
 import { assert } from '../lib/assert.ts';
 import { logIndex, type NodeId, term } from '../lib/ids.ts';
@@ -32,6 +32,10 @@ export class WireError extends Error {
   override readonly name = 'WireError';
 }
 
+/**
+ * A stream starts with a handshake: the dialer sends `hello` (or `bulk` on a bulk stream), and the
+ * server responds to `hello` with its own or with a `refusal`. The dialer then sends `frames`.
+ */
 export type Payload =
   | { readonly kind: 'hello'; readonly hello: Hello; readonly link: number | undefined }
   | { readonly kind: 'bulk'; readonly bulk: BulkHello }
@@ -47,7 +51,10 @@ export interface BulkHello {
 }
 
 const payloadKinds = enumCodec<Payload['kind']>({ hello: 0, refusal: 1, frames: 2, bulk: 3 });
-/** `copy`: another process is running with a copy of the same data directory. */
+/**
+ * The wire number of each reason. `copy` means that another process is running with a copy of the
+ * same data directory.
+ */
 const rejectionReasons = enumCodec<RejectionReason>({
   protocolVersion: 0,
   otherCluster: 1,
@@ -99,8 +106,8 @@ export function encodeBulkHello({ nodeId, link }: BulkHello): Buffer {
 }
 
 export function encodeRejection({ reason, message }: Rejection): Buffer {
-  const number = rejectionReasons.numberOf(reason);
-  return encodePayload([payloadKinds.numberOf('refusal'), number, message]);
+  const tag = rejectionReasons.numberOf(reason);
+  return encodePayload([payloadKinds.numberOf('refusal'), tag, message]);
 }
 
 /**

@@ -41,7 +41,7 @@ interface CallParts {
   readonly work: WorkQueue;
 }
 
-/** Bytes of the backlog that one job of the work queue parses. */
+/** How many bytes of `#backlog` one job of the work queue parses. */
 const BACKLOG_SLICE_BYTES = 16_384;
 
 const noop = (): void => undefined;
@@ -273,7 +273,9 @@ export class BuiltinCall implements Call, StreamEvents, BufferOwner {
     else this.onMessage(message);
   }
 
-  /** Returns false if the server has no capacity for what this call buffers. */
+  /**
+   * Reports this call's buffered bytes to the server-wide limit. Returns false if they do not fit.
+   */
   #trackMemory(): boolean {
     const before = this.#countedBytes;
     const waiting = (this.#pendingMessage?.length ?? 0) + (this.#backlog?.length ?? 0);
@@ -301,19 +303,23 @@ export class BuiltinCall implements Call, StreamEvents, BufferOwner {
     return true;
   }
 
-  /** Trailers are queued behind the messages that the client has not read yet. */
+  /**
+   * Trailers are queued behind the messages that the client has not read yet, so a timer limits how
+   * long the stream stays open.
+   */
   #sendTrailers(fields: readonly HeaderField[]): void {
     const { stream } = this.#parts;
     stream.end(fields);
     if (this.deadlineMs === undefined && !stream.hasSentEndStream)
-      this.#awaitReader(stream.pendingBytes);
+      this.#resetWhenStalled(stream.pendingBytes);
   }
 
-  #awaitReader(unreadBytes: number): void {
+  /** Resets the stream once the client has read nothing for UNREAD_RESPONSE_TIMEOUT_MS. */
+  #resetWhenStalled(unreadBytes: number): void {
     const { clock, stream } = this.#parts;
     stream.onClose = clock.after(UNREAD_RESPONSE_TIMEOUT_MS, () => {
       if (stream.hasSentEndStream) return;
-      if (stream.pendingBytes < unreadBytes) this.#awaitReader(stream.pendingBytes);
+      if (stream.pendingBytes < unreadBytes) this.#resetWhenStalled(stream.pendingBytes);
       else stream.reset(ERROR_CODE.cancel);
     });
   }
@@ -332,7 +338,8 @@ export class BuiltinCall implements Call, StreamEvents, BufferOwner {
 
   #end(): void {
     this.hasEnded = true;
-    // The stream may live on until the client has read the response.
+    // Free the request buffers now, because the stream may stay open until the client has read the
+    // response.
     this.#pendingMessage = undefined;
     this.#backlog = undefined;
     this.#reader.discard();

@@ -27,7 +27,10 @@ export interface Connection {
   readonly socket: Socket;
   /** Remote address and port, unique among open connections. Still set after the close. */
   readonly peer: string;
-  /** False once the connection is broken or closing. Distinguishes a disconnect from a cancel. */
+  /**
+   * False once the connection is broken or closing, so `onCancel` can tell a disconnect from a
+   * cancel.
+   */
   readonly isOpen: boolean;
   /** Sends GOAWAY: accepts no new calls, and closes after the open ones. */
   shutdown(): void;
@@ -38,7 +41,7 @@ export interface Call {
   readonly connection: Connection;
   /** Monotonic milliseconds; undefined without a deadline. */
   readonly deadlineMs: number | undefined;
-  /** The call has a status, or the client has gone. */
+  /** The call has been finished or failed, or the client has cancelled or disconnected. */
   readonly hasEnded: boolean;
   /** Bytes that were written and that flow control has not let through yet. */
   readonly pendingBytes: number;
@@ -56,7 +59,10 @@ export interface Call {
   /** Sends the only response message and OK. */
   respond(message: Buffer): void;
   write(message: Buffer): void;
-  /** Writes messages that already have their length prefixes. The bytes may be shared. */
+  /**
+   * Writes messages that already have their length prefixes. The same bytes may be written to
+   * several calls.
+   */
   writeFramed(framed: Uint8Array): void;
   /** Sends the response headers ahead of the first message. */
   sendHeaders(): void;
@@ -64,8 +70,8 @@ export interface Call {
   finish(): void;
   fail(failure: CallFailure): void;
   /**
-   * Calls back once, asynchronously, when `pendingBytes` is 0; never if the client has gone.
-   * Replaces an earlier callback.
+   * Calls back once, asynchronously, when `pendingBytes` is 0; never if the client has cancelled or
+   * disconnected. Replaces an earlier callback.
    */
   whenFlushed(callback: () => void): void;
   /** Delivers no message until `resume`; flow control then stops the client. */

@@ -11,7 +11,7 @@ export interface MonitoredConnection {
   /** Sends GOAWAY, and closes after the open calls. */
   shutdown(): void;
   destroy(): void;
-  /** Called at each check, for limits that the stack itself does not enforce. */
+  /** Called at each check, to enforce limits that the gRPC implementation does not. */
   sweep?(): void;
 }
 
@@ -24,8 +24,9 @@ export interface MonitorOptions {
    */
   readonly checkMs: number;
   /**
-   * A ping queues behind the data in socket buffers and proxies. With this set, a silent connection
-   * stays open for as long as a client reading at this rate would need to reach the ping.
+   * A ping queues behind the data in socket buffers and proxies. If this rate is set, a silent
+   * connection stays open for as long as a client reading at this rate would need to reach the
+   * ping.
    */
   readonly minReadBytesPerSecond?: number | undefined;
 }
@@ -42,7 +43,10 @@ interface Activity {
 }
 
 const MAX_SILENT_CHECKS = 3;
-/** More than Linux buffers for one connection by default: 4 MiB to send and 6 MiB to receive. */
+/**
+ * Caps the estimated backlog. It exceeds Linux's default socket buffers for one connection: 4 MiB
+ * to send and 6 MiB to receive.
+ */
 const MAX_BACKLOG_BYTES = 16 << 20;
 
 export class ConnectionMonitor {

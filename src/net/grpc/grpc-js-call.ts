@@ -64,7 +64,8 @@ export class GrpcJsCall implements Call, OpenCall {
       },
       onReceiveHalfClose: () => {
         const handle = (): void => this.#handle(() => this.#endRequest());
-        // Node also ends the readable side of a stream that was reset or lost its connection.
+        // Node also reports a half-close for a stream that was reset or lost its connection, so
+        // wait to find out which it is.
         if (method.requests === 'many') afterTeardown(() => connection.isOpen && handle());
         else if (this.header(ENCODING_HEADER) !== undefined) work.add(handle);
         else handle();
@@ -243,9 +244,9 @@ export class GrpcJsCall implements Call, OpenCall {
 }
 
 /**
- * When a session fails, Node closes its streams first and its socket in a later loop iteration.
- * Waiting for the socket to close keeps a broken connection from looking like a cancel or a
- * half-close.
+ * Calls back two loop iterations later. When a session fails, Node closes its streams first and its
+ * socket in a later loop iteration. The delay keeps a broken connection from looking like a cancel
+ * or a half-close.
  */
 function afterTeardown(callback: () => unknown): void {
   setImmediate(() => setImmediate(callback));

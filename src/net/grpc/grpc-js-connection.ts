@@ -20,14 +20,20 @@ export interface OpenCall {
 }
 
 /**
- * Node fails a whole connection after 1000 resets at once or 33 a second, unless it has sent
- * GOAWAY. The server sends a graceful GOAWAY well below those limits, so that watches continue and
- * new calls reconnect.
+ * Node fails a whole connection after a burst of 1000 stream resets, or more than 33 a second,
+ * unless the server has sent GOAWAY. The server sends a graceful GOAWAY well below those limits, so
+ * that watches continue and new calls reconnect.
  */
 const CANCEL_LIMITS = { burst: 200, perSecond: 10 } as const;
-/** Allowances for received bytes that are not messages: headers, window updates and pings. */
+/**
+ * Estimates of the received bytes that are not messages (headers, window updates and pings), so
+ * that `unreadBytes` does not count them as buffered requests.
+ */
 const OVERHEAD = { perCall: 512, perMessage: 64, perSecond: 16, shareOfPayload: 1 / 256 } as const;
-/** Sending less than this between two sweeps is not progress: pings alone can account for it. */
+/**
+ * The client counts as reading only if at least this many bytes were sent between two sweeps. Pings
+ * alone can account for fewer.
+ */
 const PROGRESS_BYTES = 256;
 
 export class GrpcJsConnection implements Connection, MonitoredConnection {
@@ -71,7 +77,8 @@ export class GrpcJsConnection implements Connection, MonitoredConnection {
         return;
       }
       socket.pause().unshift(first);
-      // Node rejects TLS clients without ALPN, such as HAProxy with `proto h2`.
+      // Pretend that h2 was negotiated, because Node rejects TLS clients without ALPN, such as
+      // HAProxy with `proto h2`.
       if (socket instanceof TLSSocket) socket.alpnProtocol = 'h2';
       this.#session = inject(socket);
     };
@@ -130,6 +137,7 @@ export class GrpcJsConnection implements Connection, MonitoredConnection {
     this.countSent(messageBytes);
   }
 
+  /** Allows for the window updates that the client sends in return for a message. */
   countSent(messageBytes: number): void {
     this.#releasedBytes += OVERHEAD.perMessage + messageBytes * OVERHEAD.shareOfPayload;
   }
@@ -142,7 +150,7 @@ export class GrpcJsConnection implements Connection, MonitoredConnection {
   }
 
   /**
-   * Frees responses that the client does not read. A single stream cannot be reset, so the
+   * Frees responses that the client does not read. grpc-js cannot reset a single stream, so the
    * connection gets GOAWAY, and is closed once all its calls are abandoned and it makes no
    * progress.
    */

@@ -36,7 +36,10 @@ export const grpcJsStack: GrpcStack = {
 const identity = (message: Buffer): Buffer => message;
 const noop = (): void => undefined;
 
-/** The same remote address and port can be connected to two local addresses. */
+/**
+ * Identifies a connection. It includes the local address, because one remote address and port can
+ * be connected to two local addresses.
+ */
 const keyOf = (info: Parameters<typeof peerAddressOf>[0] & { localAddress?: string | undefined }) =>
   `${peerAddressOf(info)} ${info.localAddress}`;
 

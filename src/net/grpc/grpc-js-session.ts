@@ -8,14 +8,17 @@ import { MAX_TIMEOUT_MS, timeoutMs } from './deadline.ts';
 import { decompress, MessageError } from './message-reader.ts';
 import { status } from './status.ts';
 
-/** Carries the request's grpc-encoding past grpc-js. */
+/**
+ * The header to which grpc-encoding is renamed, so that grpc-js does not decompress the request
+ * itself.
+ */
 export const ENCODING_HEADER = 'rollcall-encoding';
 
 /** Hands a socket to grpc-js. Returns its session, unless Node has rejected the socket. */
 export type Inject = (socket: Socket) => ServerHttp2Session | undefined;
 
 export function createInjector(server: Server): Inject {
-  // Insecure as far as grpc-js knows: the listener has already done the TLS handshake.
+  // grpc-js gets insecure credentials, because the listener has already done any TLS handshake.
   const injector = server.createConnectionInjector(ServerCredentials.createInsecure());
   const http2 = http2ServerOf(injector);
   http2.prependListener('stream', (_stream, headers) => adjustHeaders(headers));
@@ -31,7 +34,10 @@ export function createInjector(server: Server): Inject {
   };
 }
 
-/** Node stores its server on each connection under a symbol, which is not documented. */
+/**
+ * Finds the HTTP/2 server inside grpc-js by injecting a dummy connection: Node stores the server on
+ * each connection, under an undocumented symbol.
+ */
 function http2ServerOf(injector: ConnectionInjector): Http2Server {
   const dummy = new Duplex({ read: () => undefined, write: (_bytes, _encoding, done) => done() });
   injector.injectConnection(dummy);

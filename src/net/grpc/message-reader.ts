@@ -5,12 +5,12 @@ import { gunzipSync, inflateSync } from 'node:zlib';
 
 export const MESSAGE_PREFIX_BYTES = 5;
 /**
- * The most that is allocated from the declared length alone. The buffer then doubles as data
- * arrives.
+ * At most this many bytes are allocated on the basis of a message's declared length. The buffer
+ * then doubles as data arrives.
  */
 const PREALLOC_BYTES = 65_536;
 
-/** Prefixes an uncompressed message. */
+/** Adds the 5-byte prefix to an uncompressed message. */
 export function frameMessage(message: Uint8Array): Buffer {
   const bytes = Buffer.allocUnsafe(MESSAGE_PREFIX_BYTES + message.length);
   bytes[0] = 0;

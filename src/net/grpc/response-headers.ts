@@ -50,7 +50,7 @@ export function failureFields(failure: CallFailure, headersSent: boolean): reado
   return headersSent ? trailers : [...BASE_HEADERS, ...trailers];
 }
 
-/** For a method that takes exactly one request message. */
+/** The failure for a method that takes exactly one request message and got none, or a second. */
 export const wrongRequestCount = (count: 'no' | 'a second', path: string): CallFailure => ({
   code: status.UNIMPLEMENTED,
   details: `Received ${count} request message for server streaming method ${path}`,

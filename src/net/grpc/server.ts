@@ -111,7 +111,10 @@ class BuiltinConnection implements Connection {
   }
 }
 
-/** Closing while the client still reads could discard the data in flight. */
+/**
+ * Destroys the socket once the client has sent nothing for LINGER_MS. Destroying it while the
+ * client is still reading could discard data in flight.
+ */
 function destroyWhenIdle(socket: Socket, clock: Clock): void {
   const { bytesRead } = socket;
   const cancel = clock.after(LINGER_MS, () => {

@@ -7,7 +7,7 @@ import type { MonitorOptions } from './connection-monitor.ts';
 import type { Slicer } from '../../lib/time-slicing.ts';
 
 interface GrpcServerLimits extends CallLimits, ServerLimits {
-  /** Bytes of incomplete or unread requests, of all calls together. */
+  /** Limit on the bytes of incomplete or unread requests, summed over all calls. */
   readonly bufferedBytes: number;
 }
 
@@ -29,6 +29,7 @@ export interface SocketServer {
   destroyAll(): void;
 }
 
+/** How to respond on a connection that is not served, such as a plaintext one to a TLS port. */
 export interface Rejection {
   readonly failure: CallFailure;
   /** The whole response to an HTTP/1 client. */

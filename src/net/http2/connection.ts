@@ -60,7 +60,8 @@ export abstract class Connection implements StreamTransport {
   /** The highest stream identifier that the peer has opened. */
   protected lastPeerId = 0;
   /**
-   * The highest stream that was reset or ignored. Frames for it or earlier ones may be in flight.
+   * The highest stream that was reset or ignored. Late frames for streams up to it are tolerated,
+   * because they may already have been in flight.
    */
   protected lastResetId = 0;
   readonly #socket: Duplex;
@@ -164,7 +165,7 @@ export abstract class Connection implements StreamTransport {
     stream.events.onEnd();
   }
 
-  /** `isAborted`: the stream was aborted instead of ending normally. */
+  /** Closes the stream. With `isAborted`, its owner gets `onAbort`. */
   protected close(stream: Stream, isAborted: boolean): void {
     if (stream.isClosed) return;
     stream.finish();

@@ -14,7 +14,9 @@ export class FrameReader {
   readonly #onFrame: OnFrame;
   /** The expected connection preface; undefined once received, or if none is expected. */
   #preface: Buffer | undefined;
-  /** Buffer for an incomplete frame or preface, sized to its known length, and the bytes filled. */
+  /**
+   * An incomplete frame or preface, sized to its known length. `#partialBytes` of it are filled.
+   */
   #partial: Buffer | undefined;
   #partialBytes = 0;
 

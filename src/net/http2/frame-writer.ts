@@ -11,7 +11,7 @@ const COPY_THRESHOLD_BYTES = 8192;
 
 export class FrameWriter {
   #buffer: Buffer = EMPTY_BUFFER;
-  /** Offsets in `#buffer`: the end of the bytes already in `#parts`, and the write position. */
+  /** The bytes of `#buffer` from `#partStart` to `#at` are written but not yet in `#parts`. */
   #partStart = 0;
   #at = 0;
   #parts: Uint8Array[] = [];

@@ -39,7 +39,7 @@ export class Sender {
   readonly #blocked = new Set<Stream>();
   #flushed: Stream[] = [];
   #isScheduled = false;
-  /** DATA was sent since the peer's last PING, when the connection clears this flag. */
+  /** DATA was sent since the peer's last PING. The connection clears this flag on each PING. */
   hasSentData = false;
 
   /** `onLocalEnd` is called when END_STREAM has been sent on a stream. */

@@ -43,7 +43,10 @@ export class ServerConnection extends Connection {
     this.#options = options;
   }
 
-  /** Sent only after the client's preface, because a non-HTTP/2 client could not parse SETTINGS. */
+  /**
+   * The server sends its settings only after the client's preface, because a non-HTTP/2 client
+   * could not parse SETTINGS.
+   */
   protected override get settings(): readonly Setting[] {
     return [[SETTING.maxConcurrentStreams, this.#options.limits.streams]];
   }
@@ -60,7 +63,7 @@ export class ServerConnection extends Connection {
   protected override onHeaders(block: HeaderBlock, existing: Stream | undefined): void {
     const { stream: id, fields, endStream } = block;
     if (existing !== undefined) {
-      // Trailers, which are validated and dropped.
+      // HEADERS on an open stream are trailers, which are validated and dropped.
       const isValid =
         endStream && !block.isSelfDependent && fields !== undefined && areValidTrailers(fields);
       if (existing.remoteEnded) this.resetOnError(existing, ERROR_CODE.streamClosed);

@@ -44,7 +44,10 @@ export class Stream {
   /** Body bytes queued and not yet sent. */
   pendingBytes = 0;
   readonly #pending: Uint8Array[] = [];
-  /** The trailers. An empty list means that the last DATA frame ends the stream. */
+  /**
+   * The trailers; undefined until the owner ends the stream. An empty list means that the last DATA
+   * frame ends the stream.
+   */
   trailers: readonly HeaderField[] | undefined;
   /** Called when the stream closes, for any reason. */
   onClose: (() => void) | undefined;

@@ -34,7 +34,7 @@ export class ConnectionLimit {
    */
   #updateLimits(): void {
     for (const [server, open] of this.#open) {
-      // Node.js 20 treats 0 as unlimited.
+      // Node.js 20 treats 0 as unlimited, so -1 stands for "no connections".
       server.maxConnections = this.#max - this.#total + open || -1;
     }
   }

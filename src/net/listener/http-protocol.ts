@@ -19,7 +19,8 @@ const SERVER_OPTIONS = {
   headersTimeout: 5000,
   requestTimeout: 10_000,
   connectionsCheckingInterval: 1000,
-  // Exceeds heartbeat intervals and the time for which proxies keep idle connections.
+  // Longer than heartbeat intervals and than the idle timeout of proxies, so that the client closes
+  // an idle connection first.
   keepAliveTimeout: 75_000,
 };
 

@@ -50,7 +50,8 @@ export function createAcceptor(server: Server, rules: AcceptorRules): TlsAccepto
   const addresses = new WeakMap<object, string>();
   server.on('tlsClientError', (error: NodeJS.ErrnoException, socket: TLSSocket) => {
     const reason = rejectionReason(error, socket);
-    // The TLS socket has lost its address, and the underlying socket has no public accessor.
+    // The TLS socket no longer knows its remote address, so look it up by the underlying TCP
+    // socket, which only the private `_parent` exposes.
     const parent = Reflect.get(socket, '_parent') as object | null | undefined;
     if (reason !== undefined) rules.onRejected(addresses.get(parent ?? socket) ?? '', reason);
   });

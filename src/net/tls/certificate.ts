@@ -66,7 +66,7 @@ export interface CertificateAuthority {
   readonly key: KeyObject;
 }
 
-/** Both in PEM format. */
+/** A certificate and its private key, in PEM format. */
 export interface IssuedCertificate {
   readonly certificate: string;
   readonly key: string;

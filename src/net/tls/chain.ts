@@ -2,7 +2,7 @@
 import type { X509Certificate } from 'node:crypto';
 import { certificatesIn } from './pem.ts';
 
-/** In PEM format. */
+/** The CA and the local certificate, in PEM format. */
 interface ChainPem {
   readonly ca: string;
   readonly keyPair: { readonly cert: string } | undefined;
@@ -19,7 +19,7 @@ export function chainProblem({ ca, keyPair }: ChainPem): string | undefined {
   let last = certificate;
   for (const candidate of intermediates) if (last.checkIssued(candidate)) last = candidate;
   const issuer = last.issuer.replaceAll('\n', ', ');
-  // Happens after running `rollcall certs init` twice.
+  // Two CAs have the same name if `rollcall certs init` was run twice.
   if (certificatesIn(ca).some(({ subject }) => subject === last.issuer)) {
     return `was issued by a different CA with the same name (${issuer}) as the configured CA (tls-ca): use a matching certificate and CA`;
   }

@@ -7,8 +7,8 @@ export type LocalCert = Pick<TlsFiles, 'certProblem'>;
 export const CLOSED_BEFORE_DATA = 'the connection was closed before any data arrived';
 
 /**
- * `found` is the pattern's first capture group. `cause` marks errors that a problem with the local
- * client certificate may explain.
+ * A pattern for an error text and its explanation. `found` is the pattern's first capture group.
+ * `cause` marks errors that a problem with the local client certificate may explain.
  */
 type KnownFailure = readonly [
   pattern: RegExp,
@@ -16,7 +16,7 @@ type KnownFailure = readonly [
   cause?: 'clientCertificate',
 ];
 
-/** OpenSSL's errors for a plaintext response. */
+/** OpenSSL's errors when the server responds in plaintext. */
 const NO_TLS = /wrong version number|packet length too long/;
 
 const FAILURES: readonly KnownFailure[] = [

@@ -38,7 +38,8 @@ export function secureChannel(
 function providerOf(files: TlsFiles): Provider {
   const unsubscribes = new Map<unknown, () => void>();
   const add = (listener: unknown, notify: (content: TlsContent) => void): void => {
-    // grpc-js misses updates that arrive while it is still adding the listener.
+    // grpc-js misses updates that arrive while it is still adding the listener, so the initial
+    // content is delivered on the next tick.
     let isAdded = false;
     const unsubscribe = files.subscribe((content) => {
       if (isAdded) notify(content);

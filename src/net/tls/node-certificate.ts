@@ -13,7 +13,7 @@ export interface NodeIdentity {
   readonly host: string;
 }
 
-/** A node is both a TLS server and a TLS client. */
+/** The extended key usages that a node needs, because it is both a TLS server and a TLS client. */
 const PURPOSES = [
   ['1.3.6.1.5.5.7.3.1', 'serverAuth'],
   ['1.3.6.1.5.5.7.3.2', 'clientAuth'],

@@ -29,7 +29,7 @@ export interface TlsPaths {
   readonly keyPair: { readonly cert: TlsFile; readonly key: TlsFile } | undefined;
 }
 
-/** In PEM format. The leaf certificate precedes its intermediates. */
+/** The contents of the files, in PEM format. The leaf certificate precedes its intermediates. */
 export interface TlsContent {
   readonly ca: string;
   readonly keyPair: { readonly cert: string; readonly key: string } | undefined;
@@ -94,14 +94,14 @@ export class TlsFiles {
   }
 
   /**
-   * The locally detectable reason for nodes to reject this certificate, phrased to follow "the
-   * certificate".
+   * Why nodes would reject this certificate, as far as this process can tell, or undefined. The
+   * text is phrased to follow "the certificate".
    */
   get certProblem(): string | undefined {
     const { keyPair } = this.#content;
-    const end = keyPair && new X509Certificate(keyPair.cert).validTo;
-    const isExpired = end !== undefined && Date.parse(end) < Date.now();
-    return isExpired ? `expired ${end}` : chainProblem(this.#content);
+    const notAfter = keyPair && new X509Certificate(keyPair.cert).validTo;
+    const isExpired = notAfter !== undefined && Date.parse(notAfter) < Date.now();
+    return isExpired ? `expired ${notAfter}` : chainProblem(this.#content);
   }
 
   /** Calls `listener` now and after each change. Returns a function that unsubscribes. */

@@ -23,7 +23,8 @@ const byExpiry = (a: Validity, b: Validity): number => a.expiresAtMs - b.expires
 export function certificateValidity({ ca, keyPair }: TlsContent): CertificateValidity {
   const chain = keyPair === undefined ? [] : certificatesIn(keyPair.cert);
   const [node, ...intermediates] = chain.map(validityOf);
-  // The file may contain a renewed CA and its predecessor, with the same key.
+  // The file may contain a renewed CA and its predecessor with the same key. The one that expires
+  // last counts.
   const roots = certificatesIn(ca)
     .filter((root) => chain.some((one) => one.checkIssued(root)))
     .map(validityOf)
