@@ -36,7 +36,10 @@ export class Attempt {
     return this.#outcome.promise;
   }
 
-  /** Fails the probe without connecting. */
+  /**
+   * Fails the probe without connecting, as for a denied address. It counts as `reached`, so that
+   * the failure is not mistaken for a network partition.
+   */
   reject(output: string): void {
     this.#end({ result: 'failed', output, reached: true });
   }
@@ -85,5 +88,9 @@ export class Attempt {
   }
 }
 
+/**
+ * A TCP connection to an unused local port can connect to itself, which means that nothing listens
+ * there.
+ */
 const selfConnectionError = (): Error =>
   Object.assign(new Error('connected to itself'), { code: 'ECONNREFUSED' });

@@ -9,9 +9,9 @@ import { CertificateError } from './failure-messages.ts';
 
 /** The destination of a probe. */
 export interface Destination {
-  /** At least one. */
+  /** The resolved IP addresses; at least one. */
   readonly addresses: readonly string[];
-  /** As registered: IP literal or name. */
+  /** The host as registered: an IP literal or a name. */
   readonly host: string;
   readonly port: number;
   readonly timeoutMs: number;
@@ -164,6 +164,7 @@ function connectOptions({ addresses, port, timeoutMs }: Destination): TcpNetConn
     );
   const autoSelectFamilyAttemptTimeout = Math.max(10, Math.floor(timeoutMs / addresses.length));
   return {
+    // A placeholder name, which makes Node call `lookup` and try each address.
     host: 'resolved',
     port,
     lookup,

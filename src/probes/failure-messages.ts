@@ -19,8 +19,8 @@ const MESSAGES: Readonly<Record<string, string>> = {
   HPE_INVALID_HEADER_TOKEN: 'invalid HTTP response: header syntax',
   HPE_INVALID_CONTENT_LENGTH: 'invalid HTTP response: Content-Length',
   HPE_UNEXPECTED_CONTENT_LENGTH: 'invalid HTTP response: Content-Length',
-  // Caused by a broadcast address, or a security rule on the node's host. Not transient, so the
-  // check fails.
+  // These two are caused by a broadcast address, or by a security rule on the node's host. They are
+  // not transient, so they fail the check instead of counting as local faults.
   EACCES: 'not permitted on the node',
   EPERM: 'not permitted on the node',
 };
@@ -65,7 +65,7 @@ const NEEDS_CERTIFICATE = 'the server requires a client certificate, which check
 
 /** Check output for each TLS alert number that the server may send (RFC 8446, section 6). */
 const ALERTS: Readonly<Record<string, string>> = {
-  // TLS 1.2 has no alert of its own for a missing certificate.
+  // handshake_failure, which TLS 1.2 also uses for a missing client certificate.
   40: 'TLS handshake rejected: the server may require a client certificate, or other ciphers',
   42: NEEDS_CERTIFICATE,
   70: 'the server supports neither TLS 1.2 nor 1.3',

@@ -12,7 +12,7 @@ import { type Exchange, HTTP2_LIMITS, type ResultSink } from './exchange.ts';
 const SERVING_STATUS = ['UNKNOWN', 'SERVING', 'NOT_SERVING', 'SERVICE_UNKNOWN'];
 /** gRPC status names, indexed by code. */
 const CODES = Object.keys(grpcStatus);
-/** A HealthCheckResponse has two bytes. A much longer response is cancelled. */
+/** A HealthCheckResponse is two bytes long. A much longer response is cancelled. */
 const MAX_RESPONSE_BYTES = 64;
 const NO_MESSAGE = 'no HealthCheckResponse';
 
@@ -100,7 +100,10 @@ function healthCheckRequest(service: string): Buffer {
   return frameMessage(name.length === 0 ? name : Buffer.concat([lengthPrefix(name.length), name]));
 }
 
-/** The tag of field 1, then the length as a varint. The check thread does not load protobufjs. */
+/**
+ * The tag of field 1, then the length as a varint. Encoded by hand, so that the probe thread need
+ * not load protobufjs.
+ */
 function lengthPrefix(length: number): Buffer {
   const bytes = [0x0a];
   for (let rest = length; ; rest >>>= 7) {

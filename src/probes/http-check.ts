@@ -27,8 +27,8 @@ export function httpExchange(
       createConnection: () => streamOver(connection),
       setHost: false,
       maxHeaderSize: MAX_HEADER_BYTES,
-      // Accepts what curl does, such as LF line ends. Strict parsing guards against response
-      // smuggling, which needs a second response on the connection.
+      // Accepts what curl does, such as LF line ends. This is safe: strict parsing only guards
+      // against response smuggling, and this connection carries a single response.
       insecureHTTPParser: true,
       method: method === '' ? 'GET' : method,
       path: path === '' ? '/' : path,

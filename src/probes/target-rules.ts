@@ -37,7 +37,7 @@ const RESERVED: readonly ReservedRange[] = [
     'fd20:ce::254',
     'fd00:42::42',
   ]),
-  reservedRange('no address of one host', ['224.0.0.0/4', '240.0.0.0/4', 'ff00::/8']),
+  reservedRange('not a unicast address', ['224.0.0.0/4', '240.0.0.0/4', 'ff00::/8']),
   // NAT64, Teredo, 6to4 and IPv4-compatible addresses can embed any of the above.
   reservedRange('an IPv4 address inside an IPv6 address', [
     '64:ff9b::/96',

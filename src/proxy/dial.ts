@@ -9,23 +9,31 @@ import { UpstreamSocket } from './upstream-socket.ts';
 
 export interface DialResult {
   readonly socket: Socket;
-  /** The caller of `dial` disposes of it when the connection closes. */
+  /** The load balancer's handle for the instance. Dispose of it when the connection closes. */
   readonly picked: Picked;
 }
 
-/** Limits the connection attempts for one client when all instances of a service are down. */
+/**
+ * How many further instances to try after the first fails to connect. It bounds the attempts for
+ * one client when all instances of a service are down.
+ */
 export const MAX_OTHER_INSTANCES = 7;
 /** TCP keepalive detects vanished hosts: ten probes, one a second, after a minute of silence. */
 export const KEEP_ALIVE = { keepAlive: true, keepAliveInitialDelay: 60_000 } as const;
 /** Resource errors of this process or host, which say nothing about the instance. */
 const LOCAL_ERRORS = new Set(['EMFILE', 'ENFILE', 'EADDRNOTAVAIL', 'ENOBUFS', 'ENOMEM']);
 
-/** Rejects with a NoInstanceError if no instance gets traffic, otherwise with the last error. */
+/**
+ * `key` is the affinity key. Rejects with a NoInstanceError if the service has no usable instance,
+ * and with the last connection error if every attempt fails.
+ */
 export async function dial(
   balancer: ServiceCaller,
   connectMs: number,
   key?: string,
 ): Promise<DialResult> {
+  // `tries` tracks the instances tried so far. `first` picks one, and waits for the instance list
+  // if it is not loaded yet.
   const attempts = balancer.tries(MAX_OTHER_INSTANCES, key);
   let picked = attempts.recordAttempt(await balancer.first(undefined, key));
   for (;;) {
@@ -37,13 +45,17 @@ export async function dial(
       return { socket, picked };
     }
     reportConnectError(picked, failure);
+    // `false`: nothing was sent, so this retry does not use the retry budget.
     const next = attempts.another(false);
     if (next === undefined) throw failure;
     picked = next;
   }
 }
 
-/** Ends `picked` after a failed connection attempt. */
+/**
+ * Reports a failed connection attempt to the load balancer. A local error is not counted against
+ * the instance.
+ */
 export function reportConnectError(picked: Picked, error: Error): void {
   if (LOCAL_ERRORS.has(errorCode(error))) picked.cancel();
   else picked.fail(error);

@@ -14,7 +14,7 @@ export interface ListenAddress {
 
 export type ProxyEvent =
   | { readonly kind: 'listening'; readonly route: RouteName; readonly at: ListenAddress }
-  /** Reported once. Binding is retried until it succeeds. */
+  /** Binding failed. Reported once, although binding is retried until it succeeds. */
   | {
       readonly kind: 'not-listening';
       readonly route: RouteName;
@@ -26,7 +26,10 @@ export type ProxyEvent =
   | { readonly kind: 'failing'; readonly route: RouteName; readonly error: unknown }
   /** The route has recovered after `failing`. */
   | { readonly kind: 'served-again'; readonly route: RouteName }
-  /** New connections are reset. Not reported again until fewer than half the limit are open. */
+  /**
+   * The connection limit is reached, so new connections are reset. Not reported again until fewer
+   * than half the limit are open.
+   */
   | { readonly kind: 'full'; readonly limit: number };
 
 export type EmitEvent = (event: ProxyEvent) => void;

@@ -17,7 +17,9 @@ export interface AttemptsParts {
 export class Attempts {
   /** The connection of the current attempt. Undefined while connecting and after `release`. */
   upstream: Upstream | undefined;
-  /** The instance of the current attempt. Its drain stays pending until `finish` or `cancel`. */
+  /**
+   * The instance of the current attempt. A drain of that instance waits for `finish` or `cancel`.
+   */
   picked: Picked | undefined;
   /** Set when no instance accepted a connection. */
   failure: { readonly error: unknown } | undefined;
@@ -54,6 +56,7 @@ export class Attempts {
 
   /** Retries on another instance. Returns false if there is none or the retry budget is spent. */
   retry(): boolean {
+    // `true`: the request was sent, so the retry uses the retry budget.
     const next = this.#attempts.another(true);
     if (next === undefined) return false;
     this.release(false);
@@ -70,7 +73,7 @@ export class Attempts {
     else upstream.destroy();
   }
 
-  /** Ends the attempt with the outcome that was reported to `picked`. */
+  /** Ends the attempt. The load balancer records the outcome already reported through `picked`. */
   finish(): void {
     this.picked?.[Symbol.dispose]();
     this.picked = undefined;

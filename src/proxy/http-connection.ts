@@ -13,7 +13,7 @@ import { reset, resetAfterWrites } from './splice.ts';
  * lose the response.
  */
 const LINGER_MS = 30_000;
-/** At shutdown, how long an idle connection stays open for a request that is already in flight. */
+/** At shutdown, how long an idle connection stays open in case a request is already on its way. */
 const DRAINING_IDLE_MS = 1000;
 
 export class HttpConnection implements Downstream {
@@ -34,7 +34,7 @@ export class HttpConnection implements Downstream {
     this.address = clientAddress(socket);
     this.#timer = setTimeout(() => this.#closeIfIdle(), CLIENT_IDLE_MS);
     socket.on('data', this.#onData).on('end', this.advance).on('drain', this.advance);
-    // Handled by `close`, which follows.
+    // The `close` event follows every error, and handles it.
     socket.on('error', () => undefined);
     socket.on('close', () => this.#stop());
   }

@@ -32,9 +32,9 @@ type Phase = 'awaiting-response' | 'relaying' | 'responded' | 'switching' | 'bro
 /** A request with a larger body is not kept for retries. */
 const MAX_RETAINED_BYTES = 65_536;
 /**
- * A client's FIN is a half-close or a cancellation, and only the instance can decide which. The FIN
- * is forwarded no sooner than this long after the request began, because many servers cancel a
- * request as soon as they receive a FIN.
+ * A client's FIN can be a half-close or a cancellation. The proxy cannot tell which, so it leaves
+ * the decision to the instance. The FIN is forwarded no sooner than this long after the request
+ * began, because many servers cancel a request as soon as they receive a FIN.
  */
 const HALF_CLOSE_DELAY_MS = 1000;
 /** Once a FIN has been forwarded, the exchange ends if the instance sends nothing for this long. */
@@ -196,7 +196,8 @@ export class Exchange {
     if (isUpgrade && !this.#head.mayTunnel) {
       return this.#fail(upstream, invalidResponse('101 without an upgrade request'));
     }
-    // An instance that closes during an upload wants the client to stop sending.
+    // If the instance responds with `Connection: close` during an upload, close the client
+    // connection too, so that the client stops sending.
     const keepAlive = this.#mayKeepAlive && (request.isComplete || response.keepAlive);
     const head = responseHead(response, request, keepAlive, this.#session.responseLines);
     if (head.kind === 'invalid') return this.#fail(upstream, invalidResponse(head.reason));
@@ -207,7 +208,8 @@ export class Exchange {
       if (request.version === '1.1') socket.write(head.text, 'latin1');
       return;
     }
-    // Some servers send 408 when they close an idle connection.
+    // Some servers send 408 when they close an idle connection, so on a pooled connection it is not
+    // a response to this request.
     if (status === 408 && upstream.idleSinceMs !== undefined && this.#isRetryable) {
       return attempts.reconnect();
     }
@@ -238,6 +240,7 @@ export class Exchange {
       return this.cancel();
     }
     const mayRetry = this.#phase === 'awaiting-response' && this.#isRetryable;
+    // The instance may have closed a pooled connection as idle just as the request was sent.
     const isStale = upstream.idleSinceMs !== undefined && upstream.isClosed;
     if (mayRetry && isStale) return attempts.reconnect();
     attempts.picked?.fail(error);

@@ -1,7 +1,10 @@
 // Header fields: lookup, and the removal of hop-by-hop fields (RFC 9110, section 7.6.1).
 // All other fields keep their bytes, their case and their order.
 
-/** Transfer-Encoding is not listed: a body is forwarded in the coding in which it arrived. */
+/**
+ * Fields that are never forwarded. Transfer-Encoding is not listed: a body is forwarded in the
+ * coding in which it arrived.
+ */
 const HOP_BY_HOP = new Set([
   'connection',
   'http2-settings',

@@ -57,7 +57,9 @@ interface Binding {
 
 let loaded: Binding | undefined;
 
-/** Loaded on first use, so that no other command depends on it. */
+/**
+ * Loads the module on first use, so that commands other than the HTTP proxy do not depend on it.
+ */
 function binding(): Binding {
   loaded ??= createRequire(import.meta.url)('node:_http_common') as Binding;
   return loaded;
@@ -87,16 +89,17 @@ export class MessageParser {
   #current: Message | undefined;
   #isIdle = true;
   #isClosed = false;
-  /** Long heads and all trailers arrive in parts. */
+  /** Collects the fields of a long head, and all trailers, which llhttp delivers in parts. */
   #fields: string[] = [];
   #target = '';
-  #extensionMethod: string | undefined;
+  #unknownMethod: string | undefined;
   #nonAsciiTarget: string | undefined;
 
   constructor(kind: 'request' | 'response') {
     this.#kind = kind;
     const { HTTPParser } = binding();
-    // The callbacks only record: an exception in one would bypass the caller's error handling.
+    // The callbacks only store what was parsed: an exception in one would bypass the caller's error
+    // handling.
     this.#native[HTTPParser.kOnMessageBegin] = (): void => {
       this.#isIdle = false;
     };
@@ -131,8 +134,8 @@ export class MessageParser {
     const result = this.#native.execute(bytes);
     if (typeof result !== 'number') {
       const isFirst = wasIdle && this.messages.length === count;
-      if (isFirst && result.code === 'HPE_INVALID_METHOD' && this.#feedExtension(bytes)) return;
-      if (isFirst && result.code === 'HPE_INVALID_URL' && this.#feedNonAscii(bytes)) return;
+      if (isFirst && result.code === 'HPE_INVALID_METHOD' && this.#feedUnknownMethod(bytes)) return;
+      if (isFirst && result.code === 'HPE_INVALID_URL' && this.#feedNonAsciiTarget(bytes)) return;
       this.error = result;
     } else if (this.#current?.isUpgrade === true && this.#current.isComplete) {
       this.remainder = Buffer.from(bytes.subarray(result));
@@ -178,11 +181,14 @@ export class MessageParser {
     this.#native.initialize(parser.RESPONSE, {}, MAX_HEAD_BYTES, lenient);
   }
 
-  /** llhttp has a fixed list of methods. Others, such as Vault's LIST, are parsed as POST. */
-  #feedExtension(bytes: Buffer): boolean {
+  /**
+   * llhttp has a fixed list of methods. Others, such as Vault's LIST, are parsed as POST, and the
+   * original method is restored.
+   */
+  #feedUnknownMethod(bytes: Buffer): boolean {
     const [method] = METHOD.exec(bytes.toString('latin1', 0, 65)) ?? [];
-    if (method === undefined || this.#extensionMethod !== undefined) return false;
-    this.#extensionMethod = method;
+    if (method === undefined || this.#unknownMethod !== undefined) return false;
+    this.#unknownMethod = method;
     this.#restart('POST', bytes.subarray(method.length));
     return true;
   }
@@ -191,7 +197,7 @@ export class MessageParser {
    * llhttp rejects raw UTF-8 in a target, which curl sends. The request is parsed with an ASCII
    * placeholder instead, and the original target is restored.
    */
-  #feedNonAscii(bytes: Buffer): boolean {
+  #feedNonAsciiTarget(bytes: Buffer): boolean {
     const [start = '', target] = METHOD_AND_TARGET.exec(bytes.toString('latin1')) ?? [];
     const ascii = start.replaceAll(NON_ASCII, 'x');
     if (ascii === start) return false;
@@ -221,7 +227,7 @@ export class MessageParser {
     const action = this.#kind === 'request' ? READ_BODY : this.#afterResponseHead(status);
     this.#current = {
       version: major === 1 && minor === 1 ? '1.1' : `${major}.${minor}`,
-      method: this.#extensionMethod ?? (method === undefined ? '' : (allMethods[method] ?? '')),
+      method: this.#unknownMethod ?? (method === undefined ? '' : (allMethods[method] ?? '')),
       target: this.#nonAsciiTarget ?? target ?? this.#target,
       status,
       reason,
@@ -233,7 +239,7 @@ export class MessageParser {
       trailers: NO_FIELDS,
       isComplete: false,
     };
-    this.#extensionMethod = undefined;
+    this.#unknownMethod = undefined;
     this.#nonAsciiTarget = undefined;
     this.messages.push(this.#current);
     return action;

@@ -2,7 +2,10 @@
 import type { ListenAddress } from './events.ts';
 import type { Upstream } from './http-upstream.ts';
 
-/** Below the 5 s after which Node and Apache close an idle connection. */
+/**
+ * How long a connection stays in the pool: less than the 5 s after which Node and Apache close an
+ * idle connection.
+ */
 const MAX_IDLE_MS = 4000;
 /**
  * A request that cannot be retried fails if the instance closes the connection just as the request
@@ -18,7 +21,10 @@ const SWEEP_MS = 100;
 interface Entry {
   /** Most recently used last. */
   readonly idle: Upstream[];
-  /** Replaces SAFE_IDLE_MS: half the idle time after which this instance closed a connection. */
+  /**
+   * This instance's SAFE_IDLE_MS. If the instance has closed an idle connection early, it is half
+   * of that connection's idle time.
+   */
   safeIdleMs: number;
   /** When `safeIdleMs` was last measured. */
   learnedAtMs: number;
@@ -37,7 +43,9 @@ export class Pool {
   #timer: NodeJS.Timeout | undefined;
   #isClosed = false;
 
-  /** `instances` returns the instances that get traffic: the same array until they change. */
+  /**
+   * `instances` returns the instances in rotation. It must return the same array until they change.
+   */
   constructor(instances: () => readonly ListenAddress[], now: () => number) {
     this.#instances = instances;
     this.#now = now;

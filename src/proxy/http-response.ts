@@ -3,7 +3,10 @@ import { STATUS_CODES } from 'node:http';
 import { Fields, listMembers, safeText } from './http-fields.ts';
 import { hasContent, type Message } from './http-parser.ts';
 
-/** Longer than most clients keep an idle connection, so that the client closes it first. */
+/**
+ * The idle timeout of a client connection. Most clients have a shorter one, so the client closes
+ * first.
+ */
 export const CLIENT_IDLE_MS = 75_000;
 
 export interface ResponseHead {
@@ -63,12 +66,12 @@ export function responseHead(
   const protocol = offeredProtocol(status, fields);
   const isFinal = status >= 200 && !isUpgrade;
   if (status >= 200 || isUpgrade) text += extra;
-  const isAnnounced = isFinal && keepAlive && (isHttp10 || fields.has('keep-alive'));
-  const option = isAnnounced ? 'keep-alive' : isFinal && !keepAlive ? 'close' : '';
+  const announcesKeepAlive = isFinal && keepAlive && (isHttp10 || fields.has('keep-alive'));
+  const option = announcesKeepAlive ? 'keep-alive' : isFinal && !keepAlive ? 'close' : '';
   if (protocol !== undefined) {
     text += `Connection: Upgrade${option === '' ? '' : `, ${option}`}\r\nUpgrade: ${protocol}\r\n`;
   } else if (option !== '') text += `Connection: ${option}\r\n`;
-  if (isAnnounced) text += KEEP_ALIVE_LINE;
+  if (announcesKeepAlive) text += KEEP_ALIVE_LINE;
   const allowsReuse = response.keepAlive && isDelimited && (coding === '' || length === undefined);
   return { kind: 'response', text: `${text}\r\n`, isChunked, keepAlive, allowsReuse };
 }

@@ -66,6 +66,7 @@ export class Proxy {
     };
     const route = new Route(name, () => client.caller(service, lbOptions), emit);
     // Start the watch now, so that the instances are known if the registry becomes unavailable.
+    // `explain` is called only for that side effect.
     if (this.#listeners.size < MAX_WATCHED) route.balancer.explain();
     const create = (): Server => this.#serverFor(route);
     const onClose = (): void => void this.#listeners.delete(listener);

@@ -116,8 +116,8 @@ export class ServiceTracker {
   }
 
   /**
-   * Rethrows the error unless it is a ClientError after the first list. The per-service watches
-   * report such errors.
+   * Rethrows the error unless it is a ClientError after the first list. Such an error needs no
+   * handling here, because the per-service watches report it.
    */
   #throwIfFatal(error: unknown): void {
     if (!(error instanceof ClientError) || !this.#hasListed) throw error;
@@ -184,7 +184,8 @@ export class ServiceTracker {
       } while (token !== '');
       return all;
     } catch (error) {
-      // A page token can expire. The next attempt starts a new list.
+      // A `fate` of 'final' means that a retry cannot help. After the first page, though, the cause
+      // may be an expired page token, and the next attempt starts a new list.
       const isTransient =
         error instanceof ClientError && (error.fate !== 'final' || all.length > 0);
       if (!isTransient) this.#throwIfFatal(error);

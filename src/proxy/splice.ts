@@ -1,7 +1,7 @@
 // Joins two connections: forwards data, half-closes and resets both ways, with backpressure.
 import type { Socket } from 'node:net';
 
-/** How long a reset waits for a peer to read the data that precedes it. */
+/** How long to wait for pending writes to be sent before resetting a connection. */
 const FLUSH_MS = 30_000;
 
 export function splice(one: Socket, other: Socket): void {
@@ -11,7 +11,7 @@ export function splice(one: Socket, other: Socket): void {
 }
 
 function forwardReset(from: Socket, to: Socket): void {
-  // Handled by `close`, which follows.
+  // The `close` event follows every error, and handles it.
   from.on('error', () => undefined);
   from.once('close', () => {
     // `pipe` has forwarded an orderly end. Any other close is forwarded as a reset.
@@ -31,7 +31,8 @@ export function afterWrites(socket: Socket, callback: () => void): void {
 export function resetAfterWrites(socket: Socket): void {
   if (socket.destroyed || socket.writableLength === 0) return reset(socket);
   const timer = setTimeout(() => reset(socket), FLUSH_MS);
-  // Input is discarded: an UpstreamSocket reports a failed write only at the end of its input.
+  // Keep reading and discard the input, because an UpstreamSocket reports a failed write only at
+  // the end of its input.
   socket.once('close', () => clearTimeout(timer)).resume();
   afterWrites(socket, () => reset(socket));
 }

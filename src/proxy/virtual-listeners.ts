@@ -67,7 +67,10 @@ interface RouteAddress {
   readonly at: ListenAddress;
 }
 
-/** Returns the service's listen addresses. If ports share a number, the first one wins. */
+/**
+ * Returns the service's listen addresses. If several named ports have the same number, the first
+ * one wins.
+ */
 function listenAddresses(
   service: ServiceSummary__Output,
 ): readonly (readonly [string, RouteAddress])[] {
