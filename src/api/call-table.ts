@@ -1,5 +1,5 @@
-// The unary calls. The gRPC and HTTP servers and /openapi.json are built from this table (ADR 0043).
-// Heartbeat, the lists and the streams are hand-written for each protocol instead.
+// The table of unary RPCs, from which the gRPC and HTTP servers and /openapi.json are built (ADR
+// 0043). Heartbeat, ListInstances, ListServices and the streams are hand-written for each protocol.
 import { defined } from '../lib/assert.ts';
 import type { Message, Protos, Rpcs } from '../schema/messages.ts';
 import { publicSchema } from '../schema/protos.ts';
@@ -77,7 +77,7 @@ export const unaryCalls: readonly UnaryCall[] = [
     'DELETE /definitions/:name': 'Removes a service definition and its copies.',
   }),
   row(definitions, 'GetDefinition', getDefinition, {
-    'GET /definitions/:name': 'Returns a service definition and its current result.',
+    'GET /definitions/:name': 'Returns a service definition with its status and instance counts.',
   }),
   row(definitions, 'ListDefinitions', listDefinitions, {
     'GET /definitions': 'Lists service definitions.',

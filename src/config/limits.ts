@@ -45,7 +45,7 @@ export const limitSpecs = {
     min: 1,
     max: 1000,
     unit: 'count',
-    help: 'maximum in-flight messages per HeartbeatStream, also capped at 512 KiB; the node then stops reading until one completes',
+    help: 'maximum in-flight messages per HeartbeatStream; at this limit, or at 512 KiB in total, the node stops reading until one completes',
   },
   selectorServices: {
     default: 64,
@@ -73,7 +73,7 @@ export const limitSpecs = {
     min: 100,
     max: 20_000,
     unit: 'count',
-    help: 'maximum instances that service definitions copy or reweight, each counted once per KiB; one write can change them all, which blocks a node for longer if this is higher; takes effect with the next put',
+    help: 'maximum instances that service definitions copy or reweight, each counted once per KiB of its size; one write can change them all, so a higher limit can block a node for longer; takes effect when a definition is next written',
   },
   messageInBytes: {
     default: 4 * MIB,
@@ -87,7 +87,7 @@ export const limitSpecs = {
     min: 128 * KIB,
     max: 3 * MIB,
     unit: 'bytes',
-    help: 'maximum size of a gRPC message to a client (clients accept 4 MiB by default); pages and resets are split to fit',
+    help: 'maximum size of a gRPC message to a client (clients accept 4 MiB by default); list pages and watch messages are split to fit',
   },
   pageSize: {
     default: 1000,
@@ -101,7 +101,7 @@ export const limitSpecs = {
     min: 0,
     max: 1024 * MIB,
     unit: 'bytes',
-    help: 'size of the LRU cache of encoded ListInstances responses',
+    help: 'size of the LRU cache of encoded ListInstances and ListServices responses',
   },
   maxWatches: {
     default: 10_000,
@@ -185,7 +185,7 @@ export const limitSpecs = {
     min: 100,
     max: 10_000_000,
     unit: 'count',
-    help: 'recent changes kept for resumed watches and paginated lists; older positions get a reset',
+    help: 'recent changes kept for resumed watches and paginated lists; a watch that resumes from an older revision gets the full state again',
   },
   logEntries: {
     default: 200_000,

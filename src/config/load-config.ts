@@ -61,7 +61,7 @@ export interface NodeConfig {
   readonly checkTargets: readonly AddressRange[] | undefined;
   /** The range from which services get virtual addresses. */
   readonly virtualRange: Ipv4Range;
-  /** Action on a corrupt log (docs/adr/0018). */
+  /** What the node does if its Raft log is corrupt (docs/adr/0018). */
   readonly repair: ParsedConfig['repair'];
   /** Graceful shutdown timeout. */
   readonly shutdownMs: number;
@@ -347,9 +347,9 @@ function hostsOf(parsed: ParsedConfig): readonly string[] {
   const { listen_client, listen_peer, listen_http, listen_dns } = parsed;
   const { advertise_client, advertise_peer, advertise_http, initial_members, join } = parsed;
   const local = [listen_client, listen_peer, listen_http, listen_dns];
-  const remote = [advertise_client, advertise_peer, advertise_http, ...(join ?? [])];
+  const others = [advertise_client, advertise_peer, advertise_http, ...(join ?? [])];
   const members = (initial_members ?? []).map(({ peerAddress }) => peerAddress);
-  return [...local, ...remote, ...members].flatMap((text) => parseAddress(text ?? '')?.host ?? []);
+  return [...local, ...others, ...members].flatMap((text) => parseAddress(text ?? '')?.host ?? []);
 }
 
 function tlsPathsOf(

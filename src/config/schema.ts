@@ -125,9 +125,9 @@ function withHelp<T extends z.ZodType>(
 
 const limitFields = Object.fromEntries(
   limitNames.map((name) => {
-    const { min, max, unit, help, default: defaultText } = limitSpecs[name];
+    const { min, max, unit, help, default: defaultValue } = limitSpecs[name];
     const parseTime = unit === 'milliseconds' ? parseDuration : noDuration;
-    const schema = integer(min, max, parseTime).prefault(defaultText);
+    const schema = integer(min, max, parseTime).prefault(defaultValue);
     return [snakeCase(name), withHelp(schema, 'N', unit, `${min} to ${max}`, help)];
   }),
 );
@@ -275,7 +275,7 @@ export const configSchema = z.strictObject({
     'WHEN',
     'word',
     'auto, never',
-    'action on a corrupt log. auto: quarantine the log and rejoin the cluster as a new incarnation; never: exit with code 11',
+    'what to do if the Raft log is corrupt. auto: quarantine the log and rejoin the cluster as a new incarnation; never: exit with code 11',
   ),
   hold_command_level: withHelp(
     flag().prefault(false),
@@ -312,7 +312,7 @@ export const configSchema = z.strictObject({
     'MODE',
     'word',
     'required, optional',
-    'optional also allows plaintext clients and peers, for migrating a cluster to TLS',
+    'whether TLS is required; optional mode also accepts plaintext clients and peers, for migrating a cluster to TLS',
   ),
   grpc_server: withHelp(
     oneOf(['builtin', 'grpc-js']).prefault('builtin'),
@@ -394,12 +394,13 @@ export const fields: readonly Field[] = [
   ),
 ];
 
-function describe(key: string, word: string, schema: z.ZodType): Field {
+/** `baseName` is the snake_case name from which the flag and the variable are derived. */
+function describe(key: string, baseName: string, schema: z.ZodType): Field {
   const defaultText = schema instanceof z.ZodPrefault ? schema.def.defaultValue : undefined;
   return {
     key,
-    flag: `--${word.replaceAll('_', '-')}`,
-    variable: `ROLLCALL_${word.toUpperCase()}`,
+    flag: `--${baseName.replaceAll('_', '-')}`,
+    variable: `ROLLCALL_${baseName.toUpperCase()}`,
     defaultText:
       defaultText === undefined ? undefined : `${defaultText as string | number | boolean}`,
     notes: schema.meta() as unknown as FieldHelp,

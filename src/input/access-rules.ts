@@ -51,12 +51,12 @@ function parseText(field: string, text: string): readonly RawRule[] {
       );
     }
     if (!isScope) {
-      const typed = (colon < 0 ? part : part.slice(0, colon)).split(/[+|&]/);
-      const named = typed.flatMap((name) => parsePermission(field, name));
+      const names = (colon < 0 ? part : part.slice(0, colon)).split(/[+|&]/);
+      const named = names.flatMap((name) => parsePermission(field, name));
       permissions = [...new Set(hasScope ? named : [...permissions, ...named])];
       hasScope = colon >= 0;
     }
-    // An empty variable in register:$SCOPE must not grant access to everything.
+    // An unset shell variable in register:$SCOPE must not grant access to everything.
     if (part.endsWith(':')) throw new InputError(field, noScopeError(part, permissions));
     if (hasScope) rules.push({ permissions, ...parseScope(field, part.slice(colon + 1)) });
   }

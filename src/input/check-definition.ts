@@ -44,7 +44,7 @@ const TLS_SUGGESTIONS = {
 const CHECK: MappingSpec = {
   readers: {
     name: readName,
-    ...Object.fromEntries([...CHECK_KEYWORDS.keys()].map((word) => [word, asIs])),
+    ...Object.fromEntries([...CHECK_KEYWORDS.keys()].map((keyword) => [keyword, asIs])),
     // The oneof discriminator, which appears in the API's own responses.
     kind: oneOf(['HTTP', 'TCP', 'GRPC']),
     interval_ms: readMilliseconds,
@@ -125,9 +125,9 @@ export function readCheck(path: string, value: RawValue, address: CheckedAddress
   const fields = matchFields(CHECK, value, pathTo);
   const read = readFields<HealthCheck>(CHECK, fields, pathTo);
   const common = Object.entries(read).filter(([name]) => !isKeyword(name) && name !== 'kind');
-  const word = keywordOf(path, value, [...fields.keys()]);
-  const field = fields.get(word);
-  const target = readTarget(pathTo(field?.key ?? word), word, field?.value ?? '', address);
+  const keyword = keywordOf(path, value, [...fields.keys()]);
+  const field = fields.get(keyword);
+  const target = readTarget(pathTo(field?.key ?? keyword), keyword, field?.value ?? '', address);
   return { ...Object.fromEntries(common), ...target };
 }
 
@@ -140,26 +140,31 @@ function keywordOf(
   fieldNames: readonly string[],
 ): string {
   const named = fieldNames.filter(isKeyword);
-  const words = named.length > 0 ? named : Object.keys(raw).map(protoName).filter(isKeyword);
-  const [word, other] = words;
-  if (word === undefined || (named.length === 0 && other !== undefined)) {
+  const keywords = named.length > 0 ? named : Object.keys(raw).map(protoName).filter(isKeyword);
+  const [keyword, other] = keywords;
+  if (keyword === undefined || (named.length === 0 && other !== undefined)) {
     throw new InputError(path, `has no check type: use ${CHECK_EXAMPLES}`);
   }
-  if (other === undefined) return word;
-  throw new InputError(path, `has both ${word} and ${other}: use a separate check for each`);
+  if (other === undefined) return keyword;
+  throw new InputError(path, `has both ${keyword} and ${other}: use a separate check for each`);
 }
 
-function readTarget(path: string, word: string, value: RawValue, address: CheckedAddress): Target {
-  const { kind, tls } = defined(CHECK_KEYWORDS.get(word), 'the word is a known check type');
+function readTarget(
+  path: string,
+  keyword: string,
+  value: RawValue,
+  address: CheckedAddress,
+): Target {
+  const { kind, tls } = defined(CHECK_KEYWORDS.get(keyword), 'the keyword is a known check type');
   if (!isRawMap(value)) {
     const text = readText(path, value);
     const [scheme = ''] = /^[a-z]+(?=:)/i.exec(text.trim()) ?? [];
     const given = CHECK_KEYWORDS.get(scheme.toLowerCase());
-    if (given === undefined) return parseTarget(path, word, text, address);
+    if (given === undefined) return parseTarget(path, keyword, text, address);
     if (given.kind === kind && (given.tls || !tls)) return parseShorthand(path, text, address);
     throw new InputError(
       path,
-      `has scheme ${scheme}, which conflicts with the key ${word}: use only one of them`,
+      `has scheme ${scheme}, which conflicts with the key ${keyword}: use only one of them`,
     );
   }
   if (tls) {

@@ -88,7 +88,7 @@ interface CheckSpec extends CheckKeyword {
 }
 
 interface Address {
-  /** Leading text that is neither a host nor a port. */
+  /** Leading text that is neither a host nor a port, such as a gRPC service name. */
   readonly word: string;
   readonly port: number | undefined;
   /** The text from the first slash onward. */

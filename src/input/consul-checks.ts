@@ -10,8 +10,8 @@ export interface TranslatedChecks {
   /** The resulting instance fields, each only if needed: checks, ttl_ms, deregister_after_ms. */
   readonly fields: Readonly<Record<string, unknown>>;
   /**
-   * True if a check could not be translated, because it runs on the service's host or probes
-   * another host.
+   * True if a check could not be translated, for example because it runs a script on the service's
+   * host or probes another host.
    */
   readonly isPartial: boolean;
 }

@@ -12,7 +12,7 @@ export interface Expiry {
   readonly expiresAtMs: number;
 }
 
-/** On invalid input, returns an error phrase to follow the quoted text. */
+/** On invalid input, returns the rest of an error message that begins with the quoted input. */
 export function parseExpiry(raw: string, nowMs: number): Expiry | string {
   const ms = parseDuration(unquote(raw));
   if (ms !== undefined && ms > 0) return { expiresInMs: ms, expiresAtMs: 0 };

@@ -191,7 +191,7 @@ export function readInstance(path: string, raw: RawValue): InstanceDefinition {
   return checks.length === 0 ? definition : { ...definition, checks };
 }
 
-/** The highest value of the server's `checks` limit. */
+/** The highest value to which the server's `checks` limit can be set. */
 const MAX_CHECKS = 8;
 /**
  * Lists up to this length are parsed and left to the server, whose error states its configured

@@ -112,7 +112,7 @@ function likelyCause(text: string): string | undefined {
   return undefined;
 }
 
-/** Converts in place, because copying a mapping with thousands of keys is slower than parsing it. */
+/** Converts in place: copying a mapping with thousands of keys is slower than parsing it. */
 function toRaw(value: unknown): RawValue {
   if (value === null || value === undefined) return null;
   if (typeof value === 'string') return value;

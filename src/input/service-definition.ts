@@ -110,7 +110,10 @@ const readSubset = messageReader<Subset>({
   example: '{selector: {version: v2}, percent: 10}',
 });
 
-/** The name is optional, because an HTTP request has it in the path. Throws InputError. */
+/**
+ * Reads a definition. Its name is optional, because an HTTP request has it in the path. Throws
+ * InputError.
+ */
 export const readDefinition = messageReader<Definition>({
   readers: {
     namespace: readName,

@@ -18,7 +18,7 @@ export interface ServiceManifest {
   readonly paths: ReadonlyMap<string, string>;
 }
 
-/** Fields that the API server maintains. They are not worth a warning. */
+/** Fields that the Kubernetes API server maintains. They are ignored without a warning. */
 const BOOKKEEPING = new Set([
   'status',
   'metadata.uid',
@@ -29,7 +29,7 @@ const BOOKKEEPING = new Set([
   'metadata.selfLink',
 ]);
 
-/** Values that describe what Rollcall does anyway. */
+/** Settings that match Rollcall's own behaviour, so ignoring them needs no warning. */
 const EQUIVALENT = new Set([
   'spec.type=ClusterIP',
   'spec.clusterIP=None',
@@ -42,7 +42,10 @@ const EQUIVALENT = new Set([
   'spec.publishNotReadyAddresses=false',
 ]);
 
-/** The fields that are read. `type` is only inspected, so it can also be reported as ignored. */
+/**
+ * The fields that are converted. `spec.type` is read but not listed here, so that a type such as
+ * NodePort is reported as ignored.
+ */
 const USED = {
   root: ['apiVersion', 'kind', 'metadata', 'spec'],
   metadata: ['name', 'namespace'],
@@ -93,8 +96,9 @@ export function readServiceManifest(
 }
 
 /**
- * Adds the fields that are not in `used` to `ignored`. Unknown fields are accepted, since Kubernetes
- * keeps adding some, unless they look like a misspelled or wrongly indented field that matters.
+ * Adds the fields that are not in `used` to `ignored`. Unknown fields are accepted, because new
+ * Kubernetes versions add fields, unless they look like a used field that is misspelled or
+ * wrongly indented.
  */
 function readMapping(
   path: string,
@@ -134,7 +138,7 @@ function readLabels(spec: RawMap): Readonly<Record<string, string>> {
   return mapOf(readText)('spec.selector', selector);
 }
 
-/** Returns undefined for a UDP or SCTP port, because virtual ports are TCP ports. */
+/** Returns undefined for a UDP or SCTP port, because virtual addresses have only TCP ports. */
 function readServicePort(
   path: string,
   raw: RawValue,
@@ -155,7 +159,7 @@ function readServicePort(
   return { path, map: { name, port, ...targetFields } };
 }
 
-/** A port number or, as in Kubernetes, a port name if it has a letter. */
+/** Parses a target port. As in Kubernetes, text with a letter is a port name, not a number. */
 export function readTarget(
   path: string,
   text: string,

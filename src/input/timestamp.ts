@@ -5,7 +5,7 @@ import { InputError } from './input-error.ts';
 import { MAX_TIME_CHARACTERS, parseDuration } from './duration.ts';
 import { type FieldReader, quoted, reader, readText } from './fields.ts';
 
-/** A Unix time, or an offset in milliseconds before now. */
+/** A Unix time (`at`), an offset before now (`ago`), or a time of day. All are in milliseconds. */
 export type Timestamp =
   | { readonly kind: 'at'; readonly ms: number }
   | { readonly kind: 'ago'; readonly ms: number }

@@ -29,9 +29,10 @@ export function unrefConnections(credentials: ChannelCredentials): ChannelCreden
 }
 
 /**
- * Blocks new connections and destroys pending ones once `signal` is aborted. Otherwise a closed
- * channel whose first attempt was refused opens an unused connection a second later. No effect if
- * grpc-js lacks the private member. Returns the same credentials.
+ * Blocks new connections and destroys pending ones once `signal` is aborted. Otherwise, if a
+ * channel is closed after its first connection attempt was refused, grpc-js still retries a second
+ * later and opens an unused connection. No effect if grpc-js lacks the private member. Returns the
+ * same credentials.
  */
 export function connectUntil(
   signal: AbortSignal,

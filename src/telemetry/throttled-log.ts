@@ -1,4 +1,4 @@
-// Rate-limited warnings about misbehaving or unavailable peers and clients. Repeats are counted
+// Rate-limited warnings about misbehaving or unavailable peers and clients. Duplicates are counted
 // instead of logged.
 import type { Logger } from 'pino';
 

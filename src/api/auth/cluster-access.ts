@@ -61,7 +61,9 @@ export async function authorizeOperator(context: CallContext, caller: Caller): P
   checkOperator(principal);
 }
 
-/** Calls `onLost` when the client loses operator permission. Returns a function that unsubscribes. */
+/**
+ * Calls `onLost` when the client loses operator permission. Returns a function that unsubscribes.
+ */
 export const reauthorizeOperator = (
   context: CallContext,
   caller: Caller,
@@ -89,8 +91,8 @@ export const isAdminHost = ({ allowRemoteAdmin }: CallContext, caller: Caller): 
   allowRemoteAdmin || isThisHost(caller.peer());
 
 /**
- * True if an operator has added the node with these addresses, and the member is either not yet
- * bound to a data directory or bound to this one (a retried join).
+ * True if an operator has added the node with these addresses, and the member has either no
+ * incarnation yet or that of the joining node (a retried join).
  */
 function isPreAdded(joining: Member, members: readonly Member[]): boolean {
   const known = members.find((member) => member.nodeId === joining.nodeId);

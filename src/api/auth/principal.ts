@@ -101,7 +101,8 @@ export async function authorizeRead(
 }
 
 /**
- * Authenticates a call that is not a catalogue read. Asks the leader if local authentication fails.
+ * Authenticates a call that needs no particular read consistency, such as a write or a heartbeat.
+ * Asks the leader if local authentication fails.
  */
 export async function resolvePrincipal(context: CallContext, caller: Caller): Promise<Principal> {
   try {
@@ -113,7 +114,7 @@ export async function resolvePrincipal(context: CallContext, caller: Caller): Pr
 }
 
 /**
- * Re-authenticates after the leader denied a request or reported its target as unknown. If this
+ * Re-authenticates after the leader denied a request or reported its instances as unknown. If this
  * node has not applied `resultRevision` yet, it may have resolved the wrong principal, or may not
  * know yet that access control is enabled.
  */

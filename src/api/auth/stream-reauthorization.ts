@@ -25,14 +25,14 @@ export function reauthorizeStream(
   caller: Caller,
   listener: ReauthorizationListener,
 ): () => void {
-  const { armExpiry: scheduleExpiry, stop } = subscribe(context, caller, listener, false);
+  const { scheduleExpiry, stop } = subscribe(context, caller, listener, false);
   scheduleExpiry(principalOf(context, caller));
   return stop;
 }
 
 /**
  * Like `reauthorizeStream`, but accepts a client whose grant has not been replicated to this node
- * yet. Use it only for streams that return no catalogue data.
+ * yet. Use it only for streams that return no registry data, such as heartbeat streams.
  */
 export function whileAuthenticated(
   context: CallContext,
@@ -44,15 +44,15 @@ export function whileAuthenticated(
   return stop;
 }
 
-/** `isNewGrant`: the client's grant may not have been replicated to this node yet. */
+/** With `toleratesLag`, the client's grant may not have been replicated to this node yet. */
 function subscribe(
   context: CallContext,
   caller: Caller,
   listener: ReauthorizationListener,
-  isNewGrant: boolean,
+  toleratesLag: boolean,
 ) {
   const { node, clock } = context;
-  let mayLag = isNewGrant;
+  let mayLag = toleratesLag;
   let isStopped = false;
   let cancelTimer = noop;
   const stop = (): void => {
@@ -93,5 +93,5 @@ function subscribe(
     cancelTimer = clock.after(Math.min(leftMs, MAX_TIMER_MS), check);
   };
   const unsubscribe = node.onGrantsChange(check);
-  return { check, stop, armExpiry: scheduleExpiry };
+  return { check, stop, scheduleExpiry };
 }

@@ -1,5 +1,5 @@
-// Query counters by QTYPE and RCODE, in shared memory that the DNS thread writes and the node
-// reads.
+// Query counters by QTYPE and RCODE, in shared memory that the DNS thread writes and the main
+// thread reads.
 import type { DnsCounts } from '../handlers/dns-counts.ts';
 import { RCODE, RR_TYPE } from './wire.ts';
 

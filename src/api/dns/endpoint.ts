@@ -9,7 +9,7 @@ import type { Zone } from './zone.ts';
 export interface Endpoint {
   readonly id: string;
   readonly healthy: boolean;
-  /** The first label of the instance's name in the zone. */
+  /** A hash of the id and host, used as the first label of the instance's name in the zone. */
   readonly label: string;
   /** The SRV target: the instance's name in the zone, or its host if that is a host name. */
   readonly target: string;

@@ -22,7 +22,7 @@ export interface Question {
 }
 
 export interface ParsedQuery {
-  /** undefined: the message is malformed, or does not have exactly one question. */
+  /** Undefined if the message is malformed or does not have exactly one question. */
   readonly question: Question | undefined;
   /** Also set for a malformed message, because the error response must then have an OPT record. */
   readonly edns: EdnsOptions | undefined;

@@ -13,7 +13,7 @@ export interface Answer {
   readonly records: Section;
   /** Address records of the targets, for the additional section. */
   readonly additional: Section;
-  /** The records have equal length and are rotated per client. */
+  /** Set if the records may be rotated for load balancing, which needs records of equal length. */
   readonly rotates?: true;
 }
 
@@ -25,15 +25,15 @@ const FIXED_BYTES = 10;
 const FIXED_SRV_BYTES = 6;
 const MAX_RECORD_BYTES = 600;
 
-/** Reused for every answer: `finish` copies the section out. */
+/** A scratch buffer that is reused for every answer. `finish` returns a copy of its content. */
 class SectionWriter {
   readonly #bytes = Buffer.allocUnsafe(MAX_MESSAGE_BYTES + MAX_RECORD_BYTES);
   #ends: number[] = [];
   length = 0;
 
   /**
-   * The writer accepts one record more than fits in a message, which marks the answer as
-   * incomplete.
+   * True once the section is larger than a message. The excess record lets ReplyWriter see that the
+   * answer is incomplete.
    */
   get full(): boolean {
     return this.length > MAX_MESSAGE_BYTES;

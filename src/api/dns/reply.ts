@@ -36,7 +36,7 @@ export interface Reply {
   readonly answer: Answer;
   /** The section that carries the SOA record, which sets the TTL of a negative answer. */
   readonly soa: 'none' | 'authority' | 'answer';
-  /** For a reverse name, the length of the suffix that names its zone. */
+  /** For a name under in-addr.arpa, the length in bytes of the suffix that names its zone. */
   readonly zoneBytes?: number;
 }
 
@@ -45,12 +45,12 @@ export interface ReplyOptions {
   /** The SOA serial, which increases when the zone changes. */
   readonly serial: number;
   /** The index of the first record for this client, modulo the number of records. */
-  readonly rotation: number;
+  readonly rotationOffset: number;
 }
 
 interface Response {
   readonly bytes: Buffer;
-  /** Records of the answer section were left out. */
+  /** True if some records of the answer section did not fit. */
   readonly isPartial: boolean;
 }
 
@@ -86,7 +86,7 @@ export class ReplyWriter {
     { end }: Question,
     edns: EdnsOptions | undefined,
     reply: Reply,
-    { transport, serial, rotation }: ReplyOptions,
+    { transport, serial, rotationOffset }: ReplyOptions,
   ): Response {
     const { code, answer, soa, zoneBytes = this.#zoneBytes } = reply;
     const optBytes = edns === undefined ? 0 : OPT_RECORD_BYTES;
@@ -109,7 +109,7 @@ export class ReplyWriter {
     bytes.writeUInt16BE(soa === 'authority' ? 1 : 0, 8);
     bytes.writeUInt16BE(additional + (edns === undefined ? 0 : 1), 10);
     let at = end;
-    at += copyRecords(answer, recordBytes, rotation, bytes, at);
+    at += copyRecords(answer, recordBytes, rotationOffset, bytes, at);
     // The owner is a pointer to the zone's name, which is a suffix of QNAME.
     if (soa !== 'none') at += this.#writeSoa(bytes, at, end - 4 - zoneBytes, serial);
     at += answer.additional.bytes.copy(bytes, at, 0, additionalBytes);
@@ -126,15 +126,15 @@ export class ReplyWriter {
   }
 }
 
-/** Copies the records, starting at index `rotation` and wrapping around if the answer rotates. */
+/** Copies the records. If the answer rotates, starts at `rotationOffset` and wraps around. */
 function copyRecords(
   { records: { bytes, ends }, rotates }: Answer,
   length: number,
-  rotation: number,
+  rotationOffset: number,
   target: Buffer,
   at: number,
 ): number {
-  const start = rotates === undefined ? 0 : (ends[(rotation % ends.length) - 1] ?? 0);
+  const start = rotates === undefined ? 0 : (ends[(rotationOffset % ends.length) - 1] ?? 0);
   const copied = bytes.copy(target, at, start, Math.min(start + length, bytes.length));
   if (copied < length) bytes.copy(target, at + copied, 0, length - copied);
   return length;

@@ -37,10 +37,10 @@ interface CachedName {
   readonly qname: ServiceName;
   readonly lookup: Lookup;
   /**
-   * The `stamp` of the service's CacheEntry when `byType` was built. A new stamp invalidates
+   * The `updateId` of the service's CacheEntry when `byType` was built. A new id invalidates
    * `byType`.
    */
-  stamp: number | undefined;
+  updateId: number | undefined;
   readonly byType: Map<number, Reply>;
 }
 
@@ -66,7 +66,8 @@ export class Resolver {
   find(query: Query, nowMs: number, scope: ClientScope): Reply | 'refused' | Pending {
     if (scope === 'denied') return 'refused';
     const { name, type } = query;
-    // A restricted client must not learn from the timing whether others have queried a name.
+    // A client with a restricted scope bypasses the cache of parsed names. Otherwise the response
+    // time would reveal whether other clients have queried the name.
     const qname = (scope ? undefined : this.#names.get(name))?.qname ?? this.#zone.parseName(name);
     switch (qname.kind) {
       case 'outside':
@@ -104,12 +105,12 @@ export class Resolver {
     nowMs: number,
     view: View | undefined,
   ): Reply | Pending {
-    const cached = this.#names.get(name) ?? newCacheEntry(qname);
+    const cached = this.#names.get(name) ?? newCachedName(qname);
     const entry = this.#services.find(cached.lookup.key, nowMs);
     if (entry === undefined) return { lookup: cached.lookup };
     if (view && entry.endpoints.size === 0 && hasHiddenChildren(qname, view)) return NODATA;
-    if (entry.stamp !== cached.stamp) {
-      cached.stamp = entry.stamp;
+    if (entry.updateId !== cached.updateId) {
+      cached.updateId = entry.updateId;
       cached.byType.clear();
     }
     const start = HEADER_BYTES + name.length + TYPE_AND_CLASS_BYTES;
@@ -119,7 +120,7 @@ export class Resolver {
     } else if (CACHED_TYPES.has(type)) {
       if (cached.byType.size === 0) this.#cache(name, cached);
       cached.byType.set(type, reply);
-      if (reply !== NODATA) entry.listedMs = nowMs;
+      if (reply !== NODATA) entry.lastServedMs = nowMs;
     }
     return reply;
   }
@@ -182,11 +183,11 @@ function hasHiddenChildren(qname: ServiceName, view: View): boolean {
   return canSeeAnyIn(view, namespace) && !canSeeAllIn(view, namespace);
 }
 
-function newCacheEntry(qname: ServiceName): CachedName {
-  return { qname, lookup: lookupOf(qname), stamp: undefined, byType: new Map() };
+function newCachedName(qname: ServiceName): CachedName {
+  return { qname, lookup: lookupOf(qname), updateId: undefined, byType: new Map() };
 }
 
-/** Zone has validated the labels, so they contain no spaces. */
+/** Spaces can separate the parts of a key, because `Zone.parseName` rejects labels with spaces. */
 function lookupOf(qname: ServiceName): Lookup {
   const { namespace, service } = qname;
   if (service === undefined) return { kind: 'namespace', key: `namespace ${namespace}`, namespace };
@@ -212,7 +213,7 @@ function answerOf(
   const isAddressType = type === RR_TYPE.a || type === RR_TYPE.aaaa;
   switch (qname.kind) {
     case 'parent':
-      // Without instances, only a namespace has names below it.
+      // The parent of a service's instance names exists only while the service has instances.
       return qname.service === undefined || endpoints.size > 0 ? NO_RECORDS : undefined;
     case 'service':
       if (type === RR_TYPE.srv) return srvRecords(start, endpoints.healthy, undefined);

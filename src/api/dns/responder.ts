@@ -16,9 +16,9 @@ export interface QueryClient {
    * The offset by which address records are rotated for load balancing; constant per client
    * address.
    */
-  readonly rotation: number;
+  readonly rotationOffset: number;
   /** The client exceeded the rate limit and must retry over TCP. */
-  readonly limited: boolean;
+  readonly isRateLimited: boolean;
   readonly address: string;
   /** The local address that received the query; '' if unknown. */
   readonly localAddress: string;
@@ -44,7 +44,7 @@ export class Responder {
   readonly #writer: ReplyWriter;
   /** Whether the node is ready. Until it is, queries get SERVFAIL. */
   serving = false;
-  /** The last registry revision received from the node. */
+  /** The last registry revision received from the main thread. It is the SOA serial. */
   revision = 0;
 
   constructor(context: Context) {
@@ -63,16 +63,16 @@ export class Responder {
     if (question === undefined) return this.#reject(message, RCODE.formatError, query);
     const rcode = this.#errorCodeOf(question, edns);
     if (rcode !== undefined) return this.#reject(message, rcode, query);
-    if (client.limited) return truncatedReply(message, query);
+    if (client.isRateLimited) return truncatedReply(message, query);
 
     const { clock, clients, counters, onPartial } = this.#context;
     const { name, type } = question;
-    const { transport, rotation, address, localAddress } = client;
+    const { transport, rotationOffset, address, localAddress } = client;
     const scope = clients.scopeOf(address);
     const reply = this.#resolver.find({ name, type, localAddress }, clock.now(), scope);
     if (reply === 'refused') return this.#reject(message, RCODE.refused, query);
     if ('lookup' in reply) return reply;
-    const options = { transport, rotation, serial: this.revision % SERIAL_MODULUS };
+    const options = { transport, rotationOffset, serial: this.revision % SERIAL_MODULUS };
     const { bytes, isPartial } = this.#writer.write(message, question, edns, reply, options);
     counters.countResponse(type, reply.code);
     if (isPartial) counters.countTruncated();

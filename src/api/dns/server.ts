@@ -1,5 +1,5 @@
-// The node's side of the DNS server: supervises the DNS thread and sends it service data and access
-// rules.
+// The main thread's side of the DNS server: supervises the DNS worker thread and sends it service
+// data and access rules.
 import type { Logger } from 'pino';
 import type { Address } from '../../lib/address.ts';
 import type { Clock } from '../../ports/ports.ts';
@@ -72,7 +72,8 @@ class DnsServer implements DnsListener {
       node.onHealthChange(() => this.#sendHealth()),
       node.onGrantsChange(() => {
         const { enabled, networks } = node.registry.grants;
-        // Skip token changes: with thousands of tokens, an update for each would be expensive.
+        // Only network grants matter to DNS. An update for each change to a token would be
+        // expensive with thousands of tokens.
         if (enabled !== this.#sentGrants?.enabled || networks !== this.#sentGrants.networks)
           this.#sendAccess();
       }),
@@ -141,7 +142,7 @@ class DnsServer implements DnsListener {
         return feed.lookUp(message.lookups);
       case 'release':
         return feed.release(message.releases);
-      case 'notice':
+      case 'warning':
         this.#options.log.warn(
           { event: message.event, detail: message.detail },
           WARNING_TEXTS[message.event],
@@ -151,7 +152,10 @@ class DnsServer implements DnsListener {
 
   #restart(address: Address, error: Error | undefined): void {
     const { log, clock } = this.#options;
-    log.error({ event: 'dns_thread_ended', err: error }, 'the DNS listener is temporarily closed');
+    log.error(
+      { event: 'dns_thread_ended', err: error },
+      'the DNS thread exited; DNS is unavailable until it restarts',
+    );
     this.#cancelRestart = clock.after(RESTART_MS, () => {
       this.#start(address, (outcome) => {
         if (typeof outcome === 'number') log.info({ event: 'dns_thread_restarted' });

@@ -1,5 +1,5 @@
-// The thread's copy of the services that were queried. Updates are applied in small slices, round
-// robin, so that a large service does not delay the queries for other names.
+// The DNS thread's cache of the services that were queried. Updates are applied in small slices,
+// round robin, so that a large service does not delay the queries for other names.
 import type { Clock } from '../../ports/ports.ts';
 import { decodeEndpoint, type VirtualAddress } from '../../registry/index.ts';
 import { endpointOf, virtualEndpoint } from './endpoint.ts';
@@ -23,15 +23,15 @@ export interface CacheEntry extends Pick<LookupResult, 'exists' | 'zoneOctets'> 
    * Changes with every update, so that replies built from older data can be discarded. Unique
    * across entries. Undefined while an update is partly applied.
    */
-  stamp: number | undefined;
+  updateId: number | undefined;
   /**
-   * The node's version number for this data. When the data is replaced, the thread releases the
-   * version, so that drains waiting on it can finish.
+   * The version number that the main thread gave this data. Drains wait while a version is served,
+   * so the DNS thread releases the version when it replaces the data.
    */
   version?: number;
   /** When a DNS response last included instances from this version. */
-  listedMs: number;
-  queriedMs: number;
+  lastServedMs: number;
+  lastQueriedMs: number;
 }
 
 interface Context {
@@ -43,11 +43,11 @@ interface Context {
 /** Updates not applied yet, in order for each key. The keys are in round-robin order. */
 type JobQueue = Map<string, Iterator<void>[]>;
 
-/** How long a LookupResult is used, since the node sends no updates for it. */
+/** How long a LookupResult is cached. It is short because the main thread sends no updates. */
 const RESULT_TTL_MS = 50;
 /**
- * Limit on queries that wait for data from the node. Further queries are dropped, and their clients
- * retry.
+ * Limit on queries that wait for data from the main thread. Further queries are dropped, and their
+ * clients retry.
  */
 const MAX_WAITING = 10_000;
 const MAX_WAITING_PER_KEY = 2000;
@@ -88,7 +88,7 @@ export class ServiceCache {
   #lookups: Lookup[] = [];
   #releases: Release[] = [];
   #waitingCount = 0;
-  #lastStamp = 0;
+  #lastUpdateId = 0;
   #isScheduled = false;
 
   constructor(context: Context) {
@@ -101,8 +101,8 @@ export class ServiceCache {
     if (expiresMs !== undefined && nowMs >= expiresMs) this.#expire(key);
     const entry = this.#entries.get(key);
     if (entry === undefined) return undefined;
-    entry.queriedMs = nowMs;
-    return entry.stamp === undefined ? undefined : entry;
+    entry.lastQueriedMs = nowMs;
+    return entry.updateId === undefined ? undefined : entry;
   }
 
   /**
@@ -190,7 +190,7 @@ export class ServiceCache {
   *#applyDelta(delta: ServiceDelta): Generator<void> {
     const { key, namespace, service, instances, removedIds, version } = delta;
     const entry = this.#entries.get(key) ?? this.#add(key, { exists: true }, new EndpointSet());
-    entry.stamp = undefined;
+    entry.updateId = undefined;
     for (const id of removedIds) yield entry.endpoints.remove(id);
     const domain = this.#context.zone.instanceDomain(namespace, service);
     const bytes = Buffer.from(instances.buffer, instances.byteOffset, instances.byteLength);
@@ -202,8 +202,8 @@ export class ServiceCache {
     if (version === undefined) return;
     this.#release(entry);
     entry.version = version;
-    entry.listedMs = NEVER;
-    entry.stamp = ++this.#lastStamp;
+    entry.lastServedMs = NEVER;
+    entry.updateId = ++this.#lastUpdateId;
   }
 
   #applyResult(result: LookupResult): void {
@@ -215,7 +215,7 @@ export class ServiceCache {
     }
     const endpoints = result.virtual === undefined ? NO_ENDPOINTS : new EndpointSet();
     if (result.virtual !== undefined) endpoints.put(virtualEndpoint(result.virtual, zone));
-    this.#add(result.key, result, endpoints).stamp = ++this.#lastStamp;
+    this.#add(result.key, result, endpoints).updateId = ++this.#lastUpdateId;
     this.#expiries.set(result.key, nowMs + RESULT_TTL_MS);
   }
 
@@ -224,8 +224,8 @@ export class ServiceCache {
     fields: Omit<LookupResult, 'kind' | 'key'>,
     endpoints: EndpointSet,
   ): CacheEntry {
-    const queriedMs = this.#context.clock.now();
-    const entry = { ...fields, endpoints, stamp: undefined, listedMs: NEVER, queriedMs };
+    const lastQueriedMs = this.#context.clock.now();
+    const entry = { ...fields, endpoints, updateId: undefined, lastServedMs: NEVER, lastQueriedMs };
     this.#entries.set(key, entry);
     return entry;
   }
@@ -238,8 +238,8 @@ export class ServiceCache {
   #release(entry: CacheEntry | undefined): void {
     if (entry?.version === undefined) return;
     const nowMs = this.#context.clock.now();
-    const usedForMs = Math.max(0, entry.listedMs + ANSWER_LIFETIME_MS - nowMs);
-    this.#releases.push({ version: entry.version, usedForMs, idleMs: nowMs - entry.queriedMs });
+    const usedForMs = Math.max(0, entry.lastServedMs + ANSWER_LIFETIME_MS - nowMs);
+    this.#releases.push({ version: entry.version, usedForMs, idleMs: nowMs - entry.lastQueriedMs });
   }
 }
 

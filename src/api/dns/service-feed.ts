@@ -1,5 +1,5 @@
-// The node's side of DNS: serves the thread's lookups and sends it the changes of the services that
-// it has looked up. The work is time-sliced.
+// Runs on the main thread: serves the DNS thread's lookups and sends it the changes of the services
+// that it has looked up. The work is time-sliced.
 import { ipv4Number, isWithin } from '../../lib/ipv4.ts';
 import type { Clock } from '../../ports/ports.ts';
 import type { RegistryNode } from '../../ports/registry-node.ts';
@@ -14,8 +14,8 @@ interface Context {
   readonly send: (message: ToThread) => void;
 }
 
-/** A service that the thread has a copy of. */
-interface ServiceCopy {
+/** The state of the updates for one service that the DNS thread has cached. */
+interface Feed {
   readonly key: string;
   readonly namespace: string;
   readonly service: string;
@@ -27,7 +27,7 @@ interface ServiceCopy {
    * The number of versions sent that the thread has not released. More than one means that the
    * thread has not applied the latest version yet.
    */
-  versions: number;
+  unreleasedVersions: number;
 }
 
 /** The remaining capacity of a message. */
@@ -43,8 +43,8 @@ const BUDGET: Readonly<Budget> = { count: 2000, bytes: 2 << 20 };
 const LOOKUPS_PER_MESSAGE = 100;
 /** The overhead of a delta, charged to the budget as this many instances. */
 const DELTA_COST = 40;
-/** Limit on the services that the thread has a copy of. Beyond it, the oldest copy is dropped. */
-const MAX_COPIES = 20_000;
+/** Limit on the services that the DNS thread caches. Beyond it, the oldest is dropped. */
+const MAX_FEEDS = 20_000;
 /** A service that changes and has not been queried for this long is dropped. */
 const IDLE_MS = 60_000;
 const LENGTH_BYTES = 4;
@@ -53,15 +53,15 @@ const OCTETS = 4;
 export class ServiceFeed {
   readonly #context: Context;
   /** By `serviceKey`. */
-  readonly #copies = new Map<string, ServiceCopy>();
-  /** Copies with changes that wait for the next batch. */
-  readonly #changed = new Set<ServiceCopy>();
-  /** Copies being sent, in round-robin order. */
-  readonly #sending = new Set<ServiceCopy>();
+  readonly #feeds = new Map<string, Feed>();
+  /** Feeds with changes that wait for the next batch. */
+  readonly #changed = new Set<Feed>();
+  /** Feeds being sent, in round-robin order. */
+  readonly #sending = new Set<Feed>();
   /**
    * One hold per version sent. It makes drains wait until the thread stops serving that version.
    */
-  readonly #holds = new Map<number, { hold: DrainHold; copy: ServiceCopy }>();
+  readonly #holds = new Map<number, { hold: DrainHold; feed: Feed }>();
   #lookups: Lookup[] = [];
   #updates: Update[] = [];
   #lastVersion = 0;
@@ -78,21 +78,21 @@ export class ServiceFeed {
 
   release(releases: readonly Release[]): void {
     for (const { version, usedForMs, idleMs } of releases) {
-      const held = this.#holds.get(version);
-      if (held === undefined) continue;
+      const entry = this.#holds.get(version);
+      if (entry === undefined) continue;
       this.#holds.delete(version);
-      held.hold.release(usedForMs);
-      held.copy.versions -= 1;
-      if (idleMs >= IDLE_MS) this.#drop(held.copy);
+      entry.hold.release(usedForMs);
+      entry.feed.unreleasedVersions -= 1;
+      if (idleMs >= IDLE_MS) this.#drop(entry.feed);
     }
   }
 
   /** Called after the thread exits. Clients may still use its answers for `usedForMs`. */
   stop(usedForMs: number): void {
     this.#cancelBatch?.();
-    for (const { subscription } of this.#copies.values()) subscription.close();
+    for (const { subscription } of this.#feeds.values()) subscription.close();
     for (const { hold } of this.#holds.values()) hold.release(usedForMs);
-    for (const all of [this.#holds, this.#copies, this.#changed, this.#sending]) all.clear();
+    for (const all of [this.#holds, this.#feeds, this.#changed, this.#sending]) all.clear();
     this.#lookups = [];
     this.#updates = [];
   }
@@ -105,20 +105,20 @@ export class ServiceFeed {
     this.#cancelBatch ??= this.#context.clock.after(BATCH_MS, () => {
       this.#cancelBatch = undefined;
       // Backpressure: while the thread is behind, changes are merged here.
-      for (const copy of this.#changed) if (copy.versions <= 1) this.#sending.add(copy);
+      for (const feed of this.#changed) if (feed.unreleasedVersions <= 1) this.#sending.add(feed);
       if (this.#flush()) this.#schedule();
       if (this.#changed.size > 0) this.#scheduleBatch();
     });
   }
 
-  /** Discards the thread's copy of a service. The next query for the service reloads it. */
-  #drop(copy: ServiceCopy): void {
-    const { key, namespace, service } = copy;
-    if (this.#copies.get(serviceKey(namespace, service)) !== copy) return;
-    this.#copies.delete(serviceKey(namespace, service));
-    copy.subscription.close();
-    this.#changed.delete(copy);
-    this.#sending.delete(copy);
+  /** Removes a service from the DNS thread's cache. The next query for the service reloads it. */
+  #drop(feed: Feed): void {
+    const { key, namespace, service } = feed;
+    if (this.#feeds.get(serviceKey(namespace, service)) !== feed) return;
+    this.#feeds.delete(serviceKey(namespace, service));
+    feed.subscription.close();
+    this.#changed.delete(feed);
+    this.#sending.delete(feed);
     this.#updates.push({ kind: 'drop', key });
     this.#schedule();
   }
@@ -132,9 +132,9 @@ export class ServiceFeed {
     const { node, send } = this.#context;
     for (const lookup of this.#lookups.splice(0, LOOKUPS_PER_MESSAGE)) this.#resolve(lookup);
     const budget = { ...BUDGET };
-    for (const copy of this.#sending) {
-      this.#sending.delete(copy);
-      this.#sendDelta(copy, budget);
+    for (const feed of this.#sending) {
+      this.#sending.delete(feed);
+      this.#sendDelta(feed, budget);
       if (isSpent(budget)) break;
     }
     const updates = this.#updates;
@@ -150,45 +150,48 @@ export class ServiceFeed {
       return;
     }
     const { key, namespace, service } = lookup;
-    for (const oldest of this.#copies.values()) {
-      if (this.#copies.size < MAX_COPIES) break;
+    for (const oldest of this.#feeds.values()) {
+      if (this.#feeds.size < MAX_FEEDS) break;
       this.#drop(oldest);
     }
     const subscription = this.#context.node.watches.subscribe(
       { namespace, services: [service] },
       {
-        changed: ({ instanceId }) => this.#markChanged(copy, instanceId),
-        reset: () => this.#drop(copy),
+        changed: ({ instanceId }) => this.#markChanged(feed, instanceId),
+        reset: () => this.#drop(feed),
       },
     );
     const load = { after: undefined };
     const changedIds = new Set<string>();
-    const copy: ServiceCopy = {
+    const feed: Feed = {
       key,
       namespace,
       service,
       subscription,
       load,
       changedIds,
-      versions: 0,
+      unreleasedVersions: 0,
     };
-    this.#copies.get(serviceKey(namespace, service))?.subscription.close();
-    this.#copies.set(serviceKey(namespace, service), copy);
-    this.#sending.add(copy);
+    this.#feeds.get(serviceKey(namespace, service))?.subscription.close();
+    this.#feeds.set(serviceKey(namespace, service), feed);
+    this.#sending.add(feed);
   }
 
-  #markChanged(copy: ServiceCopy, instanceId: string): void {
-    copy.changedIds.add(instanceId);
-    this.#changed.add(copy);
+  #markChanged(feed: Feed, instanceId: string): void {
+    feed.changedIds.add(instanceId);
+    this.#changed.add(feed);
     this.#scheduleBatch();
   }
 
-  /** Pages and changes both carry current records, so their order does not matter. */
-  #sendDelta(copy: ServiceCopy, budget: Budget): void {
+  /**
+   * Sends the next page of the initial load together with the changed instances. Both carry current
+   * records, so their order does not matter.
+   */
+  #sendDelta(feed: Feed, budget: Budget): void {
     const { registry } = this.#context.node;
-    const { key, namespace, service, changedIds } = copy;
-    if (registry.countOf(namespace, service) === 0) return this.#drop(copy);
-    const records = this.#nextPage(copy, budget);
+    const { key, namespace, service, changedIds } = feed;
+    if (registry.countOf(namespace, service) === 0) return this.#drop(feed);
+    const records = this.#nextPage(feed, budget);
     const removedIds: string[] = [];
     for (const id of changedIds) {
       if (isSpent(budget)) break;
@@ -199,28 +202,28 @@ export class ServiceFeed {
       spend(budget, record);
     }
     budget.count -= DELTA_COST;
-    const isComplete = copy.load === undefined && changedIds.size === 0;
-    if (isComplete) this.#changed.delete(copy);
-    else this.#sending.add(copy);
-    const version = isComplete ? this.#holdNewVersion(copy) : undefined;
+    const isComplete = feed.load === undefined && changedIds.size === 0;
+    if (isComplete) this.#changed.delete(feed);
+    else this.#sending.add(feed);
+    const version = isComplete ? this.#holdNewVersion(feed) : undefined;
     const instances = concatRecords(records);
     this.#updates.push({ kind: 'delta', key, namespace, service, instances, removedIds, version });
   }
 
-  #nextPage(copy: ServiceCopy, budget: Budget): InstanceRecord[] {
-    const { namespace, service, load } = copy;
+  #nextPage(feed: Feed, budget: Budget): InstanceRecord[] {
+    const { namespace, service, load } = feed;
     if (load === undefined) return [];
     const selector = { ...selectAll(namespace), services: [service] };
     const { records, more } = this.#context.node.registry.list(selector, load.after, budget);
-    copy.load = more ? { after: records.at(-1) } : undefined;
+    feed.load = more ? { after: records.at(-1) } : undefined;
     for (const record of records) spend(budget, record);
     return [...records];
   }
 
   /** Allocates a version number, and makes drains wait until the thread releases it. */
-  #holdNewVersion(copy: ServiceCopy): number {
-    copy.versions += 1;
-    this.#holds.set(++this.#lastVersion, { hold: copy.subscription.hold(), copy });
+  #holdNewVersion(feed: Feed): number {
+    feed.unreleasedVersions += 1;
+    this.#holds.set(++this.#lastVersion, { hold: feed.subscription.hold(), feed });
     return this.#lastVersion;
   }
 }
@@ -255,13 +258,19 @@ function lookupResult(registry: Registry, lookup: Lookup): Result {
   }
 }
 
-/** A virtual address outlives the last instance, so its ancestor names still exist (RFC 8020). */
+/**
+ * Whether any name exists below the namespace. A virtual address outlives the service's last
+ * instance, so it keeps its ancestor names in existence (RFC 8020).
+ */
 function hasNames(registry: Registry, namespace: string): boolean {
   if (registry.virtualIps.hasAnyIn(namespace)) return true;
   return registry.names(undefined).services(namespace)[Symbol.iterator]().next().done !== true;
 }
 
-/** Reverse zones are aligned to octets: 127.64.0.0/12 spans 16 zones, from 64.127.in-addr.arpa. */
+/**
+ * Reverse zones are aligned to octets: 127.64.0.0/12 spans the 16 zones from 64.127.in-addr.arpa to
+ * 79.127.in-addr.arpa.
+ */
 function addressResult({ virtualIps: table }: Registry, octets: readonly number[]): Result {
   const address = Array.from({ length: OCTETS }, (_, index) => octets[index] ?? 0).join('.');
   const virtual = octets.length === OCTETS ? table.at(address) : undefined;

@@ -1,7 +1,7 @@
 // DNS over TCP (RFC 7766). Queries are length-prefixed, may be pipelined and are answered in order.
 import { createServer, type Server, type Socket } from 'node:net';
 import type { QueryClient } from './responder.ts';
-import { type ListenerContext, rotationOf } from './udp-socket.ts';
+import { type ListenerContext, rotationOffsetOf } from './udp-socket.ts';
 
 /**
  * Idle timeout: the next complete query must arrive within this time. It also disconnects a client
@@ -70,8 +70,8 @@ class Connection {
     const { remoteAddress: address = '', localAddress = '' } = socket;
     this.#client = {
       transport: 'tcp',
-      rotation: rotationOf(address),
-      limited: false,
+      rotationOffset: rotationOffsetOf(address),
+      isRateLimited: false,
       address,
       localAddress,
     };

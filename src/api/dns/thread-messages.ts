@@ -1,5 +1,5 @@
-// Messages between the DNS thread and the node. The thread looks up a service once and then
-// receives the instances that change.
+// Messages between the DNS thread and the main thread. The DNS thread looks up a service once and
+// then receives the instances that change.
 import type { VirtualAddress } from '../../registry/index.ts';
 import type { DnsAccess } from './client-access.ts';
 
@@ -16,9 +16,12 @@ export type FromThread =
   | { readonly kind: 'failed'; readonly reason: string }
   | { readonly kind: 'lookup'; readonly lookups: readonly Lookup[] }
   | { readonly kind: 'release'; readonly releases: readonly Release[] }
-  | { readonly kind: 'notice'; readonly event: WarningEvent; readonly detail: string };
+  | { readonly kind: 'warning'; readonly event: WarningEvent; readonly detail: string };
 
-/** The thread no longer answers from this version of a service. */
+/**
+ * Reports that the DNS thread no longer answers from this version of a service, so that drains can
+ * stop waiting for it.
+ */
 export interface Release {
   readonly version: number;
   /** Milliseconds for which a client may still use an answer that listed its instances. */
@@ -49,8 +52,8 @@ export interface ServiceDelta {
   readonly instances: Uint8Array<ArrayBuffer>;
   readonly removedIds: readonly string[];
   /**
-   * Set on the last delta of a batch, after which the thread's copy equals the service at one
-   * revision. Version numbers are unique across services.
+   * Set on the last delta of a batch, after which the DNS thread's cache equals the service at
+   * one revision. Version numbers are unique across services.
    */
   readonly version: number | undefined;
 }

@@ -1,4 +1,4 @@
-// The DNS thread. It owns the sockets, so that query load cannot delay the node's event loop.
+// The DNS thread. It owns the sockets, so that query load cannot delay the main event loop.
 import type { Server } from 'node:net';
 import type { MessagePort } from 'node:worker_threads';
 import { retryEphemeral } from '../../lib/ephemeral-port.ts';
@@ -30,7 +30,7 @@ export interface ThreadData {
 }
 
 interface ThreadEnvironment {
-  /** The channel to the node. */
+  /** The channel to the main thread. */
   readonly port: MessagePort;
   readonly clock: Clock;
   readonly listen: Listen;
@@ -38,7 +38,7 @@ interface ThreadEnvironment {
 
 const WARN_INTERVAL_MS = 60_000;
 
-/** Handles messages from the node until it receives `stop`. */
+/** Handles messages from the main thread until it receives `stop`. */
 export function serveDns(data: ThreadData, { port, clock, listen }: ThreadEnvironment): void {
   const send = (message: FromThread): void => port.postMessage(message, []);
   const zone = new Zone(data.zone);
@@ -47,7 +47,7 @@ export function serveDns(data: ThreadData, { port, clock, listen }: ThreadEnviro
   const warn = (event: WarningEvent, detail: string): void => {
     if (clock.now() < (mutedUntil.get(event) ?? 0)) return;
     mutedUntil.set(event, clock.now() + WARN_INTERVAL_MS);
-    send({ kind: 'notice', event, detail });
+    send({ kind: 'warning', event, detail });
   };
   const services = new ServiceCache({ clock, zone, send });
   const clients = new DnsClients();

@@ -49,13 +49,13 @@ export async function openUdpSocket(
   const socket = await bind(address, port, reuseAddr);
   const localAddress = isWildcard(address) ? '' : address;
   let isOpen = true;
-  const respond = (message: Buffer, sender: RemoteInfo, limited = false): void => {
+  const respond = (message: Buffer, sender: RemoteInfo, isRateLimited = false): void => {
     if (!isOpen) return;
     const { address: from } = sender;
     const client: QueryClient = {
       transport: 'udp',
-      rotation: rotationOf(from),
-      limited,
+      rotationOffset: rotationOffsetOf(from),
+      isRateLimited,
       address: from,
       localAddress,
     };
@@ -111,7 +111,7 @@ function bind(address: string, port: number, reuseAddr: boolean): Promise<Socket
  * Hashes a client's address to the offset by which its address records are rotated. Neighbouring
  * addresses get neighbouring values.
  */
-export function rotationOf(address: string): number {
+export function rotationOffsetOf(address: string): number {
   let hash = 0;
   for (let index = 0; index < address.length; index++) {
     hash = (hash * 31 + address.charCodeAt(index)) % 0x100_0000;

@@ -14,7 +14,7 @@ interface StrayQuery {
 }
 
 const SCAN_MS = 10_000;
-/** The pause after a scan, however many stray queries arrive. */
+/** The minimum time between scans, however many stray queries arrive. */
 const SCAN_PAUSE_MS = 100;
 const MAX_STRAY_QUERIES = 64;
 const MAX_INTERFACE_ADDRESSES = 256;
@@ -103,7 +103,10 @@ export class WildcardListener {
     }
   }
 
-  /** Closes the sockets of addresses that are gone. Resolves with the newly bound addresses. */
+  /**
+   * Binds a socket for each new address and closes the sockets of addresses that are gone. Resolves
+   * with the newly bound addresses.
+   */
   async #rebind(): Promise<readonly string[]> {
     const wanted = new Set([...this.#interfaceAddresses(), ...this.#learned]);
     for (const [address, socket] of this.#sockets) {

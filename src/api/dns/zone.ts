@@ -32,14 +32,17 @@ export type ParsedName =
   | (ServiceName & { readonly kind: 'instance'; readonly label: string })
   /** An empty non-terminal above the names of a namespace or of a service's instances. */
   | { readonly kind: 'parent'; readonly namespace: string; readonly service?: string }
-  /** A reverse name: its leading valid octets, and whether it has no other labels. */
+  /** A name under in-addr.arpa: its leading valid octets, and whether it has no other labels. */
   | { readonly kind: 'address'; readonly octets: readonly number[]; readonly isExact: boolean }
   /** `svc` or `addr` itself. */
   | { readonly kind: 'subzone' }
   /** The name server in the SOA and NS records. */
   | { readonly kind: 'server' }
+  /** The zone apex. */
   | { readonly kind: 'zone' }
+  /** A name in the zone that cannot exist. */
   | { readonly kind: 'unknown' }
+  /** A name outside the zone. */
   | { readonly kind: 'outside' };
 
 /** Splits a name in wire format. */

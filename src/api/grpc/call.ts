@@ -37,8 +37,8 @@ export function deadlineOf(
 }
 
 /**
- * Creates a unary method from a handler of encoded messages. With `isFramed`, the handler's response
- * already has its length prefix, which saves a copy of a cached response.
+ * Creates a unary method from a handler of encoded messages. With `isFramed`, the handler's
+ * response already has its length prefix, which saves a copy of a cached response.
  */
 export function unary(
   context: HandlerContext,

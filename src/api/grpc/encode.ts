@@ -16,7 +16,7 @@ const start = (): Writer => protobuf.Writer.create();
 /** grpc-js requires a Buffer, which is what the writer produces on Node.js. */
 const finish = (writer: Writer): Buffer => writer.finish() as Buffer;
 
-// The put functions omit default values.
+// As in proto3, the functions that write a scalar field omit its default value.
 
 /**
  * Writes a 64-bit value (revision, index, Unix time). The API's 64-bit values are all safe
@@ -44,6 +44,7 @@ function putMessage(writer: Writer, field: number, write: (message: Writer) => v
   message.ldelim();
 }
 
+/** A Holder describes the registration that had an instance id before this request. */
 const encodeHolder = encoderOf('Holder');
 
 export function encodeRegisterResponse(response: MessageOf<'RegisterResponse'>): Buffer {
@@ -58,7 +59,7 @@ export function encodeRegisterResponse(response: MessageOf<'RegisterResponse'>):
 /** Enum values of rollcall.v1.BeatFailure.Reason. */
 const FAILURE_NUMBER = { unknown: 1, fenced: 2 } as const;
 
-/** `beats` are the request's beats, which the failures refer to by position. */
+/** `beats` are the heartbeats in the request, which the failures refer to by position. */
 export function encodeHeartbeatResponse(
   result: HeartbeatResult,
   beats: readonly BeatInput[],

@@ -23,7 +23,8 @@ export class HealthService {
   readonly #context: HandlerContext;
   readonly #streams: OpenStreams;
   /**
-   * One callback per open Watch, run whenever the status may have changed. Each skips duplicates.
+   * One callback per open Watch, run whenever the status may have changed. A callback sends nothing
+   * if the status is the same as before.
    */
   readonly #watches = new Set<() => void>();
   #stopping = false;

@@ -10,8 +10,8 @@ import { encodeHeartbeatResponse } from './encode.ts';
 import type { OpenStreams } from '../handlers/open-streams.ts';
 
 /**
- * Limit on in-flight request bytes per stream. A large message holds thousands of beats, so a few
- * such messages are enough to sustain throughput.
+ * Limit on in-flight request bytes per stream. A large message holds thousands of heartbeats, so a
+ * few such messages are enough to sustain throughput.
  */
 const MAX_PENDING_BYTES = 512 * 1024;
 /** Reading pauses while this many response bytes are unsent. */
@@ -19,6 +19,7 @@ const MAX_UNSENT_BYTES = 64 * 1024;
 
 /** A larger request is decoded in time slices. A smaller one never queues behind other requests. */
 const MAX_UNSLICED_BYTES = 64 * 1024;
+/** The number of failed heartbeats that are encoded in one step. */
 const STEP_FAILURES = 1024;
 
 const decodeHeartbeat = decoderOf('HeartbeatRequest');

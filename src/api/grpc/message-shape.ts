@@ -1,5 +1,5 @@
-// Decoding tables for request-decoder.ts and http/decode.ts, derived from the .proto files so that a
-// new field needs no decoding code.
+// Decoding tables for request-decoder.ts and http/decode.ts, derived from the .proto files so that
+// a new field needs no decoding code.
 import protobuf from 'protobufjs';
 import { defined } from '../../lib/assert.ts';
 import { MAX_IN_USE } from '../../lib/instances-in-use.ts';
@@ -12,8 +12,8 @@ import { readBeat } from './read-beat.ts';
 import { type Reader, BYTES, VARINT, bytesTag, fieldTag } from './wire-reader.ts';
 
 /** Scalar kinds and their default values. `revision` is a uint64, `time` an int64. */
-const ABSENT_VALUE = { text: '', uint32: 0, enum: 0, flag: false, revision: 0, time: 0 } as const;
-export type ValueKind = keyof typeof ABSENT_VALUE;
+const DEFAULT_VALUES = { text: '', uint32: 0, enum: 0, flag: false, revision: 0, time: 0 } as const;
+export type ValueKind = keyof typeof DEFAULT_VALUES;
 
 /** Empty defaults shared by all messages. The decoder replaces them before adding elements. */
 const EMPTY_LIST: readonly unknown[] = [];
@@ -27,11 +27,11 @@ export interface FieldShape {
    * Field name in the .proto file, used in errors. '' inside a map entry, where errors name the
    * map.
    */
-  readonly label: string;
-  /** For a map, the entry message with `key` and `value`. */
+  readonly protoName: string;
+  /** The scalar kind or message type. For a map, it is the entry message with `key` and `value`. */
   readonly value: ValueKind | MessageShape;
-  /** For an enum, its numbers by name. */
-  readonly numbers: Readonly<Record<string, number>> | undefined;
+  /** For an enum, its numeric values by name. */
+  readonly enumValues: Readonly<Record<string, number>> | undefined;
   /** `packed`: a repeated numeric field in packed encoding. */
   readonly cardinality: 'one' | 'list' | 'packed' | 'map';
   /** Maximum number of elements in a request. */
@@ -42,7 +42,7 @@ export interface FieldShape {
    */
   readonly slack: number;
   /** Default value if the field is absent. */
-  readonly absent: unknown;
+  readonly defaultValue: unknown;
 }
 
 type FastRead = (reader: Reader, end: number) => object | undefined;
@@ -51,22 +51,22 @@ type FastRead = (reader: Reader, end: number) => object | undefined;
 const FAST_PATHS: Readonly<Record<string, FastRead>> = { Beat: readBeat };
 
 export interface MessageShape {
-  /** For a oneof member, its field name. */
+  /** If this message is a member of a oneof, the name of its field in that oneof. */
   readonly kind: string | undefined;
   /**
    * Fast path; returns undefined to fall back to the general decoder. Used only for list elements,
    * because it cannot merge repeated occurrences of a singular message field, as protobuf requires.
    */
-  readonly read: FastRead | undefined;
+  readonly fastRead: FastRead | undefined;
   /**
    * Indexed by tag (field number and wire type), so a field with the wrong wire type is treated as
    * an unknown field.
    */
-  readonly byKey: readonly (FieldShape | undefined)[];
+  readonly byTag: readonly (FieldShape | undefined)[];
   readonly fields: readonly FieldShape[];
   readonly repeated: readonly FieldShape[];
   /** The message with all fields at their defaults. */
-  readonly absent: Readonly<Record<string, unknown>>;
+  readonly defaultValue: Readonly<Record<string, unknown>>;
 }
 
 /** The limit of every repeated request field: a configured limit, or a number fixed by the API. */
@@ -126,15 +126,19 @@ function typeShape(type: protobuf.Type, kind?: string): MessageShape {
   return messageShape(fields, kind, FAST_PATHS[type.name]);
 }
 
-function messageShape(fields: readonly FieldShape[], kind?: string, read?: FastRead): MessageShape {
-  const absent = fields.map((field): [string, unknown] => [field.name, field.absent]);
+function messageShape(
+  fields: readonly FieldShape[],
+  kind?: string,
+  fastRead?: FastRead,
+): MessageShape {
+  const defaults = fields.map((field): [string, unknown] => [field.name, field.defaultValue]);
   return {
     kind,
-    read,
-    byKey: indexByTag(fields),
+    fastRead,
+    byTag: indexByTag(fields),
     fields,
     repeated: fields.filter(({ cardinality }) => cardinality !== 'one'),
-    absent: Object.fromEntries(kind === undefined ? absent : [['kind', kind], ...absent]),
+    defaultValue: Object.fromEntries(kind === undefined ? defaults : [['kind', kind], ...defaults]),
   };
 }
 
@@ -142,28 +146,28 @@ export const wireTypeOf = (value: FieldShape['value']): number =>
   typeof value === 'string' && value !== 'text' ? VARINT : BYTES;
 
 function indexByTag(fields: readonly FieldShape[]): readonly (FieldShape | undefined)[] {
-  const keys = new Map<number, FieldShape>();
+  const byTag = new Map<number, FieldShape>();
   for (const field of fields) {
     const { number, value, cardinality } = field;
     const wireType = wireTypeOf(value);
-    keys.set(fieldTag(number, wireType), field);
+    byTag.set(fieldTag(number, wireType), field);
     if (wireType === VARINT && cardinality === 'list') {
-      keys.set(bytesTag(number), { ...field, cardinality: 'packed' });
+      byTag.set(bytesTag(number), { ...field, cardinality: 'packed' });
     }
   }
-  return Array.from({ length: Math.max(0, ...keys.keys()) + 1 }, (_, key) => keys.get(key));
+  return Array.from({ length: Math.max(0, ...byTag.keys()) + 1 }, (_, tag) => byTag.get(tag));
 }
 
 function fieldShape(field: protobuf.Field, message: string): FieldShape {
-  const { name: label, id, partOf, resolvedType } = field;
-  const path = `${message}.${label}`;
+  const { name: protoName, id, partOf, resolvedType } = field;
+  const path = `${message}.${protoName}`;
   const name = partOf
     ? defined(ONEOFS[`${message}.${partOf.name}`], `ONEOFS must list the oneof of ${path}`)
-    : protobuf.util.camelCase(label);
+    : protobuf.util.camelCase(protoName);
   const value = valueTypeOf(field, path);
-  const numbers = resolvedType instanceof protobuf.Enum ? resolvedType.values : undefined;
-  const single = { ...singular(id, name, label, value), numbers };
-  if (field.type === 'ReadOptions') return { ...single, absent: defaultRead };
+  const enumValues = resolvedType instanceof protobuf.Enum ? resolvedType.values : undefined;
+  const single = { ...singular(id, name, protoName, value), enumValues };
+  if (field.type === 'ReadOptions') return { ...single, defaultValue: defaultRead };
   if (!field.repeated && !field.map) return single;
   const limit = defined(LIMITS[path], `no entry in LIMITS for ${path}`);
   if (field.map) {
@@ -174,11 +178,11 @@ function fieldShape(field: protobuf.Field, message: string): FieldShape {
       cardinality: 'map',
       limit,
       slack: DUPLICATE_SLACK,
-      absent: EMPTY_MAP,
+      defaultValue: EMPTY_MAP,
     };
   }
   const slack = typeof value === 'object' ? 1 : DUPLICATE_SLACK;
-  return { ...single, cardinality: 'list', limit, slack, absent: EMPTY_LIST };
+  return { ...single, cardinality: 'list', limit, slack, defaultValue: EMPTY_LIST };
 }
 
 function valueTypeOf(field: protobuf.Field, path: string): FieldShape['value'] {
@@ -191,19 +195,19 @@ function valueTypeOf(field: protobuf.Field, path: string): FieldShape['value'] {
 function singular(
   number: number,
   name: string,
-  label: string,
+  protoName: string,
   value: FieldShape['value'],
 ): FieldShape {
-  const absent = typeof value === 'object' ? undefined : ABSENT_VALUE[value];
+  const defaultValue = typeof value === 'object' ? undefined : DEFAULT_VALUES[value];
   return {
     number,
     name,
-    label,
+    protoName,
     value,
-    numbers: undefined,
+    enumValues: undefined,
     cardinality: 'one',
     limit: 1,
     slack: 1,
-    absent,
+    defaultValue,
   };
 }

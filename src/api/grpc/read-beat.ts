@@ -1,5 +1,5 @@
-// Hand-written decoder for rollcall.v1.Beat. Heartbeats are most of a node's traffic, and the
-// general decoder takes twice as long.
+// Hand-written decoder for rollcall.v1.Beat, one instance's heartbeat. Heartbeats are most of a
+// node's traffic, and the general decoder takes twice as long.
 import { revision } from '../../lib/ids.ts';
 import type { BeatInput } from '../validation/request-types.ts';
 import {
@@ -25,11 +25,11 @@ export function readBeat(reader: Reader, end: number): BeatInput | undefined {
       reader.pos = start;
       return undefined;
     }
-    const key = reader.uint32();
-    if (key === bytesTag(1)) beat.namespace = readText(reader, 'namespace');
-    else if (key === bytesTag(2)) beat.instanceId = readText(reader, 'instance_id');
-    else if (key === varintTag(3)) beat.generation = readRevision(reader);
-    else reader.skipType(key & 7);
+    const tag = reader.uint32();
+    if (tag === bytesTag(1)) beat.namespace = readText(reader, 'namespace');
+    else if (tag === bytesTag(2)) beat.instanceId = readText(reader, 'instance_id');
+    else if (tag === varintTag(3)) beat.generation = readRevision(reader);
+    else reader.skipType(tag & 7);
   }
   if (reader.pos !== end)
     throw new MalformedMessageError('a field extends past the end of its Beat message');

@@ -37,7 +37,7 @@ async function buildMethods(): Promise<ReadonlyMap<string, ServedMethod>> {
       }
     },
   };
-  // Wait twice, because the first wait may end in the loop iteration that loaded this module.
+  // Yield twice: the first setImmediate may fire in the loop iteration that loaded this module.
   await nextIteration();
   await nextIteration();
   const fileDescriptorProtos = [publicSchema().root, errorDetailTypes.root].flatMap(describeFiles);

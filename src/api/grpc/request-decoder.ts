@@ -25,6 +25,7 @@ import {
   readTime,
 } from './wire-reader.ts';
 
+/** A message that is being decoded. */
 type Draft = Record<string, unknown>;
 type Elements = unknown[] | Map<unknown, unknown>;
 /** Discarded elements (over the limit, or duplicate keys), counted by field number. */
@@ -32,11 +33,11 @@ type Discards = number[];
 
 /**
  * Maximum fields decoded or skipped without yielding: per request, or per step of a sliced one.
- * Any message of 64 KiB is within it; one of 4 MiB can hold two million.
+ * A message of 64 KiB cannot exceed this, but one of 4 MiB could have two million fields.
  */
 const MAX_FIELDS = 32_768;
 const STEP_BYTES = 16 * 1024;
-/** Approximate number of instances in STEP_BYTES. */
+/** The cost of a step for the time slicer: about the number of instances in STEP_BYTES. */
 const STEP_COST = 64;
 
 /** State shared by all nesting levels of a request. */
@@ -54,7 +55,9 @@ export function decoderOf<Name extends keyof Protos>(
     try {
       const reader = protobuf.Reader.create(bytes);
       const decoding = { limits, fieldsLeft: MAX_FIELDS };
-      return readMessage(reader, reader.len, shape, decoding, { ...shape.absent }) as InputOf<Name>;
+      return readMessage(reader, reader.len, shape, decoding, {
+        ...shape.defaultValue,
+      }) as InputOf<Name>;
     } catch (cause) {
       throw requestError(cause);
     }
@@ -68,7 +71,7 @@ export function slicedDecoderOf<Name extends keyof Protos>(
   const shape = messageShapeOf(message);
   return function* (bytes, limits) {
     const reader = protobuf.Reader.create(bytes);
-    const draft: Draft = { ...shape.absent };
+    const draft: Draft = { ...shape.defaultValue };
     const discards: Discards = [];
     try {
       while (reader.pos < reader.len) {
@@ -95,7 +98,7 @@ function requestError(cause: unknown): RegistryError {
   return new RegistryError('invalidArgument', message, { field: 'request', cause });
 }
 
-/** `draft`: the fields from earlier occurrences of this message. */
+/** Decodes into `draft`, which has the defaults or the fields of an earlier occurrence. */
 function readMessage(
   reader: Reader,
   end: number,
@@ -125,23 +128,23 @@ function readFields(
       checkOverflow(shape, draft, discards ?? [], decoding.limits, true);
       throw tooManyFields();
     }
-    const key = reader.uint32();
-    const field = shape.byKey[key];
+    const tag = reader.uint32();
+    const field = shape.byTag[tag];
     if (field === undefined) {
-      reader.skipType(key & 7);
+      reader.skipType(tag & 7);
     } else if (field.cardinality !== 'one') {
-      const { number, name, absent } = field;
-      if (draft[name] === absent) draft[name] = field.cardinality === 'map' ? new Map() : [];
+      const { number, name, defaultValue } = field;
+      if (draft[name] === defaultValue) draft[name] = field.cardinality === 'map' ? new Map() : [];
       const before = discards?.[number] ?? 0;
       const now = readRepeated(reader, field, decoding, draft[name] as Elements, before);
       if (now > before) (discards ??= [])[number] = now;
     } else if (typeof field.value === 'string') {
-      draft[field.name] = readScalar(reader, field.value, field.label);
+      draft[field.name] = readScalar(reader, field.value, field.protoName);
     } else {
       // The default value is shared, so nothing may be merged into it.
       const previous =
-        draft[field.name] === field.absent ? undefined : (draft[field.name] as Draft);
-      draft[field.name] = readEmbedded(reader, field.value, decoding, field.label, previous);
+        draft[field.name] === field.defaultValue ? undefined : (draft[field.name] as Draft);
+      draft[field.name] = readEmbedded(reader, field.value, decoding, field.protoName, previous);
     }
   }
   return discards;
@@ -154,7 +157,8 @@ const sizeOf = (elements: Elements): number =>
   Array.isArray(elements) ? elements.length : elements.size;
 
 /**
- * Reads one element or one packed run. Takes the discard count in `discards` and returns the new count.
+ * Reads one element, or all elements of a packed field. `discards` is the number of elements
+ * discarded so far; returns the new number.
  */
 function readRepeated(
   reader: Reader,
@@ -163,7 +167,7 @@ function readRepeated(
   elements: Elements,
   discards: number,
 ): number {
-  const { cardinality, value, label } = field;
+  const { cardinality, value, protoName } = field;
   const capacity = capacityOf(field, decoding.limits);
   let count = sizeOf(elements) + discards;
   // Every value takes at least one byte, so the loop runs once for an unpacked field.
@@ -175,43 +179,43 @@ function readRepeated(
     if (count > capacity) {
       reader.skipType(wireTypeOf(value));
     } else if (typeof value === 'string') {
-      (elements as unknown[]).push(readScalar(reader, value, label));
+      (elements as unknown[]).push(readScalar(reader, value, protoName));
     } else if (Array.isArray(elements)) {
-      elements.push(readEmbedded(reader, value, decoding, label, undefined, elements.length));
+      elements.push(readEmbedded(reader, value, decoding, protoName, undefined, elements.length));
     } else {
-      readEntry(reader, value, decoding, label, elements);
+      readEntry(reader, value, decoding, protoName, elements);
     }
   }
   return count - sizeOf(elements);
 }
 
-/** Reads a map entry of two scalar fields. `label` is the map's name. */
+/** Reads a map entry of two scalar fields. `protoName` is the map's name. */
 function readEntry(
   reader: Reader,
-  { byKey, absent }: MessageShape,
+  { byTag, defaultValue }: MessageShape,
   decoding: DecodeState,
-  label: string,
+  protoName: string,
   elements: Map<unknown, unknown>,
 ): void {
   const end = endOfValue(reader);
-  let { key, value } = absent;
+  let { key, value } = defaultValue;
   while (reader.pos < end) {
     if (--decoding.fieldsLeft < 0) throw tooManyFields();
-    const wireKey = reader.uint32();
-    const field = byKey[wireKey];
-    if (field === undefined) reader.skipType(wireKey & 7);
-    else if (field.name === 'key') key = readScalar(reader, field.value as ValueKind, label);
-    else value = readScalar(reader, field.value as ValueKind, label);
+    const tag = reader.uint32();
+    const field = byTag[tag];
+    if (field === undefined) reader.skipType(tag & 7);
+    else if (field.name === 'key') key = readScalar(reader, field.value as ValueKind, protoName);
+    else value = readScalar(reader, field.value as ValueKind, protoName);
   }
   if (reader.pos !== end)
     throw new MalformedMessageError('a field extends past the end of its message');
   elements.set(key, value);
 }
 
-function readScalar(reader: Reader, kind: ValueKind, label: string): string | number | boolean {
+function readScalar(reader: Reader, kind: ValueKind, protoName: string): string | number | boolean {
   switch (kind) {
     case 'text':
-      return readText(reader, label);
+      return readText(reader, protoName);
     case 'uint32':
       return reader.uint32();
     case 'enum':
@@ -233,7 +237,7 @@ function readEmbedded(
   reader: Reader,
   shape: MessageShape,
   decoding: DecodeState,
-  label: string,
+  protoName: string,
   previous?: Draft,
   position?: number,
 ): object {
@@ -241,12 +245,12 @@ function readEmbedded(
     previous !== undefined && (shape.kind === undefined || previous['kind'] === shape.kind);
   try {
     const end = endOfValue(reader);
-    const decoded = position === undefined ? undefined : shape.read?.(reader, end);
+    const decoded = position === undefined ? undefined : shape.fastRead?.(reader, end);
     if (decoded !== undefined) return decoded;
-    return readMessage(reader, end, shape, decoding, merges ? previous : { ...shape.absent });
+    return readMessage(reader, end, shape, decoding, merges ? previous : { ...shape.defaultValue });
   } catch (error) {
     if (error instanceof FieldError) {
-      error.path.unshift(position === undefined ? label : `${label}[${position}]`);
+      error.path.unshift(position === undefined ? protoName : `${protoName}[${position}]`);
     }
     throw error;
   }
@@ -281,7 +285,7 @@ function overflowError(
   limits: ApiLimits,
   isPartial: boolean,
 ): FieldError {
-  const noun = field.label === 'metadata' ? 'pairs' : field.label;
+  const noun = field.protoName === 'metadata' ? 'pairs' : field.protoName;
   const problem = `${isPartial ? 'at least ' : ''}${count} ${noun}`;
-  return new FieldError(field.label, problem, limitOf(field, limits));
+  return new FieldError(field.protoName, problem, limitOf(field, limits));
 }

@@ -126,7 +126,6 @@ class WatchStream {
   /** Ends the stream with an error. A property because it is passed as a callback. */
   readonly #fail = (error: unknown): void => {
     if (this.#state.kind === 'closed') return;
-    // The client did not close the stream, so it is expected to resume elsewhere.
     this.#close('broken');
     failCall(this.#services.context, this.#call, error);
   };
@@ -136,7 +135,10 @@ class WatchStream {
     this.#call.fail(failure);
   }
 
-  /** `broken`: the client did not choose to end the stream, so it is expected to resume. */
+  /**
+   * `broken` means that the client did not choose to end the stream. It may then keep using its
+   * last state until it resumes the watch.
+   */
   #close(cause?: 'broken'): void {
     const previous = this.#state;
     if (previous.kind === 'closed') return;

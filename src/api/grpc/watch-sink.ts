@@ -10,7 +10,7 @@ import type { WatchSink } from '../../ports/watch-hub.ts';
  * buffer is empty.
  */
 const MAX_PENDING_BYTES = 128 * 1024;
-/** High-water mark in messages: a lagging watcher is better served by one merged message. */
+/** High-water mark in messages. A paused cursor merges further changes into one message. */
 const MAX_PENDING_MESSAGES = 16;
 
 export interface WatchSinkOptions {

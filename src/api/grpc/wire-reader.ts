@@ -1,5 +1,5 @@
-// Readers for protobuf wire values. They are strict, because invalid text would otherwise be passed
-// on to every client that lists it.
+// Readers for protobuf wire values. They reject invalid UTF-8, which would otherwise be stored and
+// sent to every client that lists the instance.
 import { isUtf8 } from 'node:buffer';
 import protobuf from 'protobufjs/minimal.js';
 import { type Revision, revision } from '../../lib/ids.ts';
@@ -25,10 +25,10 @@ export class FieldError extends Error {
   readonly path: string[];
   readonly limit: number | undefined;
 
-  /** With an empty `label`, the enclosing message supplies the name. */
-  constructor(label: string, problem: string, limit?: number) {
+  /** With an empty `protoName`, the enclosing message supplies the name. */
+  constructor(protoName: string, problem: string, limit?: number) {
     super(problem);
-    this.path = label === '' ? [] : [label];
+    this.path = protoName === '' ? [] : [protoName];
     this.limit = limit;
   }
 }
@@ -45,14 +45,14 @@ export function endOfValue(reader: Reader): number {
 const REPLACEMENT_CHARACTER = '\ufffd';
 
 /** The reader must be backed by a Buffer. */
-export function readText(reader: Reader, label: string): string {
+export function readText(reader: Reader, protoName: string): string {
   const end = endOfValue(reader);
   const from = reader.pos;
   const bytes = reader.buf as Buffer;
   const text = bytes.toString('utf8', from, end);
   reader.pos = end;
   if (text.includes(REPLACEMENT_CHARACTER) && !isUtf8(bytes.subarray(from, end))) {
-    throw new FieldError(label, 'is not valid UTF-8');
+    throw new FieldError(protoName, 'is not valid UTF-8');
   }
   return text;
 }

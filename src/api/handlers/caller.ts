@@ -25,6 +25,7 @@ export interface Secrets {
   bootstrapSecret(): Promise<string>;
 }
 
+/** The client of one call, before authentication, with the call's deadline and cancellation. */
 export interface Caller {
   /** The credentials that the client presented. */
   readonly credentials: Credentials;

@@ -33,9 +33,10 @@ import type { CallContext, Caller } from './caller.ts';
 import { readOptions } from './lists.ts';
 
 type Response = MessageOf<'DefinitionResponse'>;
-type Defined = Extract<ApplyResult, { readonly kind: 'definitionWritten' }>;
+/** The result of a successful put or delete. */
+type Written = Extract<ApplyResult, { readonly kind: 'definitionWritten' }>;
 
-/** At 16 KiB each, a page stays below the message size limit. */
+/** A definition has at most 16 KiB, so a full page stays below the default message limit. */
 const MAX_PAGE_SIZE = 100;
 
 export async function putDefinition(
@@ -51,7 +52,8 @@ export async function putDefinition(
   if (ifAbsent && ifVersion !== 0) {
     throw invalidArgument('if_absent', 'cannot be combined with definition.version');
   }
-  // A write must not fail in a read: that would report an earlier attempt as not applied.
+  // Only a dry run waits for a read. If a real write failed in a read, the error would tell the
+  // client that nothing was applied, although an earlier attempt may have been.
   const principal = dryRun
     ? (await authorizeRead(context, readOptions(parseCurrentRead(defaultRead), caller), caller))
         .principal
@@ -80,7 +82,7 @@ export async function putDefinition(
     unixTimeMs: Math.floor(clock.unixNow()),
   };
   const { revision, version, status } = dryRun
-    ? accepted(node.registry.definitions.preview(command, author), principal, limits)
+    ? throwIfRejected(node.registry.definitions.preview(command, author), principal, limits)
     : await write(context, command, requestId, caller);
   return response(revision, { definition, version }, status);
 }
@@ -172,18 +174,17 @@ async function write(
   command: PutDefinition | DeleteDefinition,
   requestId: string,
   caller: Caller,
-): Promise<Defined> {
+): Promise<Written> {
   const { result, principal } = await submitAsClient(
     context,
     { command, requestId },
     caller,
     (options) => context.node.writes.execute(command, options),
   );
-  return accepted(result, principal, context.limits);
+  return throwIfRejected(result, principal, context.limits);
 }
 
-/** Throws if the result is a rejection. */
-function accepted(result: ApplyResult, principal: Principal, limits: ApiLimits): Defined {
+function throwIfRejected(result: ApplyResult, principal: Principal, limits: ApiLimits): Written {
   if (result.kind === 'definitionWritten') return result;
   if (result.kind === 'denied' || result.kind === 'unknownCaller')
     throw accessDenied(result, principal);
@@ -192,7 +193,8 @@ function accepted(result: ApplyResult, principal: Principal, limits: ApiLimits):
   if (result.kind !== 'definitionRejected')
     throw new Error(`unexpected result of a write: ${result.kind}`);
   const { why, version } = result;
-  const current = version === 0 ? 'there is no such definition' : `the current one is ${version}`;
+  const current =
+    version === 0 ? 'there is no such definition' : `the current version is ${version}`;
   const messages = {
     exists: 'name: the service already has a definition',
     version: `version: does not match: ${current}`,

@@ -27,6 +27,7 @@ export async function explain(
   const namespace = parseNamespace('namespace', input.namespace, limits.labelBytes);
   // Syntax is not validated: an invalid name matches nothing, and the response suggests similar
   // names.
+  // The id of a copy is its original's id plus `@SERVICE`.
   const suffixBytes = isCopyId(instanceId) ? 1 + MAX_LABEL_BYTES : 0;
   checkText('instance_id', instanceId, limits.instanceIdBytes + suffixBytes);
   checkText('service_name', serviceName, limits.labelBytes);

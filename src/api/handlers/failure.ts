@@ -34,7 +34,7 @@ export interface Failure {
   readonly retryAfterMs?: number;
 }
 
-/** The status and reason of each error code. `behind`: this node lags the cluster. */
+/** The status and reason of each error code. `behind` means that this node lags the cluster. */
 const STATUS_BY_CODE = {
   invalidArgument: ['invalid_argument'],
   notFound: ['not_found'],

@@ -14,7 +14,7 @@ import type { InputOf } from '../validation/request-types.ts';
 import { parseGrantName } from '../validation/grant.ts';
 import { parsePageSize } from '../validation/request.ts';
 
-/** Size allowance for an entry, excluding its rules. */
+/** Bytes reserved in a response for each entry, excluding its rules. */
 const ENTRY_BYTES = 4096;
 
 export async function grantHistory(

@@ -28,8 +28,8 @@ export async function listGrants(
   const read = { ...staleRead(), consistency: 'linearizable', ...caller.withoutSignal } as const;
   const { principal } = await authorizeRead(context, read, caller);
   const { grants: table, revision } = node.registry;
-  const own = principal.grant;
-  const visible = mayOperate(principal) ? table.all() : own === undefined ? [] : [own];
+  const ownGrant = principal.grant;
+  const visible = mayOperate(principal) ? table.all() : ownGrant === undefined ? [] : [ownGrant];
   // Names are ASCII, so string comparison matches the list order.
   const remaining = visible.filter(({ name }) => name > after);
   const page = remaining.slice(0, limit);
@@ -37,15 +37,16 @@ export async function listGrants(
   const last = grants.at(-1);
   const hasMore = last !== undefined && grants.length < remaining.length;
   return {
+    // The API's name for "access control is enabled".
     closed: table.enabled,
     grants: grants.map(grantMessage),
     nextPageToken: hasMore ? encodePageToken(tokenScope, { revision, position: [last.name] }) : '',
-    caller: own?.name ?? '',
-    own: own && grantMessage(own),
+    caller: ownGrant?.name ?? '',
+    own: ownGrant && grantMessage(ownGrant),
   };
 }
 
-/** Size allowance for a grant's numeric fields and string framing. */
+/** Bytes reserved in a response for a grant's numeric fields, protobuf tags and lengths. */
 const OVERHEAD_BYTES = 64;
 
 const bytesOf = (grant: Grant): number => {

@@ -1,5 +1,5 @@
-// The handler for batched heartbeats. Rejected beats are reported in the response; only a failure
-// of the whole batch is an error.
+// The handler for batched heartbeats. A beat is one instance's heartbeat. Rejected beats are
+// reported in the response; only a failure of the whole batch is an error.
 import type { Revision } from '../../lib/ids.ts';
 import { runSteps, type Steps } from '../../lib/time-slicing.ts';
 import { maskTokens } from '../../lib/token-text.ts';
@@ -42,7 +42,8 @@ export async function heartbeat(
     return node.heartbeat(batch, caller.withoutSignal);
   };
   let result = await send(principal);
-  // An unauthorized client gets `unknown` for every beat, so any other result proves authorization.
+  // The leader reports every beat of an unauthorized client as `unknown`. In that case this node's
+  // grants may be stale, so authenticate again, and resend if the client has a different grant.
   if (valid.length > 0 && areAllUnknown(result, valid.length)) {
     const current = await principalAsOf(context, caller, result.revision);
     if (hasNewGrant(current, principal)) result = await send(current);

@@ -24,7 +24,7 @@ interface Entry<Page> {
  */
 export type FinishBuild<Page> = (page: Page | undefined) => void;
 
-/** Covers the key, the subscription and the last response's metadata. */
+/** Estimated memory for an entry's bookkeeping: its subscription and response metadata. */
 const ENTRY_OVERHEAD_BYTES = 1024;
 /** One list may use up to this fraction of the cache. */
 const MAX_ENTRY_SHARE = 1 / 8;

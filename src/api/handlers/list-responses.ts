@@ -25,7 +25,7 @@ interface CachedList {
   /** The encoded items. */
   readonly items: Buffer;
   readonly allUnhealthy: boolean;
-  /** The last response built from this list, reused at the same revision. */
+  /** The last response built from this list. It is reused while the revision is the same. */
   response?: ListResponse & { readonly format: ListFormat };
 }
 
@@ -40,7 +40,8 @@ export class ListResponses {
 
   /**
    * Returns the encoded page, from the cache if possible. Call it in the event loop iteration that
-   * fixed the list's revision. `encodeItems` must not depend on the format.
+   * fixed the list's revision. `encodeItems` must not depend on the format, because all formats
+   * share the cached items.
    */
   encode<T>(
     list: AuthorizedList<T>,

@@ -35,9 +35,9 @@ import {
   staleRead,
 } from '../validation/request.ts';
 
-/** The age_ms of a page whose revision is no longer current. */
+/** The uint32 maximum, reported as the age_ms of a page whose revision is no longer current. */
 const UNKNOWN_AGE_MS = 4_294_967_295;
-/** Size allowance for a page's revision, age, next page token and `all_unhealthy` flag. */
+/** Bytes reserved for a page's revision, age, next page token and `all_unhealthy` flag. */
 const PAGE_META_BYTES = 2048;
 /** Size of one item's tag and length prefix. */
 const ITEM_PREFIX_BYTES = 5;
@@ -84,6 +84,7 @@ interface PageSlice<T> {
 
 /** A paginated query, independent of the principal. Page tokens are bound to it. */
 interface Pagination<T> {
+  /** A hash of the query, which page tokens carry. */
   readonly digest: () => Uint8Array;
   /** The number of strings in a page token's position: 2 for services, 3 for instances. */
   readonly positionParts: 2 | 3;
@@ -93,10 +94,10 @@ interface Pagination<T> {
 
 /** One kind of list: its scope, and how to read a page of it. */
 interface Listing<T> {
-  /** May depend on registry state, so use it in the event loop iteration in which it was read. */
+  /** The key may depend on registry state, so it is valid only in the current loop iteration. */
   readonly cacheKey: string;
   readonly scope: AuthorizedList<T>['scope'];
-  /** The items that follow `after`. */
+  /** Reads the page of items that follow the position `after`. */
   readonly slice: (
     after: readonly string[] | undefined,
     pinned: PinnedRevision,
@@ -208,16 +209,17 @@ function tokenScopeOf(
   return { clusterUuid: node.status().clusterUuid, selectorDigest: digest() };
 }
 
+/** Health check credentials are redacted outside `unredacted`; undefined means no redaction. */
 function instanceListing(
   context: CallContext,
   selector: Selector,
   pageSize: number,
-  secrets: View | undefined,
+  unredacted: View | undefined,
 ): Listing<InstanceRecord> {
   const { registry } = context.node;
   const limit = { count: pageSize, bytes: pageCapacity(context, pageSize) };
   return {
-    cacheKey: `instances ${pageSize} [${secrets?.key ?? '*'}] ${canonicalSelector(selector)}`,
+    cacheKey: `instances ${pageSize} [${unredacted?.key ?? '*'}] ${canonicalSelector(selector)}`,
     scope: selector,
     *slice(after, pinned) {
       const [namespace = '', serviceName = '', instanceId = ''] = after ?? [];
@@ -226,9 +228,9 @@ function instanceListing(
       const { records, more } = yield* queries.list(selector, position, limit);
       const hasHealthy = records.some(({ status }) => status === 'healthy');
       const allUnhealthy = !hasHealthy && (yield* queries.allUnhealthy(selector));
-      if (secrets === undefined) return { items: records, more, allUnhealthy };
+      if (unredacted === undefined) return { items: records, more, allUnhealthy };
       // Check the size again: the redaction placeholder may be longer than the value it replaces.
-      const redacted = yield* mapInSteps(records, (record) => redact(record, secrets));
+      const redacted = yield* mapInSteps(records, (record) => redact(record, unredacted));
       const sizes = redacted.map(({ encoded }) => encoded.length);
       const items = redacted.slice(0, countFitting(sizes, limit.bytes));
       return { items, more: more || items.length < records.length, allUnhealthy };

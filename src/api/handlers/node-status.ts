@@ -12,10 +12,13 @@ export interface StatusContext extends CallContext {
   readonly version: string;
 }
 
-/** `withheld` names the hidden fields, so that a client does not mistake their defaults for data. */
+/** `withheld` names the hidden fields, so that clients do not mistake their defaults for data. */
 export type VisibleStatus = MessageOf<'StatusResponse', number | null>;
 
-/** The registry-wide figures. `held` describes the removals that the expiry brake delays. */
+/**
+ * The registry-wide figures. `held` describes the removals that the expiry brake delays, and
+ * `command_level_awaits` lists what keeps the cluster from raising its command level.
+ */
 const GLOBAL_FIELDS = [
   'state_hash',
   'instances',

@@ -1,6 +1,5 @@
-// Pins a revision for reading: from the in-memory ring buffer if it is recent enough, otherwise
-// from the journal. An error for a revision that is no longer kept names the oldest readable
-// revision.
+// Pins a revision, so that it can be read while later writes are applied. The past state comes from
+// the in-memory ring buffer if the revision is recent enough, and otherwise from the journal.
 import type { Revision } from '../../lib/ids.ts';
 import { RegistryError } from '../../lib/registry-error.ts';
 import type { ReadOptions } from '../../ports/registry-node.ts';

@@ -11,7 +11,7 @@ const MAX_FORMATS = 1024;
 
 const formats = new WeakMap<WatchFormat, Map<string, WatchFormat>>();
 
-/** Wraps `base` to redact secrets outside `scope`. */
+/** Wraps `base` to redact the health check credentials of services outside `scope`. */
 export function redactingFormat(base: WatchFormat, scope: View | undefined): WatchFormat {
   if (scope === undefined) return base;
   const byScope = formats.get(base) ?? new Map<string, WatchFormat>();

@@ -41,8 +41,8 @@ export async function register(
 }
 
 /**
- * A heartbeat that carries the full record. Registers the instance if its id is unused, and updates
- * it only if `ifGeneration` is current.
+ * Handles an HTTP heartbeat that carries the full instance. Registers the instance if its id is
+ * unused, and updates it only if `ifGeneration` is current.
  */
 export async function reregister(
   context: CallContext,
@@ -108,7 +108,7 @@ class UnknownInstanceError extends RegistryError {
   }
 }
 
-/** Resolves with a result of kind `kind`. Any other result becomes an error. */
+/** Submits the command. Resolves if the result has the expected `kind`, and otherwise rejects. */
 async function write<Kind extends ApplyResult['kind']>(
   context: CallContext,
   command: CommandBody,

@@ -12,7 +12,10 @@ import { parseCurrentRead, parseSelector, staleRead } from '../validation/reques
 import { checkCount, checkReadableId } from '../validation/text.ts';
 import { reauthorizeStream } from '../auth/stream-reauthorization.ts';
 
-/** Validates the acknowledgement in a watch message. Returns the arguments of `acknowledge`. */
+/**
+ * Validates the acknowledgement in a watch message, and returns the arguments for
+ * `WatchCursor.acknowledge`. A partial acknowledgement lists instances that the client still uses.
+ */
 export function parseAcknowledgement(
   { acknowledge, partial }: WatchInput,
   limits: ApiLimits,

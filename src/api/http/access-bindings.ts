@@ -72,7 +72,7 @@ export const accessBindings: Bindings = {
         name: [readName, 'Name of the principal.'],
         ...permissionFields(context),
         proof: [oneOf(PROOFS), 'How the principal authenticates. Default: token.'],
-        networks: [readRules, 'Address ranges for proof network, such as 10.0.0.0/8.'],
+        networks: [readRules, 'Address ranges, such as 10.0.0.0/8, if proof is "network".'],
         secret: [
           readText,
           'Random text of 32 to 128 bytes from which the token is derived, so that a retry with the same Idempotency-Key returns the same token.',

@@ -34,7 +34,7 @@ export interface Call<Query, Body> {
   /** The Idempotency-Key header; '' if absent. */
   readonly requestId: string;
   readonly caller: Caller;
-  /** The path has no /v1 prefix, so lists are returned as bare arrays, without an envelope. */
+  /** True if the path has no /v1 prefix. Lists are then plain JSON arrays, without an envelope. */
   readonly bareLists: boolean;
   readonly request: IncomingMessage;
   readonly response: ServerResponse;
@@ -63,9 +63,9 @@ export interface Route<Query = unknown, Body = unknown> {
   readonly responseType: string | MessageSchema;
   /** Milliseconds to add to the router's `timeoutMs`. */
   extraTimeoutMs?(this: void, query: Query, body: Body): number;
-  /** The response is an endless stream, so the route does not support HEAD. */
+  /** Set if the response is an endless stream. Such a route does not support HEAD. */
   readonly streams?: true;
-  /** The route requires no authentication. */
+  /** Set if the route requires no authentication. */
   readonly isPublic?: true;
   /** Resolves with undefined if the handler writes the response itself. */
   handle(this: void, call: Call<Query, Body>): Promise<RouteResponse | undefined>;

@@ -10,7 +10,7 @@ import { findUp } from '../../lib/find-up.ts';
 export interface ConsoleFile {
   readonly type: string;
   readonly body: Buffer;
-  /** Undefined where compressing does not help. */
+  /** The compressed body, or undefined if compression does not make it smaller. */
   readonly gzip: Buffer | undefined;
   /** The SHA-256 of the body, in base64. */
   readonly digest: string;

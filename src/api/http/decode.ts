@@ -24,9 +24,9 @@ export function converterOf<Name extends keyof Protos>(message: Name): Converter
 }
 
 function* convert(shape: MessageShape, fields: object): Steps<object> {
-  const input = { ...shape.absent };
+  const input = { ...shape.defaultValue };
   for (const field of shape.fields) {
-    const value = (fields as Readonly<Record<string, unknown>>)[field.label];
+    const value = (fields as Readonly<Record<string, unknown>>)[field.protoName];
     if (value === undefined || value === null) continue;
     if (field.cardinality === 'one') input[field.name] = convertValue(field, value);
     else if (field.cardinality === 'map') input[field.name] = new Map(Object.entries(value));
@@ -36,13 +36,13 @@ function* convert(shape: MessageShape, fields: object): Steps<object> {
   return input;
 }
 
-function convertValue({ value: type, numbers }: FieldShape, value: unknown): unknown {
+function convertValue({ value: type, enumValues }: FieldShape, value: unknown): unknown {
   if (typeof type === 'object') return runSteps(convert(type, value as object));
   if (type === 'text' || type === 'flag') return value;
-  return numbers?.[value as string] ?? Number(value);
+  return enumValues?.[value as string] ?? Number(value);
 }
 
-/** `fromQuery` is the namespace from the query string. */
+/** Applies the namespace from the query string, `fromQuery`, to an instance from the body. */
 export const withNamespace = (
   instance: Protos['Instance'],
   fromQuery: string | undefined,

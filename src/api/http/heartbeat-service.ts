@@ -26,7 +26,7 @@ interface HeartbeatBody {
   readonly namespace: string | undefined;
 }
 
-/** The fields of a Beat. A body with any other field is an instance record. */
+/** The fields of a plain heartbeat. A body with any other field is an instance record. */
 const BEAT_FIELDS = new Set(['instance_id', 'namespace', 'generation']);
 
 const heartbeatBody = customSchema<HeartbeatBody>(

@@ -38,7 +38,7 @@ export const instanceBody: Schema<InstanceDefinition> = customSchema(
   'An instance.',
 );
 
-/** The elements are read incrementally by `readBatchItem`. */
+/** Leaves the instances unparsed, so that `readBatchItem` can parse them in time slices. */
 export const batchBody: Schema<readonly RawValue[]> = customSchema(
   rawInstances,
   { type: 'array', items: { ...INSTANCE_SCHEMA, required: REQUIRED } },
@@ -66,7 +66,7 @@ const UNSUPPORTED_FIELDS = new Map([
   ['if_generation', 'is not a body field: use /v1/register?if_generation=…'],
 ]);
 
-/** Default values, which have no effect and are therefore accepted. */
+/** The default values of UNSUPPORTED_FIELDS. They have no effect and are therefore accepted. */
 const DEFAULTS = new Set<RawValue>([null, '', '0', 'false']);
 
 function rawInstances(raw: RawValue | undefined): readonly RawValue[] {

@@ -1,4 +1,5 @@
-// Prometheus metrics of the active mirrors. Every node reads them from the mirrors' leases.
+// Prometheus metrics of the active mirrors. Each mirror publishes its status in an instance that it
+// registers, so every node can report them.
 import { Gauge, type Registry } from 'prom-client';
 import { mirrorStatusOf } from '../../explain/mirror-note.ts';
 import { DEFAULT_NAMESPACE } from '../../lib/label.ts';

@@ -108,12 +108,12 @@ const GAUGES: readonly Row[] = [
   ['definitions', 'Service definitions', ({ metrics }) => metrics.definitions.count],
   [
     'definitions_incomplete',
-    'Service definitions that lack a copy or weight because of a limit',
+    'Service definitions that a limit keeps from copying or reweighting some instances',
     ({ metrics }) => metrics.definitions.incomplete,
   ],
   [
     'definition_members',
-    'Copied or reweighted instances, each counted once per KiB, and their limit',
+    'Instances that definitions copy or reweight, each counted once per KiB of its size, and the limit',
     ({ metrics: { definitions } }) => [
       [{ kind: 'used' }, definitions.used],
       [{ kind: 'limit' }, definitions.capacity],
@@ -122,7 +122,7 @@ const GAUGES: readonly Row[] = [
   ],
   [
     'failover_active',
-    '1 if instances of a failover service are members of the service',
+    '1 if the service has failed over to instances of another service',
     ({ metrics }) =>
       metrics.definitions.failovers.map(({ namespace, name, isActive }) => [
         { namespace, service: name },

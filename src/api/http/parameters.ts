@@ -24,7 +24,7 @@ export const readRevision = reader<Revision>(
 export const readCount = integerReader(0, 2 ** 32 - 1);
 
 export const NAMESPACE = {
-  namespace: [readName, 'Default: default.'],
+  namespace: [readName, 'The namespace. Default: "default".'],
 } as const;
 
 const CONSISTENCIES = ['LINEARIZABLE', 'BOUNDED', 'STALE'] as const;
@@ -75,7 +75,7 @@ export const GENERATION = {
 export const DRAIN = {
   drain_ms: [
     readMilliseconds,
-    'Waits up to this many milliseconds for every acknowledging watcher to apply the change.',
+    'Waits up to this many milliseconds for watchers to acknowledge that they have stopped using the instance.',
   ],
 } as const;
 

@@ -83,7 +83,8 @@ async function* targetChunks(
   do {
     const input = { selector, read: defaultRead, pageSize: 0, pageToken };
     const page = await slicer.run((await openInstanceList(context, input, caller)).read());
-    // A copy would make Prometheus scrape its original twice.
+    // When listing all services, skip the copies that service definitions make: Prometheus would
+    // scrape the same instance twice.
     const isNamed = selector.services.length > 0;
     const records = page.items.filter(({ instanceId }) => isNamed || !isCopyId(instanceId));
     if (records.length > 0) yield (await slicer.run(mapInSteps(records, targetOf))).join(',');

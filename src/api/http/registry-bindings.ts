@@ -72,7 +72,7 @@ const SET_STATUS = {
   status: [readStatus, 'starting, healthy or draining.'],
   maintenance: [
     readMaintenance,
-    'If on, the instance is out of rotation, regardless of its status.',
+    'Maintenance mode. While it is on, the instance is out of rotation, regardless of its status.',
   ],
   ...GENERATION,
   ...REASON,

@@ -1,5 +1,5 @@
-// The Fastify router of an HTTP API: path prefixes, raw bodies, the Host check, CORS, and errors for
-// requests that reach no route.
+// The Fastify router of an HTTP API: path prefixes, raw bodies, the Host check, CORS, and errors
+// for requests that reach no route.
 import type { RequestListener } from 'node:http';
 import {
   fastify,
@@ -26,8 +26,8 @@ export interface RoutingOptions extends HttpApiOptions {
   /** Each route is mounted under every prefix. `bareLists` is passed on to its handler. */
   readonly prefixes: readonly { readonly path: string; readonly bareLists: boolean }[];
   /**
-   * Removes Content-Type from `request.headers`, so that a malformed value is not rejected. It stays
-   * in `headersDistinct`.
+   * Removes Content-Type from `request.headers`, so that a malformed value is not rejected. It
+   * stays in `headersDistinct`.
    */
   readonly ignoreContentType: boolean;
   readonly routes: readonly Route[];

@@ -31,8 +31,8 @@ const METADATA_PREFIX = 'metadata.';
 export function selectorQuery<const M extends FieldSpecs>(
   others: M,
 ): Schema<Parsed<typeof SELECTOR & M>> {
-  const members = objectSchema({ ...SELECTOR, ...others });
-  return z.preprocess(gatherMetadata, members);
+  const fields = objectSchema({ ...SELECTOR, ...others });
+  return z.preprocess(gatherMetadata, fields);
 }
 
 const isMetadataParam = ([key]: readonly [string, unknown]): boolean =>

@@ -65,8 +65,8 @@ export function parseChecks(
 }
 
 /**
- * Returns a unique name for each check. Unnamed checks are named after their kind,
- * deterministically.
+ * Returns a unique name for each check. Unnamed checks are named after their kind: http, http-2 and
+ * so on.
  */
 function assignNames(
   field: string,

@@ -61,7 +61,7 @@ function parseConditions(
     const field = input.healthyOnly ? 'healthy_only' : 'statuses';
     throw invalidArgument(
       `${path}.${field}`,
-      'is not allowed, because members keep their status: omit it',
+      'is not allowed, because a definition selects instances of any status: omit it',
     );
   }
   const selector = parseSelector({ ...input, namespace }, limits, path);

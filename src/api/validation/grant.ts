@@ -13,7 +13,7 @@ import { checkCount, checkSize, checkText, rejectToken } from './text.ts';
 
 const NAME_BYTES = 128;
 const MAX_RULES = 64;
-/** Total size of `allow`: three times the size of MAX_RULES rules of maximum length. */
+/** Limit on the total size of `allow`: three times that of MAX_RULES rules of maximum length. */
 const MAX_ALLOW_BYTES = 32 * 1024;
 const MAX_NETWORKS = 16;
 const MAX_NETWORK_BYTES = 256;

@@ -88,6 +88,8 @@ function parseBody(path: string, input: InstanceInput, limits: ApiLimits): Insta
     version: input.version,
     region: input.region,
     zone: input.zone,
+    // A traffic split overrides `weight`, so an instance that was read back and is registered again
+    // has its own weight in `registered_weight`.
     weight: input.registeredWeight
       ? parseWeight(`${path}.registered_weight`, input.registeredWeight, limits)
       : parseWeight(`${path}.weight`, input.weight, limits),

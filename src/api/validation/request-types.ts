@@ -43,7 +43,7 @@ export type InputOf<Name extends keyof Protos> = Input<Protos[Name]>;
 /** Lets code that builds an input leave out fields that are rarely set. */
 type Optional<T, Name extends keyof T> = Omit<T, Name> & Partial<Pick<T, Name>>;
 
-/** Without the output-only fields, which the decoder skips. */
+/** An Instance without the output-only fields, which the decoder skips. */
 export interface InstanceInput
   extends Omit<
     InputOf<'Instance'>,

@@ -42,7 +42,7 @@ export function checkText(field: string, text: string, limit: number): void {
   rejectToken(field, text);
 }
 
-/** Rejects text of more than `limit` bytes. For fields that may hold credentials. */
+/** Rejects text of more than `limit` bytes. Unlike `checkText`, it allows access tokens. */
 export function checkSize(field: string, text: string, limit: number): void {
   // A UTF-16 code unit takes at most three bytes, so short strings need no byte count.
   if (text.length * 3 <= limit) return;
@@ -91,7 +91,10 @@ export const isInstanceId = (text: string, limit: number): boolean =>
   text !== '..' &&
   !hasToken(text);
 
-/** The id of the original, if `text` is a valid id of a copy. */
+/**
+ * If `text` is a valid id of a copy (`ID@SERVICE`, made by a service definition), returns the id of
+ * the original instance.
+ */
 function originalOf(text: string, limit: number): string | undefined {
   const copy = parseCopyId(text);
   const isValid =

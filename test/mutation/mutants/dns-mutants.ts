@@ -17,7 +17,7 @@ export const dnsMutants: readonly Mutant[] = [
     'a service change is not sent to the DNS thread',
     [services, campaign],
     'api/dns/service-feed.ts',
-    'this.#changed.add(copy);',
+    'this.#changed.add(feed);',
     '',
   ),
   dns(
@@ -45,8 +45,8 @@ export const dnsMutants: readonly Mutant[] = [
     'a drain does not wait for DNS clients',
     [tests('unit/api/dns/drains.test.ts'), campaign],
     'api/dns/service-cache.ts',
-    'Math.max(0, entry.listedMs + ANSWER_LIFETIME_MS - nowMs)',
-    'Math.max(0, Math.min(0, entry.listedMs + ANSWER_LIFETIME_MS - nowMs))',
+    'Math.max(0, entry.lastServedMs + ANSWER_LIFETIME_MS - nowMs)',
+    'Math.max(0, Math.min(0, entry.lastServedMs + ANSWER_LIFETIME_MS - nowMs))',
   ),
   dns(
     'a truncated response lacks the TC bit',

@@ -102,7 +102,7 @@ test('a dry run and a retry return the result of the put, and what is read can b
   const { definition } = await rpc(client, 'GetDefinition', { namespace, name: 'web' });
   expect(await put({ ...definition })).toMatchObject({ definition, total: 2 });
   expect((await failure(put({ ...definition, version: 7 }))).message).toContain(
-    'version: does not match: the current one is 1',
+    'version: does not match: the current version is 1',
   );
 });
 

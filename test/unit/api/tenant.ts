@@ -278,8 +278,8 @@ function resolveDns(node: RegistryNode, name: string, type: 'A' | 'SRV' | 'TXT')
   responder.serving = true;
   const client = {
     transport: 'udp',
-    rotation: 0,
-    limited: false,
+    rotationOffset: 0,
+    isRateLimited: false,
     address: '127.0.0.1',
     localAddress: '',
   } as const;
