@@ -47,14 +47,14 @@ export async function keepRegistered(
   const registered = await registrar.register(instances, stop);
   if (registered === undefined) {
     context.warn('stopped before the registry responded');
-    await registrar.leave();
+    await registrar.deregister();
     return;
   }
   onRegistered(registered);
   try {
     // If other clients take over every id, that is logged and the command succeeds. After a
     // failure, a supervisor would restart this process, which would take the ids over again.
-    await registrar.renewThenLeave(stop);
+    await registrar.renewThenDeregister(stop);
   } catch (error) {
     if (error instanceof ClientError)
       context.warn('not deregistered: the remaining instances expire by TTL');
@@ -76,9 +76,9 @@ function reportEvent(
       return log('heartbeats resumed');
     case 'registeredAgain':
       return log(`registered ${nameOf(event)} again, generation ${event.generation}`);
-    case 'taken':
+    case 'takenOver':
       return warn(`${nameOf(event)} was taken over by another client; this registration has ended`);
-    case 'left':
+    case 'deregistered':
       return log(
         event.existed ? `deregistered ${nameOf(event)}` : `${nameOf(event)} was already removed`,
       );

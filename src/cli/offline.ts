@@ -13,7 +13,10 @@ export async function runOffline<T>(work: () => Promise<T>): Promise<T> {
   }
 }
 
-/** Errors for files outside a data directory, such as backups, carry no exit code. */
+/**
+ * Uses the exit code of a storage error. Errors for files outside a data directory, such as
+ * backups, have none, and are classified here.
+ */
 function exitCodeOf(error: Error): number {
   if ('exitCode' in error) {
     const code = Number(error.exitCode);

@@ -3,7 +3,7 @@ export type { InstancesInUse } from './core/acknowledger.ts';
 export { runBounded } from './core/bounded-concurrency.ts';
 export { takeBackup } from './core/backup.ts';
 export type { ServiceCaller } from './adapters/caller.ts';
-export { isRetryable, isUnavailable } from './adapters/attempts.ts';
+export { isIdempotent, isUnavailable } from './adapters/attempts.ts';
 export type { Picked } from './balancer/picked.ts';
 export { type PolicyName, policyNames } from './balancer/policies.ts';
 export { ClientError } from './core/client-error.ts';

@@ -174,7 +174,7 @@ export class Rollcall {
           credentials: credentials as ChannelCredentials,
           options: given,
           caller,
-          hold: () => this.#api.runtime.keepAlive?.(),
+          keepAlive: () => this.#api.runtime.keepAlive?.(),
         }) as never;
       },
     };

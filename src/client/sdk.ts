@@ -85,7 +85,7 @@ const DEV_ENDPOINTS = '127.0.0.1:7400,127.0.0.1:7410,127.0.0.1:7420';
  * A random first endpoint spreads processes over the nodes. All clients in one process start with
  * the same node, so they share one connection.
  */
-const startFraction = processRuntime.random();
+const firstEndpointPosition = processRuntime.random();
 
 const TLS_OPTIONS = { ca: true, cert: true, key: true } as const;
 const OPTIONS = { endpoints: true, namespace: true, tls: true, token: true, logger: true } as const;
@@ -105,7 +105,7 @@ function connect(options: RollcallOptions = {}): Rollcall {
     tls: loadTls(options.tls, (sentence) => emit({ kind: 'certificate', sentence })),
     token: loadToken(options.token),
   });
-  client.prefer(Math.floor(startFraction * endpoints.length));
+  client.prefer(Math.floor(firstEndpointPosition * endpoints.length));
   if (client.hasCredentials) void warnBeforeExpiry(client, emit);
   return new Rollcall({ api: createRegistryApi(client), namespace, logger });
 }

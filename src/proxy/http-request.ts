@@ -1,5 +1,5 @@
 // Validates the head of a client's request and builds the head that the instance receives.
-import { isRetryable } from '../client/index.ts';
+import { isIdempotent } from '../client/index.ts';
 import { Fields, listMembers } from './http-fields.ts';
 import { MAX_HEAD_BYTES, type Message, type ParseError } from './http-parser.ts';
 
@@ -82,7 +82,7 @@ export function requestHead(request: Message, clientAddress: string): RequestHea
     contentLength,
     mayTunnel,
     expectsContinue: fields.has('expect'),
-    isIdempotent: isRetryable(method, fields.has('idempotency-key')),
+    isIdempotent: isIdempotent(method, fields.has('idempotency-key')),
     allowsReuse: hasPlainFraming && !mayTunnel,
     authenticatesConnection: /^(?:NTLM|Negotiate) /i.test(fields.get('authorization') ?? ''),
   };

@@ -188,7 +188,7 @@ function clusterFor(
   );
 }
 
-/** Accepts repeated flags and comma-separated lists. */
+/** Parses the values of --host, each of which may be a comma-separated list. */
 function parseHosts(texts: readonly string[]): readonly string[] {
   return texts
     .flatMap((text) => text.split(','))

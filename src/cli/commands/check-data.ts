@@ -49,7 +49,7 @@ function formatFinding({ part, verdict, text, advice }: Finding): string {
 const isAbsent = ({ findings }: DataCheck): boolean =>
   findings.some(({ verdict }) => verdict === 'absent');
 
-/** True if a newer version wrote part of the data and nothing is corrupt. */
+/** True if a newer version wrote part of the data (`later`) and nothing is corrupt (`damaged`). */
 const isNewer = ({ findings }: DataCheck): boolean =>
   findings.some(({ verdict }) => verdict === 'later') &&
   findings.every(({ verdict }) => verdict !== 'damaged');

@@ -50,10 +50,10 @@ async function deregister(id: string, flags: DeregisterFlags, context: CliContex
       client.deregister({ ...request, ...drain }, call),
     );
     if (flags.json === true) return context.print(jsonLine(response));
-    const done = response.existed
+    const summary = response.existed
       ? `deregistered ${printable(id)}, revision ${response.revision}`
       : `${printable(id)} was not registered`;
-    context.print(withDrainResult(done, flags, response));
+    context.print(withDrainResult(summary, flags, response));
     if (response.existed) context.warn(reregisterWarning(id, flags, context));
   });
 }

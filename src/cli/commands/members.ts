@@ -100,10 +100,10 @@ export function addTransferLeader(program: Command, context: CliContext): void {
 async function showMembers(flags: ClientFlags, context: CliContext): Promise<void> {
   await withClient(flags, context, 'read', async (client) => {
     const responses = await queryNodes(client, endpointsOf(flags, context), flags.timeoutMs);
-    const formed = responses.flatMap(({ status }) =>
+    const withMembers = responses.flatMap(({ status }) =>
       status === undefined || status.members.length === 0 ? [] : status,
     );
-    const [newest] = formed.toSorted(newestFirst);
+    const [newest] = withMembers.toSorted(newestFirst);
     if (newest === undefined) {
       const problems = responses.map((response) => response.problem).filter((text) => text !== '');
       const hasLeader = responses.some(({ status }) => (status?.leader_id ?? '') !== '');

@@ -149,8 +149,8 @@ async function run(flags: ProxyFlags, context: CliContext): Promise<void> {
         const options = { http, policy, affinity, zone, connectMs, maxConnections };
         const proxy = new Proxy({ ...options, client, runtime, emit: log.report });
         // Imported lazily: prom-client costs memory and start-up time.
-        const exporter = metricsAddr && (await import('../../proxy/metrics.ts'));
-        const metrics = exporter?.metricsServer(proxy).listen(metricsAddr).unref();
+        const metricsModule = metricsAddr && (await import('../../proxy/metrics.ts'));
+        const metrics = metricsModule?.metricsServer(proxy).listen(metricsAddr).unref();
         const ready = async (): Promise<void> => {
           await proxy.ready(stop);
           for (const reason of await missingWarnings(registry, names))
@@ -161,8 +161,8 @@ async function run(flags: ProxyFlags, context: CliContext): Promise<void> {
           if (addresses.length === 0) {
             const onOutage = (reason: string): void =>
               log.write('warn', 'registry', `the registry is unavailable, retrying: ${reason}`);
-            const all = { registry, runtime, namespace, only: names, onOutage, ready };
-            return serveAll(proxy, all, stop);
+            const serveOptions = { registry, runtime, namespace, only: names, onOutage, ready };
+            return serveAll(proxy, serveOptions, stop);
           }
           for (const [position, at] of addresses.entries()) {
             const name = names[position];
@@ -177,11 +177,11 @@ async function run(flags: ProxyFlags, context: CliContext): Promise<void> {
           await proxy.shutDown(0);
           throw error;
         }
-        const cut = await proxy.shutDown(flags.drainMs ?? (http ? HTTP_DRAIN_MS : TCP_DRAIN_MS));
+        const forced = await proxy.shutDown(flags.drainMs ?? (http ? HTTP_DRAIN_MS : TCP_DRAIN_MS));
         metrics?.close();
-        const subject = cut === 1 ? '1 connection was' : `${cut} connections were`;
-        const end = cut === 0 ? 'ended' : `ended, ${subject} closed forcibly`;
-        log.write('info', 'ended', end, { cut });
+        const subject = forced === 1 ? '1 connection was' : `${forced} connections were`;
+        const end = forced === 0 ? 'ended' : `ended, ${subject} closed forcibly`;
+        log.write('info', 'ended', end, { cut: forced });
       } finally {
         await client.close();
       }

@@ -150,6 +150,7 @@ function resultLines(recovered: Completed, dataDir: string): readonly string[] {
 }
 
 function toJson(recovered: Completed, dataDir: string, nowMs: number): object {
+  // `former` is the directory that holds the old data.
   const dirs = { data_dir: dataDir, former: recovered.archiveDir };
   if (recovered.kind === 'completed') {
     return { ...dirs, cluster_uuid: recovered.identity.clusterUuid };

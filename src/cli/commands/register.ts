@@ -3,7 +3,7 @@
 import type { Command } from 'commander';
 import { ConfigError } from '../../config/config-error.ts';
 import {
-  register as registerAtOnce,
+  register as registerOnce,
   type RegisterResult,
   type InstanceSpec,
 } from '../../client/index.ts';
@@ -19,13 +19,13 @@ import { needsNoHeartbeat, stableIds, withDefaultTtl } from '../options/instance
 import {
   addInstanceOptions,
   readInstances,
-  type DefinitionFlags,
+  type InstanceSourceFlags,
 } from '../options/instance-options.ts';
 import { jsonLine } from '../output/json-output.ts';
 import { keepRegistered } from '../keep-registered.ts';
 import { printable } from '../../lib/printable.ts';
 
-interface RegisterFlags extends ClientFlags, DefinitionFlags {
+interface RegisterFlags extends ClientFlags, InstanceSourceFlags {
   readonly keep?: true;
   readonly ifAbsent?: true;
 }
@@ -77,8 +77,7 @@ async function register(flags: RegisterFlags, context: CliContext): Promise<void
         ifAbsent,
         onRegistered,
       });
-    } else
-      onRegistered(await registerAtOnce(client, instances, newRequestId(context), { ifAbsent }));
+    } else onRegistered(await registerOnce(client, instances, newRequestId(context), { ifAbsent }));
   });
 }
 

@@ -14,14 +14,14 @@ import { withDefaultTtl } from '../options/instance-input.ts';
 import {
   addInstanceOptions,
   readInstances,
-  type DefinitionFlags,
+  type InstanceSourceFlags,
 } from '../options/instance-options.ts';
 import { ServiceLifecycle } from '../run/service.ts';
 import { Supervisor } from '../run/supervisor.ts';
 
 const EXAMPLE = 'rollcall run --service payment --port 8080 -- node server.js';
 
-interface RunFlags extends ClientFlags, DefinitionFlags {
+interface RunFlags extends ClientFlags, InstanceSourceFlags {
   readonly ifAbsent?: true;
   readonly drainMs: number;
   readonly minDrain: number;

@@ -31,8 +31,8 @@ const STATUSES = { starting: 'STARTING', healthy: 'HEALTHY', draining: 'DRAINING
 const SWITCHES = { on: 'ON', off: 'OFF' } as const;
 
 /** The choices are for help and completion only; `keywordAndId` validates the input. */
-const choice = (name: string, what: string, words: object): Argument =>
-  new Argument(name, what).choices(Object.keys(words)).argParser((text) => text);
+const choice = (name: string, help: string, words: object): Argument =>
+  new Argument(name, help).choices(Object.keys(words)).argParser((text) => text);
 
 /**
  * Accepts the keyword and the id in either order, because the two commands order them differently.
@@ -111,7 +111,7 @@ async function setStatus(
     );
     const response = await explainNotFound(client, target, pending);
     if (flags.json === true) return context.print(jsonLine(response));
-    const done = `${printable(message)}, revision ${response.revision}`;
-    context.print(withDrainResult(done, flags, response));
+    const summary = `${printable(message)}, revision ${response.revision}`;
+    context.print(withDrainResult(summary, flags, response));
   });
 }

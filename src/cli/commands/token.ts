@@ -168,16 +168,18 @@ async function bootstrapToken(flags: BootstrapFlags, context: CliContext): Promi
       const response = await client.access.bootstrap(retryKeys);
       return {
         result: response,
-        done: 'access control is on: clients without a token get only the permissions of their certificate or network',
+        message:
+          'access control is on: clients without a token get only the permissions of their certificate or network',
       };
     }
-    const proof = context.randomHex(PROOF_BYTES);
-    const result = await withSecretFile(dataDir, proof, () =>
-      client.access.bootstrap({ ...retryKeys, proof }),
+    // The node compares this value, sent as `proof`, with the file in its data directory.
+    const fileSecret = context.randomHex(FILE_SECRET_BYTES);
+    const result = await withSecretFile(dataDir, fileSecret, () =>
+      client.access.bootstrap({ ...retryKeys, proof: fileSecret }),
     );
     return {
       result,
-      done: 'access control is on, and any earlier bootstrap token is now invalid',
+      message: 'access control is on, and any earlier bootstrap token is now invalid',
     };
   });
 }
@@ -191,7 +193,7 @@ const retryFields = (context: CliContext) => ({
 interface CreatedGrant {
   readonly result: GrantResponse__Output;
   /** The success message for the user. */
-  readonly done: string;
+  readonly message: string;
 }
 
 /** Prints only the token to stdout, so that `> file` captures it. Other messages go to stderr. */
@@ -203,20 +205,21 @@ async function createAndPrint(
   const { out, json = false } = flags;
   const file = out === undefined ? undefined : openSecretFile('--out', out);
   try {
-    const { result, done } = await withClient(flags, context, 'write', send);
+    const { result, message } = await withClient(flags, context, 'write', send);
     const { token } = result;
     if (token !== '') file?.write(`${token}\n`);
     if (json) context.print(jsonLine(file === undefined ? result : { ...result, token: '' }));
     else if (token !== '' && file === undefined) context.print(token);
     const where = out === undefined ? 'shown only once' : `in ${out}`;
-    if (!json) context.warn(printable(token === '' ? done : `${done}; the token is ${where}`));
+    if (!json)
+      context.warn(printable(token === '' ? message : `${message}; the token is ${where}`));
   } finally {
     file?.close();
   }
 }
 
 /** Length of the random value that proves write access to a node's data directory. */
-const PROOF_BYTES = 32;
+const FILE_SECRET_BYTES = 32;
 const SECRET_BYTES = 32;
 
 async function createGrant(flags: CreateFlags, context: CliContext): Promise<void> {
@@ -224,10 +227,10 @@ async function createGrant(flags: CreateFlags, context: CliContext): Promise<voi
   if (certificate === true && network.length > 0) {
     throw new ConfigError('--network: cannot be combined with --certificate: create two grants');
   }
-  const proof =
+  const credential =
     certificate === true ? 'CERTIFICATE' : network.length > 0 ? ('NETWORK' as const) : 'TOKEN';
-  if (proof !== 'TOKEN' && flags.out !== undefined) {
-    throw new ConfigError(`--out: there is no token to write with --${proof.toLowerCase()}`);
+  if (credential !== 'TOKEN' && flags.out !== undefined) {
+    throw new ConfigError(`--out: there is no token to write with --${credential.toLowerCase()}`);
   }
   if ((flags.allow === undefined) === (like === undefined)) {
     const problem =
@@ -240,9 +243,9 @@ async function createGrant(flags: CreateFlags, context: CliContext): Promise<voi
     const networks = network
       .flatMap((text) => unquote(text).split(','))
       .filter((text) => text !== '');
-    const request = { name, allow, proof, networks, ...expiry } as const;
+    const request = { name, allow, proof: credential, networks, ...expiry } as const;
     const result = await client.access.create({ ...request, ...retryFields(context) });
-    return { result, done: describeGrant(result.grant) };
+    return { result, message: describeGrant(result.grant) };
   });
 }
 
@@ -297,8 +300,8 @@ async function changeGrant(
       const { grants } = await allGrants(client);
       throw new CommandFailed(notFoundText(name, grants), EXIT.failed);
     });
-    const done = printable(describeGrant(result.grant));
-    context.print(flags.json === true ? jsonLine(result) : done);
+    const message = printable(describeGrant(result.grant));
+    context.print(flags.json === true ? jsonLine(result) : message);
   });
 }
 
@@ -308,7 +311,8 @@ async function listGrants(flags: ClientFlags, context: CliContext): Promise<void
     if (flags.json === true) return context.print(jsonLine(result));
     if (result.grants.length > 0)
       context.print(grantTable(result.grants, context.runtime.unixNow()));
-    if (!result.closed) {
+    const isAccessControlOn = result.closed;
+    if (!isAccessControlOn) {
       context.warn(`access control is off: enable it with ${context.command} token bootstrap`);
     }
   });
@@ -352,8 +356,8 @@ function warnIfNoAdminLeft(
   const nowMs = context.runtime.unixNow();
   const isValid = ({ expires_at_ms: expiry }: Grant__Output): boolean =>
     expiry === '0' || Number(expiry) > nowMs;
-  const operators = before.filter((grant) => isAdmin(grant) && isValid(grant));
-  if (operators.length === 0 || operators.some(({ name }) => !revoked.includes(name))) return;
+  const admins = before.filter((grant) => isAdmin(grant) && isValid(grant));
+  if (admins.length === 0 || admins.some(({ name }) => !revoked.includes(name))) return;
   context.warn(
     `no remaining grant can create tokens: run ${context.command} token bootstrap --data-dir DIR on a node's host to create a new admin token`,
   );

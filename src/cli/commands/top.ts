@@ -64,7 +64,7 @@ async function top(flags: ReadFlags, context: CliContext): Promise<void> {
     state = next;
     draw();
   };
-  const isOnce = flags.json === true || !context.isTerminal;
+  const printsOnce = flags.json === true || !context.isTerminal;
   try {
     await withReadClient(
       flags,
@@ -75,7 +75,7 @@ async function top(flags: ReadFlags, context: CliContext): Promise<void> {
           resumeToken: '',
           consistency: readOptions(flags).consistency,
           signal: AbortSignal.any([context.interruption(), end.signal]),
-          onRefused(reason) {
+          onAuthFailure(reason) {
             [statusText, isLive] = [`not live: ${reason}`, false];
             draw();
           },
@@ -87,8 +87,8 @@ async function top(flags: ReadFlags, context: CliContext): Promise<void> {
         for await (const message of messages) {
           tracker.apply(message, context.runtime.unixNow());
           [statusText, isLive] = [`revision ${message.revision}`, true];
-          if (isOnce && tracker.isComplete) return printOnce(tracker, flags, context);
-          if (!isOnce) {
+          if (printsOnce && tracker.isComplete) return printOnce(tracker, flags, context);
+          if (!printsOnce) {
             screen ??= context.openScreen({
               key: (name, text) =>
                 update(applyKey(state, name, text, pageSize(screen ?? { rows: 0 }))),

@@ -68,7 +68,7 @@ async function follow(
         else if (!hasFailedOver) context.warn(`${reason}; resuming on ${endpoint}`);
         hasFailedOver = true;
       },
-      onRefused: (reason) => {
+      onAuthFailure: (reason) => {
         if (reason !== rejection) context.warn(`the watch was rejected, retrying: ${reason}`);
         rejection = reason;
       },

@@ -38,7 +38,7 @@ const CLIENT_NAME = 'client';
 /** Certificates are renewed only at startup, so renew them well before they expire. */
 const RENEW_BEFORE_MS = 30 * DAY_MS;
 
-/** Throws CommandFailed naming the file. */
+/** Creates the certificates that are missing or expire soon. A CommandFailed names the file. */
 export async function devCertificates(
   dataDir: string,
   names: readonly string[],

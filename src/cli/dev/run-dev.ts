@@ -71,8 +71,8 @@ export async function runDev(options: DevOptions, context: CliContext): Promise<
   });
   const finished = new AbortController();
   try {
-    const next = nextSteps(plans, options, context, certificates);
-    const announced = announceWritable(client, cluster, next, context, finished.signal);
+    const hints = nextSteps(plans, options, context, certificates);
+    const announced = announceWritable(client, cluster, hints, context, finished.signal);
     const code = await cluster.waitForExit(interruption);
     // Stop waiting for the cluster to accept writes, also if a failed node ended the run.
     finished.abort();
@@ -139,18 +139,18 @@ async function checkPorts(plan: PlannedNode): Promise<void> {
 async function announceWritable(
   client: RegistryClient,
   cluster: DevCluster,
-  next: readonly string[],
+  hints: readonly string[],
   context: CliContext,
   signal: AbortSignal,
 ): Promise<void> {
-  // No timeout: if the cluster cannot form, the nodes report that themselves.
+  // There is no timeout: if the cluster cannot form, the nodes report that themselves.
   if ((await waitUntilWritable(client, Number.POSITIVE_INFINITY, signal)) !== undefined) return;
   // A node may accept writes before all its listeners are open.
   const stopped = deferred<void>();
   signal.addEventListener('abort', () => stopped.resolve(), { once: true });
   if (!signal.aborted) await Promise.race([cluster.started, stopped.promise]);
   if (signal.aborted) return;
-  for (const line of next) context.print(line);
+  for (const line of hints) context.print(line);
 }
 
 function nextSteps(

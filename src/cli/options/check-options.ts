@@ -47,7 +47,7 @@ export function addCheckOptions(command: Command): Command {
     .option('--check-status <codes>', 'status codes that pass (default: 200-299)', collect)
     .option('--check-body <text>', 'text that the response body must contain')
     .option('--check-tls-verify', "verify the instance's certificate")
-    .option('--check-tls-ca <file>', 'verify it against the CA certificates in this file')
+    .option('--check-tls-ca <file>', "verify the instance's certificate against this CA file")
     .option('--check-tls-server-name <name>', 'name for SNI and verification (default: the host)');
 }
 

@@ -47,9 +47,9 @@ export interface ClientFlags {
    * error.
    */
   readonly anonymous?: true;
-  /** The file that defines the instances, if any. */
+  /** The file that defines the instances, if any. Error messages name it. */
   readonly file?: string;
-  /** The grant name, if given as a flag. */
+  /** The grant name, if given as --name. Error messages then name that flag. */
   readonly name?: string;
 }
 
@@ -259,8 +259,8 @@ export function parseEndpoint(sourceName: string, text: string): string {
 export type Warn = (line: string, category: 'grant-ends' | 'certificate') => void;
 
 /**
- * Runs `work` with a client, closes the client and maps its errors to exit codes. `warn` receives
- * grant and certificate warnings.
+ * Runs `work` with a client, closes the client and maps its errors to exit codes. For a `write`, an
+ * unknown outcome has its own exit code. `warn` receives grant and certificate warnings.
  */
 export async function withClient<T>(
   flags: ClientFlags,

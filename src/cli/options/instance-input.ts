@@ -40,7 +40,7 @@ export interface InstanceFlags extends CheckFlags {
 const MAX_ID_LENGTH = 128;
 const MAX_FILE_INSTANCES = 1000;
 
-/** Returns `service-host-port-8hex`. A long host is truncated to fit the id length limit. */
+/** Returns `SERVICE-HOST-PORT-` and 8 hex digits. A long host is truncated to fit the id limit. */
 export function defaultInstanceId(
   instance: Instance,
   randomHex: (bytes: number) => string,
@@ -172,8 +172,8 @@ function warnOfZeroWeights(
 
 function readFile(path: string, context: CliContext): readonly InstanceDefinition[] {
   try {
-    // An instance field next to `instances` is only a warning, because release 0.1.0 ignored all
-    // such top-level keys.
+    // An instance field at the top level, next to `instances`, causes a warning instead of an
+    // error, because release 0.1.0 ignored all such keys.
     return readInstanceDefinitions(context.readText(path), (key) => {
       const problem = 'is ignored here: set it inside an instance';
       context.warn(printable(`rollcall: warning: ${path}: ${key}: ${problem}`));

@@ -20,7 +20,8 @@ import {
   instancesFromFile,
 } from './instance-input.ts';
 
-export interface DefinitionFlags extends InstanceFlags {
+/** Instances are described either by flags or by --file. */
+export interface InstanceSourceFlags extends InstanceFlags {
   readonly file?: string;
 }
 
@@ -31,13 +32,16 @@ function parseWeight(text: string): number {
   throw new InvalidArgumentError(`It must be a whole number, 1 to 65535; ${NO_TRAFFIC_ADVICE}.`);
 }
 
-/** `host` is the help text of --host. */
-export function addInstanceOptions(command: Command, host: string): Command {
+export function addInstanceOptions(command: Command, hostHelp: string): Command {
   command
     .option('--service <name>', 'service name', normalizeName)
-    .option('--host <host>', host)
+    .option('--host <host>', hostHelp)
     .option('--port <n>', 'port of the instance', integerArg(1, 65_535))
-    .option('--id <id>', 'instance id (default: service-host-port-8hex)', normalizeName)
+    .option(
+      '--id <id>',
+      'instance id (default: SERVICE-HOST-PORT- and 8 hex digits)',
+      normalizeName,
+    )
     .addOption(
       new Option('--status <status>', 'initial status (default: healthy)')
         .choices(STATUSES)
@@ -72,7 +76,7 @@ export function addInstanceOptions(command: Command, host: string): Command {
 }
 
 export function readInstances(
-  flags: DefinitionFlags & Pick<ClientFlags, 'namespace'>,
+  flags: InstanceSourceFlags & Pick<ClientFlags, 'namespace'>,
   context: CliContext,
   idOf?: IdSource,
 ): readonly InstanceSpec[] {

@@ -6,7 +6,7 @@ import { DEFAULT_NAMESPACE } from '../../lib/label.ts';
 import { printable } from '../../lib/printable.ts';
 import type { CliContext } from '../context.ts';
 
-/** Call it when a command falls back to the default namespace. */
+/** Warns if ROLLCALL_NAMESPACE names another namespace. For commands that use the default one. */
 export function warnOfIgnoredNamespace(context: CliContext): void {
   const ignored = unquote(context.environment['ROLLCALL_NAMESPACE'] ?? '');
   if (ignored === '' || ignored === DEFAULT_NAMESPACE) return;

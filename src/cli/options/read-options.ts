@@ -7,7 +7,7 @@ import { type CliContext, CommandFailed } from '../context.ts';
 
 export interface ReadFlags extends ClientFlags {
   readonly consistency?: (typeof LEVELS)[number];
-  /** Supported for lists and single instances. */
+  /** Only `services`, `instances` and `get` have this flag. */
   readonly atRevision?: string;
 }
 

@@ -11,8 +11,8 @@ const MIN_MATCHES = 3;
  */
 export function shellGlobError(args: readonly string[], dir = '.'): ConfigError | undefined {
   const files = visibleFiles(dir);
-  const others = files.filter((name) => !args.includes(name));
-  if (files.length < MIN_MATCHES || others.length > 1) return undefined;
+  const missing = files.filter((name) => !args.includes(name));
+  if (files.length < MIN_MATCHES || missing.length > 1) return undefined;
   return new ConfigError("the shell expanded an asterisk into file names: quote it, as in '*'");
 }
 

@@ -86,8 +86,8 @@ function explainFilters(
     return `No instance of ${service} has the tag ${unknown.join(' or ')}. They have ${tagList}.`;
   }
   const inZone = zone === '' ? '' : ` in zone ${zone}`;
-  const all = tags.length === 0 ? '' : ` with the tags ${tags.join(', ')}`;
-  return inZone + all && `There is no instance of ${service}${inZone}${all}.`;
+  const withTags = tags.length === 0 ? '' : ` with the tags ${tags.join(', ')}`;
+  return inZone + withTags && `There is no instance of ${service}${inZone}${withTags}.`;
 }
 
 /** Reports the named ports that no instance has. Returns '' if all exist or the lookup fails. */

@@ -78,8 +78,8 @@ export function withFlagName(message: string, file: string | undefined): string 
   const [, checkField = '', problem = ''] = /^\[\d+\]\.(?:\w+\.)?(\w+)([ :].*)$/s.exec(rest) ?? [];
   const checkFlag = field === 'checks' ? CHECK_FLAGS[checkField] : undefined;
   if (checkFlag !== undefined) return checkFlag + problem;
-  // For `[0].http.path: …`, keep the subfield, because --check has no field names. For a repeated
-  // flag, give the position unless it is the first.
+  // A subfield without its own flag stays in the message, as in `--check: http.path: …`. For a
+  // repeated flag, the message says which occurrence is meant, unless it is the first.
   const index = Number(/^\[(\d+)\]/.exec(rest)?.[1] ?? 0);
   const which = index === 0 ? '' : ` (number ${index + 1})`;
   return flag + which + rest.replace(/^\[\d+\]/, '').replace(/^\.(?=[a-z_.]+: )/, ': ');

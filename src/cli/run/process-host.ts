@@ -50,7 +50,7 @@ async function start(
     throw spawnError(file, error as NodeJS.ErrnoException);
   }
   watchdog.guard(child.pid);
-  // `kill` also reports failure through its return value.
+  // Ignore the 'error' event of a failed `kill`: its return value reports the failure too.
   child.on('error', () => undefined);
   const tree = new ProcessTree(child.pid);
   let hasEnded = false;

@@ -66,7 +66,7 @@ function readStat(pid: string): Stat | undefined {
 export const hasSignal = (mask: number, signal: NodeJS.Signals): boolean =>
   ((mask >> (constants.signals[signal] - 1)) & 1) === 1;
 
-/** True for a shell, also while it runs a script. */
+/** True for a shell, including one that is running a script. */
 export const isShell = ({ pid }: ProcessEntry): boolean =>
   /^(?:[^\0]*\/)?(?:a|ba|da|k|mk|z)?sh\0/.test(readProcessFile(pid, 'cmdline'));
 
@@ -76,7 +76,7 @@ export const isPackageManager = ({ pid }: ProcessEntry): boolean =>
     readProcessFile(pid, 'cmdline'),
   );
 
-/** Empty if the process has just exited. */
+/** Returns '' if the process has just exited. */
 function readProcessFile(pid: number | string, name: string): string {
   try {
     return readFileSync(`/proc/${pid}/${name}`, 'latin1');

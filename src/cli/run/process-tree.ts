@@ -39,7 +39,7 @@ export class ProcessTree {
     return processes === undefined ? sendSignal(-this.#pid, 0) !== 'ESRCH' : processes.length > 0;
   }
 
-  /** Signals the program, or its orphans if it has exited. False if that is not permitted. */
+  /** Signals the program, or its orphans if it has exited. Returns false if not permitted. */
   stop(signal: NodeJS.Signals): boolean {
     this.#stopSignal = signal;
     const processes = sessionProcesses(this.#pid);
@@ -50,7 +50,7 @@ export class ProcessTree {
     const roots = this.#hasExited
       ? orphans(processes)
       : processes.filter(({ pid }) => pid === this.#pid);
-    // /proc may hide the processes of other users.
+    // /proc may hide the processes of other users, so try the program's pid even if it is unlisted.
     if (roots.length === 0 && !this.#hasExited) return sendSignal(this.#pid, signal) !== 'EPERM';
     return roots.map((root) => this.#signal(root, signal, processes)).every(Boolean);
   }
@@ -101,7 +101,8 @@ export class ProcessTree {
   #signal(target: ProcessEntry, signal: NodeJS.Signals, all: readonly ProcessEntry[]): boolean {
     this.#signalChildren(target, signal, all);
     this.#signalled.add(target.pid);
-    // A shell starts its background jobs with SIGINT and SIGQUIT ignored.
+    // A shell starts its background jobs with SIGINT and SIGQUIT ignored, so a descendant that
+    // ignores the signal gets SIGTERM instead.
     const isIgnored = target.pid !== this.#pid && hasSignal(target.ignoredSignals, signal);
     return sendSignal(target.pid, isIgnored ? 'SIGTERM' : signal) !== 'EPERM';
   }
@@ -127,6 +128,7 @@ export class ProcessTree {
   }
 }
 
+/** The processes whose parent is not among `processes`. */
 function orphans(processes: readonly ProcessEntry[]): readonly ProcessEntry[] {
   const pids = new Set(processes.map(({ pid }) => pid));
   return processes.filter(({ parentPid }) => !pids.has(parentPid));

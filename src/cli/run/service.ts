@@ -23,7 +23,7 @@ export interface ServiceOptions {
   readonly log: (line: string) => void;
 }
 
-export interface LeaveOptions {
+export interface DeregisterOptions {
   /** Maximum time to wait for watchers to stop using the instance, in milliseconds. Default 0. */
   readonly drainMs?: number;
   /**
@@ -69,8 +69,8 @@ export class ServiceLifecycle {
   }
 
   /**
-   * Registers and sends heartbeats until `leave`. Calls `onRejected` if the registry permanently
-   * rejects the registration.
+   * Registers and sends heartbeats until `deregister`. Calls `onRejected` if the registry
+   * permanently rejects the registration.
    */
   start(onRejected: (error: ClientError) => void): void {
     this.#running = this.#keepRegistered().catch((error: unknown) => {
@@ -80,7 +80,12 @@ export class ServiceLifecycle {
   }
 
   /** Deregisters any instances that may be registered, and logs the outcome. */
-  async leave({ drainMs = 0, minDrainMs = 0, cancel, reason = '' }: LeaveOptions): Promise<void> {
+  async deregister({
+    drainMs = 0,
+    minDrainMs = 0,
+    cancel,
+    reason = '',
+  }: DeregisterOptions): Promise<void> {
     const { log, context } = this.#options;
     this.#stop.abort();
     await this.#running;
@@ -97,11 +102,11 @@ export class ServiceLifecycle {
     try {
       const wait = drainMs > 0 ? { drainMs } : {};
       const common = { reason, signal, timeoutMs: DEREGISTER_TIMEOUT_MS, onDeregistered };
-      await this.#registrar.leave({ ...common, ...wait });
+      await this.#registrar.deregister({ ...common, ...wait });
       this.#mayBeRegistered = false;
     } catch (error) {
       if (!(error instanceof ClientError)) throw error;
-      // While the program is running, another attempt will follow.
+      // Log only the final attempt. Any other is repeated when the program has exited.
       if (cancel === undefined) log(`not deregistered, it will expire by TTL: ${error.message}`);
     } finally {
       done.abort();
@@ -167,9 +172,9 @@ export class ServiceLifecycle {
         return log('heartbeats resumed');
       case 'registeredAgain':
         return log(`registered ${describe(event.instance)} again`);
-      case 'taken':
+      case 'takenOver':
         return log(`${idOf(event)} was taken over by another client`);
-      case 'left': {
+      case 'deregistered': {
         const done = event.existed
           ? `deregistered ${idOf(event)}`
           : `${idOf(event)} was already removed`;

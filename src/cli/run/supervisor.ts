@@ -73,7 +73,7 @@ export class Supervisor {
     this.#ended.abort();
     this.#skipDrain.abort();
     await this.#shutdown;
-    await this.#service.leave({ reason: exitReason(exitCode) });
+    await this.#service.deregister({ reason: exitReason(exitCode) });
     if (rejection !== undefined) throw rejection;
     return exitCode;
   }
@@ -92,7 +92,7 @@ export class Supervisor {
   async #drainAndStop(received: HandledSignal | undefined, reason: string): Promise<void> {
     const { drainMs, minDrainMs } = this.#options;
     const cancel = this.#skipDrain.signal;
-    await this.#service.leave({ drainMs, minDrainMs, cancel, reason });
+    await this.#service.deregister({ drainMs, minDrainMs, cancel, reason });
     if (!cancel.aborted) await this.#stop(received);
   }
 

@@ -22,7 +22,7 @@ export interface Event {
   /** `service/instance_id`. */
   readonly name: string;
   /** The status change and its reason, such as `healthy > gone (ttl_expired)`. */
-  readonly what: string;
+  readonly description: string;
 }
 
 const MAX_EVENTS = 50;
@@ -64,7 +64,7 @@ export class InstanceTracker {
       events.unshift({
         atMs: nowMs,
         name,
-        what: from === to ? `${to}${why}` : `${from} > ${to}${why}`,
+        description: from === to ? `${to}${why}` : `${from} > ${to}${why}`,
       });
     }
     if (this.#isComplete) this.events = [...events, ...this.events].slice(0, MAX_EVENTS);

@@ -6,6 +6,7 @@ import { instanceAddress } from '../options/instance-input.ts';
 import { truncateLine, formatTable } from '../output/table.ts';
 import { type InstanceTracker, type ServiceRow, STATES, stateOf } from './instance-tracker.ts';
 
+/** The sort orders. `trouble` puts the least healthy rows first. */
 const SORTS = ['name', 'trouble', 'size'] as const;
 
 export interface TopState {
@@ -33,7 +34,9 @@ export function applyKey(
   text: string,
   page: number,
 ): TopState | undefined {
-  const moved = { up: -1, k: -1, down: 1, j: 1, pageup: -page, pagedown: page, space: page }[name];
+  const scrollBy = { up: -1, k: -1, down: 1, j: 1, pageup: -page, pagedown: page, space: page }[
+    name
+  ];
   if (state.isTyping && (name.length <= 1 || name === 'space')) return appendFilter(state, text);
   switch (name) {
     case 'backspace':
@@ -52,7 +55,9 @@ export function applyKey(
       return { ...state, mode: state.mode === 'services' ? 'instances' : 'services', firstRow: 0 };
   }
   if (text === '/') return { ...state, isTyping: true };
-  return moved === undefined ? state : { ...state, firstRow: Math.max(0, state.firstRow + moved) };
+  return scrollBy === undefined
+    ? state
+    : { ...state, firstRow: Math.max(0, state.firstRow + scrollBy) };
 }
 
 const appendFilter = (state: TopState, text: string): TopState => ({
@@ -98,9 +103,9 @@ export function renderFrame(
     (name) => `${found.filter((one) => stateOf(one) === name).length} ${name}`,
   );
   const filter = state.isTyping || state.filter !== '' ? `  filter: ${state.filter}` : '';
-  const eventLines = tracker.events.slice(0, EVENT_ROWS).map(({ atMs, name, what }) => {
+  const eventLines = tracker.events.slice(0, EVENT_ROWS).map(({ atMs, name, description }) => {
     const time = new Date(atMs).toLocaleTimeString('en', { hour12: false });
-    return clip(`${time}  ${name}  ${what}`);
+    return clip(`${time}  ${name}  ${description}`);
   });
   const blank = Array<string>(Math.max(0, page - rows.length)).fill('');
   return [

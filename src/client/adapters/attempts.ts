@@ -22,9 +22,9 @@ const IDEMPOTENT_METHODS = new Set(['GET', 'HEAD', 'OPTIONS', 'PUT', 'DELETE']);
 /** True if the status suggests retrying on another instance. */
 export const isUnavailable = (status: number): boolean => UNAVAILABLE_STATUSES.has(status);
 
-/** True if the request is idempotent. `hasKey`: it has an Idempotency-Key header. */
-export const isRetryable = (method: string, hasKey: boolean): boolean =>
-  IDEMPOTENT_METHODS.has(method) || hasKey;
+/** True if the method is idempotent or the request has an Idempotency-Key header. */
+export const isIdempotent = (method: string, hasIdempotencyKey: boolean): boolean =>
+  IDEMPOTENT_METHODS.has(method) || hasIdempotencyKey;
 
 /** The attempts of one request, within the retry limits and the retry budget. */
 export class Attempts {
@@ -51,8 +51,8 @@ export class Attempts {
   }
 
   /**
-   * Picks an instance for a retry; undefined if none is allowed. Unsent requests do not count
-   * against the retry budget.
+   * Picks another instance for a retry; undefined if there is none or no retry is allowed.
+   * Retrying a request that was never sent does not use the retry budget.
    */
   another(wasSent: boolean): Picked | undefined {
     const { picker, budget, now, key, maxUnsent = MAX_RETRIES } = this.#parts;

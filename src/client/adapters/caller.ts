@@ -41,6 +41,7 @@ export class ServiceCaller {
     return this.#picker;
   }
 
+  /** Summarizes the instances and why some receive no traffic, in one line. */
   explain(): string {
     return this.#parts.view.explain(this.#picker?.remarks);
   }
@@ -66,23 +67,23 @@ export class ServiceCaller {
     return affinity === undefined ? undefined : affinityKey(affinity, header);
   }
 
-  /** Throws NoInstanceError. */
+  /** Picks an instance for one request. Throws NoInstanceError if none is available. */
   pick(key?: string): Picked {
     const picked = this.picker.pick(undefined, key);
     if (picked !== undefined) return picked;
     throw new NoInstanceError(this.#parts.view.name, this.explain());
   }
 
-  /** Like `pick`, but first waits for the registry's first response. */
+  /** Like `pick`, but waits up to 5 s if the registry has not sent the instance list yet. */
   async first(signal?: AbortSignal, key?: string): Promise<Picked> {
     const picked = this.picker.pick(undefined, key);
     if (picked !== undefined) return picked;
     const { view, runtime } = this.#parts;
     if (view.freshness.revision !== '') return this.pick(key);
     const stop = new AbortController();
-    const given = signal === undefined ? [] : [signal];
+    const signals = signal === undefined ? [stop.signal] : [stop.signal, signal];
     const timeout = runtime.sleep(FIRST_RESPONSE_MS, stop.signal);
-    const firstResponse = view.ready({ min: 0, signal: AbortSignal.any([stop.signal, ...given]) });
+    const firstResponse = view.ready({ min: 0, signal: AbortSignal.any(signals) });
     try {
       await Promise.race([firstResponse, timeout]);
     } catch {
@@ -94,7 +95,10 @@ export class ServiceCaller {
     return this.pick(key);
   }
 
-  /** Starts tracking one request. `maxUnsent` limits retries while it has not been sent. */
+  /**
+   * Starts tracking the attempts of one request. `maxUnsent` limits the retries while the request
+   * has not been sent.
+   */
   tries(maxUnsent?: number, key?: string): Attempts {
     const { picker } = this;
     const now = (): number => this.#parts.runtime.now();
@@ -109,7 +113,7 @@ export class ServiceCaller {
       protocol,
       attempts: this.tries(undefined, key),
       now: () => runtime.now(),
-      first: (signal: AbortSignal | undefined) => this.first(signal, key),
+      pickFirst: (signal: AbortSignal | undefined) => this.first(signal, key),
     };
     return serviceFetch(parts, input, init);
   }

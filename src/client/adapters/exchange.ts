@@ -27,16 +27,17 @@ export interface ExchangeParts {
   readonly headers: Headers;
   /** The dispatcher that the application passed to `fetch`, if any. */
   readonly dispatcher: Dispatcher | undefined;
-  /** The instance for a redirect within the service. */
-  readonly redirected: (previous: Picked) => Picked | undefined;
-  /** Picks another instance for an unsent request; undefined if it must fail. */
+  /** Picks the instance for a redirect within the service. */
+  readonly pickForRedirect: (previous: Picked) => Picked | undefined;
+  /** Picks another instance for an unsent request; undefined if no retry is possible. */
   readonly pickAnother: () => Picked | undefined;
 }
 
+/** The dispatcher of one call of the built-in `fetch`, including the redirects that it follows. */
 export class Exchange implements Dispatcher {
   readonly #parts: ExchangeParts;
   #picked: Picked;
-  /** True once dispatched: from then on, the outcome counts for the instance. */
+  /** True once fetch has called `dispatch`. From then on, this object reports the outcome. */
   isDispatched = false;
   /** True if the instance may have started processing the request. */
   wasSent = false;
@@ -49,13 +50,13 @@ export class Exchange implements Dispatcher {
   }
 
   dispatch(request: Request, handler: FetchHandler): boolean {
-    const { protocol, service, dispatcher, redirected } = this.#parts;
+    const { protocol, service, dispatcher, pickForRedirect } = this.#parts;
     const isRedirect = this.isDispatched;
     this.isDispatched = true;
     if (originOf(request) !== `${protocol}://${service}`) {
       return (dispatcher ?? globalDispatcher(handler)).dispatch(request, handler);
     }
-    if (isRedirect) this.#picked = redirected(this.#picked) ?? this.#picked;
+    if (isRedirect) this.#picked = pickForRedirect(this.#picked) ?? this.#picked;
     return this.#send(request, handler);
   }
 
@@ -120,7 +121,7 @@ export class Exchange implements Dispatcher {
 const originOf = ({ origin }: Request): string =>
   typeof origin === 'string' ? origin : origin.origin;
 
-/** Header names are case-insensitive. */
+/** The `defaults` that are not in `given`. Names are compared case-insensitively. */
 function missingHeaders(given: Headers, defaults: Headers): Headers {
   if (Object.keys(defaults).length === 0) return defaults;
   const names = new Set(Object.keys(given).map((name) => name.toLowerCase()));

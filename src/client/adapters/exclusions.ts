@@ -14,9 +14,9 @@ export const exclusionReason = ({ instance: { id, status }, why }: Exclusion): R
   sentence: `${id} gets no traffic from this client: ${why}.`,
 });
 
-/** Describes an open breaker. A `pauseMs` of 0 means that a probe is allowed now. */
-export function breakerReason(pauseMs: number): string {
-  const seconds = Math.ceil(pauseMs / 1000);
+/** Describes an open circuit breaker. A cooldown of 0 means that a probe is allowed now. */
+export function breakerReason(cooldownLeftMs: number): string {
+  const seconds = Math.ceil(cooldownLeftMs / 1000);
   const when = seconds === 0 ? 'with the next request' : `in ${seconds} s`;
   return `its circuit breaker is open, and the next attempt is ${when}`;
 }

@@ -46,9 +46,9 @@ export const observeHandler = (handler: FetchHandler, observer: Observer): Fetch
     : new LegacyWrapper(handler, observer);
 
 /**
- * True if the whole body arrived despite a socket error. While a slow reader has paused undici on
- * the last chunk, undici reports it as an error if the server closes the idle connection, which a
- * draining server does.
+ * True if the whole body arrived despite a socket error. A draining server closes its idle
+ * connections. If that happens while a slow reader has paused undici on the last chunk, undici
+ * reports an error although the response is complete.
  */
 function isBodyComplete(error: unknown, headers: unknown, bodyBytes: number): boolean {
   if (bodyBytes === 0 || Reflect.get(Object(error), 'code') !== 'UND_ERR_SOCKET') return false;

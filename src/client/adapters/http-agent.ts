@@ -55,7 +55,7 @@ export class ServiceAgent extends Agent {
   }
 
   override keepSocketAlive(socket: Socket): boolean {
-    // Returns whether to keep the socket, although its type declares no result.
+    // The base method returns whether to keep the socket, although its type declares no result.
     const isKept: unknown = super.keepSocketAlive(socket);
     if (this.#timeoutMs === undefined) socket.setTimeout(IDLE_TIMEOUT_MS);
     return isKept !== false;
@@ -96,7 +96,7 @@ async function pickUnlessDestroyed(request: ClientRequest, caller: ServiceCaller
     return destroy.call(request, error);
   };
   try {
-    // Headers may still be set after `http.request` has returned.
+    // Wait a microtask: the affinity header may be set just after `http.request` has returned.
     if (caller.hasAffinity) await Promise.resolve();
     const key = caller.keyOf((name) => [request.getHeader(name) ?? []].flat().join('; '));
     return await caller.first(stop.signal, key);

@@ -20,7 +20,7 @@ export interface CallEvent {
 /** What one call accumulates across its attempts. */
 export interface CallProgress {
   /** The instances tried so far, in order. */
-  readonly asked: Instance[];
+  readonly tried: Instance[];
   /** The trace context propagation headers. */
   readonly headers: Readonly<Record<string, string>>;
 }
@@ -36,8 +36,8 @@ type OpenTelemetry = typeof import('@opentelemetry/api');
 
 const callChannel = channel('rollcall:client:call');
 /**
- * Detects the application's own fetch instrumentation, which appends headers. Duplicate trace
- * headers would be invalid.
+ * Has subscribers if the application instruments fetch itself. That instrumentation appends trace
+ * headers, so the SDK must not add them too: duplicates would be invalid.
  */
 const undiciChannel = channel('undici:request:create');
 
@@ -60,7 +60,7 @@ export async function instrumentCall(call: Call, send: Send): Promise<Response> 
   }
   const api = otel;
   const sendTraced: Send = api === undefined ? send : (state) => withSpan(api, call, state, send);
-  const progress = { asked: [], headers: {} };
+  const progress = { tried: [], headers: {} };
   return callChannel.hasSubscribers
     ? withCallEvent(call, progress, sendTraced)
     : sendTraced(progress);
@@ -68,10 +68,11 @@ export async function instrumentCall(call: Call, send: Send): Promise<Response> 
 
 async function withCallEvent(call: Call, progress: CallProgress, send: Send): Promise<Response> {
   const { service, method, now } = call;
-  const { asked } = progress;
+  const { tried } = progress;
   const startedAtMs = now();
   const publish = (status: number | undefined, error: unknown): void => {
-    const event: CallEvent = { service, method, asked, status, error, tookMs: now() - startedAtMs };
+    const tookMs = now() - startedAtMs;
+    const event: CallEvent = { service, method, asked: tried, status, error, tookMs };
     callChannel.publish(event);
   };
   try {
@@ -90,7 +91,7 @@ const MIN_ERROR_STATUS = 400;
 async function withSpan(
   { trace, context, propagation, SpanKind, SpanStatusCode }: OpenTelemetry,
   { service, method }: Call,
-  { asked }: CallProgress,
+  { tried }: CallProgress,
   send: Send,
 ): Promise<Response> {
   const hasHttpSpan = undiciChannel.hasSubscribers;
@@ -106,7 +107,7 @@ async function withSpan(
     span.setStatus({ code: SpanStatusCode.ERROR, ...(message === undefined ? {} : { message }) });
   };
   try {
-    const response = await context.with(spanContext, () => send({ asked, headers }));
+    const response = await context.with(spanContext, () => send({ tried, headers }));
     span.setAttribute('http.response.status_code', response.status);
     if (response.status >= MIN_ERROR_STATUS) failed(String(response.status));
     return response;
@@ -115,13 +116,13 @@ async function withSpan(
     else failed('_OTHER', String(error));
     throw error;
   } finally {
-    const last = asked.at(-1);
+    const last = tried.at(-1);
     if (last !== undefined) {
       span.setAttribute('rollcall.instance_id', last.id);
       span.setAttribute('network.peer.address', last.host);
       span.setAttribute('network.peer.port', last.port);
     }
-    if (asked.length > 1) span.setAttribute('http.request.resend_count', asked.length - 1);
+    if (tried.length > 1) span.setAttribute('http.request.resend_count', tried.length - 1);
     span.end();
   }
 }

@@ -122,7 +122,7 @@ export class PendingCall implements ChannelCall {
     this.#release();
   }
 
-  /** Asynchronous, so that the application has the call object first. */
+  /** Emits on the next tick, so that the application receives the call object before its status. */
   #emitStatus(end: StatusObject): void {
     process.nextTick(() => this.#listener?.onReceiveStatus(end));
   }

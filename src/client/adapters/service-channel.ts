@@ -27,7 +27,7 @@ export interface ServiceChannelParts {
   readonly options: ChannelOptions;
   readonly caller: ServiceCaller;
   /** Keeps the process alive until the returned function is called. */
-  readonly hold: () => (() => void) | undefined;
+  readonly keepAlive: () => (() => void) | undefined;
 }
 
 interface Subchannel {
@@ -79,7 +79,7 @@ export class ServiceChannel implements ChannelInterface {
     if (this.#closed.signal.aborted) throw new Error('Channel has been shut down');
     const { caller } = this.#parts;
     // An affinity key is in the metadata, which is not known until the call starts.
-    const ready = caller.hasAffinity ? undefined : this.#scan().ready;
+    const ready = caller.hasAffinity ? undefined : this.#pickConnected().ready;
     if (ready !== undefined) return this.#callTo(ready, args);
     return new PendingCall({
       pick: (signal, metadata) =>
@@ -91,7 +91,7 @@ export class ServiceChannel implements ChannelInterface {
       trailers: new this.#grpc.Metadata(),
       deadline: args[1],
       closed: this.#closed.signal,
-      release: this.#parts.hold(),
+      release: this.#parts.keepAlive(),
     });
   }
 
@@ -128,12 +128,12 @@ export class ServiceChannel implements ChannelInterface {
     callback: (error?: Error) => void,
   ): void {
     const untilMs = Number(deadline);
-    const scan = (): void => {
+    const poll = (): void => {
       if (this.getConnectivityState(false) !== current) return callback();
       if (Date.now() >= untilMs) return callback(new Error('Deadline passed without state change'));
-      setTimeout(scan, POLL_MS);
+      setTimeout(poll, POLL_MS);
     };
-    scan();
+    poll();
   }
 
   getChannelzRef(): ReturnType<ChannelInterface['getChannelzRef']> {
@@ -142,10 +142,10 @@ export class ServiceChannel implements ChannelInterface {
   }
 
   /**
-   * Prefers a connected instance, so that calls neither wait for a handshake nor fail on a server
-   * that is gone.
+   * Picks instances until one is connected, so that calls neither wait for a handshake nor fail on
+   * a server that is gone.
    */
-  #scan(key?: string): ConnectivityScan {
+  #pickConnected(key?: string): ConnectivityScan {
     const tried = new Set<string>();
     const connecting: Connecting[] = [];
     for (;;) {
@@ -174,7 +174,7 @@ export class ServiceChannel implements ChannelInterface {
   async #firstReady(signal: AbortSignal, key: string | undefined): Promise<Picked> {
     for (;;) {
       const fallback = await this.#parts.caller.first(signal, key);
-      const { ready, connecting } = this.#scan(key);
+      const { ready, connecting } = this.#pickConnected(key);
       if (ready === undefined && connecting.length === 0) return fallback;
       fallback.cancel();
       if (ready !== undefined) return ready;
@@ -184,9 +184,9 @@ export class ServiceChannel implements ChannelInterface {
   }
 
   #callTo(picked: Picked, [method, deadline, , parent, flags]: CallArguments): ChannelCall {
-    const sub = this.#subchannel(picked.instance);
-    const call = sub.channel.createCall(method, deadline, undefined, parent, flags);
-    sub.calls += 1;
+    const subchannel = this.#subchannel(picked.instance);
+    const call = subchannel.channel.createCall(method, deadline, undefined, parent, flags);
+    subchannel.calls += 1;
     const start = call.start.bind(call);
     call.start = (metadata, listener) =>
       start(metadata, {
@@ -197,7 +197,7 @@ export class ServiceChannel implements ChannelInterface {
         onReceiveMessage: (message) => listener.onReceiveMessage(message),
         onReceiveStatus: (end) => {
           reportStatus(picked, end);
-          sub.calls -= 1;
+          subchannel.calls -= 1;
           this.#closeUnused();
           listener.onReceiveStatus(end);
         },
@@ -216,9 +216,9 @@ export class ServiceChannel implements ChannelInterface {
       'grpc.max_reconnect_backoff_ms': MAX_BACKOFF_MS,
       ...options,
     };
-    const sub = { channel: new this.#grpc.Channel(address, credentials, merged), calls: 0 };
-    this.#subchannels.set(address, sub);
-    return sub;
+    const subchannel = { channel: new this.#grpc.Channel(address, credentials, merged), calls: 0 };
+    this.#subchannels.set(address, subchannel);
+    return subchannel;
   }
 
   /** Closes the channels of removed instances after their last call. */

@@ -2,7 +2,7 @@
 import type { Picked } from '../balancer/picked.ts';
 import type { Dispatcher } from './dispatcher.ts';
 import { Exchange } from './exchange.ts';
-import { isRetryable, isUnavailable, type Attempts } from './attempts.ts';
+import { isIdempotent, isUnavailable, type Attempts } from './attempts.ts';
 import { type CallProgress, instrumentCall } from './instrumentation.ts';
 
 export interface FetchParts {
@@ -11,7 +11,7 @@ export interface FetchParts {
   readonly attempts: Attempts;
   readonly now: () => number;
   /** Picks the first attempt's instance once the list has loaded. Throws if none is available. */
-  first(signal: AbortSignal | undefined): Promise<Picked>;
+  pickFirst(signal: AbortSignal | undefined): Promise<Picked>;
 }
 
 export async function serviceFetch(
@@ -24,7 +24,7 @@ export async function serviceFetch(
   const target = resolveTarget(input, origin);
   const method = methodOf(input, init);
   return instrumentCall({ service, method, now }, (progress) =>
-    send(parts, { target, init, mayRetry: isIdempotent(method, input, init) }, progress),
+    send(parts, { target, init, mayRetry: isSafeToResend(method, input, init) }, progress),
   );
 }
 
@@ -43,7 +43,7 @@ async function send(
   const { target, init, mayRetry } = request;
   const signal = init.signal ?? (target instanceof Request ? target.signal : undefined);
   const record = (picked: Picked): Picked => {
-    progress.asked.push(picked.instance);
+    progress.tried.push(picked.instance);
     return picked;
   };
   const pickNext = (wasSent: boolean): Picked | undefined => {
@@ -51,10 +51,10 @@ async function send(
     return next && record(next);
   };
   const pickAnother = (): Picked | undefined => pickNext(false);
-  const redirected = (previous: Picked): Picked | undefined =>
+  const pickForRedirect = (previous: Picked): Picked | undefined =>
     parts.attempts.pickForRedirect(previous);
   const given = init.dispatcher as Dispatcher | undefined;
-  let picked = record(parts.attempts.recordAttempt(await parts.first(signal)));
+  let picked = record(parts.attempts.recordAttempt(await parts.pickFirst(signal)));
   for (;;) {
     const { headers } = progress;
     const exchange = new Exchange(picked, {
@@ -63,10 +63,10 @@ async function send(
       signal,
       headers,
       dispatcher: given,
-      redirected,
+      pickForRedirect,
       pickAnother,
     });
-    // fetch uses only one method of a dispatcher.
+    // The cast is safe because fetch calls only the dispatcher's `dispatch` method.
     const dispatcher = exchange as object as NonNullable<RequestInit['dispatcher']>;
     try {
       const response = await fetch(target, { ...init, dispatcher });
@@ -85,7 +85,7 @@ async function send(
   }
 }
 
-/** Fast path: a plain path cannot change the origin, and fetch parses it anyway. */
+/** Matches a plain absolute path. It cannot change the origin, so it need not be parsed here. */
 const PATH = /^\/(?![/\\\s])/;
 
 function resolveTarget(input: string | URL | Request, origin: string): string | URL | Request {
@@ -104,11 +104,11 @@ export const headersOf = (input: string | URL | Request, init?: RequestInit): He
   new Headers(init?.headers ?? (input instanceof Request ? input.headers : undefined));
 
 /** True if the request is idempotent and its body can be replayed. */
-function isIdempotent(method: string, input: string | URL | Request, init: RequestInit): boolean {
+function isSafeToResend(method: string, input: string | URL | Request, init: RequestInit): boolean {
   const from = input instanceof Request ? input : undefined;
   const body = init.body ?? from?.body ?? undefined;
   if (body !== undefined && !isBufferedBody(body)) return false;
-  return isRetryable(method, headersOf(input, init).has('idempotency-key'));
+  return isIdempotent(method, headersOf(input, init).has('idempotency-key'));
 }
 
 const isBufferedBody = (body: unknown): boolean =>

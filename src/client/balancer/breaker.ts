@@ -41,7 +41,7 @@ export class Breaker {
     return true;
   }
 
-  /** Ends a probe that had no result, such as a cancelled one. */
+  /** Ends the half-open probe, so that one without a result does not delay the next. */
   endProbe(): void {
     this.#probedAtMs = undefined;
   }

@@ -20,7 +20,10 @@ export class Endpoint {
   /** Hash of host and port, for session affinity. */
   readonly addressHash: number;
   readonly latency = new Latency();
-  /** Requests owed to this instance by weight; negative if it has had more than its share. */
+  /**
+   * How many requests this instance is short of its share by weight. Negative if it has had more
+   * than its share.
+   */
   credit = 0;
   breaker = new Breaker();
   readonly #addedAtMs: number;
@@ -30,11 +33,11 @@ export class Endpoint {
   #stalledSinceMs = 0;
   #failedAtMs = Number.NEGATIVE_INFINITY;
 
-  /** `sinceMs` is the beginning of slow start; -Infinity for the initial instances. */
-  constructor(instance: Instance, sinceMs: number) {
+  /** Slow start begins at `addedAtMs`. The initial instances skip it by passing -Infinity. */
+  constructor(instance: Instance, addedAtMs: number) {
     this.instance = instance;
     this.addressHash = hashText(`${instance.host} ${instance.port}`);
-    this.#addedAtMs = sinceMs;
+    this.#addedAtMs = addedAtMs;
   }
 
   /** Updates the record. A new generation is a new process, so it gets a new breaker. */
@@ -79,7 +82,7 @@ export class Endpoint {
     return Math.max(1, this.instance.weight);
   }
 
-  /** The slow start factor, up to 1. */
+  /** The fraction of its share that the instance gets during slow start; 1 afterwards. */
   slowStartFactor(nowMs: number): number {
     const ageMs = nowMs - this.#addedAtMs;
     return ageMs >= SLOW_START_MS ? 1 : Math.max(INITIAL_WEIGHT_FRACTION, ageMs / SLOW_START_MS);

@@ -1,6 +1,6 @@
 // The response times of one instance as measured by this client.
 
-/** `fastestMs` is the fastest of this many responses. */
+/** The number of recent responses from which `fastestMs` is taken. */
 const WINDOW = 8;
 /** The weight of a new sample in the moving average, once there are enough samples. */
 const SMOOTHING = 1 / 16;

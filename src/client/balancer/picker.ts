@@ -1,4 +1,5 @@
-// The load balancer of one service: applies the split, zone preference, policy and circuit breakers.
+// The load balancer of one service: applies the traffic split, the zone preference, the policy and
+// the circuit breakers.
 import { breakerReason, type Exclusion } from '../adapters/exclusions.ts';
 import type { Instance } from '../discovery/instance.ts';
 import type { ServiceView } from '../discovery/service-view.ts';
@@ -30,7 +31,7 @@ interface BalancedSubset extends Subset {
   readonly remotePolicy: Policy;
 }
 
-/** Attempts of the policy before falling back to a linear scan. */
+/** How many times the policy may fail to find a usable endpoint before a linear scan is used. */
 const MAX_DRAWS = 4;
 
 /** Chooses an instance for each request by policy, zone and circuit breaker state. */
@@ -78,7 +79,7 @@ export class Picker {
     return open === 0 ? [] : [`${open} open ${open === 1 ? 'breaker' : 'breakers'} in this client`];
   }
 
-  /** The instances with an open circuit breaker. */
+  /** The instances that are excluded from load balancing because their circuit breaker is open. */
   get leftOut(): readonly Exclusion[] {
     const nowMs = this.#parts.runtime.now();
     return [...this.#endpoints.values()]
@@ -129,15 +130,18 @@ export class Picker {
     if (key !== undefined) {
       return endpointFor(key, this.#all, isUsable) ?? endpointFor(key, this.#all, isUntried);
     }
-    const isReady = (one: Endpoint): boolean => {
+    const passesSlowStart = (one: Endpoint): boolean => {
       const factor = one.slowStartFactor(nowMs);
       return factor === 1 || random() < factor;
     };
-    const context = { nowMs, random, mayUse: isUsable, isReady };
+    const context = { nowMs, random, mayUse: isUsable, passesSlowStart };
     return this.#chooseUsable(context) ?? scan(this.#all, random, isUntried);
   }
 
-  /** The share of a subset without a usable endpoint goes to the others, by weight. */
+  /**
+   * Chooses a subset by weight, and then an endpoint in it. If a subset has no usable endpoint,
+   * its share goes to the other subsets.
+   */
   #chooseUsable(context: PickContext): Endpoint | undefined {
     const { random } = context;
     let subsets = this.#subsets;
@@ -169,24 +173,25 @@ export class Picker {
   #applyList(instances: readonly Instance[]): void {
     const nowMs = this.#parts.runtime.now();
     const before = this.#endpoints;
-    const sinceMs = before.size === 0 ? Number.NEGATIVE_INFINITY : nowMs;
+    const addedAtMs = before.size === 0 ? Number.NEGATIVE_INFINITY : nowMs;
     this.#endpoints = new Map();
-    let isRegrouped = false;
+    let mayHaveChangedSubset = false;
     for (const instance of instances) {
       const key = keyOf(instance);
       const known = before.get(key);
       const { weight, version, registeredWeight } = known?.instance ?? instance;
       const isSplit = registeredWeight > 0 || instance.registeredWeight > 0;
-      isRegrouped ||= isSplit && (weight !== instance.weight || version !== instance.version);
+      mayHaveChangedSubset ||=
+        isSplit && (weight !== instance.weight || version !== instance.version);
       known?.update(instance);
-      this.#endpoints.set(key, known ?? new Endpoint(instance, sinceMs));
+      this.#endpoints.set(key, known ?? new Endpoint(instance, addedAtMs));
     }
     const removed = [...before].flatMap(([key, one]) => (this.#endpoints.has(key) ? [] : one));
     for (const endpoint of removed) this.#updateHold(endpoint);
     for (const endpoint of this.#endpoints.values()) {
       if (endpoint.instance.probation || this.#drainHolds.has(endpoint)) this.#updateHold(endpoint);
-      // The credits of a subset must sum to zero, so reset them when an endpoint may have left one.
-      if (removed.length > 0 || isRegrouped) endpoint.credit = 0;
+      // The credits within a subset must sum to zero, so reset them if a subset lost an endpoint.
+      if (removed.length > 0 || mayHaveChangedSubset) endpoint.credit = 0;
     }
     const { zone, policy } = this.#parts;
     this.#subsets = subsetsOf([...this.#endpoints.values()], zone).map((subset, at) =>

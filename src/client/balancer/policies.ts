@@ -10,7 +10,7 @@ export interface PickContext {
   readonly random: () => number;
   readonly mayUse: (endpoint: Endpoint) => boolean;
   /** Slow start: randomly false for a new instance, which gets only part of its share. */
-  readonly isReady: (endpoint: Endpoint) => boolean;
+  readonly passesSlowStart: (endpoint: Endpoint) => boolean;
 }
 
 /** Returns undefined if none of the endpoints that it examined is usable. */
@@ -37,21 +37,22 @@ export const createPolicy = (name: PolicyName): Policy => POLICIES[name]();
 
 function random(table: WeightTable, ctx: PickContext): Endpoint | undefined {
   const endpoint = table.at(ctx.random());
-  const mayUse = endpoint !== undefined && ctx.mayUse(endpoint) && ctx.isReady(endpoint);
+  const mayUse = endpoint !== undefined && ctx.mayUse(endpoint) && ctx.passesSlowStart(endpoint);
   return mayUse ? endpoint : undefined;
 }
 
 /** Caps the credit: the extra requests that an instance gets later for having been skipped. */
 const MAX_CREDIT = 256;
-/** An instance is skipped if it is worse than another by this factor. */
+/** An instance is skipped if its load or latency exceeds that of another by this factor. */
 const TOLERANCE = 2;
 /** One in this many requests probes an instance that was just found to be slow. */
 const PROBE_ONE_IN = 16;
+/** The maximum number of draws to find a candidate that has not failed recently. */
 const MAX_DRAWS = 3;
 
 /**
- * Returns the credit added. The caller subtracts it from the chosen endpoint, so that all credits
- * sum to zero.
+ * Adds credit up to MAX_CREDIT, and returns the amount added. The caller subtracts that amount from
+ * the chosen endpoint, so that all credits sum to zero.
  */
 function addCredit(endpoint: Endpoint, requests: number): number {
   const granted = Math.min(requests, MAX_CREDIT - endpoint.credit);
@@ -60,8 +61,8 @@ function addCredit(endpoint: Endpoint, requests: number): number {
 }
 
 /**
- * Positions in [0, 1) from a golden-ratio sequence with a random start. Unlike random draws, even a
- * few hundred of them match the weights.
+ * Returns a generator of evenly spread positions in [0, 1): a golden-ratio sequence with a random
+ * start. Unlike random draws, even a few hundred such positions distribute requests by weight.
  */
 export function evenPositions(): (start: () => number) => number {
   let position: number | undefined;
@@ -92,8 +93,8 @@ function pickBetter(first: Endpoint, second: Endpoint, ctx: PickContext): Endpoi
 }
 
 /**
- * Draws an endpoint. Draws again if it has failed recently, because even a slow instance would win
- * a comparison with it.
+ * Draws an endpoint, and draws again if it has failed recently. Otherwise the other candidate would
+ * win the comparison even if it is slow.
  */
 function candidate(
   table: WeightTable,
@@ -109,7 +110,7 @@ function candidate(
 
 /** An instance in slow start leaves some of its requests to `other`, unless `other` is worse. */
 const afterSlowStart = (chosen: Endpoint, other: Endpoint, ctx: PickContext): Endpoint =>
-  ctx.isReady(chosen) || isWorse(other, chosen, ctx) ? chosen : other;
+  ctx.passesSlowStart(chosen) || isWorse(other, chosen, ctx) ? chosen : other;
 
 function isWorse(one: Endpoint, other: Endpoint, { nowMs, random: draw }: PickContext): boolean {
   const hasFailed = one.hasFailedRecently(nowMs);
@@ -130,7 +131,8 @@ function isWorse(one: Endpoint, other: Endpoint, { nowMs, random: draw }: PickCo
   const limitMs = TOLERANCE * queueing * otherMs;
   if (limitMs > 0 && one.stalledMs(nowMs) > limitMs) return true;
   if (fastestMs <= limitMs) return false;
-  // Only a request shows that a slow instance has recovered. These probes get rarer over time.
+  // Only a request can show that a slow instance has recovered, so it still gets an occasional one
+  // as a probe. Probes become rarer as its credit grows.
   return one.isWaiting || draw() * (Math.max(0, one.credit) + PROBE_ONE_IN) > 1;
 }
 
@@ -175,7 +177,7 @@ function roundRobin(): Policy {
       }
       const endpoint = table.at((step + offset) / size);
       if (endpoint === undefined || !ctx.mayUse(endpoint)) continue;
-      if (ctx.isReady(endpoint)) return endpoint;
+      if (ctx.passesSlowStart(endpoint)) return endpoint;
     }
     return undefined;
   };

@@ -4,28 +4,30 @@ import type { Endpoint } from './endpoint.ts';
 import { splitByZone, type ZoneTables } from './zones.ts';
 
 export interface Subset extends ZoneTables {
-  /** The sum of the members' weights. */
+  /** The sum of the weights of the subset's endpoints. */
   readonly weight: number;
 }
 
 /** Without a split, all endpoints form one subset. */
 export function subsetsOf(endpoints: readonly Endpoint[], zone: string | undefined): Subset[] {
   const isSplit = endpoints.some(({ instance }) => instance.registeredWeight > 0);
-  return (isSplit ? inferSubsets(endpoints) : [endpoints]).map((members) =>
-    Object.assign(splitByZone(members, zone), {
-      weight: members.reduce((sum, { weight }) => sum + weight, 0),
+  return (isSplit ? inferSubsets(endpoints) : [endpoints]).map((group) =>
+    Object.assign(splitByZone(group, zone), {
+      weight: group.reduce((sum, { weight }) => sum + weight, 0),
     }),
   );
 }
 
 /**
- * Records do not name their subset, but a split scales all weights of a subset by one factor. The
- * version separates subsets with the same factor, such as one canary at 10% beside nine instances.
+ * Groups endpoints by scale factor and version. Records do not name their subset, but a split
+ * scales all weights in a subset by the same factor. The version distinguishes subsets whose
+ * factors are equal, such as one canary with 10% of the traffic and nine instances with 90%.
  */
 function inferSubsets(endpoints: readonly Endpoint[]): Endpoint[][] {
   const sorted = endpoints.toSorted(
     (one, other) =>
-      compare(one.instance.version, other.instance.version) || factorOf(one) - factorOf(other),
+      compare(one.instance.version, other.instance.version) ||
+      scaleFactor(one) - scaleFactor(other),
   );
   const subsets: Endpoint[][] = [];
   for (const endpoint of sorted) {
@@ -37,13 +39,17 @@ function inferSubsets(endpoints: readonly Endpoint[]): Endpoint[][] {
 }
 
 const compare = (one: string, other: string): number => Number(one > other) - Number(one < other);
-const unscaled = ({ instance, weight }: Endpoint): number => instance.registeredWeight || weight;
-const factorOf = (endpoint: Endpoint): number => endpoint.weight / unscaled(endpoint);
+const unscaledWeight = ({ instance, weight }: Endpoint): number =>
+  instance.registeredWeight || weight;
+const scaleFactor = (endpoint: Endpoint): number => endpoint.weight / unscaledWeight(endpoint);
 
-/** True if one factor gives both weights after rounding. `low` has the lower factor. */
+/**
+ * True if the versions match and the scale factors differ only by the rounding of the weights.
+ * `low` has the lower factor.
+ */
 const isSameSubset = (low: Endpoint, high: Endpoint): boolean =>
   low.instance.version === high.instance.version &&
-  (high.weight - 0.5) / unscaled(high) < (low.weight + 0.5) / unscaled(low);
+  (high.weight - 0.5) / unscaledWeight(high) < (low.weight + 0.5) / unscaledWeight(low);
 
 /** Maps `position`, in [0, 1), to a subset by cumulative weight. */
 export function subsetAt<T extends Subset>(subsets: readonly T[], position: number): T | undefined {

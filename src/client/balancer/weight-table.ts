@@ -8,8 +8,7 @@ export interface WeightedEndpoint {
 
 export class WeightTable {
   readonly endpoints: readonly Endpoint[];
-  /** The cumulative weights. */
-  readonly #ends: Float64Array;
+  readonly #cumulativeWeights: Float64Array;
   /** With equal weights, no binary search is needed. */
   readonly #isUniform: boolean;
 
@@ -18,13 +17,13 @@ export class WeightTable {
     const hasWeights = shares.some(({ weight }) => weight > 0);
     const included = hasWeights ? shares.filter(({ weight }) => weight > 0) : shares;
     this.endpoints = included.map(({ endpoint }) => endpoint);
-    this.#ends = new Float64Array(included.length);
-    let end = 0;
+    this.#cumulativeWeights = new Float64Array(included.length);
+    let total = 0;
     for (const [at, { weight }] of included.entries()) {
-      end += hasWeights ? weight : 1;
-      this.#ends[at] = end;
+      total += hasWeights ? weight : 1;
+      this.#cumulativeWeights[at] = total;
     }
-    const [first = 0] = this.#ends;
+    const [first = 0] = this.#cumulativeWeights;
     this.#isUniform = included.every(({ weight }) => !hasWeights || weight === first);
   }
 
@@ -40,12 +39,12 @@ export class WeightTable {
   indexAt(position: number): number {
     const { size } = this;
     if (this.#isUniform) return Math.min(Math.floor(position * size), size - 1);
-    const offset = position * (this.#ends[size - 1] ?? 0);
+    const offset = position * (this.#cumulativeWeights[size - 1] ?? 0);
     let low = 0;
     let high = size - 1;
     while (low < high) {
       const middle = (low + high) >> 1;
-      if ((this.#ends[middle] ?? 0) > offset) high = middle;
+      if ((this.#cumulativeWeights[middle] ?? 0) > offset) high = middle;
       else low = middle + 1;
     }
     return low;

@@ -31,7 +31,8 @@ export class Acknowledger {
     const text = `${revision} ${ids.join(' ')}`;
     if (text === this.#previous) return undefined;
     this.#previous = text;
-    // A node that predates `partial` sees no acknowledgement, so its drains wait too.
+    // `partial` acknowledges the revision except for the instances in use. An older node ignores
+    // that field and sees no acknowledgement, so its drains also keep waiting.
     return ids.length === 0 ? { acknowledge: revision } : { partial: { revision, in_use: ids } };
   }
 }

@@ -37,7 +37,7 @@ async function* streamFrom(
   endpoint: string,
   signal: AbortSignal,
 ): AsyncGenerator<Uint8Array, void, undefined> {
-  const { sentToken } = client;
+  const sentToken = client.currentToken;
   const call = client.clusterStub(endpoint).saveSnapshot({});
   const cancel = (): void => call.cancel();
   signal.addEventListener('abort', cancel, { once: true });

@@ -1,25 +1,30 @@
-// A node below command level 9 skips the newer fields of a check, like any unknown protobuf field,
-// and would register a weaker check. So the client asks for the cluster's level before sending
-// them.
+// Verifies that the cluster supports the newer health check fields before they are sent. A node
+// below command level 9 would skip them as unknown protobuf fields, and register a weaker check.
 import type { HealthCheck } from '../../schema/gen/rollcall/v1/HealthCheck.ts';
 import type { Instance } from '../../schema/gen/rollcall/v1/Instance.ts';
 import { ClientError } from './client-error.ts';
 import type { RegistryCalls } from './registry-api.ts';
 
 const REQUIRED_LEVEL = 9;
-const FIELDS = ['expected_statuses', 'body_contains', 'tls_verify', 'tls_ca', 'tls_server_name'];
+const NEWER_FIELDS = [
+  'expected_statuses',
+  'body_contains',
+  'tls_verify',
+  'tls_ca',
+  'tls_server_name',
+];
 const STATUS_TIMEOUT_MS = 3000;
 /** A new cluster starts at level 1, and raises it shortly after its first election. */
 const RETRY_MS = 250;
 
 const newerFieldsOf = ({ http, grpc }: HealthCheck): readonly string[] =>
   Object.entries(http ?? grpc ?? {})
-    .filter(([name, value]) => FIELDS.includes(name) && Boolean(value))
+    .filter(([name, value]) => NEWER_FIELDS.includes(name) && Boolean(value))
     .map(([name]) => name);
 
 /**
  * Rejects unless every node knows all check fields of these instances. The command level never
- * decreases, so a passed check stays valid.
+ * decreases, so support cannot be lost afterwards.
  */
 export async function requireCheckSupport(
   client: RegistryCalls,

@@ -15,6 +15,10 @@ export type FailureOutcome = 'final' | 'retry' | 'unknown';
 /** A failed call to the registry. `fate` indicates whether a retry is safe and can help. */
 export class ClientError extends Error {
   override readonly name = 'ClientError';
+  /**
+   * The outcome: `final` (rejected; a retry will not help), `retry` (not applied; may succeed
+   * later) or `unknown` (possibly applied).
+   */
   readonly fate: FailureOutcome;
   /** The gRPC status name, such as `NOT_FOUND`. */
   readonly status: string;
@@ -86,7 +90,7 @@ const NEVER_SENT = /^(No connection established|Name resolution failed)/;
 const isTlsRequired = ({ code, details }: ServiceError): boolean =>
   code === status.FAILED_PRECONDITION && details.startsWith('this port speaks TLS');
 
-/** `ownCert` supplies problems with the client's own certificate, for TLS error messages. */
+/** Converts a gRPC error. `ownCert`, the client's certificate, is used to explain TLS errors. */
 export function clientErrorFrom(
   error: ServiceError,
   endpoint: string,

@@ -10,7 +10,7 @@ export type Attempt<T> = (endpoint: string, timeoutMs: number) => Promise<T>;
 export interface ChangeOptions
   extends Pick<RetryOptions, 'endpoints' | 'timeoutMs' | 'runtime' | 'signal'> {
   /** Allows a retry after an unknown outcome. Default: false. */
-  readonly repeatable?: boolean;
+  readonly isIdempotent?: boolean;
   readonly status: (endpoint: string, timeoutMs: number) => Promise<StatusResponse__Output>;
 }
 
@@ -33,7 +33,7 @@ export async function changeCluster<T>(options: ChangeOptions, attempt: Attempt<
       first: 0,
       timeoutMs: remainingMs,
       attemptMs: remainingMs,
-      repeatable: options.repeatable ?? false,
+      isIdempotent: options.isIdempotent ?? false,
       runtime,
       signal,
     },

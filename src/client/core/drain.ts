@@ -17,7 +17,7 @@ const WRITE_TIMEOUT_MS = 3000;
 const MIN_DRAIN_MS = 1000;
 /** The delay before the drain is retried on another node. */
 const PAUSE_MS = 100;
-/** The lowest `drain_max_ms` that a node can have. */
+/** A drain timeout that every node accepts: the lowest possible `drain_max_ms` setting. */
 const SAFE_DRAIN_MS = 15_000;
 
 /**
@@ -38,13 +38,16 @@ export async function awaitDrain<Result extends DrainResult>(
       return Math.max(MIN_DRAIN_MS, Math.ceil(untilMs - runtime.now()));
     },
   };
-  let leftMs = drainMs;
+  let remainingMs = drainMs;
   for (;;) {
-    const timeouts = { attemptMs: WRITE_TIMEOUT_MS + leftMs, timeoutMs: timeoutMs + leftMs };
+    const timeouts = {
+      attemptMs: WRITE_TIMEOUT_MS + remainingMs,
+      timeoutMs: timeoutMs + remainingMs,
+    };
     const context = signal === undefined ? timeouts : { ...timeouts, signal };
     const response = await call(drain, context);
-    leftMs = Math.ceil(untilMs - runtime.now());
-    const isDone = response.watchers_pending === 0 || leftMs < MIN_DRAIN_MS;
+    remainingMs = Math.ceil(untilMs - runtime.now());
+    const isDone = response.watchers_pending === 0 || remainingMs < MIN_DRAIN_MS;
     if (isDone || signal?.aborted === true) return response;
     // The node is shutting down and responded early. Continue on another node.
     await runtime.sleep(PAUSE_MS, signal);
@@ -79,7 +82,7 @@ export async function pendingWatchers(
     } catch (error) {
       const isRejected = error instanceof ClientError && error.status === 'INVALID_ARGUMENT';
       if (!isRejected || (drain.timeout_ms ?? 0) <= SAFE_DRAIN_MS) throw error;
-      // Longer than the node allows for one call: split the wait over several calls.
+      // The timeout exceeds the node's limit for one call, so split the wait over several calls.
       return client.deregister({ ...request, drain: { timeout_ms: SAFE_DRAIN_MS } }, context);
     }
   };

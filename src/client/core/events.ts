@@ -30,11 +30,11 @@ export type ClientEvent =
   | { readonly kind: 'heartbeats-go-on' }
   /** The instance was re-registered after the registry lost it, for example to TTL expiry. */
   | { readonly kind: 'registered-again'; readonly id: string; readonly generation: string }
-  /** Another process has registered the id. */
+  /** Another process has registered the id, and so has taken over the instance. */
   | { readonly kind: 'taken'; readonly id: string }
   /**
-   * Deregistered. `pending` counts the watchers that may still use the instance; undefined if
-   * unknown.
+   * The instance was deregistered. `pending` counts the watchers that may still use it; undefined
+   * if unknown.
    */
   | { readonly kind: 'left'; readonly id: string; readonly pending: number | undefined }
   /** Shutdown aborted `requests` requests or connections; undefined if they cannot be counted. */
@@ -47,7 +47,10 @@ export type ClientEvent =
   | { readonly kind: 'forced-exit'; readonly graceMs: number }
   /** The workers of node:cluster cannot coordinate the registration that they share. */
   | { readonly kind: 'shared-id'; readonly id: string; readonly reason: string }
-  /** The client's token, or the grant of its certificate, expires soon. Once per expiry time. */
+  /**
+   * The client's token, or the grant of its certificate, expires soon. Emitted once for each expiry
+   * time.
+   */
   | ({ readonly kind: 'grant-ends' } & GrantExpiry)
   /**
    * The client certificate expires soon or has expired (emitted daily), or its files changed and
@@ -115,7 +118,7 @@ function logLineOf(event: ClientEvent): readonly ['info' | 'warn', string] {
         ? ['info', `${event.id} is deregistered and drained`]
         : [
             'warn',
-            `${event.id} is deregistered, but ${event.pending ?? 'some'} callers may still use it`,
+            `${event.id} is deregistered, but ${event.pending ?? 'some'} watchers may still use it`,
           ];
     case 'aborted':
       return [

@@ -22,9 +22,12 @@ const RETRY_MS = 3_600_000;
 /** Short, because a CLI command waits for the check before it exits. */
 const TIMEOUT_MS = 1000;
 
-const validityOf = ({ created_at_ms: created, expires_at_ms: end }: Grant__Output): Validity => ({
+const validityOf = ({
+  created_at_ms: created,
+  expires_at_ms: expires,
+}: Grant__Output): Validity => ({
   createdAtMs: Number(created),
-  expiresAtMs: Number(end),
+  expiresAtMs: Number(expires),
 });
 
 /** The grants that expire soon, earliest first. */
@@ -32,9 +35,9 @@ function expiringSoon(grants: readonly Grant__Output[], nowMs: number): readonly
   return grants
     .filter((grant) => expiresSoon(validityOf(grant), nowMs))
     .map((grant) => {
-      const { name, proof } = grant;
+      const { name, proof: credential } = grant;
       const validity = validityOf(grant);
-      const subject = proof === 'TOKEN' ? 'the token' : 'the grant';
+      const subject = credential === 'TOKEN' ? 'the token' : 'the grant';
       const remedy = `extend it with rollcall token change ${name} --expires 90d`;
       const sentence = `${subject} ${name} ${expiryText(validity, nowMs)}: ${remedy}`;
       return { name, endsAtMs: validity.expiresAtMs, sentence };
@@ -52,23 +55,27 @@ export function watchGrantExpiry(
 ): Promise<void> {
   const { runtime, closed } = client;
   let notifiedKey = '';
+  /** Returns the delay until the next check. */
   const check = async (): Promise<number> => {
     const own = await ownGrants(client);
     if (own === undefined) return RETRY_MS;
     const nowMs = runtime.unixNow();
-    const [end] = expiringSoon(own, nowMs);
-    const key = end === undefined ? '' : `${end.name} ${end.endsAtMs}`;
-    if (end !== undefined && key !== notifiedKey && !closed.aborted) notify(end);
+    const [expiry] = expiringSoon(own, nowMs);
+    const key = expiry === undefined ? '' : `${expiry.name} ${expiry.endsAtMs}`;
+    if (expiry !== undefined && key !== notifiedKey && !closed.aborted) notify(expiry);
     notifiedKey = key;
     const next = Math.min(...own.map((grant) => warnAtMs(validityOf(grant))));
     return next > nowMs ? next - nowMs : MAX_CHECK_INTERVAL_MS;
   };
   const poll = async (delayMs: number): Promise<void> => {
-    let leftMs = delayMs;
+    let nextCheckInMs = delayMs;
     while (!closed.aborted) {
-      const waitMs = Math.max(MIN_CHECK_INTERVAL_MS, Math.min(MAX_CHECK_INTERVAL_MS, leftMs));
+      const waitMs = Math.max(
+        MIN_CHECK_INTERVAL_MS,
+        Math.min(MAX_CHECK_INTERVAL_MS, nextCheckInMs),
+      );
       await runtime.sleep(waitMs, closed);
-      if (!closed.aborted) leftMs = await check();
+      if (!closed.aborted) nextCheckInMs = await check();
     }
   };
   const first = check();
@@ -89,8 +96,8 @@ export async function otherExpiringGrants(client: RegistryClient): Promise<reado
 }
 
 /**
- * Empty if access control is off. Undefined if the call fails; the client's other calls will report
- * the cause.
+ * Returns the client's grant as a list, which is empty if access control is off. Returns undefined
+ * if the call fails; the client's other calls will report the cause.
  */
 async function ownGrants(client: RegistryClient): Promise<readonly Grant__Output[] | undefined> {
   try {

@@ -21,6 +21,6 @@ export async function ownGrant(
   context?: CallContext,
 ): Promise<Grant__Output | undefined> {
   const { grants, caller, own } = await client.access.list({ page_size: 1 }, context);
-  // Older nodes return all grants in every response.
+  // Older nodes do not set `own`, but return all grants in every response.
   return own ?? grants.find(({ name }) => name === caller);
 }

@@ -8,7 +8,8 @@ type Known<T> = Readonly<Record<keyof T, true>>;
 const MAX_WARNINGS = 100;
 const warned = new Set<string>();
 /**
- * A misspelling of one of these options only warns, because earlier versions accepted such names.
+ * A name that resembles one of these options causes a warning instead of an error, because earlier
+ * versions accepted such names.
  */
 const WARNING_ONLY: ReadonlySet<string> = new Set(['drainMs', 'minDrainMs', 'graceMs', 'affinity']);
 

@@ -10,7 +10,10 @@ export interface OutageListener {
 /** Certificate errors need an operator. */
 const CERTIFICATE_ERROR = /\bcertificate\b/;
 
-/** Returns a stable key for an error that needs an operator, or '' for a transient one. */
+/**
+ * Returns a key that identifies an error that needs an operator, so that it is reported only once.
+ * Returns '' for a transient error.
+ */
 export function actionableProblem({
   fate,
   message,
@@ -25,8 +28,8 @@ export class Outage {
   readonly #affected = new Set<object>();
   #isCertError = false;
 
-  constructor(report: OutageListener) {
-    this.#listener = report;
+  constructor(listener: OutageListener) {
+    this.#listener = listener;
   }
 
   markDown(component: object, reason: string): void {

@@ -29,8 +29,8 @@ type CallName =
 
 export interface RegistryApi extends RegistryCalls {
   /**
-   * Returns a static service's state synchronously. Without this method, the SDK watches the
-   * service.
+   * Returns the instances of a service synchronously. Only the static registry of `fixed()` has
+   * this method; without it, the SDK watches the service.
    */
   staticState?(service: string): readonly Change__Output[];
   close(): void;

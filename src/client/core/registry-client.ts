@@ -151,8 +151,8 @@ export class RegistryClient {
   }
 
   /**
-   * Announces a new node to the cluster or, if `member` has an incarnation, requests that this node
-   * join.
+   * Adds a node to the membership. Without an incarnation, `member` announces a node that will join
+   * later. With one, this is the join request of that node.
    */
   addMember(member: Member, context?: CallContext): Promise<MembersResponse__Output> {
     return this.#adminCall(clusterMethods().AddMember, { member }, context);
@@ -166,7 +166,10 @@ export class RegistryClient {
     return this.#adminCall(clusterMethods().RemoveMember, { node_id: nodeId }, context);
   }
 
-  /** '' selects the most up-to-date follower. Returns the contacted node's status afterwards. */
+  /**
+   * Transfers leadership to `nodeId`, or to the most up-to-date follower if it is ''. Returns the
+   * status of the contacted node after the transfer.
+   */
   transferLeadership(nodeId: string, context?: CallContext): Promise<StatusResponse__Output> {
     return this.#adminCall(clusterMethods().TransferLeadership, { node_id: nodeId }, context);
   }
@@ -224,7 +227,7 @@ export class RegistryClient {
   }
 
   /** True if rejected credentials can be replaced without a restart. */
-  get mayAuthenticateLater(): boolean {
+  get canRotateCredentials(): boolean {
     return this.#token?.isFile ?? true;
   }
 
@@ -238,8 +241,8 @@ export class RegistryClient {
     return this.#token !== undefined || this.#tls?.content.keyPair !== undefined;
   }
 
-  /** The token that a call would send now. */
-  get sentToken(): string | undefined {
+  /** The token that a call would send now. Read it before a call, for `toClientError`. */
+  get currentToken(): string | undefined {
     return this.#token?.current;
   }
 
@@ -279,7 +282,7 @@ export class RegistryClient {
     method: Method<Request, Response>,
     request: Request,
     context: CallContext | undefined,
-    repeatable = false,
+    isIdempotent = false,
   ): Promise<Response> {
     const { endpoints, timeoutMs, runtime } = this;
     const signal = context?.signal;
@@ -287,7 +290,7 @@ export class RegistryClient {
       this.#callOnce(this.clusterStub(endpoint), endpoint, method, request, limitMs, signal);
     const status = (endpoint: string, limitMs: number): Promise<StatusResponse__Output> =>
       this.status(endpoint, limitMs);
-    const options = { endpoints, timeoutMs, runtime, signal, status, repeatable };
+    const options = { endpoints, timeoutMs, runtime, signal, status, isIdempotent };
     return changeCluster(options, attempt);
   }
 
@@ -322,7 +325,7 @@ export class RegistryClient {
     timeoutMs: number,
     signal: AbortSignal | undefined,
   ): Promise<Response> {
-    const { sentToken } = this;
+    const sentToken = this.currentToken;
     return new Promise((resolve, reject) => {
       const options: CallOptions = { deadline: this.runtime.unixNow() + timeoutMs };
       const cancel = (): void => call.cancel();

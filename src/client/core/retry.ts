@@ -6,7 +6,7 @@ import { mergeErrors } from './merge-errors.ts';
 
 /** A node reports a missing quorum within 2 s, so one that takes longer than this is stuck. */
 const ATTEMPT_TIMEOUT_MS = 3000;
-/** The shorter timeout that applies when all endpoints are unreachable. */
+/** A call fails after this time, instead of its timeout, if no endpoint has been reachable. */
 const UNREACHABLE_MS = 2000;
 const FIRST_DELAY_MS = 25;
 const MAX_DELAY_MS = 1000;
@@ -32,7 +32,7 @@ export interface RetryOptions {
   /** The timeout of one attempt, in milliseconds. Default: 3000. */
   readonly attemptMs?: number;
   /** If false, an attempt with an unknown outcome is not retried. Default: true. */
-  readonly repeatable?: boolean;
+  readonly isIdempotent?: boolean;
 }
 
 export interface FailoverResult<T> {
@@ -50,7 +50,13 @@ export async function withFailover<T>(
   options: RetryOptions,
   attempt: (endpoint: string, timeoutMs: number) => Promise<T>,
 ): Promise<FailoverResult<T>> {
-  const { endpoints, runtime, signal, attemptMs = ATTEMPT_TIMEOUT_MS, repeatable = true } = options;
+  const {
+    endpoints,
+    runtime,
+    signal,
+    attemptMs = ATTEMPT_TIMEOUT_MS,
+    isIdempotent = true,
+  } = options;
   const startedAt = runtime.now();
   const failures = new Map<string, ClientError>();
   let reachedAt: number | undefined;
@@ -66,16 +72,18 @@ export async function withFailover<T>(
       if (!(error instanceof ClientError)) throw error;
       // During a rolling upgrade, another node may implement the method.
       if (error.unknownCall && tried + 1 < endpoints.length) continue;
-      // This node lacks the method, but an earlier attempt on another node may have been applied.
+      // If an earlier attempt may have been applied on another node, a missing method on this node
+      // does not decide the outcome, so keep retrying.
       const isInconclusive = error.unknownCall && maybeApplied;
       if (error.fate === 'final' && !isInconclusive) {
         // An authorization failure leaves the outcome of an earlier attempt unknown.
         throw maybeApplied && AUTH_ERRORS.has(error.status)
-          ? finalError(failures, error, true)
+          ? combinedError(failures, error, true)
           : error;
       }
-      if (!repeatable && error.fate === 'unknown') throw error;
-      // The last attempt has little time, so prefer the node's earlier error to its timeout.
+      if (!isIdempotent && error.fate === 'unknown') throw error;
+      // The last attempt may time out only because little time was left, so keep the node's earlier
+      // error instead.
       const before = failures.get(endpoint);
       const keepsEarlier = error.status === 'DEADLINE_EXCEEDED' && before?.unreachable === false;
       if (!keepsEarlier) failures.set(endpoint, error);
@@ -100,7 +108,7 @@ export async function withFailover<T>(
         ? Math.min(UNREACHABLE_MS, options.timeoutMs)
         : options.timeoutMs;
       if (signal?.aborted === true || elapsedMs + pauseMs >= budgetMs) {
-        throw finalError(failures, error, maybeApplied);
+        throw combinedError(failures, error, maybeApplied);
       }
       if (pauseMs > 0) await runtime.sleep(pauseMs, signal);
     }
@@ -116,7 +124,7 @@ function withQuorumError(primary: ClientError, failures: readonly ClientError[])
     : primary.message;
 }
 
-function finalError(
+function combinedError(
   byEndpoint: ReadonlyMap<string, ClientError>,
   last: ClientError,
   maybeApplied: boolean,

@@ -31,7 +31,7 @@ export interface WatchOptions {
    * then retries. The watch throws instead if this callback is unset or the access token cannot be
    * reloaded.
    */
-  readonly onRefused?: (reason: string) => void;
+  readonly onAuthFailure?: (reason: string) => void;
   /**
    * Called with the error and the next endpoint when a stream ends. `allFailed` is true if all
    * endpoints have failed since the last message.
@@ -43,13 +43,13 @@ export interface WatchOptions {
 const IDLE_TIMEOUT_MS = 15_000;
 /** A node reports a missing quorum within 2 s, so one that takes longer than this is stuck. */
 const FIRST_MESSAGE_MS = 5000;
-/** Allows time for the token file to be rotated. */
-const REJECTED_BACKOFF_MS = 5000;
+/** The retry delay after an authentication failure: time for the token file to be rotated. */
+const AUTH_BACKOFF_MS = 5000;
 
 /**
  * Yields messages until the signal is aborted. Throws ClientError on a final rejection (but see
- * `onRefused`) or, unless `retryForever`, if no message arrives within the client's timeout. After
- * the first message it retries indefinitely.
+ * `onAuthFailure`) or, unless `retryForever`, if no message arrives within the client's timeout.
+ * After the first message it retries indefinitely.
  */
 export async function* watch(
   client: RegistryClient,
@@ -58,9 +58,9 @@ export async function* watch(
   const { runtime, endpoints } = client;
   const { signal, retryForever = false } = options;
   const startedAt = runtime.now();
-  let token = options.resumeToken;
-  let isEstablished = retryForever;
-  let wasAccepted = false;
+  let resumeToken = options.resumeToken;
+  let retriesIndefinitely = retryForever;
+  let hasReceivedMessage = false;
   let failures = 0;
   for (
     let position = client.preferred;
@@ -72,10 +72,10 @@ export async function* watch(
       retryForever && failures >= endpoints.length ? 'STALE' : options.consistency;
     const streamOptions = consistency === undefined ? options : { ...options, consistency };
     try {
-      for await (const message of streamOnce(client, endpoint, token, streamOptions)) {
-        token = message.resume_token;
-        isEstablished = true;
-        wasAccepted = true;
+      for await (const message of streamOnce(client, endpoint, resumeToken, streamOptions)) {
+        resumeToken = message.resume_token;
+        retriesIndefinitely = true;
+        hasReceivedMessage = true;
         failures = 0;
         client.prefer(position);
         yield message;
@@ -83,21 +83,22 @@ export async function* watch(
     } catch (error) {
       if (!(error instanceof ClientError)) throw error;
       if (error.fate === 'final') {
-        const { onRefused } = options;
+        const { onAuthFailure } = options;
         const mayRetry =
-          wasAccepted && error.status === 'UNAUTHENTICATED' && client.mayAuthenticateLater;
-        if (!mayRetry || onRefused === undefined) throw error;
-        onRefused(error.message);
-        await runtime.sleep(REJECTED_BACKOFF_MS, signal);
+          hasReceivedMessage && error.status === 'UNAUTHENTICATED' && client.canRotateCredentials;
+        if (!mayRetry || onAuthFailure === undefined) throw error;
+        onAuthFailure(error.message);
+        await runtime.sleep(AUTH_BACKOFF_MS, signal);
         continue;
       }
       if (signal.aborted) return;
-      // The token was rotated; this is not an outage.
+      // This error is retryable only if the access token was rotated, which is not an outage.
       if (error.status === 'UNAUTHENTICATED') continue;
       const waitedMs = runtime.now() - startedAt;
-      if (!isEstablished && waitedMs >= client.timeoutMs) throw error;
+      if (!retriesIndefinitely && waitedMs >= client.timeoutMs) throw error;
       failures++;
-      if (!isEstablished && error.unreachable && failures >= 2 * endpoints.length) throw error;
+      if (!retriesIndefinitely && error.unreachable && failures >= 2 * endpoints.length)
+        throw error;
       const next = endpoints[(position + 1) % endpoints.length] ?? '';
       options.onReconnect?.(error.message, next, failures >= endpoints.length);
       if (failures % endpoints.length === 0) {
@@ -112,15 +113,15 @@ export async function* watch(
   }
 }
 
-/** Runs one stream. Always ends with a ClientError: a node never ends a watch without a status. */
+/** Runs one stream. Throws a ClientError when it ends, because a watch never ends normally. */
 async function* streamOnce(
   client: RegistryClient,
   endpoint: string,
-  token: string,
+  resumeToken: string,
   options: WatchOptions,
 ): AsyncGenerator<WatchResponse__Output, void, undefined> {
   const stopWatchdog = new AbortController();
-  const { sentToken } = client;
+  const sentToken = client.currentToken;
   const call = client.stub(endpoint).watch();
   const cancel = (): void => call.cancel();
   options.signal.addEventListener('abort', cancel, { once: true });
@@ -138,7 +139,7 @@ async function* streamOnce(
   };
   const unsubscribe = options.inUse?.onChange(acknowledge);
   try {
-    const first = { selector, resume_token: token, read: { consistency }, acknowledges };
+    const first = { selector, resume_token: resumeToken, read: { consistency }, acknowledges };
     call.write({ ...first, ...acknowledger.next() });
     if (!acknowledges) call.end();
     for await (const message of call as AsyncIterable<WatchResponse__Output>) {

@@ -72,7 +72,7 @@ export async function* streamChanges(
     retryForever: true,
     signal: stop.signal,
     // The service's shared watch already reports rejections.
-    onRefused: () => undefined,
+    onAuthFailure: () => undefined,
   };
   let chunks: Change__Output[] = [];
   let prevToken = from;

@@ -21,6 +21,7 @@ export interface Explanation {
   readonly reasons: readonly Reason[];
 }
 
+/** The explanation for one instance. */
 export interface Reason {
   readonly id: string;
   readonly status: Status;

@@ -18,7 +18,7 @@ export class FilteredView implements ServiceView {
   readonly #service: WatchedService;
   readonly #filter: Filter;
   readonly #runtime: ClientRuntime;
-  /** Caches the copies that use the named port, so that their object identity is stable. */
+  /** Caches each instance with `port` set to the named port, so that object identity is stable. */
   readonly #remapped = new WeakMap<Instance, Instance>();
   readonly #listeners = new Set<ListListener>();
   #instances: readonly Instance[] = [];
@@ -86,8 +86,8 @@ export class FilteredView implements ServiceView {
       ...this.#instances.map(({ probation }) => (probation ? 'on probation' : undefined)),
     ]);
     const allRemarks = [...remarks];
-    const others = all.length - matching.length;
-    if (others > 0) allRemarks.push(`${others} without ${this.#requirementText}`);
+    const filteredOut = all.length - matching.length;
+    if (filteredOut > 0) allRemarks.push(`${filteredOut} without ${this.#requirementText}`);
     const { live, ageMs } = this.freshness;
     if (!live)
       allRemarks.push(
@@ -142,7 +142,7 @@ export class FilteredView implements ServiceView {
   get #requirementText(): string {
     const { tags, port } = this.#filter;
     const parts = tags.length === 0 ? [] : [`the tags ${tags.join(', ')}`];
-    return [...parts, ...(port === undefined ? [] : [`a port ${port}`])].join(' and ');
+    return [...parts, ...(port === undefined ? [] : [`a port named ${port}`])].join(' and ');
   }
 
   #withPort(instance: Instance): Instance {

@@ -6,6 +6,7 @@ import { checkOptions } from '../core/option-names.ts';
 import { readOnce, READ_OPTIONS, type AskOptions } from './read-once.ts';
 import { type Instance, instanceFrom } from './instance.ts';
 
+/** One entry of the audit log. */
 export interface PastChange {
   /** The registry revision, as a decimal string. Changes in one batch share a revision. */
   readonly revision: string;
@@ -47,7 +48,6 @@ const OPTIONS = {
 } as const;
 const DEFAULT_LIMIT = 100;
 const MAX_LIMIT = 100_000;
-/** The maximum page size. */
 const MAX_PAGE_SIZE = 1000;
 
 /** Returns the changes, newest first. */

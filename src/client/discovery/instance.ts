@@ -34,7 +34,10 @@ export interface Instance {
   readonly copyOf: string;
   /** Additional named ports. */
   readonly ports: Readonly<Record<string, number>>;
-  /** Increases each time the id is registered, so it identifies the process. A decimal string. */
+  /**
+   * A fencing token, as a decimal string. It increases when the id is registered with different
+   * fields, as by a new process.
+   */
   readonly generation: string;
   /** The revision of the instance's last change, as a decimal string. */
   readonly revision: string;

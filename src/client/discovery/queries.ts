@@ -117,7 +117,7 @@ export async function fetchInstance(
   }
 }
 
-/** The exact message of version 0.1.0, which ignores `at_revision`. */
+/** The exact NOT_FOUND message of version 0.1.0. It reveals a node that ignores `at_revision`. */
 const LEGACY_NOT_FOUND = 'not_found: no such instance';
 
 const namespaceOrAll = (name: string): string => (name === '*' ? name : validNamespace(name));

@@ -3,6 +3,7 @@ import type { ReadOptions } from '../../schema/gen/rollcall/v1/ReadOptions.ts';
 import type { RegistryApi } from '../core/registry-api.ts';
 import type { CallContext } from '../core/registry-client.ts';
 
+/** The options of a one-shot read. */
 export interface AskOptions {
   /** Cancels the call, which rejects with the signal's reason. Calls time out after 10 s. */
   readonly signal?: AbortSignal;

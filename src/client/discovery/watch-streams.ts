@@ -96,7 +96,7 @@ export class WatchStreams {
     for (const stream of this.#streams) this.#end(stream);
   }
 
-  /** Reads from the node that has just reported the change. */
+  /** A stale read suffices, because it goes to the node that has just reported the change. */
   readonly #fetchChecks: FetchChecks = async ({ namespace, revision }, instanceId) => {
     const read = { consistency: 'STALE', min_revision: Math.max(0, revision) } as const;
     const request = { namespace, instance_id: instanceId, read };
@@ -171,7 +171,7 @@ export class WatchStreams {
     stream.isSynced = true;
     stream.live = true;
     this.#dispatch(stream, Number(message.revision), changes, isSnapshot ? { isFirst } : undefined);
-    if (isFirst) this.#takeOver(stream);
+    if (isFirst) this.#onFirstSnapshot(stream);
   }
 
   #dispatch(
@@ -188,21 +188,24 @@ export class WatchStreams {
       else others.push(change);
     }
     for (const service of stream.services) {
-      // While two streams cover a service, one may lag behind the other.
+      // While two streams cover a service, one may lag behind the other. Only a later snapshot on
+      // the same stream may lower the revision: it means that the registry has lost state.
       const isStale = revision < service.revision && snapshot?.isFirst !== false;
-      const own = byName.get(service.name) ?? [];
+      const serviceChanges = byName.get(service.name) ?? [];
       service.watchStatus = stream;
       service.markOnline();
       if (isStale) continue;
       if (service.rejection !== undefined)
         this.#emit({ kind: 'told-again', service: service.name });
-      if (snapshot !== undefined) service.applySnapshot(revision, own);
-      else if (own.length > 0 && revision > service.revision) service.apply(revision, own);
+      if (snapshot !== undefined) service.applySnapshot(revision, serviceChanges);
+      else if (serviceChanges.length > 0 && revision > service.revision)
+        service.apply(revision, serviceChanges);
       else service.revision = revision;
     }
   }
 
-  #takeOver(stream: Stream): void {
+  /** After a stream's first snapshot: retires the streams that it replaces, and merges further. */
+  #onFirstSnapshot(stream: Stream): void {
     for (const replaced of stream.replaces) this.#retire(replaced);
     this.#openRequested();
     if (this.#mergeable(stream.namespace).length >= MERGE_THRESHOLD) this.#merge(stream.namespace);
@@ -266,7 +269,7 @@ export class WatchStreams {
     markOffline(stream);
     this.#end(stream);
     this.#openRequested();
-    // Other streams still cover its services.
+    // The services of a replaced stream, or of an unfinished merge, are covered by other streams.
     if (stream.isReplaced || (replaces.length > 0 && !stream.isSynced)) return;
     const [only] = services;
     if (services.length > 1 || only === undefined) {

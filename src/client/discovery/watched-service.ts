@@ -25,7 +25,7 @@ export interface CachedRecord {
 
 /** An instance that the registry considers failed, but that may still work. */
 interface Probation {
-  /** A copy with `probation` set. */
+  /** The last healthy record, with `probation` set. */
   readonly instance: Instance;
   readonly untilMs: number;
 }
@@ -34,7 +34,10 @@ interface Probation {
  * How long a failed instance stays usable: enough for heartbeats to resume after a network fault.
  */
 const PROBATION_MS = 30_000;
-/** Removal reasons that indicate a failure. All others are deliberate. */
+/**
+ * Removal reasons that indicate a failure (`silent` means missed heartbeats). Any other removal is
+ * deliberate.
+ */
 const FAILURE_REASONS = new Set(['ttl_expired', 'checks_failed', 'silent', 'forgotten']);
 /** Records in a snapshot carry no reason, because they are not changes. */
 const NO_REASON = '';
@@ -169,14 +172,15 @@ export class WatchedService {
     const isUnchanged = before !== undefined && isSameRecord(before.instance, record);
     const instance = isUnchanged ? before.instance : instanceFrom(record);
     const { id, status } = instance;
-    const silent = reason === 'silent';
+    const missedHeartbeats = reason === 'silent';
     const exclusion =
-      isUnchanged && reason === NO_REASON ? before.exclusion : exclusionText(record, { silent });
+      isUnchanged && reason === NO_REASON
+        ? before.exclusion
+        : exclusionText(record, { missedHeartbeats });
     this.#records.set(id, { instance, exclusion });
-    const isFailing = status === 'unhealthy' && !record.maintenance && !silent;
-    if (!isUnchanged && isFailing && record.checks.length > 0)
-      void this.#loadCheckOutput(instance, record);
     const hasFailed = status === 'unhealthy' && !record.maintenance;
+    if (!isUnchanged && hasFailed && !missedHeartbeats && record.checks.length > 0)
+      void this.#loadCheckOutput(instance, record);
     if (!hasFailed) this.#probations.delete(id);
     else if (before?.instance.status === 'healthy') this.#startProbation(before.instance);
   }
@@ -186,9 +190,12 @@ export class WatchedService {
     if (this.#lookups >= MAX_CHECK_LOOKUPS) return;
     this.#lookups++;
     try {
-      const found = await this.#fetchChecks(this, instance.id);
+      const checkResults = await this.#fetchChecks(this, instance.id);
       if (this.#records.get(instance.id)?.instance !== instance) return;
-      this.#records.set(instance.id, { instance, exclusion: exclusionText(record, { found }) });
+      this.#records.set(instance.id, {
+        instance,
+        exclusion: exclusionText(record, { checkResults }),
+      });
     } catch (error) {
       // Best effort: the output only adds detail to a message.
       if (!(error instanceof ClientError)) throw error;
@@ -245,24 +252,29 @@ const isSameRecord = (known: Instance, record: Instance__Output): boolean =>
   known.host === record.host &&
   known.port === record.port;
 
-/** Describes why an instance receives no traffic. `found` holds its check results, if known. */
+/** Describes why an instance receives no traffic. Returns undefined if it does receive traffic. */
 function exclusionText(
   record: Instance__Output,
-  details: { readonly silent?: boolean; readonly found?: readonly CheckResult__Output[] },
+  details: {
+    readonly missedHeartbeats?: boolean;
+    readonly checkResults?: readonly CheckResult__Output[];
+  },
 ): string | undefined {
   const { status, maintenance, checks } = record;
   const isCopy = record.copy_of !== '';
   if (status === 'STARTING' && record.lifecycle === 'SERVING' && record.registered_weight > 0) {
-    // Checks that have not passed yet, of the instance or its original, give the same record.
+    // An instance with 0% of a split is listed as starting. So is one whose checks (for a copy, the
+    // original's checks) have not passed yet, and the record does not show which case applies.
     return `${isCopy || checks.length > 0 ? 'starting or ' : ''}at 0% of the split`;
   }
   // A copy has no checks, so their absence does not mean that its original missed heartbeats.
-  if (isCopy && status === 'UNHEALTHY' && !maintenance && !details.silent) return 'unhealthy';
-  const failures = (details.found ?? []).filter((one) => one.status === 'UNHEALTHY');
+  if (isCopy && status === 'UNHEALTHY' && !maintenance && !details.missedHeartbeats)
+    return 'unhealthy';
+  const failures = (details.checkResults ?? []).filter((one) => one.status === 'UNHEALTHY');
   return noTrafficReason({
     status: STATUSES[status] ?? 'unhealthy',
     maintenance,
-    silent: details.silent === true,
+    silent: details.missedHeartbeats === true,
     checks: checks.map(({ name, http }) => ({
       label: http == null ? name : http.path,
       failure: failures.find((one) => one.name === name)?.output,

@@ -12,7 +12,7 @@ import type { WorkerGroup } from './worker-group.ts';
 export interface ActiveInstance {
   readonly instance: InstanceSpec;
   /** Aborted when another process has registered the id. */
-  readonly taken: AbortController;
+  readonly takenOver: AbortController;
   /** Set in a worker of node:cluster, whose siblings may have registered the same id. */
   readonly group: WorkerGroup | undefined;
 }
@@ -24,7 +24,7 @@ interface HeartbeatLoop {
 
 /** Added to the drain timeout, in case the registry does not respond. */
 const DEREGISTER_MS = 5000;
-/** The shortest drain that a node accepts. */
+/** The drain timeout when the client is closed: the shortest that a node accepts. */
 const CLOSE_DRAIN_MS = 1000;
 
 export class ActiveInstances {
@@ -35,7 +35,7 @@ export class ActiveInstances {
   readonly #active = new Map<string, ActiveInstance>();
   readonly #pendingWatchers = new Map<string, number | undefined>();
   #loop: HeartbeatLoop | undefined;
-  #isRejected = false;
+  #areHeartbeatsRejected = false;
 
   constructor(api: RegistryApi, outage: Outage, emit: EmitEvent, newRequestId: () => string) {
     this.#api = api;
@@ -88,20 +88,21 @@ export class ActiveInstances {
 
   /**
    * Deregisters and drains the instance. Resolves with the number of watchers that may still use
-   * it. Undefined if the registry is unavailable, another process has the id, or `drainMs` is 0.
+   * it. That number is undefined if the registry is unavailable, another process has the id, or
+   * `drainMs` is 0.
    */
   async leave(
-    { instance, taken, group }: ActiveInstance,
+    { instance, takenOver, group }: ActiveInstance,
     drainMs: number,
     reason: string,
     onDeregistered: () => void = () => undefined,
   ): Promise<number | undefined> {
     const key = keyOf(instance);
-    if (!this.#active.has(key) || taken.signal.aborted) return undefined;
-    const isShared = (await group?.leave()) === true;
-    // An in-flight heartbeat could re-register the instance.
+    if (!this.#active.has(key) || takenOver.signal.aborted) return undefined;
+    const hasOtherWorkers = (await group?.leave()) === true;
+    // Pause the heartbeats first, because one that is in flight could re-register the instance.
     await this.#pauseHeartbeats();
-    if (isShared) {
+    if (hasOtherWorkers) {
       this.#registrar.forget(instance);
       this.#active.delete(key);
       this.#resumeHeartbeats();
@@ -112,7 +113,7 @@ export class ActiveInstances {
     void this.#api.runtime
       .sleep(drainMs + DEREGISTER_MS, finished.signal)
       .then(() => timeout.abort());
-    const leaving = this.#registrar.leave({
+    const leaving = this.#registrar.deregister({
       timeoutMs: DEREGISTER_MS,
       ...(drainMs === 0 ? {} : { drainMs }),
       reason,
@@ -162,8 +163,8 @@ export class ActiveInstances {
 
   #onRecovered(): void {
     this.#outage.markUp(this);
-    if (this.#isRejected) this.#emit({ kind: 'heartbeats-go-on' });
-    this.#isRejected = false;
+    if (this.#areHeartbeatsRejected) this.#emit({ kind: 'heartbeats-go-on' });
+    this.#areHeartbeatsRejected = false;
   }
 
   #report(event: RegistrarEvent): void {
@@ -173,7 +174,7 @@ export class ActiveInstances {
         if (fate !== 'final') return this.#outage.markDown(this, reason);
         // A rejection shows that the registry is available.
         this.#outage.markUp(this);
-        this.#isRejected = true;
+        this.#areHeartbeatsRejected = true;
         return this.#emit({ kind: 'heartbeats-refused', reason });
       }
       case 'outageOver':
@@ -182,15 +183,17 @@ export class ActiveInstances {
         const { instance, generation } = event;
         return this.#emit({ kind: 'registered-again', id: instance.instance_id, generation });
       }
-      case 'taken': {
+      case 'takenOver': {
         const id = event.instance.instance_id;
         const active = this.#active.get(keyOf(event.instance));
         this.#emit({ kind: 'taken', id });
         void active?.group?.leave();
         const parts = { fate: 'final', status: 'FAILED_PRECONDITION' } as const;
-        return active?.taken.abort(new ClientError(`another process has registered ${id}`, parts));
+        return active?.takenOver.abort(
+          new ClientError(`another process has registered ${id}`, parts),
+        );
       }
-      case 'left': {
+      case 'deregistered': {
         const { instance, watchersPending: pending } = event;
         this.#pendingWatchers.set(keyOf(instance), pending);
         return this.#emit({ kind: 'left', id: instance.instance_id, pending });

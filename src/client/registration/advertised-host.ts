@@ -17,8 +17,8 @@ interface Route {
 }
 
 /**
- * `bound` is the server's listen address. Rejects with a TypeError if clients could not reach it,
- * and with a ClientError if the member list is unavailable.
+ * Returns the host to advertise for a server that listens on `bound`. Rejects with a TypeError if
+ * clients could not reach that address, and with a ClientError if the member list is unavailable.
  */
 export async function advertisedHost(bound: string, calls: RegistryCalls): Promise<string> {
   if (!isWildcard(bound) && !isLoopback(bound)) return bound;

@@ -56,7 +56,7 @@ interface Target {
   readonly tls: boolean;
 }
 
-/** In order of precedence. */
+/** If a check sets several kinds, the first of these is used. */
 const KINDS = ['http', 'grpc', 'tcp'] as const;
 const HTTP_ONLY = ['method', 'headers', 'host', 'expectedStatuses', 'bodyContains'] as const;
 const TLS_ONLY = ['tls', 'tlsVerify', 'tlsCa', 'tlsServerName'] as const;

@@ -14,7 +14,10 @@ interface RequestStart {
   readonly response: ServerResponse;
 }
 
-/** Frameworks wrap, replace and bypass 'request' listeners; this channel sees every request. */
+/**
+ * A diagnostics channel that sees every request. A 'request' listener would not, because frameworks
+ * wrap, replace and bypass those listeners.
+ */
 const REQUEST_START = 'http.server.request.start';
 const SWEEP_INTERVAL_MS = 50;
 /** A client that has been idle this long is unlikely to send just as its connection closes. */
@@ -31,12 +34,13 @@ export class Connections {
   readonly #sockets = new Map<Socket, Set<ServerResponse>>();
   readonly #sessions = new Set<ServerHttp2Session>();
   readonly #streams = new Set<ServerHttp2Stream>();
-  /** Sockets that were open when the drain began. Later ones serve one request each. */
-  #persistent = new Set<Socket>();
+  /** Sockets that were open when the drain began. Sockets opened later serve one request each. */
+  #preDrainSockets = new Set<Socket>();
   #activeDrains = 0;
   #awaitsWatchers = (): boolean => false;
   #sweeper: NodeJS.Timeout | undefined;
   #drainStartMs = 0;
+  /** When clients will have been idle for QUIET_MS, unless another request arrives. */
   #quietAtMs = 0;
 
   constructor(server: Server) {
@@ -62,7 +66,7 @@ export class Connections {
   get requests(): readonly InFlightRequest[] {
     return [
       ...this.#responses.filter((response) => !isEventStream(headerBlock(response))),
-      ...[...this.#streams].filter((stream) => !isEventStream(contentType(stream))),
+      ...[...this.#streams].filter((stream) => !isEventStream(http2HeaderBlock(stream))),
     ];
   }
 
@@ -76,7 +80,9 @@ export class Connections {
 
   /** True when, in a drain, no client is expected to reuse a keep-alive connection. */
   get isQuiet(): boolean {
-    return !this.isHttp || this.#persistent.size === 0 || processRuntime.now() >= this.#quietAtMs;
+    return (
+      !this.isHttp || this.#preDrainSockets.size === 0 || processRuntime.now() >= this.#quietAtMs
+    );
   }
 
   /**
@@ -90,13 +96,14 @@ export class Connections {
     if (this.#activeDrains++ === 0) {
       this.#drainStartMs = processRuntime.now();
       this.#quietAtMs = this.#drainStartMs + QUIET_MS;
-      this.#persistent = new Set(this.#sockets.keys());
+      this.#preDrainSockets = new Set(this.#sockets.keys());
       for (const responses of this.#sockets.values()) {
         const last = [...responses].at(-1);
         if (last?.headersSent === false) last.shouldKeepAlive = false;
       }
       for (const session of this.#sessions) session.close();
-      // After the poll phase: a request that arrived while the process was busy is read first.
+      // Sweep after the event loop's poll phase, so that a request that arrived while the process
+      // was busy is read before its connection is judged idle.
       const sweep = (): void => void setImmediate(() => this.#closeIdle());
       this.#sweeper = setInterval(sweep, SWEEP_INTERVAL_MS).unref();
     }
@@ -130,7 +137,7 @@ export class Connections {
     if (quietForMs < MAX_POSTPONE_MS && this.#awaitsWatchers()) return;
     this.#server.closeIdleConnections?.();
     // Node does not count a connection as idle before its first request.
-    for (const socket of this.#persistent) if (socket.bytesRead === 0) socket.destroy();
+    for (const socket of this.#preDrainSockets) if (socket.bytesRead === 0) socket.destroy();
   }
 
   readonly #track = (socket: Socket): Set<ServerResponse> => {
@@ -140,7 +147,7 @@ export class Connections {
     this.#sockets.set(socket, responses);
     socket.once('close', () => {
       this.#sockets.delete(socket);
-      this.#persistent.delete(socket);
+      this.#preDrainSockets.delete(socket);
     });
     return responses;
   };
@@ -148,19 +155,19 @@ export class Connections {
   readonly #onRequest = (message: unknown): void => {
     const { server, socket, response } = message as RequestStart;
     if (server !== this.#server) return;
-    // A connection may be older than the registration.
-    const isPersistent = this.#persistent.has(socket) || !this.#sockets.has(socket);
+    // An untracked socket was opened before the server was registered, and so before the drain.
+    const predatesDrain = this.#preDrainSockets.has(socket) || !this.#sockets.has(socket);
     const responses = this.#track(socket).add(response);
     if (this.#activeDrains > 0) {
       response.shouldKeepAlive = false;
       const nowMs = processRuntime.now();
-      if (isPersistent && nowMs < this.#drainStartMs + MAX_POSTPONE_MS) {
+      if (predatesDrain && nowMs < this.#drainStartMs + MAX_POSTPONE_MS) {
         this.#quietAtMs = nowMs + QUIET_MS;
       }
     }
     response.on('close', () => {
       responses.delete(response);
-      // Its headers were sent before the drain, so the client may reuse the connection now.
+      // If the headers were sent before the drain, the client may still reuse the connection.
       if (this.#activeDrains > 0 && response.shouldKeepAlive) {
         this.#quietAtMs = processRuntime.now() + QUIET_MS;
       }
@@ -181,13 +188,13 @@ export class Connections {
 const isEventStream = (headers: string): boolean =>
   /^content-type: *text\/event-stream/im.test(headers);
 
-/** `getHeader` does not return headers that were passed to `writeHead`. */
+/** The raw response headers. `getHeader` would miss those that were passed to `writeHead`. */
 const headerBlock = (response: ServerResponse): string => {
   const block: unknown = Reflect.get(response, '_header');
   return typeof block === 'string' ? block : '';
 };
 
-const contentType = (stream: ServerHttp2Stream): string =>
+const http2HeaderBlock = (stream: ServerHttp2Stream): string =>
   Object.entries(stream.headersSent ? stream.sentHeaders : {})
     .map(([name, value]) => `${name}: ${String(value)}`)
     .join('\n');

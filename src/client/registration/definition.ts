@@ -9,6 +9,7 @@ import type { BoundAddress } from './server-address.ts';
 
 export type { Check };
 
+/** The fields of an instance, as the application passes them to `register`. */
 export interface Definition {
   /** Unique in the namespace. Default: `service-host-port-` and 8 random hex digits. */
   readonly id?: string;
@@ -54,7 +55,7 @@ const MAX_ID_BYTES = 128;
 /** The uint32 maximum; the registry's own limits are lower. */
 const MAX_UINT32 = 2 ** 32 - 1;
 
-/** Throws a TypeError for an invalid field or check. */
+/** `random` ends the default id. Throws a TypeError for an invalid field or check. */
 export function buildInstance(input: DefinitionInput, random: string): InstanceSpec {
   const { namespace, service, definition, bound } = input;
   const { host = bound.host } = definition;

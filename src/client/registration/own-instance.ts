@@ -26,12 +26,12 @@ export class OwnInstance {
   readonly #parts: OwnInstanceParts;
 
   constructor(parts: OwnInstanceParts) {
-    const { instance, taken } = parts.active;
+    const { instance, takenOver } = parts.active;
     this.id = instance.instance_id;
     this.service = instance.service_name ?? '';
     this.host = instance.host ?? '';
     this.port = instance.port ?? 0;
-    this.signal = taken.signal;
+    this.signal = takenOver.signal;
     this.#parts = parts;
   }
 

@@ -1,4 +1,4 @@
-// The provider side of a client: registers the application's servers and keeps them registered.
+// The registration half of a client: registers the application's servers and keeps them registered.
 import type { Server } from 'node:net';
 import { ClientError } from '../core/client-error.ts';
 import type { EmitEvent } from '../core/events.ts';
@@ -112,7 +112,7 @@ export class Provider {
         };
         const instance = buildInstance(input, random);
         const group = definition.id === undefined ? undefined : workerGroup(instance, emit);
-        return { instance, taken: new AbortController(), group };
+        return { instance, takenOver: new AbortController(), group };
       };
       let active = instanceAt(bound.host);
       // A shutdown may begin while the registration is still waiting for the registry.
@@ -142,7 +142,8 @@ export class Provider {
       if (signals) shutdown.onFinished(shutDownOnSignal(shutdown));
       if (!(await registering)) {
         if (!stopping.signal.aborted) throw stop.reason;
-        // A rejection would crash the application in the middle of its shutdown.
+        // A shutdown interrupted the registration. Rejecting would crash the application in the
+        // middle of that shutdown, so wait until the application takes over.
         await shutdown.handedOver;
       }
       return new OwnInstance({ instances, active, runtime, shutdown });

@@ -19,27 +19,33 @@ import { actionableProblem } from '../core/outage.ts';
 import type { CallContext } from '../core/registry-client.ts';
 
 export type RegistrarEvent =
-  /** Calls are failing. Reported once per outage, and for each new error that needs an operator. */
+  /**
+   * Calls are failing. Reported once per outage, and for each new error that needs an operator.
+   * `registered` is true for a failed heartbeat and false for a failed first registration.
+   */
   | { readonly kind: 'outage'; readonly error: ClientError; readonly registered: boolean }
   | { readonly kind: 'outageOver' }
-  /** The registry had lost the instance. */
+  /** The instance was re-registered because the registry had lost it. */
   | {
       readonly kind: 'registeredAgain';
       readonly instance: InstanceSpec;
       readonly generation: string;
     }
   /** Another process has registered the id; the registrar no longer manages it. */
-  | { readonly kind: 'taken'; readonly instance: InstanceSpec }
-  /** `existed`: false if already gone. `watchersPending`: after the drain; undefined if unknown. */
+  | { readonly kind: 'takenOver'; readonly instance: InstanceSpec }
+  /**
+   * `existed` is false if the instance had already been removed. `watchersPending` counts the
+   * watchers that may still use it after the drain, and is undefined if unknown.
+   */
   | {
-      readonly kind: 'left';
+      readonly kind: 'deregistered';
       readonly instance: InstanceSpec;
       readonly existed: boolean;
       readonly watchersPending: number | undefined;
     };
 
 /** By default, deregisters without a drain. */
-export interface LeaveOptions {
+export interface DeregisterOptions {
   /** The timeout of the deregistration, in milliseconds. Default: the client's. */
   readonly timeoutMs?: number;
   /** The longest wait for watchers, in milliseconds. */
@@ -63,16 +69,17 @@ export interface RegistrarOptions {
   readonly ifAbsent?: boolean;
 }
 
-/** `stopped`: the signal was aborted. `taken`: other processes have taken over all ids. */
-export type RenewOutcome = 'stopped' | 'taken';
+/** `stopped`: the signal was aborted. `takenOver`: other processes have taken over all ids. */
+export type RenewOutcome = 'stopped' | 'takenOver';
 
 /** A failed heartbeat is retried early, so that an outage uses as little of the TTL as possible. */
 const RETRY_MS = 1000;
 /** A heartbeat attempt's timeout must allow for WAN latency, but fail over within a short TTL. */
 const MIN_ATTEMPT_MS = 1000;
 const MAX_ATTEMPT_MS = 3000;
-/** Call concurrency. Lower with a shared abort signal: Node warns above 10 listeners. */
+/** The maximum number of concurrent calls. */
 const CONCURRENCY = 32;
+/** The maximum for calls that share an abort signal: Node warns above 10 listeners. */
 const SIGNAL_CONCURRENCY = 8;
 
 /** Holds at most 10000 registrations, the limit of one heartbeat. */
@@ -84,12 +91,13 @@ export class Registrar {
   readonly #entries = new Map<string, Registration>();
   /** Keys whose records must be reread because the registry's revision changed. */
   #staleKeys: readonly string[] = [];
+  /** The registry's revision when `#staleKeys` was last filled. */
   #readRevision = '';
-  /** The last reported `actionableProblem` key ('' if transient); undefined if there is no outage. */
-  #outage: string | undefined;
+  /** The `actionableProblem` key of the current outage ('' if transient); undefined if none. */
+  #outageKey: string | undefined;
   /** When to renew next, by the runtime's monotonic clock. */
   #dueAtMs = Number.POSITIVE_INFINITY;
-  /** Keys excluded from heartbeats: during the first registration, and once leaving. */
+  /** Keys excluded from heartbeats, because they are not registered yet or being deregistered. */
   readonly #paused = new Set<string>();
 
   constructor({ client, newRequestId, report, ifAbsent = false }: RegistrarOptions) {
@@ -100,8 +108,9 @@ export class Registrar {
   }
 
   /**
-   * Retries while the registry is unavailable. Resolves with undefined if stopped first; leave()
-   * then removes anything that was applied. Rejects with a ClientError on a final rejection.
+   * Retries while the registry is unavailable. Resolves with undefined if stopped first;
+   * `deregister` then removes anything that was applied. Rejects with a ClientError on a final
+   * rejection.
    */
   async register(
     instances: readonly InstanceSpec[],
@@ -114,9 +123,10 @@ export class Registrar {
         const options = { stopRetries: stop, ifAbsent: this.#ifAbsent };
         const result = await register(this.#client, instances, requestId, options);
         this.#track(instances, result);
-        // After an outage, the response may be a deduplicated one for an instance that has expired.
-        if (this.#outage !== undefined) this.#dueAtMs = this.#client.runtime.now();
-        this.#outage = undefined;
+        // After an outage, this may be the stored response to an earlier attempt, and the instance
+        // may have expired since. An immediate heartbeat finds that out.
+        if (this.#outageKey !== undefined) this.#dueAtMs = this.#client.runtime.now();
+        this.#outageKey = undefined;
         return result;
       } catch (error) {
         if (!(error instanceof ClientError) || error.fate === 'final') throw error;
@@ -129,9 +139,9 @@ export class Registrar {
   }
 
   /** Renews until stopped, then deregisters. Rejects with a ClientError if that fails. */
-  async renewThenLeave(stop: AbortSignal): Promise<RenewOutcome> {
+  async renewThenDeregister(stop: AbortSignal): Promise<RenewOutcome> {
     const outcome = await this.renew(stop);
-    if (outcome === 'stopped') await this.leave();
+    if (outcome === 'stopped') await this.deregister();
     return outcome;
   }
 
@@ -143,18 +153,18 @@ export class Registrar {
       if (pauseMs > 0) await runtime.sleep(pauseMs, stop);
       if (stop.aborted) break;
       const startedAtMs = runtime.now();
-      const isDone = await this.#heartbeatRound(stop);
+      const keepsSchedule = await this.#heartbeatRound(stop);
       // An interrupted heartbeat stays due, so the next `renew` sends it at once.
       if (stop.aborted) break;
-      this.#dueAtMs = isDone
+      this.#dueAtMs = keepsSchedule
         ? startedAtMs + this.#intervalMs()
         : runtime.now() + Math.min(RETRY_MS, this.#intervalMs());
     }
-    return this.#entries.size === 0 && !stop.aborted ? 'taken' : 'stopped';
+    return this.#entries.size === 0 && !stop.aborted ? 'takenOver' : 'stopped';
   }
 
   /** Deregisters owned instances, then drains. Rejects if a deregistration fails. */
-  async leave(options: LeaveOptions = {}): Promise<void> {
+  async deregister(options: DeregisterOptions = {}): Promise<void> {
     const { drainMs, only, signal } = options;
     const leaving = [...this.#entries.entries()].filter(
       ([key]) => only === undefined || key === keyOf(only),
@@ -162,7 +172,7 @@ export class Registrar {
     for (const [key] of leaving) this.#paused.add(key);
     const removals: Deregistration[] = [];
     const failure = await runBounded(leaving, CONCURRENCY, async ([, entry]) => {
-      const removal = await this.#deregister(entry, options);
+      const removal = await this.#deregisterOne(entry, options);
       if (removal !== undefined) removals.push(removal);
     });
     options.onDeregistered?.();
@@ -170,7 +180,7 @@ export class Registrar {
       removals.map(async ({ instance, existed, request }) => {
         const watchersPending =
           drainMs === undefined ? 0 : await pendingWatchers(this.#client, request, drainMs, signal);
-        this.#report({ kind: 'left', instance, existed, watchersPending });
+        this.#report({ kind: 'deregistered', instance, existed, watchersPending });
       }),
     );
     if (failure !== undefined) throw failure;
@@ -198,13 +208,13 @@ export class Registrar {
     const key = keyOf(instance);
     const { namespace = '', instance_id } = instance;
     const status = lifecycle === 'SERVING' ? 'HEALTHY' : lifecycle;
-    const setSeen = (revision: number): void => {
+    const recordLifecycle = (revision: number): void => {
       const entry = this.#entries.get(key);
       if (entry !== undefined)
         this.#entries.set(key, { ...entry, lastSeen: { lifecycle, revision } });
     };
     // Until the write is applied, no record read from the registry may override the lifecycle.
-    setSeen(Number.POSITIVE_INFINITY);
+    recordLifecycle(Number.POSITIVE_INFINITY);
     const requestId = this.#newRequestId();
     for (; !stop.aborted; await this.#client.runtime.sleep(RETRY_MS, stop)) {
       const generation = this.#entries.get(key)?.generation;
@@ -213,7 +223,7 @@ export class Registrar {
       try {
         const request = { ...identity, status, request_id: `${requestId}-${generation}` } as const;
         const { revision } = await this.#client.setStatus(request, { signal: stop });
-        return setSeen(Number(revision));
+        return recordLifecycle(Number(revision));
       } catch (error) {
         if (!(error instanceof ClientError)) throw error;
         // The instance is missing or has another generation; the next heartbeat handles that.
@@ -235,8 +245,8 @@ export class Registrar {
   async #heartbeatRound(stop: AbortSignal): Promise<boolean> {
     try {
       const revision = await this.#sendHeartbeat(stop);
-      if (this.#outage !== undefined) this.#report({ kind: 'outageOver' });
-      this.#outage = undefined;
+      if (this.#outageKey !== undefined) this.#report({ kind: 'outageOver' });
+      this.#outageKey = undefined;
       await this.#readLifecycles(revision, stop);
       return true;
     } catch (error) {
@@ -248,9 +258,9 @@ export class Registrar {
 
   #reportOutage(error: ClientError, registered: boolean): void {
     const problem = actionableProblem(error);
-    const isNew = problem !== '' && problem !== this.#outage;
-    if (this.#outage === undefined || isNew) this.#report({ kind: 'outage', error, registered });
-    this.#outage = problem || (this.#outage ?? '');
+    const isNew = problem !== '' && problem !== this.#outageKey;
+    if (this.#outageKey === undefined || isNew) this.#report({ kind: 'outage', error, registered });
+    this.#outageKey = problem || (this.#outageKey ?? '');
   }
 
   /** Returns the revision of the node that responded. */
@@ -270,7 +280,8 @@ export class Registrar {
       const entry = this.#entries.get(keyOf(failure));
       if (entry === undefined || this.#paused.has(keyOf(failure))) continue;
       if (failure.reason !== 'FENCED') lost.push(entry);
-      else if (!entry.isUncertain || !(await this.#adopt(entry))) this.#onTakenOver(entry);
+      else if (!entry.isUncertain || !(await this.#adoptGeneration(entry)))
+        this.#onTakenOver(entry);
     }
     if (lost.length > 0) await this.#registerAgain(lost, stop);
     return result.revision;
@@ -278,7 +289,7 @@ export class Registrar {
 
   #onTakenOver({ instance }: Registration): void {
     this.#entries.delete(keyOf(instance));
-    this.#report({ kind: 'taken', instance });
+    this.#report({ kind: 'takenOver', instance });
   }
 
   async #registerAgain(lost: readonly Registration[], stop: AbortSignal): Promise<void> {
@@ -325,8 +336,11 @@ export class Registrar {
     }
   }
 
-  /** Adopts the current generation if this process registered it. */
-  async #adopt(entry: Registration, context?: CallContext): Promise<boolean> {
+  /**
+   * After a registration with an unknown outcome, adopts the registry's current generation if the
+   * record is this process's own. Returns false if it is not.
+   */
+  async #adoptGeneration(entry: Registration, context?: CallContext): Promise<boolean> {
     const current = await fetchRecord(
       this.#client,
       entry,
@@ -367,15 +381,15 @@ export class Registrar {
   }
 
   /** Returns undefined if another process owns the id. */
-  async #deregister(
+  async #deregisterOne(
     entry: Registration,
-    options: LeaveOptions,
+    options: DeregisterOptions,
   ): Promise<Deregistration | undefined> {
     const { instance } = entry;
     const key = keyOf(instance);
     const { reason = '', signal, timeoutMs = this.#client.timeoutMs } = options;
     const context = { timeoutMs, ...childSignal(signal) };
-    if (entry.isUncertain && !(await this.#adopt(entry, context))) {
+    if (entry.isUncertain && !(await this.#adoptGeneration(entry, context))) {
       this.#entries.delete(key);
       return undefined;
     }
@@ -389,8 +403,8 @@ export class Registrar {
       return { instance, existed, request };
     } catch (error) {
       // FAILED_PRECONDITION can only mean a stale generation.
-      const taken = error instanceof ClientError && error.status === 'FAILED_PRECONDITION';
-      if (!taken) throw error;
+      const isTakenOver = error instanceof ClientError && error.status === 'FAILED_PRECONDITION';
+      if (!isTakenOver) throw error;
       this.#onTakenOver(entry);
       return undefined;
     }

@@ -4,7 +4,7 @@ import type {
   Instance,
   Instance__Output,
 } from '../../schema/gen/rollcall/v1/Instance.ts';
-import type { Holder__Output as Holder } from '../../schema/gen/rollcall/v1/Holder.ts';
+import type { Holder__Output as ReplacedInstance } from '../../schema/gen/rollcall/v1/Holder.ts';
 import type { ReadOptions } from '../../schema/gen/rollcall/v1/ReadOptions.ts';
 import type { RegisterBatchResponse__Output } from '../../schema/gen/rollcall/v1/RegisterBatchResponse.ts';
 import type { RegisterResponse__Output } from '../../schema/gen/rollcall/v1/RegisterResponse.ts';
@@ -28,7 +28,7 @@ export interface RegisterResult {
    * Replaced instances that had the same id but another service or address. For a batch, the list
    * may be truncated.
    */
-  readonly replaced: readonly Holder[];
+  readonly replaced: readonly ReplacedInstance[];
 }
 
 export interface Registration {
@@ -36,10 +36,14 @@ export interface Registration {
   /** The fencing token; '0' until the registry has responded. */
   readonly generation: string;
   readonly intervalMs: number;
-  /** The last observed lifecycle and its revision; undefined if still as registered. */
+  /**
+   * The last observed lifecycle (the self-reported status: starting, serving or draining) and its
+   * revision. Undefined if none has been observed since the registration.
+   */
   readonly lastSeen: { readonly lifecycle: Lifecycle; readonly revision: number } | undefined;
   /**
-   * A call with an unknown outcome may have re-registered it, so a newer generation may be ours.
+   * True after a register call with an unknown outcome. That call may have been applied, so a newer
+   * generation in the registry may belong to this process.
    */
   readonly isUncertain: boolean;
 }
@@ -54,8 +58,11 @@ export interface RegisterOptions extends CallContext {
 /** Long enough for a healthy node. */
 const STATUS_TIMEOUT_MS = 1000;
 
-/** A node that predates command levels ignores `if_absent` and would silently overwrite. */
-async function rejectOlderNodes(client: RegistryCalls): Promise<void> {
+/**
+ * Throws if a node predates command levels. Such a node ignores `if_absent`, and would silently
+ * overwrite an existing instance.
+ */
+async function requireIfAbsentSupport(client: RegistryCalls): Promise<void> {
   const results = await Promise.allSettled(
     client.endpoints.map((endpoint) => client.status(endpoint, STATUS_TIMEOUT_MS)),
   );
@@ -80,7 +87,7 @@ export async function register(
   await requireCheckSupport(client, instances, context.signal);
   const [instance] = instances;
   if (instance !== undefined && instances.length === 1) {
-    if (ifAbsent) await rejectOlderNodes(client);
+    if (ifAbsent) await requireIfAbsentSupport(client);
     const request = { instance, request_id: requestId, if_absent: ifAbsent };
     const response = await client.register(request, context);
     const { generation, heartbeat_interval_ms: intervalMs, replaced } = response;

@@ -26,6 +26,7 @@ export interface LeaveOptions extends ShutdownOptions {
   readonly reason?: string;
 }
 
+/** The result of `leave`. */
 export interface Left {
   /**
    * The number of watchers that may still use the instance after `drainMs`. Undefined if unknown:
@@ -65,7 +66,10 @@ const MAX_TIMEOUT_MS = 3_600_000;
 const CLOSED_DRAIN_MS = 1000;
 /** Aborting the connections unblocks a pending `close`. It gets this long to finish its cleanup. */
 const AFTER_ABORT_MS = 1000;
-/** Under constant traffic there is never a moment without requests, so the wait is bounded. */
+/**
+ * How many times `settle` waits for the requests that are in flight at that moment. Under constant
+ * traffic there is never a moment without requests, so it cannot wait for all of them.
+ */
 const MAX_SETTLE_PASSES = 3;
 const POLL_MS = 10;
 
@@ -92,6 +96,7 @@ export class Shutdown implements SignalParticipant, ServerRegistration {
   readonly #handedOver = deferred<void>();
   readonly #finishListeners: (() => void)[] = [];
   #timeouts: ShutdownOptions;
+  /** True until the registry's drain has ended. */
   #awaitsWatchers = true;
   #drainStartMs = 0;
   #drainResult: Promise<number | undefined> | undefined;
@@ -140,7 +145,7 @@ export class Shutdown implements SignalParticipant, ServerRegistration {
   async settle(): Promise<void> {
     const { connections } = this.#server;
     if (connections === undefined) return;
-    // A node:cluster worker receives its share of new connections until it closes.
+    // A node:cluster worker keeps receiving new connections until it closes, so it waits only once.
     const rounds = cluster.isWorker ? 1 : MAX_SETTLE_PASSES;
     for (let round = 0; round < rounds; round++) {
       await this.#waitUntil(() => connections.isQuiet);
@@ -164,7 +169,10 @@ export class Shutdown implements SignalParticipant, ServerRegistration {
     this.#handedOver.resolve();
   }
 
-  /** Closes a server that is not a `net.Server`: the SDK can neither observe nor unref it. */
+  /**
+   * Called when the application's signal handlers have finished. Closes a server that is not a
+   * `net.Server`, because the SDK can neither observe nor unref it.
+   */
   async afterHandlers(): Promise<void> {
     if (!isServer(this.#parts.server)) await this.close();
   }
@@ -198,7 +206,7 @@ export class Shutdown implements SignalParticipant, ServerRegistration {
       this.#serverClosed = new Promise((resolve) => server.once('close', resolve));
       const drained = this.drain('its server closed', Math.min(this.#drainMs, CLOSED_DRAIN_MS));
       void Promise.allSettled([drained, this.#serverClosed]).then(() => {
-        // The `close` option may have cleanup to do on a later signal or `leave`.
+        // Stay attached if there is a `close` option: a later signal or `leave` must still call it.
         if (this.#leaveResult === undefined && this.#parts.close === undefined) this.finish();
       });
     }

@@ -52,8 +52,8 @@ export class SignalGate {
   }
 
   /**
-   * 'newListener' fires before the listener is added, so it is intercepted in a microtask. No
-   * signal can be dispatched in between.
+   * 'newListener' fires before the listener is added, so the new listener is replaced in a
+   * microtask. No signal can be dispatched in between.
    */
   readonly #onNewListener = (event: unknown): void => {
     if (event !== this.#signal || this.#isReplacing) return;

@@ -75,16 +75,17 @@ class ProcessShutdown {
   }
 
   /** Resolves with false if a second signal interrupts the work. */
-  #completes(work: Promise<unknown>): Promise<boolean> {
+  #unlessInterrupted(work: Promise<unknown>): Promise<boolean> {
     return Promise.race([this.#secondSignal.promise.then(() => false), work.then(() => true)]);
   }
 
   async #shutDown(signal: Signal, gate: SignalGate, args: readonly unknown[]): Promise<void> {
     const release = processRuntime.keepAlive?.();
-    const repeatWindow = processRuntime.sleep(DUPLICATE_WINDOW_MS);
-    const isDrained = await this.#completes(this.#runAll((one) => one.drain()));
+    const duplicateWindow = processRuntime.sleep(DUPLICATE_WINDOW_MS);
+    const isDrained = await this.#unlessInterrupted(this.#runAll((one) => one.drain()));
     if (!gate.hasHandlers) {
-      if (isDrained && (await this.#completes(this.#runAll((one) => one.close())))) return exit();
+      if (isDrained && (await this.#unlessInterrupted(this.#runAll((one) => one.close()))))
+        return exit();
       this.#openGates();
       process.kill(process.pid, signal);
       // PID 1 in a container ignores signals that it does not handle.
@@ -93,9 +94,10 @@ class ProcessShutdown {
     // The SDK removes its listeners before it calls the application's handlers, so that they can
     // re-raise the signal. It therefore first waits until no duplicate of the first signal can
     // arrive.
-    await this.#completes(repeatWindow.then(() => this.#runAll((one) => one.settle())));
+    await this.#unlessInterrupted(duplicateWindow.then(() => this.#runAll((one) => one.settle())));
     for (const participant of this.#participants) participant.handOver();
-    // In a callback, so that an error in a handler stays an uncaught exception.
+    // Call the handlers outside this async function, so that an error in one of them stays an
+    // uncaught exception.
     setImmediate(() => {
       release?.();
       this.#openGates();

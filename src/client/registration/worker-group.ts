@@ -36,7 +36,10 @@ export class WorkerGroup {
     this.#emit = emit;
   }
 
-  /** Never rejects: on a system with only 127.0.0.1, such as macOS, it reports a warning. */
+  /**
+   * Joins the group, and never rejects. It emits a warning if the private loopback address is
+   * unavailable, as on macOS, which has only 127.0.0.1.
+   */
   async join(): Promise<void> {
     const { instance_id: id, host, port } = this.#instance;
     const name = JSON.stringify([keyOf(this.#instance), host, port]);
@@ -72,6 +75,7 @@ export class WorkerGroup {
     if (this.#server.listening) await processRuntime.sleep(LINGER_MS);
     this.#server.close();
     if (this.#address === undefined) return false;
+    // This worker has stopped listening, so a greeting can only come from another worker.
     const socket = connect(this.#address.port, this.#address.address);
     let isGreeted = false;
     socket.on('error', () => undefined);

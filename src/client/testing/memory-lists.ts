@@ -12,7 +12,7 @@ import { futureRevisionError } from '../discovery/queries.ts';
 import { NO_LIMIT, type MemoryRegistry } from './memory-registry.ts';
 import { toProto, checkResults, toSelector } from './record-conversion.ts';
 
-/** The registry's state at a revision, with the changes needed to reconstruct it. */
+/** A revision to read at. `undo` lists the later changes, which are reverted to reconstruct it. */
 interface RevisionView {
   readonly revision: string;
   readonly undo: readonly ChangeGroup[] | undefined;

@@ -63,7 +63,7 @@ export class MemoryRegistry {
     this.#notify();
   }
 
-  /** Throws a ClientError if the state machine rejects the command. */
+  /** Applies a command to the state machine. Use `expectResult` to throw on a rejection. */
   write(body: CommandBody, requestId = '', actor = ''): ApplyResult {
     const unixTimeMs = this.clock.unixNow();
     const header = { registryTimeMs: this.clock.now(), unixTimeMs, actor, from: '', requestId };
@@ -90,11 +90,11 @@ export class MemoryRegistry {
     this.setCheckResult(namespace, instanceId, undefined);
   }
 
-  /** `failure` is the output of the first check; undefined if the checks pass. */
+  /** Fails all checks of the instance with the output `failure`, or passes them if undefined. */
   setCheckResult(namespace: string, instanceId: string, failure: string | undefined): void {
     const record = this.registry.get(namespace, instanceId);
     const nowMs = this.clock.unixNow();
-    const found = {
+    const result = {
       status: failure === undefined ? 'healthy' : 'unhealthy',
       output: failure ?? 'ok',
       sinceMs: nowMs,
@@ -105,7 +105,7 @@ export class MemoryRegistry {
     if (record === undefined || checks.length === 0) return;
     const { generation } = record;
     const identity = { namespace, instanceId, generation };
-    const items = checks.map(({ name }) => ({ ...identity, check: name, ...found }));
+    const items = checks.map(({ name }) => ({ ...identity, check: name, ...result }));
     this.write({ kind: 'verdict', items });
   }
 
@@ -122,12 +122,12 @@ export class MemoryRegistry {
 
   /**
    * Waits up to `timeoutMs`, and returns the number of watchers that have not acknowledged the
-   * revision `change` or still use the instance.
+   * revision `changedAt` or still use the instance.
    */
-  async awaitDrain(instanceId: string, change: number, timeoutMs: number): Promise<number> {
+  async awaitDrain(instanceId: string, changedAt: number, timeoutMs: number): Promise<number> {
     const untilMs = this.clock.now() + timeoutMs;
     const delaysDrain = ({ acknowledges, acknowledged, inUse }: Watcher): boolean =>
-      acknowledges && (acknowledged < change || inUse?.ids().includes(instanceId) === true);
+      acknowledges && (acknowledged < changedAt || inUse?.ids().includes(instanceId) === true);
     const pending = (): number => [...this.#watchers].filter(delaysDrain).length;
     while (pending() > 0 && this.clock.now() < untilMs) await this.#nextEvent(untilMs);
     return pending();
@@ -182,7 +182,7 @@ export class MemoryRegistry {
     }
   }
 
-  /** May complete a pending drain. */
+  /** Records the acknowledgement, and wakes any drain that waits for it. */
   #acknowledge(watcher: Watcher, at: Revision): void {
     watcher.acknowledged = at;
     this.#notify();

@@ -12,9 +12,9 @@ import {
 } from '../../registry/index.ts';
 import { clientConstructors } from '../../schema/clients.ts';
 import type { CheckResult__Output } from '../../schema/gen/rollcall/v1/CheckResult.ts';
-import type { HealthCheck as StatedCheck } from '../../schema/gen/rollcall/v1/HealthCheck.ts';
+import type { HealthCheck as ProtoCheck } from '../../schema/gen/rollcall/v1/HealthCheck.ts';
 import type { Instance__Output } from '../../schema/gen/rollcall/v1/Instance.ts';
-import type { Selector as StatedSelector } from '../../schema/gen/rollcall/v1/Selector.ts';
+import type { Selector as ProtoSelector } from '../../schema/gen/rollcall/v1/Selector.ts';
 import { ClientError } from '../core/client-error.ts';
 import type { InstanceSpec } from '../registration/registration.ts';
 
@@ -81,7 +81,7 @@ export function toRegisterItem(input: InstanceSpec): RegisterItem {
   return { namespace, serviceName, instanceId, lifecycle, ttlMs, body, ...checkSummary(checks) };
 }
 
-function toCheck(check: StatedCheck, position: number): HealthCheck {
+function toCheck(check: ProtoCheck, position: number): HealthCheck {
   const target = targetOf(check);
   const { kind } = target;
   return {
@@ -94,7 +94,7 @@ function toCheck(check: StatedCheck, position: number): HealthCheck {
   };
 }
 
-function targetOf({ http, tcp, grpc }: StatedCheck): CheckTarget {
+function targetOf({ http, tcp, grpc }: ProtoCheck): CheckTarget {
   const input = http ?? grpc;
   if (!input) return { kind: 'tcp', port: tcp?.port ?? 0 };
   const { port = 0, tls = false, tls_ca: tlsCa = '', tls_server_name: tlsServerName = '' } = input;
@@ -113,7 +113,7 @@ function targetOf({ http, tcp, grpc }: StatedCheck): CheckTarget {
   };
 }
 
-export const toSelector = (input: StatedSelector): Selector => ({
+export const toSelector = (input: ProtoSelector): Selector => ({
   namespace: input.namespace || 'default',
   services: [...(input.services ?? [])].toSorted(),
   healthyOnly: input.healthy_only ?? false,

@@ -41,7 +41,7 @@ async function leave(
   const { signal } = new AbortController();
   const instances = ids.map((instance_id) => ({ instance_id, service_name: 's', host: 'h' }));
   await registrar.register(instances, signal);
-  await registrar.leave({ drainMs, signal });
+  await registrar.deregister({ drainMs, signal });
   client.close();
   const calls = registry.calls.filter(({ method }) => method === 'Deregister');
   return { events, calls: calls.map(({ request }) => request) };
@@ -75,15 +75,19 @@ describe('leaving', () => {
         ? fails(status.INVALID_ARGUMENT, 'drain.timeout_ms: 600000 ms is long, limit 15000')
         : (replies.shift() ?? left(9));
     const { events } = await leave(['i'], onDrain, 600_000);
-    expect(events).toMatchObject([{ kind: 'left', watchersPending: 0 }]);
+    expect(events).toMatchObject([{ kind: 'deregistered', watchersPending: 0 }]);
   });
 
   test('reports the pending watchers, or that their number is unknown', async () => {
     const pending = await leave(['i'], () => left(2));
-    expect(pending.events).toMatchObject([{ kind: 'left', existed: true, watchersPending: 2 }]);
+    expect(pending.events).toMatchObject([
+      { kind: 'deregistered', existed: true, watchersPending: 2 },
+    ]);
     const old = fails(status.UNIMPLEMENTED, 'unimplemented: drain: needs a later version on n1');
     const { events } = await leave(['i'], () => old);
-    expect(events).toMatchObject([{ kind: 'left', existed: true, watchersPending: undefined }]);
+    expect(events).toMatchObject([
+      { kind: 'deregistered', existed: true, watchersPending: undefined },
+    ]);
   });
 });
 

@@ -71,8 +71,9 @@ async function play(
   let outcome: string | undefined;
   let error: unknown;
   try {
-    if ((await registrar.register(instances, stop.signal)) === undefined) await registrar.leave();
-    else outcome = await registrar.renewThenLeave(stop.signal);
+    if ((await registrar.register(instances, stop.signal)) === undefined)
+      await registrar.deregister();
+    else outcome = await registrar.renewThenDeregister(stop.signal);
   } catch (thrown) {
     error = thrown;
   } finally {
@@ -84,7 +85,7 @@ async function play(
 const methods = ({ calls }: Played): readonly string[] => calls.map(({ method }) => method);
 const requests = ({ calls }: Played, method: string): readonly RecordedCall['request'][] =>
   calls.filter((one) => one.method === method).map(({ request }) => request);
-/** `taken a`, `registeredAgain b`, `outage`, … */
+/** `takenOver a`, `registeredAgain b`, `outage`, … */
 const eventsOf = ({ events }: Played): readonly string[] =>
   events.map((event) =>
     'instance' in event ? `${event.kind} ${event.instance.instance_id}` : event.kind,
@@ -108,7 +109,7 @@ describe('registrations', () => {
     expect(played.slept).toEqual([INTERVAL_MS, INTERVAL_MS, INTERVAL_MS]);
     expect(requests(played, 'Heartbeat')[2]?.['beats']).toEqual([beat('a', '5'), beat('b', '6')]);
     expect(requests(played, 'Deregister')).toMatchObject([beat('a', '5'), beat('b', '6')]);
-    expect(eventsOf(played)).toEqual(['left a', 'left b']);
+    expect(eventsOf(played)).toEqual(['deregistered a', 'deregistered b']);
   });
 
   test('survive the takeover of one id, which is no longer renewed or deregistered (G10)', async () => {
@@ -119,7 +120,7 @@ describe('registrations', () => {
     const three = [instance('a'), instance('b'), instance('c')];
     const played = await play(three, script, ['Heartbeat', 3]);
     expect(played.outcome).toBe('stopped');
-    expect(eventsOf(played)).toEqual(['taken b', 'left a', 'left c']);
+    expect(eventsOf(played)).toEqual(['takenOver b', 'deregistered a', 'deregistered c']);
     expect(requests(played, 'Heartbeat')[2]?.['beats']).toEqual([beat('a', '5'), beat('c', '7')]);
     expect(requests(played, 'RegisterBatch')).toHaveLength(1);
   });
@@ -128,8 +129,8 @@ describe('registrations', () => {
     const taken = renewed([failure('a', 'FENCED'), failure('b', 'FENCED')]);
     const script = { RegisterBatch: [registered(5, 6)], Heartbeat: [taken] };
     const played = await play([instance('a'), instance('b')], script, ['Heartbeat', 9]);
-    expect(played.outcome).toBe('taken');
-    expect(eventsOf(played)).toEqual(['taken a', 'taken b']);
+    expect(played.outcome).toBe('takenOver');
+    expect(eventsOf(played)).toEqual(['takenOver a', 'takenOver b']);
     expect(methods(played)).toEqual(['RegisterBatch', 'Heartbeat']);
   });
 
@@ -181,7 +182,7 @@ describe('registrations', () => {
     };
     const played = await play([instance('a')], script, ['Heartbeat', 1]);
     expect(played.error).toBeUndefined();
-    expect(eventsOf(played)).toEqual(['taken a']);
+    expect(eventsOf(played)).toEqual(['takenOver a']);
   });
 });
 
@@ -193,7 +194,7 @@ describe('a registry outage', () => {
     };
     const played = await play([instance('a')], script, ['Heartbeat', 1]);
     expect(played.outcome).toBe('stopped');
-    expect(eventsOf(played)).toEqual(['outage', 'left a']);
+    expect(eventsOf(played)).toEqual(['outage', 'deregistered a']);
     expect(new Set(requests(played, 'Register').map((one) => one['request_id'])).size).toBe(1);
     // The response may be that of an early attempt whose lease has expired, so renew at once.
     expect(played.slept).not.toContain(INTERVAL_MS);
@@ -205,7 +206,7 @@ describe('a registry outage', () => {
       Heartbeat: [...Array.from({ length: 30 }, () => noQuorum), renewed()],
     };
     const played = await play([instance('a')], script, ['Heartbeat', 32]);
-    expect(eventsOf(played)).toEqual(['outage', 'outageOver', 'left a']);
+    expect(eventsOf(played)).toEqual(['outage', 'outageOver', 'deregistered a']);
     expect(played.slept).toContain(1000);
   });
 
@@ -222,7 +223,7 @@ describe('a registry outage', () => {
       ],
     };
     const played = await play([instance('a')], script, ['Heartbeat', 36]);
-    expect(eventsOf(played)).toEqual(['outage', 'outage', 'outage', 'left a']);
+    expect(eventsOf(played)).toEqual(['outage', 'outage', 'outage', 'deregistered a']);
     expect(played.events.slice(1, 3)).toMatchObject([
       { error: { message: 'the token was revoked' } },
       { error: { message: 'no right to register' } },
@@ -246,7 +247,7 @@ describe('a registry outage', () => {
     const script = { Register: [lostReply], GetInstance: [own] };
     const played = await play([instance('a')], script, ['Register', 20]);
     expect(requests(played, 'Deregister')).toMatchObject([beat('a', '5')]);
-    expect(eventsOf(played)).toEqual(['outage', 'left a']);
+    expect(eventsOf(played)).toEqual(['outage', 'deregistered a']);
   });
 });
 
@@ -272,7 +273,7 @@ describe('a registration that the registry has lost', () => {
       { instance_id: 'a', status: 'STARTING', lifecycle: 'UNSPECIFIED' },
       { instance_id: 'a', lifecycle: 'DRAINING' },
     ]);
-    expect(eventsOf(played)).toEqual(['registeredAgain a', 'left a']);
+    expect(eventsOf(played)).toEqual(['registeredAgain a', 'deregistered a']);
     expect(requests(played, 'Deregister')).toMatchObject([beat('a', '9')]);
   });
 
@@ -284,7 +285,7 @@ describe('a registration that the registry has lost', () => {
       GetInstance: [own],
     };
     const played = await play([instance('a')], script, ['Heartbeat', 3]);
-    expect(eventsOf(played)).toEqual(['outage', 'outageOver', 'left a']);
+    expect(eventsOf(played)).toEqual(['outage', 'outageOver', 'deregistered a']);
     expect(requests(played, 'Heartbeat')[2]?.['beats']).toEqual([beat('a', '9')]);
   });
 
@@ -298,7 +299,7 @@ describe('a registration that the registry has lost', () => {
       GetInstance: [others],
     };
     const played = await play([instance('a')], script, ['Heartbeat', 9]);
-    expect(played.outcome).toBe('taken');
+    expect(played.outcome).toBe('takenOver');
     expect(requests(played, 'Deregister')).toEqual([]);
   });
 
