@@ -29,7 +29,7 @@ function trafficStateOf(record: InstanceRecord): TrafficState {
     label: checkLabel(check),
     failure: failureOf(results.get(check.name)),
   }));
-  return { status, maintenance, silent: hasMissedTtl(record), checks };
+  return { status, maintenance, missedTtl: hasMissedTtl(record), checks };
 }
 
 const failureOf = (result: RecordedResult | undefined): string | undefined =>

@@ -1,4 +1,5 @@
-// Ids of the copies that service definitions make. A registered id cannot contain the separator.
+// Ids of copies: the read-only instances that a service definition derives from registered ones.
+// They have the form `ID@SERVICE`. The id of a registered instance cannot contain `@`.
 
 const SEPARATOR = '@';
 

@@ -27,7 +27,7 @@ export class LostWritesError extends Error {
 }
 
 /**
- * A snapshot's records do not match its header. The snapshot is discarded and can be pulled again.
+ * A snapshot's records do not match its header. The snapshot is discarded and can be fetched again.
  */
 export class SnapshotMismatch extends Error {
   override readonly name = 'SnapshotMismatch';

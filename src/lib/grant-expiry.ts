@@ -1,8 +1,8 @@
-// Decides when to warn that a grant or token is about to expire. Shared by nodes, operator tools
-// and clients.
+// Decides when to warn that a grant, token or certificate is about to expire. Shared by nodes,
+// operator tools and clients.
 import { durationText } from './time-text.ts';
 
-/** When a grant was created (`createdAtMs`) and expires (`expiresAtMs`, 0 for never), in Unix ms. */
+/** The validity period of a grant or certificate, in Unix ms. An `expiresAtMs` of 0 means never. */
 export interface Validity {
   readonly createdAtMs: number;
   readonly expiresAtMs: number;

@@ -2,7 +2,7 @@
 // the mirror, the nodes and the CLI.
 import { durationText } from './time-text.ts';
 
-/** The metadata key of a mirrored record that names its owner. */
+/** The metadata key of a mirrored record that names the mirror that registered it. */
 export const MIRROR_KEY = 'rollcall.mirror';
 /** The metadata key of a record from another data centre. Such a record is not mirrored again. */
 export const DATACENTER_KEY = 'rollcall.datacenter';
@@ -10,15 +10,17 @@ export const DATACENTER_KEY = 'rollcall.datacenter';
 export const MIRROR_SERVICE = 'rollcall-mirror';
 
 const LEASE_PREFIX = 'mirror:';
-/** The id of the instance that the active mirror holds. */
+/**
+ * The id of the instance that a mirror process registers as its lease, to become the active one.
+ */
 export const leaseId = (name: string): string => LEASE_PREFIX + name;
 
 /**
  * - `syncing`: the first snapshot is being copied.
- * - `synced`: the source was recently confirmed, and its changes are applied.
+ * - `synced`: the local records were recently confirmed to be up to date with the source.
  * - `lagging`: the source responds, but the local records are behind it.
  * - `disconnected`: the source is unreachable, has no quorum or rejects the credentials.
- * - `stale`: the source has not been confirmed for the records' TTL, so they expire.
+ * - `stale`: the records have not been confirmed for a whole TTL, so they expire.
  */
 export const MIRROR_STATES = ['syncing', 'synced', 'lagging', 'disconnected', 'stale'] as const;
 export type MirrorState = (typeof MIRROR_STATES)[number];
@@ -29,7 +31,7 @@ export interface MirrorStatus {
   readonly state: string;
   /** The kind and address of the source. */
   readonly source: string;
-  /** Identifies the active process. */
+  /** Identifies the process that currently runs the mirror. */
   readonly process: string;
   readonly records: number;
   readonly skipped: number;
@@ -39,7 +41,7 @@ export interface MirrorStatus {
   readonly problem: string;
 }
 
-/** At most 480 bytes in UTF-8, which fits a metadata value. */
+/** Converts the text to at most 480 ASCII characters, so that it fits in a metadata value. */
 const shortened = (text: string): string =>
   text
     .replaceAll('…', '...')
@@ -58,8 +60,8 @@ export const statusMetadata = (status: MirrorStatus): Record<string, string> => 
 
 /**
  * Decodes the status of an instance of MIRROR_SERVICE that was registered `ageMs` ago. Returns
- * undefined if it is not a mirror's. The lag of a mirror that is not synced grows with time, which
- * spares the mirror from publishing it again.
+ * undefined if the instance is not a mirror's lease. Unless the mirror is synced, `ageMs` is added
+ * to its published lag, so that the mirror need not keep republishing a growing lag.
  */
 export function parseStatus(
   instanceId: string,

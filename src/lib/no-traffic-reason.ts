@@ -6,7 +6,7 @@ export interface TrafficState {
   readonly status: 'starting' | 'healthy' | 'unhealthy' | 'draining';
   readonly maintenance: boolean;
   /** The instance sent no heartbeat within its TTL. */
-  readonly silent: boolean;
+  readonly missedTtl: boolean;
   readonly checks: readonly {
     /** For an HTTP check, the path, which is more informative than the check's name. */
     readonly label: string;
@@ -19,13 +19,13 @@ export interface TrafficState {
 export function noTrafficReason({
   status,
   maintenance,
-  silent,
+  missedTtl,
   checks,
 }: TrafficState): string | undefined {
   if (status === 'healthy') return undefined;
   if (status !== 'unhealthy') return status;
   if (maintenance) return 'in maintenance';
-  if (silent || checks.length === 0) return 'without heartbeats';
+  if (missedTtl || checks.length === 0) return 'without heartbeats';
   const failing = checks.filter(({ failure }) => failure !== undefined);
   if (failing.length === 0) return `failing ${checks.map(({ label }) => label).join(' or ')}`;
   return `failing ${failing.map(({ label, failure }) => `${label} (${failure})`).join(' and ')}`;

@@ -23,8 +23,8 @@ export const SLICE_MS = 5;
 /** The cost budget of one slice (see `Steps`). Unlike SLICE_MS, it works on a simulated clock. */
 const SLICE_COST = 8192;
 /**
- * The number of jobs run round robin. Others wait in arrival order, which bounds the memory held by
- * partial results.
+ * The maximum number of jobs that take turns (round robin). Others wait in arrival order, which
+ * bounds the memory held by partial results.
  */
 const MAX_ACTIVE_JOBS = 8;
 /** Items that `mapInSteps` converts in one step. The largest instances take about 1 ms each. */

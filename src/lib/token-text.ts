@@ -9,7 +9,9 @@ export const tokensIn = (text: string): readonly string[] =>
 
 const TOKEN_LIKE = /rct_[\w-]{8,}/g;
 const TOKEN_LENGTH = 47;
-/** A token that lost a few characters when it was copied can still be guessed. */
+/**
+ * A token that is missing only a few characters is still a secret, because the rest can be guessed.
+ */
 const MIN_PARTIAL_LENGTH = 36;
 
 /** Unlike most names that happen to start with the prefix, a token has letters of both cases. */
@@ -26,7 +28,7 @@ export function hasToken(text: string): boolean {
   });
 }
 
-/** For error messages: replaces tokens, including truncated ones. */
+/** Masks the tokens in an error message, including truncated ones. */
 export const maskTokens = (text: string): string =>
   text.replaceAll(TOKEN_LIKE, (word) => (hasToken(word) || /[A-Z]/.test(word) ? 'rct_…' : word));
 

@@ -6,9 +6,9 @@
 import { stateHasher, requireKnownLevel, type StoredRecord } from '../registry/index.ts';
 import { type ChunkContent, SnapshotFormatError, type StreamHeader } from './snapshot-stream.ts';
 
-/** Release 0.2.0 can restore backups up to this level, so they are written unchanged. */
+/** Release 0.2.0 can restore backups up to this command level, so they are written unchanged. */
 const MAX_HEADER_LEVEL = 8;
-/** The old releases print this key when they reject the record. */
+/** The key is a message to the operator: the old releases print it when they reject the record. */
 const MARKER_KEY = '#/restore this backup with a version of rollcall later than 0.2.0';
 
 const markerOf = (level: number): StoredRecord => ({
@@ -28,9 +28,9 @@ export class LevelMarker {
     const level = header?.meta.level ?? 0;
     if (header === undefined || level <= MAX_HEADER_LEVEL) return this.#adjustTotal(chunk, 1);
     this.#markers = 1;
-    const { level: _, ...stamp } = header.meta;
-    const hash = addLanes(stamp.hash, hashShift(header, level), 1);
-    const meta = { ...stamp, hash };
+    const { level: _, ...withoutLevel } = header.meta;
+    const hash = addLanes(withoutLevel.hash, hashShift(header, level), 1);
+    const meta = { ...withoutLevel, hash };
     const marked = {
       ...chunk,
       header: { ...header, meta },

@@ -24,7 +24,7 @@ const packr = new Packr({ useRecords: false, moreTypes: false, copyBuffers: true
 const BOOTSTRAP = 1;
 /** Format of a membership record. */
 const MEMBERSHIP = 2;
-/** Format of a membership record that also stores a command level above the first. */
+/** Format of a membership record that also stores the command level, used above level 1. */
 const WITH_LEVEL = 3;
 const LEARNER = 'learner';
 const VOTER = 'voter';
@@ -81,7 +81,7 @@ export function clusterLevel(record: { readonly level?: number | undefined } | u
   return record?.level ?? FIRST_LEVEL;
 }
 
-/** The highest command level that the sender of a hello supports. */
+/** The highest command level that a peer supports, according to its handshake (`Hello`). */
 export const peerLevel = ({ commandLevel = FIRST_LEVEL }: Pick<Hello, 'commandLevel'>): number =>
   commandLevel;
 

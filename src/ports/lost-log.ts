@@ -5,7 +5,7 @@ import { type LostLog, MAX_LOG_LOSSES } from './peer-protocol.ts';
 /** The identity before the log was lost. */
 export interface FormerIdentity {
   readonly incarnation: string;
-  /** '' if the node was not yet a member according to its log. */
+  /** '' if the node's own log did not list it as a member yet. */
   readonly clusterUuid: string;
   /** Set if the node was already rejoining after an earlier loss. */
   readonly replaces?: LostLog | undefined;
@@ -15,9 +15,9 @@ export type LogLossPlan =
   /**
    * The data directory gets the new id `incarnation`; the former incarnation is never used again.
    */
-  | { readonly kind: 'lost'; readonly incarnation: string; readonly lost: LostLog }
+  | { readonly kind: 'rejoin'; readonly incarnation: string; readonly lost: LostLog }
   /** The node cannot rejoin. `reason` explains why in one sentence. */
-  | { readonly kind: 'final'; readonly reason: string };
+  | { readonly kind: 'cannotRejoin'; readonly reason: string };
 
 /**
  * Decides whether and how the node rejoins. The plan lists every incarnation lost since the node
@@ -35,21 +35,24 @@ export function planLogLoss(
   const clusterUuid = prior?.clusterUuid ?? former.clusterUuid;
   if (clusterUuid === '') {
     return {
-      kind: 'final',
+      kind: 'cannotRejoin',
       reason: 'this node has not joined a cluster yet: start it with an empty data directory',
     };
   }
   const incarnations = [former.incarnation, ...(prior?.incarnations ?? [])];
   if (incarnations.length > MAX_LOG_LOSSES) {
     const problem = `this node lost its log ${MAX_LOG_LOSSES} times before it could rejoin`;
-    return { kind: 'final', reason: `${problem}: replace the disk` };
+    return { kind: 'cannotRejoin', reason: `${problem}: replace the disk` };
   }
   const known = new Map([...(prior?.members ?? []), ...members].map((one) => [one.nodeId, one]));
   if (known.size === 0) {
-    return { kind: 'final', reason: 'no other member is known that could readmit this node' };
+    return {
+      kind: 'cannotRejoin',
+      reason: 'no other member is known that could readmit this node',
+    };
   }
   return {
-    kind: 'lost',
+    kind: 'rejoin',
     incarnation,
     lost: { incarnations, clusterUuid, members: [...known.values()], found },
   };

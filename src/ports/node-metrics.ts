@@ -53,7 +53,7 @@ export interface IntervalStats {
   readonly slowestCommitMs: number | undefined;
 }
 
-/** The start of a period with one leader, or with none. */
+/** A change of leader as this node observed it, including the loss of the leader. */
 export interface Leadership {
   /** Unix time. */
   readonly sinceMs: number;
@@ -62,10 +62,11 @@ export interface Leadership {
   readonly term: number;
 }
 
-/** Recent history: one hour, or less after a start. */
+/** Statistics for the last hour, or since the process started if that is more recent. */
 export interface HourStats {
+  /** The length of each interval in `steps`. */
   readonly stepMs: number;
-  /** Unix time at the end of the last step. */
+  /** Unix time at the end of the last interval. */
   readonly endedAtMs: number;
   /** Oldest first, without gaps. Undefined for intervals in which the process was paused. */
   readonly steps: readonly (IntervalStats | undefined)[];
@@ -107,10 +108,14 @@ export interface NodeMetrics {
   };
   /** Usage of the virtual address range, and the services still without an address. */
   readonly virtual: Pick<VirtualAddressTable, 'taken' | 'capacity' | 'waiting'>;
+  /** Service definitions. */
   readonly definitions: {
     readonly count: number;
     readonly incomplete: number;
-    /** Copied or reweighted instances, each counted once per started KiB, and their limit. */
+    /**
+     * Usage and limit of `max_definition_members`. Each instance that a definition copies or
+     * reweights counts as its size in KiB, rounded up.
+     */
     readonly used: number;
     readonly capacity: number;
     /** Whether failover is active, for each definition that has one. */

@@ -23,7 +23,8 @@ export interface PagePoint {
   readonly position: readonly string[];
 }
 
-// Resume token versions stop at 100, so the two kinds of token cannot be confused.
+// The versions of resume tokens (watch-token.ts) go up to 100 at most, so the two kinds of token
+// cannot be confused.
 const VERSION = 101;
 const CLUSTER_AT = 1;
 const DIGEST_AT = CLUSTER_AT + CLUSTER_BYTES;
@@ -90,5 +91,5 @@ function positionOf(text: string): readonly string[] {
 }
 
 function malformed(): Error {
-  return invalidArgument('page_token', 'is not a token of this service');
+  return invalidArgument('page_token', 'is malformed');
 }

@@ -14,10 +14,13 @@ import type {
  * Incremented for every incompatible change. A node supports one version and rejects all others.
  */
 export const PROTOCOL_VERSION = 1;
-/** Highest frame number in this protocol version (transport/frame-wire.ts). */
+/** The highest frame type number in this protocol version (transport/frame-wire.ts). */
 export const NEWEST_FRAME = 21;
 
-/** A node id plus an incarnation, so a wiped data directory is not a member (guarantee G14). */
+/**
+ * Identifies a member by node id and incarnation, so that a node whose data directory was wiped is
+ * not mistaken for the member that it used to be (guarantee G14).
+ */
 export interface MemberIdentity {
   readonly nodeId: NodeId;
   /** 32 random hex digits, generated when the data directory is created. */
@@ -46,11 +49,14 @@ export interface ClusterRecord {
   readonly members: readonly Member[];
   /** Members rejoining after log loss (docs/adr/0018), by node id. Older versions omit it. */
   readonly replacing?: readonly PendingRejoin[];
-  /** The command level, which every member supports. Absent means the first level. */
+  /** The command level, which every member supports. Absent means level 1. */
   readonly level?: number;
 }
 
-/** A rejoin, from removal of the lost incarnation until its replacement has the same role. */
+/**
+ * A rejoin after log loss that is in progress. It begins when the lost incarnation is removed, and
+ * ends when the new one has the same role (voter or learner).
+ */
 export interface PendingRejoin {
   /** The new incarnation. Not a member until it is added as a learner. */
   readonly member: MemberIdentity;
@@ -61,13 +67,17 @@ export interface PendingRejoin {
 }
 
 /**
- * Maximum consecutive log losses without regaining a vote. Beyond it, the disk counts as faulty.
+ * How many times in a row a node may lose its log before it has rejoined. Beyond that, its disk is
+ * considered faulty.
  */
 export const MAX_LOG_LOSSES = 8;
 
 /** What a data directory with a new incarnation records about its former ones. */
 export interface LostLog {
-  /** Newest first, 1 to MAX_LOG_LOSSES. Any may have been a member; none is used again. */
+  /**
+   * Newest first, 1 to MAX_LOG_LOSSES. The cluster may still list any of them as a member. None is
+   * used again.
+   */
   readonly incarnations: readonly string[];
   /** The cluster that the earliest of them belonged to. */
   readonly clusterUuid: string;
@@ -77,7 +87,7 @@ export interface LostLog {
   readonly found: string;
 }
 
-/** First message in each direction of a stream. */
+/** The handshake: the first message in each direction of a peer stream. */
 export interface Hello extends MemberIdentity {
   readonly protocolVersion: number;
   readonly clusterId: string;
@@ -98,11 +108,14 @@ export interface Hello extends MemberIdentity {
    * or the sender is already a member according to its log.
    */
   readonly replaces?: readonly string[];
-  /** Highest frame number supported. Old nodes omit it and support up to 12 (`memberResponse`). */
+  /**
+   * The highest frame type number that the sender supports. Old nodes omit it and support up to 12
+   * (`memberResponse`).
+   */
   readonly newestFrame?: number;
   /**
    * Highest command level supported (registry/command-level.ts). Old nodes omit it and support only
-   * the first level.
+   * level 1.
    */
   readonly commandLevel?: number;
   /** host:port of the sender's HTTP listener, if it has one. */
@@ -130,8 +143,8 @@ export interface Rejection {
 export interface FormationFrame {
   readonly kind: 'formation';
   /**
-   * The members reached so far, including the sender. Each has an empty data directory or the same
-   * bootstrap record.
+   * The members that the sender has reached so far, including itself. Each has an empty data
+   * directory or the same bootstrap record.
    */
   readonly known: readonly MemberIdentity[];
   /** Uuid of the record that the sender computed once it knew all members; '' until then. */
@@ -187,6 +200,7 @@ export interface Beat {
 export interface BeatFailure {
   /** Position in the request. */
   readonly position: number;
+  /** `unknown`: no such registration. `fenced`: a newer generation has replaced it. */
   readonly reason: 'unknown' | 'fenced';
 }
 export interface HeartbeatRelay {
@@ -264,29 +278,39 @@ export interface DiskReport {
 }
 
 /**
- * Offers to run health checks and renews the member's lease on its check assignment. Sent five
- * times a second while any instance has checks, and only to a leader that supports this frame.
+ * A member's offer to the leader to run health checks. It also renews the member's lease on its
+ * check assignment. Sent five times a second while any instance has checks, and only to a leader
+ * that supports this frame.
  */
 export interface CheckReport {
   readonly kind: 'checkReport';
-  /** The member can reach instances. */
+  /** The member's probes can reach instances, so it is not cut off from them. */
   readonly canProbe: boolean;
   /** The sender's monotonic time in whole milliseconds, echoed in CheckAssignment. */
   readonly reportedMs: number;
 }
-/** The leader's check assignment, sent in response to a CheckReport and on every change. */
+/**
+ * The leader's decision on which members run health checks. Sent in response to a CheckReport and
+ * on every change.
+ */
 export interface CheckAssignment {
   readonly kind: 'checkAssignment';
   readonly term: number;
-  /** Incremented for each change within the term. */
+  /** The version of the assignment, incremented for each change within the term. */
   readonly number: number;
-  /** Sorted. */
+  /** The members that run checks, sorted. */
   readonly checkers: readonly NodeId[];
-  /** No checker can reach any instance. Their results count anyway. */
+  /**
+   * No member can reach any instance. In that case every member that offers to run checks is a
+   * checker, and its results are accepted.
+   */
   readonly allPartitioned: boolean;
+  /** Echoes `reportedMs` of the receiver's CheckReport. */
   readonly reportedMs: number;
 }
-/** A member's check results for the instances that it owned under check assignment `number`. */
+/**
+ * A member's check results for the instances that were assigned to it in check assignment `number`.
+ */
 export interface CheckResults {
   readonly kind: 'checkResults';
   readonly term: number;
@@ -367,7 +391,7 @@ export interface DrainRequest {
   readonly id: number;
   readonly namespace: string;
   readonly instanceId: string;
-  /** The revision at which the instance was out of rotation. */
+  /** A revision at which the instance was already out of rotation. */
   readonly revision: Revision;
   /** Milliseconds for which the sender wants responses; 0 cancels the request. */
   readonly forMs: number;

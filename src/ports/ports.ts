@@ -50,9 +50,9 @@ export interface LogStore {
   /** Size on disk, including preallocated space. Log compaction bounds it. */
   readonly bytes: number;
   /**
-   * Out-of-space state, which is recoverable because nothing was written. `spare`: the next log
-   * segment could not be preallocated, but the current one has space. `appends`: the current
-   * segment is full too, and appends are waiting.
+   * Whether the log is out of disk space. This is recoverable, because nothing was partly written.
+   * `spare`: the next log segment could not be preallocated, but the current one has space.
+   * `appends`: the current segment is full too, and appends are waiting.
    */
   readonly outOfSpace: 'no' | 'spare' | 'appends';
   /** Retries the work that is blocked on disk space. */
@@ -100,7 +100,10 @@ export interface SnapshotHeader {
 /** A point-in-time view of the store as of one batch (an explicit LevelDB snapshot). */
 export interface StateSnapshot {
   readonly header: SnapshotHeader;
-  /** The view is no longer readable, because an installed snapshot replaces the store's content. */
+  /**
+   * The view is no longer readable, because a snapshot from a peer is replacing the store's
+   * content.
+   */
   readonly ended: boolean;
   /**
    * Reads records after the key `after` ('' to start) in key order, about `maxBytes` in total but
@@ -119,8 +122,8 @@ export interface SnapshotStage {
   add(records: readonly StoredRecord[]): Promise<void>;
   /**
    * Verifies the complete snapshot against the header's hash and makes it durable. After a crash,
-   * the next open installs the snapshot if its index is the log's compaction point. Rejects with
-   * SnapshotMismatch.
+   * opening the store installs the snapshot if its index is the log's compaction point. Rejects
+   * with SnapshotMismatch.
    */
   seal(): Promise<void>;
   /** Atomically replaces the store's content with the sealed snapshot. Later writes build on it. */
@@ -132,20 +135,24 @@ export interface SnapshotStage {
 /** The state machine on disk, written asynchronously after writes are acknowledged. */
 export interface StateStore {
   /**
-   * The content at open, verified by scanning the records and recomputing the hash. Empty with
-   * appliedIndex 0 after any mismatch or error.
+   * The content when the store was opened, verified by scanning the records and recomputing the
+   * hash. Empty with appliedIndex 0 after any mismatch or error.
    */
   readonly image: StateImage;
-  /** Why the content was discarded at open, as one sentence for the log and Status. */
+  /**
+   * Why the content was discarded when the store was opened, as one sentence for the log and
+   * Status.
+   */
   readonly discarded: string | undefined;
   /**
-   * Set while unusable content that this node cannot rebuild is kept in quarantine, until a
-   * snapshot replaces it. One sentence for Status.
+   * Why the content is in quarantine, as one sentence for Status. Set if the content is unusable
+   * and this node cannot rebuild it, until a snapshot replaces it.
    */
   readonly quarantineReason: string | undefined;
   /**
-   * Atomic and synced. One call at a time. After OutOfSpace the same batch may be retried. Any
-   * other rejection means that the directory is unreliable, and the node stops.
+   * Writes the batch atomically and syncs it. Only one call may be in flight. After OutOfSpace the
+   * same batch may be retried. Any other rejection means that the directory is unreliable, and the
+   * node stops.
    */
   write(batch: StateBatch): Promise<void>;
   /** Reads the values as of the last batch; undefined for a missing key. Rejects on corruption. */
@@ -184,7 +191,10 @@ export interface TransportHandlers {
   onRejected(peer: NodeId, rejection: Rejection): void;
 }
 
-/** Frames within a lane arrive in order. Urgent frames can overtake bulk frames. */
+/**
+ * The priority class of a message to a peer. Frames within a lane arrive in order. Urgent frames
+ * can overtake bulk frames.
+ */
 export type Lane = 'urgent' | 'bulk';
 
 /** Streams to the other members. Each node dials every peer and sends on the streams it dialed. */
@@ -205,7 +215,7 @@ export interface PeerTransport {
 }
 
 /**
- * Exits the process in production and stops the node in tests. Codes: 10 disk, 11 corruption, 12
- * quarantine, 13 invariant.
+ * Handles a fatal error: exits the process in production and stops the node in tests. The codes are
+ * listed in lib/exit-codes.ts.
  */
 export type Fatal = (exitCode: FatalCode, reason: string, cause?: unknown) => void;

@@ -104,8 +104,8 @@ export interface NodeOptions {
 export interface RetentionLimits {
   /**
    * The log is compacted once it has this many entries already in the state store (default 200 000)
-   * or this many bytes on disk (default 256 MiB). Half of the entries are kept for followers that
-   * lag slightly.
+   * or this many bytes on disk (default 256 MiB). Compaction keeps half of these entries, for
+   * followers that lag slightly.
    */
   readonly logEntries: number;
   readonly logBytes: number;
@@ -129,7 +129,7 @@ export type RaftLimits = Pick<
   | 'maxPendingReads'
   | 'maxCachedBytes'
   | 'maxPromotionLag'
-  | 'diskPatienceTicks'
+  | 'diskStallTicks'
   | 'minIdleTicks'
   | 'quiesceTicks'
 >;
@@ -176,8 +176,8 @@ export interface WriteOptions extends CallOptions {
   /** '' means none. */
   readonly requestId: string;
   /**
-   * Overrides Command.fingerprint when the body differs between retries, for example by a time
-   * relative to now. Defaults to the body's fingerprint.
+   * Overrides Command.fingerprint when the body differs between retries, for example because it has
+   * an expiry time computed from the current time. Defaults to the body's fingerprint.
    */
   readonly fingerprint?: string | undefined;
   readonly actor: string;
@@ -195,7 +195,10 @@ export interface ReadOptions extends CallOptions {
    * 10 s. 0: do not wait.
    */
   readonly minRevision: Revision;
-  /** For bounded reads. The caller has already replaced 0 with the default of 1000. */
+  /**
+   * The maximum staleness of a bounded read. The caller has already replaced 0 with the default of
+   * 1000.
+   */
   readonly maxStalenessMs: number;
 }
 /** The read barrier has passed: read the catalog synchronously, in this event loop iteration. */
@@ -223,7 +226,7 @@ export interface HeartbeatResult {
 /** Instances that missed their heartbeats but are retained for now by the expiry brake. */
 export interface HeldInstances {
   readonly count: number;
-  /** The ten services with the most held instances, in descending order. */
+  /** The ten services with the most of these instances, in descending order. */
   readonly services: readonly {
     readonly namespace: string;
     readonly serviceName: string;
@@ -250,10 +253,10 @@ export interface NodeStatus {
   readonly commitIndex: number;
   readonly appliedIndex: number;
   readonly revision: number;
-  /** 16 hex digits at stateHashIndex. */
+  /** The state hash at the log index `stateHashIndex`, as 16 hex digits. */
   readonly stateHash: string;
   readonly stateHashIndex: number;
-  /** According to this node's current configuration. */
+  /** The members in this node's current configuration. */
   readonly members: readonly Member[];
   /** This node is a non-voting member. */
   readonly learner: boolean;
@@ -272,6 +275,7 @@ export interface NodeStatus {
   readonly watches: number;
   /** Number of instances whose health checks this node currently runs. */
   readonly checkedInstances: number;
+  /** Warnings for the operator, one sentence each. */
   readonly problems: readonly string[];
   /** The cluster's command level, as applied on this node. */
   readonly commandLevel: number;
@@ -281,8 +285,8 @@ export interface NodeStatus {
   readonly held: HeldInstances | undefined;
   /**
    * This node has caught up with the commit index once, or has replayed its log and found no leader
-   * for 2 s. Never reverts. Until shutdown, it is the overall status (service name "") of the gRPC
-   * health service.
+   * for 2 s. Once true, it stays true. Until shutdown, it is the overall status (service name "")
+   * of the gRPC health service.
    */
   readonly caughtUp: boolean;
   readonly stopping: boolean;
@@ -298,11 +302,14 @@ export interface DrainTarget {
   readonly view?: View | undefined;
 }
 
-/** Waits for acknowledging watchers on all members (docs/adr/0021). */
+/**
+ * Waits until the watchers on all members have acknowledged that they no longer use an instance.
+ * Only watchers that send acknowledgements count (docs/adr/0021).
+ */
 export interface DrainBarrier {
   /**
-   * Call before the write. Throws `unimplemented` if a member's version does not support drains, or
-   * `resourceExhausted`.
+   * Checks that a drain is possible. Call it before the write that starts the drain. Throws
+   * `unimplemented` if a member's version does not support drains, or `resourceExhausted`.
    */
   admit(): void;
   /**
@@ -330,7 +337,10 @@ export interface Writer {
  * with `outcomeUnknown`.
  */
 export interface RegistryNode {
-  /** Acknowledged only after a quorum round that began after the call (guarantee G7). */
+  /**
+   * Renews the leases of instances. Resolves only after a quorum round that began after the call
+   * (guarantee G7).
+   */
   heartbeat(beats: readonly Beat[], options: CallOptions): Promise<HeartbeatResult>;
   /** Resolves when the catalog can be read at the requested consistency. */
   read(options: ReadOptions): Promise<ReadBarrierResult>;
@@ -341,9 +351,9 @@ export interface RegistryNode {
    */
   history(query: JournalQuery, beforePosition: number, max: number): Promise<HistoryPage>;
   /**
-   * Like `WatchHub.pin`, for a revision that only the journal still covers. Rejects with
-   * `resourceExhausted` if too much has changed since that revision, or with the retryable
-   * `behind`.
+   * Like `WatchHub.pin`, for a revision that is too old for the watch ring buffer but still in the
+   * journal. Rejects with `resourceExhausted` if too much has changed since that revision, or with
+   * the retryable `behind`.
    */
   pinFromJournal(at: Revision, scope: PinScope): Promise<PinnedRevision>;
   /** Returns the exact time of the last heartbeat from the leader, or undefined on timeout. */

@@ -8,7 +8,7 @@ import { UnknownFormatError } from '../lib/unknown-format.ts';
 import { requireKnownLevel, type StoredRecord } from '../registry/index.ts';
 import type { SnapshotHeader } from './ports.ts';
 
-/** Format 1 is for the first command level. Format 2 adds the level to the header. */
+/** Format 1 is used at command level 1. Format 2 adds the level to the header. */
 const FIRST_FORMAT = 1;
 const LEVELLED_FORMAT = 2;
 

@@ -12,7 +12,7 @@ import type {
   View,
 } from '../registry/index.ts';
 
-/** A change as seen through one selector. */
+/** A change as a watcher with one selector sees it: an instance that stops matching is removed. */
 export type ProjectedChange =
   | {
       readonly kind: 'put';
@@ -46,7 +46,7 @@ export interface WatchFormat<Change = EncodedChange> {
   encodeMessage(message: WatchMessage<Change>): Uint8Array;
 }
 
-/** Bytes, or text in a text format, which then needs only one buffer per message. */
+/** Text formats encode changes as strings, so that they allocate only one buffer per message. */
 export type EncodedChange = Uint8Array | string;
 
 /** The destination of a cursor's messages. */
@@ -148,7 +148,10 @@ export interface WatchHub {
    * that revision. Undefined if the ring no longer covers it.
    */
   changesAbove(revision: Revision): readonly ChangeGroup[] | undefined;
-  /** Pins a revision for a time-sliced query. Undefined if the ring no longer covers it. */
+  /**
+   * Lets a time-sliced query keep reading at this revision while later writes are applied.
+   * Undefined if the ring no longer covers it.
+   */
   pin(revision: Revision, scope: PinScope): PinnedRevision | undefined;
 }
 
@@ -158,9 +161,12 @@ export interface RecentChanges {
   readonly evictedRevision: Revision;
   /** Undefined if the revision is too old or not yet applied. */
   at(revision: Revision): ChangeGroup | undefined;
-  /** The revision at which the instance was last removed; undefined if not since `evictedRevision`. */
+  /**
+   * The revision at which the instance was last removed; undefined if it has not been removed since
+   * `evictedRevision`.
+   */
   removedAt(namespace: string, instanceId: string): Revision | undefined;
-  /** The ids of the instance's copies that have a `removedAt`. */
+  /** The ids of the instance's copies that were removed since `evictedRevision`. */
   removedCopies(namespace: string, instanceId: string): Iterable<string>;
 }
 
@@ -175,6 +181,9 @@ export interface WatchPublisher {
   restart(): void;
   /** Sends progress notifications. Called about once a second. */
   tick(nowMs: number): void;
-  /** Ends every stream with shuttingDown. Each watcher can resume from its last message's token. */
+  /**
+   * Ends every watch with the error, which is shuttingDown. Each watcher can resume from its last
+   * message's token.
+   */
   endAll(error: RegistryError): void;
 }

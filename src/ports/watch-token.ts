@@ -97,5 +97,5 @@ export function versionError(field: string, found: number, known: number): Error
 }
 
 function malformed(): Error {
-  return invalidArgument('resume_token', 'is not a token of this service');
+  return invalidArgument('resume_token', 'is malformed');
 }

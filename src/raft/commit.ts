@@ -13,7 +13,7 @@ export function commitTo(state: RaftState, index: LogIndex): void {
   state.commitIndex = index;
 }
 
-/** True if committed entries are ready to apply. False while a snapshot is awaited. */
+/** True if committed entries are ready to apply. False while the node waits for a snapshot. */
 export function hasCommitted(state: RaftState): boolean {
   return state.deliveredIndex < state.commitIndex && !isStateMissing(state);
 }

@@ -73,7 +73,8 @@ export function resetToSnapshot(
   const matches = termAt(log, index) === term;
   const lastIndexBefore = log.lastIndex;
   if (!matches) {
-    // Entries on disk up to commitIndex stay valid: the snapshot covers them.
+    // The entries on disk up to commitIndex stay valid, because committed entries agree with the
+    // snapshot.
     const validTo = state.commitIndex;
     assert(index > validTo, 'a snapshot must match the committed entries');
     dropLog(log, index, term, validTo);

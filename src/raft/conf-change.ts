@@ -30,7 +30,7 @@ export function proposeMembership(
     index: appendAsLeader(state, leader, 'membership', payload),
     term,
   });
-  // A smaller cluster may already have a quorum for pending reads and entries.
+  // If the change removed a voter, there may now be a quorum for pending reads and entries.
   confirmRounds(state, leader);
   advanceCommit(state, leader);
 }

@@ -19,12 +19,13 @@ export type DecodeMembership = (payload: Uint8Array) => Membership;
 const EMPTY_MEMBERSHIP: Membership = { voters: [], learners: [] };
 
 export function openHistory(
-  read: DecodeMembership,
+  decodeMembership: DecodeMembership,
   base: Configuration,
   after: readonly Configuration[],
 ): ConfigHistory {
-  let history: ConfigHistory = [decode(read, base)];
-  for (const configuration of after) history = appendHistory(read, history, configuration);
+  let history: ConfigHistory = [decode(decodeMembership, base)];
+  for (const configuration of after)
+    history = appendHistory(decodeMembership, history, configuration);
   return history;
 }
 
@@ -35,7 +36,7 @@ export function configurationOf(entry: LogEntry): Configuration | undefined {
 }
 
 export function appendHistory(
-  read: DecodeMembership,
+  decodeMembership: DecodeMembership,
   history: ConfigHistory,
   configuration: Configuration,
 ): ConfigHistory {
@@ -43,7 +44,7 @@ export function appendHistory(
     configuration.index > latestConfig(history).configuration.index,
     'config indexes increase',
   );
-  return [...history, decode(read, configuration)];
+  return [...history, decode(decodeMembership, configuration)];
 }
 
 /** Returns the history after the log is truncated to `after`. */
@@ -63,10 +64,10 @@ export function latestConfig(history: ConfigHistory): DecodedConfig {
   return history.at(-1) ?? history[0];
 }
 
-function decode(read: DecodeMembership, configuration: Configuration): DecodedConfig {
+function decode(decodeMembership: DecodeMembership, configuration: Configuration): DecodedConfig {
   // An empty payload means that the node does not know of a cluster yet.
   if (configuration.payload.length === 0) return { configuration, membership: EMPTY_MEMBERSHIP };
-  const membership = read(configuration.payload);
+  const membership = decodeMembership(configuration.payload);
   const { voters, learners } = membership;
   assert(voters.length > 0, 'a configuration has at least one voter');
   assert(isAscending(voters) && isAscending(learners), 'member ids are unique and sorted');

@@ -50,7 +50,7 @@ export interface RaftConfig {
    * its peers are much faster, and does not campaign until its disk catches up. Does not apply to a
    * sole voter. Default 100 (1 s).
    */
-  readonly diskPatienceTicks: number;
+  readonly diskStallTicks: number;
   /**
    * PRNG seed. Must differ per node and per start, so that election timeouts differ between nodes
    * and a restarted node does not reuse the ids (`context`) of its ReadIndex requests.
@@ -71,7 +71,7 @@ export const raftDefaults = {
   readTimeoutTicks: 200,
   maxCachedBytes: 8 << 20,
   maxPromotionLag: 1024,
-  diskPatienceTicks: 100,
+  diskStallTicks: 100,
 } as const;
 
 /** Throws InvariantError on inconsistent values. User input is validated earlier. */
@@ -92,7 +92,7 @@ export function validateRaftConfig(config: RaftConfig): RaftConfig {
     config.readTimeoutTicks,
     config.maxCachedBytes,
     config.maxPromotionLag,
-    config.diskPatienceTicks,
+    config.diskStallTicks,
   ]) {
     assert(Number.isSafeInteger(limit) && limit > 0, 'every limit is a positive integer');
   }

@@ -11,7 +11,8 @@ export function tickDisk(state: RaftState): void {
   if (role.kind === 'leader') markCommitted(state);
   const [oldest] = outstanding;
   if (!oldest || !isOverdue(state, oldest) || otherVoters(state).length === 0) return;
-  // Check every batch: the oldest may be a write that no peer has to make.
+  // Check every batch, because the oldest may have no entries, and then no peer has a write to
+  // compare it with.
   const lagging = (batch: PendingBatch): boolean =>
     isOverdue(state, batch) && lagsQuorum(state, batch);
   if (role.kind === 'leader' && !outstanding.some(lagging)) return;
@@ -21,7 +22,7 @@ export function tickDisk(state: RaftState): void {
 }
 
 function isOverdue({ ticks, config }: RaftState, { startTick }: PendingBatch): boolean {
-  return ticks - startTick >= config.diskPatienceTicks;
+  return ticks - startTick >= config.diskStallTicks;
 }
 
 /**
@@ -44,11 +45,12 @@ function markCommitted(state: RaftState): void {
 function lagsQuorum(state: RaftState, { startTick, committedAtTick }: PendingBatch): boolean {
   const ageTicks = state.ticks - startTick;
   if (committedAtTick !== undefined) return ageTicks >= LAG_RATIO * (committedAtTick - startTick);
-  return ageTicks >= MAX_STALL_FACTOR * state.config.diskPatienceTicks;
+  return ageTicks >= MAX_STALL_FACTOR * state.config.diskStallTicks;
 }
 
 /** Equally fast disks can differ by a factor of two, because a write may queue behind another. */
 const LAG_RATIO = 3;
+/** The leader steps down after this many disk stall timeouts even if its peers are as slow. */
 const MAX_STALL_FACTOR = 8;
 
 /**
@@ -62,7 +64,7 @@ export function resetDiskAges(state: RaftState): void {
     batch.ageReset = true;
     const byTicks = state.ticks - batch.startTick;
     batch.startTick += byTicks;
-    // Preserve the time that the peers took.
+    // Shift the commit time too, so that the measured commit latency stays the same.
     if (batch.committedAtTick !== undefined) batch.committedAtTick += byTicks;
   }
 }

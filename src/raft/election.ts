@@ -70,10 +70,11 @@ function requestVotes(state: RaftState, { ballot }: Candidate, transfer: boolean
 }
 
 /**
- * True while no voter has rejected this candidate, so the missing votes may be waiting on slow
- * disks. A new term would require every vote to be written again, and no election would finish if a
- * disk write takes longer than the election timeout. Retries are bounded because messages may be
- * lost and the other nodes may elect a leader without this one.
+ * True while no voter has rejected this candidate, so the missing votes may only be delayed by slow
+ * disks. The candidate then stays in its term: a new term would require every vote to be written
+ * again, and no election would finish if a disk write takes longer than the election timeout.
+ * Retries are bounded because messages may be lost and the other nodes may elect a leader without
+ * this one.
  */
 function canStillWin({ ballot, retries }: Candidate): boolean {
   return retries < MAX_RETRIES && ![...ballot.values()].includes(false);
@@ -243,8 +244,8 @@ function campaignBlocker(state: RaftState): string | undefined {
     ({ configuration }) => configuration.index <= state.commitIndex,
   );
   const { id } = state;
-  const mayRun = isVoter(state, id) || committed?.membership.voters.includes(id);
-  return mayRun ? undefined : 'this node is not a voter';
+  const mayCampaign = isVoter(state, id) || committed?.membership.voters.includes(id);
+  return mayCampaign ? undefined : 'this node is not a voter';
 }
 
 /** Handles an election timeout on a node that cannot campaign. It still forgets its leader. */

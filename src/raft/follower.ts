@@ -44,8 +44,9 @@ export function handleAppendEntries(state: RaftState, from: NodeId, request: App
 }
 
 /**
- * Receiver rules 3 and 4. Existing entries with the same term are left untouched, on disk too: a
- * delayed or duplicate AppendEntries must not truncate entries from a longer one.
+ * Receiver rules 3 and 4 of AppendEntries in Figure 2. Existing entries with the same term are left
+ * untouched, on disk too: a delayed or duplicate AppendEntries must not truncate entries from a
+ * longer one.
  */
 function storeEntries(
   state: RaftState,

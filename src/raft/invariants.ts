@@ -134,8 +134,8 @@ function lastConfiguration(log: RaftLog): Configuration | undefined {
 }
 
 /**
- * An accounting error persists, so it is enough to recount the inflight window when it is nearly
- * empty.
+ * The inflight bytes are recounted only if at most this many messages are in flight. That is
+ * enough, because an accounting error does not go away.
  */
 const MAX_RECOUNT = 4;
 

@@ -28,7 +28,7 @@ export function becomeLeader(state: RaftState): void {
     transfer: undefined,
     reads: { queued: [], rounds: [], pending: 0, lastRound: 0 },
     heartbeatElapsedTicks: 0,
-    fastHeartbeatTicks: fastBeatPeriod(state),
+    fastHeartbeatTicks: fastHeartbeatPeriod(state),
     idleTicks: 0,
     quiesceTicks: 0,
     windowTicks: 0,
@@ -66,7 +66,7 @@ export function tickLeader(state: RaftState, leader: Leader): void {
   leader.heartbeatElapsedTicks = 0;
   for (const progress of leader.progress) {
     if (progress.flow.kind === 'probe') progress.flow.heartbeatSinceSent = true;
-    if (!progress.heartbeatAcked) leader.fastHeartbeatTicks = fastBeatPeriod(state);
+    if (!progress.heartbeatAcked) leader.fastHeartbeatTicks = fastHeartbeatPeriod(state);
     progress.heartbeatAcked = false;
   }
   leader.quiesceTicks = nextQuiescenceTicks(state, leader);
@@ -80,8 +80,9 @@ export function quiescenceTicksLeft(state: RaftState, leader: Leader): number {
 }
 
 /**
- * Ticks until quiescence ends early because a peer, which may be down, has not promptly
- * acknowledged the heartbeat that announced it. Undefined if all peers have acknowledged.
+ * Quiescence ends early unless every peer promptly acknowledges the heartbeat that announced it,
+ * because a peer may be down. Returns the ticks left until that deadline, or undefined if all peers
+ * have acknowledged.
  */
 function ackTicksLeft({ config }: RaftState, leader: Leader): number | undefined {
   if (leader.progress.every((progress) => progress.heartbeatAcked)) return undefined;
@@ -130,12 +131,13 @@ export function recordAck(state: RaftState, leader: Leader, progress: Progress):
   if (progress.heartbeatAcked) return;
   progress.heartbeatAcked = true;
   if (leader.heartbeatElapsedTicks > FAST_ACK_TICKS)
-    leader.fastHeartbeatTicks = fastBeatPeriod(state);
+    leader.fastHeartbeatTicks = fastHeartbeatPeriod(state);
 }
 
 const FAST_ACK_TICKS = 2;
 
-const fastBeatPeriod = ({ config }: RaftState): number => config.minIdleTicks;
+/** How many ticks the heartbeat interval stays at its normal length after a late response. */
+const fastHeartbeatPeriod = ({ config }: RaftState): number => config.minIdleTicks;
 
 function tickFlow(state: RaftState, flow: Progress['flow'], inFlight: boolean): void {
   switch (flow.kind) {
@@ -218,7 +220,7 @@ export function handleLeaderPause(state: RaftState, leader: Leader, ticks: numbe
   if (leader.transfer !== undefined) leader.transfer.elapsedTicks += ticks;
   leader.activeSincePause = otherVoters(state).length > 0 ? new Set() : undefined;
   leader.heartbeatElapsedTicks = state.config.heartbeatTicks;
-  leader.fastHeartbeatTicks = fastBeatPeriod(state);
+  leader.fastHeartbeatTicks = fastHeartbeatPeriod(state);
 }
 
 /**

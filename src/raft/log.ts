@@ -34,7 +34,10 @@ export interface RaftLog {
   submittedIndex: LogIndex;
   /** Set if submitted entries after this index were truncated since the last batch. */
   truncateAfter: LogIndex | undefined;
-  /** The most recent slice. Peers at the same index and the persist batch share its array. */
+  /**
+   * The last result of `sliceLog`, cached so that the messages to peers at the same index and the
+   * persist batch share one array.
+   */
   memo: (LogSlice & { readonly from: number; readonly to: number }) | undefined;
 }
 

@@ -70,7 +70,7 @@ export function compactMembership(state: RaftState, compactedIndex: LogIndex): v
 }
 
 /**
- * Restarts the configuration history from a snapshot's configuration. Later configurations are kept
+ * Rebuilds the configuration history from a snapshot's configuration. Later configurations are kept
  * only if their entries are still in the log, so that an uncommitted configuration does not outlive
  * its entry.
  */

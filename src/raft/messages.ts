@@ -10,7 +10,10 @@ import type { LogEntry } from './types.ts';
  */
 export type Session = number;
 
-/** Leaders drop responses with this session, so an AppendEntries that has it needs no response. */
+/**
+ * A session number that is never used for replication. Leaders drop responses that carry it, so an
+ * AppendEntries with this number needs no response.
+ */
 export const NO_SESSION: Session = 0;
 
 /**

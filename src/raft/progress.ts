@@ -21,10 +21,11 @@ interface Probing {
    * heartbeat.
    */
   inFlight: boolean;
+  /** A heartbeat was sent after the probe. */
   heartbeatSinceSent: boolean;
   /**
-   * This probe already carried entries. Retries omit the entries, because a peer that is only slow
-   * to persist them has already received them.
+   * A probe at this index has already carried entries. Retries omit the entries, because a peer
+   * that is only slow to persist them has already received them.
    */
   sentEntries: boolean;
 }
@@ -44,7 +45,7 @@ interface Replicating {
 /** The entries that the peer needs were compacted. It gets none until it has fetched a snapshot. */
 interface AwaitingSnapshot {
   readonly kind: 'snapshot';
-  /** InstallSnapshot was sent `sinceSentTicks` ago. */
+  /** Whether InstallSnapshot was sent, `sinceSentTicks` ago. Cleared when a retry is due. */
   sent: boolean;
   sinceSentTicks: number;
 }

@@ -1,7 +1,7 @@
 // Quiescence. The leader of an idle cluster announces a pause in heartbeats, and all nodes suspend
 // their timers for its duration. Any activity on a node ends quiescence on that node and prompts
 // the leader to respond. So if the leader fails during quiescence, a request waits no longer than
-// usual for a new one.
+// usual for a new leader.
 import type { Input } from './input.ts';
 import { sendReads } from './read-index.ts';
 import type { Follower, Leader, RaftState } from './state.ts';
@@ -28,5 +28,6 @@ function wakeLeader(leader: Leader): void {
 function wakeFollower(state: RaftState, role: Follower, input: Input): void {
   role.quiesceTicks = 0;
   if (input.kind === 'message' && input.from === role.leader) return;
+  // A ReadIndex request, even one without reads, ends quiescence on the leader too.
   if (role.leader !== undefined) sendReads(state, role.leader);
 }

@@ -151,7 +151,8 @@ export function sendReads(state: RaftState, leader: NodeId): void {
 }
 
 /**
- * Starts one read round for all reads queued since the last Ready. The caller sends the heartbeats.
+ * Starts one read round (a round of heartbeats that confirms leadership) for all reads queued since
+ * the last Ready. The caller sends the heartbeats.
  */
 export function startReadRound(state: RaftState, leader: Leader): void {
   const { reads } = leader;

@@ -48,9 +48,9 @@ const MAX_TERM_JUMP = 2 ** 40;
 
 /**
  * Requests are accepted from any sender, because it may be a member of a configuration that this
- * node has not received yet. Ignoring the sender could keep this node from ever receiving it
- * (dissertation 4.1). The caller has checked that the sender belongs to this cluster. Responses
- * count only from peers that were asked.
+ * node has not received yet. Ignoring the sender could keep this node from ever receiving that
+ * configuration (dissertation 4.1). The caller has checked that the sender belongs to this cluster.
+ * A response counts only if this node sent the matching request to that peer.
  */
 export function receive(state: RaftState, from: NodeId, message: Message): void {
   if (from === state.id || message.term - state.term > MAX_TERM_JUMP) return undefined;

@@ -161,7 +161,8 @@ export function handleAppendEntriesResponse(
 ): void {
   const { log } = state;
   const { matchIndex } = response;
-  // No entries are sent to a peer that awaits a snapshot, so only a faulty peer responds like this.
+  // No entries are sent to a peer that awaits a snapshot, so only a faulty peer sends an
+  // AppendEntries response in that state.
   if (progress.flow.kind === 'snapshot') return;
   if (!response.success) {
     const moved = backtrack(progress, matchIndex, backtrackIndex(state, response));

@@ -25,7 +25,8 @@ export function handleInstallSnapshot(
   // Session numbers increase, so a lower one means that a later request has superseded this one.
   if (request.session < follower.snapshotSession) return undefined;
   follower.snapshotSession = request.session;
-  // A retry sent before the response reached the leader. Do not fetch the snapshot again.
+  // The leader resent the request before this node's response reached it. Respond again, but do not
+  // fetch the snapshot again.
   if (follower.ackedSession === request.session) return respondToLeader(state, follower);
   if (state.installing === undefined) state.outbox.pullSnapshotFrom = from;
   return undefined;
@@ -113,7 +114,7 @@ export function handleInstallSnapshotResponse(
 ): boolean {
   const { index } = response;
   if (index > state.log.lastIndex) return false;
-  // A duplicate, or a response from a peer that lacked only its state machine.
+  // The response is a duplicate, or comes from a peer that lacked only its state machine.
   if (progress.flow.kind !== 'snapshot') return acknowledge(progress, index);
   const advanced = index > progress.matchIndex;
   if (advanced) progress.matchIndex = index;

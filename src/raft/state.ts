@@ -47,9 +47,12 @@ export interface ElectionTimer {
  * a response still in flight remains valid.
  */
 export interface ForwardedReads {
-  /** Waiting for the next Ready, which sends them as one ReadIndex request. */
+  /** Reads that wait for the next Ready, which sends them as one ReadIndex request. */
   queued: Token[];
-  /** Keyed by the request id (`context`), ascending (insertion order). */
+  /**
+   * Reads that were sent and await a response, by request id (`context`), ascending (insertion
+   * order).
+   */
   readonly waiting: Map<number, { readonly tokens: readonly Token[]; ageTicks: number }>;
   /** Tokens in `queued` and `waiting` together. */
   pending: number;
@@ -105,7 +108,7 @@ interface ReadRound {
 
 interface LeaderReads {
   queued: ReadRequest[];
-  /** Oldest first. */
+  /** The rounds that await a quorum, oldest first. */
   readonly rounds: ReadRound[];
   /** Requests in `queued` and `rounds` together. */
   pending: number;
@@ -162,7 +165,7 @@ export interface PendingBatch {
   stableTo: LogIndex;
   /** The batch contains entries, which the peers must persist too. */
   readonly hasEntries: boolean;
-  /** When it was submitted, in `RaftState.ticks`. */
+  /** When the batch was submitted, in `RaftState.ticks`. */
   startTick: number;
   /** The batch's age was already reset once after a process pause. */
   ageReset: boolean;
@@ -181,7 +184,7 @@ export interface RaftState {
   readonly log: RaftLog;
   /** Peers reported dead that have sent no message since. */
   readonly deadPeers: Set<NodeId>;
-  /** Oldest first. */
+  /** The writes to storage that are in flight, oldest first. */
   readonly outstanding: PendingBatch[];
   readonly forwarded: ForwardedReads;
   /** Ticks since this node started. */

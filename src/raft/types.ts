@@ -23,7 +23,10 @@ export interface Membership {
   readonly canQuiesce?: boolean;
 }
 
-/** An encoded configuration and the index of its entry. Index 0 with an empty payload: none yet. */
+/**
+ * An encoded configuration and the index of its entry. Index 0 with an empty payload means that
+ * there is no configuration yet.
+ */
 export interface Configuration {
   readonly index: LogIndex;
   readonly payload: Uint8Array;

@@ -62,12 +62,16 @@ import type { Change, ChangeGroup, Health, InstanceRecord } from './types.ts';
 import { allocate, queueServices, updateAddresses, freeAddresses } from './virtual-addresses.ts';
 
 /**
- * From this command level on (command-level.ts), maintenance survives the removal of an instance.
+ * From this command level on (command-level.ts), maintenance mode survives the removal of an
+ * instance.
  */
 const PERSISTENT_OVERRIDES_LEVEL = 2;
 /** From this command level on, a registration result lists the instances that it replaced. */
 const REPORT_REPLACED_LEVEL = 2;
-/** Limit per result, because the deduplication table retains up to 250,000 results. */
+/**
+ * The number of replaced instances that one result lists. It is small because the deduplication
+ * table retains up to 250,000 results.
+ */
 const MAX_REPLACED_REPORTED = 20;
 
 /** The write side of the registry, driven by the Raft log. */
@@ -124,7 +128,8 @@ function applyBody(state: RegistryState, header: CommandHeader, body: CommandBod
     targetsOverride(state, body) &&
     siblingsToRestore(state, body).length === 0
   ) {
-    // Changing the override of an unregistered instance notifies no watcher and takes no revision.
+    // Changing the override of an unregistered instance notifies no watcher and does not advance
+    // the revision.
     updateOverride(state, body);
     return { result: { kind: 'statusSet', revision: state.revision }, group: undefined };
   }
@@ -139,17 +144,21 @@ function applyBody(state: RegistryState, header: CommandHeader, body: CommandBod
     if (changes.length === 0) return { result, group: undefined };
     return { result, group: commit(state, header, { revision: at, changes, isDerived: true }) };
   }
-  const own = write(state, header, body, at);
-  assert(own.length > 0, 'a write must produce a change');
-  const changes = state.definitions.count === 0 ? own : followChanges(state, own, at, header.actor);
+  const direct = write(state, header, body, at);
+  assert(direct.length > 0, 'a write must produce a change');
+  const changes =
+    state.definitions.count === 0 ? direct : followChanges(state, direct, at, header.actor);
   const group: ChangeGroup =
-    changes.length === own.length
+    changes.length === direct.length
       ? { revision: at, changes }
       : { revision: at, changes, isDerived: true };
-  return { result: writeResult(state, body, at, own), group: commit(state, header, group) };
+  return { result: writeResult(state, body, at, direct), group: commit(state, header, group) };
 }
 
-/** Completes a revision whose records are written. */
+/**
+ * Finishes a revision after its instance records are written: updates the virtual addresses and the
+ * journal, and advances the revision.
+ */
 function commit(state: RegistryState, header: CommandHeader, group: ChangeGroup): ChangeGroup {
   const { revision, changes } = group;
   updateAddresses(state, changes, revision);
@@ -166,7 +175,9 @@ function updateOverride(state: RegistryState, body: SetStatus): void {
   dropOverridesAt(state, address);
 }
 
-/** Removes an instance. Its maintenance override is retained for a while. */
+/**
+ * Removes an instance. If it is in maintenance, that is remembered as an override (overrides.ts).
+ */
 function remove(state: RegistryState, record: InstanceRecord, at: Revision, cause: Cause): Change {
   const change = removeRecord(state, record, at, cause);
   if (record.maintenance && state.level >= PERSISTENT_OVERRIDES_LEVEL) {
@@ -309,7 +320,8 @@ function setStatus(
   const before = findRecord(state, body.namespace, body.instanceId);
   assert(before !== undefined, 'the instance to update must exist');
   const { lifecycle = before.lifecycle, maintenance = before.maintenance } = body;
-  // Checks are expected to fail during maintenance, so restart the failure timer when it ends.
+  // Checks are expected to fail during maintenance, so the removal timer restarts when maintenance
+  // ends.
   const leftMaintenance = before.maintenance && !maintenance;
   const health =
     before.health && leftMaintenance
@@ -366,7 +378,7 @@ function updateRecord(state: RegistryState, record: InstanceRecord, cause: Cause
   return putRecord(state, entry, record, { body: encoded.subarray(0, bodyLength) }, cause);
 }
 
-/** Builds the result of a command that wrote. */
+/** Builds the result of a command that changed instances. */
 function writeResult(
   state: RegistryState,
   body: Write,

@@ -25,11 +25,11 @@ export interface ServiceEntry {
   /** Revision of the last change that touched the service. */
   revision: Revision;
   /**
-   * Revision of the last removal of an instance. Replicated as its own record, because it cannot be
-   * derived from the remaining instances.
+   * Revision of the last removal of an instance. It is replicated as its own record, because it
+   * cannot be derived from the remaining instances.
    */
   lastRemoval: (RecordHash & { revision: Revision }) | undefined;
-  /** Computed incrementally on first use, then kept up to date. */
+  /** Counted in steps when the service is first listed (query.ts), then kept up to date. */
   tags: TagCounts | undefined;
 }
 
@@ -51,11 +51,11 @@ export interface Catalog {
   readonly namespaces: Map<string, NamespaceEntry>;
   readonly sortedNamespaces: SortedList<NamespaceEntry>;
   /**
-   * Instances in maintenance that have a generated id, by service, host and port, so that a restart
-   * with a new id inherits maintenance mode.
+   * Instances in maintenance that have a generated id, by `maintenanceKey` (service, host and
+   * port), so that a restart with a new id inherits maintenance mode.
    */
   readonly inMaintenance: Map<string, Set<InstanceEntry>>;
-  /** Registered instances. Copies do not count. */
+  /** The number of registered instances, excluding copies made by service definitions. */
   instanceCount: number;
 }
 

@@ -30,7 +30,10 @@ export interface CommandHeader {
    * never goes back or jumps.
    */
   readonly registryTimeMs: number;
-  /** The leader's wall clock, for display only. */
+  /**
+   * The leader's wall clock. Used for timestamps, and to decide whether a grant has expired so that
+   * its name can be reused.
+   */
   readonly unixTimeMs: number;
   /** The requester: a grant name, or e.g. `node n1` for an expiry. '' if unknown. */
   readonly actor: string;
@@ -45,8 +48,8 @@ export interface CommandHeader {
    */
   readonly grant?: Revision | undefined;
   /**
-   * Idempotency key; '' means none. Scoped by command kind and by grant (cluster-wide without a
-   * grant).
+   * Idempotency key; '' means none. Scoped by command kind. retries.ts handles an id that two
+   * principals use.
    */
   readonly requestId: string;
   /**
@@ -62,7 +65,7 @@ export interface RegisterItem {
   readonly instanceId: string;
   readonly lifecycle: Lifecycle;
   readonly ttlMs: number;
-  /** Names of the checks in the body. Absent if there are none. Since level 3. */
+  /** Names of the health checks in `body`. Absent if there are none. Since level 3. */
   readonly checks?: readonly string[];
   /** Set if a check in the body has fields that nodes below level 9 would skip. Since level 9. */
   readonly extendedChecks?: true;
@@ -118,8 +121,8 @@ export interface Expire {
   readonly reason?: 'checks_failed';
 }
 /**
- * Results of active checks. Items are ignored if the instance has no such check, or if the status
- * and output are unchanged. Since level 3.
+ * Records the results of active health checks. Items are ignored if the instance has no such check,
+ * or if the status and output are unchanged. Since level 3.
  */
 export interface RecordChecks {
   readonly kind: 'verdict';
@@ -160,14 +163,15 @@ export interface MakeGrant {
   /** Expiry time (Unix); 0 means never. */
   readonly expiresAtMs: number;
   /**
-   * If the grant of this name was created with the same request id, this command is a retry and
-   * replaces its credential.
+   * If this is not '' and the grant of this name was created with the same request id, the command
+   * is a retry and replaces the grant's credential. The API now always passes '', and relies on
+   * `CommandHeader.requestId` instead.
    */
   readonly requestId: string;
   /**
    * `create` creates an ordinary grant. `bootstrap` creates the first grant and enables access
-   * control; it is rejected if access control is already enabled. `rebootstrap` repeats it,
-   * replacing the grant of this name.
+   * control; it is rejected if access control is already enabled. `rebootstrap` replaces the grant
+   * of this name, to recover from a lost admin token.
    */
   readonly purpose: 'create' | 'bootstrap' | 'rebootstrap';
 }
@@ -192,7 +196,10 @@ export interface PutDefinition {
   /** If not 0, put only if this version is current. */
   readonly ifVersion: number;
   readonly ifAbsent: boolean;
-  /** The receiving node's `max_definition_members`. Not part of the fingerprint. */
+  /**
+   * The `max_definition_members` setting of the node that received the request: the cluster-wide
+   * limit on instances that definitions copy or reweight. Not part of the fingerprint.
+   */
   readonly memberLimit: number;
   /**
    * The instances that the selector matched when the receiving node searched its catalogue, and the
@@ -222,6 +229,7 @@ export type CommandBody =
   | RevokeGrant
   | PutDefinition
   | DeleteDefinition;
+/** The kind is a part of stored deduplication keys (record-codec.ts), so it cannot be renamed. */
 export type CommandKind = CommandBody['kind'];
 
 /**
@@ -244,9 +252,13 @@ export interface Holder {
   readonly generation: Revision;
 }
 
+/** The existing instances whose ids a registration took over. */
 export interface Replaced {
   readonly count: number;
-  /** The first MAX_REPLACED_REPORTED only, because results stay in the deduplication table. */
+  /**
+   * Only the first MAX_REPLACED_REPORTED instances are listed, because results stay in the
+   * deduplication table.
+   */
   readonly first: readonly Holder[];
 }
 
@@ -283,12 +295,12 @@ export type ApplyResult =
     }
   | { readonly kind: 'requestIdReused'; readonly revision: Revision }
   | { readonly kind: 'tooManyInstances'; readonly revision: Revision; readonly limit: number }
-  /** This result and all below require level 6. */
+  /** A grant was created or changed. This result and all below require level 6. */
   | { readonly kind: 'granted'; readonly revision: Revision }
   | { readonly kind: 'revoked'; readonly revision: Revision; readonly existed: boolean }
   /**
-   * `alreadyBootstrapped`: access control is already enabled. `taken`: the name is in use. `full`: the grant
-   * limit is reached.
+   * The grant was not created. `alreadyBootstrapped`: access control is already enabled. `taken`:
+   * the name is in use. `full`: the grant limit is reached.
    */
   | {
       readonly kind: 'notGranted';
@@ -297,14 +309,17 @@ export type ApplyResult =
     }
   /** The client presented no grant, or one that no longer exists. */
   | { readonly kind: 'unknownCaller'; readonly revision: Revision }
-  /** The grant lacks the permission `permission`. `what` is the resource, e.g. `payments/web`. */
+  /** The grant lacks `permission` on `resource`, such as `payments/web`. */
   | {
       readonly kind: 'denied';
       readonly revision: Revision;
       readonly permission: Permission;
-      readonly what: string;
+      readonly resource: string;
     }
-  /** A put or delete, since level 11. `version` is 0 if there was no definition to delete. */
+  /**
+   * A definition was put or deleted. Since level 11. `version` is 0 if there was no definition to
+   * delete.
+   */
   | {
       readonly kind: 'definitionWritten';
       readonly revision: Revision;
@@ -312,8 +327,10 @@ export type ApplyResult =
       readonly status: DefinitionStatus;
     }
   /**
-   * A rejected put: `ifVersion` or `ifAbsent` failed, or it exceeds the limit on definitions, on a
-   * service's members or on those of the cluster. `version` is the current one, or 0.
+   * A put or delete was rejected. `why` is `version` if `ifVersion` failed and `exists` if
+   * `ifAbsent` failed. Otherwise it names the exceeded limit: the number of `definitions`, the
+   * instances that one definition may copy or reweight (`members`), or the total for all
+   * definitions (`capacity`). The field `version` is the current version, or 0.
    */
   | {
       readonly kind: 'definitionRejected';

@@ -68,7 +68,9 @@ export interface VirtualAddressTable {
   readonly waiting: number;
   /** The range for new addresses; undefined until a leader has set it. */
   readonly range: Ipv4Range | undefined;
-  /** Used and total addresses in the range; both 0 until the range is set. */
+  /**
+   * The numbers of allocated and of usable addresses in the range; both 0 until the range is set.
+   */
   readonly taken: number;
   readonly capacity: number;
   /** Whether an `allocate` command with this range would change anything at this registry time. */
@@ -90,7 +92,7 @@ export interface GrantChangeQuery {
 export interface GrantTable {
   /** Whether access control is enabled, which it is once the bootstrap grant has been created. */
   readonly enabled: boolean;
-  /** Process-local change counter. */
+  /** A process-local counter of changes to the grants, for cache invalidation. */
   readonly version: number;
   /** Sorted by name. */
   all(): readonly Grant[];
@@ -156,7 +158,7 @@ export interface PastChange extends Omit<JournalEntry, 'before'> {
   readonly after: InstanceRecord | undefined;
 }
 
-/** Consecutive changes, stored as one replicated record. */
+/** Consecutive changes in the journal, stored as one replicated record. */
 export interface JournalBlock {
   readonly key: string;
   /** The block's bytes; undefined if they must be read from the state store. */
@@ -195,7 +197,7 @@ export interface JournalIndex {
    * services.
    */
   hasMoves(): boolean;
-  /** First positions of the oldest retained block and of the block still being filled. */
+  /** The positions at which the oldest retained block and the block still being filled begin. */
   readonly retainedFrom: number;
   readonly openFrom: number;
   /** Unix time of the oldest retained change; 0 if there is none. */
@@ -240,7 +242,10 @@ export interface PageLimit {
 export interface RegistryImage {
   readonly appliedIndex: LogIndex;
   readonly meta: RegistryMeta;
-  /** Iterable only once. Empty if the store already built `loaded` while verifying the records. */
+  /**
+   * Can be iterated only once. Empty if the store already built `loaded` while verifying the
+   * records.
+   */
   readonly records: Iterable<StoredRecord>;
   /** The built and verified state. If absent, it is built from `records`. */
   readonly loaded?: LoadedRegistry;

@@ -69,8 +69,8 @@ export function storeResult(
 ): void {
   const outdated = table.byKey.get(key);
   if (outdated !== undefined) evict(table, tracker, outdated);
-  // Derived from the newest entry. A separate counter could not be restored after a restart with an
-  // empty table, so nodes would diverge.
+  // The sequence number is derived from the newest entry. A separate counter could not be restored
+  // after a restart with an empty table, so nodes would diverge.
   const sequence = (table.newest?.sequence ?? 0) + 1;
   const { fingerprint, grant, serviceName, result, registryTimeMs } = fields;
   const entry = { fingerprint, grant, serviceName, result, registryTimeMs, sequence };
@@ -103,7 +103,7 @@ export interface DeduplicationLoader {
 }
 
 // Entries arrive in key order but must be linked in sequence order. Sequence numbers are nearly
-// contiguous, so a bucket sort with blocks of this size orders a full table in a few milliseconds.
+// contiguous, so a bucket sort with buckets of this size orders a full table in a few milliseconds.
 // A comparison sort would block the event loop.
 const BUCKET_SIZE = 1024;
 
@@ -111,7 +111,7 @@ export function deduplicationLoader(
   table: DeduplicationTable,
   tracker: RecordTracker,
 ): DeduplicationLoader {
-  const blocks = new Map<number, DeduplicationEntry[]>();
+  const buckets = new Map<number, DeduplicationEntry[]>();
   return {
     add(key, value) {
       const stored = new Uint8Array(value);
@@ -120,22 +120,22 @@ export function deduplicationLoader(
       const links = { older: undefined, newer: undefined };
       const entry = { key, stored, registryTimeMs, sequence, hashA, hashB, ...links };
       const number = Math.floor(sequence / BUCKET_SIZE);
-      let block = blocks.get(number);
-      if (block === undefined) {
-        block = [];
-        blocks.set(number, block);
+      let bucket = buckets.get(number);
+      if (bucket === undefined) {
+        bucket = [];
+        buckets.set(number, bucket);
       }
       const at = sequence % BUCKET_SIZE;
-      assert(block[at] === undefined, 'a sequence number must occur only once');
-      block[at] = entry;
+      assert(bucket[at] === undefined, 'a sequence number must occur only once');
+      bucket[at] = entry;
       table.byKey.set(key, entry);
     },
     link() {
-      for (const number of [...blocks.keys()].toSorted((left, right) => left - right)) {
+      for (const number of [...buckets.keys()].toSorted((left, right) => left - right)) {
         // forEach skips holes.
-        blocks.get(number)?.forEach((entry) => linkNewest(table, entry));
+        buckets.get(number)?.forEach((entry) => linkNewest(table, entry));
       }
-      blocks.clear();
+      buckets.clear();
     },
   };
 }

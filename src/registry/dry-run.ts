@@ -118,7 +118,7 @@ function checkBatch(
       generations.push(record.generation);
       continue;
     }
-    // The batch will write. Keep counting new instances only if it could exceed the limit.
+    // The batch is not a no-op. Keep counting new instances only if it could exceed the limit.
     if (hasCapacity) return undefined;
     if (record === undefined) added += 1;
   }
@@ -179,7 +179,9 @@ export function targetsOverride(state: RegistryState, body: SetStatus): boolean 
   return absent && hasOverride(state, namespace, instanceId);
 }
 
-/** The records that an expiry removes, deduplicated because a leader may list one twice. */
+/**
+ * The records that an expiry removes, deduplicated because the command may list an instance twice.
+ */
 export function recordsToExpire(
   state: RegistryState,
   { items, reason }: Expire,

@@ -1,4 +1,5 @@
-// Extracts the service and address of an instance, to report id conflicts and replacements.
+// Extracts the service and address of an instance, to report which registration holds an id
+// (`Holder`) in conflicts and replacements, and to track maintenance mode by address.
 import protobuf from 'protobufjs/minimal.js';
 import { isCopyId } from '../lib/copy-id.ts';
 import type { Holder } from './command.ts';
@@ -32,8 +33,8 @@ function hostAndPort(encoded: Uint8Array): Pick<Holder, 'host' | 'port'> {
 const GENERATED_ID = /[0-9a-f]{8}$/i;
 
 /**
- * The key under which maintenance survives a change of id (maintenance.ts): namespace, service,
- * host and port. Returns '' if the id is fixed rather than generated.
+ * Returns the namespace, service, host and port as one key, under which maintenance mode survives a
+ * change of id (maintenance.ts). Returns '' if the id is fixed rather than generated.
  */
 export function maintenanceKey(
   { namespace, serviceName, instanceId }: Pick<Holder, 'namespace' | 'serviceName' | 'instanceId'>,

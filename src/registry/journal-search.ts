@@ -122,7 +122,7 @@ function nextChanges(journal: Journal, positions: readonly number[]): ReadonlyMa
   const next = new Map<number, number>();
   const wanted = new Set(positions);
   const first = Math.min(...positions);
-  /** Positions still waiting for a successor, by instance hash. */
+  /** The requested positions whose next change has not been found yet, by instance hash. */
   const waiting = new Map<number, number>();
   const scan = ({ number, instances, services }: BlockIndex): void => {
     if (positionOf(number, instances.length) <= first) return;

@@ -258,7 +258,7 @@ export function journalLoader(state: JournalState) {
       const number = Number(parseKey(key).name);
       assert(key === blockKey(number), `invalid journal record key ${key}`);
       journal.blocks.push({ number, ...loadBlockHead(value), ...trackStored(tracker, key, value) });
-      // Only the newest block needs its entries; the others keep just their heads.
+      // Only the newest block needs its entries; the others keep only their index (`BlockHead`).
       if (last === undefined || number > last.number) last = { number, value };
     },
     link(): void {

@@ -1,5 +1,6 @@
 // For an instance with a generated id, maintenance mode is tracked by address, because a restart
-// gives the program a new id. Instances with a fixed id are tracked by id alone (overrides.ts).
+// gives the program a new id. The address is the `maintenanceKey`: namespace, service, host and
+// port. Instances with a fixed id are tracked by id alone (overrides.ts).
 import { compareBytewise } from './byte-order.ts';
 import { findInstance } from './catalog.ts';
 import type { RegisterItem, SetStatus } from './command.ts';
@@ -8,10 +9,11 @@ import { addressOfOverride, hasOverrideAt } from './overrides.ts';
 import type { RegistryState } from './registry-state.ts';
 import type { InstanceRecord } from './types.ts';
 
+/** From this command level on, maintenance mode is tracked by address. */
 const BY_ADDRESS_LEVEL = 9;
 /**
- * Maximum number of other instances whose maintenance one command ends. Changing it requires a new
- * command level.
+ * Maximum number of other instances that one command takes out of maintenance mode. Changing it
+ * requires a new command level.
  */
 const MAX_RESTORED = 100;
 
@@ -29,7 +31,7 @@ export function inheritsMaintenance(state: RegistryState, item: RegisterItem): b
   return inMaintenance.has(address) || hasOverrideAt(state, address);
 }
 
-/** The address at which the command ends maintenance; '' if there is none. */
+/** The address for which the command turns maintenance mode off; '' if there is none. */
 export function addressToRestore(state: RegistryState, body: SetStatus): string {
   if (body.maintenance !== false) return '';
   const record = findInstance(state.catalog, body.namespace, body.instanceId)?.record;
@@ -37,7 +39,9 @@ export function addressToRestore(state: RegistryState, body: SetStatus): string 
   return record.maintenance ? trackedAddress(state, record) : '';
 }
 
-/** The other registered instances whose maintenance the command ends, ordered by id. */
+/**
+ * The other registered instances at that address, which leave maintenance mode too, ordered by id.
+ */
 export function siblingsToRestore(
   state: RegistryState,
   body: SetStatus,

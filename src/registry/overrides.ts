@@ -1,7 +1,8 @@
-// Maintenance overrides of removed instances. An override outlives the registration, so an instance
-// that expires or restarts during maintenance does not return to rotation by itself. Overrides are
-// evicted after a day of registry time, or oldest first beyond a size limit. Eviction runs while
-// commands are applied, so it is identical on all nodes. Requires command level 2.
+// An override records that an instance was in maintenance mode when it was removed. It outlives the
+// registration, so an instance that expires or restarts during maintenance does not return to
+// rotation by itself. Overrides are evicted after a day of registry time, or oldest first beyond a
+// size limit. Eviction runs while commands are applied, so it is identical on all nodes. Requires
+// command level 2.
 import { instanceKey, loadOverride, overrideKey, storeOverride } from './codec/record-codec.ts';
 import {
   type RecordHash,
@@ -14,7 +15,10 @@ import {
 /** All nodes must apply the same limits, so changing any requires a new command level. */
 const RETENTION_MS = 24 * 60 * 60 * 1000;
 const MAX_OVERRIDES = 10_000;
-/** Keeps a crash loop from evicting the overrides of other instances. */
+/**
+ * The limit per address keeps an instance in a crash loop, which gets a new id each time, from
+ * evicting the overrides of other instances.
+ */
 const MAX_PER_ADDRESS = 8;
 /** Maximum number of expired overrides evicted per command. */
 const EVICTIONS_PER_COMMAND = 64;
@@ -26,8 +30,8 @@ interface Override extends RecordHash {
   readonly registryTimeMs: number;
   readonly sequence: number;
   /**
-   * New instances at this address inherit the override (maintenance.ts). If '', only an instance
-   * with the same id does.
+   * The `maintenanceKey` of the instance. New instances with the same key inherit the override
+   * (maintenance.ts). If '', only an instance with the same id does.
    */
   readonly address: string;
 }

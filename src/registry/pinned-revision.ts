@@ -78,7 +78,10 @@ export class UndoOverlay {
     return this.namespaces.get(namespace)?.instances.get(instanceId);
   }
 
-  /** Adds a change, in apply order. Only the first `before` of each instance is kept. */
+  /**
+   * Adds a change. Changes must be added in the order in which they were applied. Only the first
+   * `before` of each instance is kept.
+   */
   add(change: Omit<Change, 'reason' | 'actor'>): void {
     const { before, after } = change;
     const record = before ?? after;
@@ -113,7 +116,10 @@ export class UndoOverlay {
   }
 }
 
-/** The first change that touches a service supplies its old revision. */
+/**
+ * Returns the service's overlay, creating it if necessary. The first change that touches a service
+ * supplies its old revision.
+ */
 function ensureService(
   namespace: OverlayNamespace,
   { serviceName: name }: InstanceRecord,

@@ -204,8 +204,8 @@ function tagsOf({ entry, past }: ServiceView): string[] {
 }
 
 /**
- * Fallback if the overlay lacks the service's revision: the highest revision among the instances at
- * the pinned revision. Earlier removals are not reflected.
+ * The fallback if the overlay lacks the service's revision: the highest revision among the
+ * instances at the pinned revision. Earlier removals are not reflected.
  */
 function* latestRevision(
   state: State,
@@ -219,7 +219,7 @@ function* latestRevision(
   };
   const selector = { ...selectAll(namespace), services: [serviceName] };
   yield* search(state, pinned, { selector, statuses: STATUSES, isLast });
-  // Many small services add up, so each counts as a step.
+  // Yield once per service, because the cost of many small services adds up.
   yield 1;
   return latest;
 }

@@ -4,8 +4,8 @@ import { addHash, type Hash64, hashRecord } from './state-hash.ts';
 import type { StoredRecord } from './types.ts';
 
 /**
- * The hash of a record's key and bytes when last verified. Stored as two flat fields to save an
- * object per instance.
+ * The hash of a record's key and bytes when last verified. The two halves of the Hash64 are stored
+ * as separate fields, to save an object per instance.
  */
 export interface RecordHash {
   hashA: number;

@@ -52,8 +52,8 @@ export interface RegistryState {
 /** The current RegistryMeta without its hash. */
 export function metaWithoutHash(state: RegistryState): MetaWithoutHash {
   const { registryTimeMs, level } = state;
-  const stamp = { revision: state.revision, registryTimeMs };
-  return level > FIRST_LEVEL ? { ...stamp, level } : stamp;
+  const meta = { revision: state.revision, registryTimeMs };
+  return level > FIRST_LEVEL ? { ...meta, level } : meta;
 }
 
 /** The current RegistryMeta.hash. */

@@ -76,7 +76,7 @@ export interface Registry extends StateMachine {
   readonly revision: Revision;
   /** The command level, starting at 1. */
   readonly level: number;
-  /** Registered instances. Copies do not count. */
+  /** The number of registered instances, excluding copies made by service definitions. */
   readonly instanceCount: number;
   /** Registry time of the last applied command. */
   readonly registryTimeMs: number;
@@ -85,7 +85,7 @@ export interface Registry extends StateMachine {
   get(namespace: string, instanceId: string): InstanceRecord | undefined;
   /** The names visible in `view`, or all names without one. */
   names(view: View | undefined): Names;
-  /** All records except copies, unordered. Used to build the lease table at startup. */
+  /** All instance records except copies, unordered. Used to build the lease table at startup. */
   records(): Iterable<InstanceRecord>;
   /**
    * Lists instances after the exclusive position `after`, sorted bytewise by (namespace,
@@ -119,8 +119,9 @@ export interface Registry extends StateMachine {
   readonly journal: JournalIndex;
   /**
    * Rehashes the next `count` records and returns how many were corrupt. Differences are folded
-   * into the state hash, so nodes compare what is really in memory. Corruption stays visible in the
-   * hash until the process exits, even if the record is replaced, because it may have been served.
+   * into the state hash, so that nodes compare what is really in memory. Corruption stays visible
+   * in the hash until the process exits, even if the record is replaced, because it may have been
+   * served.
    */
   scrub(count: number): number;
   /** Number of completed scrub passes. */

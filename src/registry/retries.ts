@@ -1,5 +1,6 @@
-// Retried writes (guarantee G4). A request_id is applied once, regardless of which client retries
-// it or with which token. A result never reveals a change that the client may not see.
+// Retried writes (guarantee G4). A write with a request_id is applied once, regardless of which
+// client retries it or with which token. A result never reveals a change that the client may not
+// see.
 import type { Revision } from '../lib/ids.ts';
 import { ALL_SERVICES } from './access/access-rule.ts';
 import { checkAccess } from './access/authorize.ts';
@@ -9,7 +10,7 @@ import { findResult, storeResult } from './deduplication.ts';
 import { allowsAllOf, type Grant } from './access/grant.ts';
 import {
   deduplicationKey,
-  contentKey,
+  fingerprintKey,
   type StoredDeduplicationEntry,
 } from './codec/record-codec.ts';
 import type { RegistryState } from './registry-state.ts';
@@ -17,10 +18,10 @@ import { canSee, canSeeAllIn, type View } from './access/view.ts';
 import { noopResult, findRecord } from './dry-run.ts';
 
 /**
- * From this level on, an applied write is also found by its fingerprint, and results returned to
- * another principal are filtered to its visible scope.
+ * From this command level on, an applied write is also found by its fingerprint, and results
+ * returned to another principal are filtered to its visible scope.
  */
-const CONTENT_KEY_LEVEL = 7;
+const FINGERPRINT_KEY_LEVEL = 7;
 
 /**
  * Returns the first result for a retry, `requestIdReused` if the request differs, or undefined if
@@ -53,8 +54,8 @@ function candidateKeys(
   const keys = [deduplicationKey(kind, undefined, requestId)];
   if (grant !== undefined) keys.push(deduplicationKey(kind, grant, requestId));
   // Without access control, request ids cannot collide between principals.
-  const isShared = level >= CONTENT_KEY_LEVEL && grants.access !== undefined;
-  return isShared ? [...keys, contentKey(kind, fingerprint, requestId)] : keys;
+  const canCollide = level >= FINGERPRINT_KEY_LEVEL && grants.access !== undefined;
+  return canCollide ? [...keys, fingerprintKey(kind, fingerprint, requestId)] : keys;
 }
 
 /**
@@ -70,12 +71,13 @@ export function storeFirstResult(
   const { dedup, tracker, registryTimeMs } = state;
   const entry = { fingerprint, grant, result, registryTimeMs, serviceName };
   const put = (key: string): void => storeResult(dedup, tracker, limits, key, entry);
-  const common = deduplicationKey(kind, undefined, requestId);
-  if (findResult(dedup, limits, common, registryTimeMs) === undefined) return put(common);
+  const sharedKey = deduplicationKey(kind, undefined, requestId);
+  if (findResult(dedup, limits, sharedKey, registryTimeMs) === undefined) return put(sharedKey);
   // Another principal used this request id for a different or rejected write.
-  const hasContentKeys = state.level >= CONTENT_KEY_LEVEL;
-  if (grant !== undefined || !hasContentKeys) put(deduplicationKey(kind, grant, requestId));
-  if (hasContentKeys && tookEffect(state, result)) put(contentKey(kind, fingerprint, requestId));
+  const hasFingerprintKeys = state.level >= FINGERPRINT_KEY_LEVEL;
+  if (grant !== undefined || !hasFingerprintKeys) put(deduplicationKey(kind, grant, requestId));
+  if (hasFingerprintKeys && tookEffect(state, result))
+    put(fingerprintKey(kind, fingerprint, requestId));
 }
 
 /**
@@ -87,7 +89,7 @@ export function targetService(
   body: CommandBody,
   grant: Revision | undefined,
 ): string | undefined {
-  if (grant === undefined || state.level < CONTENT_KEY_LEVEL) return undefined;
+  if (grant === undefined || state.level < FINGERPRINT_KEY_LEVEL) return undefined;
   if (body.kind !== 'deregister' && body.kind !== 'setStatus') return undefined;
   return findRecord(state, body.namespace, body.instanceId)?.serviceName;
 }
@@ -102,9 +104,9 @@ function tookEffect({ level }: RegistryState, result: ApplyResult): boolean {
     case 'deregistered':
       return result.existed;
     case 'granted':
-      return level >= CONTENT_KEY_LEVEL;
+      return level >= FINGERPRINT_KEY_LEVEL;
     case 'revoked':
-      return level >= CONTENT_KEY_LEVEL && result.existed;
+      return level >= FINGERPRINT_KEY_LEVEL && result.existed;
     case 'expired':
     case 'updated':
     case 'taken':
@@ -132,7 +134,7 @@ function resultForOtherGrant(
   limits: RegistryLimits,
 ): ApplyResult {
   const { access, byNumber } = state.grants;
-  if (state.level < CONTENT_KEY_LEVEL || access === undefined) return first.result;
+  if (state.level < FINGERPRINT_KEY_LEVEL || access === undefined) return first.result;
   const grant = number === undefined ? undefined : byNumber.get(number);
   if (grant !== undefined && canSeeResult(grant, body, first.serviceName)) {
     return withoutHidden(first.result, grant.view);

@@ -18,7 +18,7 @@ export interface Selector {
   readonly zone: string;
   readonly region: string;
   readonly version: string;
-  /** Any of these; empty: every status. */
+  /** The instance must have one of these statuses. Empty means any status. */
   readonly statuses: readonly Status[];
   /** The client's visible scope; absent means everything. Set by the node, never by the client. */
   readonly view?: View | undefined;

@@ -104,8 +104,8 @@ export function stateHash(
   sum: Hash64,
   { revision, registryTimeMs, level }: MetaWithoutHash,
 ): string {
-  const stamp = `m/${revision}/${registryTimeMs}${level === undefined ? '' : `/${level}`}`;
-  return hashText(addHash(sum, hashRecord(stamp, NO_BYTES)));
+  const metaKey = `m/${revision}/${registryTimeMs}${level === undefined ? '' : `/${level}`}`;
+  return hashText(addHash(sum, hashRecord(metaKey, NO_BYTES)));
 }
 
 /** Recomputes RegistryMeta.hash from a stream of stored or snapshot records, in any order. */
@@ -113,7 +113,7 @@ export interface StateHasher {
   /** The record must not be a deletion. */
   add(record: StoredRecord): void;
   /** The hash of the records added so far. */
-  hash(stamp: MetaWithoutHash): string;
+  hash(meta: MetaWithoutHash): string;
 }
 
 export function stateHasher(): StateHasher {
@@ -126,6 +126,6 @@ export function stateHasher(): StateHasher {
       a = (a + hash.a) | 0;
       b = (b + hash.b) | 0;
     },
-    hash: (stamp) => stateHash({ a, b }, stamp),
+    hash: (meta) => stateHash({ a, b }, meta),
   };
 }

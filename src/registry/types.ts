@@ -139,7 +139,7 @@ export interface InstanceRecord {
    * The complete `rollcall.v1.Instance` as sent to clients: the body, then the registry's fields.
    */
   readonly encoded: Uint8Array;
-  /** Offset of `encoded` in the stored record. It runs to the end of that record. */
+  /** The offset of `encoded` in the stored record, whose last part it is. */
   readonly encodedFrom: number;
   /**
    * Length of the client's canonical body at the start of `encoded`. A repeated registration is
@@ -174,7 +174,10 @@ export interface Change {
 export interface ChangeGroup {
   readonly revision: Revision;
   readonly changes: readonly Change[];
-  /** Service definitions have added changes, so the group can be larger than any request. */
+  /**
+   * Set if the group includes changes made by service definitions, such as to copies. Such a group
+   * can be larger than any request.
+   */
   readonly isDerived?: true;
 }
 

@@ -17,7 +17,7 @@ export function findVirtualAddress(
   return asEntry(state, state.addresses.byService.get(addressKey(namespace, serviceName)));
 }
 
-/** The ports of a service definition replace those of the instances. */
+/** If the service has a definition that maps ports, these replace the ports of the instances. */
 function asEntry(
   { definitions }: State,
   alloc: Allocation | undefined,

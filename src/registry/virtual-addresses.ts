@@ -124,7 +124,8 @@ export function updateAddresses(
   for (const { before, after } of changes) {
     if (before !== undefined && before.serviceName !== after?.serviceName)
       onRemoved(state, before, at);
-    // A new copy has the generation of its original.
+    // Skip everything but registrations and new copies. A new copy has its original's generation,
+    // so it is recognized by having no `before`.
     if (after === undefined || (after.generation !== at && before !== undefined)) continue;
     // In a batch, further instances of the same service can only contribute named ports.
     if (!isOfSameService(last, after) || hasNamedPorts(after)) onRegistered(state, after);
@@ -282,10 +283,10 @@ export function mayAllocate(
   range: Ipv4Range,
   nowMs: number,
 ): boolean {
-  const { waiting, taken, vacant: emptied } = addresses;
+  const { waiting, taken, vacant } = addresses;
   if (!isSameRange(addresses.range?.value, range)) return true;
   if (waiting.size > 0 && taken < capacityOf(range)) return true;
-  const [oldest] = emptied;
+  const [oldest] = vacant;
   return oldest !== undefined && nowMs - oldest.service.emptyMs >= RETENTION_MS;
 }
 

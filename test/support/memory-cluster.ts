@@ -269,7 +269,7 @@ export class MemoryCluster {
       damage,
       this.#newIncarnation(id),
     );
-    if (loss.kind === 'final') throw new Error(loss.reason);
+    if (loss.kind === 'cannotRejoin') throw new Error(loss.reason);
     this.#disks.set(id, this.#newDisk(loss.incarnation, loss.lost));
   }
 

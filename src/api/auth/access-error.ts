@@ -21,10 +21,10 @@ type Denial = Extract<ApplyResult, { readonly kind: 'unknownCaller' | 'denied' }
 /** Converts an access denial by the state machine to an AccessError. */
 export function accessDenied(result: Denial, { name }: { readonly name: string }): AccessError {
   if (result.kind === 'denied') {
-    const { permission, what } = result;
+    const { permission, resource } = result;
     return new AccessError(
       'permission_denied',
-      `${name} has no permission to ${permission} ${what}`,
+      `${name} has no permission to ${permission} ${resource}`,
     );
   }
   const subject = name === '' ? 'a call without a token' : name;

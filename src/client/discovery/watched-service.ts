@@ -274,7 +274,7 @@ function exclusionText(
   return noTrafficReason({
     status: STATUSES[status] ?? 'unhealthy',
     maintenance,
-    silent: details.missedHeartbeats === true,
+    missedTtl: details.missedHeartbeats === true,
     checks: checks.map(({ name, http }) => ({
       label: http == null ? name : http.path,
       failure: failures.find((one) => one.name === name)?.output,

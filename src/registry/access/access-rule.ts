@@ -24,7 +24,7 @@ export interface Rule extends RuleScope {
 }
 
 /**
- * Whether the rule permits DNS answers and nothing else. Every other rule permits DNS answers too.
+ * Whether the rule permits DNS queries and nothing else. Every other rule permits DNS queries too.
  */
 export const isDnsRule = ({ permissions }: Rule): boolean =>
   permissions.every((permission) => permission === 'dns');

@@ -25,7 +25,10 @@ export const isAccessCommand = (body: CommandBody): body is AccessCommand =>
 /** All nodes must apply the same limit, so changing it requires a new command level. */
 const MAX_GRANTS = 10_000;
 
-/** Returns the result of a command that changes nothing, or undefined if it would write. */
+/**
+ * Returns the result of a command that is rejected or changes nothing, or undefined if it would
+ * write.
+ */
 function noopResult(
   state: RegistryState,
   body: AccessCommand,

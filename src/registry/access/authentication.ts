@@ -30,14 +30,13 @@ export function resolveGrant(
 ): Authentication {
   const { enabled } = grants;
   if (digest !== '') return { enabled, grant: grants.byDigest(digest) };
-  // Access control is off.
   if (!enabled) return { enabled, grant: undefined };
-  const byActor = actor === '' ? undefined : grants.byName(actor);
-  const certGrant = byActor?.credential.kind === 'certificate' ? byActor : undefined;
+  const namedGrant = actor === '' ? undefined : grants.byName(actor);
+  const certGrant = namedGrant?.credential.kind === 'certificate' ? namedGrant : undefined;
   if (certGrant !== undefined && !isExpired(certGrant, unixMs))
     return { enabled, grant: certGrant };
   const network = networkGrant(grants, from, unixMs);
-  // If both have expired, report the certificate's grant.
+  // If both have expired, return the certificate's grant, so that the error names it.
   const isValid = network !== undefined && !isExpired(network, unixMs);
   return { enabled, grant: isValid ? network : (certGrant ?? network) };
 }

@@ -81,12 +81,12 @@ function needsNoGrant(body: CommandBody): boolean {
 const deniedResult = (
   { revision }: RegistryState,
   permission: Permission,
-  what: string,
+  resource: string,
 ): ApplyResult => ({
   kind: 'denied',
   revision,
   permission,
-  what,
+  resource,
 });
 
 function firstDefined<T, R>(items: readonly T[], check: (item: T) => R | undefined): R | undefined {
@@ -105,16 +105,17 @@ function denyRegister(
   const resource = `${namespace}/${serviceName}`;
   if (!allows(grant, 'register', namespace, serviceName))
     return deniedResult(state, 'register', resource);
-  // Reusing an id removes the existing instance from its service.
+  // Reusing an id removes the existing instance from its service, so the grant must cover that
+  // service too.
   const existing = findRecord(state, namespace, instanceId);
   if (existing === undefined || allows(grant, 'register', namespace, existing.serviceName)) {
     return undefined;
   }
   const isVisible = canSee(grant.view, namespace, existing.serviceName);
-  const what = isVisible
+  const subject = isVisible
     ? `${namespace}/${existing.serviceName}, which has this`
     : `${resource} under this`;
-  return deniedResult(state, 'register', `${what} instance_id`);
+  return deniedResult(state, 'register', `${subject} instance_id`);
 }
 
 function denyDeregister(
@@ -139,7 +140,8 @@ function denyStatus(
   const record = findRecord(state, namespace, instanceId);
   const permissions: Permission[] = [];
   if (maintenance !== undefined) permissions.push('operate');
-  // The lifecycle is set by the instance itself. An empty update also requires `register`.
+  // The lifecycle is set by the instance itself, so changing it requires `register`. So does an
+  // empty update.
   if (lifecycle !== undefined || permissions.length === 0) permissions.push('register');
   const denial = firstDefined(permissions, (permission) =>
     denyChange(state, grant, permission, namespace, record),
@@ -166,8 +168,8 @@ export function mayDefine(
 }
 
 /**
- * A definition shows the instances that it copies to every reader of its service, so its author must
- * be allowed to read all that it can ever copy.
+ * Every reader of a defined service sees the instances that the definition copies. The definition's
+ * author must therefore be allowed to read every service that it could copy from.
  */
 function denyDefinition(
   state: RegistryState,

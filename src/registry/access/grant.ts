@@ -28,7 +28,7 @@ export interface Grant {
   /** The credential that a client must present to use this grant. */
   readonly credential: Credential;
   readonly rules: readonly Rule[];
-  /** What is visible through gRPC and HTTP; undefined: everything. */
+  /** The services visible through gRPC and HTTP; undefined means all. */
   readonly view: View | undefined;
   /** Creation time (Unix). */
   readonly createdAtMs: number;
@@ -36,7 +36,7 @@ export interface Grant {
   readonly expiresAtMs: number;
   /** The principal that created the grant. */
   readonly createdBy: string;
-  /** Request id of the creating call. A retry carries a new token, which replaces the first. */
+  /** The `MakeGrant.requestId` of the command that created the grant. */
   readonly requestId: string;
 }
 
@@ -47,7 +47,7 @@ export const isExpired = ({ expiresAtMs }: Pick<Grant, 'expiresAtMs'>, unixMs: n
 export const apiViewOf = (rules: readonly Rule[]): View | undefined =>
   viewOf(rules.filter((rule) => !isDnsRule(rule)));
 
-/** What is visible through DNS; undefined: everything. */
+/** The services visible through DNS; undefined means all. */
 export const dnsViewOf = ({ rules }: Grant): View | undefined => viewOf(rules);
 
 /** A DNS-only grant does not authenticate a gRPC or HTTP request. */

@@ -43,7 +43,7 @@ export interface Grants {
   readonly byDigest: Map<string, Grant>;
   /** Cache of the network grants, sorted by name. Reset to undefined when one changes. */
   networks: readonly Grant[] | undefined;
-  /** Process-local change counter. */
+  /** A process-local counter of changes to the grants, for cache invalidation. */
   changes: number;
   /** The audit log of grant changes. */
   readonly auditLog: GrantChanges;
@@ -149,7 +149,8 @@ export function* grantRecords({ access, byName, auditLog }: Grants): Generator<{
   for (const [name, entry] of byName) {
     yield { key: grantKey(name), hash: entry, stored: entry.stored };
   }
-  // An eviction during iteration skips one entry until the next scrub pass.
+  // If an entry is evicted during the iteration, another one is skipped. The next scrub pass visits
+  // it.
   for (const one of auditLog.entries) yield { key: one.key, hash: one, stored: one.stored };
 }
 

@@ -36,7 +36,7 @@ export function networkGrant(
 }
 
 function parseNetworks(grants: readonly Grant[]): readonly Network[] {
-  // For equal ranges, a DNS-only grant must not shadow another grant.
+  // DNS-only grants sort last, so that they do not shadow another grant with the same range.
   return grants
     .toSorted((one, other) => Number(isDnsOnly(one)) - Number(isDnsOnly(other)))
     .flatMap((grant) => {

@@ -8,8 +8,8 @@ import type { Grant } from './grant.ts';
 import { canSee, type View, viewOf } from './view.ts';
 
 /**
- * Replaces a header value or a query string in responses. Registrations that contain it are
- * rejected.
+ * The placeholder for a header value or a query string in responses. Registrations that contain it
+ * are rejected.
  */
 export const REDACTED = '[redacted]';
 

@@ -1,5 +1,6 @@
-// A principal's visible scope. It is part of the selector, so lists, watches and cached responses
-// are all filtered in one place. Anything outside the scope appears not to exist.
+// A view is a principal's visible scope: the services that it may read. It is part of the selector,
+// so lists, watches and cached responses are all filtered in one place. Anything outside the scope
+// appears not to exist.
 import {
   covers,
   coversName,

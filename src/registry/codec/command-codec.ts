@@ -34,8 +34,8 @@ import { LIFECYCLE_NUMBER, lifecycleFromNumber } from './lifecycle.ts';
 import { hashRecord, hashText } from '../state-hash.ts';
 
 /**
- * Command numbers in the log. `verdict` records check results, `silence` marks instances that
- * missed their TTL, and `allocate` assigns virtual addresses.
+ * The number that encodes each kind of command in the log. `verdict` records check results,
+ * `silence` marks instances that missed their TTL, and `allocate` assigns virtual addresses.
  */
 const KIND = {
   register: 1,

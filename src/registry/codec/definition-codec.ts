@@ -87,7 +87,7 @@ function definitionFromArray(array: unknown): Definition {
   };
 }
 
-/** Canonical: equal definitions give equal bytes. */
+/** The encoding is canonical: equal definitions give equal bytes. */
 export const encodeDefinition = (definition: Definition): Uint8Array =>
   pack(definitionToArray(definition));
 
@@ -164,7 +164,7 @@ export interface StoredDefinition
   extends Pick<DefinitionStatus, 'incomplete' | 'updatedAtMs' | 'updatedBy'> {
   readonly definition: Definition;
   readonly version: number;
-  /** The `max_definition_members` that the last put carried. */
+  /** The `max_definition_members` setting of the node that received the last put. */
   readonly memberLimit: number;
 }
 
@@ -195,7 +195,10 @@ export function loadDefinition(value: Uint8Array): StoredDefinition {
 /** A put that changed a definition, or a delete that removed one. */
 export interface DefinitionChange {
   readonly sequence: number;
-  /** The journal position of the first instance change that is not older than this change. */
+  /**
+   * The journal's next position when this change was made, which orders it among the instance
+   * changes.
+   */
   readonly position: number;
   /** The registry's revision after the change. */
   readonly revision: Revision;
@@ -203,7 +206,7 @@ export interface DefinitionChange {
   readonly atMs: number;
   readonly actor: string;
   readonly from: string;
-  /** As it was put, or as it was when it was deleted. */
+  /** The new definition for a put, or the removed one for a delete. */
   readonly definition: Definition;
   readonly version: number;
   readonly isDeleted: boolean;

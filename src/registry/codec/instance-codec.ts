@@ -29,7 +29,7 @@ type Reader = protobuf.Reader;
 /** Field number in rollcall.v1.Instance. */
 const CHECKS = 14;
 
-/** Shared: encoding is synchronous and never reentrant. */
+/** One writer serves all calls, because encoding is synchronous and never reentrant. */
 const writer = new ByteWriter();
 
 /** The content of one metadata pair, as encodeBody writes it. */
@@ -122,7 +122,7 @@ export function decodeInstance(encoded: Uint8Array): DecodedInstance {
   return draft;
 }
 
-/** What a client needs to call an instance. */
+/** The fields that a client needs to connect to an instance. */
 export interface EndpointFields
   extends Pick<InstanceBody, 'instanceId' | 'host' | 'port' | 'ports' | 'weight'> {
   readonly healthy: boolean;

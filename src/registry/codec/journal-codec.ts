@@ -47,7 +47,10 @@ export interface JournalEntry {
 
 const NO_BYTES = new Uint8Array(0);
 const hashOf = (text: string): number => hashRecord(text, NO_BYTES).a >>> 0;
-/** `serviceHash` is a namespace hash (a multiple of this value) plus a name hash below it. */
+/**
+ * A `serviceHash` is the sum of a namespace hash, which is a multiple of this value, and a service
+ * name hash, which is less than this value.
+ */
 export const NAMESPACE_UNIT = 2 ** 20;
 
 /** Each entry's instance id and service are hashed, so that searches need not decode it. */

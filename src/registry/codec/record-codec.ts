@@ -5,8 +5,8 @@
 // - `o/<namespace>/<instance id>`: maintenance override
 // - `v/<namespace>/<service>`: virtual address
 // - `r/virtual/range`: virtual address range
-// Grants are in grant-codec.ts, and service definitions in definition-codec.ts. Namespaces and kinds
-// contain no slash, so keys parse unambiguously.
+// Grants are in grant-codec.ts, service definitions in definition-codec.ts and the journal in
+// journal-codec.ts. Namespaces and kinds contain no slash, so keys parse unambiguously.
 import { assert, InvariantError } from '../../lib/assert.ts';
 import { type Revision, revision } from '../../lib/ids.ts';
 import type { Ipv4Range } from '../../lib/ipv4.ts';
@@ -43,8 +43,9 @@ export function serviceKey(namespace: string, serviceName: string): string {
 }
 
 /**
- * `grant` is passed if another principal has already used the request id. The key is then private
- * to that grant, so the client cannot learn of the other principal's request.
+ * The key of a deduplication entry. `grant` is passed only if another principal has already used
+ * the request id. The key is then private to that grant, so the client cannot learn of the other
+ * principal's request.
  */
 export function deduplicationKey(
   kind: CommandKind,
@@ -55,10 +56,10 @@ export function deduplicationKey(
 }
 
 /**
- * Key for a write that was applied under a request id that another principal had already used. A
- * retry finds it by fingerprint, whichever token it presents.
+ * The deduplication key of a write that was applied under a request id that another principal had
+ * already used. A retry finds it by fingerprint, whichever token it presents.
  */
-export const contentKey = (kind: CommandKind, fingerprint: string, requestId: string): string =>
+export const fingerprintKey = (kind: CommandKind, fingerprint: string, requestId: string): string =>
   `d/${kind}.of-${fingerprint}/${requestId}`;
 
 export function overrideKey(namespace: string, instanceId: string): string {
@@ -87,7 +88,7 @@ export function parseKey(key: string): RecordKey {
   return { type: key.slice(0, 1), scope: key.slice(2, slash), name: key.slice(slash + 1) };
 }
 
-/** A record without its bytes. */
+/** An instance record without its encoded form. */
 export type RecordFields = Omit<InstanceRecord, 'encoded' | 'encodedFrom' | 'bodyLength'>;
 
 /** Returns the complete record and its stored form. `body` is the client's canonical bytes. */
@@ -156,7 +157,8 @@ export function loadInstance(
     encodedFrom,
     bodyLength: fields.bodyLength,
   };
-  // A copy has the status of its original, and a split can report a healthy member as starting.
+  // With routing fields, the status cannot be derived: a copy has the status of its original, and a
+  // traffic split can report a healthy instance as starting.
   if (hasRouting(record)) record.status = readRouting(record).status ?? record.status;
   return record;
 }
@@ -247,8 +249,8 @@ interface StoredOverride {
   /** Position in the eviction order. */
   readonly sequence: number;
   /**
-   * The `maintenanceKey` of the instance; '' if it had a fixed id or the command level was
-   * below 9.
+   * The `maintenanceKey` (holder.ts) of the instance; '' if it had a fixed id or the command level
+   * was below 9.
    */
   readonly address: string;
 }

@@ -37,7 +37,7 @@ const KIND = {
 
 /** Values of `why` in a `notGranted` result (command.ts). Encoded by index: append only. */
 const NOT_GRANTED_REASONS = ['alreadyBootstrapped', 'taken', 'full'] as const;
-/** Likewise for `definitionRejected`. */
+/** Values of `why` in a `definitionRejected` result. Encoded by index: append only. */
 const DEFINITION_REJECTION_REASONS = [
   'version',
   'exists',
@@ -73,7 +73,7 @@ export function applyResultToArray(result: ApplyResult): readonly unknown[] {
     case 'notGranted':
       return [kind, result.revision, NOT_GRANTED_REASONS.indexOf(result.why)];
     case 'denied':
-      return [kind, result.revision, PERMISSIONS.indexOf(result.permission), result.what];
+      return [kind, result.revision, PERMISSIONS.indexOf(result.permission), result.resource];
     case 'definitionWritten':
       return [kind, result.revision, result.version, statusToArray(result.status)];
     case 'definitionRejected':
@@ -146,7 +146,7 @@ export function applyResultFromArray(array: unknown): ApplyResult {
       };
     case KIND.denied: {
       const permission = enumAt(PERMISSIONS, asFields(fields, 4, 'result'), 'permission');
-      return { kind: 'denied', revision: at, permission, what: textAt(fields, 3, 'resource') };
+      return { kind: 'denied', revision: at, permission, resource: textAt(fields, 3, 'resource') };
     }
     default:
       return definitionResultFrom(fields, at);

@@ -1,6 +1,6 @@
 // The fields that a service definition adds to an encoded instance. They lie between the client's
-// body and the registry's fields, so the body stays as registered. The last occurrence of a protobuf
-// field wins, so a weight here replaces the registered one for every reader.
+// body and the registry's fields, so the body stays as registered. The last occurrence of a
+// protobuf field wins, so a weight here replaces the registered one for every reader.
 import protobuf from 'protobufjs/minimal.js';
 import type { InstanceRecord, Status } from '../types.ts';
 import { ByteWriter } from './byte-writer.ts';
@@ -22,9 +22,12 @@ export const STATUS_BY_NUMBER: readonly (Status | undefined)[] = [
 ];
 
 export interface RoutingFields {
-  /** '' unless the instance is a copy. */
+  /** The id of the original instance; '' unless this one is a copy. */
   readonly copyOf: string;
-  /** Both weights are 0 without a split. */
+  /**
+   * The weight that a traffic split assigns, and the weight as registered. Both are 0 without a
+   * split.
+   */
   readonly weight: number;
   readonly registeredWeight: number;
 }
@@ -66,7 +69,7 @@ export function readRouting({ encoded, bodyLength }: Encoded): {
   }
 }
 
-/** The weight in the record's body. */
+/** The weight that the client registered, regardless of any traffic split. */
 export function registeredWeightOf({ encoded, bodyLength }: Encoded): number {
   const reader = new protobuf.Reader(encoded);
   while (reader.pos < bodyLength) {

@@ -73,7 +73,7 @@ export async function quarantineLog(
   files: StateFiles = stateFiles,
 ): Promise<Identity> {
   const loss = planLogLoss(former, cause, incarnation);
-  if (loss.kind === 'final') throw cannotRejoinError(cause.found, loss.reason);
+  if (loss.kind === 'cannotRejoin') throw cannotRejoinError(cause.found, loss.reason);
   const { nodeId, clusterId } = former;
   await saveFormerIdentity(directory, former, cause.found, files);
   const replaces = { ...loss.lost, setAside: false };

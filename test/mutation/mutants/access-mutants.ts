@@ -108,8 +108,8 @@ export const accessMutants: readonly Mutant[] = [
     'a previously denied write is applied once per token that retries it',
     retries,
     'registry/retries.ts',
-    'if (hasContentKeys && tookEffect(state, result))',
-    'if (!hasContentKeys && tookEffect(state, result))',
+    'if (hasFingerprintKeys && tookEffect(state, result))',
+    'if (!hasFingerprintKeys && tookEffect(state, result))',
   ),
   access(
     'a retry by another principal reveals the outcome',

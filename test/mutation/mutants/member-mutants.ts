@@ -84,7 +84,7 @@ export const memberMutants: readonly Mutant[] = [
     'a learner campaigns',
     scenario('a learner never campaigns'),
     'raft/election.ts',
-    "return mayRun ? undefined : 'this node is not a voter';",
+    "return mayCampaign ? undefined : 'this node is not a voter';",
     'return undefined;',
   ),
   learners(

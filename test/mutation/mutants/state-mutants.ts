@@ -74,8 +74,8 @@ export const stateMutants: readonly Mutant[] = [
     'deduplication entries are loaded out of order',
     simulation,
     'registry/deduplication.ts',
-    'blocks.get(number)?.forEach((entry) => linkNewest(table, entry));',
-    'for (const entry of (blocks.get(number) ?? []).filter(() => true).toReversed()) linkNewest(table, entry);',
+    'buckets.get(number)?.forEach((entry) => linkNewest(table, entry));',
+    'for (const entry of (buckets.get(number) ?? []).filter(() => true).toReversed()) linkNewest(table, entry);',
   ),
   hash(
     'a status change does not update the state hash',

@@ -99,7 +99,7 @@ export function replayOrder(
 
 /** Ignores the human-readable text of a denial. */
 const plain = (result: ApplyResult): object =>
-  result.kind === 'denied' ? { ...result, permission: '', what: '' } : { ...result };
+  result.kind === 'denied' ? { ...result, permission: '', resource: '' } : { ...result };
 
 function countersOf({ body }: Command): readonly Counter[] {
   if (body.kind === 'verdict') return ['verdicts'];

@@ -53,7 +53,7 @@ export class SimIdentity {
       replaces: this.#replaces,
     };
     const loss = planLogLoss(former, damage, drawIncarnation(this.#random));
-    if (loss.kind === 'final') return loss.reason;
+    if (loss.kind === 'cannotRejoin') return loss.reason;
     this.#incarnation = loss.incarnation;
     this.#clusterUuid = '';
     this.#replaces = loss.lost;

@@ -109,7 +109,7 @@ export function drawParameters(seed: number, chaosMs: number): Parameters {
       maxUncommittedBytes: pick(random, [4 << 10, 32 << 20, 32 << 20]),
       maxCachedBytes: pick(random, [1, 2 << 10, 64 << 20]),
       maxPromotionLag: pick(random, [4, 1024]),
-      diskPatienceTicks: pick(random, [30, 100]),
+      diskStallTicks: pick(random, [30, 100]),
       minIdleTicks: pick(seededRandom(seed ^ 0x2b7e1516), [5, 30, 300]),
     },
     maxDrift: pick(random, [0, 0.0005, 0.005]),

@@ -264,7 +264,7 @@ function withWholeBatches(parameters: Parameters): Parameters {
     ...parameters,
     maxFrameBytes: 1 << 20,
     segmentBytes: 64 << 10,
-    raftLimits: { ...parameters.raftLimits, diskPatienceTicks: 100 },
+    raftLimits: { ...parameters.raftLimits, diskStallTicks: 100 },
   };
 }
 

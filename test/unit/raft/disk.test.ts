@@ -15,7 +15,7 @@ import {
   type Work,
 } from './single-node.ts';
 
-const stallLimit = { diskPatienceTicks: 40 };
+const stallLimit = { diskStallTicks: 40 };
 
 /** Proposes an entry that both followers persist immediately and this node does not. */
 function proposeToFast(node: SingleNode): Ready {

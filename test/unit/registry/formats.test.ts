@@ -160,7 +160,7 @@ const results: Readonly<Record<string, ApplyResult>> = {
   revoked: { kind: 'revoked', revision: rev(4), existed: true },
   notGranted: { kind: 'notGranted', revision: rev(4), why: 'taken' },
   unknownCaller: { kind: 'unknownCaller', revision: rev(4) },
-  denied: { kind: 'denied', revision: rev(4), permission: 'deregister', what: 'shop/web' },
+  denied: { kind: 'denied', revision: rev(4), permission: 'deregister', resource: 'shop/web' },
   definitionWritten: {
     kind: 'definitionWritten',
     revision: rev(4),

@@ -40,7 +40,7 @@ export class NaiveAccess {
       ) === true;
     const now = rev(revision);
     const unknown = { kind: 'unknownCaller', revision: now } as const;
-    const denied = { kind: 'denied', revision: now, permission: 'read', what: '' } as const;
+    const denied = { kind: 'denied', revision: now, permission: 'read', resource: '' } as const;
     switch (body.kind) {
       case 'expire':
       case 'verdict':

@@ -173,7 +173,7 @@ describe('ListInstances', () => {
 
   test.for([
     [{ page_size: 1001 }, 'page_size: is 1001, limit 1000'],
-    [{ page_token: 'garbled' }, 'page_token: is not a token of this service'],
+    [{ page_token: 'garbled' }, 'page_token: is malformed'],
     [{ selector: { namespace: 'A' } }, 'selector.namespace: has a capital letter; a DNS label'],
     [
       { selector: { services: ['a', 'B'] } },

@@ -208,7 +208,7 @@ describe('a Watch is rejected', () => {
     [{ selector: { namespace: 'A' } }, 'selector.namespace: has a capital letter; a DNS label'],
     [{ selector: { statuses: [9] } }, 'selector.statuses[0]: 9 is not a Status'],
     [{ read: { consistency: 3 } }, 'read.consistency: 3 is not a Consistency'],
-    [{ resume_token: 'garbled' }, 'resume_token: is not a token of this service'],
+    [{ resume_token: 'garbled' }, 'resume_token: is malformed'],
   ])('for %j', async ([request, message]) => {
     using watch = new TestWatch(request as Fields);
     const error = await watch.failed();

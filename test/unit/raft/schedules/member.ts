@@ -101,7 +101,7 @@ export class Member extends RaftNode {
       // Messages are dropped silently here, so a forwarded read must time out before recovery is
       // checked.
       readTimeoutTicks: 2 * ELECTION_TICKS,
-      diskPatienceTicks: DISK_TIMEOUT_TICKS,
+      diskStallTicks: DISK_TIMEOUT_TICKS,
       seed: seed + this.at * 1000 + this.starts + 1,
     });
   }

@@ -77,7 +77,7 @@ describe('access control', () => {
       { kind: 'changeGrant', name: 'x', rules: undefined, expiresAtMs: 5 },
       { kind: 'revokeGrant', name: 'x' },
     ];
-    const denial = { kind: 'denied', permission: 'operate', what: '*' };
+    const denial = { kind: 'denied', permission: 'operate', resource: '*' };
     for (const body of request) expect(send('some', body)).toMatchObject(denial);
     expect(request.map((body) => send('all', body).kind)).toEqual([
       'granted',
@@ -88,7 +88,11 @@ describe('access control', () => {
   });
 });
 
-const denied = (permission: string, what: string): object => ({ kind: 'denied', permission, what });
+const denied = (permission: string, resource: string): object => ({
+  kind: 'denied',
+  permission,
+  resource,
+});
 
 const removal = (id: string): CommandBody => inNamespace(deregister(id), 'shop');
 

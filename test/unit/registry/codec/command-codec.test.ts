@@ -192,7 +192,7 @@ const result: fc.Arbitrary<ApplyResult> = fc.oneof(
   tagged('denied', {
     revision: generation,
     permission: fc.constantFrom('read', 'register', 'deregister', 'operate'),
-    what: text,
+    resource: text,
   }),
   tagged('definitionWritten', {
     revision: generation,

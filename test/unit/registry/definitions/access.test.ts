@@ -48,9 +48,9 @@ test.for([
     expect(session.registry.definitions.list('*')).toHaveLength(denied === '' ? 1 : 0);
     send('bootstrap', command);
     for (const result of [...results, send('author', undefine())]) {
-      expect(result.kind === 'denied' ? `${result.permission} ${result.what}` : result.kind).toBe(
-        denied || 'definitionWritten',
-      );
+      expect(
+        result.kind === 'denied' ? `${result.permission} ${result.resource}` : result.kind,
+      ).toBe(denied || 'definitionWritten');
     }
   },
 );
