@@ -86,21 +86,23 @@ export function serveDns(data: ThreadData, { port, clock, listen }: ThreadEnviro
 class Listeners {
   readonly #context: ListenerContext;
   readonly #listen: Listen;
-  readonly #tcp: TcpListener;
+  #tcp: TcpListener | undefined;
   readonly #sockets: { close(): void }[] = [];
   #close: () => Promise<void> = async () => undefined;
 
   constructor(context: ListenerContext, listen: Listen) {
     this.#context = context;
     this.#listen = listen;
-    this.#tcp = new TcpListener(context);
   }
 
   /** Binds TCP first, which determines the addresses and the port for UDP. */
   async open(host: string, port: number): Promise<number> {
+    // A closed TcpListener has no idle timer, so each attempt needs a new one.
+    this.#tcp?.closeAll();
+    const tcp = (this.#tcp = new TcpListener(this.#context));
     const servers: Server[] = [];
     const listener = await this.#listen({ host, port }, () => {
-      const server = this.#tcp.createServer();
+      const server = tcp.createServer();
       servers.push(server);
       return server;
     });
@@ -126,7 +128,7 @@ class Listeners {
 
   async close(): Promise<void> {
     for (const socket of this.#sockets.splice(0)) socket.close();
-    this.#tcp.closeAll();
+    this.#tcp?.closeAll();
     await this.#close();
   }
 }
