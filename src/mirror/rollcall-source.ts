@@ -22,6 +22,8 @@ export interface RollcallSourceOptions {
   readonly only: readonly ServicePattern[];
   /** The pause between linearizable reads, in milliseconds. Default: 1000. */
   readonly probeMs?: number;
+  /** Called once for each pattern that matches no instance of the first snapshot. */
+  readonly onUnmatched?: (pattern: ServicePattern) => void;
 }
 
 /** Allows a failover past one unresponsive node. */
@@ -32,11 +34,13 @@ export class RollcallSource implements MirrorSource {
   readonly description: string;
   readonly #client: RegistryClient;
   readonly #options: RollcallSourceOptions;
+  readonly #unmatched: Set<ServicePattern>;
 
   constructor(client: RegistryClient, options: RollcallSourceOptions) {
     this.description = `rollcall ${client.endpoints.join(',')}`;
     this.#client = client;
     this.#options = options;
+    this.#unmatched = new Set(options.only);
   }
 
   async probe(signal: AbortSignal): Promise<void> {
@@ -63,6 +67,8 @@ export class RollcallSource implements MirrorSource {
         const wasInSnapshot = isInSnapshot || message.reset;
         isInSnapshot = message.more;
         if (!wasInSnapshot || message.more) return;
+        for (const pattern of this.#unmatched) this.#options.onUnmatched?.(pattern);
+        this.#unmatched.clear();
         sink.endSnapshot();
         sink.confirm(requestedMs);
       },
@@ -119,6 +125,7 @@ export class RollcallSource implements MirrorSource {
     const { only } = this.#options;
     const covers = (pattern: ServicePattern): boolean =>
       matches(pattern.namespace, namespace) && matches(pattern.service, service);
+    for (const pattern of this.#unmatched) if (covers(pattern)) this.#unmatched.delete(pattern);
     return only.length === 0 || only.some(covers);
   }
 }

@@ -65,6 +65,17 @@ test('explain and the metrics show the state and lag of a mirror', async () => {
   expect(summary).toMatch(/It comes from the mirror west, which is synced with a lag of \d+ ms\./);
 });
 
+test('a pattern of --only that matches nothing gets a warning', async () => {
+  await using west = await startSite();
+  await using east = await startSite();
+  await west.put(record('a'));
+  const line = `mirror rollcall --name west --from ${west.address} --only pay*,payment,paymnet`;
+  const { err } = await runAt(east.address, `${line} --dry-run --json`);
+  expect(err.match(/--only \S+ matches no instance/g)).toEqual([
+    '--only default/paymnet matches no instance',
+  ]);
+});
+
 test('the local token is not sent to the source, and the error names the right flag', async () => {
   await using west = await startTokenFixture();
   await using east = await startSite();

@@ -11,7 +11,7 @@ import { listMirrors, purgeMirror } from '../../mirror/administration.ts';
 import { type Plan, planSync } from '../../mirror/dry-run.ts';
 import { runMirror } from '../../mirror/mirror.ts';
 import type { MirrorOptions } from '../../mirror/options.ts';
-import { RollcallSource } from '../../mirror/rollcall-source.ts';
+import { RollcallSource, type ServicePattern } from '../../mirror/rollcall-source.ts';
 import { SourceError } from '../../mirror/source.ts';
 import type { CliContext } from '../context.ts';
 import {
@@ -116,6 +116,13 @@ async function mirrorRollcall(flags: MirrorFlags, context: CliContext): Promise<
   const remote = sourceClient(flags, context, (line, category) =>
     warn(`source: ${line}`, category),
   );
+  const onUnmatched = ({ namespace, service }: ServicePattern): void => {
+    const problem = `--only ${namespace}/${service} matches no instance in the source`;
+    const text = `${problem}: check the name and the token's permissions`;
+    // A dry run with --json prints one document.
+    if (flags.dryRun === true) context.warn(text);
+    else log.write('warn', 'unmatched', text);
+  };
   try {
     const shared = endpointsOf(flags, context).find((one) => remote.endpoints.includes(one));
     if (shared !== undefined) {
@@ -129,7 +136,7 @@ async function mirrorRollcall(flags: MirrorFlags, context: CliContext): Promise<
         const options: MirrorOptions = {
           name,
           client,
-          source: new RollcallSource(remote, { name, only }),
+          source: new RollcallSource(remote, { name, only, onUnmatched }),
           staleAfterMs: Math.round(flags.staleAfter * 1000),
           process: `${encodeURIComponent(hostname())}/${process.pid}/${context.randomHex(4)}`,
           requestId: () => newRequestId(context),
