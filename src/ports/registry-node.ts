@@ -147,7 +147,7 @@ export interface NodeLimits {
    */
   readonly ringChanges: number;
   readonly maxWatches: number;
-  /** Maximum size of a message to a client. Default 512 KiB, which is also the cap for watches. */
+  /** Maximum size of a message to a client. Default 3 MiB. */
   readonly messageOutBytes?: number;
   /** Limit on pending writes from this node's clients (resourceExhausted). Default 10 000. */
   readonly maxPendingWrites: number;

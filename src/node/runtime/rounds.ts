@@ -124,17 +124,6 @@ export class QuorumRounds implements Component {
     for (const round of ready) this.#finish(round);
   }
 
-  /** Fails all rounds in flight and all waiting requests. */
-  failAll(): void {
-    const waiting = this.#nextRound;
-    const rounds = [...this.#inFlight.values(), ...this.#unapplied, { begunMs: 0, waiting }];
-    this.#inFlight.clear();
-    this.#unapplied = [];
-    this.#nextRound = [];
-    for (const round of rounds) fail(round);
-    this.onStepDown();
-  }
-
   /** Whether a round is confirmed but its read index is not yet applied locally. */
   get isBehind(): boolean {
     return this.#unapplied.length > 0;

@@ -98,7 +98,7 @@ describe('a record', () => {
     });
   });
 
-  test.for(rejected)('with %j is rejected', async ([overrides, message]) => {
+  test.for(rejected)('is rejected with the error $1', async ([overrides, message]) => {
     const error = await failure(send({ instance: instance(overrides) }));
     expect(error.code).toBe(status.INVALID_ARGUMENT);
     expect(error.message.slice(0, message.length)).toBe(message);
