@@ -3,6 +3,8 @@ import { hasToken } from './token-text.ts';
 
 /** The namespace used when none is given. */
 export const DEFAULT_NAMESPACE = 'default';
+/** RFC 1035, section 2.3.4. */
+export const MAX_LABEL_BYTES = 63;
 export const LABEL = /^[a-z0-9](?:[a-z0-9-]{0,61}[a-z0-9])?$/;
 
 /**

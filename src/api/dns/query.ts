@@ -1,5 +1,6 @@
 // Parses a DNS query from an untrusted client in one pass. Compression pointers are not followed.
-import { HEADER_BYTES, MAX_LABEL_BYTES, MAX_NAME_BYTES, RR_TYPE } from './wire.ts';
+import { MAX_LABEL_BYTES } from '../../lib/label.ts';
+import { HEADER_BYTES, MAX_NAME_BYTES, RR_TYPE } from './wire.ts';
 
 /** The client's OPT record (RFC 6891). */
 export interface EdnsOptions {

@@ -29,7 +29,6 @@ export const CLASS_IN = 1;
 export const HEADER_BYTES = 12;
 /** The maximum name length, including length octets and the root label (RFC 1035, section 3.1). */
 export const MAX_NAME_BYTES = 255;
-export const MAX_LABEL_BYTES = 63;
 
 /** A compression pointer (RFC 1035, section 4.1.4). It can address only the first 16 KiB. */
 export const compressionPointer = (offset: number): number => 0xc000 | offset;

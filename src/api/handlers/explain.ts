@@ -1,6 +1,7 @@
 // The Explain handler: authorizes the client and gathers evidence of why an instance is or is not
 // listed.
 import { isCopyId } from '../../lib/copy-id.ts';
+import { MAX_LABEL_BYTES } from '../../lib/label.ts';
 import { invalidArgument, RegistryError } from '../../lib/registry-error.ts';
 import { type ExplainSources, explainInstance, explainService } from '../../explain/explanation.ts';
 import type { MessageOf } from '../../schema/messages.ts';
@@ -9,7 +10,7 @@ import { authorizeRead, viewOf } from '../auth/principal.ts';
 import { readOptions } from './lists.ts';
 import type { InputOf } from '../validation/request-types.ts';
 import { parseCurrentRead } from '../validation/request.ts';
-import { checkText, MAX_LABEL_BYTES, parseNamespace } from '../validation/text.ts';
+import { checkText, parseNamespace } from '../validation/text.ts';
 
 export async function explain(
   context: CallContext,

@@ -2,14 +2,13 @@
 // field and the limit. They echo client input only as one printable ASCII character, a suggested
 // valid name or a sanitized map key.
 import { parseCopyId } from '../../lib/copy-id.ts';
-import { DEFAULT_NAMESPACE, suggestLabel } from '../../lib/label.ts';
+import { DEFAULT_NAMESPACE, MAX_LABEL_BYTES, suggestLabel } from '../../lib/label.ts';
 import { type RegistryError, invalidArgument } from '../../lib/registry-error.ts';
 import { hasToken } from '../../lib/token-text.ts';
 import { hostProblem } from '../../input/host.ts';
 import { invalidCharacter } from '../../input/invalid-character.ts';
 
 const LABEL = /^[a-z0-9](?:[a-z0-9-]*[a-z0-9])?$/;
-export const MAX_LABEL_BYTES = 63;
 const INSTANCE_ID = /^[A-Za-z0-9._:-]+$/;
 
 /** Matches every namespace in selectors and lists. */

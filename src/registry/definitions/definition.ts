@@ -1,6 +1,7 @@
 // A service definition (docs/adr/0044): which instances are members of a service, how its traffic
 // is split, and where it fails over. The functions here depend only on a definition and one record.
 import { isCopyId } from '../../lib/copy-id.ts';
+import { DATACENTER_KEY } from '../../lib/mirror-status.ts';
 import { hasMetadataKey, portsOf } from '../codec/body-scan.ts';
 import { matchesAttributes, type Selector } from '../selector.ts';
 import type { InstanceRecord } from '../types.ts';
@@ -9,9 +10,6 @@ import type { InstanceRecord } from '../types.ts';
 export const MAX_DEFINITIONS = 1000;
 /** Copied or reweighted instances of one service. */
 export const MAX_MEMBERS_PER_DEFINITION = 1000;
-
-/** The metadata key that marks an instance mirrored from another data centre. */
-export const DATACENTER_KEY = 'rollcall.datacenter';
 
 export interface PortMap {
   /** May be '' for the first port. */
