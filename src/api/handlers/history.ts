@@ -1,4 +1,4 @@
-// The paginated audit log of instance changes, read from the journal, newest first.
+// The paginated audit log of changes to instances and service definitions, newest first.
 import { definitionChangeText } from '../../explain/definition-text.ts';
 import { describeDiff } from '../../explain/difference.ts';
 import { RegistryError } from '../../lib/registry-error.ts';
@@ -61,10 +61,11 @@ export async function history(
       JSON.stringify(['history', namespace, serviceName, instanceId, view?.key ?? '']),
     ),
   };
-  const beforePosition =
-    pageToken === '' ? Infinity : Number(decodePageToken(pageToken, tokenScope, 1).position[0]);
-  const redefined = definitionChangesFor(registry, query, beforePosition);
-  const { changes: stored, more } = await node.history(query, beforePosition, pageSize);
+  const cursor = parseCursor(
+    pageToken === '' ? undefined : decodePageToken(pageToken, tokenScope, 1).position[0],
+  );
+  const definitionChanges = definitionChangesFor(registry, query, cursor);
+  const { changes: stored, more } = await node.history(query, cursor.position, pageSize);
   const scope = secretScope(principal.grant);
   const changes = await node.slicer.run(
     mapInSteps(stored, (change) => {
@@ -73,36 +74,69 @@ export async function history(
       return { ...change, before, after, what: describeDiff(before, after) };
     }),
   );
-  const fitting = countFitting(
-    changes.map(bytesOf),
-    limits.messageOutBytes - redefined.length * DEFINITION_CHANGE_BYTES,
-  );
-  const last = changes[fitting - 1];
-  const hasMore = last !== undefined && (more || fitting < changes.length);
-  const page = changes.slice(0, fitting);
-  const inPage = redefined.filter(({ position }) => !hasMore || position > last.position);
+  // Changes to definitions that are older than the last entry wait for the page of the next one.
+  const oldestPosition = more ? (changes.at(-1)?.position ?? -1) : -1;
+  const items = [
+    ...changes,
+    ...definitionChanges.filter(({ position }) => position > oldestPosition),
+  ].toSorted(newestFirst);
+  const page = items.slice(0, countFitting(items.map(bytesOf), limits.messageOutBytes));
+  const entries = page.filter((item) => 'what' in item);
+  const last = page.at(-1);
+  const hasMore = last !== undefined && (more || page.length < items.length);
   return {
     revision,
-    entries: page.map(entryOf),
+    entries: entries.map(entryOf),
     definitionChanges: await node.slicer.run(
-      mapInSteps(inPage, (one) => definitionChangeOf(one, page)),
+      mapInSteps(page.filter(isDefinitionChange), (one) => definitionChangeOf(one, entries)),
     ),
     nextPageToken: hasMore
-      ? encodePageToken(tokenScope, { revision, position: [String(last.position)] })
+      ? encodePageToken(tokenScope, { revision, position: [cursorText(last)] })
       : '',
     // The oldest change may be outside the client's visible scope.
     oldestMs: view === undefined ? registry.journal.oldestMs : 0,
   };
 }
 
-/** The visible changes to definitions that are older than the entry at `beforePosition`. */
+type Item = PastChange | DefinitionChange;
+
+const isDefinitionChange = (item: Item): item is DefinitionChange => 'definition' in item;
+
+/**
+ * An item's place in the history. Several changes to definitions can have the journal position of
+ * the entry that follows them, so an entry has the sequence number Infinity.
+ */
+interface Cursor {
+  readonly position: number;
+  readonly sequence: number;
+}
+
+const cursorOf = (item: Item): Cursor =>
+  isDefinitionChange(item) ? item : { position: item.position, sequence: Infinity };
+
+const isOlder = (one: Cursor, other: Cursor): boolean =>
+  one.position === other.position ? one.sequence < other.sequence : one.position < other.position;
+
+const newestFirst = (one: Item, other: Item): number =>
+  isOlder(cursorOf(one), cursorOf(other)) ? 1 : -1;
+
+/** An entry's cursor is its position alone, which nodes of earlier versions also accept. */
+const cursorText = (item: Item): string =>
+  isDefinitionChange(item) ? `${item.position}/${item.sequence}` : String(item.position);
+
+function parseCursor(text: string | undefined): Cursor {
+  const [position = Infinity, sequence = Infinity] = text?.split('/').map(Number) ?? [];
+  return { position, sequence };
+}
+
+/** The matching changes to definitions that are older than the cursor. */
 function definitionChangesFor(
   { definitions }: Registry,
   { namespace, serviceName, instanceId, sinceMs, view }: JournalQuery,
-  beforePosition: number,
+  cursor: Cursor,
 ): readonly DefinitionChange[] {
-  const isWanted = ({ definition, position, atMs }: DefinitionChange): boolean =>
-    position <= beforePosition &&
+  const isWanted = ({ definition, position, sequence, atMs }: DefinitionChange): boolean =>
+    isOlder({ position, sequence }, cursor) &&
     atMs >= sinceMs &&
     (namespace === '*' || namespace === definition.namespace) &&
     (serviceName === '' || serviceName === definition.name) &&
@@ -112,7 +146,7 @@ function definitionChangesFor(
 
 function definitionChangeOf(
   change: DefinitionChange,
-  page: readonly PastChange[],
+  entries: readonly PastChange[],
 ): MessageOf<'DefinitionChange'> {
   const { revision, atMs, actor, from, definition } = change;
   return {
@@ -123,7 +157,7 @@ function definitionChangeOf(
     namespace: definition.namespace,
     serviceName: definition.name,
     what: definitionChangeText(change),
-    newerEntries: page.findLastIndex(({ position }) => position >= change.position) + 1,
+    newerEntries: entries.findLastIndex(({ position }) => position >= change.position) + 1,
   };
 }
 
@@ -147,5 +181,7 @@ export function requireCommandLevel({ node }: CallContext, level: number): void 
   );
 }
 
-const bytesOf = ({ before, after }: PastChange): number =>
-  ENTRY_BYTES + ((after ?? before)?.encoded.length ?? 0);
+const bytesOf = (item: Item): number =>
+  isDefinitionChange(item)
+    ? DEFINITION_CHANGE_BYTES
+    : ENTRY_BYTES + ((item.after ?? item.before)?.encoded.length ?? 0);

@@ -4,6 +4,7 @@ import { credentials, status } from '@grpc/grpc-js';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { clientConstructors } from '../../../src/schema/clients.ts';
 import type { Definition } from '../../../src/schema/gen/rollcall/v1/Definition.ts';
+import type { HistoryResponse__Output } from '../../../src/schema/gen/rollcall/v1/HistoryResponse.ts';
 import type { Selector } from '../../../src/schema/gen/rollcall/v1/Selector.ts';
 import type { WatchResponse__Output } from '../../../src/schema/gen/rollcall/v1/WatchResponse.ts';
 import { closing } from '../../support/disposable.ts';
@@ -146,6 +147,36 @@ test('History has each change of a definition once, in order with the entries', 
       [],
     );
   }
+});
+
+test('History fills its pages up to the message limit with both kinds of change', async () => {
+  const messageOutBytes = 128 * 1024;
+  await using env = await startFixture({ limits: { messageOutBytes } });
+  await newestLevel(env.node);
+  using definitions = closing(definitionsClient(env.address));
+  const reader = env.registry();
+  const registerFive = (prefix: string) =>
+    rpc(reader, 'RegisterBatch', {
+      instances: [1, 2, 3, 4, 5].map((n) => instance({ instance_id: `${prefix}${n}` })),
+    });
+  await registerFive('old');
+  // Each description has about 900 bytes, so these changes exceed one message.
+  const selector = { metadata: { a: '語'.repeat(150), b: '語'.repeat(150) } };
+  const names = Array.from({ length: 150 }, (_, n) => `s${n}`);
+  await Promise.all(
+    names.map((name) => rpc(definitions, 'PutDefinition', { definition: { name, selector } })),
+  );
+  await registerFive('new');
+  const pages: HistoryResponse__Output[] = [];
+  do {
+    pages.push(await rpc(reader, 'History', { page_token: pages.at(-1)?.next_page_token ?? '' }));
+  } while (pages.at(-1)?.next_page_token !== '');
+  expect(pages.map(({ entries }) => entries.length)).toEqual([5, 5]);
+  for (const { definition_changes: changes } of pages) {
+    expect(Buffer.byteLength(JSON.stringify(changes))).toBeLessThan(messageOutBytes);
+  }
+  const changed = pages.flatMap((page) => page.definition_changes.map((one) => one.service_name));
+  expect(changed.toSorted()).toEqual(names.toSorted());
 });
 
 test('a definition and its history are hidden from a client that may not read it', async () => {
