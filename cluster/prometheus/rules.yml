@@ -115,3 +115,33 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} is falling behind on health checks"
           description: "Give it more CPU, or increase the check intervals."
+      - alert: RollcallMirrorStale
+        expr: 'max by (mirror) (rollcall_mirror_state{state="stale"}) > 0'
+        for: 0m
+        labels: { severity: critical }
+        annotations:
+          summary: "The mirror {{ $labels.mirror }} is stale: its records expire"
+          description: "`rollcall status` shows the error. Check the network, the source's quorum and the mirror's credentials."
+      - alert: RollcallMirrorStopped
+        # The metrics of a mirror are absent while no process is active. The query is the number of
+        # seconds since the last sample, for the mirrors that were seen within the last day.
+        expr: 'time() - max by (mirror) (max_over_time(timestamp(rollcall_mirror_records)[1d:10s])) > 60'
+        for: 0m
+        labels: { severity: critical }
+        annotations:
+          summary: "The mirror {{ $labels.mirror }} has not run for {{ $value | humanizeDuration }}"
+          description: "Restart it. If it was retired, silence this alert: it ends after one day."
+      - alert: RollcallFailoverActive
+        expr: max by (namespace, service) (rollcall_failover_active) > 0
+        for: 1m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.namespace }}/{{ $labels.service }} has failed over to another service"
+          description: "Too few of its own instances are healthy. `rollcall explain --service {{ $labels.service }} --namespace {{ $labels.namespace }}` shows why."
+      - alert: RollcallDefinitionIncomplete
+        expr: max(rollcall_definitions_incomplete) > 0
+        for: 0m
+        labels: { severity: warning }
+        annotations:
+          summary: "A service definition has reached a limit: some instances were not copied or reweighted"
+          description: "`rollcall status` names it. Narrow it or raise max_definition_members, then apply it again."

@@ -6,11 +6,13 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { parse, stringify } from 'yaml';
 import { defined } from '../../../../src/lib/assert.ts';
+import { cliCommand } from '../../../support/deployment/deployment.ts';
 import { tempDir } from '../../../support/disposable.ts';
 import { httpAddressesOf } from '../../../support/http-addresses.ts';
 import { freePorts } from '../../../support/free-ports.ts';
 import { ProcessCluster } from '../../../support/process-cluster.ts';
 import { repositoryRoot } from '../../../support/repository-root.ts';
+import { SpawnedProgram } from '../../../support/spawned-program.ts';
 import { summarize, interruption, runTrials } from '../../../support/trials.ts';
 import { dashboardQueries, ruleQueries } from './queries.ts';
 import { Prometheus } from './server.ts';
@@ -57,6 +59,7 @@ async function generateTraffic(addresses: readonly string[]): Promise<void> {
   await send('POST', first, '/register', { ...fields, instance_id: 'p1', metadata });
   await send('POST', first, '/register', { ...fields, instance_id: 'p2' });
   await send('PUT', first, '/heartbeat/p1');
+  await send('PUT', first, '/definitions/checkout', { failover: ['payment'] });
 }
 
 async function checkAll(): Promise<string> {
@@ -65,12 +68,17 @@ async function checkAll(): Promise<string> {
   await using cluster = await ProcessCluster.start({ flags, startWithinMs: 60_000 });
   const addresses = await httpAddressesOf(cluster);
   await generateTraffic(addresses);
+  await using west = await ProcessCluster.start({ nodes: 1, startWithinMs: 60_000 });
+  const clusters = `--from ${west.endpoints.join()} --endpoints ${cluster.endpoints.join()}`;
+  using _ = new SpawnedProgram(cliCommand(`mirror rollcall --name west ${clusters}`));
   const text = await (await fetch(`http://${addresses[0]}/metrics`)).text();
   execFileSync('promtool', ['check', 'metrics'], {
     input: text,
     stdio: ['pipe', 'pipe', 'pipe'],
   });
   execFileSync('promtool', ['check', 'rules', join(folder, 'rules.yml')], { stdio: 'pipe' });
+  const alertTests = join(repositoryRoot(), 'test/e2e/interop/prometheus/alert-tests.yml');
+  execFileSync('promtool', ['test', 'rules', alertTests], { stdio: 'pipe' });
   writeFileSync(join(temp.path, 'prometheus.yml'), settingsFor(addresses));
   const [port = 0] = await freePorts(1);
   await using prometheus = await Prometheus.start(temp.path, port);
