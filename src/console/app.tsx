@@ -43,7 +43,11 @@ export function App({ session }: { readonly session: Session }): VNode {
       <UnavailableNotice session={session} />
       <main>
         {isSigningIn || authError !== undefined ? (
-          <SignIn session={session} problem={authError ?? ''} onEnd={() => setSigningIn(false)} />
+          <SignIn
+            session={session}
+            problem={authError ?? ''}
+            onSubmitted={() => setSigningIn(false)}
+          />
         ) : (
           <View key={session.authEpoch} session={session} route={route} />
         )}

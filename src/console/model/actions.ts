@@ -26,7 +26,7 @@ export function actionsFor(instance: Instance, service: Service | undefined): re
   const { namespace, instance_id: id, generation, maintenance, status } = instance;
   const path = `instances/${encodeURIComponent(id)}`;
   const query = new URLSearchParams({ namespace });
-  const change = (body: object) => (reason: string) =>
+  const setStatusRequest = (body: object) => (reason: string) =>
     [
       `${path}/status?${query}`,
       { method: 'PUT', body: { ...body, generation, reason }, timeoutMs: TIMEOUT_MS },
@@ -38,7 +38,7 @@ export function actionsFor(instance: Instance, service: Service | undefined): re
         permission: 'operate',
         effect: [`Clients use ${addressOf(instance)} again as soon as it is healthy.`],
         isDestructive: false,
-        request: change({ maintenance: 'off' }),
+        request: setStatusRequest({ maintenance: 'off' }),
       }
     : {
         name: 'Maintenance',
@@ -48,7 +48,7 @@ export function actionsFor(instance: Instance, service: Service | undefined): re
           remaining,
         ],
         isDestructive: false,
-        request: change({ maintenance: 'on', drain_ms: DRAIN_MS }),
+        request: setStatusRequest({ maintenance: 'on', drain_ms: DRAIN_MS }),
       };
   const drain: Action = {
     name: 'Drain',
@@ -58,7 +58,7 @@ export function actionsFor(instance: Instance, service: Service | undefined): re
       remaining,
     ],
     isDestructive: false,
-    request: change({ status: 'draining', drain_ms: DRAIN_MS }),
+    request: setStatusRequest({ status: 'draining', drain_ms: DRAIN_MS }),
   };
   const deregister: Action = {
     name: 'Deregister',

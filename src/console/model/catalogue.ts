@@ -8,7 +8,7 @@ export interface Entry {
   /** The last known state. */
   readonly instance: Instance;
   /** All searchable fields, in lower case. */
-  readonly text: string;
+  readonly searchText: string;
   /** Time of the last change, by the browser's clock. 0 if unchanged since the page loaded. */
   readonly changedAtMs: number;
   /** Set once the instance has been removed; undefined while it is registered. */
@@ -153,8 +153,8 @@ export class Catalogue {
     }
     const isLive = this.#unlisted === undefined || this.isLoaded;
     const changedAtMs = isLive ? nowMs : 0;
-    const text = searchText(instance);
-    service.entries.set(key, { key, instance, text, changedAtMs, gone: undefined });
+    const searchText = searchTextOf(instance);
+    service.entries.set(key, { key, instance, searchText, changedAtMs, gone: undefined });
     service.changedAtMs = changedAtMs;
     this.#serviceByKey.set(key, service);
     this.#count(service, instance, 1);
@@ -197,10 +197,10 @@ export class Catalogue {
     return service;
   }
 
-  #count({ counts }: Service, instance: Instance, by: number): void {
+  #count({ counts }: Service, instance: Instance, delta: number): void {
     const status = displayStatus(instance);
-    counts[status] += by;
-    this.counts[status] += by;
+    counts[status] += delta;
+    this.counts[status] += delta;
   }
 
   #addEvent(event: Omit<CatalogueEvent, 'id'>): void {
@@ -217,7 +217,7 @@ type Cause = Pick<CatalogueEvent, 'reason' | 'actor'>;
  */
 const UNKNOWN_CAUSE: Cause = { reason: '', actor: '' };
 
-const searchText = (instance: Instance): string =>
+const searchTextOf = (instance: Instance): string =>
   [
     instance.service_name,
     instance.instance_id,

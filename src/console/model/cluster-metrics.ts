@@ -39,10 +39,7 @@ const HOUR_MS = 3_600_000;
 const MIN_STEPS = 30;
 type Merge = (a: number, b: number) => number;
 const sum: Merge = (a, b) => a + b;
-/**
- * Merges values that are the same on every node, and also commit latency, which only the leader
- * reports.
- */
+/** For values that every node counts alike, or that only the leader reports. */
 const max: Merge = (a, b) => Math.max(a, b);
 
 export function mergeMetrics(perNode: readonly NodeMetrics[]): ClusterMetrics | undefined {

@@ -39,8 +39,8 @@ export const can = (
   rules.some((rule) => {
     const [granted = '', scope = ''] = rule.split(':');
     const [namespaceGlob = '', serviceGlob = '*'] = scope.split('/');
-    const has = granted.split(',').some((one) => one === permission || one === 'all');
-    return has && matches(namespaceGlob, namespace) && matches(serviceGlob, service);
+    const isGranted = granted.split(',').some((one) => one === permission || one === 'all');
+    return isGranted && matches(namespaceGlob, namespace) && matches(serviceGlob, service);
   });
 
 const matches = (pattern: string, name: string): boolean =>

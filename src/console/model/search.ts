@@ -44,8 +44,8 @@ export function findEntries(
 ): readonly Entry[] {
   if (words.length === 0 && status === undefined) return entries;
   return entries.filter(
-    ({ text, instance, gone }) =>
+    ({ searchText, instance, gone }) =>
       (status === undefined || (displayStatus(instance) === status && gone === undefined)) &&
-      words.every((word) => text.includes(word)),
+      words.every((word) => searchText.includes(word)),
   );
 }

@@ -59,7 +59,7 @@ function ConfirmDialog({ session, action, id, onEnd }: ConfirmDialogProps): VNod
   const [isBusy, setBusy] = useState(false);
   const [problem, setProblem] = useState('');
   useEffect(() => dialog.current?.showModal(), []);
-  const act = async (): Promise<void> => {
+  const submit = async (): Promise<void> => {
     setBusy(true);
     setProblem('');
     try {
@@ -77,14 +77,14 @@ function ConfirmDialog({ session, action, id, onEnd }: ConfirmDialogProps): VNod
     }
   };
   return (
-    <dialog ref={dialog} aria-labelledby="question" onClose={() => onEnd('')}>
+    <dialog ref={dialog} aria-labelledby="dialog-title" onClose={() => onEnd('')}>
       <form
         onSubmit={(event) => {
           event.preventDefault();
-          void act();
+          void submit();
         }}
       >
-        <h2 id="question">{`${action.name}: ${id}`}</h2>
+        <h2 id="dialog-title">{`${action.name}: ${id}`}</h2>
         {action.effect.map((sentence) => (
           <p key={sentence}>{sentence}</p>
         ))}

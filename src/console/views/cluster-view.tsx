@@ -52,7 +52,7 @@ export function ClusterView({ session }: { readonly session: Session }): VNode {
       <Nodes nodes={nodes} />
       <Mirrors session={session} />
       <Leaders periods={leaderPeriodsOf(perNode, Date.now())} />
-      <Plots hours={perNode} />
+      <Plots perNode={perNode} />
     </section>
   );
 }
@@ -85,7 +85,7 @@ async function pollAllNodes(session: Session): Promise<readonly NodeState[]> {
 
 function Nodes({ nodes }: { readonly nodes: readonly NodeState[] }): VNode | undefined {
   if (nodes.length === 0) return undefined;
-  const last = Math.max(...nodes.map(({ status }) => Number(status?.last_index ?? 0)));
+  const lastIndex = Math.max(...nodes.map(({ status }) => Number(status?.last_index ?? 0)));
   return (
     <div class="wide" role="region" aria-label="Nodes" tabIndex={0}>
       <table class="plain">
@@ -118,7 +118,7 @@ function Nodes({ nodes }: { readonly nodes: readonly NodeState[] }): VNode | und
                   unreachable from this browser
                 </td>
               ) : (
-                <Node status={status} last={last} />
+                <NodeCells status={status} lastIndex={lastIndex} />
               )}
             </tr>
           ))}
@@ -128,8 +128,14 @@ function Nodes({ nodes }: { readonly nodes: readonly NodeState[] }): VNode | und
   );
 }
 
-function Node({ status, last }: { readonly status: NodeStatus; readonly last: number }): VNode {
-  const lag = last - Number(status.applied_index);
+function NodeCells({
+  status,
+  lastIndex,
+}: {
+  readonly status: NodeStatus;
+  readonly lastIndex: number;
+}): VNode {
+  const lag = lastIndex - Number(status.applied_index);
   const free = Number(status.disk_free_bytes);
   return (
     <>
@@ -146,7 +152,7 @@ function Node({ status, last }: { readonly status: NodeStatus; readonly last: nu
 
 function Leaders({ periods }: { readonly periods: readonly LeaderPeriod[] }): VNode | undefined {
   if (periods.length === 0) return undefined;
-  const known = [...new Set(periods.map(({ nodeId }) => nodeId))].filter(Boolean).toSorted();
+  const leaderIds = [...new Set(periods.map(({ nodeId }) => nodeId))].filter(Boolean).toSorted();
   return (
     <section>
       <h2>Leader history</h2>
@@ -154,7 +160,7 @@ function Leaders({ periods }: { readonly periods: readonly LeaderPeriod[] }): VN
         {periods.map(({ nodeId, fromMs, toMs }) => (
           <span
             key={fromMs}
-            class={nodeId === '' ? 'no-leader' : `leader-${known.indexOf(nodeId) % 5}`}
+            class={nodeId === '' ? 'no-leader' : `leader-${leaderIds.indexOf(nodeId) % 5}`}
             style={{ flexGrow: toMs - fromMs }}
           >
             {nodeId}
@@ -186,7 +192,7 @@ const lineOf = (
   lineStyle,
 });
 
-function Plots({ hours: perNode }: { readonly hours: readonly NodeMetrics[] }): VNode | undefined {
+function Plots({ perNode }: { readonly perNode: readonly NodeMetrics[] }): VNode | undefined {
   const metrics = useMemo(() => mergeMetrics(perNode), [perNode]);
   if (metrics === undefined) return undefined;
   const { times } = metrics;

@@ -21,8 +21,8 @@ export function InstanceView({ session, route: { namespace, id } }: InstanceView
   const entry = session.catalogue.instance(namespace, id);
   const target = `${encodeURIComponent(id)}?namespace=${encodeURIComponent(namespace)}`;
   const refreshKey = `${entry?.changedAtMs} ${session.pollCount}`;
-  const found = useResponse<InstanceResponse>(session, `instances/${target}`, refreshKey);
-  const explained = useResponse<Explanation>(session, `explain/${target}`, refreshKey);
+  const fetched = useResponse<InstanceResponse>(session, `instances/${target}`, refreshKey);
+  const explanation = useResponse<Explanation>(session, `explain/${target}`, refreshKey);
   const exists = entry !== undefined && entry.gone === undefined;
   return (
     <div class="split detail">
@@ -45,7 +45,7 @@ export function InstanceView({ session, route: { namespace, id } }: InstanceView
           </h1>
           {entry === undefined ? undefined : <StatusBadge entry={entry} />}
           {entry === undefined ? undefined : <CopyOf instance={entry.instance} />}
-          <p>{explained.value?.summary}</p>
+          <p>{explanation.value?.summary}</p>
           {exists ? <Actions session={session} instance={entry.instance} /> : undefined}
         </div>
         {entry === undefined ? (
@@ -54,8 +54,8 @@ export function InstanceView({ session, route: { namespace, id } }: InstanceView
           </p>
         ) : (
           <>
-            {exists ? <Checks found={found.value} /> : undefined}
-            <Facts entry={entry} found={exists ? found.value?.instance : undefined} />
+            {exists ? <Checks fetched={fetched.value} /> : undefined}
+            <Facts entry={entry} fetched={exists ? fetched.value?.instance : undefined} />
           </>
         )}
       </section>
@@ -85,10 +85,10 @@ interface FactsProps {
    * The instance as just fetched from the leader. The watch stream does not report heartbeats, so
    * `entry` may have an outdated last heartbeat time.
    */
-  readonly found: Instance | undefined;
+  readonly fetched: Instance | undefined;
 }
 
-const Facts = ({ entry: { instance }, found }: FactsProps): VNode => (
+const Facts = ({ entry: { instance }, fetched }: FactsProps): VNode => (
   <>
     <dl class="facts">
       <Fact name="Address">
@@ -102,7 +102,7 @@ const Facts = ({ entry: { instance }, found }: FactsProps): VNode => (
       {instance.copy_of ? undefined : (
         <>
           <Fact name="Last heartbeat">
-            <Ago ms={(found ?? instance).last_heartbeat_ms} />
+            <Ago ms={(fetched ?? instance).last_heartbeat_ms} />
           </Fact>
           <Fact name="Heartbeat TTL">
             {instance.ttl_ms === 0 ? 'none (health checks only)' : formatDuration(instance.ttl_ms)}
@@ -137,8 +137,12 @@ const Facts = ({ entry: { instance }, found }: FactsProps): VNode => (
   </>
 );
 
-function Checks({ found }: { readonly found: InstanceResponse | undefined }): VNode | undefined {
-  if (found === undefined || found.checks.length === 0) return undefined;
+function Checks({
+  fetched,
+}: {
+  readonly fetched: InstanceResponse | undefined;
+}): VNode | undefined {
+  if (fetched === undefined || fetched.checks.length === 0) return undefined;
   return (
     <table class="plain">
       <caption>Checks</caption>
@@ -151,7 +155,7 @@ function Checks({ found }: { readonly found: InstanceResponse | undefined }): VN
         </tr>
       </thead>
       <tbody>
-        {found.checks.map(({ name, status, output, since_ms, node_id }) => (
+        {fetched.checks.map(({ name, status, output, since_ms, node_id }) => (
           <tr key={name}>
             <td>{name}</td>
             <td>

@@ -56,11 +56,11 @@ function usePlotter(
   );
   const latest = useRef(data);
   latest.current = data;
-  const [isDark, setDark] = useState(DARK.matches);
+  const [isDark, setDark] = useState(DARK_MODE_QUERY.matches);
   useEffect(() => {
-    const change = (): void => setDark(DARK.matches);
-    DARK.addEventListener('change', change);
-    return () => DARK.removeEventListener('change', change);
+    const onChange = (): void => setDark(DARK_MODE_QUERY.matches);
+    DARK_MODE_QUERY.addEventListener('change', onChange);
+    return () => DARK_MODE_QUERY.removeEventListener('change', onChange);
   }, []);
   useEffect(() => {
     const element = box.current;
@@ -85,4 +85,4 @@ function usePlotter(
   return box;
 }
 
-const DARK = matchMedia('(prefers-color-scheme: dark)');
+const DARK_MODE_QUERY = matchMedia('(prefers-color-scheme: dark)');

@@ -25,10 +25,10 @@ export function ServiceView({ session, route }: ServiceViewProps): VNode {
   const { namespace, name, status } = route;
   const service = catalogue.service(namespace, name);
   const target = `${encodeURIComponent(name)}/explain?namespace=${encodeURIComponent(namespace)}`;
-  const explained = useResponse<Explanation>(session, `services/${target}`, service?.changedAtMs);
+  const explanation = useResponse<Explanation>(session, `services/${target}`, service?.changedAtMs);
   const reasons = useMemo(
-    () => new Map(explained.value?.reasons.map((one) => [one.instance_id, one.sentence])),
-    [explained.value],
+    () => new Map(explanation.value?.reasons.map((one) => [one.instance_id, one.sentence])),
+    [explanation.value],
   );
   const entries = useMemo(
     () => (service === undefined ? [] : findEntries(catalogue.entries(service), [], status)),
@@ -45,7 +45,7 @@ export function ServiceView({ session, route }: ServiceViewProps): VNode {
             {name}
             <Namespace name={namespace} />
           </h1>
-          <p class="muted">{explained.value?.summary}</p>
+          <p class="muted">{explanation.value?.summary}</p>
         </div>
         <DefinitionFacts session={session} namespace={namespace} name={name} />
         {service === undefined ? (
@@ -67,7 +67,7 @@ export function ServiceView({ session, route }: ServiceViewProps): VNode {
               rows={entries}
               query={`${namespace} ${name} ${status ?? ''}`}
               keyOf={({ key }) => key}
-              atMsOf={({ changedAtMs }) => changedAtMs}
+              changedAtMsOf={({ changedAtMs }) => changedAtMs}
               classOf={({ gone }) => (gone === undefined ? '' : 'gone')}
             >
               {(entry) => <Cells entry={entry} reason={reasons.get(entry.instance.instance_id)} />}

@@ -42,7 +42,7 @@ export function ServicesView({ session, route }: ServicesViewProps): VNode {
           rows={rows}
           query={`${text} ${status ?? ''}`}
           keyOf={({ key }) => key}
-          atMsOf={(row) => (row.kind === 'service' ? row.service : row.entry).changedAtMs}
+          changedAtMsOf={(row) => (row.kind === 'service' ? row.service : row.entry).changedAtMs}
           classOf={classOf}
         >
           {cellsOf}
@@ -160,13 +160,18 @@ function Search({ text, onText }: SearchProps): VNode {
 }
 
 function EmptyState(): VNode {
-  const one = { service_name: 'payment', instance_id: 'payment-1', host: '127.0.0.1', port: 8080 };
+  const example = {
+    service_name: 'payment',
+    instance_id: 'payment-1',
+    host: '127.0.0.1',
+    port: 8080,
+  };
   const url = new URL('v1/register', document.baseURI).href;
   return (
     <section class="notice">
       <h1>No services registered yet</h1>
       <p>Register an instance and it appears here immediately:</p>
-      <pre>{`curl -d '${JSON.stringify(one)}' ${url}`}</pre>
+      <pre>{`curl -d '${JSON.stringify(example)}' ${url}`}</pre>
     </section>
   );
 }

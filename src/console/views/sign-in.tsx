@@ -8,13 +8,13 @@ interface SignInProps {
   /** The node's error message. */
   readonly problem: string;
   /** Called once a token has been submitted. */
-  readonly onEnd: () => void;
+  readonly onSubmitted: () => void;
 }
 
 /** Extracts the token from pasted text, which may include quotes or a whole header. */
-const tokenIn = (text: string): string | undefined => /rct_[\w-]{43}(?![\w-])/.exec(text)?.[0];
+const extractToken = (text: string): string | undefined => /rct_[\w-]{43}(?![\w-])/.exec(text)?.[0];
 
-export function SignIn({ session, problem, onEnd }: SignInProps): VNode {
+export function SignIn({ session, problem, onSubmitted }: SignInProps): VNode {
   const input = useRef<HTMLInputElement>(null);
   const [isIncomplete, setIncomplete] = useState(false);
   const message = session.hasToken ? problem : 'This cluster requires an access token.';
@@ -23,11 +23,11 @@ export function SignIn({ session, problem, onEnd }: SignInProps): VNode {
       class="notice"
       onSubmit={(event) => {
         event.preventDefault();
-        const token = tokenIn(input.current?.value ?? '');
+        const token = extractToken(input.current?.value ?? '');
         setIncomplete(token === undefined);
         if (token === undefined) return;
         session.signIn(token);
-        onEnd();
+        onSubmitted();
       }}
     >
       <h1>Authentication required</h1>

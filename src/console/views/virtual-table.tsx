@@ -13,7 +13,7 @@ interface TableProps<Row> {
   readonly query: string;
   readonly keyOf: (row: Row) => string;
   /** When the row last changed, or 0 if it has not changed since the page loaded. */
-  readonly atMsOf: (row: Row) => number;
+  readonly changedAtMsOf: (row: Row) => number;
   readonly classOf: (row: Row) => string;
   /** Renders a row's cells. The first cell contains the row's link. */
   readonly children: (row: Row) => VNode;
@@ -21,6 +21,7 @@ interface TableProps<Row> {
 
 /** Row height in pixels. Must match page.css. */
 const ROW_HEIGHT = 32;
+/** Rows rendered above and below the viewport. */
 const OVERSCAN = 10;
 /** Duration of the change highlight. Must match page.css. */
 const HIGHLIGHT_MS = 3000;
@@ -28,15 +29,8 @@ const HIGHLIGHT_MS = 3000;
 const DEFAULT_VIEWPORT_HEIGHT = 1200;
 
 export function VirtualTable<Row>(props: TableProps<Row>): VNode {
-  const { name, label, headings, rows, keyOf, atMsOf, classOf, children } = props;
-  const {
-    scroller,
-    from: scrollTop,
-    height,
-    scrolled,
-    setAnchor,
-    clearAnchor,
-  } = useScrollAnchor(props);
+  const { name, label, headings, rows, keyOf, changedAtMsOf, classOf, children } = props;
+  const { scroller, scrollTop, height, onScroll, setAnchor, clearAnchor } = useScrollAnchor(props);
   const first = Math.max(0, Math.floor(scrollTop / ROW_HEIGHT) - OVERSCAN);
   const end = Math.min(rows.length, Math.ceil((scrollTop + height) / ROW_HEIGHT) + OVERSCAN);
   return (
@@ -46,7 +40,7 @@ export function VirtualTable<Row>(props: TableProps<Row>): VNode {
       role="region"
       aria-label={label}
       tabIndex={0}
-      onScroll={scrolled}
+      onScroll={onScroll}
       onPointerOver={setAnchor}
       onFocusIn={setAnchor}
       onPointerLeave={clearAnchor}
@@ -68,7 +62,7 @@ export function VirtualTable<Row>(props: TableProps<Row>): VNode {
             <tr
               key={keyOf(row)}
               data-key={keyOf(row)}
-              class={`${classOf(row)} ${Date.now() - atMsOf(row) < HIGHLIGHT_MS ? 'fresh' : ''}`}
+              class={`${classOf(row)} ${Date.now() - changedAtMsOf(row) < HIGHLIGHT_MS ? 'fresh' : ''}`}
               aria-rowindex={first + position + 2}
               onClick={onRowClick}
             >
@@ -97,10 +91,10 @@ function useScrollAnchor<Row>({ name, rows, query, keyOf }: TableProps<Row>) {
   const [height, setHeight] = useState(DEFAULT_VIEWPORT_HEIGHT);
   const anchor = useRef<{ query: string; rows: readonly Row[]; key?: string }>({ query, rows });
   const last = anchor.current;
-  const isSame = last.query === query;
+  const isSameQuery = last.query === query;
   const shift =
-    isSame && last.rows !== rows ? anchorShift(last.rows, rows, keyOf, top, last.key) : 0;
-  const scrollTop = isSame ? Math.max(0, top + shift) : 0;
+    isSameQuery && last.rows !== rows ? anchorShift(last.rows, rows, keyOf, top, last.key) : 0;
+  const scrollTop = isSameQuery ? Math.max(0, top + shift) : 0;
   useLayoutEffect(() => {
     anchor.current = { ...anchor.current, query, rows };
     if (scroller.current === null || scrollTop === top) return;
@@ -119,9 +113,9 @@ function useScrollAnchor<Row>({ name, rows, query, keyOf }: TableProps<Row>) {
   }, []);
   return {
     scroller,
-    from: scrollTop,
+    scrollTop,
     height,
-    scrolled: () => {
+    onScroll: () => {
       const at = scroller.current?.scrollTop ?? 0;
       scrollPositions.set(scrollKey, at);
       setTop(at);
@@ -136,7 +130,7 @@ function useScrollAnchor<Row>({ name, rows, query, keyOf }: TableProps<Row>) {
 
 /**
  * Returns how far the anchor row moved, in pixels. The anchor is the row under the pointer, or else
- * the first visible row of a scrolled list.
+ * the first visible row of a onScroll list.
  */
 function anchorShift<Row>(
   before: readonly Row[],
