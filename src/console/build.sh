@@ -5,6 +5,9 @@ set -eu
 cd "$(dirname "$0")/../.."
 rm -rf dist/console
 node_modules/.bin/tsc -p src/console
+# tsc writes console/ and lib/. The page's import map redirects ../lib/ to the latter.
+mv dist/console/console/* dist/console
+rmdir dist/console/console
 cp node_modules/eventsource-parser/dist/index.js dist/console/eventsource-parser.js
 node src/console/minify.mjs
 cd node_modules

@@ -2,6 +2,13 @@
 import { parseCopyId } from '../lib/copy-id.ts';
 import { plural } from '../lib/plural.ts';
 import { printable } from '../lib/printable.ts';
+import {
+  type PortMapFields,
+  portText,
+  type SelectorFields,
+  selectorText,
+  splitShares,
+} from '../lib/rule-text.ts';
 import { timeAgo } from '../lib/time-text.ts';
 import {
   decodeInstance,
@@ -13,18 +20,21 @@ import {
   type Selector,
 } from '../registry/index.ts';
 
-/** For example `app=payment, version v2`. */
-function selectorText({ services, metadata, tags, version, zone, region }: Selector): string {
-  const named = Object.entries({ version, zone, region }).filter(([, value]) => value !== '');
-  return printable(
-    [
-      ...(services.length === 0 ? [] : [`service ${services.join(' or ')}`]),
-      ...Array.from(metadata, ([key, value]) => `${key}=${value}`),
-      ...tags.map((tag) => `tag ${tag}`),
-      ...named.map(([field, value]) => `${field} ${value}`),
-    ].join(', '),
-  );
-}
+const selectorFields = (selector: Selector): SelectorFields => ({
+  ...selector,
+  metadata: Object.fromEntries(selector.metadata),
+});
+
+const portFields = ({ name, port, targetPort, targetName }: PortMap): PortMapFields => ({
+  name,
+  port,
+  target_port: targetPort,
+  target_name: targetName,
+});
+
+/** For example `app=payment`, or `all instances from payment`. */
+const selectedText = (selector: Selector): string =>
+  selectorText(selectorFields(selector)).replace(/^from /, 'all instances from ');
 
 /** Sentences about the service's definition; '' if it has none. */
 export function definitionText(
@@ -37,51 +47,43 @@ export function definitionText(
   const { selector, split, failover, minHealthy } = found.definition;
   const status = table.status(namespace, serviceName);
   const { activeFailover, splitHealthy, updatedBy } = status;
-  const subsets = split.map(
-    (subset, at) =>
-      `${subset.percent}% to ${selectorText(subset.selector)} (${splitHealthy[at]} healthy)`,
+  const subsets = split.map((subset) => ({ ...subset, selector: selectorFields(subset.selector) }));
+  const shares = splitShares(subsets, splitHealthy).map(
+    ({ subset, percent, state }) => `${percent}% to ${subset} (${state})`,
   );
   const threshold = `fewer than ${plural(minHealthy, 'instance')} ${minHealthy === 1 ? 'is' : 'are'} healthy`;
-  return [
+  const sentences = [
     `Its definition was last changed ${updatedBy && `by ${updatedBy} `}${timeAgo(status.updatedAtMs, nowMs)}.`,
-    selector && `It selects ${selectorText(selector)}.`,
-    split.length > 0 &&
-      `It sends ${subsets.join(', ')} and the rest to the others (${splitHealthy.at(-1)} healthy).`,
+    selector && `It selects ${selectedText(selector)}.`,
+    shares.length > 0 && `It sends ${shares.join(', ')}.`,
     activeFailover.length > 0 && `Failover to ${activeFailover.join(' and ')} is active.`,
     activeFailover.length === 0 &&
       failover.length > 0 &&
       `It fails over to ${failover.join(', then ')} when ${threshold}.`,
-    status.incomplete && 'A limit has left some instances without a copy or weight.',
-  ]
-    .filter((sentence) => typeof sentence === 'string')
-    .join(' ');
+    status.incomplete && 'A limit was reached, so some instances were not copied or reweighted.',
+  ];
+  return printable(sentences.filter((sentence) => typeof sentence === 'string').join(' '));
 }
 
 const MAX_CHANGE_LENGTH = 300;
 
-/** Describes an entry of the audit log, with all the rules that a put has left. */
+/** Describes a change to a definition by listing all of its rules after the change. */
 export function definitionChangeText({ definition, version, isDeleted }: DefinitionChange): string {
   if (isDeleted) return `definition ${version} removed`;
   const { selector, ports, split, failover, minHealthy } = definition;
   const rules = [
-    selector && `selects ${selectorText(selector)}`,
+    selector && `selects ${selectedText(selector)}`,
     split.length > 0 &&
-      `split ${split.map((one) => `${one.percent}% to ${selectorText(one.selector)}`).join(', ')}`,
+      `split ${split.map((one) => `${one.percent}% to ${selectedText(one.selector)}`).join(', ')}`,
     failover.length > 0 && `failover to ${failover.join(', ')} (min_healthy ${minHealthy})`,
-    ports.length > 0 && `ports ${ports.map(portText).join(', ')}`,
+    ports.length > 0 && `ports ${ports.map(portFields).map(portText).join(', ')}`,
   ].filter((rule) => typeof rule === 'string');
-  const text = `definition ${version}: ${rules.join('; ') || 'no rules'}`;
+  const text = printable(`definition ${version}: ${rules.join('; ') || 'no rules'}`);
   return text.length > MAX_CHANGE_LENGTH ? `${text.slice(0, MAX_CHANGE_LENGTH)}…` : text;
 }
 
-/** As in the flag, for example `http=80:8080`. */
-function portText({ name, port, targetPort, targetName }: PortMap): string {
-  const target = targetName || targetPort;
-  return `${name && `${name}=`}${port}${target === 0 ? '' : `:${target}`}`;
-}
-
-/** Whether the instance would get traffic, but for a split that gives its subset none. */
-export const isSplitOff = (record: InstanceRecord, original = record): boolean =>
+/** Whether the instance is healthy, but gets no traffic because its subset's share is 0%. */
+export const hasZeroShare = (record: InstanceRecord, original = record): boolean =>
   record.status === 'starting' && ownStatus(original) === 'healthy';
 
 /** Sentences about what a definition does to the instance; '' if nothing. */
@@ -91,10 +93,12 @@ export function membershipText(table: DefinitionTable, record: InstanceRecord): 
   const { weight, registeredWeight } = decodeInstance(record.encoded);
   const sentences: string[] = [];
   if (originalId !== undefined) {
-    const how = table.isFailoverMember(namespace, serviceName, originalId)
+    const verb = table.isFailoverMember(namespace, serviceName, originalId)
       ? 'fails over to'
       : 'selects';
-    sentences.push(`It is a copy of ${originalId}, which the definition of ${serviceName} ${how}.`);
+    sentences.push(
+      `It is a copy of ${originalId}, which the definition of ${serviceName} ${verb}.`,
+    );
   }
   if (registeredWeight !== 0 && status === 'healthy') {
     sentences.push(

@@ -27,10 +27,10 @@ export function describeDiff(
   ];
   if (after.status !== before.status) all.push(`now ${after.status}`);
   if (old.registeredWeight !== 0 || current.registeredWeight !== 0) {
-    const state = current.registeredWeight === 0 ? 'no longer in' : 'in';
-    all.push(
-      `${state} the split of ${old.registeredWeight === 0 ? after.serviceName : before.serviceName}`,
-    );
+    // A record has a registered weight only while a split overrides it.
+    const membership = current.registeredWeight === 0 ? 'no longer in' : 'in';
+    const { serviceName } = old.registeredWeight === 0 ? after : before;
+    all.push(`${membership} the split of ${serviceName}`);
   }
   // An identical re-registration changes only the generation.
   return all.length === 0 ? 'registered again' : truncate(all.join(', '), MAX_DIFF_LENGTH);

@@ -18,7 +18,7 @@ import {
 import { describeInstance, type ExplainContext, shortReason } from './instance-sentence.ts';
 import { definitionText, membershipText } from './definition-text.ts';
 import { removalText } from './change-text.ts';
-import { mirrorNote } from './mirror-note.ts';
+import { mirrorNote, removedMirrorNote, serviceMirrorNotes } from './mirror-note.ts';
 import { unknownIdHint, unknownServiceHint } from './unknown-names.ts';
 
 export interface Explanation {
@@ -73,11 +73,13 @@ export async function explainInstance(
   if (record === undefined) {
     const notFoundText = await sources.run(unknownIdHint(scope, namespace, instanceId));
     const [last] = await sources.changes(query, 1);
-    const removal = removalText(last, nowMs) ?? (await lowerCaseRemoval(sources, query));
-    return { revision, summary: removal === undefined ? notFoundText : `${removal}.`, reasons: [] };
+    const removal = removalText(last, nowMs) ?? (await removalOfLowerCaseId(sources, query));
+    const summary =
+      removal === undefined ? notFoundText : `${removal}.${removedMirrorNote(last, sources)}`;
+    return { revision, summary, reasons: [] };
   }
   // Read before the first await, while the original and the definition still match the record.
-  const describe = describer(registry, record);
+  const describe = prepareDescription(registry, record);
   const isSetByClient = record.maintenance || record.lifecycle !== 'serving';
   const changes = isSetByClient ? await sources.changes(query, MAX_JOURNAL_SCAN) : [];
   const heartbeatMs = (await sources.heartbeatMs(namespace, instanceId)) ?? record.lastHeartbeatMs;
@@ -86,7 +88,8 @@ export async function explainInstance(
   return { revision, summary: sentence, reasons: [{ instanceId, status, sentence }] };
 }
 
-function describer(
+/** Reads what the registry has on the instance now, and returns a function that formats it. */
+function prepareDescription(
   registry: Registry,
   record: InstanceRecord,
 ): (context: ExplainContext) => string {
@@ -105,7 +108,7 @@ function originalOf(registry: Registry, record: InstanceRecord): InstanceRecord 
  * Looks up the lower-case ID in the journal. The "did you mean" hint covers only registered
  * instances, but the client may mean a removed one.
  */
-async function lowerCaseRemoval(
+async function removalOfLowerCaseId(
   sources: ExplainSources,
   query: ChangeQuery,
 ): Promise<string | undefined> {
@@ -126,14 +129,13 @@ export async function explainService(
   const { revision } = registry;
   const scope = visibleRegistry(registry, view);
   const registered = scope.countOf(namespace, serviceName);
-  const selector = {
-    ...selectAll(namespace),
-    services: [serviceName],
-    statuses: OUT_OF_ROTATION,
-    view,
-  };
+  const selector = { ...selectAll(namespace), services: [serviceName], view };
   const limit = { count: MAX_COUNTED, bytes: Number.POSITIVE_INFINITY };
-  const { records, more } = registry.list(selector, undefined, limit);
+  const { records, more } = registry.list(
+    { ...selector, statuses: OUT_OF_ROTATION },
+    undefined,
+    limit,
+  );
   const counts = countEach(records.map((one) => shortReason(one, originalOf(registry, one))));
   const remarks = more ? ['more not counted'] : [];
   const summary = trafficSummary({ service: serviceName, namespace, registered, counts, remarks });
@@ -141,15 +143,23 @@ export async function explainService(
   const reasons = records.slice(0, MAX_REASONS).map((record) => ({
     instanceId: record.instanceId,
     status: record.status,
-    sentence: describer(registry, record)(context) + mirrorNote(record, sources),
+    sentence: prepareDescription(registry, record)(context) + mirrorNote(record, sources),
   }));
   const definition = canSee(view, namespace, serviceName)
     ? definitionText(registry.definitions, { namespace, serviceName }, nowMs)
     : '';
-  if (definition !== '') return { revision, summary: `${summary}. ${definition}`, reasons };
-  if (registered > 0) return { revision, summary, reasons };
-  const hint = await sources.run(unknownServiceHint(scope, namespace, serviceName));
+  const mirrors = serviceMirrorNotes(registry.list(selector, undefined, limit).records, sources);
+  const notes = [definition, ...mirrors].filter((note) => note !== '').join(' ');
+  if (registered > 0)
+    return { revision, summary: notes ? `${summary}. ${notes}` : summary, reasons };
   const [last] = await sources.changes({ namespace, serviceName, instanceId: '' }, 1);
   const removal = removalText(last, nowMs);
-  return { revision, summary: summary + (removal === undefined ? hint : `: ${removal}`), reasons };
+  if (removal === undefined) {
+    const suffix = notes
+      ? `. ${notes}`
+      : await sources.run(unknownServiceHint(scope, namespace, serviceName));
+    return { revision, summary: summary + suffix, reasons };
+  }
+  const details = removedMirrorNote(last, sources) + (notes && ` ${notes}`);
+  return { revision, summary: `${summary}: ${removal}${details && `.${details}`}`, reasons };
 }

@@ -10,14 +10,14 @@ import {
   type PastChange,
 } from '../registry/index.ts';
 import { checkLabel } from './check-labels.ts';
-import { isSplitOff } from './definition-text.ts';
+import { hasZeroShare } from './definition-text.ts';
 import { attributionText } from './change-text.ts';
 import { durationText, timeAgo } from '../lib/time-text.ts';
 
 /** The short reason for getting no traffic, in the same words that the SDK uses. */
 export function shortReason(record: InstanceRecord, original = record): string | undefined {
   if (record.status === 'healthy') return undefined;
-  if (isSplitOff(record, original)) return 'at 0% of the split';
+  if (hasZeroShare(record, original)) return 'at 0% of the split';
   if (record !== original && !record.maintenance) return record.status;
   return noTrafficReason(trafficStateOf(record));
 }
@@ -36,6 +36,7 @@ const failureOf = (result: RecordedResult | undefined): string | undefined =>
   result?.status === 'unhealthy' ? result.output : undefined;
 
 interface Cause {
+  /** A clause that follows "gets no traffic:". */
   readonly why: string;
   /** A sentence that describes the remedy. */
   readonly remedy: string;
@@ -57,10 +58,10 @@ export function describeInstance(
   original = record,
 ): string {
   const { instanceId, serviceName, status } = record;
-  if (isSplitOff(record, original)) {
+  if (hasZeroShare(record, original)) {
     return `${instanceId} gets no traffic: the split of ${serviceName} gives its subset 0%. To change that, use rollcall split.`;
   }
-  // The client may read the copy but not the original, so only the status is described.
+  // The client may lack permission to read the original, so only its status is revealed.
   if (record !== original) {
     const effect = status === 'healthy' ? 'gets traffic' : 'gets no traffic';
     return `${instanceId} ${effect}: its original is ${record.maintenance ? 'in maintenance' : status}.`;
@@ -109,22 +110,22 @@ function causesOf(record: InstanceRecord, context: ExplainContext): readonly Cau
 function checkCauses(record: InstanceRecord, nowMs: number): readonly Cause[] {
   const { checks, deregisterAfterMs } = decodeInstance(record.encoded);
   return checks.flatMap((check): readonly Cause[] => {
-    const known = record.health?.checks.find(({ name }) => name === check.name)?.result;
+    const result = record.health?.checks.find(({ name }) => name === check.name)?.result;
     const { successesToHealthy: passes } = check;
     const threshold =
       passes === 1 ? 'one successful check' : `${passes} consecutive successful checks`;
-    if (known === undefined) {
+    if (result === undefined) {
       const why = `its check ${checkLabel(check)} has no result yet`;
       return [{ why, remedy: `It gets traffic after ${threshold}.` }];
     }
-    if (known.status === 'healthy') return [];
-    const checkedBy = `checked by ${known.nodeId} ${timeAgo(known.checkedAtMs, nowMs)}`;
+    if (result.status === 'healthy') return [];
+    const checkedBy = `checked by ${result.nodeId} ${timeAgo(result.checkedAtMs, nowMs)}`;
     // True if the check was already failing, with a different output, before this result.
-    const failedBefore = known.sinceMs < known.checkedAtMs;
-    const before = failedBefore
-      ? `, and has failed for ${durationText(nowMs - known.sinceMs)}`
+    const failedBefore = result.sinceMs < result.checkedAtMs;
+    const duration = failedBefore
+      ? `, and has failed for ${durationText(nowMs - result.sinceMs)}`
       : '';
-    const why = `its check ${checkLabel(check)} fails (${known.output}), ${checkedBy}${before}`;
+    const why = `its check ${checkLabel(check)} fails (${result.output}), ${checkedBy}${duration}`;
     const removal =
       deregisterAfterMs === 0
         ? ''
@@ -145,9 +146,9 @@ function commandFor(record: InstanceRecord, verb: string, argument?: string): st
 
 function healthyText(record: InstanceRecord, { nowMs, heartbeatMs }: ExplainContext): string {
   const { ttlMs, health } = record;
-  const known = new Map(health?.checks.map(({ name, result }) => [name, result]));
+  const results = new Map(health?.checks.map(({ name, result }) => [name, result]));
   const checks = decodeInstance(record.encoded).checks.flatMap((check) => {
-    const sinceMs = known.get(check.name)?.sinceMs;
+    const sinceMs = results.get(check.name)?.sinceMs;
     if (sinceMs === undefined) return [];
     return `Its check ${checkLabel(check)} has passed for ${durationText(nowMs - sinceMs)}.`;
   });

@@ -1,18 +1,21 @@
-// Reads the status of mirrors from their leases, and names the mirror of a mirrored instance.
+// Reads the status of mirrors from their leases, and names the mirrors of instances and services.
 import { DEFAULT_NAMESPACE } from '../lib/label.ts';
 import {
-  lagText,
   leaseId,
   MIRROR_KEY,
   MIRROR_SERVICE,
+  mirrorNameOf,
+  mirrorStateText,
   type MirrorStatus,
   parseStatus,
 } from '../lib/mirror-status.ts';
+import { printable } from '../lib/printable.ts';
 import {
   canSee,
   decodeInstance,
   hasMissedTtl,
   type InstanceRecord,
+  type PastChange,
   type Registry,
   type View,
 } from '../registry/index.ts';
@@ -30,15 +33,43 @@ interface Sources {
   readonly nowMs: number;
 }
 
-/** Returns sentences to append to an explanation, or '' if the instance is not mirrored. */
-export function mirrorNote(record: InstanceRecord, { registry, view, nowMs }: Sources): string {
-  const name = decodeInstance(record.encoded).metadata.get(MIRROR_KEY);
-  if (name === undefined || !record.instanceId.startsWith(`${name}:`)) return '';
-  const origin = ` It comes from the mirror ${name}`;
-  const ownership = ' Its status follows the source, so change it there.';
-  if (!canSee(view, DEFAULT_NAMESPACE, MIRROR_SERVICE)) return `${origin}.${ownership}`;
+const mirrorOf = ({ instanceId, encoded }: InstanceRecord): string | undefined =>
+  instanceId.includes(':')
+    ? mirrorNameOf(instanceId, decodeInstance(encoded).metadata.get(MIRROR_KEY))
+    : undefined;
+
+/** For example `the mirror west, which is not running`. The state needs the read permission. */
+function mirrorText(name: string, { registry, view, nowMs }: Sources): string {
+  if (!canSee(view, DEFAULT_NAMESPACE, MIRROR_SERVICE)) return `the mirror ${name}`;
   const lease = registry.get(DEFAULT_NAMESPACE, leaseId(name));
-  const status = lease && mirrorStatusOf(lease, nowMs);
-  if (status === undefined) return `${origin}, which is not running, so it gets no heartbeats.`;
-  return `${origin}, which is ${status.state} with a lag of ${lagText(status.lagMs)}.${ownership}`;
+  const state = mirrorStateText(lease && mirrorStatusOf(lease, nowMs));
+  return printable(`the mirror ${name}, which is ${state}`);
+}
+
+/** Returns sentences to append to an explanation, or '' if the instance is not mirrored. */
+export function mirrorNote(record: InstanceRecord, sources: Sources): string {
+  const name = mirrorOf(record);
+  if (name === undefined) return '';
+  const remedy = hasMissedTtl(record)
+    ? 'The mirror sends its heartbeats, but only while it is in sync with the source.'
+    : 'Its status follows the source, so change it there.';
+  return ` It comes from ${mirrorText(name, sources)}. ${remedy}`;
+}
+
+/** Returns a sentence to append to the description of a removal, or '' if it was not mirrored. */
+export function removedMirrorNote(removal: PastChange | undefined, sources: Sources): string {
+  const name = removal?.before && mirrorOf(removal.before);
+  return name === undefined ? '' : ` It came from ${mirrorText(name, sources)}.`;
+}
+
+/** Returns a sentence for each mirror of the given instances of a service. */
+export function serviceMirrorNotes(
+  records: readonly InstanceRecord[],
+  sources: Sources,
+): readonly string[] {
+  // The ids of a mirror's records share a prefix, so only one record for each prefix is decoded.
+  const samples = new Map(records.map((one) => [one.instanceId.split(':', 1)[0], one]));
+  return [...samples.values()]
+    .flatMap((one) => mirrorOf(one) ?? [])
+    .map((name) => `It has instances from ${mirrorText(name, sources)}.`);
 }

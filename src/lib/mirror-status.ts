@@ -9,7 +9,7 @@ export const DATACENTER_KEY = 'rollcall.datacenter';
 /** The service, in the default namespace, that has one instance for each active mirror. */
 export const MIRROR_SERVICE = 'rollcall-mirror';
 
-const LEASE_PREFIX = 'mirror:';
+export const LEASE_PREFIX = 'mirror:';
 /**
  * The id of the instance that a mirror process registers as its lease, to become the active one.
  */
@@ -83,6 +83,18 @@ export function parseStatus(
     lagMs: count('lag_ms') + (state === 'synced' ? 0 : Math.max(0, ageMs)),
     problem,
   };
+}
+
+/** The mirror of a mirrored record or its copy, else undefined. `owner` is its MIRROR_KEY value. */
+export const mirrorNameOf = (instanceId: string, owner: string | undefined): string | undefined =>
+  owner !== undefined && instanceId.startsWith(`${owner}:`) ? owner : undefined;
+
+/** For example `synced with a lag of 21 ms`. Pass undefined if no process is active. */
+export function mirrorStateText(status: MirrorStatus | undefined): string {
+  if (status === undefined) return 'not running';
+  const { state, lagMs, problem } = status;
+  const cause = state === 'synced' || problem === '' ? '' : ` (${problem})`;
+  return `${state} with a lag of ${lagText(lagMs)}${cause}`;
 }
 
 export const lagText = (lagMs: number): string =>

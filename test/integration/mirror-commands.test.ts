@@ -1,4 +1,4 @@
-// The mirror commands, and the status of a mirror in `explain` and the metrics.
+// The mirror commands, and the status of a mirror in `explain`, `history`, `status` and the metrics.
 import { randomUUID } from 'node:crypto';
 import { expect, test } from 'vitest';
 import { systemRuntime } from '../../src/server/system-clock.ts';
@@ -42,9 +42,52 @@ test('a mirror runs until it is interrupted, and purge then removes only its rec
   expect(await running).toMatchObject({ exitCode: 0, err: '' });
   expect((await east.list('payment-west')).at(-1)?.ttl_ms).toBe(60_000);
   expect((await runAt(east.address, 'explain west:a')).out).toContain('west, which is not running');
+  expect((await runAt(east.address, 'status')).err).toMatch(
+    /^mirror west is not running: .* rollcall mirror purge west$/m,
+  );
   const purge = await runAt(east.address, 'mirror purge west');
   expect(purge.out).toBe('removed 2 records of mirror west');
   expect(await east.statuses()).toBe('local HEALTHY');
+  expect((await runAt(east.address, 'status')).err).not.toContain('mirror');
+});
+
+test('history, status and explain follow a mirror that becomes stale and then stops', async () => {
+  await using west = await startSite();
+  await using east = await startSite();
+  const cli = (line: string) => runAt(east.address, line);
+  await west.put(record('a'));
+  await using mirror = startMirror(west, east, { staleAfterMs: 2000 });
+  await until('the sync', async () => (await east.mirror())?.state === 'synced');
+  await cli('failover payment payment-west');
+  for (const target of [
+    '--service payment',
+    'west:a',
+    '--service payment-west --since 2100-01-01',
+  ]) {
+    expect((await cli(`history ${target}`)).err).toMatch(/^mirror west is synced with a lag of/m);
+  }
+  expect((await cli('explain --service payment-west')).out).toContain(
+    'It has instances from the mirror west, which is synced',
+  );
+  expect((await cli('status')).err).not.toContain('mirror');
+
+  await west[Symbol.asyncDispose]();
+  await until('the stale state', async () => (await east.mirror())?.state === 'stale');
+  await east.shows('');
+  for (const target of ['west:a', '--service payment-west']) {
+    expect((await cli(`explain ${target}`)).out).toMatch(
+      /west:a was removed .*\. It came from the mirror west, which is stale with a lag of/,
+    );
+  }
+  expect((await cli('status')).err).toMatch(
+    /^mirror west is stale .* To fix this, check the network/m,
+  );
+
+  await mirror.stop();
+  expect(JSON.parse((await cli('status --json')).out).mirror_problems).toMatchObject([
+    { state: 'stopped', sentence: expect.stringContaining('remove payment-west from the') },
+  ]);
+  expect((await cli('history west:a')).err).toBe('mirror west is not running');
 });
 
 test('explain and the metrics show the state and lag of a mirror', async () => {
@@ -74,6 +117,16 @@ test('a pattern of --only that matches nothing gets a warning', async () => {
   expect(err.match(/--only \S+ matches no instance/g)).toEqual([
     '--only default/paymnet matches no instance',
   ]);
+});
+
+test('a mirror is not reported as stopped to a client that may not read its lease', async () => {
+  await using east = await startTokenFixture();
+  await east.issue('ann', 'read:default/payment');
+  const instance = record('west:a', { metadata: { 'rollcall.mirror': 'west' } });
+  await east.admin.register({ instance, request_id: 'a' });
+  const cli = (line: string) => runAt(east.address, `${line} --token-file ${east.file}`);
+  expect((await cli('history west:a')).err).toMatch(/^the state of mirror west is unknown/);
+  expect((await cli('explain --service payment')).out).toMatch(/from the mirror west\.$/);
 });
 
 test('the local token is not sent to the source, and the error names the right flag', async () => {

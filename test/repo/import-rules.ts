@@ -21,8 +21,8 @@ export const FOLDERS: Readonly<Record<string, readonly string[]>> = {
   storage: ['ports', 'raft', 'registry', 'lib'],
   transport: ['ports', 'raft', 'registry', 'net/grpc', 'net/http2', 'net/tls', 'telemetry', 'lib'],
   probes: ['ports', 'registry', 'net/grpc', 'lib'],
-  // Runs in browsers and depends only on the nodes' responses.
-  console: [],
+  // Runs in browsers, so its type check rejects the modules of lib that need Node.
+  console: ['lib'],
   explain: ['registry', 'lib'],
   api: [
     'ports',

@@ -23,6 +23,7 @@ import {
   withClient,
 } from '../options/client-options.ts';
 import {
+  failoverServices,
   flagUpdate,
   type MemberFlags,
   membersFromFlags,
@@ -77,7 +78,7 @@ export function addDefine(program: Command, context: CliContext): void {
       'YAML or JSON file with Definitions or Service manifests; - reads standard input',
     );
   addWriteOptions(command).action((name: string | undefined, flags: WriteFlags & MemberFlags) =>
-    apply(defineUpdates(name, flags, context), flags, context),
+    applyUpdates(defineUpdates(name, flags, context), flags, context),
   );
 }
 
@@ -112,14 +113,14 @@ export function addSplit(program: Command, context: CliContext): void {
     .argument('[version=percent...]', 'a version and its percentage, such as v2=10')
     .option('--off', 'remove the split');
   addWriteOptions(command).action((name: string, shares: readonly string[], flags: RuleFlags) => {
-    if ((flags.off === true) === shares.length > 0) {
+    if (flags.off === true ? shares.length > 0 : shares.length === 0) {
       throw new ConfigError(
         'specify either percentages or --off, for example: rollcall split payment v2=10',
       );
     }
     const split = subsetsOf(shares);
     const update = flagUpdate(name, flags.namespace ?? '', (stored) => ({ ...stored, split }));
-    return apply([update], flags, context);
+    return applyUpdates([update], flags, context);
   });
 }
 
@@ -141,17 +142,18 @@ export function addFailover(program: Command, context: CliContext): void {
     .option('--off', 'remove the failover');
   addWriteOptions(command).action((name: string, services: readonly string[], flags: RuleFlags) => {
     const { off = false, minHealthy, namespace = '' } = flags;
-    if (off === services.length > 0 || (off && minHealthy !== undefined)) {
+    if (off ? services.length > 0 || minHealthy !== undefined : services.length === 0) {
       throw new ConfigError(
         'specify either failover services or --off, for example: rollcall failover payment payment-west',
       );
     }
+    const failover = failoverServices(services, namespace);
     const update = flagUpdate(name, namespace, (stored) => ({
       ...stored,
-      failover: [...services],
+      failover,
       min_healthy: off ? 0 : (minHealthy ?? stored.min_healthy ?? 0),
     }));
-    return apply([update], flags, context);
+    return applyUpdates([update], flags, context);
   });
 }
 
@@ -161,7 +163,7 @@ export function addUndefine(program: Command, context: CliContext): void {
     .summary("remove a service's definition: its selector, ports, split and failover")
     .argument('<name>', 'service name', normalizeName);
   addWriteOptions(command).action((name: string, flags: WriteFlags) =>
-    apply([flagUpdate(name, flags.namespace ?? '', () => ({}))], flags, context),
+    applyUpdates([flagUpdate(name, flags.namespace ?? '', () => ({}))], flags, context),
   );
 }
 
@@ -199,7 +201,7 @@ function lastChange({ version, status }: Definition__Output): string {
   return `version ${version} of ${timeText(status?.updated_at_ms ?? '0')}${author}`;
 }
 
-async function apply(
+async function applyUpdates(
   updates: readonly UserUpdate[],
   flags: WriteFlags,
   context: CliContext,
@@ -208,10 +210,10 @@ async function apply(
   await withClient(flags, context, 'write', async (client) => {
     // Definitions are written one at a time, so validate all of them first.
     if (!dryRun && updates.length > 1) {
-      for (const update of updates) await send(client, update, true, context);
+      for (const update of updates) await sendUpdate(client, update, true, context);
     }
     for (const update of updates) {
-      const result = await send(client, update, dryRun, context);
+      const result = await sendUpdate(client, update, dryRun, context);
       context.print(
         flags.json === true ? jsonLine(result.response) : resultText(update, result, dryRun),
       );
@@ -222,7 +224,7 @@ async function apply(
   });
 }
 
-async function send(
+async function sendUpdate(
   client: RegistryClient,
   update: UserUpdate,
   dryRun: boolean,
@@ -252,14 +254,15 @@ function resultText(
 
 async function warningsOf(
   client: RegistryClient,
-  { basedOn = '0' }: UserUpdate,
+  { fileVersion = '0' }: UserUpdate,
   { outcome, before, response: { definition } }: UpdateResult,
 ): Promise<readonly string[]> {
   if (definition === null || outcome === 'removed') return [];
-  const isOutdated = outcome === 'updated' && basedOn !== '0' && basedOn !== before?.version;
+  const isOutdated =
+    outcome === 'updated' && fileVersion !== '0' && fileVersion !== before?.version;
   return [
     ...(isOutdated
-      ? [`the file has version ${basedOn}, and replaces version ${before?.version}`]
+      ? [`the file has version ${fileVersion}, and replaces version ${before?.version}`]
       : []),
     ...(await definitionWarnings(client, definition)),
   ];

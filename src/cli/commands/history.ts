@@ -6,10 +6,14 @@ import { printable } from '../../lib/printable.ts';
 import type { DefinitionChange__Output } from '../../schema/gen/rollcall/v1/DefinitionChange.ts';
 import type { HistoryEntry__Output } from '../../schema/gen/rollcall/v1/HistoryEntry.ts';
 import type { Instance__Output } from '../../schema/gen/rollcall/v1/Instance.ts';
+import type { ReadOptions } from '../../schema/gen/rollcall/v1/ReadOptions.ts';
+import { bestEffort } from '../best-effort.ts';
 import { addClientOptions, normalizeName } from '../options/client-options.ts';
 import type { CliContext } from '../context.ts';
 import { warnOfEmptyList } from '../output/empty-list-hint.ts';
+import { type FailoverEvent, failoverEvents } from '../output/failover-events.ts';
 import { jsonLine } from '../output/json-output.ts';
+import { mirrorsOf } from '../output/mirror-report.ts';
 import {
   addHistoryOptions,
   fetchHistory,
@@ -39,42 +43,88 @@ export function addHistory(program: Command, context: CliContext): void {
     .option('--id <id>', 'same as the id argument', normalizeName);
   addHistoryOptions(command).addOption(consistencyOption());
   addClientOptions(command, { namespace: true }).action(
-    async (idArg: string | undefined, flags: HistoryFlags) => {
-      await withReadClient(flags, context, async (client) => {
+    (idArg: string | undefined, flags: HistoryFlags) =>
+      withReadClient(flags, context, async (client) => {
         const { namespace = '', service = '', id = idArg ?? '' } = flags;
         if (idArg !== undefined && idArg !== id)
           throw new ConfigError('--id: conflicts with the id argument');
         const target = { namespace, service_name: service, instance_id: id };
-        const read = readOptions(flags);
-        const redefined: DefinitionChange__Output[] = [];
-        let newer = 0;
-        const result = await fetchHistory(flags, context, async (request) => {
-          const page = await client.history({ ...target, ...request, read });
-          for (const change of page.definition_changes) {
-            redefined.push({ ...change, newer_entries: newer + change.newer_entries });
-          }
-          newer += page.entries.length;
-          return page;
-        });
-        if (flags.json === true)
-          return context.print(jsonLine({ ...result.page, definition_changes: redefined }));
-        const entries = withDefinitions(result.page.entries, redefined);
-        if (entries.length > 0) context.print(historyTable(entries, namespace === '*'));
-        warnIfIncomplete({ ...result, page: { ...result.page, entries } }, flags, context);
-        if (entries.length > 0 || result.isFuture) return;
-        if (service === '' && id !== '') await suggestName(client, target, context);
-        if (service !== '' && id === '') {
-          await warnOfEmptyList(client, { namespace, service, read: {} }, context);
-        }
-      });
-    },
+        await showHistory(client, target, flags, context);
+      }),
   );
+}
+
+/** '' matches any service or id. */
+interface Target {
+  readonly namespace: string;
+  readonly service_name: string;
+  readonly instance_id: string;
+}
+
+async function showHistory(
+  client: RegistryClient,
+  target: Target,
+  flags: HistoryFlags,
+  context: CliContext,
+): Promise<void> {
+  const { namespace, service_name: service, instance_id: id } = target;
+  const read = readOptions(flags);
+  const definitionChanges: DefinitionChange__Output[] = [];
+  let newer = 0;
+  const result = await fetchHistory(flags, context, async (request) => {
+    const page = await client.history({ ...target, ...request, read });
+    for (const change of page.definition_changes) {
+      definitionChanges.push({ ...change, newer_entries: newer + change.newer_entries });
+    }
+    newer += page.entries.length;
+    return page;
+  });
+  const { page } = result;
+  const isComplete = page.next_page_token === '' && flags.since === undefined;
+  // The changes of one copy do not show whether others keep the failover active.
+  const failovers =
+    id === '' ? await failoverEvents(client, page.entries, { read, isComplete }) : [];
+  const changed = page.entries.flatMap(({ change }) => change?.instance ?? []);
+  const mirrors = await mirrorsOf(
+    client,
+    [...changed, ...(await currentInstances(client, target, read))],
+    read,
+  );
+  if (flags.json === true) {
+    return context.print(
+      jsonLine({ ...page, definition_changes: definitionChanges, failovers, mirrors }),
+    );
+  }
+  const rows = mergeRows(page.entries, definitionChanges, failovers);
+  if (rows.length > 0) context.print(historyTable(rows, namespace === '*'));
+  warnIfIncomplete({ ...result, page: { ...page, entries: rows } }, flags, context);
+  for (const { sentence } of mirrors) context.warn(printable(sentence));
+  if (rows.length > 0 || result.isFuture) return;
+  if (service === '' && id !== '') await suggestName(client, target, context);
+  if (service !== '' && id === '') {
+    await warnOfEmptyList(client, { namespace, service, read: {} }, context);
+  }
+}
+
+/** The first page of the target's instances, to find a mirror that has changed nothing recently. */
+async function currentInstances(
+  client: RegistryClient,
+  { namespace, service_name: service, instance_id }: Target,
+  read: ReadOptions,
+): Promise<readonly Instance__Output[]> {
+  if (instance_id !== '') {
+    const found = await bestEffort(() => client.getInstance({ namespace, instance_id, read }));
+    return found?.instance ? [found.instance] : [];
+  }
+  if (service === '') return [];
+  const selector = { namespace, services: [service] };
+  return (await bestEffort(() => client.listInstances({ selector, read })))?.instances ?? [];
 }
 
 /** An empty history may mean a mistyped id, so warn if the id is unknown. */
 async function suggestName(
   client: RegistryClient,
-  { namespace, instance_id }: { readonly namespace: string; readonly instance_id: string },
+  { namespace, instance_id }: Target,
   context: CliContext,
 ): Promise<void> {
   if (namespace === '*') return;
@@ -88,18 +138,26 @@ interface Row extends Omit<HistoryEntry__Output, 'change'> {
   } | null;
 }
 
-/** Merges both lists, newest first. */
-function withDefinitions(
+/** Newest first. A failover event is listed above the changes to its copies. */
+function mergeRows(
   entries: readonly Row[],
-  redefined: readonly DefinitionChange__Output[],
+  definitionChanges: readonly DefinitionChange__Output[],
+  failovers: readonly FailoverEvent[],
 ): readonly Row[] {
+  const serviceEvents = [
+    ...definitionChanges,
+    ...failovers.map((event) => ({ ...event, actor: '', from: '', what: failoverText(event) })),
+  ].toSorted((one, other) => one.newer_entries - other.newer_entries);
   const rows = [...entries];
-  for (const change of redefined.toReversed()) {
-    const instance = { ...change, instance_id: '' };
-    rows.splice(change.newer_entries, 0, { ...change, reason: '', change: { instance } });
+  for (const event of serviceEvents.toReversed()) {
+    const instance = { ...event, instance_id: '' };
+    rows.splice(event.newer_entries, 0, { ...event, reason: '', change: { instance } });
   }
   return rows;
 }
+
+const failoverText = ({ kind, failover_services: services }: FailoverEvent): string =>
+  `failover ${services.length === 0 ? '' : `to ${services.join(' and ')} `}${kind}`;
 
 function historyTable(entries: readonly Row[], showScope: boolean): string {
   return formatTable(

@@ -1,4 +1,4 @@
-// `rollcall mirror` and `rollcall mirrors`: copy instances from another cluster, and inspect that.
+// `rollcall mirror` and `rollcall mirrors`: run a mirror of another cluster, and list the mirrors.
 import { hostname } from 'node:os';
 import { type Command, Option } from 'commander';
 import { watchGrantExpiry } from '../../client/index.ts';
@@ -46,7 +46,7 @@ interface MirrorFlags extends SourceFlags {
   readonly dryRun?: true;
 }
 
-/** Proof of freshness can take 6 s, and a takeover a third of this time. */
+/** Must cover confirming that the source is current (up to 6 s) and a takeover by the standby. */
 const MIN_STALE_AFTER_S = 10;
 const MAX_STALE_AFTER_S = 86_400;
 

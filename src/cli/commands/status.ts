@@ -1,4 +1,4 @@
-// `rollcall status`: shows the status that each node reports.
+// `rollcall status`: shows the status that each node reports, and the problems of mirrors.
 import type { Command } from 'commander';
 import { otherExpiringGrants, type RegistryClient, mergeErrors } from '../../client/index.ts';
 import type { StatusResponse__Output as StatusResponse } from '../../schema/gen/rollcall/v1/StatusResponse.ts';
@@ -13,6 +13,8 @@ import { plural } from '../../lib/plural.ts';
 import { type CliContext, CommandFailed } from '../context.ts';
 import { EXIT } from '../../lib/exit-codes.ts';
 import { jsonLine } from '../output/json-output.ts';
+import { mirrorProblems, type MirrorSummary } from '../output/mirror-report.ts';
+import { bestEffort } from '../best-effort.ts';
 import { queryNodes, type NodeResponse } from '../node-responses.ts';
 import { formatBytes, formatTable } from '../output/table.ts';
 import { printable } from '../../lib/printable.ts';
@@ -60,9 +62,10 @@ async function showStatus(flags: StatusFlags, context: CliContext): Promise<void
     if (nodes.length === 0) {
       throw new CommandFailed(mergeErrors(responses), EXIT.failed);
     }
+    const mirrors = await findMirrorProblems(responses, { ...flags, timeoutMs }, context);
     context.print(
       flags.json === true
-        ? jsonLine({ nodes: nodes.map(nullWithheldCounts) })
+        ? jsonLine({ nodes: nodes.map(nullWithheldCounts), mirror_problems: mirrors })
         : statusTable(responses),
     );
     if (flags.json === true) return;
@@ -80,9 +83,30 @@ async function showStatus(flags: StatusFlags, context: CliContext): Promise<void
       for (const problem of new Set(node.problems))
         context.warn(printable(`${node.node_id}: ${problem}`));
     }
+    for (const { sentence } of mirrors) context.warn(printable(sentence));
     if (nodes.every(({ leader_id: leader }) => leader === '')) return;
     for (const { sentence } of await otherExpiringGrants(client)) context.warn(printable(sentence));
   });
+}
+
+/** Uses only nodes that have responded and know a leader, so that an outage causes no more delay. */
+async function findMirrorProblems(
+  responses: readonly NodeResponse[],
+  flags: ClientFlags,
+  context: CliContext,
+): Promise<readonly MirrorSummary[]> {
+  const usable = responses.filter(({ status }) => status?.leader_id && !isRedacted(status));
+  if (usable.length === 0) return [];
+  const endpoints = usable.map(({ endpoint }) => endpoint).join(',');
+  // The command's first client already warns of expiring credentials.
+  const problems = await withClient(
+    { ...flags, endpoints },
+    context,
+    'read',
+    (client) => bestEffort(() => mirrorProblems(client)),
+    () => undefined,
+  );
+  return problems ?? [];
 }
 
 async function waitForWrites(client: RegistryClient, seconds: number): Promise<void> {

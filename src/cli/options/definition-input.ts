@@ -24,7 +24,7 @@ export interface UserUpdate extends DefinitionUpdate {
   /** Maps the field paths of a Definition to what the user wrote. */
   readonly paths: ReadonlyMap<string, string>;
   /** The version that a Definition in a file states, if any. */
-  readonly basedOn?: string | undefined;
+  readonly fileVersion?: string | undefined;
 }
 
 type Modify = DefinitionUpdate['modify'];
@@ -101,7 +101,7 @@ export function subsetsOf(texts: readonly string[]): Subset[] {
   for (const text of texts.flatMap(commaSeparated)) {
     const [, version, share = ''] = /^([^=]*[^=\s])\s*=([^=]*)$/s.exec(text) ?? [];
     if (version === undefined) {
-      throw new ConfigError(`"${text}" is not VERSION=PERCENT, as in v2=10`);
+      throw new ConfigError(`"${text}" is not VERSION=PERCENT, as in v2=10${labelSplitHint(text)}`);
     }
     if (percents.has(version)) throw new ConfigError(`${version}: is given twice`);
     percents.set(
@@ -110,6 +110,32 @@ export function subsetsOf(texts: readonly string[]): Subset[] {
     );
   }
   return [...percents].map(([version, percent]) => ({ selector: { version }, percent }));
+}
+
+/** Returns a hint if the text has the form KEY=VALUE=PERCENT, and otherwise ''. */
+function labelSplitHint(text: string): string {
+  const [, key, value, percent] = /^([^=]+)=([^=]+)=(\d+)%?$/.exec(text) ?? [];
+  if (key === undefined) return '';
+  if (key === 'version') return `: use ${value}=${percent}`;
+  const selector =
+    key === 'zone' || key === 'region'
+      ? `${key}: ${value}`
+      : key === 'tag'
+        ? `tags: [${value}]`
+        : `metadata: {${key}: ${value}}`;
+  return `: to split by ${key}, use rollcall define --file with split: [{selector: {${selector}}, percent: ${percent}}]`;
+}
+
+/** Accepts NAMESPACE/SERVICE only for the namespace of the definition. */
+export function failoverServices(texts: readonly string[], namespace: string): string[] {
+  const own = namespace || DEFAULT_NAMESPACE;
+  return texts.map((text) => {
+    const [, scope = own, service = text] = /^([^/]+)\/([^/]+)$/.exec(text) ?? [];
+    if (scope === own) return service;
+    throw new ConfigError(
+      `${text}: failover cannot cross namespaces: name a service in namespace ${own}`,
+    );
+  });
 }
 
 function asUsageError<T>(read: () => T): T {
@@ -153,10 +179,14 @@ export function updatesFromFile(
   });
 }
 
-function changeOf(entry: FileEntry): Pick<UserUpdate, 'modify' | 'paths' | 'basedOn'> {
+function changeOf(entry: FileEntry): Pick<UserUpdate, 'modify' | 'paths' | 'fileVersion'> {
   if (entry.kind === 'definition') {
     const { definition } = entry;
-    return { modify: () => definition, paths: new Map(), basedOn: definition.version?.toString() };
+    return {
+      modify: () => definition,
+      paths: new Map(),
+      fileVersion: definition.version?.toString(),
+    };
   }
   const { labels, ports, paths } = entry.manifest;
   const modify: Modify = (stored) => ({
@@ -191,6 +221,6 @@ export function withUserPath(message: string, { source, paths }: UserUpdate): st
   if (source !== '') return `--file: ${source}: ${written}${rest}`;
   // A flag has no subfields, so `--port[1].name` becomes `--port (number 2): name`.
   const [item = '', at = '0', dot] = /^\[(\d+)\](\.)?/.exec(rest) ?? [];
-  const which = at === '0' ? '' : ` (number ${Number(at) + 1})`;
-  return `${written}${which}${dot === undefined ? '' : ': '}${rest.slice(item.length)}`;
+  const ordinal = at === '0' ? '' : ` (number ${Number(at) + 1})`;
+  return `${written}${ordinal}${dot === undefined ? '' : ': '}${rest.slice(item.length)}`;
 }

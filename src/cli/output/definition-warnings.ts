@@ -1,9 +1,10 @@
 // Finds the parts of a service definition that have no effect yet. The usual cause is a typo.
 import { ClientError, type RegistryClient } from '../../client/index.ts';
+import { DATACENTER_KEY } from '../../lib/mirror-status.ts';
+import { selectorText } from '../../lib/rule-text.ts';
 import type { Definition__Output as Definition } from '../../schema/gen/rollcall/v1/Definition.ts';
 import type { Instance__Output as Instance } from '../../schema/gen/rollcall/v1/Instance.ts';
 import type { Selector } from '../../schema/gen/rollcall/v1/Selector.ts';
-import { selectorText } from './definition-text.ts';
 import { explainEmptyList } from './empty-list-hint.ts';
 
 /** Resolves with true if no instance matches both the selector and `isWanted`. */
@@ -12,7 +13,7 @@ type MatchesNone = (selector: Selector, isWanted?: (one: Instance) => boolean) =
 /** Bounds the search in a large service. */
 const MAX_PAGES = 10;
 
-/** Best effort, because the definition is already stored. */
+/** Returns 'unknown' if the search fails or is cut short: a warning must not fail the command. */
 async function findInstance(
   client: RegistryClient,
   selector: Selector,
@@ -38,22 +39,32 @@ export async function definitionWarnings(
   const { namespace, name, status } = definition;
   const matchesNone: MatchesNone = async (selector, isWanted = () => true) =>
     (await findInstance(client, { ...selector, namespace }, isWanted)) === 'none';
-  const isUnknown = definition.selector === null && status?.total === 0;
+  const isUnknownService = definition.selector === null && status?.total === 0;
   const found = await Promise.all([
-    isUnknown ? explainEmptyList(client, { namespace, service: name, read: {} }) : '',
+    isUnknownService ? explainEmptyList(client, { namespace, service: name, read: {} }) : '',
     selectorWarning(definition, matchesNone),
     targetWarning(client, definition),
     ...splitWarnings(definition, matchesNone),
-    ...definition.failover.map(async (service) =>
-      (await matchesNone({ services: [service] }, isOriginal))
-        ? `no instance is registered under the failover service ${service} (copies do not count)`
-        : '',
-    ),
+    ...definition.failover.map((service) => failoverWarning(client, namespace, service)),
   ]);
   return found.filter((warning) => warning !== '');
 }
 
 const isOriginal = (instance: Instance): boolean => instance.copy_of === '';
+
+async function failoverWarning(
+  client: RegistryClient,
+  namespace: string,
+  service: string,
+): Promise<string> {
+  const find = (scope: string) =>
+    findInstance(client, { namespace: scope, services: [service] }, isOriginal);
+  if ((await find(namespace)) !== 'none') return '';
+  const elsewhere = await find('*');
+  return typeof elsewhere === 'string'
+    ? `no instance is registered under the failover service ${service} (copies do not count)`
+    : `the failover service ${service} is in namespace ${elsewhere.namespace}, but failover uses only namespace ${namespace}`;
+}
 
 async function selectorWarning(
   { name, selector, ports }: Definition,
@@ -61,7 +72,7 @@ async function selectorWarning(
 ): Promise<string> {
   if (selector === null) return '';
   const isSelectable = (one: Instance): boolean =>
-    isOriginal(one) && (selector.services.length > 0 || !('rollcall.datacenter' in one.metadata));
+    isOriginal(one) && (selector.services.length > 0 || !(DATACENTER_KEY in one.metadata));
   if (await matchesNone(selector, isSelectable)) {
     const hint =
       'version' in selector.metadata
@@ -76,15 +87,15 @@ async function selectorWarning(
   return `no selected instance has a port named ${portName}: register them with --named-port ${portName}=PORT`;
 }
 
-/** Port maps apply only to copies. */
+/** Warns of an instance that ignores the target port, because port maps apply only to copies. */
 async function targetWarning(
   client: RegistryClient,
   { namespace, name, ports }: Definition,
 ): Promise<string> {
   const target = ports[0]?.target_port ?? 0;
   if (target === 0) return '';
-  const isElsewhere = (one: Instance): boolean => isOriginal(one) && one.port !== target;
-  const found = await findInstance(client, { namespace, services: [name] }, isElsewhere);
+  const hasOtherPort = (one: Instance): boolean => isOriginal(one) && one.port !== target;
+  const found = await findInstance(client, { namespace, services: [name] }, hasOtherPort);
   if (typeof found === 'string') return '';
   return `${found.instance_id} is registered under this name, so it keeps its port ${found.port} instead of ${target}`;
 }
@@ -99,7 +110,7 @@ const splitWarnings = (
       if (status?.split_healthy[at] !== 0) return '';
       return `no healthy instance matches ${subset}, so its ${percent}% goes to the others`;
     }
-    // A subset with 0% has no healthy members by design.
+    // The status never counts a subset with 0% as healthy, so search for its instances instead.
     if (await matchesNone({ ...selector, services: [name] }))
       return `no instance matches ${subset}`;
     return status?.healthy === 0 ? `${subset} has 0%, and no other instance is healthy` : '';

@@ -4,6 +4,7 @@ import { suggestLabel } from '../../lib/label.ts';
 import type { ReadOptions } from '../../schema/gen/rollcall/v1/ReadOptions.ts';
 import type { ServiceSummary__Output } from '../../schema/gen/rollcall/v1/ServiceSummary.ts';
 import { nearestWord } from '../../lib/nearest-word.ts';
+import { bestEffort } from '../best-effort.ts';
 import { type CliContext, CommandFailed } from '../context.ts';
 import { EXIT } from '../../lib/exit-codes.ts';
 import { printable } from '../../lib/printable.ts';
@@ -133,13 +134,3 @@ const fetchServices = (
     );
     return pages.flatMap(({ services }) => services);
   });
-
-/** Returns undefined if the call fails: hints are best effort. */
-async function bestEffort<T>(call: () => Promise<T>): Promise<T | undefined> {
-  try {
-    return await call();
-  } catch (error) {
-    if (error instanceof ClientError) return undefined;
-    throw error;
-  }
-}

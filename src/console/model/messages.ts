@@ -1,5 +1,6 @@
 // The fields of /v1 responses that the console reads. 64-bit integers are strings. Nodes of other
 // versions may omit or add fields.
+import type { PortMapFields, SelectorFields, SubsetFields } from '../../lib/rule-text.ts';
 
 export type Status = 'healthy' | 'starting' | 'draining' | 'unhealthy';
 
@@ -29,27 +30,11 @@ export interface Instance {
   readonly registered_weight?: number;
 }
 
-export interface Selector {
-  readonly services: readonly string[];
-  readonly tags: readonly string[];
-  readonly metadata: Readonly<Record<string, string>>;
-  readonly version: string;
-  readonly zone: string;
-  readonly region: string;
-}
-
-export interface PortMap {
-  readonly name: string;
-  readonly port: number;
-  readonly target_port: number;
-  readonly target_name: string;
-}
-
 export interface Definition {
   readonly namespace: string;
-  readonly selector: Selector | null;
-  readonly ports: readonly PortMap[];
-  readonly split: readonly { readonly selector: Selector; readonly percent: number }[];
+  readonly selector: SelectorFields | null;
+  readonly ports: readonly PortMapFields[];
+  readonly split: readonly SubsetFields[];
   readonly failover: readonly string[];
   readonly min_healthy: number;
   readonly status: {
@@ -114,8 +99,21 @@ export interface HistoryEntry {
   readonly what?: string;
 }
 
+export interface DefinitionChange {
+  readonly revision: string;
+  readonly at_ms: string;
+  readonly actor: string;
+  readonly from: string;
+  readonly namespace: string;
+  readonly service_name: string;
+  readonly what: string;
+  /** The number of the page's entries that are newer than this change. */
+  readonly newer_entries: number;
+}
+
 export interface History {
   readonly entries: readonly HistoryEntry[];
+  readonly definition_changes?: readonly DefinitionChange[];
   readonly next_page_token: string;
 }
 

@@ -1,7 +1,7 @@
 // The definition of a service: its selector, ports, traffic split and failover.
 import type { VNode } from 'preact';
+import { portText, selectorText, splitShares } from '../../lib/rule-text.ts';
 import type { Session } from '../link/session.ts';
-import { portText, selectorText, splitShares } from '../model/definition.ts';
 import { pluralize } from '../model/format.ts';
 import type { Definition } from '../model/messages.ts';
 import { Badge } from './badges.tsx';
@@ -27,18 +27,21 @@ export function DefinitionFacts({ session, namespace, name }: DefinitionProps): 
   if (value === undefined || isUnsupported(problem)) return undefined;
   const { definition } = value;
   const { selector, ports, split, failover, status } = definition;
+  const shares = splitShares(split, status.split_healthy).map(
+    ({ subset, percent, state }) => `${percent}% ${subset} (${state})`,
+  );
   return (
     <section class="definition" aria-label="Definition">
       {status.incomplete ? (
         <p class="outage" role="alert">
-          The definition is incomplete: a limit has left instances without their copy or weight.
-          Narrow the definition and apply it again.
+          The definition is incomplete: a limit was reached, so some instances were not copied or
+          reweighted. Narrow the definition or raise max_definition_members, then apply it again.
         </p>
       ) : undefined}
       <dl class="facts">
         {selector === null ? undefined : <Lines name="Selector" lines={[selectorText(selector)]} />}
         {ports.length === 0 ? undefined : <Lines name="Ports" lines={ports.map(portText)} />}
-        {split.length === 0 ? undefined : <Lines name="Split" lines={splitShares(definition)} />}
+        {split.length === 0 ? undefined : <Lines name="Split" lines={shares} />}
         {failover.length === 0 ? undefined : <Failover definition={definition} />}
       </dl>
     </section>

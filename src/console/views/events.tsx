@@ -2,15 +2,17 @@
 import type { VNode } from 'preact';
 import type { CatalogueEvent } from '../model/catalogue.ts';
 import { type DisplayStatus, displayStatus, LABELS } from '../model/display-status.ts';
-import type { HistoryEntry, Instance } from '../model/messages.ts';
+import type { DefinitionChange, History, HistoryEntry, Instance } from '../model/messages.ts';
 import { Link, toInstance, toService } from './link.tsx';
 import { Badge, Timestamp, reasonLabel } from './badges.tsx';
 
 export interface ChangeItem {
   readonly key: string;
   readonly atMs: number;
-  readonly instance: Instance;
-  readonly variant: DisplayStatus | 'gone';
+  /** The changed instance, or the service whose definition changed. */
+  readonly subject: Instance | DefinitionChange;
+  /** Undefined for a change to a definition, which has no status. */
+  readonly variant: DisplayStatus | 'gone' | undefined;
   /** A summary of the change, such as `starting → healthy`. */
   readonly what: string;
   /** The reason, actor and source address, where known. */
@@ -29,15 +31,18 @@ export function itemOfEvent({
   reason,
   actor,
 }: CatalogueEvent): ChangeItem {
-  const [was, is] = [before && stateOf(before), stateOf(instance)];
+  const [previous, current] = [before && stateOf(before), stateOf(instance)];
   const isNew = instance.generation === instance.revision;
-  const changed = was === undefined || was === is ? `changed, ${is}` : `${was} → ${is}`;
+  const changed =
+    previous === undefined || previous === current
+      ? `changed, ${current}`
+      : `${previous} → ${current}`;
   return {
     key: `event ${id}`,
     atMs,
-    instance,
+    subject: instance,
     variant: isGone ? 'gone' : displayStatus(instance),
-    what: isGone ? 'gone' : isNew ? `registered, ${is}` : changed,
+    what: isGone ? 'gone' : isNew ? `registered, ${current}` : changed,
     details: nonEmpty(reasonLabel(reason), actor && `by ${actor}`),
   };
 }
@@ -48,11 +53,31 @@ export function itemOfEntry(entry: HistoryEntry): ChangeItem {
   return {
     key: `${revision} ${instance.namespace} ${instance.instance_id}`,
     atMs: Number(at_ms),
-    instance,
+    subject: instance,
     variant: kind === 'remove' ? 'gone' : displayStatus(instance),
     what: what ?? (kind === 'remove' ? 'gone' : stateOf(instance)),
     details: nonEmpty(reasonLabel(reason), actor && `by ${actor}`, from && `from ${from}`),
   };
+}
+
+/** Merges a page's changes to instances and to definitions, newest first. */
+export function itemsOfHistory({
+  entries,
+  definition_changes = [],
+}: History): readonly ChangeItem[] {
+  const items = entries.map(itemOfEntry);
+  for (const [index, change] of definition_changes.toReversed().entries()) {
+    const { at_ms, actor, from, what } = change;
+    items.splice(change.newer_entries, 0, {
+      key: `definition ${index}`,
+      atMs: Number(at_ms),
+      subject: change,
+      variant: undefined,
+      what,
+      details: nonEmpty(actor && `by ${actor}`, from && `from ${from}`),
+    });
+  }
+  return items;
 }
 
 interface ChangeListProps {
@@ -67,11 +92,11 @@ export function ChangeList({ items, emptyText, hideName = false }: ChangeListPro
   if (items.length === 0) return <p class="muted">{emptyText}</p>;
   return (
     <ol class="events">
-      {items.map(({ key, atMs, instance, variant, what, details }) => (
+      {items.map(({ key, atMs, subject, variant, what, details }) => (
         <li key={key}>
           <Timestamp ms={atMs} />
-          {hideName ? undefined : <InstanceLink instance={instance} />}
-          <Badge variant={variant}>{what}</Badge>
+          {hideName ? undefined : <SubjectLink subject={subject} />}
+          {variant === undefined ? <div>{what}</div> : <Badge variant={variant}>{what}</Badge>}
           <span class="muted">
             {details.map((part, at) => [at === 0 ? '' : ', ', <span key={part}>{part}</span>])}
           </span>
@@ -81,12 +106,17 @@ export function ChangeList({ items, emptyText, hideName = false }: ChangeListPro
   );
 }
 
-const InstanceLink = ({ instance }: { readonly instance: Instance }): VNode => (
-  <span class="subject">
-    <Link to={toInstance(instance)}>{instance.instance_id}</Link>
-    <span class="muted">
-      {' of '}
-      <Link to={toService(instance.namespace, instance.service_name)}>{instance.service_name}</Link>
+function SubjectLink({ subject }: Pick<ChangeItem, 'subject'>): VNode {
+  const { namespace, service_name: name } = subject;
+  const service = <Link to={toService(namespace, name)}>{name}</Link>;
+  if (!('instance_id' in subject)) return <span class="subject">{service}</span>;
+  return (
+    <span class="subject">
+      <Link to={toInstance(subject)}>{subject.instance_id}</Link>
+      <span class="muted">
+        {' of '}
+        {service}
+      </span>
     </span>
-  </span>
-);
+  );
+}

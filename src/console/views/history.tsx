@@ -4,7 +4,7 @@ import type { VNode } from 'preact';
 import { useState } from 'preact/hooks';
 import type { Session } from '../link/session.ts';
 import type { History } from '../model/messages.ts';
-import { itemOfEntry, itemOfEvent, ChangeList } from './events.tsx';
+import { itemOfEntry, itemOfEvent, itemsOfHistory, ChangeList } from './events.tsx';
 import { isUnsupported, useResponse } from './use-response.ts';
 
 interface HistoryProps {
@@ -30,8 +30,11 @@ export function HistoryList({ session, scope }: HistoryProps): VNode {
       [undefined, instance.service_name].includes(scope.service_name) &&
       [undefined, instance.instance_id].includes(scope.instance_id),
   );
-  const { value, problem } = useResponse<History>(session, `history?${query}`, events[0]?.id);
   const hideName = scope.instance_id !== undefined;
+  // A definition can change without a watch event, so a short list that may show one is polled.
+  const isPolled = scope.instance_id === undefined && count === FIRST_PAGE_SIZE;
+  const refreshKey = `${events[0]?.id} ${isPolled ? session.pollCount : ''}`;
+  const { value, problem } = useResponse<History>(session, `history?${query}`, refreshKey);
   if (isUnsupported(problem)) {
     return (
       <>
@@ -45,11 +48,7 @@ export function HistoryList({ session, scope }: HistoryProps): VNode {
   if (value === undefined) return <p class="muted">{problem?.message ?? 'Loading'}</p>;
   return (
     <>
-      <ChangeList
-        items={value.entries.map(itemOfEntry)}
-        emptyText="No history."
-        hideName={hideName}
-      />
+      <ChangeList items={itemsOfHistory(value)} emptyText="No history." hideName={hideName} />
       {value.next_page_token === '' || count === MAX_ENTRIES ? undefined : (
         <button type="button" onClick={() => setCount(Math.min(MAX_ENTRIES, count * 4))}>
           Older

@@ -29,7 +29,7 @@ test('each command changes only its own part, and a Definition file replaces all
     exitCode: 0,
     out: [
       'web: updated, 2 of 2 instances healthy',
-      '  selector   app=pay and from pay',
+      '  selector   app=pay from pay',
       '  ports      80:81',
       '  split      version v2: 10%, 1 healthy',
       '  split      others: 90%, 1 healthy',
@@ -51,9 +51,44 @@ test('history shows the changes of a definition among those of its instances', a
   expect((await env.cli('history --service web')).out.split('\n').slice(1)).toEqual([
     expect.stringContaining('v2@web'),
     expect.stringContaining('v1@web'),
-    expect.stringContaining('definition 2: selects service pay; failover to west'),
+    expect.stringContaining('definition 2: selects all instances from pay; failover to west'),
     expect.stringContaining('definition 1: failover to west'),
   ]);
+});
+
+test('history reports when a failover began and ended, whatever else its copies do', async () => {
+  await using env = await setup();
+  const register = (id: string) =>
+    env.cli(`register --service west --host 127.0.0.2 --port 80 --id ${id}`);
+  await register('w1');
+  await env.cli('define web --from pay');
+  await env.cli('failover web west');
+  // A user's reason is not evidence of a failover.
+  await env.cli('maintenance on v1 --reason failover');
+  await env.cli('deregister v2');
+  await register('w2');
+  await env.cli('deregister w1');
+  const events = async (flags = '') =>
+    (await env.cli(`history --service web ${flags}`.trim())).out.match(/failover to \w+ [be]\w+/g);
+  expect(await events()).toEqual(['failover to west began']);
+  expect(await events('--limit 2')).toBeNull();
+  await env.cli('maintenance off v1');
+  expect(await events()).toEqual(['failover to west ended', 'failover to west began']);
+  // The addition of the last copy is beyond the limit.
+  expect(await events('--limit 2')).toEqual(['failover to west ended']);
+  await env.cli('undefine web');
+  expect(JSON.parse((await env.cli('history --json')).out).failovers).toMatchObject([
+    { kind: 'ended', service_name: 'web', failover_services: ['west'] },
+    { kind: 'began', service_name: 'web', failover_services: ['west'] },
+  ]);
+});
+
+test('a subset with 0% is shown as out of rotation, not as unhealthy', async () => {
+  await using env = await setup();
+  expect((await env.cli('split pay v2=0')).out).toContain('version v2: 0%, out of rotation\n');
+  expect((await env.cli('explain --service pay')).out).toContain(
+    'It sends 0% to version v2 (out of rotation), 100% to others (1 healthy).',
+  );
 });
 
 test('concurrent commands keep each other’s changes', async () => {
@@ -137,6 +172,10 @@ test('invalid input names the field as written and changes nothing', async () =>
     ['split pay v2=10 --off', 'specify either percentages or --off'],
     ['split pay v2=0.1', 'v2: "0.1" is not a whole percentage'],
     ['split pay v2=10,5', '"5" is not VERSION=PERCENT'],
+    ['split pay track=canary=10', 'split: [{selector: {metadata: {track: canary}}, percent: 10}]'],
+    ['split pay zone=a=10%', 'split: [{selector: {zone: a}, percent: 10}]'],
+    ['split pay version=v2=10', 'as in v2=10: use v2=10'],
+    ['failover pay shop/cart', 'shop/cart: failover cannot cross namespaces'],
     ['split pay v1=60 v2=60', 'split: '],
     ['failover pay', 'specify either failover services or --off'],
   ] as const) {
@@ -160,6 +199,8 @@ test('a part that matches nothing gets a warning', async () => {
     ['split pai v2=10', 'There is no service pai in namespace default. Did you mean pay?'],
     ['failover other web', 'no instance is registered under the failover service web'],
     ['failover other pay', ''],
+    ['failover other default/pay', ''],
+    ['failover cart pay --namespace shop', 'pay is in namespace default, but failover uses only'],
   ] as const) {
     const err = warning === '' ? '' : expect.stringContaining(warning);
     expect.soft(await env.cli(line), line).toMatchObject({ exitCode: 0, err });

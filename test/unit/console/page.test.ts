@@ -41,7 +41,7 @@ test('allows only its own scripts and import map, and connections only to member
 
 test('serves every referenced file with the correct content type', async () => {
   const { text } = await http.fetch('/', { headers: browser });
-  const named = [...text.matchAll(/console\/[\w.-]+/g)].map(([path]) => path);
+  const named = [...text.matchAll(/console\/[\w.-]+\.\w+/g)].map(([path]) => path);
   expect(named).toEqual(expect.arrayContaining(['console/main.js', 'console/preact.mjs']));
   for (const path of named) {
     const { status, headers } = await http.fetch(`/${path}`);

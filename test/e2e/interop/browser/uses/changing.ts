@@ -55,7 +55,7 @@ export const changing: readonly UseCase[] = [
         min_healthy: 2,
       });
       const definition = page.getByRole('region', { name: 'Definition' });
-      for (const text of ['app=shop', '80 → 8080', '10% version v2 (1 healthy)', 'standby']) {
+      for (const text of ['app=shop', '80:8080', '10% version v2 (1 healthy)', 'standby']) {
         await definition.getByText(text).waitFor();
       }
       await env.call('DELETE', '/instances/shop-1');
@@ -67,6 +67,11 @@ export const changing: readonly UseCase[] = [
       await definition.waitFor();
       await env.call('DELETE', '/definitions/shop');
       await definition.waitFor({ state: 'detached' });
+      await page.getByText('definition 1 removed').waitFor();
+      // This change affects no instance, so the page receives no event for it.
+      await env.call('PUT', '/definitions/shop', { ports: [{ port: 81 }] });
+      await page.getByText('definition 1: ports 81').waitFor();
+      await env.call('DELETE', '/definitions/shop');
       return 'shows the split and the active failover, and links a copy to its original';
     },
   },
