@@ -3,7 +3,7 @@
 import { ClientError, type ClientRuntime } from '../client/index.ts';
 import { deferred } from '../lib/deferred.ts';
 import type { MirrorState, MirrorStatus } from '../lib/mirror-status.ts';
-import { CheckedWatch } from './checked-watch.ts';
+import { FreshnessCheckedWatch } from './freshness-checked-watch.ts';
 import { Drains } from './drains.ts';
 import type { Lease } from './lease.ts';
 import type { MirrorOptions } from './options.ts';
@@ -29,7 +29,7 @@ export class ActiveMirror {
   readonly #drains: Drains;
   readonly #writer: Writer;
   readonly #reporter: StatusReporter;
-  readonly #localWatch: CheckedWatch;
+  readonly #localWatch: FreshnessCheckedWatch;
   readonly #startedMs: number;
   readonly #maxProofAgeMs: number;
   #wakeWriter = deferred<void>();
@@ -67,7 +67,7 @@ export class ActiveMirror {
     this.#drains = drains;
     this.#writer = new Writer({ ...options, lease, table, drains });
     // Watches every instance, because a local one may have the id that a record needs.
-    this.#localWatch = new CheckedWatch(client, {
+    this.#localWatch = new FreshnessCheckedWatch(client, {
       selector: { namespace: '*' },
       onMessage: (message) => {
         lease.observe(message);
@@ -111,7 +111,7 @@ export class ActiveMirror {
       put: (record) => table.put(record),
       remove: (namespace, id) => table.remove(namespace, id),
       endSnapshot: () => table.endSnapshot(),
-      confirm: (asOfMs) => {
+      markCurrentAsOf: (asOfMs) => {
         const wasFresh = this.#isFresh;
         this.#confirmedMs = Math.max(this.#confirmedMs, asOfMs);
         if (!wasFresh) table.markAll();

@@ -1,5 +1,5 @@
 // Computes the writes of a mirror's first sync without making them.
-import { CheckedWatch } from './checked-watch.ts';
+import { FreshnessCheckedWatch } from './freshness-checked-watch.ts';
 import type { MirrorOptions } from './options.ts';
 import { serviceOf } from './record-body.ts';
 import { RecordTable, type Write } from './record-table.ts';
@@ -43,13 +43,13 @@ export async function planSync(options: MirrorOptions): Promise<Plan> {
       table.endSnapshot();
       endIfComplete();
     },
-    confirm: ignore,
+    markCurrentAsOf: ignore,
     reportProbe(outcome) {
       if ('problem' in outcome) fail(new SourceError(outcome.problem));
     },
     inUse: { ids: () => [], onChange: () => ignore },
   };
-  const local = new CheckedWatch(options.client, {
+  const local = new FreshnessCheckedWatch(options.client, {
     selector: { namespace: '*' },
     onMessage(message) {
       table.applyLocal(message);

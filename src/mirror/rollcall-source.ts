@@ -5,11 +5,11 @@ import { DATACENTER_KEY, MIRROR_SERVICE } from '../lib/mirror-status.ts';
 import type { Instance__Output } from '../schema/gen/rollcall/v1/Instance.ts';
 import type { Selector } from '../schema/gen/rollcall/v1/Selector.ts';
 import type { WatchResponse__Output } from '../schema/gen/rollcall/v1/WatchResponse.ts';
-import { CheckedWatch } from './checked-watch.ts';
+import { FreshnessCheckedWatch } from './freshness-checked-watch.ts';
 import type { Lifecycle, MirrorSource, SourceSink } from './source.ts';
 import { runTogether } from './tasks.ts';
 
-/** Names of the source cluster. A trailing `*` matches any suffix. */
+/** A namespace and service name in the source cluster. A trailing `*` matches any suffix. */
 export interface ServicePattern {
   readonly namespace: string;
   readonly service: string;
@@ -52,11 +52,11 @@ export class RollcallSource implements MirrorSource {
     const { only, probeMs = 1000 } = this.#options;
     let isInSnapshot = false;
     let hasMessage = false;
-    /** A time before the first snapshot was requested. It is linearizable, so it is a proof. */
+    /** Precedes the snapshot request. The snapshot is linearizable, so it is current as of then. */
     let requestedMs = runtime.now();
     /** A successful read does not clear this error, because the watch may still be rejected. */
     let watchProblem: string | undefined;
-    const changes = new CheckedWatch(this.#client, {
+    const changes = new FreshnessCheckedWatch(this.#client, {
       selector: selectorFor(only),
       inUse: originalsInUse(sink.inUse),
       onMessage: (message) => {
@@ -70,9 +70,9 @@ export class RollcallSource implements MirrorSource {
         for (const pattern of this.#unmatched) this.#options.onUnmatched?.(pattern);
         this.#unmatched.clear();
         sink.endSnapshot();
-        sink.confirm(requestedMs);
+        sink.markCurrentAsOf(requestedMs);
       },
-      onCurrent: (asOfMs) => sink.confirm(asOfMs),
+      onCurrent: (asOfMs) => sink.markCurrentAsOf(asOfMs),
       onError: (error) => {
         const message = problemOf(error);
         if (!hasMessage) requestedMs = runtime.now();
@@ -151,13 +151,16 @@ function selectorFor(only: readonly ServicePattern[]): Selector {
   };
 }
 
-/** A drain names the original, so a copy `ID@SERVICE` is reported as `ID`. */
+/**
+ * Drains use the registered id, so `ID@SERVICE`, which a service definition derives from it, is
+ * reported as `ID`.
+ */
 const originalsInUse = (inUse: InstancesInUse): InstancesInUse => ({
   ids: () => [...new Set(inUse.ids().map((id) => id.replace(/@.*/, '')))],
   onChange: (listener) => inUse.onChange(listener),
 });
 
-/** The source's advice names the local token, which the mirror never sends to it. */
+/** The source's error suggests ROLLCALL_TOKEN, which the mirror uses only for the local cluster. */
 const problemOf = ({ message }: Error): string =>
   message.replace(
     /send a token as authorization: .*/,

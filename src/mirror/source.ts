@@ -39,7 +39,7 @@ export interface SourceSink {
    * Proves freshness: everything that the source had committed at the monotonic time `asOfMs` has
    * been delivered. Only this renews the TTL of the records.
    */
-  confirm(asOfMs: number): void;
+  markCurrentAsOf(asOfMs: number): void;
   /** Reports the outcome of a request to the source: its duration, or why it failed. */
   reportProbe(outcome: { readonly roundTripMs: number } | { readonly problem: string }): void;
   /** The source ids of instances that left rotation, but that local clients may still call. */

@@ -52,12 +52,12 @@ async function startScripted(options: Partial<MirrorOptions> = {}, maxInstances 
     sink,
     put,
     remove: (id: string) => sink.remove('default', id),
-    confirm: (aheadMs = 0) => sink.confirm(runtime.now() + aheadMs),
+    markCurrentAsOf: (aheadMs = 0) => sink.markCurrentAsOf(runtime.now() + aheadMs),
     async sync(...ids: string[]): Promise<void> {
       sink.beginSnapshot();
       for (const id of ids) put(id);
       sink.endSnapshot();
-      sink.confirm(runtime.now());
+      sink.markCurrentAsOf(runtime.now());
       await mirror.logs('synced');
     },
     history: async () =>
@@ -87,7 +87,7 @@ test('without a recent proof, a removal waits for its replacement', async () => 
   it.put('b');
   it.sink.endSnapshot();
   await it.nextRound();
-  it.confirm();
+  it.markCurrentAsOf();
   await it.east.shows('west:b HEALTHY');
   expect(await it.history()).toEqual(['PUT west:a', 'PUT west:b', 'REMOVE west:a']);
 });
@@ -160,7 +160,7 @@ test('a record is restored if only a heartbeat shows that it is missing', async 
   it.faults.dropsWatchMessages = true;
   await it.east.client.deregister({ instance_id: 'west:a' });
   // A proof that is one renewal interval later.
-  it.confirm(5000);
+  it.markCurrentAsOf(5000);
   await until('the record', async () => (await it.east.statuses()) === 'west:a HEALTHY', 4000);
 });
 

@@ -4,7 +4,7 @@ import { ClientError, type InstancesInUse, type RegistryClient, watch } from '..
 import type { Selector } from '../schema/gen/rollcall/v1/Selector.ts';
 import type { WatchResponse__Output } from '../schema/gen/rollcall/v1/WatchResponse.ts';
 
-export interface CheckedWatchOptions {
+export interface FreshnessCheckedWatchOptions {
   readonly selector: Selector;
   /** If set, drains wait for this watcher and for these instances. */
   readonly inUse?: InstancesInUse;
@@ -20,9 +20,9 @@ const STUCK_MS = 6000;
 const RETRY_MS = 1000;
 const MAX_PENDING_READS = 64;
 
-export class CheckedWatch {
+export class FreshnessCheckedWatch {
   readonly #client: RegistryClient;
-  readonly #options: CheckedWatchOptions;
+  readonly #options: FreshnessCheckedWatchOptions;
   /** The reads whose revision has not been reached, oldest first. */
   #reads: { readonly revision: number; readonly asOfMs: number; readonly endedMs: number }[] = [];
   /** The revision up to which the current stream has delivered everything; -1 if none. */
@@ -31,7 +31,7 @@ export class CheckedWatch {
   #advancedMs = 0;
   #stream = new AbortController();
 
-  constructor(client: RegistryClient, options: CheckedWatchOptions) {
+  constructor(client: RegistryClient, options: FreshnessCheckedWatchOptions) {
     this.#client = client;
     this.#options = options;
   }

@@ -1,6 +1,6 @@
 // A watch counts as current only at the revision of a linearizable read, and leaves a stuck node.
 import { expect, test } from 'vitest';
-import { CheckedWatch } from '../../../src/mirror/checked-watch.ts';
+import { FreshnessCheckedWatch } from '../../../src/mirror/freshness-checked-watch.ts';
 import { systemRuntime } from '../../../src/server/system-clock.ts';
 import { clientFor } from '../../support/client-for.ts';
 import { until } from '../../support/poll.ts';
@@ -15,7 +15,7 @@ test('a watch that does not reach a read moves to the node that served it', asyn
   const runtime = { ...systemRuntime, now: () => systemRuntime.now() + skippedMs };
   using client = clientFor([stuck.address, current.address], { runtime });
   const events: string[] = [];
-  const watch = new CheckedWatch(client, {
+  const watch = new FreshnessCheckedWatch(client, {
     selector: {},
     onMessage: ({ reset, changes }) =>
       void ((reset || changes.length > 0) && events.push(`${changes.length} instances`)),
