@@ -43,8 +43,9 @@ export function hashRecord(key: string, value: Uint8Array): Hash64 {
     b = mixB(b, unit);
   }
   const aligned = value.length & ~3;
+  const words = new DataView(value.buffer, value.byteOffset, aligned);
   for (let index = 0; index < aligned; index += 4) {
-    const word = wordAt(value, index);
+    const word = words.getInt32(index, true);
     a = mixA(a, word);
     b = mixB(b, word);
   }
@@ -63,15 +64,6 @@ export function hashRecord(key: string, value: Uint8Array): Hash64 {
   a = (a + b) | 0;
   b = (b + a) | 0;
   return { a, b };
-}
-
-function wordAt(bytes: Uint8Array, index: number): number {
-  return (
-    (bytes[index] ?? 0) |
-    ((bytes[index + 1] ?? 0) << 8) |
-    ((bytes[index + 2] ?? 0) << 16) |
-    ((bytes[index + 3] ?? 0) << 24)
-  );
 }
 
 /**
