@@ -23,7 +23,7 @@ export const queryOf = (
 export const readResponse = (message: Buffer): DnsResponse => decode(message) as DnsResponse;
 
 /**
- * Sends datagrams and resolves with the first response, or rejects if there is none. `from`
+ * Sends datagrams and resolves with the first response to one of them, or rejects if there is none. `from`
  * optionally selects the local source address.
  */
 export function queryOverUdp(
@@ -45,7 +45,10 @@ export function queryOverUdp(
     const timer = setTimeout(() => fail(new Error('no response')), timeoutMs);
     // The host may report that the port is closed.
     socket.once('error', fail);
-    socket.once('message', (response) => {
+    socket.on('message', (response) => {
+      // A late response to an earlier socket can arrive if this one has the same port.
+      const id = response.subarray(0, 2);
+      if (!messages.some((message) => id.equals(message.subarray(0, 2)))) return;
       end();
       resolve(readResponse(response));
     });
