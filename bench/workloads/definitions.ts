@@ -47,8 +47,16 @@ async function putAll(address: string, all: readonly Definition[]): Promise<void
   for (const definition of all) await rpc(client, 'PutDefinition', { definition });
 }
 
+interface Load {
+  readonly seconds: number;
+  readonly inFlight: number;
+  readonly round: number;
+  /** The prefix of the service names and ids. The definitions select `pod`. */
+  readonly prefix: string;
+}
+
 /** Each registration changes the version of one of three instances of a service. */
-async function updateInstances(target: Target, seconds: number, inFlight: number, round: number) {
+async function updateInstances(target: Target, { seconds, inFlight, round, prefix }: Load) {
   const connection = openConnection(await leaderOf(target));
   const cpuBefore = cpuSeconds(target.pids());
   const result = await closedLoop({
@@ -58,8 +66,8 @@ async function updateInstances(target: Target, seconds: number, inFlight: number
     operation: (_caller, sequence) =>
       target.register(
         connection,
-        `pods-${sequence % MAX_DEFINITIONS}`,
-        `pod-${sequence % (3 * MAX_DEFINITIONS)}`,
+        `${prefix}s-${sequence % MAX_DEFINITIONS}`,
+        `${prefix}-${sequence % (3 * MAX_DEFINITIONS)}`,
         `${round}.${sequence}`,
       ),
   });
@@ -69,8 +77,7 @@ async function updateInstances(target: Target, seconds: number, inFlight: number
 
 export const definitions: Workload = {
   name: 'definitions',
-  summary:
-    'registrations that each change a copy, with 1000 definitions, as a ratio to a cluster without',
+  summary: 'registrations with 1000 definitions, as a ratio to a cluster without',
   inFlight: [16, 256],
   flags: [`--limit-max-definition-members=${3 * MAX_DEFINITIONS}`],
   peers: [],
@@ -86,29 +93,34 @@ export const definitions: Workload = {
       }));
       await putAll(await leaderOf(clusters[0]), all);
       // Both run at once, so that host noise affects them equally. The first pass warms them up.
-      const runBoth = (pass: number) =>
-        Promise.all([
-          updateInstances(clusters[0], seconds, inFlight, pass),
-          updateInstances(clusters[1], seconds, inFlight, pass),
+      const runBoth = (prefix: string, pass: number) => {
+        const load = { seconds, inFlight, round: pass, prefix };
+        return Promise.all([
+          updateInstances(clusters[0], load),
+          updateInstances(clusters[1], load),
         ]);
-      await runBoth(0);
-      const [withAll, without] = await runBoth(round);
+      };
+      await runBoth('pod', 0);
+      const cases = {
+        selected: await runBoth('pod', round),
+        'not selected': await runBoth('other', round),
+      };
       return {
-        void: withAll.firstError ?? without.firstError,
-        figures: [
-          figure(
-            `throughput ratio at ${inFlight} in flight`,
-            withAll.perSecond / without.perSecond,
-            '',
-            'higher',
-          ),
-          figure(
-            `server CPU ratio at ${inFlight} in flight`,
-            withAll.cpu / without.cpu,
-            '',
-            'lower',
-          ),
-        ],
+        void: Object.values(cases)
+          .flat()
+          .find(({ firstError }) => firstError)?.firstError,
+        figures: Object.entries(cases).flatMap(([name, [withAll, without]]) => {
+          const label = `at ${inFlight} in flight, instances ${name}`;
+          return [
+            figure(
+              `throughput ratio ${label}`,
+              withAll.perSecond / without.perSecond,
+              '',
+              'higher',
+            ),
+            figure(`server CPU ratio ${label}`, withAll.cpu / without.cpu, '', 'lower'),
+          ];
+        }),
       };
     } finally {
       await Promise.all(clusters.map((cluster) => cluster.stop()));
