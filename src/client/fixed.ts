@@ -5,6 +5,7 @@ import type { ExplainRequest } from '../schema/gen/rollcall/v1/ExplainRequest.ts
 import type { ExplainResponse__Output } from '../schema/gen/rollcall/v1/ExplainResponse.ts';
 import type { Instance__Output } from '../schema/gen/rollcall/v1/Instance.ts';
 import type { ReadOptions } from '../schema/gen/rollcall/v1/ReadOptions.ts';
+import type { Selector } from '../schema/gen/rollcall/v1/Selector.ts';
 import type { ServiceSummary__Output } from '../schema/gen/rollcall/v1/ServiceSummary.ts';
 import { trafficSummary } from '../lib/no-traffic-reason.ts';
 import { futureRevisionError } from './discovery/queries.ts';
@@ -77,9 +78,29 @@ function recordOf(name: string, instance: FixedInstance): Instance__Output {
   };
 }
 
+const putOf = (instance: Instance__Output): Change__Output => ({
+  kind: 'PUT',
+  instance,
+  reason: '',
+  actor: '',
+});
+
+/** Ignores the namespace, so that a fixed service resolves in all of them. */
+function isSelected(instance: Instance__Output, selector: Selector): boolean {
+  const { services = [], statuses = [], tags = [], metadata = {} } = selector;
+  return (
+    (services.length === 0 || services.includes(instance.service_name)) &&
+    (statuses.length === 0 || statuses.includes(instance.status)) &&
+    tags.every((tag) => instance.tags.includes(tag)) &&
+    Object.entries(metadata).every(([key, value]) => instance.metadata[key] === value) &&
+    (['zone', 'region', 'version'] as const).every(
+      (field) => !selector[field] || selector[field] === instance[field],
+    )
+  );
+}
+
 function staticRegistry(records: ReadonlyMap<string, readonly Instance__Output[]>): RegistryApi {
-  const changesOf = (name: string): Change__Output[] =>
-    (records.get(name) ?? []).map((instance) => ({ kind: 'PUT', instance, reason: '', actor: '' }));
+  const changesOf = (name: string): Change__Output[] => (records.get(name) ?? []).map(putOf);
   const all = [...records.values()].flat();
   const registered = { revision: '1', heartbeat_interval_ms: 2 ** 31 - 1 };
   return {
@@ -101,10 +122,7 @@ function staticRegistry(records: ReadonlyMap<string, readonly Instance__Output[]
       }),
     listInstances: ({ selector, read }) =>
       respond(read, () => {
-        const { services = [], tags = [] } = selector ?? {};
-        const instances = services
-          .flatMap((name) => records.get(name) ?? [])
-          .filter((one) => tags.every((tag) => one.tags.includes(tag)));
+        const instances = all.filter((one) => isSelected(one, selector ?? {}));
         return { instances, next_page_token: '', all_unhealthy: false };
       }),
     listServices: ({ read }) =>
@@ -120,7 +138,7 @@ function staticRegistry(records: ReadonlyMap<string, readonly Instance__Output[]
       }),
     close: () => undefined,
     async *watch({ selector, signal }) {
-      const changes = (selector.services ?? []).flatMap(changesOf);
+      const changes = all.filter((one) => isSelected(one, selector)).map(putOf);
       yield { revision: '1', resume_token: 'fixed', reset: true, more: false, changes };
       await new Promise<void>((resolve) => {
         if (signal.aborted) resolve();

@@ -126,6 +126,13 @@ describe('changes', () => {
 });
 
 describe('fixed', () => {
+  test('applies the selector to a stream of changes', async () => {
+    await using client = fixed({ pay: ['127.0.0.1:1', { address: '127.0.0.1:2', tags: ['a'] }] });
+    const changes = client.service('pay', { tags: ['a'] }).changes();
+    const first = await changes[Symbol.asyncIterator]().next();
+    expect(first.value).toMatchObject({ instances: [{ port: 2 }] });
+  });
+
   test('has exactly the given instances, immediately', async () => {
     await using client = fixed({ pay: ['127.0.0.1:8080', { address: '[::1]:81', zone: 'z' }] });
     const pay = client.service('pay');
