@@ -26,7 +26,10 @@ export const certificatePaths = (directory: string, name: string): CertificatePa
 export const existingFile = ({ certificate, key }: CertificatePaths): string | undefined =>
   [key, certificate].find((path) => existsSync(path));
 
-/** Writes both files or neither. Existing files are overwritten only if `replace` is set. */
+/**
+ * Writes both files or neither, unless the process dies between the two renames. Existing files are
+ * overwritten only if `replace` is set.
+ */
 export function writeCertAndKey(
   directory: string,
   name: string,
@@ -47,14 +50,26 @@ export function writeCertAndKey(
       writeFileSync(tempPaths.certificate, pair.certificate, { flag: 'wx', flush: true });
       const existing = replace ? undefined : existingFile(paths);
       if (existing !== undefined) throw new Error(`${existing} exists`);
-      renameSync(tempPaths.key, paths.key);
-      renameSync(tempPaths.certificate, paths.certificate);
+      renamePair(tempPaths, paths);
     } finally {
       for (const tempPath of [tempPaths.key, tempPaths.certificate])
         rmSync(tempPath, { force: true });
     }
   });
   return paths;
+}
+
+/** The certificate goes first, so that a rollback needs no copy of a private key. */
+function renamePair(from: CertificatePaths, to: CertificatePaths): void {
+  const previous = existsSync(to.certificate) ? readFileSync(to.certificate) : undefined;
+  renameSync(from.certificate, to.certificate);
+  try {
+    renameSync(from.key, to.key);
+  } catch (error) {
+    if (previous === undefined) rmSync(to.certificate);
+    else writeFileSync(to.certificate, previous, { flush: true });
+    throw error;
+  }
 }
 
 export function readCertificate(path: string): X509Certificate {

@@ -2,10 +2,11 @@
 // files are never lost.
 import { execFileSync, spawnSync } from 'node:child_process';
 import { X509Certificate } from 'node:crypto';
-import { chmodSync, readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
+import { chmodSync, mkdirSync, readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { connect, createServer } from 'node:tls';
 import { describe, expect, test } from 'vitest';
+import { writeCertAndKey } from '../../../src/cli/certificate-files.ts';
 import { run } from '../../support/cli-run.ts';
 import { listenLocally } from '../../support/free-ports.ts';
 import { tempDirForEach } from '../../support/hooks.ts';
@@ -166,4 +167,17 @@ test.for([
     expect(await certs(line)).toMatchObject({ exitCode: 0 });
     expect(new X509Certificate(read('n1.crt')).checkIP(address)).toBe(address);
   }
+});
+
+test.for([
+  ['n1.crt', 'n1.key'],
+  ['n1.key', 'n1.crt'],
+] as const)('if %s cannot be replaced, %s stays as it was', ([blocked, other]) => {
+  const write = () => writeCertAndKey(dir, 'n1', { certificate: 'new', key: 'new' }, true);
+  mkdirSync(join(dir, blocked));
+  expect(write).toThrow('EISDIR');
+  expect(readdirSync(dir)).toEqual([blocked]);
+  writeFileSync(join(dir, other), 'old');
+  expect(write).toThrow('EISDIR');
+  expect(read(other)).toBe('old');
 });
