@@ -113,6 +113,7 @@ async function saveSnapshot(file: string, flags: ClientFlags, context: CliContex
 
 function replacedNote(existing: ExistingFile): string {
   if (existing.kind === 'nothing') return '';
+  if (existing.kind === 'unreadable') return '. It replaced a file that could not be read';
   if (existing.kind === 'other') return '. It replaced a file that was not a backup';
   const { header, fileInfo } = existing;
   const at = new Date(fileInfo.savedAtMs).toISOString();

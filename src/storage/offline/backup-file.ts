@@ -3,7 +3,7 @@
 // the new one.
 import { type FileHandle, open, rename, rm, stat } from 'node:fs/promises';
 import { dirname, resolve } from 'node:path';
-import { messageOf } from '../../lib/errors.ts';
+import { errorCode, messageOf } from '../../lib/errors.ts';
 import { EXIT } from '../../lib/exit-codes.ts';
 import { UnknownFormatError } from '../../lib/unknown-format.ts';
 import { type BackupPart, type BackupFileInfo, decodeBackup } from '../../ports/backup-stream.ts';
@@ -20,8 +20,8 @@ export interface BackupSummary {
 }
 
 /** The file is not an intact backup. The message gives the problem and its location. */
-class DamagedBackupError extends Error {
-  override readonly name = 'DamagedBackupError';
+class CorruptBackupError extends Error {
+  override readonly name = 'CorruptBackupError';
   readonly exitCode = EXIT.damagedData;
 
   constructor(path: string, cause: unknown) {
@@ -33,6 +33,7 @@ class DamagedBackupError extends Error {
 export type ExistingFile =
   | { readonly kind: 'backup'; readonly fileInfo: BackupFileInfo; readonly header: StreamHeader }
   | { readonly kind: 'other' }
+  | { readonly kind: 'unreadable' }
   | { readonly kind: 'nothing' };
 
 /** Identifies the file at `path`, reading only as far as the backup header. */
@@ -40,10 +41,10 @@ export async function identifyFile(path: string): Promise<ExistingFile> {
   let file: FileHandle;
   try {
     file = await open(path, 'r');
-  } catch {
-    // Treat an unreadable file as absent; if the path is really unusable, writing the backup fails
-    // later.
-    return { kind: 'nothing' };
+  } catch (error) {
+    // Renaming replaces even a file that cannot be opened. If the directory is unusable, writing
+    // the backup fails later.
+    return { kind: errorCode(error) === 'ENOENT' ? 'nothing' : 'unreadable' };
   }
   try {
     if ((await file.stat()).size === 0) return { kind: 'nothing' };
@@ -64,7 +65,7 @@ export async function identifyFile(path: string): Promise<ExistingFile> {
 
 /**
  * Resolves once `path` is a durable, verified backup. An existing file is replaced only on success.
- * `suffix` names the temporary file. Throws errors from `parts`, and DamagedBackupError if
+ * `suffix` names the temporary file. Throws errors from `parts`, and CorruptBackupError if
  * verification fails.
  */
 export async function writeBackup(
@@ -112,7 +113,7 @@ async function requireDirectory(target: string): Promise<void> {
 
 /**
  * Reads the whole file and verifies checksums, record count and state hash. Throws
- * DamagedBackupError or UnknownFormatError.
+ * CorruptBackupError or UnknownFormatError.
  */
 export async function verifyBackup(path: string): Promise<BackupSummary> {
   const backup = await VerifiedBackup.open(path);
@@ -146,7 +147,7 @@ export class VerifiedBackup {
     }
   }
 
-  /** Yields all records in blocks, from the start on each call. Throws DamagedBackupError. */
+  /** Yields all records in blocks, from the start on each call. Throws CorruptBackupError. */
   async *records(): AsyncGenerator<readonly StoredRecord[], void, undefined> {
     for await (const part of readSections(this.#path, this.#file))
       if (part.kind === 'records') yield part.records;
@@ -173,16 +174,16 @@ async function verifyContents(path: string, file: FileHandle): Promise<BackupSum
     }
   }
   if (fileInfo === undefined || header === undefined) {
-    throw new DamagedBackupError(path, 'it has no header');
+    throw new CorruptBackupError(path, 'it has no header');
   }
   if (records !== total) {
-    throw new DamagedBackupError(path, `it holds ${records} records instead of ${total}`);
+    throw new CorruptBackupError(path, `it holds ${records} records instead of ${total}`);
   }
   const { hash: expected } = header.meta;
   const hash = hasher.hash(header.meta);
   if (hash !== expected) {
     const detail = `its records have the hash ${hash} instead of ${expected}`;
-    throw new DamagedBackupError(path, `${detail}: the state store it was taken from is corrupt`);
+    throw new CorruptBackupError(path, `${detail}: the state store it was taken from is corrupt`);
   }
   return { fileInfo, header, records, bytes: (await file.stat()).size };
 }
@@ -208,6 +209,6 @@ async function* readSections(
   } catch (error) {
     if (error instanceof UnknownFormatError) throw error.in(path);
     if (!(error instanceof SnapshotFormatError)) throw error;
-    throw new DamagedBackupError(path, error);
+    throw new CorruptBackupError(path, error);
   }
 }

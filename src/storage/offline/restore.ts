@@ -20,7 +20,7 @@ export interface RestoreResult extends Epoch {
 
 /**
  * Verifies the backup before writing, and the output before installing it. @throws
- * DamagedBackupError (exit code 11); DataDirError (exit code 11) if the output failed verification
+ * CorruptBackupError (exit code 11); DataDirError (exit code 11) if the output failed verification
  * and was removed; DataDirError (exit code 14) if the directory is in use or not empty; DiskError
  * (exit code 10).
  */

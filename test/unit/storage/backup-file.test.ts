@@ -1,5 +1,5 @@
 // Backup files: the target path always holds a complete backup, even if writing the next one fails.
-import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { readdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
 import { decodeChunk } from '../../../src/ports/snapshot-stream.ts';
@@ -94,6 +94,12 @@ describe('a backup file', () => {
     expect(await identifyFile(path)).toEqual({ kind: 'other' });
     const { fileInfo, header } = await writeBackup(path, backupParts(content), 'x');
     expect(await identifyFile(path)).toEqual({ kind: 'backup', fileInfo, header });
+  });
+
+  test('that cannot be opened does not count as absent', async () => {
+    // Unlike missing permissions, a symbolic link loop also stops root.
+    symlinkSync(path, path);
+    expect(await identifyFile(path)).toEqual({ kind: 'unreadable' });
   });
 
   test('fails with an error naming the path if the target is invalid', async () => {
