@@ -249,6 +249,7 @@ describe('a paginated list', () => {
   });
 
   test('rejects a page token used with another selector', async () => {
+    await registerAll(many(2));
     const first = await list({ selector: { namespace }, page_size: 1 });
     const error = await failure(
       list({ selector: { namespace, healthy_only: true }, page_token: first.next_page_token }),
