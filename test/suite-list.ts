@@ -8,7 +8,7 @@ interface Suite {
 }
 
 export const suites: Readonly<Record<string, Suite>> = {
-  arena: {
+  'fault-injection': {
     file: './support/harness/environments/check.js',
     about: 'verifies that each chaos fault affects the servers',
     noOptions: true,

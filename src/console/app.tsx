@@ -1,7 +1,7 @@
 // The console's root component: navigation, connection status and the current view.
 import type { VNode } from 'preact';
 import { useEffect, useReducer, useState } from 'preact/hooks';
-import type { Session } from './link/session.ts';
+import type { Session } from './api-client/session.ts';
 import { readRoute, type Route } from './model/route.ts';
 import { pluralize } from './model/format.ts';
 import { ClusterView } from './views/cluster-view.tsx';

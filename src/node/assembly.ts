@@ -50,7 +50,7 @@ import { StateFlusher } from './state/state-flusher.ts';
 import { StateScrub } from './state/state-scrub.ts';
 import { Supervisor } from './lifecycle/supervisor.ts';
 import { copiedDataDirDetector, watchHousekeeping } from './status/housekeeping.ts';
-import { Hub } from './watches/watch-publisher.ts';
+import { NodeWatchHub } from './watches/watch-publisher.ts';
 
 export type NodeParts = ReturnType<typeof withLoop>;
 
@@ -157,7 +157,7 @@ function withServices(base: ReturnType<typeof withConsensus>) {
   const leases = new Leases(base);
   const router = new HeartbeatRouter({ ...base, leases });
   const holders = new StateHolders(base, base.logStore.image.lastIndex > 0);
-  const hub = new Hub({ ...base, holders }, base.limits);
+  const hub = new NodeWatchHub({ ...base, holders }, base.limits);
   const pendingWatchers = new PendingWatchers({ ...base, holders, hub });
   return {
     ...base,

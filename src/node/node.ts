@@ -101,7 +101,7 @@ class Node implements RegistryNode {
   ): Promise<number | undefined> {
     const { lifecycle, core, dispatcher, leases, self } = this.#parts;
     if (lifecycle.ended) return undefined;
-    if (core.leading) return leases.lastHeartbeat(namespace, instanceId);
+    if (core.isReadyLeader) return leases.lastHeartbeat(namespace, instanceId);
     const { leader } = core;
     if (leader === undefined || leader === self.nodeId) return undefined;
     const deadline = options.deadline ?? Number.POSITIVE_INFINITY;

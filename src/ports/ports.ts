@@ -46,6 +46,7 @@ export interface LogImage {
 
 /** The write-ahead log. One writer; appends become durable in the order of the calls. */
 export interface LogStore {
+  /** The log as it was when opened. Later appends do not change it. */
   readonly image: LogImage;
   /** Size on disk, including preallocated space. Log compaction bounds it. */
   readonly bytes: number;

@@ -4,7 +4,7 @@
 import type { Revision } from '../lib/ids.ts';
 import type { RegistryError } from '../lib/registry-error.ts';
 import type {
-  ChangeGroup,
+  RevisionChanges,
   InstanceRecord,
   PinnedRevision,
   PinScope,
@@ -147,7 +147,7 @@ export interface WatchHub {
    * Returns the changes after `revision`, oldest first, as an undo list for reading the state at
    * that revision. Undefined if the ring no longer covers it.
    */
-  changesAbove(revision: Revision): readonly ChangeGroup[] | undefined;
+  changesAbove(revision: Revision): readonly RevisionChanges[] | undefined;
   /**
    * Lets a time-sliced query keep reading at this revision while later writes are applied.
    * Undefined if the ring no longer covers it.
@@ -160,7 +160,7 @@ export interface RecentChanges {
   /** The oldest revision whose state can be rebuilt. */
   readonly evictedRevision: Revision;
   /** Undefined if the revision is too old or not yet applied. */
-  at(revision: Revision): ChangeGroup | undefined;
+  at(revision: Revision): RevisionChanges | undefined;
   /**
    * The revision at which the instance was last removed; undefined if it has not been removed since
    * `evictedRevision`.
@@ -173,7 +173,7 @@ export interface RecentChanges {
 /** The hub's interface for the apply loop. */
 export interface WatchPublisher {
   readonly recent: RecentChanges;
-  publish(group: ChangeGroup): void;
+  publish(group: RevisionChanges): void;
   /**
    * Call in the loop iteration in which a snapshot replaced the registry's content. Every watcher
    * receives the full state with `reset`. Does nothing if the revision is unchanged.

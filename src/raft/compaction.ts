@@ -1,5 +1,5 @@
-// Log compaction (section 7; dissertation chapter 5). The compaction point advances when
-// the state up to it is durable outside the log, or when a snapshot replaces the log.
+// Log compaction (Raft paper, section 7; dissertation chapter 5). The compaction point advances
+// when the state up to it is durable outside the log, or when a snapshot replaces the log.
 import { assert } from '../lib/assert.ts';
 import { type LogIndex, logIndex, type Term } from '../lib/ids.ts';
 import { dropLog, advanceCompactionPoint, termAt } from './log.ts';

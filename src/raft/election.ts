@@ -40,8 +40,8 @@ function startPreVote(state: RaftState, reason: string): void {
 }
 
 /**
- * "On conversion to candidate" (section 5.2). `countOwnVote` counts the node's own vote once it is
- * durable.
+ * "On conversion to candidate" (Raft paper, section 5.2). `countOwnVote` counts the node's own vote
+ * once it is durable.
  */
 function startElection(state: RaftState, failoverTicks: number, transfer: boolean): void {
   state.term = nextTerm(state.term);

@@ -16,8 +16,8 @@ import type { Leader, RaftState } from './state.ts';
 import { tickTransfer } from './transfer.ts';
 
 /**
- * "Upon election" (section 5.2). The no-op entry lets the commit index advance in this term
- * (section 8).
+ * "Upon election" (Raft paper, section 5.2). The no-op entry lets the commit index advance in this
+ * term (Raft paper, section 8).
  */
 export function becomeLeader(state: RaftState): void {
   assert(state.role.kind === 'candidate', 'only a candidate is elected');

@@ -126,8 +126,8 @@ export interface ReadIndexResponse {
 
 /**
  * Instructs the receiver to fetch a snapshot from the sender, because the entries it needs were
- * compacted. Repeated until answered. Unlike in section 7, the follower pulls the data in chunks,
- * outside the Raft core.
+ * compacted. Repeated until answered. Unlike in the Raft paper, the follower pulls the data in
+ * chunks, outside the Raft core.
  */
 export interface InstallSnapshot {
   readonly kind: 'installSnapshot';
@@ -142,7 +142,7 @@ export interface InstallSnapshotResponse {
   readonly index: LogIndex;
 }
 /** Requests a snapshot for a follower whose log matches but whose state machine was lost. */
-export interface SnapshotRequest {
+export interface SnapshotWanted {
   readonly kind: 'snapshotWanted';
   readonly term: Term;
 }
@@ -168,7 +168,7 @@ export type Message =
   | ReadIndexResponse
   | InstallSnapshot
   | InstallSnapshotResponse
-  | SnapshotRequest
+  | SnapshotWanted
   | TimeoutNow;
 
 export interface Envelope {

@@ -15,7 +15,7 @@ import type {
   ReadIndexResponse,
   RequestVote,
   RequestVoteResponse,
-  SnapshotRequest,
+  SnapshotWanted,
   TimeoutNow,
 } from './messages.ts';
 import type {
@@ -47,7 +47,7 @@ export type ImmediateMessage =
   | ReadIndexRequest
   | ReadIndexResponse
   | InstallSnapshot
-  | SnapshotRequest
+  | SnapshotWanted
   | TimeoutNow;
 
 /**

@@ -1,5 +1,5 @@
-// Quorum arithmetic (section 5.3). The fast functions are checked at run time against a naive
-// implementation, because a wrong commit index would lose data silently.
+// Quorum arithmetic (Raft paper, section 5.3). The fast functions are checked at run time against a
+// naive implementation, because a wrong commit index would lose data silently.
 import { assert } from '../lib/assert.ts';
 
 /** The size of a majority of `voters`. */

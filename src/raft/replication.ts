@@ -183,9 +183,9 @@ export function onMatchAdvanced(state: RaftState, leader: Leader): void {
 }
 
 /**
- * Fast backtracking (section 5.3): skips a whole term per rejection. If the leader also has the
- * conflicting term, the logs may match up to its last entry of that term. Otherwise they can only
- * match before the follower's first entry of that term.
+ * Fast backtracking (Raft paper, section 5.3): skips a whole term per rejection. If the leader also
+ * has the conflicting term, the logs may match up to its last entry of that term. Otherwise they
+ * can only match before the follower's first entry of that term.
  */
 function backtrackIndex(state: RaftState, response: AppendEntriesResponse): number {
   const { conflictTerm, conflictIndex, matchIndex: rejectedIndex } = response;
@@ -218,7 +218,7 @@ export function recordRoundAck(progress: Progress, response: HeartbeatResponse):
 
 /**
  * Last rule for leaders in Figure 2. Only entries of the current term are committed by counting
- * replicas (section 5.4.2). The leader's own log counts up to its persisted index.
+ * replicas (Raft paper, section 5.4.2). The leader's own log counts up to its persisted index.
  */
 export function advanceCommit(state: RaftState, leader: Leader): void {
   const { log } = state;

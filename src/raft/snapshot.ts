@@ -1,6 +1,6 @@
-// Pull-based snapshot transfer (section 7). The leader signals that a snapshot is needed, and on
-// the follower, the caller of the Raft core fetches, verifies and persists it before reporting
-// back. The data never passes through the core.
+// Snapshot transfer. Unlike in section 7 of the Raft paper, the follower pulls the data. The leader
+// signals that a snapshot is needed, and on the follower, the caller of the Raft core fetches,
+// verifies and persists it before reporting back. The data never passes through the core.
 import { assert } from '../lib/assert.ts';
 import { type LogIndex, logIndex, type NodeId } from '../lib/ids.ts';
 import { commitTo } from './commit.ts';
@@ -22,7 +22,7 @@ export function handleInstallSnapshot(
 ): void {
   assert(request.term === state.term, 'the term check must run first');
   const follower = followLeader(state, from);
-  // Session numbers increase, so a lower one means that a later request has superseded this one.
+  // Replication session numbers increase, so a lower one marks a superseded request.
   if (request.session < follower.snapshotSession) return undefined;
   follower.snapshotSession = request.session;
   // The leader resent the request before this node's response reached it. Respond again, but do not
@@ -84,7 +84,7 @@ export function tickSnapshot(state: RaftState, follower: Follower): void {
 }
 
 /**
- * Responds to a follower's SnapshotRequest with InstallSnapshot. Replication is unaffected: the
+ * Responds to a follower's SnapshotWanted with InstallSnapshot. Replication is unaffected: the
  * follower lacks only its state machine, and its log may be intact.
  */
 export function handleSnapshotRequest(state: RaftState, from: NodeId): void {

@@ -197,7 +197,7 @@ export interface RaftState {
   durableVoteTerm: Term;
   /** Number of elections since the last leader contact. */
   elections: number;
-  /** Ticks until SnapshotRequest is sent again. */
+  /** Ticks until SnapshotWanted is sent again. */
   snapshotRetryTicks: number;
   /** The configuration last reported in a Ready. */
   reportedConfig: Configuration | undefined;

@@ -44,7 +44,7 @@ import {
   dropOverride,
   dropOverridesAt,
   evictOldOverrides,
-  hasOverride,
+  hasRetainedMaintenance,
   putOverride,
 } from './overrides.ts';
 import { type Cause, putRecord, type RegistryState, removeRecord } from './registry-state.ts';
@@ -52,13 +52,13 @@ import { deduplicatedResult, storeFirstResult, targetService } from './retries.t
 import { deriveStatus, ownStatus } from './status.ts';
 import {
   noopResult,
-  targetsOverride,
+  targetsRetainedMaintenance,
   findRecord,
   recordsToExpire,
   healthChanges,
   isUnchanged,
 } from './dry-run.ts';
-import type { Change, ChangeGroup, Health, InstanceRecord } from './types.ts';
+import type { Change, RevisionChanges, Health, InstanceRecord } from './types.ts';
 import { allocate, queueServices, updateAddresses, freeAddresses } from './virtual-addresses.ts';
 
 /**
@@ -125,7 +125,7 @@ function applyBody(state: RegistryState, header: CommandHeader, body: CommandBod
   if (isAccessCommand(body)) return applyAccess(state, header, body);
   if (
     body.kind === 'setStatus' &&
-    targetsOverride(state, body) &&
+    targetsRetainedMaintenance(state, body) &&
     siblingsToRestore(state, body).length === 0
   ) {
     // Changing the override of an unregistered instance notifies no watcher and does not advance
@@ -133,7 +133,7 @@ function applyBody(state: RegistryState, header: CommandHeader, body: CommandBod
     updateOverride(state, body);
     return { result: { kind: 'statusSet', revision: state.revision }, group: undefined };
   }
-  if (body.kind === 'allocate') {
+  if (body.kind === 'allocateVirtualAddresses') {
     // Address allocation is not reported to watchers.
     const count = allocate(state, body.range);
     return { result: { kind: 'updated', revision: state.revision, count }, group: undefined };
@@ -148,7 +148,7 @@ function applyBody(state: RegistryState, header: CommandHeader, body: CommandBod
   assert(direct.length > 0, 'a write must produce a change');
   const changes =
     state.definitions.count === 0 ? direct : followChanges(state, direct, at, header.actor);
-  const group: ChangeGroup =
+  const group: RevisionChanges =
     changes.length === direct.length
       ? { revision: at, changes }
       : { revision: at, changes, isDerived: true };
@@ -159,7 +159,11 @@ function applyBody(state: RegistryState, header: CommandHeader, body: CommandBod
  * Finishes a revision after its instance records are written: updates the virtual addresses and the
  * journal, and advances the revision.
  */
-function commit(state: RegistryState, header: CommandHeader, group: ChangeGroup): ChangeGroup {
+function commit(
+  state: RegistryState,
+  header: CommandHeader,
+  group: RevisionChanges,
+): RevisionChanges {
   const { revision, changes } = group;
   updateAddresses(state, changes, revision);
   if (state.level >= JOURNAL_LEVEL) appendToJournal(state, header, changes, revision);
@@ -213,8 +217,8 @@ function write(
         const { reason = 'ttl_expired' } = body;
         return remove(state, record, at, { reason, actor: header.actor });
       });
-    case 'verdict':
-    case 'silence':
+    case 'recordChecks':
+    case 'markMissedTtl':
       return [...healthChanges(state, body)].map(([record, health]) =>
         setHealth(state, header, { before: record, health, at }),
       );
@@ -266,7 +270,8 @@ function register(
 ): Change {
   const before = entry?.record;
   const namespace = state.catalog.namespaces.get(item.namespace);
-  const hadMaintenance = before?.maintenance ?? hasOverride(state, item.namespace, item.instanceId);
+  const hadMaintenance =
+    before?.maintenance ?? hasRetainedMaintenance(state, item.namespace, item.instanceId);
   const isInherited = before === undefined && !hadMaintenance && inheritsMaintenance(state, item);
   const maintenance = hadMaintenance || isInherited;
   dropOverride(state, item.namespace, item.instanceId);
@@ -402,8 +407,8 @@ function writeResult(
       return { kind: 'statusSet', revision: at };
     case 'expire':
       return { kind: 'expired', revision: at, count: changes.length };
-    case 'verdict':
-    case 'silence':
+    case 'recordChecks':
+    case 'markMissedTtl':
       return { kind: 'updated', revision: at, count: changes.length };
   }
 }

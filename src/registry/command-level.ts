@@ -46,10 +46,10 @@ export function requiredLevel(body: CommandBody): number {
       return body.items.reduce((level, item) => Math.max(level, levelOfItem(item)), FIRST_LEVEL);
     case 'expire':
       return body.reason === undefined ? FIRST_LEVEL : 3;
-    case 'verdict':
-    case 'silence':
+    case 'recordChecks':
+    case 'markMissedTtl':
       return 3;
-    case 'allocate':
+    case 'allocateVirtualAddresses':
       return 4;
     case 'makeGrant':
     case 'changeGrant':

@@ -125,7 +125,7 @@ export interface Expire {
  * or if the status and output are unchanged. Since level 3.
  */
 export interface RecordChecks {
-  readonly kind: 'verdict';
+  readonly kind: 'recordChecks';
   readonly items: readonly CheckResultItem[];
 }
 export interface CheckResultItem extends RegistrationRef, RecordedResult {
@@ -137,7 +137,7 @@ export interface CheckResultItem extends RegistrationRef, RecordedResult {
  * heartbeats. Proposed by the leader only. Since level 3.
  */
 export interface MarkMissedTtl {
-  readonly kind: 'silence';
+  readonly kind: 'markMissedTtl';
   readonly items: readonly MissedTtlItem[];
 }
 export interface MissedTtlItem extends RegistrationRef {
@@ -150,7 +150,7 @@ export interface MissedTtlItem extends RegistrationRef {
  * Since level 4.
  */
 export interface Allocate {
-  readonly kind: 'allocate';
+  readonly kind: 'allocateVirtualAddresses';
   readonly range: Ipv4Range;
 }
 /** Creates a grant for clients that present `credential`. Since level 6. */
@@ -283,8 +283,9 @@ export type ApplyResult =
   | { readonly kind: 'statusSet'; readonly revision: Revision }
   | { readonly kind: 'expired'; readonly revision: Revision; readonly count: number }
   /**
-   * For `verdict` (check results) and `silence` (missed TTL), both since level 3, `count` is the
-   * number of changed instances. For `allocate`, it is the number of services that got an address.
+   * For `recordChecks` (check results) and `markMissedTtl` (missed TTL), both since level 3,
+   * `count` is the number of changed instances. For `allocateVirtualAddresses`, it is the number of
+   * services that got an address.
    */
   | { readonly kind: 'updated'; readonly revision: Revision; readonly count: number }
   | { readonly kind: 'notFound'; readonly revision: Revision }

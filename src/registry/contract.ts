@@ -8,14 +8,14 @@ import type { Grant } from './access/grant.ts';
 import type { GrantChange } from './codec/grant-change-codec.ts';
 import type { JournalEntry } from './codec/journal-codec.ts';
 import type { Hash64 } from './state-hash.ts';
-import type { ChangeGroup, InstanceRecord, RegistryMeta, StoredRecord } from './types.ts';
+import type { RevisionChanges, InstanceRecord, RegistryMeta, StoredRecord } from './types.ts';
 import type { View } from './access/view.ts';
 
 /** The outcome of one applied command. */
 export interface ApplyOutcome {
   readonly result: ApplyResult;
   /** Present if and only if the revision increased. */
-  readonly group: ChangeGroup | undefined;
+  readonly group: RevisionChanges | undefined;
 }
 
 /** One page of a sorted list. */
@@ -73,7 +73,10 @@ export interface VirtualAddressTable {
    */
   readonly taken: number;
   readonly capacity: number;
-  /** Whether an `allocate` command with this range would change anything at this registry time. */
+  /**
+   * Whether an `allocateVirtualAddresses` command with this range would change anything at this
+   * registry time.
+   */
   mayAllocate(range: Ipv4Range, nowMs: number): boolean;
 }
 

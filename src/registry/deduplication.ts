@@ -11,7 +11,7 @@ import {
 import {
   type RecordHash,
   addRecord,
-  trackStored,
+  hashLoadedRecord,
   type RecordTracker,
   deleteRecord,
 } from './record-tracker.ts';
@@ -116,7 +116,7 @@ export function deduplicationLoader(
     add(key, value) {
       const stored = new Uint8Array(value);
       const { registryTimeMs, sequence } = loadDeduplicationEntry(stored);
-      const { hashA, hashB } = trackStored(tracker, key, stored);
+      const { hashA, hashB } = hashLoadedRecord(tracker, key, stored);
       const links = { older: undefined, newer: undefined };
       const entry = { key, stored, registryTimeMs, sequence, hashA, hashB, ...links };
       const number = Math.floor(sequence / BUCKET_SIZE);

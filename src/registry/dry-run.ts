@@ -24,7 +24,7 @@ import {
   missedTtlChanges,
 } from './health.ts';
 import { holderOf } from './holder.ts';
-import { hasOverride } from './overrides.ts';
+import { hasRetainedMaintenance } from './overrides.ts';
 import type { RegistryState } from './registry-state.ts';
 import type { InstanceRecord } from './types.ts';
 import { mayAllocate } from './virtual-addresses.ts';
@@ -51,12 +51,12 @@ export function noopResult(
       return recordsToExpire(state, body).length > 0
         ? undefined
         : { kind: 'expired', revision: state.revision, count: 0 };
-    case 'verdict':
-    case 'silence':
+    case 'recordChecks':
+    case 'markMissedTtl':
       return healthChanges(state, body).size > 0
         ? undefined
         : { kind: 'updated', revision: state.revision, count: 0 };
-    case 'allocate':
+    case 'allocateVirtualAddresses':
       return mayAllocate(state, body.range, state.registryTimeMs)
         ? undefined
         : { kind: 'updated', revision: state.revision, count: 0 };
@@ -158,7 +158,7 @@ function isFenced(record: InstanceRecord, generation: Revision): boolean {
 function checkSetStatus(state: RegistryState, body: SetStatus): ApplyResult | undefined {
   const record = findRecord(state, body.namespace, body.instanceId);
   if (record === undefined) {
-    return targetsOverride(state, body)
+    return targetsRetainedMaintenance(state, body)
       ? undefined
       : { kind: 'notFound', revision: state.revision };
   }
@@ -172,11 +172,11 @@ function checkSetStatus(state: RegistryState, body: SetStatus): ApplyResult | un
  * Whether the command changes only the maintenance mode of an instance that was removed while in
  * maintenance (overrides.ts).
  */
-export function targetsOverride(state: RegistryState, body: SetStatus): boolean {
+export function targetsRetainedMaintenance(state: RegistryState, body: SetStatus): boolean {
   const { namespace, instanceId, generation, lifecycle, maintenance } = body;
   if (maintenance === undefined || lifecycle !== undefined || generation !== 0) return false;
   const absent = findRecord(state, namespace, instanceId) === undefined;
-  return absent && hasOverride(state, namespace, instanceId);
+  return absent && hasRetainedMaintenance(state, namespace, instanceId);
 }
 
 /**
@@ -201,5 +201,7 @@ export function healthChanges(
   state: RegistryState,
   body: RecordChecks | MarkMissedTtl,
 ): HealthChanges {
-  return body.kind === 'verdict' ? checkResultChanges(state, body) : missedTtlChanges(state, body);
+  return body.kind === 'recordChecks'
+    ? checkResultChanges(state, body)
+    : missedTtlChanges(state, body);
 }

@@ -22,7 +22,7 @@ import { parseKey } from './codec/record-codec.ts';
 import {
   type RecordHash,
   addHashed,
-  trackStored,
+  hashLoadedRecord,
   subtractHash,
   type RecordTracker,
   deleteUnverified,
@@ -257,7 +257,11 @@ export function journalLoader(state: JournalState) {
     add(key: string, value: Uint8Array): void {
       const number = Number(parseKey(key).name);
       assert(key === blockKey(number), `invalid journal record key ${key}`);
-      journal.blocks.push({ number, ...loadBlockHead(value), ...trackStored(tracker, key, value) });
+      journal.blocks.push({
+        number,
+        ...loadBlockHead(value),
+        ...hashLoadedRecord(tracker, key, value),
+      });
       // Only the newest block needs its entries; the others keep only their index (`BlockHead`).
       if (last === undefined || number > last.number) last = { number, value };
     },

@@ -3,7 +3,12 @@ import type { Catalog } from './catalog.ts';
 import type { Names } from './contract.ts';
 import { STATUSES } from './selector.ts';
 import type { View } from './access/view.ts';
-import { namespacesInScope, recordCursor, type ServiceView, serviceViews } from './traversal.ts';
+import {
+  namespacesInScope,
+  recordCursor,
+  type ServiceAtRevision,
+  serviceViews,
+} from './traversal.ts';
 
 export function namesIn({ namespaces }: Catalog): Names {
   return {
@@ -15,7 +20,7 @@ export function namesIn({ namespaces }: Catalog): Names {
 
 /** Never iterates over hidden names, so they cannot leak through timing. */
 export function visibleNames(catalog: Catalog, view: View): Names {
-  const servicesIn = (namespace: string): Iterable<ServiceView> =>
+  const servicesIn = (namespace: string): Iterable<ServiceAtRevision> =>
     serviceViews(catalog, { namespace, services: [], view }, undefined, undefined);
   return {
     *namespaces() {

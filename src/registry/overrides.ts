@@ -7,7 +7,7 @@ import { instanceKey, loadOverride, overrideKey, storeOverride } from './codec/r
 import {
   type RecordHash,
   addRecord,
-  trackStored,
+  hashLoadedRecord,
   type RecordTracker,
   deleteRecord,
 } from './record-tracker.ts';
@@ -113,7 +113,11 @@ export function dropOverridesAt(state: OverridesState, address: string): void {
 }
 
 /** Whether the instance would be in maintenance if it registered now. */
-export function hasOverride(state: OverridesState, namespace: string, instanceId: string): boolean {
+export function hasRetainedMaintenance(
+  state: OverridesState,
+  namespace: string,
+  instanceId: string,
+): boolean {
   if (state.overrides.byInstance.size === 0) return false;
   const override = state.overrides.byInstance.get(instanceKey(namespace, instanceId));
   return override !== undefined && !isExpired(override, state.registryTimeMs);
@@ -145,7 +149,7 @@ export function overridesLoader(overrides: Overrides, tracker: RecordTracker): O
   return {
     add(key, instance, value) {
       const stored = new Uint8Array(value);
-      const hash = trackStored(tracker, key, stored);
+      const hash = hashLoadedRecord(tracker, key, stored);
       found.push([instance, { key, stored, ...loadOverride(stored), ...hash }]);
     },
     link() {

@@ -5,7 +5,7 @@ import { singleStep, type Steps } from '../lib/time-slicing.ts';
 import { canSee, type View } from './access/view.ts';
 import { addTags } from './catalog.ts';
 import { insert, type SortedList, sortedList } from './sorted-list.ts';
-import type { Change, ChangeGroup, InstanceRecord } from './types.ts';
+import type { Change, RevisionChanges, InstanceRecord } from './types.ts';
 
 /** A revision that a query keeps reading while the catalogue changes. */
 export interface PinnedRevision {
@@ -144,7 +144,7 @@ function adjustCounts({ delta }: OverlayService, record: InstanceRecord, differe
  * Pins a revision for a query that runs without yielding. `groups` holds all changes since that
  * revision, oldest first.
  */
-export function pinFromChanges(groups: readonly ChangeGroup[] = []): PinnedRevision {
+export function pinFromChanges(groups: readonly RevisionChanges[] = []): PinnedRevision {
   const overlay = groups.length === 0 ? undefined : new UndoOverlay();
   for (const { changes } of groups) for (const change of changes) overlay?.add(change);
   return { sync: () => singleStep(() => overlay) };

@@ -11,7 +11,7 @@ import type { RegistryState } from './registry-state.ts';
 import { matchesAttributes, selectAll, type Selector, STATUSES, statusesOf } from './selector.ts';
 import type { InstanceRecord, Status } from './types.ts';
 import { findVirtualAddress } from './virtual-address-table.ts';
-import { recordCursor, type Scope, type ServiceView, serviceViews } from './traversal.ts';
+import { recordCursor, type Scope, type ServiceAtRevision, serviceViews } from './traversal.ts';
 
 type State = Pick<RegistryState, 'catalog' | 'addresses' | 'definitions'>;
 
@@ -161,7 +161,7 @@ function* collectServices(
  * Counts the tags of up to STEP more instances. Returns the number of instances counted; less than
  * STEP means done.
  */
-function countTags(view: ServiceView): number {
+function countTags(view: ServiceAtRevision): number {
   const { entry } = view;
   if (entry === undefined || entry.tags?.lastId === AFTER_ALL_IDS) return 0;
   entry.tags ??= { counts: new Map(), lastId: '' };
@@ -176,10 +176,10 @@ function countTags(view: ServiceView): number {
   return STEP;
 }
 
-const instanceCount = ({ entry, past }: ServiceView): number =>
+const instanceCount = ({ entry, past }: ServiceAtRevision): number =>
   (entry?.total ?? 0) + (past?.delta.total ?? 0);
 
-function draftOf(state: State, view: ServiceView): SummaryDraft {
+function draftOf(state: State, view: ServiceAtRevision): SummaryDraft {
   const { namespace, name: serviceName, entry, past } = view;
   const healthy = entry === undefined ? 0 : countByStatus(entry, 'healthy');
   return {
@@ -193,7 +193,7 @@ function draftOf(state: State, view: ServiceView): SummaryDraft {
   };
 }
 
-function tagsOf({ entry, past }: ServiceView): string[] {
+function tagsOf({ entry, past }: ServiceAtRevision): string[] {
   const now = entry?.tags?.counts ?? new Map<string, number>();
   const delta = past?.delta.tags;
   if (delta === undefined) return [...now.keys()];

@@ -32,7 +32,11 @@ export function emptyTracker(): RecordTracker {
 }
 
 /** Adds a record that is already in the state store. */
-export function trackStored(tracker: RecordTracker, key: string, stored: Uint8Array): RecordHash {
+export function hashLoadedRecord(
+  tracker: RecordTracker,
+  key: string,
+  stored: Uint8Array,
+): RecordHash {
   const hash = hashRecord(key, stored);
   tracker.sum = addHash(tracker.sum, hash);
   return { hashA: hash.a, hashB: hash.b };

@@ -19,7 +19,7 @@ import {
   RANGE_KEY,
   type RecordKey,
 } from './codec/record-codec.ts';
-import { emptyTracker, trackStored } from './record-tracker.ts';
+import { emptyTracker, hashLoadedRecord } from './record-tracker.ts';
 import { allocateRecord } from './record-memory.ts';
 import { currentHash, type RegistryState } from './registry-state.ts';
 import type { RegistryMeta, StoredRecord } from './types.ts';
@@ -136,7 +136,7 @@ function loadInstanceRecord(
   stored.set(value);
   const record = loadInstance(key, stored, intern);
   // Hash the bytes that the record retains. A duplicate key shows up as a hash mismatch.
-  const { hashA, hashB } = trackStored(state.tracker, rawKey, stored);
+  const { hashA, hashB } = hashLoadedRecord(state.tracker, rawKey, stored);
   const entry = { record, hashA, hashB };
   const service = addInstance(state.catalog, entry);
   if (service.revision < record.revision) service.revision = record.revision;
@@ -154,7 +154,7 @@ function loadRemoval(
   if (service === undefined) return false;
   assert(service.lastRemoval === undefined, 'a service record must occur only once');
   const at = loadService(value);
-  service.lastRemoval = { ...trackStored(state.tracker, rawKey, value), revision: at };
+  service.lastRemoval = { ...hashLoadedRecord(state.tracker, rawKey, value), revision: at };
   if (service.revision < at) service.revision = at;
   return true;
 }

@@ -34,7 +34,7 @@ import { currentHash, type RegistryState, metaWithoutHash } from './registry-sta
 import { deduplicatedResult } from './retries.ts';
 import { scrubber } from './scrub.ts';
 import type { Selector } from './selector.ts';
-import type { ChangeGroup, InstanceRecord, RegistryMeta, StoredRecord } from './types.ts';
+import type { RevisionChanges, InstanceRecord, RegistryMeta, StoredRecord } from './types.ts';
 import type { View } from './access/view.ts';
 import { virtualAddressTable } from './virtual-address-table.ts';
 import { noopResult, findRecord, isUnchanged } from './dry-run.ts';
@@ -96,15 +96,15 @@ export interface Registry extends StateMachine {
     selector: Selector,
     after: ListPosition | undefined,
     limit: PageLimit,
-    undo?: readonly ChangeGroup[],
+    undo?: readonly RevisionChanges[],
   ): Page;
   /** Whether some records match the selector when health is ignored, but none is healthy. */
-  allUnhealthy(selector: Selector, undo?: readonly ChangeGroup[]): boolean;
+  allUnhealthy(selector: Selector, undo?: readonly RevisionChanges[]): boolean;
   services(
     namespace: string,
     after: ServicePosition | undefined,
     limit: number,
-    undo?: readonly ChangeGroup[],
+    undo?: readonly RevisionChanges[],
     /** The client's visible scope. Default: everything. */
     view?: View,
   ): ServicePage;

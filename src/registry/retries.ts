@@ -169,9 +169,9 @@ function canSeeResult(grant: Grant, body: CommandBody, serviceName: string | und
     case 'revokeGrant':
       return allowsAllOf(grant, 'operate', ALL_SERVICES);
     case 'expire':
-    case 'verdict':
-    case 'silence':
-    case 'allocate':
+    case 'recordChecks':
+    case 'markMissedTtl':
+    case 'allocateVirtualAddresses':
       return false;
   }
 }

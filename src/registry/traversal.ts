@@ -8,7 +8,7 @@ import type { InstanceRecord, Status } from './types.ts';
 import { visibleNamespaces, canSee, visibleServices, type View } from './access/view.ts';
 
 /** A service's current state, its state at the older revision, or both. */
-export interface ServiceView {
+export interface ServiceAtRevision {
   readonly namespace: string;
   readonly name: string;
   /** The current state. Undefined if the service has no instances now. */
@@ -40,7 +40,7 @@ export function* serviceViews(
   scope: Scope,
   from: ServicePosition | undefined,
   overlay: UndoOverlay | undefined,
-): Generator<ServiceView> {
+): Generator<ServiceAtRevision> {
   for (const namespace of namespacesInScope(catalog, scope, from, overlay)) {
     const fromName = from?.namespace === namespace ? from.serviceName : undefined;
     for (const name of servicesInScope(catalog, namespace, scope, fromName, overlay)) {
@@ -133,21 +133,21 @@ function* sortedUnion<T extends Named, U extends Named>(
 
 /** The service's instances with one of the statuses, sorted by id, after `afterId`. */
 export function recordCursor(
-  view: ServiceView,
+  service: ServiceAtRevision,
   statuses: readonly Status[],
   afterId: string | undefined,
   overlay: UndoOverlay | undefined,
 ): Cursor<InstanceRecord> {
   const sources: Cursor<InstanceRecord>[] = [];
   for (const status of statuses) {
-    const list = view.entry?.byStatus.get(status);
+    const list = service.entry?.byStatus.get(status);
     if (list === undefined || list.size === 0) continue;
     const cursor = cursorFrom(list, afterId, true);
     sources.push(
-      view.past === undefined ? currentRecords(cursor) : unchangedRecords(cursor, overlay),
+      service.past === undefined ? currentRecords(cursor) : unchangedRecords(cursor, overlay),
     );
   }
-  if (view.past !== undefined) sources.push(oldRecords(view.past, statuses, afterId));
+  if (service.past !== undefined) sources.push(oldRecords(service.past, statuses, afterId));
   const [only] = sources;
   return sources.length === 1 && only !== undefined ? only : mergedById(sources);
 }

@@ -171,7 +171,7 @@ export interface Change {
 }
 
 /** The changes of one revision: an atomic group that is never split. */
-export interface ChangeGroup {
+export interface RevisionChanges {
   readonly revision: Revision;
   readonly changes: readonly Change[];
   /**

@@ -18,7 +18,7 @@ import {
 import {
   type RecordHash,
   addRecord,
-  trackStored,
+  hashLoadedRecord,
   type RecordTracker,
   replaceRecord,
   deleteRecord,
@@ -368,13 +368,13 @@ export function* addressRecords({ range, byService }: VirtualAddresses): Generat
 export function addressesLoader(addresses: VirtualAddresses, tracker: RecordTracker) {
   return {
     addRange(value: Uint8Array): void {
-      addresses.range = { value: loadRange(value), ...trackStored(tracker, RANGE_KEY, value) };
+      addresses.range = { value: loadRange(value), ...hashLoadedRecord(tracker, RANGE_KEY, value) };
     },
     add(key: string, value: Uint8Array): void {
       addAllocation(addresses, {
         key,
         service: loadVirtualService(value),
-        ...trackStored(tracker, key, value),
+        ...hashLoadedRecord(tracker, key, value),
       });
     },
     link(state: AddressState): void {

@@ -1,5 +1,5 @@
 // Wire encoding of the health check frames as positional arrays. Check results are encoded like the
-// body of the `verdict` command, with which the leader records them in the log.
+// body of the `recordChecks` command, with which the leader records them in the log.
 import {
   uintAt,
   type Fields,
@@ -25,7 +25,7 @@ export function checkFrameToFields(frame: CheckFrame): Fields {
     }
     case 'checkResults': {
       const { term, number, items } = frame;
-      return [term, number, commandBodyToArray({ kind: 'verdict', items })];
+      return [term, number, commandBodyToArray({ kind: 'recordChecks', items })];
     }
   }
 }
@@ -55,7 +55,7 @@ export function checkFrameFromFields(kind: CheckFrame['kind'], fields: Fields): 
     case 'checkResults': {
       asFields(fields, 4, kind);
       const body = commandBodyFromArray(fields[3]);
-      if (body.kind !== 'verdict')
+      if (body.kind !== 'recordChecks')
         throw new MalformedArrayError(`${kind}: unexpected ${body.kind}`);
       return {
         kind,

@@ -23,7 +23,10 @@ export function runDetector(
       return runTests(directory, detector.files);
     case 'simulation': {
       const seeds = ['--seed', String(seed), '--seeds', String(tries)];
-      const flags = (['guarded', 'defined'] as const).filter((flag) => detector[flag] === true);
+      const flags = [
+        ...(detector.accessControl ? ['access-control'] : []),
+        ...(detector.serviceDefinitions ? ['service-definitions'] : []),
+      ];
       return simulate(directory, [...seeds, ...flags.map((flag) => `--${flag}`)], limits);
     }
     case 'scenario':

@@ -17,10 +17,14 @@ export type Detector =
   /** These test files, relative to test. */
   | { readonly kind: 'tests'; readonly files: readonly string[] }
   /**
-   * Whole-system simulation over many seeds. With `guarded`, every seed has access control instead
-   * of the usual fraction. Likewise with `defined` for service definitions.
+   * Whole-system simulation over many seeds. With `accessControl`, every seed has access control
+   * instead of the usual fraction. Likewise with `serviceDefinitions` for service definitions.
    */
-  | { readonly kind: 'simulation'; readonly guarded?: true; readonly defined?: true }
+  | {
+      readonly kind: 'simulation';
+      readonly accessControl?: true;
+      readonly serviceDefinitions?: true;
+    }
   /** A scenario from test/sim/scenarios, for mutants that need a rare sequence of events. */
   | { readonly kind: 'scenario'; readonly name: string }
   /** Chaos runs on real server processes, with these faults for this duration. */
@@ -37,7 +41,7 @@ export interface Mutant {
 
 export const schedules: Detector = { kind: 'schedules' };
 export const simulation: Detector = { kind: 'simulation' };
-export const guarded: Detector = { kind: 'simulation', guarded: true };
+export const guarded: Detector = { kind: 'simulation', accessControl: true };
 export const scenario = (name: string): Detector => ({ kind: 'scenario', name });
 export const tests = (...files: string[]): Detector => ({ kind: 'tests', files });
 export const chaos = (faults: readonly FaultKind[], seconds = 25): Detector => ({

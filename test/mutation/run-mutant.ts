@@ -109,7 +109,7 @@ function labelOf(detector: Detector): string {
     case 'schedules':
       return detector.kind;
     case 'simulation':
-      return `${detector.guarded ? 'guarded ' : ''}simulation${detector.defined ? ' with definitions' : ''}`;
+      return `${detector.accessControl ? 'access-controlled ' : ''}simulation${detector.serviceDefinitions ? ' with definitions' : ''}`;
     case 'tests':
       return detector.files.join(', ');
     case 'scenario':

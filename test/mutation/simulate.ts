@@ -79,14 +79,16 @@ const { values } = parseArgs({
     seed: { type: 'string' },
     seeds: { type: 'string' },
     scenario: { type: 'string' },
-    guarded: { type: 'boolean' },
-    defined: { type: 'boolean' },
+    'access-control': { type: 'boolean' },
+    'service-definitions': { type: 'boolean' },
   },
 });
 if (values.scenario === undefined) {
-  const base = values.guarded === true ? drawGuardedPlan : drawCampaignPlan;
+  const base = values['access-control'] === true ? drawGuardedPlan : drawCampaignPlan;
   const draw: typeof base = (seed, chaosMs) =>
-    values.defined === true ? withDefinitions(base(seed, chaosMs)) : base(seed, chaosMs);
+    values['service-definitions'] === true
+      ? withDefinitions(base(seed, chaosMs))
+      : base(seed, chaosMs);
   await runSeeds(Number(values.seed ?? 1), Number(values.seeds ?? 2000), draw);
 } else {
   const scenario = scenarios.find(({ name }) => name === values.scenario);

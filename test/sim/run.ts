@@ -25,8 +25,8 @@ interface Options {
   readonly regression?: string;
   readonly trace?: boolean;
   readonly shrink?: boolean;
-  readonly guarded?: boolean;
-  readonly defined?: boolean;
+  readonly accessControl?: boolean;
+  readonly serviceDefinitions?: boolean;
 }
 
 const DEFAULT_CHAOS_MS = '7000';
@@ -53,9 +53,9 @@ async function runOne(plan: Plan, options: Options): Promise<void> {
 }
 
 function drawnFor(seed: number, options: Options, otherwise: typeof drawPlan): Plan {
-  const draw = options.guarded === true ? drawGuardedPlan : otherwise;
+  const draw = options.accessControl === true ? drawGuardedPlan : otherwise;
   const plan = draw(seed, Number(options.chaosMs));
-  return options.defined === true ? withDefinitions(plan) : plan;
+  return options.serviceDefinitions === true ? withDefinitions(plan) : plan;
 }
 
 async function runMany(options: Options): Promise<void> {
@@ -115,8 +115,8 @@ await new Command('npm run sim --')
   .option('--minutes <n>', 'run seeds for this many minutes')
   .option('--chaos-ms <n>', 'simulated milliseconds of faults', DEFAULT_CHAOS_MS)
   .option('--regression <name>', 'replay a file of test/sim/regressions instead')
-  .option('--guarded', 'enable access control, with changing grants')
-  .option('--defined', 'add service definitions and drains')
+  .option('--access-control', 'enable access control, with changing grants')
+  .option('--service-definitions', 'add service definitions and drains')
   .option('--trace', 'print every event')
   .option('--shrink', 'shrink a failing plan and save it in test/sim/regressions')
   .action(async (options: Options, command: Command) => {

@@ -5,7 +5,7 @@ import { Credentials } from '../../src/api/auth/credentials.ts';
 export const callerWith = (token: string): Caller => ({
   credentials: new Credentials(() => token),
   origin: () => ({ actor: '', from: '127.0.0.1' }),
-  withoutSignal: {},
+  shortWaitOptions: {},
   peer: () => '127.0.0.1:1',
   cancellable: () => ({ signal: new AbortController().signal }),
 });

@@ -31,7 +31,7 @@ export async function authorizeMemberChange(
   const { node } = context;
   const isSelfJoin = change.kind === 'add' && change.member.incarnation !== '';
   if (isSelfJoin && isPreAdded(change.member, node.status().members)) return;
-  await node.read({ ...LINEARIZABLE, ...caller.withoutSignal });
+  await node.read({ ...LINEARIZABLE, ...caller.shortWaitOptions });
   const { enabled } = node.registry.grants;
   if (enabled && !isSelfJoin) return checkOperator(principalOf(context, caller));
   if (!enabled && isAdminHost(context, caller)) return;
@@ -55,7 +55,7 @@ export async function authorizeMemberChange(
 export async function authorizeOperator(context: CallContext, caller: Caller): Promise<void> {
   const { principal } = await authorizeRead(
     context,
-    { ...LINEARIZABLE, ...caller.withoutSignal },
+    { ...LINEARIZABLE, ...caller.shortWaitOptions },
     caller,
   );
   checkOperator(principal);

@@ -128,7 +128,7 @@ export function principalAsOf(
 }
 
 async function authenticateOnLeader(context: CallContext, caller: Caller): Promise<Principal> {
-  const auth = await context.node.authenticate(credentialsOf(caller), caller.withoutSignal);
+  const auth = await context.node.authenticate(credentialsOf(caller), caller.shortWaitOptions);
   if (auth !== undefined) return toPrincipal(context, caller, auth);
   // This node is the leader, or the leader's version does not support the request. Fall back to a
   // linearizable read.
@@ -137,7 +137,8 @@ async function authenticateOnLeader(context: CallContext, caller: Caller): Promi
     minRevision: NO_MIN_REVISION,
     maxStalenessMs: 0,
   } as const;
-  return (await authorizeRead(context, { ...options, ...caller.withoutSignal }, caller)).principal;
+  return (await authorizeRead(context, { ...options, ...caller.shortWaitOptions }, caller))
+    .principal;
 }
 
 /**
@@ -154,7 +155,7 @@ export async function submitAsClient(
   const isBootstrap = command.kind === 'makeGrant' && command.purpose !== 'create';
   const submitAs = async (principal: Principal) => {
     const { name: actor, grant } = principal;
-    const { signal, deadline } = caller.withoutSignal;
+    const { signal, deadline } = caller.shortWaitOptions;
     // Fields are listed explicitly: spreading would give each object its own V8 hidden class.
     const options: WriteOptions = {
       requestId,

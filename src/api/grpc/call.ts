@@ -67,7 +67,7 @@ export function streamCaller(call: Call, clock: Clock, signal: AbortSignal): Cal
   return {
     origin,
     credentials,
-    withoutSignal: options,
+    shortWaitOptions: options,
     peer: () => call.connection.peer,
     cancellable: () => options,
   };
@@ -87,7 +87,7 @@ function identityOf(call: Call): Pick<Caller, 'origin' | 'credentials'> {
 
 export function callerOf(call: Call, clock: Clock): Caller {
   const deadline = deadlineOf(call, clock);
-  const withoutSignal = deadline === undefined ? {} : { deadline };
+  const shortWaitOptions = deadline === undefined ? {} : { deadline };
   // Destructured because an object that starts with a spread and then adds fields gets a new V8
   // hidden class on every call.
   const { origin, credentials } = identityOf(call);
@@ -95,10 +95,10 @@ export function callerOf(call: Call, clock: Clock): Caller {
   return {
     origin,
     credentials,
-    withoutSignal,
+    shortWaitOptions,
     peer: () => call.connection.peer,
     cancellable() {
-      withSignal ??= { signal: cancelSignalOf(call), ...withoutSignal };
+      withSignal ??= { signal: cancelSignalOf(call), ...shortWaitOptions };
       return withSignal;
     },
   };

@@ -32,11 +32,11 @@ export interface Caller {
   /** The client's certificate name and address. */
   origin(): ClientOrigin;
   /**
-   * Options for operations that the node bounds to a few seconds (writes, linearizable reads). They
-   * carry no abort signal: creating one per call would cost more than letting a cancelled call
-   * finish.
+   * Options for operations that the node bounds to a few seconds (writes, linearizable reads). For
+   * a unary call they carry no abort signal: creating one per call would cost more than letting a
+   * cancelled call finish. A stream passes the signal that it already has.
    */
-  readonly withoutSignal: CallOptions;
+  readonly shortWaitOptions: CallOptions;
   /**
    * Options for longer waits, with a signal that is aborted when the client cancels or disconnects.
    */

@@ -52,7 +52,7 @@ export async function explain(
         throw error;
       }
     },
-    heartbeatMs: (ns, id) => node.lastHeartbeat(ns, id, caller.withoutSignal),
+    heartbeatMs: (ns, id) => node.lastHeartbeat(ns, id, caller.shortWaitOptions),
   };
   return instanceId === ''
     ? explainService(sources, namespace, serviceName)

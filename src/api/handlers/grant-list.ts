@@ -25,7 +25,7 @@ export async function listGrants(
     selectorDigest: digestOf(JSON.stringify(['grants'])),
   };
   const [after = ''] = pageToken === '' ? [] : decodePageToken(pageToken, tokenScope, 1).position;
-  const read = { ...staleRead(), consistency: 'linearizable', ...caller.withoutSignal } as const;
+  const read = { ...staleRead(), consistency: 'linearizable', ...caller.shortWaitOptions } as const;
   const { principal } = await authorizeRead(context, read, caller);
   const { grants: table, revision } = node.registry;
   const ownGrant = principal.grant;

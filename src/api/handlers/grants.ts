@@ -190,7 +190,7 @@ async function submitGrant(
   );
   if (result.kind !== 'granted') throw toError(result, principal);
   const { revision } = result;
-  await node.read({ ...staleRead(revision), ...caller.withoutSignal });
+  await node.read({ ...staleRead(revision), ...caller.shortWaitOptions });
   await waitForMembers(context, revision);
   const grant = node.registry.grants.byName(command.name);
   if (grant === undefined)
@@ -212,7 +212,7 @@ async function waitForMembers({ node, clock }: CallContext, revision: Revision):
  * lost token.
  */
 async function isAccessEnabled({ node }: CallContext, caller: Caller): Promise<boolean> {
-  await node.read({ ...staleRead(), consistency: 'linearizable', ...caller.withoutSignal });
+  await node.read({ ...staleRead(), consistency: 'linearizable', ...caller.shortWaitOptions });
   return node.registry.grants.enabled;
 }
 

@@ -39,7 +39,7 @@ export async function heartbeat(
     beats.length > BEATS_PER_STEP ? await node.slicer.run(filtering) : runSteps(filtering);
   const send = ({ grant }: Principal): Promise<HeartbeatResult> => {
     const batch = grant === undefined ? valid : valid.map((beat) => withGrant(grant.number, beat));
-    return node.heartbeat(batch, caller.withoutSignal);
+    return node.heartbeat(batch, caller.shortWaitOptions);
   };
   let result = await send(principal);
   // The leader reports every beat of an unauthorized client as `unknown`. In that case this node's

@@ -44,7 +44,7 @@ export async function getInstance(
   const record = redact(stored, secretScope(principal.grant));
   const instance =
     read.consistency === 'linearizable'
-      ? await withExactHeartbeat(context, record, caller.withoutSignal)
+      ? await withExactHeartbeat(context, record, caller.shortWaitOptions)
       : record.encoded;
   return { revision, ageMs, instance, checks: checkResults(record) };
 }

@@ -72,7 +72,7 @@ export interface AuthorizedList<T> {
 /** Only a read that waits for a revision can take long enough to need an abort signal. */
 export function readOptions(read: ParsedRead, caller: Caller): ReadOptions {
   const { consistency, minRevision, maxStalenessMs } = read;
-  const { signal, deadline } = minRevision > 0 ? caller.cancellable() : caller.withoutSignal;
+  const { signal, deadline } = minRevision > 0 ? caller.cancellable() : caller.shortWaitOptions;
   return { consistency, minRevision, maxStalenessMs, signal, deadline };
 }
 

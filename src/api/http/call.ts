@@ -214,15 +214,15 @@ function callerOf(
   response: ServerResponse,
   extraTimeoutMs: number,
 ): Caller {
-  const withoutSignal = { deadline: context.clock.now() + timeoutMs + extraTimeoutMs };
+  const shortWaitOptions = { deadline: context.clock.now() + timeoutMs + extraTimeoutMs };
   let withSignal: ReturnType<Caller['cancellable']> | undefined;
   return {
     origin: () => clientOriginOf(request.socket),
     credentials: new Credentials(() => tokenOf(request)),
-    withoutSignal,
+    shortWaitOptions,
     peer: () => `${request.socket.remoteAddress ?? ''}:${request.socket.remotePort ?? 0}`,
     cancellable() {
-      withSignal ??= { ...withoutSignal, signal: disconnectSignal(response) };
+      withSignal ??= { ...shortWaitOptions, signal: disconnectSignal(response) };
       return withSignal;
     },
   };

@@ -207,7 +207,7 @@ function checkPath(field: string, path: string, limit: number): void {
   if (path.endsWith(`?${REDACTED}`)) {
     throw invalidArgument(
       field,
-      `the query string is ${REDACTED}: set the real one, or read the instance with a token that may register it`,
+      `the query string is ${REDACTED}: supply the real one; to see it, get the instance with a token that has the register permission`,
     );
   }
   const invalid = invalidCharacter(path, /[!-~]/);
@@ -268,7 +268,7 @@ function headerProblem(field: string, name: string, value: string): RegistryErro
   if (value.trim() === REDACTED) {
     return invalidArgument(
       field,
-      `${name} is ${REDACTED}: set the real value, or read the instance with a token that may register it`,
+      `${name} is ${REDACTED}: supply the real value; to see it, get the instance with a token that has the register permission`,
     );
   }
   const badInValue = invalidCharacter(value, /[\t -~]/);

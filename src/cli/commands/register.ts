@@ -126,5 +126,5 @@ function heartbeatHint(
   if (flags.keep === true) return `heartbeating every ${intervalMs} ms until stopped`;
   return instances.every(needsNoHeartbeat)
     ? 'health checks determine its status, so no heartbeats are needed'
-    : `heartbeat every ${intervalMs} ms, or use --keep`;
+    : `send a heartbeat every ${intervalMs} ms, or use --keep`;
 }

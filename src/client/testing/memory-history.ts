@@ -2,7 +2,7 @@
 import { runSteps, type Steps } from '../../lib/time-slicing.ts';
 import { describeDiff } from '../../explain/difference.ts';
 import { explainInstance, explainService } from '../../explain/explanation.ts';
-import type { ChangeGroup, CommandHeader, PastChange, Registry } from '../../registry/index.ts';
+import type { RevisionChanges, CommandHeader, PastChange, Registry } from '../../registry/index.ts';
 import type { ExplainRequest } from '../../schema/gen/rollcall/v1/ExplainRequest.ts';
 import type { ExplainResponse__Output } from '../../schema/gen/rollcall/v1/ExplainResponse.ts';
 import type { HistoryEntry__Output } from '../../schema/gen/rollcall/v1/HistoryEntry.ts';
@@ -21,7 +21,7 @@ export class MemoryJournal {
 
   write(
     { unixTimeMs: atMs, from }: Pick<CommandHeader, 'unixTimeMs' | 'from'>,
-    { revision, changes }: ChangeGroup,
+    { revision, changes }: RevisionChanges,
   ): void {
     for (const { before, after, reason, actor } of changes) {
       const { namespace = '', instanceId = '' } = after ?? before ?? {};

@@ -1,5 +1,5 @@
 // Reads of the in-memory registry. It keeps every change, so any revision can be read.
-import type { ChangeGroup, InstanceRecord, Selector } from '../../registry/index.ts';
+import type { RevisionChanges, InstanceRecord, Selector } from '../../registry/index.ts';
 import type { GetInstanceRequest } from '../../schema/gen/rollcall/v1/GetInstanceRequest.ts';
 import type { GetInstanceResponse__Output } from '../../schema/gen/rollcall/v1/GetInstanceResponse.ts';
 import type { ListInstancesRequest } from '../../schema/gen/rollcall/v1/ListInstancesRequest.ts';
@@ -15,7 +15,7 @@ import { toProto, checkResults, toSelector } from './record-conversion.ts';
 /** A revision to read at. `undo` lists the later changes, which are reverted to reconstruct it. */
 interface RevisionView {
   readonly revision: string;
-  readonly undo: readonly ChangeGroup[] | undefined;
+  readonly undo: readonly RevisionChanges[] | undefined;
 }
 
 export function listInstances(

@@ -2,7 +2,7 @@
 // clock. It has no log, quorum or disk.
 import {
   type ApplyResult,
-  type ChangeGroup,
+  type RevisionChanges,
   type CommandBody,
   createRegistry,
   fingerprintOf,
@@ -37,7 +37,7 @@ export class MemoryRegistry {
   readonly clock: ManualClock;
   readonly registry = createRegistry(registryDefaults);
   readonly journal = new MemoryJournal();
-  readonly #groups: ChangeGroup[] = [];
+  readonly #groups: RevisionChanges[] = [];
   readonly #watchers = new Set<Watcher>();
   /** The time of each instance's last heartbeat. */
   readonly #heartbeatMs = new Map<string, number>();
@@ -81,7 +81,7 @@ export class MemoryRegistry {
   }
 
   /** The changes after a revision, oldest first. */
-  changesAfter(at: number): readonly ChangeGroup[] {
+  changesAfter(at: number): readonly RevisionChanges[] {
     return this.#groups.filter((group) => group.revision > at);
   }
 
@@ -106,7 +106,7 @@ export class MemoryRegistry {
     const { generation } = record;
     const identity = { namespace, instanceId, generation };
     const items = checks.map(({ name }) => ({ ...identity, check: name, ...result }));
-    this.write({ kind: 'verdict', items });
+    this.write({ kind: 'recordChecks', items });
   }
 
   recordHeartbeat(namespace: string, instanceId: string): void {
@@ -244,7 +244,7 @@ const put = (record: InstanceRecord, reason: string, actor: string): Change__Out
  */
 function visibleChanges(
   isWanted: (record: InstanceRecord) => boolean,
-  group: ChangeGroup,
+  group: RevisionChanges,
 ): Change__Output[] {
   return group.changes.flatMap(({ before, after, reason, actor }): Change__Output[] => {
     if (after !== undefined && isWanted(after)) return [put(after, reason, actor)];

@@ -1,5 +1,5 @@
 // Operator actions on an instance, with their required permission, effect and API request.
-import type { Call } from '../link/request.ts';
+import type { Call } from '../api-client/request.ts';
 import { addressOf, type Service } from './catalogue.ts';
 import type { Instance } from './messages.ts';
 import type { Permission } from './permissions.ts';
@@ -82,5 +82,5 @@ function remainingText({ status, service_name }: Instance, service: Service | un
   const remaining = status === 'healthy' ? healthy - 1 : healthy;
   return remaining > 0
     ? `${pluralize(remaining, 'healthy instance')} of ${service_name} will remain.`
-    : `No healthy instance of ${service_name} will remain: calls to it will fail.`;
+    : `No healthy instance of ${service_name} will remain: calls to it will fail unless a failover takes over.`;
 }

@@ -2,7 +2,7 @@
 // permits are shown.
 import type { VNode } from 'preact';
 import { useEffect, useRef, useState } from 'preact/hooks';
-import type { Session } from '../link/session.ts';
+import type { Session } from '../api-client/session.ts';
 import { type Action, actionsFor } from '../model/actions.ts';
 import type { Instance } from '../model/messages.ts';
 import { can } from '../model/permissions.ts';

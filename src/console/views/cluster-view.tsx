@@ -1,7 +1,7 @@
 // The cluster view: node roles, replication lag, disk usage, problems and the last hour's metrics.
 import type { VNode } from 'preact';
 import { useEffect, useMemo, useState } from 'preact/hooks';
-import type { Session } from '../link/session.ts';
+import type { Session } from '../api-client/session.ts';
 import {
   mergeMetrics,
   type NodeMetrics,

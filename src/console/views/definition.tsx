@@ -1,7 +1,7 @@
 // The definition of a service: its selector, ports, traffic split and failover.
 import type { VNode } from 'preact';
 import { portText, selectorText, splitShares } from '../../lib/rule-text.ts';
-import type { Session } from '../link/session.ts';
+import type { Session } from '../api-client/session.ts';
 import { pluralize } from '../model/format.ts';
 import type { Definition } from '../model/messages.ts';
 import { Badge } from './badges.tsx';

@@ -2,7 +2,7 @@
 // changes received since the page loaded.
 import type { VNode } from 'preact';
 import { useState } from 'preact/hooks';
-import type { Session } from '../link/session.ts';
+import type { Session } from '../api-client/session.ts';
 import type { History } from '../model/messages.ts';
 import { itemOfEntry, itemOfEvent, itemsOfHistory, ChangeList } from './events.tsx';
 import { isUnsupported, useResponse } from './use-response.ts';

@@ -1,6 +1,6 @@
 // The instance view: address, status with its explanation, metadata and permitted actions.
 import type { ComponentChildren, VNode } from 'preact';
-import type { Session } from '../link/session.ts';
+import type { Session } from '../api-client/session.ts';
 import { addressOf, type Entry } from '../model/catalogue.ts';
 import { LABELS } from '../model/display-status.ts';
 import type { Explanation, InstanceResponse, Instance } from '../model/messages.ts';

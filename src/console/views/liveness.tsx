@@ -1,6 +1,6 @@
 // The connection indicator: the connected node, or the time and cause of the disconnect.
 import type { ComponentChildren, VNode } from 'preact';
-import type { Session } from '../link/session.ts';
+import type { Session } from '../api-client/session.ts';
 import { Timestamp } from './badges.tsx';
 
 export function Liveness({ session }: { readonly session: Session }): VNode {

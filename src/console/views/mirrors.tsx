@@ -1,6 +1,6 @@
 // The active mirrors, from the metadata of their leases (lib/mirror-status.ts).
 import type { VNode } from 'preact';
-import type { Session } from '../link/session.ts';
+import type { Session } from '../api-client/session.ts';
 import { formatDuration } from '../model/format.ts';
 import type { Instance } from '../model/messages.ts';
 

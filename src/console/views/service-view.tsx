@@ -1,7 +1,7 @@
 // The service view: its instances, the reasons why some get no traffic, and its history.
 import type { VNode } from 'preact';
 import { useMemo } from 'preact/hooks';
-import type { Session } from '../link/session.ts';
+import type { Session } from '../api-client/session.ts';
 import { addressOf, type Entry, type Service } from '../model/catalogue.ts';
 import type { Explanation } from '../model/messages.ts';
 import type { Route } from '../model/route.ts';

@@ -1,7 +1,7 @@
 // The service list, with the instances that match a search under each service.
 import type { VNode } from 'preact';
 import { useEffect, useMemo, useRef } from 'preact/hooks';
-import type { Session } from '../link/session.ts';
+import type { Session } from '../api-client/session.ts';
 import { addressOf, totalOf } from '../model/catalogue.ts';
 import type { Route } from '../model/route.ts';
 import { findRows, type Row } from '../model/search.ts';

@@ -1,7 +1,7 @@
 // A hook that fetches from the current node and refetches on changes, at most once a second.
 import { useEffect, useRef, useState } from 'preact/hooks';
-import { ApiError } from '../link/request.ts';
-import type { Session } from '../link/session.ts';
+import { ApiError } from '../api-client/request.ts';
+import type { Session } from '../api-client/session.ts';
 
 interface FetchState<T> {
   /** The last successful response for this path. */

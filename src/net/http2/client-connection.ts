@@ -36,7 +36,7 @@ export class ClientConnection extends Connection {
     { fields, endStream }: HeaderBlock,
     stream: Stream | undefined,
   ): void {
-    if (stream === undefined) return this.spendTokens();
+    if (stream === undefined) return this.chargeFloodLimit();
     stream.events.onHeaders(fields ?? []);
     if (endStream && !stream.isClosed) this.onRemoteEnd(stream);
   }

@@ -63,7 +63,7 @@ export abstract class Connection implements StreamTransport {
    * The highest stream that was reset or ignored. Late frames for streams up to it are tolerated,
    * because they may already have been in flight.
    */
-  protected lastResetId = 0;
+  protected highestResetOrIgnoredId = 0;
   readonly #socket: Duplex;
   readonly #limits: ConnectionLimits;
   readonly #reader: FrameReader;
@@ -176,7 +176,7 @@ export abstract class Connection implements StreamTransport {
   }
 
   /** Charges the token bucket for a frame that does no useful work (RFC 9113, 10.5). */
-  protected spendTokens(tokens = 1): void {
+  protected chargeFloodLimit(tokens = 1): void {
     if (this.#floodBucket.spend(tokens)) return;
     throw new ConnectionError(ERROR_CODE.enhanceYourCalm, 'too many resets, pings or empty frames');
   }
@@ -199,7 +199,7 @@ export abstract class Connection implements StreamTransport {
    * peer had sent RST_STREAM.
    */
   protected resetOnError(stream: Stream, code: Http2ErrorCode): void {
-    this.spendTokens();
+    this.chargeFloodLimit();
     this.reset(stream, code);
   }
 
@@ -253,7 +253,7 @@ export abstract class Connection implements StreamTransport {
       case FRAME_TYPE.headers:
         return this.#deliverHeaders(this.#headers.begin(id, flags, payload));
       case FRAME_TYPE.continuation:
-        this.spendTokens();
+        this.chargeFloodLimit();
         return this.#deliverHeaders(this.#headers.continuation(flags, payload));
       case FRAME_TYPE.rstStream:
         return this.#onRstStream(id, payload);
@@ -283,7 +283,7 @@ export abstract class Connection implements StreamTransport {
             'a stream cannot depend on itself',
           );
         }
-        this.spendTokens();
+        this.chargeFloodLimit();
     }
   }
 
@@ -304,7 +304,7 @@ export abstract class Connection implements StreamTransport {
       this.#unackedBytes = 0;
     }
     const endStream = (flags & FLAG.endStream) !== 0;
-    if (payload.length === 0 && !endStream) this.spendTokens();
+    if (payload.length === 0 && !endStream) this.chargeFloodLimit();
     const body = (flags & FLAG.padded) === 0 ? payload : withoutPadding(payload);
     if (stream === undefined) return this.onLateFrame(id);
     if (stream.remoteEnded) return this.resetOnError(stream, ERROR_CODE.streamClosed);
@@ -321,8 +321,8 @@ export abstract class Connection implements StreamTransport {
   #onRstStream(id: number, payload: Buffer): void {
     assertProtocol(payload.length === 4, ERROR_CODE.frameSize, 'RST_STREAM must be 4 bytes long');
     assertProtocol(this.wasOpened(id), ERROR_CODE.protocol, 'RST_STREAM on an idle stream');
-    this.lastResetId = Math.max(this.lastResetId, id);
-    this.spendTokens();
+    this.highestResetOrIgnoredId = Math.max(this.highestResetOrIgnoredId, id);
+    this.chargeFloodLimit();
     const stream = this.openStreams.get(id);
     if (stream !== undefined) this.close(stream, true);
   }
@@ -342,12 +342,12 @@ export abstract class Connection implements StreamTransport {
       if (setting === SETTING.initialWindowSize) window = value;
     }
     // Acknowledge first: some clients accept DATA for a larger window only after the ACK.
-    this.spendTokens();
+    this.chargeFloodLimit();
     this.#acknowledge(FRAME_TYPE.settings, EMPTY_BUFFER);
     const increment = window - this.sender.streamWindow;
     this.sender.streamWindow = window;
     if (increment === 0) return;
-    this.spendTokens(Math.floor(this.openStreams.size / STREAMS_PER_TOKEN));
+    this.chargeFloodLimit(Math.floor(this.openStreams.size / STREAMS_PER_TOKEN));
     for (const stream of this.openStreams.values()) this.sender.adjustWindow(stream, increment);
   }
 
@@ -357,7 +357,7 @@ export abstract class Connection implements StreamTransport {
     if ((flags & FLAG.ack) !== 0) return;
     // grpc-go estimates the bandwidth with a ping after each response, so the first PING after this
     // side has sent DATA costs no token.
-    if (!this.sender.hasSentData) this.spendTokens();
+    if (!this.sender.hasSentData) this.chargeFloodLimit();
     this.sender.hasSentData = false;
     this.#acknowledge(FRAME_TYPE.ping, payload);
   }
@@ -406,7 +406,7 @@ export abstract class Connection implements StreamTransport {
   }
 
   reset(stream: Stream, code: Http2ErrorCode): void {
-    this.lastResetId = Math.max(this.lastResetId, stream.id);
+    this.highestResetOrIgnoredId = Math.max(this.highestResetOrIgnoredId, stream.id);
     this.sender.uint32Frame(FRAME_TYPE.rstStream, stream.id, code);
     this.close(stream, true);
   }

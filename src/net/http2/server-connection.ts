@@ -78,13 +78,13 @@ export class ServerConnection extends Connection {
       );
     if (this.wasOpened(id)) {
       this.onLateFrame(id);
-      return this.spendTokens();
+      return this.chargeFloodLimit();
     }
     this.assertPeerIsReading();
     this.lastPeerId = id;
     // GOAWAY already tells the client that this stream was not processed and can be retried.
     if (this.#isClosing) {
-      this.lastResetId = id;
+      this.highestResetOrIgnoredId = id;
       return;
     }
     const { limits, onStream } = this.#options;
@@ -121,14 +121,14 @@ export class ServerConnection extends Connection {
   }
 
   protected override onLateFrame(id: number): void {
-    if (id <= this.lastResetId) return;
+    if (id <= this.highestResetOrIgnoredId) return;
     throw new ConnectionError(ERROR_CODE.streamClosed, `frame on closed stream ${id}`);
   }
 
   /** If the request is still open after the response, resets it with NO_ERROR (RFC 9113, 8.1). */
   protected override onLocalEnd(stream: Stream): void {
     if (!stream.remoteEnded) {
-      this.lastResetId = Math.max(this.lastResetId, stream.id);
+      this.highestResetOrIgnoredId = Math.max(this.highestResetOrIgnoredId, stream.id);
       this.sender.uint32Frame(FRAME_TYPE.rstStream, stream.id, ERROR_CODE.noError);
     }
     this.close(stream, false);
@@ -136,7 +136,7 @@ export class ServerConnection extends Connection {
 
   /** Needs no action: a client that sends GOAWAY also closes the connection. */
   protected override onGoAway(): void {
-    this.spendTokens();
+    this.chargeFloodLimit();
   }
 
   protected override onStreamClosed(): void {

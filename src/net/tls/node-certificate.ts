@@ -19,7 +19,7 @@ const PURPOSES = [
   ['1.3.6.1.5.5.7.3.2', 'clientAuth'],
 ] as const;
 
-/** Returns the problem, phrased to follow "the certificate", or undefined. */
+/** Returns the problem, phrased to follow the name of the file, or undefined. */
 export function nodeCertProblem(content: TlsContent, node: NodeIdentity): string | undefined {
   const { keyPair } = content;
   const [certificate] = keyPair === undefined ? [] : certificatesIn(keyPair.cert);

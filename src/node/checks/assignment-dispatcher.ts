@@ -76,10 +76,10 @@ export class AssignmentDispatcher {
 
   /** Returns the leases of the current term, or undefined if this node is not the leader. */
   #leaderLeases(nowMs: number): AssignmentLeases | undefined {
-    const { leading, view } = this.#node.core;
-    if (!leading || view === undefined) this.#leases = undefined;
-    else if (this.#leases?.term !== view.term) {
-      this.#leases = { term: view.term, table: new AssignmentLeases(view.term, nowMs) };
+    const { isReadyLeader, raftStatus } = this.#node.core;
+    if (!isReadyLeader || raftStatus === undefined) this.#leases = undefined;
+    else if (this.#leases?.term !== raftStatus.term) {
+      this.#leases = { term: raftStatus.term, table: new AssignmentLeases(raftStatus.term, nowMs) };
     }
     return this.#leases?.table;
   }

@@ -1,6 +1,7 @@
-// Records check results in the Raft log (`verdict` commands). Members send results to the leader,
-// which proposes a result only if its sender currently owns the instance in the check assignment.
-// Lost results are not resent, because the next probe produces the same result a second later.
+// Records check results in the Raft log (`recordChecks` commands). Members send results to the
+// leader, which proposes a result only if its sender currently owns the instance in the check
+// assignment. Lost results are not resent, because the next probe produces the same result a second
+// later.
 import type { NodeId } from '../../lib/ids.ts';
 import type { CheckResults } from '../../ports/peer-protocol.ts';
 import type { CheckResultItem } from '../../registry/index.ts';
@@ -51,8 +52,9 @@ export class CheckResultQueue {
   tick(nowMs: number): void {
     this.#sendToLeader(nowMs);
     const { core } = this.#node;
-    if (!core.leading) this.#unproposed.clear();
-    else if (this.#unproposed.size > 0 && this.#proposedTerm !== core.view?.term) this.#propose();
+    if (!core.isReadyLeader) this.#unproposed.clear();
+    else if (this.#unproposed.size > 0 && this.#proposedTerm !== core.raftStatus?.term)
+      this.#propose();
   }
 
   onResults(from: NodeId, { items, ...spec }: CheckResults): void {
@@ -119,8 +121,8 @@ export class CheckResultQueue {
     const batch = [...this.#unproposed].slice(0, MAX_ITEMS);
     for (const [key] of batch) this.#unproposed.delete(key);
     const items = batch.map(([, item]) => item);
-    this.#proposedTerm = core.view?.term;
-    proposals.propose({ kind: 'verdict', items }, () => {
+    this.#proposedTerm = core.raftStatus?.term;
+    proposals.propose({ kind: 'recordChecks', items }, () => {
       this.#proposedTerm = undefined;
     });
   }

@@ -69,7 +69,7 @@ export class Removals {
     const failing = this.#failing.get(instance);
     if (failing !== undefined) this.#failing.set(instance, { ...failing, fromMs: this.#activeMs });
     const inFlight =
-      this.#proposedTerm !== undefined && this.#proposedTerm === this.#node.core.view?.term;
+      this.#proposedTerm !== undefined && this.#proposedTerm === this.#node.core.raftStatus?.term;
     return !inFlight || this.#removing.get(instance) !== instance.record.generation;
   }
 
@@ -81,10 +81,10 @@ export class Removals {
   tick(nowMs: number, isAssigned: boolean): void {
     this.#advanceClock(nowMs, isAssigned);
     const { core } = this.#node;
-    if (nowMs < this.#nextPollMs || this.#failing.size === 0 || !core.leading || !isAssigned)
+    if (nowMs < this.#nextPollMs || this.#failing.size === 0 || !core.isReadyLeader || !isAssigned)
       return;
     this.#nextPollMs = nowMs + INTERVAL_MS;
-    if (this.#proposedTerm === core.view?.term) return;
+    if (this.#proposedTerm === core.raftStatus?.term) return;
     const due = [...this.#failing].filter((one) => this.#isDue(...one)).slice(0, MAX_ITEMS);
     if (due.length > 0) this.#remove(due.map(([instance]) => instance));
   }
@@ -117,7 +117,7 @@ export class Removals {
       instanceId,
       generation,
     }));
-    this.#proposedTerm = core.view?.term;
+    this.#proposedTerm = core.raftStatus?.term;
     this.#removing = new Map(instances.map((one) => [one, one.record.generation]));
     proposals.propose({ kind: 'expire', items, reason: 'checks_failed' }, () => {
       this.#proposedTerm = undefined;

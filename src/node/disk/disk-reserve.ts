@@ -67,16 +67,16 @@ export class DiskReserve implements Component {
     }
     if (logStore.outOfSpace === 'appends') {
       problems.push(
-        "this node's log is waiting for disk space or file descriptors: until then the node neither acknowledges entries nor votes",
+        "this node's log is waiting for disk space, file descriptors or memory: until then the node neither acknowledges entries nor votes",
       );
     } else if (logStore.outOfSpace === 'spare') {
       problems.push(
-        "there is no disk space for the next segment of this node's log, or no file descriptor left",
+        "there is no disk space for the next segment of this node's log, or no file descriptor or memory left",
       );
     }
     if (flusher.outOfSpace) {
       problems.push(
-        'there is no disk space for the state of this node, or no file descriptor left: the log is retained and the write is retried',
+        'there is no disk space for the state of this node, or no file descriptor or memory left: the log is retained and the write is retried',
       );
     }
     return problems;

@@ -116,11 +116,11 @@ export function needsDiskSpace(body: CommandBody): boolean {
       return true;
     case 'deregister':
     case 'expire':
-    case 'verdict':
-    case 'silence':
+    case 'recordChecks':
+    case 'markMissedTtl':
     case 'revokeGrant':
     case 'deleteDefinition':
-    case 'allocate':
+    case 'allocateVirtualAddresses':
       return false;
   }
 }

@@ -13,10 +13,10 @@ import type { Environment } from '../runtime/environment.ts';
 import type { MembershipView } from '../runtime/membership.ts';
 import type { PeerOutbox } from '../peers/peer-outbox.ts';
 import type { Peers } from '../peers/peers.ts';
-import type { Hub } from '../watches/watch-publisher.ts';
+import type { NodeWatchHub } from '../watches/watch-publisher.ts';
 
 interface Context extends Pick<Environment, 'clock' | 'self' | 'firstId' | 'registry'> {
-  readonly hub: Hub;
+  readonly hub: NodeWatchHub;
   readonly membership: MembershipView;
   readonly peers: Peers;
   readonly outbox: PeerOutbox;
@@ -76,9 +76,13 @@ export class Barrier implements DrainBarrier, Component {
       throw new RegistryError('unimplemented', message);
     }
     if (this.#waiting.size < MAX_WAITING) return;
-    throw new RegistryError('resourceExhausted', `drains on this node, limit ${MAX_WAITING}`, {
-      retryAfterMs: RETRY_AFTER_MS,
-    });
+    throw new RegistryError(
+      'resourceExhausted',
+      `too many drains on this node, limit ${MAX_WAITING}`,
+      {
+        retryAfterMs: RETRY_AFTER_MS,
+      },
+    );
   }
 
   /**

@@ -4,7 +4,7 @@ import type { Revision } from '../../lib/ids.ts';
 import type { RecentChanges } from '../../ports/watch-hub.ts';
 import {
   type Change,
-  type ChangeGroup,
+  type RevisionChanges,
   type InstanceRecord,
   matches,
   canSee,
@@ -115,7 +115,7 @@ export function buildHistory(
   return new InstanceHistory(name, states, knownFrom, record);
 }
 
-function changeIn(group: ChangeGroup | undefined, name: InstanceName): Change | undefined {
+function changeIn(group: RevisionChanges | undefined, name: InstanceName): Change | undefined {
   return group?.changes.find(({ before, after }) => {
     const record = after ?? before;
     return record?.instanceId === name.instanceId && record.namespace === name.namespace;

@@ -9,10 +9,10 @@ import type { InstanceName } from './instance-history.ts';
 import type { Component } from '../runtime/component.ts';
 import type { Environment } from '../runtime/environment.ts';
 import type { Health } from '../runtime/health.ts';
-import type { Hub } from '../watches/watch-publisher.ts';
+import type { NodeWatchHub } from '../watches/watch-publisher.ts';
 
 interface Context extends Pick<Environment, 'clock' | 'registry'> {
-  readonly hub: Hub;
+  readonly hub: NodeWatchHub;
   readonly holders: StateHolders;
   readonly health: Health;
 }

@@ -25,11 +25,11 @@ import type { HistoryPage } from '../../ports/registry-node.ts';
 import { JournalServices } from './journal-services.ts';
 import type { Environment } from '../runtime/environment.ts';
 import type { StateFlusher } from '../state/state-flusher.ts';
-import type { Hub } from '../watches/watch-publisher.ts';
+import type { NodeWatchHub } from '../watches/watch-publisher.ts';
 
 interface Context extends Pick<Environment, 'registry' | 'stateStore' | 'slicer'> {
   readonly flusher: StateFlusher;
-  readonly hub: Hub;
+  readonly hub: NodeWatchHub;
 }
 
 /** The number of changes looked up together, each possibly in a different block. */
@@ -75,7 +75,7 @@ export class History {
 
   async #withReadLimit<T>(read: () => Promise<T>): Promise<T> {
     if (this.#activeReads >= MAX_CONCURRENT) {
-      const problem = `concurrent journal reads on this node, limit ${MAX_CONCURRENT}`;
+      const problem = `too many concurrent journal reads on this node, limit ${MAX_CONCURRENT}`;
       throw new RegistryError('resourceExhausted', problem, { retryAfterMs: RETRY_MS });
     }
     this.#activeReads++;

@@ -4,10 +4,10 @@ import type { Leadership, HourStats, IntervalStats } from '../../ports/node-metr
 import type { Component, LeaderChange } from '../runtime/component.ts';
 import type { Environment } from '../runtime/environment.ts';
 import type { Health } from '../runtime/health.ts';
-import type { Hub } from '../watches/watch-publisher.ts';
+import type { NodeWatchHub } from '../watches/watch-publisher.ts';
 
 interface Context extends Pick<Environment, 'clock' | 'counters'> {
-  readonly hub: Hub;
+  readonly hub: NodeWatchHub;
   readonly health: Health;
 }
 

@@ -271,6 +271,6 @@ function tooManyBeats(limit: number): HeartbeatOutcome {
   return {
     kind: 'failed',
     code: 'resourceExhausted',
-    message: `heartbeats waiting for an acknowledgement, limit ${limit}`,
+    message: `too many heartbeats waiting for an acknowledgement, limit ${limit}`,
   };
 }

@@ -68,7 +68,7 @@ export class HeartbeatRouter implements Component {
     this.#node.counters.heartbeats += beats.length;
     if (this.#node.leases.leading) return this.#node.leases.heartbeat(beats, done);
     if (this.#pendingBeats + beats.length + 1 > this.#maxPendingBeats) {
-      const message = `heartbeats waiting for the leader, limit ${this.#maxPendingBeats}`;
+      const message = `too many heartbeats waiting for the leader, limit ${this.#maxPendingBeats}`;
       return done(failed('resourceExhausted', message));
     }
     const call = { beats, timeoutAtMs: this.#node.clock.now() + this.#node.quorumMs, done };

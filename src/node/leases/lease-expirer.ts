@@ -123,7 +123,7 @@ export class LeaseExpirer {
   #beginRound(): void {
     if (this.#stopped) return;
     const roundBeganMs = this.#leadership.time.now();
-    const logEnd = this.#node.core.view?.lastIndex ?? 0;
+    const logEnd = this.#node.core.raftStatus?.lastIndex ?? 0;
     const unconfirmed = this.#unconfirmed.filter(
       (handle) => this.#overdue(handle, roundBeganMs) !== undefined,
     );
@@ -156,7 +156,7 @@ export class LeaseExpirer {
       this.#revived = this.#revived.slice(MAX_ITEMS_PER_ENTRY);
       const slots = taken.flatMap((handle) => this.#slots.resolve(handle) ?? []);
       const items = slots.map((slot) => ({ ...this.#refTo(slot), removeAtMs: undefined }));
-      this.#proposeEntry({ kind: 'silence', items }, slots);
+      this.#proposeEntry({ kind: 'markMissedTtl', items }, slots);
     }
     while (this.#entriesInFlight < MAX_ENTRIES_IN_FLIGHT) {
       const taken = this.#takeConfirmed();
@@ -203,7 +203,7 @@ export class LeaseExpirer {
       { kind: 'expire', items: expired.map((slot) => this.#refTo(slot)) },
       expired,
     );
-    this.#proposeEntry({ kind: 'silence', items }, held);
+    this.#proposeEntry({ kind: 'markMissedTtl', items }, held);
   }
 
   #refTo(slot: number): Expire['items'][number] {

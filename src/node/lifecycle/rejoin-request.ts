@@ -142,4 +142,5 @@ export class RejoinRequest {
   }
 }
 
-const NO_LEADER = 'the cluster needs a leader and a quorum to remove the lost incarnation';
+const NO_LEADER =
+  'the cluster needs a leader and a quorum to remove the member entry of the lost data directory';

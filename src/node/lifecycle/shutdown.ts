@@ -14,7 +14,7 @@ import type { Peers } from '../peers/peers.ts';
 import type { RaftHandle } from '../runtime/raft-handle.ts';
 import type { SnapshotPull } from '../snapshots/snapshot-pull.ts';
 import type { StateFlusher } from '../state/state-flusher.ts';
-import type { Hub } from '../watches/watch-publisher.ts';
+import type { NodeWatchHub } from '../watches/watch-publisher.ts';
 
 interface Context
   extends Pick<
@@ -26,7 +26,7 @@ interface Context
   readonly applier: Applier;
   readonly health: Health;
   readonly barrier: Barrier;
-  readonly hub: Hub;
+  readonly hub: NodeWatchHub;
   readonly reads: Reads;
   readonly router: HeartbeatRouter;
   readonly writes: Writes;
@@ -75,19 +75,24 @@ export async function shutDown(
 function transferLeadership(node: Context, endMs: number): Promise<void> {
   const { core, clock, options } = node;
   const { electionMs, heartbeatMs } = options;
-  if (core.view?.role !== 'leader' || pickSuccessor(node) === undefined) return Promise.resolve();
+  if (core.raftStatus?.role !== 'leader' || pickSuccessor(node) === undefined)
+    return Promise.resolve();
   const untilMs = Math.min(endMs, clock.now() + 2 * electionMs);
   let requestedMs = Number.NEGATIVE_INFINITY;
   let successorAtMs = Number.POSITIVE_INFINITY;
   return new Promise((resolve) => {
     const poll = (): void => {
-      const inTransfer = core.view?.transferTarget !== undefined;
+      const inTransfer = core.raftStatus?.transferTarget !== undefined;
       const now = clock.now();
       successorAtMs = hasSuccessor(node) ? Math.min(successorAtMs, now) : Number.POSITIVE_INFINITY;
       // Stay one extra heartbeat interval, so that the writes that waited for the new leader commit
       // while this node still counts towards the quorum and no stream is broken.
       if (now >= successorAtMs + heartbeatMs || now >= untilMs) return resolve();
-      if (core.view?.role === 'leader' && !inTransfer && now >= requestedMs + TRANSFER_RETRY_MS) {
+      if (
+        core.raftStatus?.role === 'leader' &&
+        !inTransfer &&
+        now >= requestedMs + TRANSFER_RETRY_MS
+      ) {
         requestedMs = now;
         core.push({ kind: 'transferLeadership', target: pickSuccessor(node) });
       }
@@ -103,9 +108,10 @@ function transferLeadership(node: Context, endMs: number): Promise<void> {
  * nodes wait for the slower of their disks.
  */
 function hasSuccessor({ core, applier }: Context): boolean {
-  const { view } = core;
-  if (view === undefined || view.role === 'leader' || view.leader === undefined) return false;
-  return applier.point.term === view.term;
+  const { raftStatus } = core;
+  if (raftStatus === undefined || raftStatus.role === 'leader' || raftStatus.leader === undefined)
+    return false;
+  return applier.point.term === raftStatus.term;
 }
 
 /** The most up-to-date active voter that supports leadership transfer. */
@@ -121,7 +127,7 @@ function awaitInFlight({ clock, writes, lifecycle }: Context, untilMs: number): 
   return new Promise((resolve) => {
     const poll = (): void => {
       const done =
-        writes.tracker.clientCount + writes.tracker.forwardedCount === 0 ||
+        writes.tracker.clientCount + writes.tracker.fromPeersCount === 0 ||
         lifecycle.phase !== 'running';
       if (done || clock.now() >= untilMs) resolve();
       else clock.after(POLL_INTERVAL_MS, poll);

@@ -23,7 +23,7 @@ import type { Peers } from '../peers/peers.ts';
 import type { Streams } from '../loop/streams.ts';
 import type { RaftLoop } from '../loop/raft-loop.ts';
 import type { StateFlusher } from '../state/state-flusher.ts';
-import type { Hub } from '../watches/watch-publisher.ts';
+import type { NodeWatchHub } from '../watches/watch-publisher.ts';
 
 interface Context
   extends Pick<
@@ -44,7 +44,7 @@ interface Context
   readonly peers: Peers;
   readonly applier: Applier;
   readonly flusher: StateFlusher;
-  readonly hub: Hub;
+  readonly hub: NodeWatchHub;
   readonly members: Members;
   readonly streams: Streams;
   readonly ticker: Ticker;

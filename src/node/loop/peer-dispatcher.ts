@@ -281,8 +281,8 @@ export class PeerDispatcher implements Component {
       return;
     }
     const limit = limits.maxPendingWrites * Math.max(1, peers.members().length);
-    if (writes.tracker.forwardedCount >= limit) {
-      const message = `forwarded writes pending on the leader, limit ${limit}`;
+    if (writes.tracker.fromPeersCount >= limit) {
+      const message = `too many forwarded writes pending on the leader, limit ${limit}`;
       done({ kind: 'failed', code: 'resourceExhausted', message });
       return;
     }
@@ -311,7 +311,7 @@ export class PeerDispatcher implements Component {
 
   #serveLastHeartbeat(from: NodeId, { id, namespace, instanceId }: LastHeartbeatRequest): void {
     const { core, leases } = this.#node;
-    const unixTimeMs = core.leading ? leases.lastHeartbeat(namespace, instanceId) : undefined;
+    const unixTimeMs = core.isReadyLeader ? leases.lastHeartbeat(namespace, instanceId) : undefined;
     this.#reply(from)({ kind: 'lastHeartbeatResponse', id, unixTimeMs });
   }
 

@@ -8,7 +8,7 @@ import {
   type Raft,
   type RaftStart,
 } from '../../raft/index.ts';
-import type { ApplyOutcome, ChangeGroup, CommandBody } from '../../registry/index.ts';
+import type { ApplyOutcome, RevisionChanges, CommandBody } from '../../registry/index.ts';
 import { PAUSE_THRESHOLD_MS } from '../leases/lease-time.ts';
 import { ReadyRunner, type ConfigurationListener } from './ready-runner.ts';
 import { TICK_MS, type Ticker } from './ticker.ts';
@@ -33,7 +33,7 @@ import type { Streams } from './streams.ts';
 import type { RaftHandle } from '../runtime/raft-handle.ts';
 import type { SnapshotInstaller } from '../snapshots/snapshot-install.ts';
 import type { SnapshotPull } from '../snapshots/snapshot-pull.ts';
-import type { Hub } from '../watches/watch-publisher.ts';
+import type { NodeWatchHub } from '../watches/watch-publisher.ts';
 
 interface Context
   extends Pick<
@@ -51,7 +51,7 @@ interface Context
   readonly proposals: Proposals;
   readonly reads: Reads;
   readonly writes: Writes;
-  readonly hub: Hub;
+  readonly hub: NodeWatchHub;
   readonly leases: Leases;
   readonly checks: Checks;
   readonly snapshotPull: SnapshotPull;
@@ -209,7 +209,7 @@ export class RaftLoop {
   }
 
   /** Passes the changes of one entry to the watchers first, then to leases and checks. */
-  publish(group: ChangeGroup): void {
+  publish(group: RevisionChanges): void {
     const { hub, leases, checks, counters } = this.#node;
     hub.publish(group);
     for (const change of group.changes) {
@@ -234,7 +234,7 @@ export class RaftLoop {
     if (entry.kind === 'noop' && role === 'leader' && entry.term === term) {
       leadership.onElected(term, Math.min(clock.now(), this.#accountedMs + PAUSE_THRESHOLD_MS));
     }
-    if (body !== undefined && applied !== undefined && this.#node.core.leading) {
+    if (body !== undefined && applied !== undefined && this.#node.core.isReadyLeader) {
       leadership.renewUnchanged(body, applied);
     }
     proposals.applied(entry.index, entry.term, applied?.result);

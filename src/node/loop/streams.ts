@@ -166,7 +166,7 @@ export class Streams implements Component {
   #bindAnnouncedMember(hello: Hello): void {
     const { membership, members, core } = this.#node;
     const announced = membership.record?.members.find(({ nodeId }) => nodeId === hello.nodeId);
-    if (announced?.incarnation !== '' || !core.leading) return;
+    if (announced?.incarnation !== '' || !core.isReadyLeader) return;
     const { nodeId, incarnation, peerAddress, clientAddress } = hello;
     const member = { nodeId, incarnation, peerAddress, clientAddress, learner: true };
     const options = { origin: 'peer', deadlineMs: Number.POSITIVE_INFINITY } as const;

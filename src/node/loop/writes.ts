@@ -163,10 +163,10 @@ export class Writes implements Writer, Component {
       this.#node.limits;
     const { clientCount, clientBytes } = this.tracker;
     if (clientBytes + writeBytes(body) > maxPendingWriteBytes) {
-      return `bytes of writes waiting on this node, limit ${maxPendingWriteBytes}`;
+      return `pending writes on this node would exceed ${maxPendingWriteBytes} bytes: retry later`;
     }
     if (clientCount < maxPendingWrites) return undefined;
-    return `writes waiting on this node, limit ${maxPendingWrites}`;
+    return `too many pending writes on this node, limit ${maxPendingWrites}`;
   }
 
   #route(write: Write): void {
@@ -204,7 +204,7 @@ export class Writes implements Writer, Component {
   #afterRound(write: Write, outcome: RoundOutcome): void {
     if (!this.tracker.has(write)) return;
     const { core, registry } = this.#node;
-    if (outcome.kind === 'failed' || !core.leading) return this.tracker.retry(write);
+    if (outcome.kind === 'failed' || !core.isReadyLeader) return this.tracker.retry(write);
     const { body, grant } = write.call;
     const result = registry.resultIfUnchanged(body, grant);
     if (result === undefined || !this.#renew(body, grant)) this.#propose(write);
@@ -300,9 +300,9 @@ export function registerItems(body: CommandBody): readonly RegisterItem[] {
     case 'deregister':
     case 'setStatus':
     case 'expire':
-    case 'verdict':
-    case 'silence':
-    case 'allocate':
+    case 'recordChecks':
+    case 'markMissedTtl':
+    case 'allocateVirtualAddresses':
     case 'makeGrant':
     case 'changeGrant':
     case 'revokeGrant':

@@ -49,12 +49,12 @@ export class CommandLevels implements Component {
   }
 
   tick(nowMs: number): void {
-    if (nowMs < this.#nextMs || this.#isPinned || !this.#node.core.leading) return;
+    if (nowMs < this.#nextMs || this.#isPinned || !this.#node.core.isReadyLeader) return;
     this.#nextMs = nowMs + INTERVAL_MS;
     const record = this.#node.membership.record;
-    const view = this.#node.core.view;
-    if (record === undefined || view === undefined) return;
-    if (view.configurationIndex > view.commitIndex) return;
+    const raftStatus = this.#node.core.raftStatus;
+    if (record === undefined || raftStatus === undefined) return;
+    if (raftStatus.configurationIndex > raftStatus.commitIndex) return;
     const level = this.#commonLevel(record);
     if (level > clusterLevel(record)) this.#raise(withLevel(record, level), nowMs);
   }

@@ -68,7 +68,10 @@ function planNewMember(record: ClusterRecord, member: Member): MemberPlan {
   if (conflict !== undefined) return conflict;
   const names = new Set<string>(others.map(({ nodeId }) => nodeId));
   if (names.size >= MAX_MEMBERS) {
-    return rejectPlan('failedPrecondition', `members of a cluster, limit ${MAX_MEMBERS}`);
+    return rejectPlan(
+      'failedPrecondition',
+      `too many members in the cluster, limit ${MAX_MEMBERS}`,
+    );
   }
   // A former learner needs no promotion, so adding it completes its readmission.
   return propose(

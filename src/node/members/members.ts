@@ -88,8 +88,10 @@ export class Members implements Component {
     options: Pick<MemberCall, 'origin' | 'deadlineMs' | 'via'>,
     done: (outcome: MemberOutcome) => void,
   ): () => void {
-    if (this.tracker.clientCount + this.tracker.forwardedCount >= MAX_PENDING) {
-      done(failed('resourceExhausted', `pending membership changes, limit ${MAX_PENDING}`));
+    if (this.tracker.clientCount + this.tracker.fromPeersCount >= MAX_PENDING) {
+      done(
+        failed('resourceExhausted', `too many pending membership changes, limit ${MAX_PENDING}`),
+      );
       return () => undefined;
     }
     const request = this.tracker.begin({
@@ -178,8 +180,8 @@ export class Members implements Component {
    * committed, because until then it may be rolled back.
    */
   #isCommitted(): boolean {
-    const { view } = this.#node.core;
-    return view !== undefined && view.configurationIndex <= view.commitIndex;
+    const { raftStatus } = this.#node.core;
+    return raftStatus !== undefined && raftStatus.configurationIndex <= raftStatus.commitIndex;
   }
 
   #succeed(change: Change): void {
@@ -248,8 +250,8 @@ export class Members implements Component {
 
   #lagMessage(change: MemberChange): string {
     const name = change.kind === 'promote' ? change.nodeId : 'the member';
-    const lastIndex = this.#node.core.view?.lastIndex ?? 0;
-    const peer = this.#node.core.peers().find((view) => view.peer === name);
+    const lastIndex = this.#node.core.raftStatus?.lastIndex ?? 0;
+    const peer = this.#node.core.peers().find((raftStatus) => raftStatus.peer === name);
     if (peer === undefined || !peer.active) {
       return `${name} is not responding: check that it is running, and promote it once it has caught up`;
     }
@@ -269,7 +271,7 @@ export class Members implements Component {
       const message = `${target} is not a voter: promote it first`;
       return this.#reject(request, failed('failedPrecondition', message));
     }
-    if (!core.view?.membership.voters.some((voter) => voter !== self.nodeId)) {
+    if (!core.raftStatus?.membership.voters.some((voter) => voter !== self.nodeId)) {
       const message = `${self.nodeId} is the only voter`;
       return this.#reject(request, failed('failedPrecondition', message));
     }
@@ -299,17 +301,19 @@ export class Members implements Component {
   }
 
   #checkTransfer(request: Change, nowMs: number): void {
-    const { view } = this.#node.core;
-    if (view === undefined) return;
+    const { raftStatus } = this.#node.core;
+    if (raftStatus === undefined) return;
     const { nodeId: self } = this.#node.self;
     const { change, transferAtMs } = request.call;
     if (transferAtMs === undefined) {
-      if (view.role !== 'leader') this.tracker.redirect(request, RETRY_MS);
+      if (raftStatus.role !== 'leader') this.tracker.redirect(request, RETRY_MS);
       return;
     }
-    if (view.leader !== undefined && view.leader !== self) return this.#succeed(request);
-    const hasEnded = view.transferTarget === undefined && nowMs >= transferAtMs + TRANSFER_START_MS;
-    if (view.role !== 'leader' || !hasEnded) return;
+    if (raftStatus.leader !== undefined && raftStatus.leader !== self)
+      return this.#succeed(request);
+    const hasEnded =
+      raftStatus.transferTarget === undefined && nowMs >= transferAtMs + TRANSFER_START_MS;
+    if (raftStatus.role !== 'leader' || !hasEnded) return;
     const target = change.kind === 'transfer' ? change.nodeId : '';
     const name = target === '' ? 'no other member took over' : `${target} did not take over`;
     const message = `${name} in time: ${self} remains the leader`;

@@ -37,9 +37,9 @@ export class Reachability implements Component {
 
   /** How many more voters may fail before the quorum is lost. Undefined unless this node leads. */
   get failureTolerance(): number | undefined {
-    const { view, leading } = this.#node.core;
-    if (view === undefined || !leading) return undefined;
-    const voters = view.membership.voters.length;
+    const { raftStatus, isReadyLeader } = this.#node.core;
+    if (raftStatus === undefined || !isReadyLeader) return undefined;
+    const voters = raftStatus.membership.voters.length;
     const down = this.#unreachable().filter(({ learner }) => !learner).length;
     return Math.max(0, voters - down - (Math.floor(voters / 2) + 1));
   }

@@ -38,13 +38,14 @@ export class Readmission implements Component {
 
   tick(nowMs: number): void {
     this.#reportRestored();
-    if (nowMs < this.#nextMs || !this.#node.core.leading) return;
+    if (nowMs < this.#nextMs || !this.#node.core.isReadyLeader) return;
     this.#nextMs = nowMs + RETRY_MS;
     const pending = this.#node.membership.record?.replacing ?? [];
-    const view = this.#node.core.view;
+    const raftStatus = this.#node.core.raftStatus;
     const rejoin = pending[this.#cursor++ % Math.max(1, pending.length)];
-    if (rejoin === undefined || view === undefined) return;
-    if (view.configurationIndex <= view.commitIndex) this.#proposeNextStep(rejoin, nowMs);
+    if (rejoin === undefined || raftStatus === undefined) return;
+    if (raftStatus.configurationIndex <= raftStatus.commitIndex)
+      this.#proposeNextStep(rejoin, nowMs);
   }
 
   /** One sentence for each pending readmission. */

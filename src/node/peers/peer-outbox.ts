@@ -138,7 +138,7 @@ export function frameBytes(frame: PeerFrame): number {
     case 'drainResponse':
       return 128;
     case 'checkResults':
-      return bodyBytes({ kind: 'verdict', items: frame.items });
+      return bodyBytes({ kind: 'recordChecks', items: frame.items });
     case 'snapshotChunk':
       return 128 + frame.data.length;
     case 'drainRequest':
@@ -165,13 +165,13 @@ function bodyBytes(body: CommandBody): number {
     case 'registerBatch':
       return body.items.reduce((sum, item) => sum + 256 + item.body.length, 0);
     case 'expire':
-    case 'verdict':
-    case 'silence':
+    case 'recordChecks':
+    case 'markMissedTtl':
       return body.items.length * 512;
     case 'deregister':
     case 'setStatus':
       return 256 + body.reason.length;
-    case 'allocate':
+    case 'allocateVirtualAddresses':
     case 'revokeGrant':
     case 'deleteDefinition':
       return 256;

@@ -1,6 +1,6 @@
-// Proposes `allocate` commands, which set the virtual address range, assign addresses to services
-// that are waiting for one, and release those of services that have had no instances for a day.
-// Writes nothing unless needed.
+// Proposes `allocateVirtualAddresses` commands, which set the virtual address range, assign
+// addresses to services that are waiting for one, and release those of services that have had no
+// instances for a day. Writes nothing unless needed.
 import { DEFAULT_VIRTUAL_RANGE, type Ipv4Range, rangeText } from '../../lib/ipv4.ts';
 import { plural } from '../../lib/plural.ts';
 import { requiredLevel } from '../../registry/index.ts';
@@ -37,14 +37,15 @@ export class AddressAllocator implements Component {
   get problem(): string | undefined {
     const { core, registry } = this.#node;
     const { range, taken, capacity, waiting } = registry.virtualIps;
-    if (!core.leading || range === undefined || waiting === 0 || taken < capacity) return undefined;
+    if (!core.isReadyLeader || range === undefined || waiting === 0 || taken < capacity)
+      return undefined;
     const subject = `${plural(waiting, 'service')} ${waiting === 1 ? 'has' : 'have'}`;
     return `${subject} no virtual address, because all ${capacity} of ${rangeText(range)} are taken: give all nodes a wider --virtual-cidr`;
   }
 
   tick(nowMs: number): void {
     const { core, proposals, registry, registryTime } = this.#node;
-    if (!core.leading) {
+    if (!core.isReadyLeader) {
       // An earlier proposal may never get an outcome, and this node may soon lead again.
       this.#nextMs = Number.NEGATIVE_INFINITY;
       return;
@@ -52,7 +53,7 @@ export class AddressAllocator implements Component {
     if (nowMs < this.#nextMs) return;
     this.#nextMs = nowMs + INTERVAL_MS;
     this.#warnIfFull();
-    const body = { kind: 'allocate', range: this.#range } as const;
+    const body = { kind: 'allocateVirtualAddresses', range: this.#range } as const;
     if (registry.level < requiredLevel(body)) return;
     if (!registry.virtualIps.mayAllocate(body.range, registryTime.now())) return;
     this.#nextMs = nowMs + PROPOSAL_TIMEOUT_MS;

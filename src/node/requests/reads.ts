@@ -70,7 +70,7 @@ export class Reads implements Component {
 
   read(options: ReadOptions): Promise<ReadBarrierResult> {
     if (this.#pending.size >= MAX_PENDING) {
-      const message = `reads waiting on this node, limit ${MAX_PENDING}`;
+      const message = `too many pending reads on this node, limit ${MAX_PENDING}`;
       return Promise.reject(new RegistryError('resourceExhausted', message, { retryAfterMs: 100 }));
     }
     return new Promise((resolve, reject) => {

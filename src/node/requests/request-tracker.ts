@@ -96,11 +96,11 @@ export class RequestTracker<Call extends TrackedCall<Success>, Success> {
     this.#nextId = node.firstId;
   }
 
-  /** The number of pending requests from this node's clients; the rest were forwarded. */
+  /** The number of pending requests from this node's clients; the rest came from peers. */
   get clientCount(): number {
     return this.#clientCount;
   }
-  get forwardedCount(): number {
+  get fromPeersCount(): number {
     return this.#pending.size - this.#clientCount;
   }
 
@@ -160,7 +160,7 @@ export class RequestTracker<Call extends TrackedCall<Success>, Success> {
    */
   route(request: PendingRequest<Call>): NodeId | undefined {
     const { core, self } = this.#node;
-    if (core.leading) return self.nodeId;
+    if (core.isReadyLeader) return self.nodeId;
     const { origin, via } = request.call;
     const leader = core.leader ?? via;
     // A new leader holds requests briefly until it has applied its own no-op.

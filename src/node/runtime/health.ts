@@ -37,7 +37,7 @@ export class Health implements Component {
    */
   get serving(): boolean {
     const { core, membership } = this.#node;
-    return core.view?.awaitsSnapshot === false && membership.selfStatus !== 'outside';
+    return core.raftStatus?.awaitsSnapshot === false && membership.selfStatus !== 'outside';
   }
 
   get caughtUp(): boolean {

@@ -48,7 +48,7 @@ export class RaftHandle {
   }
 
   /** undefined until the log is replayed. */
-  get view(): RaftView | undefined {
+  get raftStatus(): RaftView | undefined {
     return this.#raft?.view();
   }
 
@@ -58,7 +58,7 @@ export class RaftHandle {
   }
 
   /** Whether this node leads and has applied its own no-op. */
-  get leading(): boolean {
+  get isReadyLeader(): boolean {
     if (this.#raft === undefined) return false;
     const { role, term } = this.#raft.view();
     return role === 'leader' && term === this.leaderTerm;

@@ -62,7 +62,7 @@ export class QuorumRounds implements Component {
    */
   joinAfterLog(done: Done): void {
     this.join((outcome) => {
-      const index = this.#node.core.view?.lastIndex;
+      const index = this.#node.core.raftStatus?.lastIndex;
       if (outcome.kind === 'failed' || index === undefined || index <= this.#appliedIndex) {
         return done(outcome);
       }
@@ -74,10 +74,10 @@ export class QuorumRounds implements Component {
   /** Runs a round that counts only if this node still leads in the same term when it completes. */
   confirmLeadership(done: (confirmed: boolean) => void): void {
     const { core } = this.#node;
-    const term = core.leading ? core.leaderTerm : undefined;
+    const term = core.isReadyLeader ? core.leaderTerm : undefined;
     if (term === undefined) return done(false);
     this.join((outcome) => {
-      done(outcome.kind === 'confirmed' && core.leading && core.leaderTerm === term);
+      done(outcome.kind === 'confirmed' && core.isReadyLeader && core.leaderTerm === term);
     });
   }
 

@@ -82,7 +82,7 @@ export class LogRetention implements Component {
   /** One sentence for each member that is at risk of needing a new snapshot. */
   problems(): readonly string[] {
     const { logStore, core } = this.#node;
-    const lastIndex = core.view?.lastIndex ?? 0;
+    const lastIndex = core.raftStatus?.lastIndex ?? 0;
     return this.#atRisk.map(({ peer, index }) => {
       const lag = `${peer} is ${lastIndex - index} entries behind`;
       const size = `so the retained log has grown to ${mebibytes(logStore.bytes)} MiB`;
@@ -99,9 +99,9 @@ export class LogRetention implements Component {
   #targetIndex(): number {
     const { logStore, core } = this.#node;
     const limits = this.#limits;
-    const { view } = core;
-    if (view === undefined || view.awaitsSnapshot) return 0;
-    const { firstIndex, lastIndex } = view;
+    const { raftStatus } = core;
+    if (raftStatus === undefined || raftStatus.awaitsSnapshot) return 0;
+    const { firstIndex, lastIndex } = raftStatus;
     const entries = lastIndex - firstIndex + 1;
     const tooLarge = logStore.bytes > limits.logBytes;
     if (entries <= limits.logEntries && !tooLarge) return 0;
@@ -118,7 +118,7 @@ export class LogRetention implements Component {
       const durable = await this.#node.stateStore.sync();
       if (this.#stopped) return;
       const index = Math.min(this.#targetIndex(), durable, this.#retainedIndex());
-      if (index < (this.#node.core.view?.firstIndex ?? 0)) return;
+      if (index < (this.#node.core.raftStatus?.firstIndex ?? 0)) return;
       this.#node.log.info({ event: 'log_trimmed', index, log_bytes: this.#node.logStore.bytes });
       this.#node.core.push({ kind: 'compact', index: logIndex(index) });
     } catch (error) {

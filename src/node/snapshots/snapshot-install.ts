@@ -14,7 +14,7 @@ import type { Leases } from '../leases/lease-table.ts';
 import type { Applier } from '../state/applier.ts';
 import type { Proposals } from '../requests/proposals.ts';
 import type { StateFlusher } from '../state/state-flusher.ts';
-import type { Hub } from '../watches/watch-publisher.ts';
+import type { NodeWatchHub } from '../watches/watch-publisher.ts';
 
 interface Context extends Pick<Environment, 'registry' | 'lifecycle' | 'fatal' | 'crash'> {
   readonly snapshotPull: SnapshotPull;
@@ -23,7 +23,7 @@ interface Context extends Pick<Environment, 'registry' | 'lifecycle' | 'fatal' |
   readonly grantEvents: GrantEvents;
   readonly leases: Leases;
   readonly proposals: Proposals;
-  readonly hub: Hub;
+  readonly hub: NodeWatchHub;
   readonly checks: Checks;
   readonly health: Health;
   readonly loop: { snapshotInstalled(index: LogIndex): void };

@@ -3,7 +3,7 @@
 import { assert } from '../../lib/assert.ts';
 import { type LogIndex, type Term, term } from '../../lib/ids.ts';
 import { type Configuration, type LogEntry, UNCOMPACTED } from '../../raft/index.ts';
-import type { ChangeGroup, ApplyOutcome, CommandBody } from '../../registry/index.ts';
+import type { RevisionChanges, ApplyOutcome, CommandBody } from '../../registry/index.ts';
 import { EntryQueue } from './entry-queue.ts';
 import { HASH_INTERVAL } from './hash-comparison.ts';
 import { entryCommand, isConfiguration, entryLevel } from '../../ports/entry-content.ts';
@@ -40,7 +40,7 @@ export function appliedPointOf(
 
 /** Receives the effects of applying, synchronously and in log order. */
 interface ApplyListener {
-  publish(group: ChangeGroup): void;
+  publish(group: RevisionChanges): void;
   entryApplied(
     entry: LogEntry,
     body: CommandBody | undefined,
@@ -172,8 +172,8 @@ export class Applier {
     const { clock, core, self } = this.#node;
     const beganMs = clock.now();
     const otherWorkMs = Math.min(MAX_OTHER_WORK_MS, beganMs - (this.#sliceEndedMs ?? beganMs));
-    // `core.leading` would not do: it stays false until a new leader has applied its backlog and
-    // its own no-op.
+    // `core.isReadyLeader` would not do: it stays false until a new leader has applied its backlog
+    // and its own no-op.
     const isElected = core.leader === self.nodeId;
     const maxMs = isElected ? MAX_STALL_MS - otherWorkMs : Number.POSITIVE_INFINITY;
     const endsMs = beganMs + Math.max(SLICE_MS, Math.min(WORK_RATIO * otherWorkMs, maxMs));

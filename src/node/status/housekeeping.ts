@@ -6,11 +6,11 @@ import type { Environment } from '../runtime/environment.ts';
 import type { Writes } from '../loop/writes.ts';
 import type { Peers } from '../peers/peers.ts';
 import { REMOVED } from './problems.ts';
-import type { Hub } from '../watches/watch-publisher.ts';
+import type { NodeWatchHub } from '../watches/watch-publisher.ts';
 
 interface Context extends Pick<Environment, 'fatal'> {
   readonly peers: Peers;
-  readonly hub: Hub;
+  readonly hub: NodeWatchHub;
   readonly writes: Writes;
 }
 

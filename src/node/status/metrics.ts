@@ -10,7 +10,7 @@ import type { Applier } from '../state/applier.ts';
 import type { Writes } from '../loop/writes.ts';
 import type { Reachability } from '../members/reachability.ts';
 import type { RaftHandle } from '../runtime/raft-handle.ts';
-import type { Hub } from '../watches/watch-publisher.ts';
+import type { NodeWatchHub } from '../watches/watch-publisher.ts';
 
 interface Context extends Pick<Environment, 'options' | 'clock' | 'counters' | 'registry'> {
   readonly core: RaftHandle;
@@ -19,14 +19,14 @@ interface Context extends Pick<Environment, 'options' | 'clock' | 'counters' | '
   readonly router: HeartbeatRouter;
   readonly leases: Leases;
   readonly applier: Applier;
-  readonly hub: Hub;
+  readonly hub: NodeWatchHub;
   readonly reachability: Reachability;
 }
 
 export function nodeMetrics(node: Context): NodeMetrics {
   const { counters, checks, writes, router, leases, applier, hub, core, registry } = node;
   const { leaderChanges, commits, logWrites, lateTimers, heartbeats, removals } = counters;
-  const lastIndex = core.view?.lastIndex ?? 0;
+  const lastIndex = core.raftStatus?.lastIndex ?? 0;
   return {
     leaderChanges,
     commits,
@@ -39,7 +39,7 @@ export function nodeMetrics(node: Context): NodeMetrics {
     waiting: {
       writes: writes.tracker.clientCount,
       writeBytes: writes.tracker.clientBytes,
-      forwardedWrites: writes.tracker.forwardedCount,
+      forwardedWrites: writes.tracker.fromPeersCount,
       heartbeats: router.waiting + leases.waiting,
       entries: applier.waiting,
     },
@@ -49,7 +49,7 @@ export function nodeMetrics(node: Context): NodeMetrics {
     watches: hub.lag,
     failureTolerance: node.reachability.failureTolerance,
     certificates: certificateExpiries(node),
-    peers: core.leading
+    peers: core.isReadyLeader
       ? core.peers().map(({ peer, matchIndex, active }) => ({
           nodeId: peer,
           entries: Math.max(0, lastIndex - matchIndex),

@@ -61,7 +61,7 @@ export class Problems {
       snapshotPull.problem,
       ...retention.problems(),
       ...reserve.problems(),
-      core.leading ? diskReports.shortage() : undefined,
+      core.isReadyLeader ? diskReports.shortage() : undefined,
       ...checks.problems(),
       allocations.problem,
       this.#incompleteDefinitions(),
@@ -94,7 +94,7 @@ export class Problems {
     if (!core.running) return 'this node is replaying its log';
     if (lifecycle.joinAttempt !== undefined) return lifecycle.joinAttempt.problem;
     if (peers.isSelfRemoved) return REMOVED;
-    if (core.view?.awaitsSnapshot === true) {
+    if (core.raftStatus?.awaitsSnapshot === true) {
       return 'the state up to the compaction point is missing: this node is waiting for a snapshot from the leader';
     }
     return undefined;

@@ -14,7 +14,7 @@ import type { RaftHandle } from '../runtime/raft-handle.ts';
 import type { DiskReserve } from '../disk/disk-reserve.ts';
 import type { DiskUse } from '../disk/disk-use.ts';
 import type { StateScrub } from '../state/state-scrub.ts';
-import type { Hub } from '../watches/watch-publisher.ts';
+import type { NodeWatchHub } from '../watches/watch-publisher.ts';
 
 interface Context extends Pick<Environment, 'options' | 'self' | 'logStore' | 'registry'> {
   readonly core: RaftHandle;
@@ -23,7 +23,7 @@ interface Context extends Pick<Environment, 'options' | 'self' | 'logStore' | 'r
   readonly peers: Peers;
   readonly levels: CommandLevels;
   readonly leases: Leases;
-  readonly hub: Hub;
+  readonly hub: NodeWatchHub;
   readonly checks: Checks;
   readonly reserve: DiskReserve;
   readonly stateScrub: StateScrub;
@@ -35,25 +35,25 @@ interface Context extends Pick<Environment, 'options' | 'self' | 'logStore' | 'r
 export function nodeStatus(node: Context): NodeStatus {
   const { options, self, core, applier, registry, membership, peers, levels } = node;
   const { leases, hub, checks, reserve, stateScrub, disk, health, problems } = node;
-  const { view } = core;
-  const { image } = node.logStore;
+  const { raftStatus } = core;
+  const logAtOpen = node.logStore.image;
   const { revision, hash } = registry.meta();
   return {
     clusterId: options.clusterId,
     clusterUuid: membership.record?.clusterUuid ?? '',
     nodeId: self.nodeId,
-    role: view?.role ?? 'follower',
-    term: view?.term ?? image.hardState.term,
-    leaderId: view?.leader ?? '',
-    lastIndex: view?.lastIndex ?? image.lastIndex,
-    commitIndex: view?.commitIndex ?? applier.index,
+    role: raftStatus?.role ?? 'follower',
+    term: raftStatus?.term ?? logAtOpen.hardState.term,
+    leaderId: raftStatus?.leader ?? '',
+    lastIndex: raftStatus?.lastIndex ?? logAtOpen.lastIndex,
+    commitIndex: raftStatus?.commitIndex ?? applier.index,
     appliedIndex: applier.index,
     revision,
     stateHash: hash,
     stateHashIndex: applier.index,
     members: peers.members(),
-    learner: view?.membership.learners.includes(self.nodeId) ?? false,
-    firstIndex: view?.firstIndex ?? image.compacted.index + 1,
+    learner: raftStatus?.membership.learners.includes(self.nodeId) ?? false,
+    firstIndex: raftStatus?.firstIndex ?? logAtOpen.compacted.index + 1,
     logBytes: disk.logBytes,
     stateBytes: disk.stateBytes,
     diskFreeBytes: reserve.freeBytes ?? 0,

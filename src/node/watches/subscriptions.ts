@@ -1,7 +1,7 @@
 // Typed subscriptions to the changes of services, for consumers inside the process such as DNS and
 // the list cache. A watch delivers encoded messages to a client instead.
 import type { ServiceScope, Subscriber, Subscription } from '../../ports/watch-hub.ts';
-import { type ChangeGroup, type InstanceRecord, canSee } from '../../registry/index.ts';
+import { type RevisionChanges, type InstanceRecord, canSee } from '../../registry/index.ts';
 import type { StateHolders } from './holders.ts';
 import { ServiceIndex } from './service-index.ts';
 
@@ -38,7 +38,7 @@ export class Subscriptions {
     };
   }
 
-  publish({ changes }: ChangeGroup): void {
+  publish({ changes }: RevisionChanges): void {
     if (this.#index.isEmpty) return;
     for (const { before, after } of changes) {
       if (after !== undefined) this.#notify(after);

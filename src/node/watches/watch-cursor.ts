@@ -5,7 +5,7 @@ import { nextRevision, type Revision, revision } from '../../lib/ids.ts';
 import type { RegistryError } from '../../lib/registry-error.ts';
 import type { Steps } from '../../lib/time-slicing.ts';
 import type {
-  ChangeGroup,
+  RevisionChanges,
   ListPosition,
   Selector,
   View,
@@ -353,7 +353,7 @@ export class Watcher implements WatchCursor, StateHolder {
     return this.#position.kind === 'behind';
   }
 
-  #resetIfOversized(group: ChangeGroup): boolean {
+  #resetIfOversized(group: RevisionChanges): boolean {
     const { messages, messageBytes } = this.#source;
     if (!messages.isOversized(this.#watcherGroup, group, messageBytes)) return false;
     this.#position = { kind: 'needsState' };
@@ -420,7 +420,7 @@ function* groupsFrom(
   ring: WatchRing,
   from: Revision,
   maxChanges = CHANGES_PER_STEP,
-): Generator<ChangeGroup> {
+): Generator<RevisionChanges> {
   for (let at = from, changes = 0; at <= ring.last && changes < maxChanges; at = nextRevision(at)) {
     const group = ring.at(at);
     if (group === undefined) continue;

@@ -2,7 +2,7 @@
 // a message once per format and watcher group. The caches are bounded in change groups and bytes;
 // evicted entries are rebuilt on demand.
 import type { Revision } from '../../lib/ids.ts';
-import type { ChangeGroup } from '../../registry/index.ts';
+import type { RevisionChanges } from '../../registry/index.ts';
 import type { WatcherGroup } from './watcher-group.ts';
 import type { EncodedChange, ProjectedChange, WatchFormat } from '../../ports/watch-hub.ts';
 import { projectChange } from './watch-projection.ts';
@@ -51,7 +51,7 @@ export class WatchMessages {
   }
 
   /** Whether the change group has a change that the watcher group can see. */
-  matches(watcherGroup: MessageGroup, group: ChangeGroup): boolean {
+  matches(watcherGroup: MessageGroup, group: RevisionChanges): boolean {
     return this.#project(watcherGroup, group).length > 0;
   }
 
@@ -59,7 +59,7 @@ export class WatchMessages {
    * Whether service definitions have made the change group too large for one message. Watchers then
    * get the full state instead, which can be sent in parts.
    */
-  isOversized(watcherGroup: MessageGroup, group: ChangeGroup, maxBytes: number): boolean {
+  isOversized(watcherGroup: MessageGroup, group: RevisionChanges, maxBytes: number): boolean {
     if (group.isDerived !== true) return false;
     let bytes = 0;
     for (const { change } of this.#project(watcherGroup, group)) {
@@ -76,7 +76,7 @@ export class WatchMessages {
   messageFor(
     watcherGroup: MessageGroup,
     format: WatchFormat,
-    group: ChangeGroup,
+    group: RevisionChanges,
   ): Uint8Array | undefined {
     const projections = this.#project(watcherGroup, group);
     if (projections.length === 0) return undefined;
@@ -118,7 +118,7 @@ export class WatchMessages {
   }
 
   /** Records the revision of the newest change group. */
-  begin(group: ChangeGroup): void {
+  begin(group: RevisionChanges): void {
     this.#newest = group.revision;
   }
 
@@ -132,7 +132,7 @@ export class WatchMessages {
    * Returns the change group's cache, or undefined if the group is too old for many watchers to
    * need it. The cache is created lazily, because most changes match no watcher.
    */
-  #cacheOf({ revision: at }: ChangeGroup): GroupCache | undefined {
+  #cacheOf({ revision: at }: RevisionChanges): GroupCache | undefined {
     const found = this.#caches.get(at);
     if (found !== undefined || at <= this.#newest - CACHED_GROUPS) return found;
     const cache = { projections: new Map(), changes: new Map(), messages: new Map(), bytes: 0 };
@@ -141,7 +141,7 @@ export class WatchMessages {
     return cache;
   }
 
-  #project(watcherGroup: MessageGroup, group: ChangeGroup): readonly Projection[] {
+  #project(watcherGroup: MessageGroup, group: RevisionChanges): readonly Projection[] {
     const cache = this.#cacheOf(group);
     const cached = cache?.projections.get(watcherGroup);
     if (cached !== undefined) return cached;
@@ -160,7 +160,7 @@ export class WatchMessages {
 
   #encode(
     format: WatchFormat,
-    group: ChangeGroup,
+    group: RevisionChanges,
     { change, encoding }: Projection,
   ): EncodedChange {
     const cache = this.#cacheOf(group);
@@ -174,7 +174,7 @@ export class WatchMessages {
     return encoded;
   }
 
-  #addBytes(group: ChangeGroup, bytes: number): void {
+  #addBytes(group: RevisionChanges, bytes: number): void {
     const cache = this.#caches.get(group.revision);
     // The cache may have been evicted while it was filled, and these bytes would never be
     // subtracted.

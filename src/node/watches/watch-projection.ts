@@ -3,7 +3,7 @@
 import type { Revision } from '../../lib/ids.ts';
 import {
   type Change,
-  type ChangeGroup,
+  type RevisionChanges,
   type InstanceRecord,
   matches,
   type Selector,
@@ -51,7 +51,7 @@ export interface MergedGroups {
  */
 export function mergeGroups(
   selector: Selector,
-  groups: Iterable<ChangeGroup>,
+  groups: Iterable<RevisionChanges>,
   maxBytes: number,
 ): MergedGroups | undefined {
   const merged = new Map<string, Change>();

@@ -5,7 +5,7 @@ import { assert } from '../../lib/assert.ts';
 import type { Revision } from '../../lib/ids.ts';
 import { RegistryError } from '../../lib/registry-error.ts';
 import type { SlicedTask } from '../../lib/time-slicing.ts';
-import type { ChangeGroup, PinnedRevision, PinScope, Selector } from '../../registry/index.ts';
+import type { RevisionChanges, PinnedRevision, PinScope, Selector } from '../../registry/index.ts';
 import { PinnedRevisions } from './pinned-revisions.ts';
 import { Subscriptions } from './subscriptions.ts';
 import { type WatcherGroup, WatcherGroupIndex } from './watcher-group.ts';
@@ -70,7 +70,7 @@ const NO_VIEW = Buffer.alloc(0);
 const PROGRESS_AFTER_MS = 3000;
 const PROGRESS_JITTER_MS = 900;
 
-export class Hub implements WatchHub, WatchPublisher {
+export class NodeWatchHub implements WatchHub, WatchPublisher {
   readonly pins: PinnedRevisions;
   readonly #node: Context;
   readonly #limits: WatchLimits;
@@ -134,7 +134,7 @@ export class Hub implements WatchHub, WatchPublisher {
     const resumeAt = this.#resumeAt(resumeToken, watcherGroup);
     const { maxWatches } = this.#limits;
     if (this.#watchers.size >= maxWatches) {
-      const message = `watches of this node, limit ${maxWatches}`;
+      const message = `too many watches on this node, limit ${maxWatches}`;
       throw new RegistryError('resourceExhausted', message, { retryAfterMs: 1000 });
     }
     const watcher = new Watcher({
@@ -157,7 +157,7 @@ export class Hub implements WatchHub, WatchPublisher {
     return this.#subscriptions.subscribe(scope, subscriber);
   }
 
-  changesAbove(revision: Revision): readonly ChangeGroup[] | undefined {
+  changesAbove(revision: Revision): readonly RevisionChanges[] | undefined {
     return this.#ring.above(revision);
   }
 
@@ -165,7 +165,7 @@ export class Hub implements WatchHub, WatchPublisher {
     return this.pins.pin(revision, scope);
   }
 
-  publish(group: ChangeGroup): void {
+  publish(group: RevisionChanges): void {
     this.#ring.push(group);
     this.#subscriptions.publish(group);
     this.#messages.begin(group);

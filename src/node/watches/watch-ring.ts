@@ -5,7 +5,7 @@ import { assert } from '../../lib/assert.ts';
 import { parseCopyId } from '../../lib/copy-id.ts';
 import { type Revision, nextRevision, revision } from '../../lib/ids.ts';
 import type { RecentChanges } from '../../ports/watch-hub.ts';
-import type { ChangeGroup, InstanceRecord } from '../../registry/index.ts';
+import type { RevisionChanges, InstanceRecord } from '../../registry/index.ts';
 
 export interface WatchRingOptions {
   /** The registry's revision when the ring is created: the oldest state that it can rebuild. */
@@ -27,7 +27,7 @@ const COMPACT_AT = 1024;
 /** Holds one change group (the changes of one revision) for every revision in (evicted, last]. */
 export class WatchRing implements RecentChanges {
   readonly #options: WatchRingOptions;
-  #groups: (ChangeGroup | undefined)[] = [];
+  #groups: (RevisionChanges | undefined)[] = [];
   /** Position of the oldest group in the array. */
   #head = 0;
   #evictedRevision: Revision;
@@ -55,7 +55,7 @@ export class WatchRing implements RecentChanges {
     return revision(this.#evictedRevision + this.#groups.length - this.#head);
   }
 
-  push(group: ChangeGroup): void {
+  push(group: RevisionChanges): void {
     assert(
       group.revision === this.last + 1,
       'change groups are published in the order of their revisions',
@@ -101,7 +101,7 @@ export class WatchRing implements RecentChanges {
   /**
    * Returns the change group of a revision, or undefined if it is outside (evictedRevision, last].
    */
-  at(target: Revision): ChangeGroup | undefined {
+  at(target: Revision): RevisionChanges | undefined {
     if (target <= this.#evictedRevision) return undefined;
     return this.#groups[this.#head + target - this.#evictedRevision - 1];
   }
@@ -110,7 +110,7 @@ export class WatchRing implements RecentChanges {
    * All groups above `target`, oldest first. undefined if that revision is too old or not yet
    * reached.
    */
-  above(target: Revision): readonly ChangeGroup[] | undefined {
+  above(target: Revision): readonly RevisionChanges[] | undefined {
     if (target < this.#evictedRevision || target > this.last) return undefined;
     const groups = this.#groups.slice(this.#head + target - this.#evictedRevision);
     return groups.filter((group) => group !== undefined);
@@ -154,7 +154,7 @@ function originalKey({ namespace, instanceId }: InstanceRecord): string | undefi
  * Estimates the memory that a group keeps alive. Only `before` records count, because the registry
  * holds the current records anyway.
  */
-function sizeOf(group: ChangeGroup): number {
+function sizeOf(group: RevisionChanges): number {
   let bytes = 0;
   for (const { before, reason, actor } of group.changes) {
     bytes += (before?.encoded.length ?? 0) + reason.length + actor.length + CHANGE_OVERHEAD_BYTES;

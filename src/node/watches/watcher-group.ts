@@ -1,5 +1,5 @@
 // Groups watchers by selector, and finds the groups that a change may affect.
-import type { ChangeGroup, Selector } from '../../registry/index.ts';
+import type { RevisionChanges, Selector } from '../../registry/index.ts';
 import { canonicalSelector } from '../../registry/index.ts';
 import { digestOf, selectorDigest } from '../../ports/watch-token.ts';
 import { ServiceIndex } from './service-index.ts';
@@ -9,9 +9,9 @@ export interface WatcherGroup<R> {
   readonly selector: Selector;
   /** The selector's canonical text, which identifies the group. */
   readonly canonical: string;
-  /** The digest of the selector as the client requested it, without the visible scope. */
+  /** The digest of the selector as the client requested it, without the view. */
   readonly digest: Uint8Array;
-  /** The digest of the visible scope; undefined if unrestricted. */
+  /** The digest of the view (the services that the client may read); undefined if unrestricted. */
   readonly viewDigest: Uint8Array | undefined;
   readonly watchers: Set<R>;
 }
@@ -53,7 +53,7 @@ export class WatcherGroupIndex<R> {
    * The watcher groups of the services in this change group: a superset of the watcher groups that
    * match it.
    */
-  candidates(group: ChangeGroup): Set<WatcherGroup<R>> {
+  candidates(group: RevisionChanges): Set<WatcherGroup<R>> {
     const found = new Set<WatcherGroup<R>>();
     if (this.#byService.isEmpty) return found;
     const collect = (watcherGroup: WatcherGroup<R>): void => void found.add(watcherGroup);

@@ -46,9 +46,9 @@ export function checkAccess(
         ? undefined
         : deniedResult(state, 'operate', '*');
     case 'expire':
-    case 'verdict':
-    case 'silence':
-    case 'allocate':
+    case 'recordChecks':
+    case 'markMissedTtl':
+    case 'allocateVirtualAddresses':
       return undefined;
   }
 }
@@ -60,9 +60,9 @@ export function checkAccess(
 function needsNoGrant(body: CommandBody): boolean {
   switch (body.kind) {
     case 'expire':
-    case 'verdict':
-    case 'silence':
-    case 'allocate':
+    case 'recordChecks':
+    case 'markMissedTtl':
+    case 'allocateVirtualAddresses':
       return true;
     case 'makeGrant':
       return body.purpose !== 'create';

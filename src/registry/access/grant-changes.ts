@@ -4,7 +4,7 @@
 import type { GrantChangeQuery } from '../contract.ts';
 import {
   type GrantChange,
-  type GrantChangeHead,
+  type GrantChangeFilterFields,
   grantChangeKey,
   loadGrantChange,
   loadGrantChangeHead,
@@ -13,7 +13,7 @@ import {
 import {
   type RecordHash,
   addRecord,
-  trackStored,
+  hashLoadedRecord,
   type RecordTracker,
   deleteRecord,
 } from '../record-tracker.ts';
@@ -22,7 +22,7 @@ import {
 const MAX_CHANGES = 10_000;
 const MAX_LOG_BYTES = 16 << 20;
 
-interface StoredChange extends RecordHash, GrantChangeHead {
+interface StoredChange extends RecordHash, GrantChangeFilterFields {
   readonly key: string;
   readonly stored: Uint8Array;
 }
@@ -63,7 +63,7 @@ export function loadStoredChange(
   stored: Uint8Array,
 ): void {
   const head = loadGrantChangeHead(key, stored);
-  const entry = { ...head, key, stored, ...trackStored(tracker, key, stored) };
+  const entry = { ...head, key, stored, ...hashLoadedRecord(tracker, key, stored) };
   // Records arrive in key order or close to it, so search from the end.
   const before = changes.entries.findLastIndex((one) => one.revision < head.revision);
   changes.entries.splice(before + 1, 0, entry);

@@ -23,7 +23,7 @@ import {
 import {
   type RecordHash,
   addRecord,
-  trackStored,
+  hashLoadedRecord,
   type RecordTracker,
   deleteRecord,
 } from '../record-tracker.ts';
@@ -163,7 +163,7 @@ export function loadAccessRecord(
 ): void {
   const stored = new Uint8Array(value);
   if (isGrantChange(key)) return loadStoredChange(grants.auditLog, tracker, key, stored);
-  const hash = trackStored(tracker, key, stored);
+  const hash = hashLoadedRecord(tracker, key, stored);
   if (key === ACCESS_KEY) {
     loadAccess(stored);
     grants.access = { stored, ...hash };

@@ -33,19 +33,16 @@ import {
 import { LIFECYCLE_NUMBER, lifecycleFromNumber } from './lifecycle.ts';
 import { hashRecord, hashText } from '../state-hash.ts';
 
-/**
- * The number that encodes each kind of command in the log. `verdict` records check results,
- * `silence` marks instances that missed their TTL, and `allocate` assigns virtual addresses.
- */
+/** The number that encodes each kind of command in the log. */
 const KIND = {
   register: 1,
   registerBatch: 2,
   deregister: 3,
   setStatus: 4,
   expire: 5,
-  verdict: 6,
-  silence: 7,
-  allocate: 8,
+  recordChecks: 6,
+  markMissedTtl: 7,
+  allocateVirtualAddresses: 8,
   makeGrant: 9,
   changeGrant: 10,
   revokeGrant: 11,
@@ -151,12 +148,12 @@ export function commandBodyToArray(body: CommandBody): readonly unknown[] {
         body.items.map(refToArray),
         ...(body.reason === undefined ? [] : [body.reason]),
       ];
-    case 'verdict':
-      return [KIND.verdict, body.items.map(checkResultToArray)];
-    case 'silence':
-      return [KIND.silence, body.items.map(missedTtlToArray)];
-    case 'allocate':
-      return [KIND.allocate, body.range.first, body.range.bits];
+    case 'recordChecks':
+      return [KIND.recordChecks, body.items.map(checkResultToArray)];
+    case 'markMissedTtl':
+      return [KIND.markMissedTtl, body.items.map(missedTtlToArray)];
+    case 'allocateVirtualAddresses':
+      return [KIND.allocateVirtualAddresses, body.range.first, body.range.bits];
     case 'makeGrant':
     case 'changeGrant':
     case 'revokeGrant':
@@ -211,16 +208,16 @@ export function commandBodyFromArray(array: unknown, bodyAt: typeof copyAt = cop
       return setStatusFromFields(asFields(fields, 7, 'setStatus'));
     case KIND.expire:
       return expireFromFields(asFields(fields, fields.length === 3 ? 3 : 2, 'expire'));
-    case KIND.verdict: {
-      const items = asList(asFields(fields, 2, 'verdict')[1], 'check results');
-      return { kind: 'verdict', items: items.map(checkResultFromArray) };
+    case KIND.recordChecks: {
+      const items = asList(asFields(fields, 2, 'recordChecks')[1], 'check results');
+      return { kind: 'recordChecks', items: items.map(checkResultFromArray) };
     }
-    case KIND.silence: {
-      const items = asList(asFields(fields, 2, 'silence')[1], 'missed-TTL items');
-      return { kind: 'silence', items: items.map(missedTtlFromArray) };
+    case KIND.markMissedTtl: {
+      const items = asList(asFields(fields, 2, 'markMissedTtl')[1], 'missed-TTL items');
+      return { kind: 'markMissedTtl', items: items.map(missedTtlFromArray) };
     }
-    case KIND.allocate:
-      return allocateFromFields(asFields(fields, 3, 'allocate'));
+    case KIND.allocateVirtualAddresses:
+      return allocateFromFields(asFields(fields, 3, 'allocateVirtualAddresses'));
     case KIND.makeGrant:
       return accessCommandFromFields('makeGrant', fields);
     case KIND.changeGrant:
@@ -247,7 +244,7 @@ function registerFromFields(fields: Fields, bodyAt: typeof copyAt): CommandBody 
 
 function allocateFromFields(fields: Fields): CommandBody {
   const first = uintAt(fields, 1, 'first address');
-  return { kind: 'allocate', range: { first, bits: uintAt(fields, 2, 'bits') } };
+  return { kind: 'allocateVirtualAddresses', range: { first, bits: uintAt(fields, 2, 'bits') } };
 }
 
 function deregisterFromFields(fields: Fields): CommandBody {

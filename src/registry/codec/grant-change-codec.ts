@@ -60,10 +60,10 @@ function withoutSecrets(grant: GrantFields): GrantFields {
 }
 
 /** The fields that queries filter on. */
-export type GrantChangeHead = Pick<GrantChange, 'revision' | 'name' | 'atMs'>;
+export type GrantChangeFilterFields = Pick<GrantChange, 'revision' | 'name' | 'atMs'>;
 
 /** Throws MalformedArrayError on invalid input. */
-export const loadGrantChangeHead = (key: string, value: Uint8Array): GrantChangeHead =>
+export const loadGrantChangeHead = (key: string, value: Uint8Array): GrantChangeFilterFields =>
   parseHead(key, unpackFields(value));
 
 /** Throws MalformedArrayError. */
@@ -86,7 +86,7 @@ function unpackFields(value: Uint8Array): Fields {
   throw new MalformedArrayError('grant change: unknown format');
 }
 
-const parseHead = (key: string, fields: Fields): GrantChangeHead => ({
+const parseHead = (key: string, fields: Fields): GrantChangeFilterFields => ({
   revision: revision(Number(key.slice(KEY_PREFIX.length))),
   name: textAt(fields, 1, 'grant name'),
   atMs: uintAt(fields, 2, 'unix time'),

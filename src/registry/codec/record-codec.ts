@@ -42,6 +42,15 @@ export function serviceKey(namespace: string, serviceName: string): string {
   return `s/${namespace}/${serviceName}`;
 }
 
+/** The kinds whose name in stored keys differs from their name in the code. */
+const STORED_KIND: Partial<Record<CommandKind, string>> = {
+  recordChecks: 'verdict',
+  markMissedTtl: 'silence',
+  allocateVirtualAddresses: 'allocate',
+};
+
+const kindPrefix = (kind: CommandKind): string => `d/${STORED_KIND[kind] ?? kind}`;
+
 /**
  * The key of a deduplication entry. `grant` is passed only if another principal has already used
  * the request id. The key is then private to that grant, so the client cannot learn of the other
@@ -52,7 +61,9 @@ export function deduplicationKey(
   grant: Revision | undefined,
   requestId: string,
 ): string {
-  return grant === undefined ? `d/${kind}/${requestId}` : `d/${kind}.${grant}/${requestId}`;
+  return grant === undefined
+    ? `${kindPrefix(kind)}/${requestId}`
+    : `${kindPrefix(kind)}.${grant}/${requestId}`;
 }
 
 /**
@@ -60,7 +71,7 @@ export function deduplicationKey(
  * already used. A retry finds it by fingerprint, whichever token it presents.
  */
 export const fingerprintKey = (kind: CommandKind, fingerprint: string, requestId: string): string =>
-  `d/${kind}.of-${fingerprint}/${requestId}`;
+  `${kindPrefix(kind)}.of-${fingerprint}/${requestId}`;
 
 export function overrideKey(namespace: string, instanceId: string): string {
   return `o/${namespace}/${instanceId}`;

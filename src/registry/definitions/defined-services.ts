@@ -16,7 +16,7 @@ import {
   type RecordHash,
   type RecordTracker,
   replaceRecord,
-  trackStored,
+  hashLoadedRecord,
 } from '../record-tracker.ts';
 import { ownStatus } from '../status.ts';
 import type { InstanceRecord } from '../types.ts';
@@ -258,7 +258,7 @@ export function definitionsLoader(state: State & { readonly catalog: Catalog }) 
   };
   return {
     add(key: string, value: Uint8Array): void {
-      addService(definitions, loadDefinition(value), () => trackStored(tracker, key, value));
+      addService(definitions, loadDefinition(value), () => hashLoadedRecord(tracker, key, value));
     },
     addInstance(entry: InstanceEntry): void {
       if (hasRouting(entry.record)) published.push(entry);

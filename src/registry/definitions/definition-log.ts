@@ -1,5 +1,5 @@
-// The audit log of service definitions. The journal holds only changes to instances, and a put need
-// not change any.
+// The audit log of service definitions. It is separate from the instance audit log (the journal),
+// because writing a definition may change no instance.
 import {
   type DefinitionChange,
   definitionChangeKey,
@@ -11,7 +11,7 @@ import {
   deleteRecord,
   type RecordHash,
   type RecordTracker,
-  trackStored,
+  hashLoadedRecord,
 } from '../record-tracker.ts';
 
 /** All nodes must apply the same limit, so changing it requires a new command level. */
@@ -46,5 +46,9 @@ export function loadLoggedChange(
   value: Uint8Array,
 ): void {
   const position = log.findLastIndex((other) => other.key < key) + 1;
-  log.splice(position, 0, { key, change: loadChange(value), ...trackStored(tracker, key, value) });
+  log.splice(position, 0, {
+    key,
+    change: loadChange(value),
+    ...hashLoadedRecord(tracker, key, value),
+  });
 }

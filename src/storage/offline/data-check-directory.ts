@@ -108,7 +108,7 @@ export async function checkQuarantine(
   const quarantine = join(directory, QUARANTINE_DIR);
   const lostLog = identity?.replaces;
   if (lostLog !== undefined && !lostLog.setAside) {
-    const text = `This node was interrupted while quarantining its log: the remaining files belong to its former incarnation and were not read. Cause: ${lostLog.found}.`;
+    const text = `This node was interrupted while quarantining its log: the remaining files belong to its former incarnation and were not read. The log was quarantined because: ${lostLog.found}.`;
     add('note', text, 'Nothing to do: the next start moves them into damaged-log and continues.');
     return false;
   }
@@ -118,7 +118,7 @@ export async function checkQuarantine(
   const isIdentityCopied =
     hasIdentity && identity !== undefined && (await isOwner(identity, quarantine));
   if (lostLog !== undefined && !isIdentityCopied) {
-    const text = `This node quarantined its log and state in damaged-log, and is rejoining the cluster. Cause: ${lostLog.found}.`;
+    const text = `This node quarantined its log and state in damaged-log, and is rejoining the cluster. The log was quarantined because: ${lostLog.found}.`;
     add('note', text, `${rejoinAdvice} ${inspectAdvice(quarantine)}`);
     return false;
   }

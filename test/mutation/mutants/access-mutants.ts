@@ -172,7 +172,7 @@ export const accessMutants: readonly Mutant[] = [
     'a node that starts without state allows unauthorized membership changes',
     guarded,
     'api/auth/cluster-access.ts',
-    '  await node.read({ ...LINEARIZABLE, ...caller.withoutSignal });\n',
+    '  await node.read({ ...LINEARIZABLE, ...caller.shortWaitOptions });\n',
     '',
   ),
   access(

@@ -136,7 +136,7 @@ export const corruptionMutants: readonly Mutant[] = [
     'a node serves while it awaits a snapshot',
     simulation,
     'node/runtime/health.ts',
-    'core.view?.awaitsSnapshot === false &&',
+    'core.raftStatus?.awaitsSnapshot === false &&',
     'core.running &&',
   ),
   damagedState(
@@ -167,7 +167,7 @@ export const corruptionMutants: readonly Mutant[] = [
   ),
   damagedState(
     'corrupt state records are accepted',
-    chaos(['loseRecord'], 30),
+    chaos(['deleteStateRecord'], 30),
     'registry/registry-loader.ts',
     'if (currentHash(state) !== meta.hash) return undefined;\n',
     '',
@@ -183,8 +183,8 @@ export const corruptionMutants: readonly Mutant[] = [
     'a full disk also rejects removals',
     simulation,
     'node/disk/disk-space-reports.ts',
-    "case 'allocate':\n      return false;",
-    "case 'allocate':\n      return true;",
+    "case 'allocateVirtualAddresses':\n      return false;",
+    "case 'allocateVirtualAddresses':\n      return true;",
   ),
   fullDisk(
     'a full disk lets registrations through',

@@ -3,7 +3,7 @@
 import { type Detector, inArea, type Mutant } from '../mutant.ts';
 
 const definitions = inArea('definitions');
-const simulation: Detector = { kind: 'simulation', defined: true };
+const simulation: Detector = { kind: 'simulation', serviceDefinitions: true };
 
 export const definitionMutants: readonly Mutant[] = [
   definitions(
@@ -36,7 +36,7 @@ export const definitionMutants: readonly Mutant[] = [
   ),
   definitions(
     'a selector needs no read permission',
-    { ...simulation, guarded: true },
+    { ...simulation, accessControl: true },
     'registry/access/authorize.ts',
     'const { selector, failover = [] } = definition ?? {};',
     'const { selector, failover = [] }: Partial<Definition> = { failover: definition?.failover };',

@@ -12,7 +12,7 @@ export const stateMutants: readonly Mutant[] = [
     simulation,
     'registry/deduplication.ts',
     'append(table, key, stored, entry, addRecord(tracker, key, stored));',
-    'append(table, key, stored, entry, trackStored(tracker, key, stored));',
+    'append(table, key, stored, entry, hashLoadedRecord(tracker, key, stored));',
   ),
   deduplication(
     'only writes that changed something are deduplicated',

@@ -30,9 +30,9 @@ function rightsFor(body: CommandBody): readonly string[] {
     case 'setStatus':
       return ofService(body.maintenance === undefined ? 'register' : 'operate', body.instanceId);
     case 'expire':
-    case 'verdict':
-    case 'silence':
-    case 'allocate':
+    case 'recordChecks':
+    case 'markMissedTtl':
+    case 'allocateVirtualAddresses':
     case 'makeGrant':
     case 'changeGrant':
     case 'revokeGrant':

@@ -190,7 +190,7 @@ const COUNTERS = {
 
 const STATE_COUNTERS = {
   record: 'damagedRecords',
-  loseRecord: 'lostRecords',
+  deleteStateRecord: 'lostRecords',
   sealed: 'damagedStages',
   otherSealed: 'foreignStages',
   unreadable: 'unreadableStates',

@@ -6,7 +6,7 @@ import { copyOf, type MemoryState } from '../../support/memory-state-store.ts';
 
 export const stateDamages = [
   'record',
-  'loseRecord',
+  'deleteStateRecord',
   'sealed',
   'otherSealed',
   'unreadable',
@@ -26,7 +26,7 @@ export interface OwnedState {
  * handles substituted copies and read errors.
  */
 export function damageRecords(
-  how: 'record' | 'loseRecord' | 'sealed',
+  how: 'record' | 'deleteStateRecord' | 'sealed',
   { records, sealed }: MemoryState,
   random: Random,
 ): string | undefined {
@@ -35,7 +35,7 @@ export function damageRecords(
   const key = keys[random.integer(0, keys.length)];
   const value = key === undefined ? undefined : content?.get(key);
   if (content === undefined || key === undefined || value === undefined) return undefined;
-  if (how === 'loseRecord') {
+  if (how === 'deleteStateRecord') {
     content.delete(key);
     return `the record ${key} is gone`;
   }

@@ -61,9 +61,9 @@ export function replayOrder(
     const expected = naive.apply(decodeCommand(entry.payload));
     if (group !== undefined)
       counters.push(...countersOf(command), ...derivedCounters(group.changes));
-    if (command.body.kind === 'allocate') counters.push('allocations');
+    if (command.body.kind === 'allocateVirtualAddresses') counters.push('allocations');
     // Virtual addresses are checked on the nodes, in addresses.ts.
-    const isModelled = command.body.kind !== 'allocate';
+    const isModelled = command.body.kind !== 'allocateVirtualAddresses';
     if (isModelled && !isDeepStrictEqual(plain(result), plain(expected))) {
       const evidence = `entry ${index} returned ${JSON.stringify(result)}, but the model returned ${JSON.stringify(expected)}`;
       fail(evidence);
@@ -102,7 +102,7 @@ const plain = (result: ApplyResult): object =>
   result.kind === 'denied' ? { ...result, permission: '', resource: '' } : { ...result };
 
 function countersOf({ body }: Command): readonly Counter[] {
-  if (body.kind === 'verdict') return ['verdicts'];
+  if (body.kind === 'recordChecks') return ['verdicts'];
   return body.kind === 'expire' && body.reason !== undefined ? ['checksFailed'] : [];
 }
 

@@ -125,7 +125,7 @@ export class StateDisk {
   #damage(how: StateDamage, from: OwnedState | undefined, random: Random): string | undefined {
     switch (how) {
       case 'record':
-      case 'loseRecord':
+      case 'deleteStateRecord':
       case 'sealed':
         return damageRecords(how, this.#state, random);
       case 'unreadable':

@@ -37,7 +37,7 @@ export interface StateDamageAction extends Omit<LogDamageAction, 'kind' | 'how'>
 
 const PER_SECOND = 1;
 /** The kinds that apply to a running process, whose file names and sizes do not change. */
-const LIVE: readonly string[] = ['bit', 'zeroSector', 'unreadable', 'record', 'loseRecord'];
+const LIVE: readonly string[] = ['bit', 'zeroSector', 'unreadable', 'record', 'deleteStateRecord'];
 
 export function drawDamages(
   seed: number,

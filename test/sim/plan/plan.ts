@@ -188,7 +188,7 @@ export const isGuarded = ({ actions }: Plan): boolean =>
 
 /** How to replay a generated plan from the command line. */
 export const replayOf = (plan: Plan): string =>
-  `npm run sim -- --seed ${plan.seed}${isGuarded(plan) ? ' --guarded' : ''}${plan.parameters.definitions ? ' --defined' : ''}`;
+  `npm run sim -- --seed ${plan.seed}${isGuarded(plan) ? ' --access-control' : ''}${plan.parameters.definitions ? ' --service-definitions' : ''}`;
 
 export function drawPlan(seed: number, chaosMs: number): Plan {
   const drawn = drawParameters(seed, chaosMs);

@@ -34,7 +34,7 @@ export interface ScheduleSettings {
 export type Schedule = (settings: ScheduleSettings) => Iterable<Round>;
 
 /** Membership changes are serialized, so two of these faults would block each other. */
-const memberChanges: ReadonlySet<FaultKind> = new Set(['wipe', 'rotLog', 'changeMembers']);
+const memberChanges: ReadonlySet<FaultKind> = new Set(['wipe', 'corruptLog', 'changeMembers']);
 
 /** Whether a fault may be injected while the others are active. */
 export function canOverlap(others: readonly FaultKind[], kind: FaultKind, nodes: number): boolean {

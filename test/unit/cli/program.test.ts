@@ -314,7 +314,9 @@ describe('a registry response', () => {
       '{"revision":"4","generation":"4","heartbeat_interval_ms":10000,"replaced":null,"instance_id":"s1"}',
     );
     const plain = await runCli(line, () => ({ kind: 'ok', message }));
-    expect(plain.out).toBe('registered s1, generation 4; heartbeat every 10000 ms, or use --keep');
+    expect(plain.out).toBe(
+      'registered s1, generation 4; send a heartbeat every 10000 ms, or use --keep',
+    );
   });
 
   test('with a generation mismatch names the current generation instead of an unknown instance', async () => {

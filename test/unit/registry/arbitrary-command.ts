@@ -76,7 +76,7 @@ const expire = fc.record(
   },
   { requiredKeys: ['kind', 'items'] },
 );
-const verdict = tagged('verdict', {
+const verdict = tagged('recordChecks', {
   items: fc.array(
     fc.record({
       ...registration,
@@ -90,7 +90,7 @@ const verdict = tagged('verdict', {
     { maxLength: 8 },
   ),
 });
-const silence = tagged('silence', {
+const silence = tagged('markMissedTtl', {
   items: fc.array(
     fc.record({
       ...registration,

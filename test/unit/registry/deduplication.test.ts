@@ -1,6 +1,7 @@
 // G4 in the state machine: a write retried with its request_id is applied once and returns the same
 // result.
 import { describe, expect, test } from 'vitest';
+import { deduplicationKey, fingerprintKey } from '../../../src/registry/codec/record-codec.ts';
 import type { ApplyResult, CommandBody } from '../../../src/registry/index.ts';
 import {
   deregister,
@@ -19,6 +20,16 @@ function dedupKeys(session: Session): readonly string[] {
   session.image();
   return [...session.stored.keys()].filter((key) => key.startsWith('d/'));
 }
+
+test.for([
+  ['recordChecks', 'verdict'],
+  ['markMissedTtl', 'silence'],
+  ['allocateVirtualAddresses', 'allocate'],
+] as const)('the keys of %s keep the stored name %s', ([kind, stored]) => {
+  expect(deduplicationKey(kind, undefined, 'r')).toBe(`d/${stored}/r`);
+  expect(deduplicationKey(kind, rev(3), 'r')).toBe(`d/${stored}.3/r`);
+  expect(fingerprintKey(kind, 'f', 'r')).toBe(`d/${stored}.of-f/r`);
+});
 
 describe('G4: exactly once by request_id', () => {
   const cases: readonly {

@@ -3,7 +3,7 @@
 import { logIndex, type Revision, revision } from '../../../src/lib/ids.ts';
 import {
   type ApplyOutcome,
-  type ChangeGroup,
+  type RevisionChanges,
   checkSummary,
   type Command,
   type CommandBody,
@@ -141,7 +141,7 @@ export function verdict(
 }
 
 export function verdicts(...items: readonly CheckResultItem[]): CommandBody {
-  return { kind: 'verdict', items };
+  return { kind: 'recordChecks', items };
 }
 
 /** Registry time until which `silence` keeps an instance. */
@@ -149,7 +149,7 @@ const SILENT_UNTIL_MS = 5000;
 
 export function silence(...items: readonly (readonly [string, number, boolean])[]): CommandBody {
   return {
-    kind: 'silence',
+    kind: 'markMissedTtl',
     items: items.map(([instanceId, generation, silent]) => ({
       namespace: 'default',
       instanceId,
@@ -198,7 +198,7 @@ export interface Session {
   readonly registry: Registry;
   /** The content of the state store after the last flush. */
   readonly stored: Map<string, Uint8Array>;
-  readonly groups: ChangeGroup[];
+  readonly groups: RevisionChanges[];
   readonly apply: (body: CommandBody, header?: HeaderFields) => ApplyOutcome;
   /** Flushes and returns the image that a restart would load. */
   readonly image: () => RegistryImage;
@@ -215,7 +215,7 @@ export function sessionOf(
   const stored = new Map<string, Uint8Array>();
   for (const { key, value } of image?.records ?? [])
     if (value !== undefined) stored.set(key, value);
-  const groups: ChangeGroup[] = [];
+  const groups: RevisionChanges[] = [];
   return {
     registry,
     stored,

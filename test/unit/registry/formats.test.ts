@@ -137,7 +137,10 @@ const commands: Readonly<Record<string, Command>> = {
   verdict: commandOf(verdicts(verdict('a', 1, 'healthy'), verdict('b', 2, 'unhealthy')), header),
   silence: commandOf(silence(['a', 1, true], ['b', 2, false]), header),
   askedFrom: commandOf(deregister('a'), { ...header, from: '10.0.0.7' }),
-  allocate: commandOf({ kind: 'allocate', range: { first: 0x0a_01_02_10, bits: 28 } }, header),
+  allocate: commandOf(
+    { kind: 'allocateVirtualAddresses', range: { first: 0x0a_01_02_10, bits: 28 } },
+    header,
+  ),
   askedByGrant: commandOf(deregister('a'), { ...header, grant: rev(2 ** 33) }),
   makeGrant: commandOf(makeGrant('ci', { kind: 'token', digest: 'ab'.repeat(32) }), header),
   changeGrant: commandOf({ kind: 'changeGrant', name: 'ci', rules, expiresAtMs: undefined }),
@@ -209,7 +212,7 @@ function healthRecords(): RegistryImage {
 function addressRecords(): RegistryImage {
   const { requestId: _, ...times } = header;
   const { apply, image } = sessionOf({}, undefined, 4);
-  apply({ kind: 'allocate', range: { first: 0x0a_01_02_10, bits: 28 } }, times);
+  apply({ kind: 'allocateVirtualAddresses', range: { first: 0x0a_01_02_10, bits: 28 } }, times);
   const ports = new Map([['admin', 81]]);
   apply(register({ instanceId: 'a', serviceName: 'web', port: 80, ports }), times);
   apply(register({ instanceId: 'b', serviceName: 'api', port: 82 }), times);

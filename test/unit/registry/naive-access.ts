@@ -43,9 +43,9 @@ export class NaiveAccess {
     const denied = { kind: 'denied', revision: now, permission: 'read', resource: '' } as const;
     switch (body.kind) {
       case 'expire':
-      case 'verdict':
-      case 'silence':
-      case 'allocate':
+      case 'recordChecks':
+      case 'markMissedTtl':
+      case 'allocateVirtualAddresses':
         return undefined;
       case 'putDefinition':
       case 'deleteDefinition':

@@ -177,7 +177,8 @@ export class NaiveRegistry {
     const next = rev(this.revision + 1);
     // Virtual addresses are tested in virtual-addresses.test.ts.
     if (isAccessCommand(body)) throw new Error('handled by naive-access.ts');
-    if (body.kind === 'allocate') return { kind: 'updated', revision: now, count: 0 };
+    if (body.kind === 'allocateVirtualAddresses')
+      return { kind: 'updated', revision: now, count: 0 };
     if (body.kind === 'register') {
       const { item, ifGeneration, ifAbsent = false } = body;
       return this.#register([item], { ifGeneration, ifAbsent }, unixMs);
@@ -194,9 +195,9 @@ export class NaiveRegistry {
       for (const item of due) this.#remove(`${item.namespace}/${item.instanceId}`);
       return { kind: 'expired', revision: due.length > 0 ? next : now, count: due.length };
     }
-    if (body.kind === 'verdict' || body.kind === 'silence') {
+    if (body.kind === 'recordChecks' || body.kind === 'markMissedTtl') {
       const before = new Map(this.instances);
-      if (body.kind === 'verdict') for (const item of body.items) this.#applyVerdict(item);
+      if (body.kind === 'recordChecks') for (const item of body.items) this.#applyVerdict(item);
       else for (const item of body.items) this.#applySilence(item);
       let count = 0;
       for (const [name, instance] of this.instances) {
@@ -214,7 +215,7 @@ export class NaiveRegistry {
       if (body.kind === 'setStatus') {
         const { lifecycle, maintenance, generation } = body;
         const onlyOverride = lifecycle === undefined && maintenance !== undefined;
-        if (!onlyOverride || generation !== 0 || !this.#hasOverride(key)) {
+        if (!onlyOverride || generation !== 0 || !this.#hasRetainedMaintenance(key)) {
           return { kind: 'notFound', revision: now };
         }
         if (maintenance) this.#overrides.set(key, this.timeMs);
@@ -282,7 +283,7 @@ export class NaiveRegistry {
     this.instances.delete(key);
   }
 
-  #hasOverride(key: string): boolean {
+  #hasRetainedMaintenance(key: string): boolean {
     const since = this.#overrides.get(key);
     return since !== undefined && this.timeMs - since < DAY_MS;
   }
@@ -318,7 +319,7 @@ export class NaiveRegistry {
       const { namespace, serviceName, instanceId, lifecycle } = item;
       const key = `${namespace}/${instanceId}`;
       const before = this.instances.get(key);
-      const maintenance = before?.maintenance ?? this.#hasOverride(key);
+      const maintenance = before?.maintenance ?? this.#hasRetainedMaintenance(key);
       this.#overrides.delete(key);
       const { host, port, checks } = decodeInstance(item.body);
       const kept =

@@ -5,7 +5,7 @@ import { describe, expect, test } from 'vitest';
 import { seededRandom } from '../../../src/lib/random.ts';
 import { singleStep } from '../../../src/lib/time-slicing.ts';
 import {
-  type ChangeGroup,
+  type RevisionChanges,
   decodeInstance,
   type InstanceRecord,
   type ListPosition,
@@ -66,7 +66,7 @@ function listAll(
   registry: Registry,
   query: Selector,
   pageSize: number,
-  undo: readonly ChangeGroup[] | undefined,
+  undo: readonly RevisionChanges[] | undefined,
 ): readonly InstanceRecord[] {
   const records: InstanceRecord[] = [];
   let after: ListPosition | undefined;
@@ -84,7 +84,7 @@ function allServices(
   registry: Registry,
   namespace: string,
   pageSize: number,
-  undo: readonly ChangeGroup[] | undefined,
+  undo: readonly RevisionChanges[] | undefined,
 ): readonly ServiceSummary[] {
   const services: ServiceSummary[] = [];
   for (;;) {
@@ -107,7 +107,7 @@ describe('reads at any revision', () => {
       { numRuns: 150 },
       (commands, views) => {
         const { registry } = sessionOf({ rememberAnswersMs: WINDOW_MS });
-        const groups: ChangeGroup[] = [];
+        const groups: RevisionChanges[] = [];
         const past: Observed[] = [observe(registry)];
         for (const command of commands) {
           const { group } = registry.apply(command);

@@ -14,7 +14,7 @@ const WIDE: Ipv4Range = { first: 0x7f_40_00_00, bits: 12 };
 const SMALL: Ipv4Range = { first: 0x0a_01_02_10, bits: 28 };
 const OTHER: Ipv4Range = { first: 0x0a_02_00_00, bits: 24 };
 
-const allocate = (range = WIDE): CommandBody => ({ kind: 'allocate', range });
+const allocate = (range = WIDE): CommandBody => ({ kind: 'allocateVirtualAddresses', range });
 const put = (instanceId: string, serviceName = 'web', port = 80, ports = {}): CommandBody =>
   register({ instanceId, serviceName, port, ports: new Map(Object.entries(ports)) });
 const entryOf = ({ registry }: Session, serviceName = 'web') =>

@@ -30,7 +30,7 @@ const body = fc.oneof(
   instance.map((id) => deregister(id)),
   // Nested ranges with capacities of 0, 2, 6 and 14.
   fc.constantFrom(31, 30, 29, 28).map((bits) => {
-    return { kind: 'allocate', range: { first: 0x0a_00_00_00, bits } } as const;
+    return { kind: 'allocateVirtualAddresses', range: { first: 0x0a_00_00_00, bits } } as const;
   }),
 );
 const step = fc.record({

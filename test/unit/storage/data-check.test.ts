@@ -164,7 +164,9 @@ describe('check-data', () => {
       expect(isIntact(check)).toBe(true);
       const [note, ...others] = check.findings.filter(({ verdict }) => verdict === 'note');
       expect(others).toEqual([]);
-      expect(note?.text).toContain(`is rejoining the cluster. Cause: ${found}.`);
+      expect(note?.text).toContain(
+        `is rejoining the cluster. The log was quarantined because: ${found}.`,
+      );
       expect(note?.advice).toMatch(/Start the node .* removes damaged-log once it is a voter/);
       const [path = ''] = /(?<=--data-dir )[^`]+/.exec(note?.advice ?? '') ?? [];
       expect((await checkData(path)).rebuilt?.registry.instanceCount).toBe(40);

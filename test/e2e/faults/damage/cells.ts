@@ -49,7 +49,7 @@ const snapshotFiles: ReadonlySet<FileClass> = new Set<FileClass>([
 /** State damage depends on the log kind, and snapshots need a compacted log. Others alternate. */
 function logsOf(file: FileClass, index: number): readonly LogKind[] {
   if (stateClasses.has(file)) return logKinds;
-  return [snapshotFiles.has(file) || index % 2 === 1 ? 'trimmed' : 'whole'];
+  return [snapshotFiles.has(file) || index % 2 === 1 ? 'compacted' : 'uncompacted'];
 }
 
 /** Only followers receive snapshots. */
@@ -82,27 +82,27 @@ export const cellsOf = (filter: CellFilter, cells = everyCell()): readonly Cell[
 
 // Balanced so that both clusters finish together; snapshot cells take longer.
 const quick: readonly (readonly [FileClass, DamageKind, Role, LogKind])[] = [
-  ['identity', 'flip', 'leader', 'whole'],
-  ['lock', 'other', 'follower', 'whole'],
-  ['disk-mark', 'zero', 'follower', 'whole'],
-  ['segment-oldest', 'flip', 'follower', 'whole'],
-  ['segment-written', 'truncate', 'leader', 'whole'],
-  ['segment-spare', 'flip', 'follower', 'whole'],
-  ['segment-preparing', 'delete', 'follower', 'whole'],
-  ['state-log', 'flip', 'leader', 'whole'],
-  ['state-table', 'delete', 'follower', 'whole'],
-  ['state-directory', 'old', 'follower', 'whole'],
-  ['state-current', 'empty', 'follower', 'whole'],
-  ['state-lock', 'delete', 'follower', 'whole'],
-  ['state-info', 'empty', 'follower', 'whole'],
-  ['wal-directory', 'delete', 'follower', 'trimmed'],
-  ['state-table', 'other', 'away', 'trimmed'],
-  ['state-manifest', 'zero', 'follower', 'trimmed'],
-  ['staged', 'truncate', 'follower', 'trimmed'],
-  ['sealed-marker', 'flip', 'follower', 'trimmed'],
-  ['sealed-content', 'other', 'follower', 'trimmed'],
-  ['sealed-directory', 'old', 'follower', 'trimmed'],
-  ['former-state', 'empty', 'follower', 'trimmed'],
+  ['identity', 'flip', 'leader', 'uncompacted'],
+  ['lock', 'other', 'follower', 'uncompacted'],
+  ['disk-mark', 'zero', 'follower', 'uncompacted'],
+  ['segment-oldest', 'flip', 'follower', 'uncompacted'],
+  ['segment-written', 'truncate', 'leader', 'uncompacted'],
+  ['segment-spare', 'flip', 'follower', 'uncompacted'],
+  ['segment-preparing', 'delete', 'follower', 'uncompacted'],
+  ['state-log', 'flip', 'leader', 'uncompacted'],
+  ['state-table', 'delete', 'follower', 'uncompacted'],
+  ['state-directory', 'old', 'follower', 'uncompacted'],
+  ['state-current', 'empty', 'follower', 'uncompacted'],
+  ['state-lock', 'delete', 'follower', 'uncompacted'],
+  ['state-info', 'empty', 'follower', 'uncompacted'],
+  ['wal-directory', 'delete', 'follower', 'compacted'],
+  ['state-table', 'other', 'away', 'compacted'],
+  ['state-manifest', 'zero', 'follower', 'compacted'],
+  ['staged', 'truncate', 'follower', 'compacted'],
+  ['sealed-marker', 'flip', 'follower', 'compacted'],
+  ['sealed-content', 'other', 'follower', 'compacted'],
+  ['sealed-directory', 'old', 'follower', 'compacted'],
+  ['former-state', 'empty', 'follower', 'compacted'],
 ];
 
 /** Covers every kind of file, damage, role and log, for the routine checks. */

@@ -9,7 +9,7 @@ import type { FileClass } from './file-classes.ts';
 const logLost: readonly Ending[] = ['taken-back'];
 
 /** The source from which an unusable state is rebuilt. */
-const rebuilt = (logs: LogKind): Ending => (logs === 'whole' ? 'from-log' : 'from-peer');
+const rebuilt = (logs: LogKind): Ending => (logs === 'uncompacted' ? 'from-log' : 'from-peer');
 
 /**
  * For damage that shortens the active segment. A log cut at a frame boundary looks like one that

@@ -12,18 +12,18 @@ import { readTree, type StoredTree } from './stored-file.ts';
 import { ExpectedState } from './expected-state.ts';
 
 /**
- * `whole`: logs are never compacted, so a lost state is rebuilt from the log. `trimmed`: logs are
- * compacted constantly, so it must come from another node.
+ * `uncompacted`: logs are never compacted, so a lost state is rebuilt from the log. `compacted`:
+ * logs are compacted constantly, so it must come from another node.
  */
-export const logKinds = ['whole', 'trimmed'] as const;
+export const logKinds = ['uncompacted', 'compacted'] as const;
 export type LogKind = (typeof logKinds)[number];
 
 /** The entries kept in a compacted log; the smallest allowed value. */
 export const trimmedEntries = 100;
 
 const environment: Record<LogKind, Readonly<Record<string, string>>> = {
-  whole: {},
-  trimmed: {
+  uncompacted: {},
+  compacted: {
     ROLLCALL_LIMIT_LOG_ENTRIES: String(trimmedEntries),
     // Many small chunks, so that a node can be killed in mid-transfer.
     ROLLCALL_LIMIT_SNAPSHOT_CHUNK_BYTES: '4096',

@@ -46,7 +46,7 @@ export function parseOptions(args: readonly string[]): DamageOptions {
     .addOption(
       listOption('--role', 'role of the node (away: a follower, with a second node down)', roles),
     )
-    .addOption(listOption('--log', 'uncompacted (whole) or compacted (trimmed) logs', logKinds))
+    .addOption(listOption('--log', 'uncompacted or compacted logs', logKinds))
     .option('--seed <n>', 'selects the node and the file offset', integerArg(0, maxSeed), 1)
     .option('--patience <seconds>', 'timeout for each wait', integerArg(1, 3600), 90)
     .option('--json', 'print only the outcomes, as JSON')

@@ -72,7 +72,7 @@ async function checkCapabilities(directory: string): Promise<void> {
   );
 }
 
-const makeDirectory = (): string => mkdtempSync(join(tmpdir(), 'rollcall-arena-'));
+const makeDirectory = (): string => mkdtempSync(join(tmpdir(), 'rollcall-faults-'));
 
 /** Runs again as the user `nobody`, who lacks most of the capabilities. */
 function checkWithoutRoot(): void {

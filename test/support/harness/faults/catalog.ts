@@ -1,5 +1,5 @@
 // All faults by name.
-import { damageState, loseRecord } from './damaged-state.ts';
+import { damageState, deleteStateRecord } from './damaged-state.ts';
 import { disconnectLeader } from './cable.ts';
 import { bridge, flap, isolateLeader, loss, oneWay, partial, split } from './partitions.ts';
 import { wallClock } from './clocks.ts';
@@ -13,7 +13,7 @@ import { amnesia, changeMembers, wipe } from './members.ts';
 import { pauseAll, pauseLeader, wakeCutOff } from './pauses.ts';
 import { powerCut, powerCutAll } from './power.ts';
 import { herd } from './watcher-herd.ts';
-import { rotLog } from './corrupt-log.ts';
+import { corruptLog } from './corrupt-log.ts';
 import { rollingRestart, rollingUpgrade } from './restarts.ts';
 import { diskError, slowDisk, slowDisks } from './slow-disk.ts';
 import { tornTail } from './torn-tail.ts';
@@ -41,11 +41,11 @@ export const faults: Readonly<Record<FaultKind, Fault>> = {
   fullDisk,
   fullDisks,
   tornTail,
-  rotLog,
+  corruptLog,
   powerCut,
   powerCutAll,
   damageState,
-  loseRecord,
+  deleteStateRecord,
   wipe,
   amnesia,
   rollingRestart,

@@ -17,8 +17,8 @@ const filledTimeoutMs = 30_000;
 /** Covers removal, joining as a learner, a snapshot and promotion. */
 const rejoinTimeoutMs = 60_000;
 
-export const rotLog: Fault = {
-  kind: 'rotLog',
+export const corruptLog: Fault = {
+  kind: 'corruptLog',
   needs: ['absence'],
   ...affectsOne,
   durationMs: (random) => random.integer(200, 1500),

@@ -141,8 +141,8 @@ const orNoEffect = (done: Promise<string>): Promise<string> =>
   });
 
 /** All nodes go down together. Otherwise the node would get a snapshot and never use its store. */
-export const loseRecord: Fault = {
-  kind: 'loseRecord',
+export const deleteStateRecord: Fault = {
+  kind: 'deleteStateRecord',
   needs: ['absence'],
   ...affectsAll,
   durationMs: (random) => random.integer(50, 500),

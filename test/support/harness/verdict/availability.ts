@@ -21,8 +21,8 @@ const MIN_INTERVAL_MS = 5000;
 
 /** Whether the fault prevents all writes while it lasts. */
 export const blocksWrites = ({ kind }: FaultRecord): boolean =>
-  consequences[kind].reach === 'silence';
-const isHarmless = ({ kind }: FaultRecord): boolean => consequences[kind].reach === 'nobody';
+  consequences[kind].reach === 'outage';
+const isHarmless = ({ kind }: FaultRecord): boolean => consequences[kind].reach === 'none';
 
 /** The intervals without any disturbance. */
 export function faultFreeTimes(loaded: LoadedRun): readonly Interval[] {

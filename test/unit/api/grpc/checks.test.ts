@@ -30,7 +30,7 @@ async function report(fields: Partial<CheckResultItem>): Promise<void> {
     nodeId: 'n2',
     ...fields,
   };
-  const body: CommandBody = { kind: 'verdict', items: [item] };
+  const body: CommandBody = { kind: 'recordChecks', items: [item] };
   await fixture.node.writes.execute(body, { requestId: '', actor: 'node n2', from: '' });
 }
 

@@ -27,7 +27,7 @@ const echo = route({
       type: request.headers['content-type'],
       token: caller.credentials.token,
       timeoutMinutes: Math.round(
-        ((caller.withoutSignal.deadline ?? 0) - systemClock.now()) / 60_000,
+        ((caller.shortWaitOptions.deadline ?? 0) - systemClock.now()) / 60_000,
       ),
     }),
   }),

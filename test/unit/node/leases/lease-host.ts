@@ -52,7 +52,7 @@ export class LeaseFixture {
       slicer: new Slicer(this.clock),
       applier: { index: logIndex(0) },
       core: {
-        view: undefined,
+        raftStatus: undefined,
       },
       proposals: { propose: (body, done) => this.#propose(body, done) },
     });
@@ -60,7 +60,7 @@ export class LeaseFixture {
   }
 
   #propose(body: CommandBody, done: (outcome: ProposalOutcome) => void): void {
-    if (body.kind !== 'expire' && body.kind !== 'silence') {
+    if (body.kind !== 'expire' && body.kind !== 'markMissedTtl') {
       throw new Error('unexpected proposal from the leases');
     }
     this.proposals.push({

@@ -27,7 +27,7 @@ class Follower {
           get leader() {
             return leader();
           },
-          leading: false,
+          isReadyLeader: false,
           wake: () => undefined,
         },
         outbox: { add: (_to, frame) => this.sent.push(frame) },

@@ -18,9 +18,9 @@ const failed = (code: 'noQuorum' | 'failedPrecondition' | 'notFound' | 'alreadyE
 /** n2 sends the request to n1, which fails before it responds, and then retries at n3. */
 function retried(change: MemberChange) {
   const clock = new SyncClock();
-  const core: { leader: NodeId; leading: boolean; wake(): void } = {
+  const core: { leader: NodeId; isReadyLeader: boolean; wake(): void } = {
     leader: n1,
-    leading: false,
+    isReadyLeader: false,
     wake: () => undefined,
   };
   const sent: (readonly [NodeId, PeerFrame])[] = [];

@@ -69,7 +69,7 @@ function setUp() {
         },
       },
       core: {
-        get view() {
+        get raftStatus() {
           return view();
         },
         peers: () => state.peers,

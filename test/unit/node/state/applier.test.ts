@@ -32,7 +32,7 @@ function harness(start = nothingApplied, entryMs = 0, leader = 'n2') {
   const core = {
     leader: nodeId(leader),
     // A new leader that has yet to apply its no-op also sends no heartbeats while applying.
-    leading: false,
+    isReadyLeader: false,
   };
   const { registry } = createCatalogue();
   const grantEvents = new GrantEvents(nodeOf({ registry }));

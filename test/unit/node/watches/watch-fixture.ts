@@ -15,7 +15,7 @@ import type {
 } from '../../../../src/ports/watch-hub.ts';
 import { StateHolders } from '../../../../src/node/watches/holders.ts';
 import { Slicer } from '../../../../src/lib/time-slicing.ts';
-import { Hub, type WatchLimits } from '../../../../src/node/watches/watch-publisher.ts';
+import { NodeWatchHub, type WatchLimits } from '../../../../src/node/watches/watch-publisher.ts';
 import {
   type ApplyOutcome,
   createRegistryLoader,
@@ -164,7 +164,7 @@ export class WatchFixture {
       slicer: new Slicer(this.clock),
       log: pino({ enabled: false }),
     });
-    this.hub = new Hub(node, { ringChanges: 1000, maxWatches: 1000, ...limits });
+    this.hub = new NodeWatchHub(node, { ringChanges: 1000, maxWatches: 1000, ...limits });
   }
 
   get registry(): Registry {

@@ -297,7 +297,7 @@ describe('the watch lifecycle', () => {
     const watchers = Array.from({ length: 10 }, () => env.watch());
     const rejected = expect.objectContaining({
       code: 'resourceExhausted',
-      message: expect.stringContaining('watches of this node, limit 10'),
+      message: expect.stringContaining('too many watches on this node, limit 10'),
       retryAfterMs: expect.any(Number),
     });
     expect(() => env.open()).toThrow(rejected);

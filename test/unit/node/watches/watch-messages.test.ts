@@ -2,7 +2,7 @@
 import { expect, test } from 'vitest';
 import { WatchMessages } from '../../../../src/node/watches/watch-messages.ts';
 import type { WatchFormat } from '../../../../src/ports/watch-hub.ts';
-import { type ChangeGroup, selectAll } from '../../../../src/registry/index.ts';
+import { type RevisionChanges, selectAll } from '../../../../src/registry/index.ts';
 import { register, sessionOf } from '../../registry/fixtures.ts';
 import { nodeOf } from '../node-of.ts';
 
@@ -21,7 +21,7 @@ const formatOf = (sizeBytes: number): WatchFormat => ({
 test('a group larger than the cache does not disable caching for later groups', () => {
   const { apply, groups } = sessionOf();
   const messages = new WatchMessages(nodeOf({ peers: { clusterUuid: 'a'.repeat(32) } }));
-  const next = (instanceId: string): ChangeGroup => {
+  const next = (instanceId: string): RevisionChanges => {
     apply(register({ instanceId }));
     const group = groups.at(-1);
     if (group === undefined) throw new Error('the registration changed nothing');

@@ -3,14 +3,14 @@ import { describe, expect, test } from 'vitest';
 import { revision } from '../../../../src/lib/ids.ts';
 import { WatcherGroupIndex } from '../../../../src/node/watches/watcher-group.ts';
 import { WatchRing } from '../../../../src/node/watches/watch-ring.ts';
-import type { ChangeGroup } from '../../../../src/registry/index.ts';
+import type { RevisionChanges } from '../../../../src/registry/index.ts';
 import { createCatalogue, selector } from '../catalogue.ts';
 
 const unlimited = { evictedRevision: revision(0), maxChanges: 1e9, maxBytes: 1e9 };
 
-function groupsOf(count: number, padding = 0): ChangeGroup[] {
+function groupsOf(count: number, padding = 0): RevisionChanges[] {
   const catalogue = createCatalogue();
-  const groups: ChangeGroup[] = [];
+  const groups: RevisionChanges[] = [];
   for (let port = 1; port <= count; port++) {
     const { group } = catalogue.register({ id: 'a', port, padding });
     if (group !== undefined) groups.push(group);

@@ -87,7 +87,7 @@ const body: fc.Arbitrary<CommandBody> = fc.oneof(
     reason: text,
   }),
   tagged('expire', { items: fc.array(fc.record(registration)) }),
-  tagged('verdict', {
+  tagged('recordChecks', {
     items: fc.array(
       fc.record({
         ...registration,
@@ -100,7 +100,7 @@ const body: fc.Arbitrary<CommandBody> = fc.oneof(
       }),
     ),
   }),
-  tagged('silence', {
+  tagged('markMissedTtl', {
     items: fc.array(
       fc.record({
         ...registration,

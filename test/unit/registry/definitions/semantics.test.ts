@@ -112,7 +112,7 @@ describe('a selector', () => {
 
   test('gives the service its virtual ports', () => {
     const { registry, apply } = newSession();
-    apply({ kind: 'allocate', range: { first: 0x7f_40_00_00, bits: 16 } });
+    apply({ kind: 'allocateVirtualAddresses', range: { first: 0x7f_40_00_00, bits: 16 } });
     apply(register(label('x')));
     apply(put(registry, { selector, ports: [portMap({})] }));
     const { version } = registry.virtualIps;

@@ -83,7 +83,7 @@ export const changing: readonly UseCase[] = [
       await confirm(
         page,
         'Drain',
-        'No healthy instance of lonely will remain: calls to it will fail.',
+        'No healthy instance of lonely will remain: calls to it will fail unless a failover takes over.',
       );
       await page.locator('.title .mark', { hasText: 'draining' }).waitFor();
       await confirm(page, 'Deregister', /^lonely-1 is removed/);

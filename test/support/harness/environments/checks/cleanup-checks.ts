@@ -29,7 +29,7 @@ interface Run {
 }
 
 async function startRun(program: string, mode: ExitMode): Promise<Run> {
-  const directory = mkdtempSync(join(tmpdir(), 'rollcall-arena-'));
+  const directory = mkdtempSync(join(tmpdir(), 'rollcall-faults-'));
   const child = spawn(process.execPath, [program, mode, directory], {
     stdio: ['ignore', 'pipe', 'ignore'],
   });
@@ -93,7 +93,7 @@ async function killed(program: string): Promise<string> {
     explain: () => left().join('\n'),
   });
   const found = left().length;
-  const directory = mkdtempSync(join(tmpdir(), 'rollcall-arena-'));
+  const directory = mkdtempSync(join(tmpdir(), 'rollcall-faults-'));
   const next = await openCheckEnvironment(directory);
   try {
     await expectNoLeaks(run.owner, run.directory);

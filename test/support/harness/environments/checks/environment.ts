@@ -34,7 +34,12 @@ const writeTimeoutMs = 20_000;
 
 /** Registers an instance through this node. */
 export async function register(node: TestbedNode, instanceId: string): Promise<void> {
-  const fields = { service_name: 'arena', instance_id: instanceId, host: '10.0.0.1', port: 1 };
+  const fields = {
+    service_name: 'fault-check',
+    instance_id: instanceId,
+    host: '10.0.0.1',
+    port: 1,
+  };
   const request = { instance: { ...fields, ttl_ms: 3_600_000 }, request_id: `write-${instanceId}` };
   await callNode(node.clientAddress, writeTimeoutMs, 'register', request);
 }

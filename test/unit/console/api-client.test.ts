@@ -1,6 +1,6 @@
 // Parsing of console routes, token permissions and server-sent events.
 import { expect, test } from 'vitest';
-import { readEvents } from '../../../src/console/link/events.ts';
+import { readEvents } from '../../../src/console/api-client/events.ts';
 import { can, rulesOf } from '../../../src/console/model/permissions.ts';
 import { readRoute, type Route, writeRoute } from '../../../src/console/model/route.ts';
 
