@@ -241,8 +241,8 @@ export const configSchema = z.strictObject({
     'ADDRS',
     'host:port,…',
     `1 to ${MAX_JOIN_ADDRESSES} addresses`,
-    'client addresses of an existing cluster; a node with an empty data directory requests to ' +
-      'join as a learner and waits. Alternative to --initial-members',
+    'client addresses of an existing cluster; a node with an empty data directory asks to ' +
+      'join as a learner and retries until it is added. Alternative to --initial-members',
   ),
   allow_remote_admin: withHelp(
     flag().prefault(false),
@@ -258,8 +258,8 @@ export const configSchema = z.strictObject({
     'CIDR,…',
     'ranges of IP addresses',
     'allow-list of addresses that health checks may probe; use the same value on all nodes. ' +
-      'By default, all but link-local and cloud metadata addresses are allowed, and loopback ' +
-      'only if all members are on loopback',
+      'By default, all but link-local, cloud metadata, non-unicast and IPv4-embedding IPv6 ' +
+      'addresses are allowed, and loopback only if all members are on loopback',
   ),
   expiry_brake: withHelp(
     onOrOff().prefault('on'),

@@ -51,7 +51,7 @@ export function mirrorNote(record: InstanceRecord, sources: Sources): string {
   const name = mirrorOf(record);
   if (name === undefined) return '';
   const remedy = hasMissedTtl(record)
-    ? 'The mirror sends its heartbeats, but only while it is in sync with the source.'
+    ? "The mirror sends this instance's heartbeats, but only while the mirror is in sync with the source cluster."
     : 'Its status follows the source, so change it there.';
   return ` It comes from ${mirrorText(name, sources)}. ${remedy}`;
 }

@@ -61,7 +61,7 @@ const readVersion = reader({ type: 'string', format: 'int64' }, (path, value) =>
   if (/^\d{1,15}$/.test(text)) return text;
   throw new InputError(
     path,
-    `${quoted(text)} is not the number of a stored definition: to select a version of the instances, use selector.version`,
+    `${quoted(text)} is not a definition version (an integer): to select a version of the instances, use selector.version`,
   );
 });
 

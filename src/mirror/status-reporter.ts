@@ -56,7 +56,7 @@ export class StatusReporter {
     const ttl = durationText(staleAfterMs);
     const effect =
       state === 'stale'
-        ? `the records expire after ${ttl} without contact to the source`
+        ? `the records could not be verified against the source for ${ttl} and are expiring`
         : 'retrying';
     log('warn', state, `${state}, ${effect}${problem === '' ? '' : `: ${problem}`}`);
   }

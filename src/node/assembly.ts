@@ -75,7 +75,7 @@ interface Upcalls {
   readonly writes: Pick<Writes, 'onOutcome'>;
   readonly dispatcher: Pick<PeerDispatcher, 'canAwaitApplied' | 'awaitApplied'>;
   readonly streams: Pick<Streams, 'framesLost' | 'onFormation'>;
-  readonly problems: Pick<Problems, 'noQuorum'>;
+  readonly quorumDiagnosis: Pick<Problems, 'noQuorum'>;
   readonly loop: Pick<
     RaftLoop,
     | 'iterate'
@@ -102,7 +102,7 @@ function upcalls(node: () => NodeParts): Upcalls {
       framesLost: (to, frames) => node().streams.framesLost(to, frames),
       onFormation: (from, frame) => node().streams.onFormation(from, frame),
     },
-    problems: { noQuorum: () => node().problems.noQuorum() },
+    quorumDiagnosis: { noQuorum: () => node().problems.noQuorum() },
     loop: {
       iterate: (raft) => node().loop.iterate(raft),
       send: (envelope) => node().loop.send(envelope),
@@ -136,7 +136,7 @@ function withConsensus(environment: Environment, up: Upcalls) {
   const proposals = new Proposals({ ...base, registryTime, writes: up.writes });
   const rounds = new QuorumRounds(base);
   const health = new Health({ ...base, rounds, reads: up.reads });
-  const reads = new Reads({ ...base, rounds, health, problems: up.problems });
+  const reads = new Reads({ ...base, rounds, health, quorumDiagnosis: up.quorumDiagnosis });
   return {
     ...base,
     marker,
@@ -204,11 +204,12 @@ function withStorage(base: ReturnType<typeof withServices>, up: Upcalls) {
 /** Writes, membership changes, and the routing of peer frames. */
 function withRequests(base: ReturnType<typeof withStorage>, up: Upcalls) {
   const problems = new Problems(base);
-  const writes = new Writes({ ...base, problems });
-  const members = new Members({ ...base, problems, dispatcher: up.dispatcher });
+  const quorumDiagnosis: Upcalls['quorumDiagnosis'] = problems;
+  const writes = new Writes({ ...base, quorumDiagnosis });
+  const members = new Members({ ...base, quorumDiagnosis, dispatcher: up.dispatcher });
   const dispatcher = new PeerDispatcher({ ...base, writes, members, streams: up.streams });
   const streams = new Streams({ ...base, writes, members, dispatcher });
-  return { ...base, problems, writes, members, dispatcher, streams };
+  return { ...base, problems, quorumDiagnosis, writes, members, dispatcher, streams };
 }
 
 /** The loop that drives all other layers. */
@@ -265,7 +266,7 @@ function componentOrder(node: ReturnType<typeof withRequests>): readonly Compone
     node.memoryScrub,
     {
       get busy() {
-        return lifecycle.joinAttempt !== undefined;
+        return lifecycle.joiner !== undefined;
       },
     },
   ];

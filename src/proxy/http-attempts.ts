@@ -30,7 +30,10 @@ export class Attempts {
   #connecting: Upstream | undefined;
   #isCancelled = false;
 
-  /** Starts the first attempt. `notify` is called after each later event, never synchronously. */
+  /**
+   * Starts the first attempt. `notify` is called when an attempt connects or fails, and on activity
+   * of its connection, never synchronously.
+   */
   constructor(
     parts: AttemptsParts,
     key: string | undefined,
@@ -50,7 +53,7 @@ export class Attempts {
   /** Retries on a new connection to the same instance, which is not counted as having failed. */
   reconnect(): void {
     this.release(false);
-    this.#parts.route.repeated += 1;
+    this.#parts.route.retries += 1;
     if (this.picked !== undefined) this.#notifyAfter(this.#connect(this.picked));
   }
 
@@ -96,7 +99,7 @@ export class Attempts {
 
   #failOver(next: Picked): void {
     this.finish();
-    this.#parts.route.repeated += 1;
+    this.#parts.route.retries += 1;
     this.#begin(next);
   }
 

@@ -3,12 +3,12 @@ import { createServer, type Server } from 'node:http';
 import { Counter, Gauge, Registry } from 'prom-client';
 import type { Proxy } from './proxy.ts';
 
-/** The help text of each counter of a route. */
+/** Each counter's released metric name, its field in a route, and its help text. */
 const COUNTERS = [
-  ['connections', 'Client connections accepted'],
-  ['requests', 'Requests that an instance responded to (--http only)'],
-  ['repeated', 'Requests retried on another instance (--http only)'],
-  ['failed', 'Connections, or requests with --http, that no instance accepted'],
+  ['connections', 'connections', 'Client connections accepted'],
+  ['requests', 'requests', 'Requests that an instance responded to (--http only)'],
+  ['repeated', 'retries', 'Requests retried on another instance (--http only)'],
+  ['failed', 'failed', 'Connections, or requests with --http, that no instance accepted'],
 ] as const;
 
 /** Creates an HTTP server for /metrics. */
@@ -25,8 +25,8 @@ function metricsOf({ routes, openConnections }: Proxy): Promise<string> {
   const registry = new Registry();
   const registers = [registry];
   const labelNames = ['namespace', 'service', 'port'];
-  for (const [key, help] of COUNTERS) {
-    const name = `rollcall_proxy_${key}_total`;
+  for (const [metric, key, help] of COUNTERS) {
+    const name = `rollcall_proxy_${metric}_total`;
     const counter = new Counter({ name, help, labelNames, registers });
     for (const route of routes) {
       const { namespace, service, port = '' } = route.name;

@@ -15,7 +15,7 @@ export class Route {
   /** Requests that an instance responded to. HTTP mode only. */
   requests = 0;
   /** Retries after a failed attempt. HTTP mode only. */
-  repeated = 0;
+  retries = 0;
 
   constructor(name: RouteName, createBalancer: () => ServiceCaller, emit: EmitEvent) {
     this.name = name;

@@ -86,5 +86,5 @@ export function resetToSnapshot(
     advanceCompactionPoint(log, index);
     state.outbox.events.push({ kind: 'logCompacted', index });
   }
-  replaceMembership(state, configuration, matches ? { after: index } : undefined);
+  replaceMembership(state, configuration, matches ? index : undefined);
 }

@@ -44,8 +44,8 @@ function rejectReason(
   // Leaders of different terms could each change the same configuration differently and end up with
   // disjoint quorums. Committing an entry in the current term rules that out (Ongaro 2015).
   if (!leader.committedInTerm) return 'termNotCommitted';
-  if (state.members.configuration.index > state.commitIndex) return 'changePending';
-  const current = state.members.membership;
+  if (state.latestConfiguration.configuration.index > state.commitIndex) return 'changePending';
+  const current = state.latestConfiguration.membership;
   const next = state.config.decodeMembership(payload);
   if (!isWellFormed(next) || !isSingleChange(current, next)) return 'invalidChange';
   const added = next.voters.find((voter) => !current.voters.includes(voter));
@@ -80,7 +80,7 @@ function difference(a: readonly NodeId[], b: readonly NodeId[]): readonly NodeId
 function isCaughtUp(state: RaftState, leader: Leader, id: NodeId): boolean {
   const progress = leader.progress.find(({ peer }) => peer === id);
   if (progress?.flow.kind !== 'replicate') return false;
-  if (progress.matchIndex < state.members.configuration.index) return false;
+  if (progress.matchIndex < state.latestConfiguration.configuration.index) return false;
   return state.log.lastIndex - progress.matchIndex <= state.config.maxPromotionLag;
 }
 

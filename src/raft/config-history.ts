@@ -18,7 +18,7 @@ export type DecodeMembership = (payload: Uint8Array) => Membership;
 
 const EMPTY_MEMBERSHIP: Membership = { voters: [], learners: [] };
 
-export function openHistory(
+export function createHistory(
   decodeMembership: DecodeMembership,
   base: Configuration,
   after: readonly Configuration[],

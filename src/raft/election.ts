@@ -289,7 +289,7 @@ function countVotes(state: RaftState, role: Candidate): void {
 
 /** Counts only voters of the current configuration, so this node's own vote may not count. */
 function tallyVotes(state: RaftState, ballot: Ballot): VoteResult {
-  const { voters } = state.members.membership;
+  const { voters } = state.latestConfiguration.membership;
   let granted = 0;
   let rejected = 0;
   for (const voter of voters) {

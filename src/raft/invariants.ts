@@ -84,11 +84,11 @@ function checkSnapshot(state: RaftState): void {
  * when the configuration may have changed.
  */
 function checkMembership(state: RaftState): void {
-  const { history, members, log } = state;
-  const { membership, configuration } = members;
+  const { history, latestConfiguration, log } = state;
+  const { membership, configuration } = latestConfiguration;
   const overlap = membership.voters.filter((voter) => membership.learners.includes(voter));
   assert(overlap.length === 0, 'voters and learners are disjoint');
-  assert(members === history.at(-1), 'the newest configuration is the one in effect');
+  assert(latestConfiguration === history.at(-1), 'the newest configuration is the one in effect');
   assert(
     history[0].configuration.index <= log.compactedIndex,
     'the first configuration is at the compaction point',

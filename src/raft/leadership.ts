@@ -91,12 +91,12 @@ function ackTicksLeft({ config }: RaftState, leader: Leader): number | undefined
 }
 
 /** Returns the number of ticks of quiescence to announce now; 0 for none. */
-function nextQuiescenceTicks({ config, members }: RaftState, leader: Leader): number {
+function nextQuiescenceTicks({ config, latestConfiguration }: RaftState, leader: Leader): number {
   const { fastHeartbeatTicks, idleTicks, transfer, reads } = leader;
   const isBusy = transfer !== undefined || reads.pending > 0 || isReplicating(leader);
   if (isBusy || fastHeartbeatTicks > 0 || idleTicks < config.minIdleTicks) return 0;
   const isLonger = config.quiesceTicks > 2 * config.heartbeatTicks;
-  return isLonger && members.membership.canQuiesce === true ? config.quiesceTicks : 0;
+  return isLonger && latestConfiguration.membership.canQuiesce === true ? config.quiesceTicks : 0;
 }
 
 /**
@@ -184,7 +184,7 @@ function countActive(state: RaftState, leader: Leader): number {
 }
 
 function quorum(state: RaftState): number {
-  return quorumSize(state.members.membership.voters.length);
+  return quorumSize(state.latestConfiguration.membership.voters.length);
 }
 
 /** Records a response from the peer in the current term and replication session. */

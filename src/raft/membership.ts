@@ -6,7 +6,7 @@ import {
   configurationOf,
   type ConfigHistory,
   latestConfig,
-  openHistory,
+  createHistory,
   compactHistory,
   truncateHistory,
   appendHistory,
@@ -17,17 +17,17 @@ import type { Leader, RaftState } from './state.ts';
 import type { Configuration, LogEntry } from './types.ts';
 
 export function isVoter(state: RaftState, id: NodeId): boolean {
-  return state.members.membership.voters.includes(id);
+  return state.latestConfiguration.membership.voters.includes(id);
 }
 
 /** All voters except this node, ascending. */
 export function otherVoters(state: RaftState): readonly NodeId[] {
-  return state.members.membership.voters.filter((voter) => voter !== state.id);
+  return state.latestConfiguration.membership.voters.filter((voter) => voter !== state.id);
 }
 
 /** All members except this node, ascending. */
 export function otherMembers(state: RaftState): readonly NodeId[] {
-  const { voters, learners } = state.members.membership;
+  const { voters, learners } = state.latestConfiguration.membership;
   return [...voters, ...learners].filter((member) => member !== state.id).toSorted();
 }
 
@@ -41,7 +41,7 @@ export function voterValues(
   valueOf: (progress: Progress) => number,
   own: number,
 ): Float64Array {
-  const { voters } = state.members.membership;
+  const { voters } = state.latestConfiguration.membership;
   const values = new Float64Array(voters.length);
   let filled = 0;
   for (const progress of leader.progress) if (progress.voter) values[filled++] = valueOf(progress);
@@ -60,7 +60,7 @@ export function appendToLog(state: RaftState, entry: LogEntry): void {
 
 /** Rolls back the configurations of entries truncated after `after`. */
 export function rollBackMembership(state: RaftState, after: LogIndex): void {
-  if (state.members.configuration.index > after)
+  if (state.latestConfiguration.configuration.index > after)
     setHistory(state, truncateHistory(state.history, after));
 }
 
@@ -72,24 +72,24 @@ export function compactMembership(state: RaftState, compactedIndex: LogIndex): v
 /**
  * Rebuilds the configuration history from a snapshot's configuration. Later configurations are kept
  * only if their entries are still in the log, so that an uncommitted configuration does not outlive
- * its entry.
+ * its entry. `logKeptAfter` is undefined if the whole log was discarded.
  */
 export function replaceMembership(
   state: RaftState,
   configuration: Configuration,
-  kept: { readonly after: LogIndex } | undefined,
+  logKeptAfter: LogIndex | undefined,
 ): void {
-  const after: Configuration[] = [];
+  const later: Configuration[] = [];
   for (const one of state.history) {
     const { index } = one.configuration;
-    if (kept !== undefined && index > kept.after) after.push(one.configuration);
+    if (logKeptAfter !== undefined && index > logKeptAfter) later.push(one.configuration);
   }
-  setHistory(state, openHistory(state.config.decodeMembership, configuration, after));
+  setHistory(state, createHistory(state.config.decodeMembership, configuration, later));
 }
 
 function setHistory(state: RaftState, history: ConfigHistory): void {
   state.history = history;
-  state.members = latestConfig(history);
+  state.latestConfiguration = latestConfig(history);
   const others = otherMembers(state);
   for (const peer of state.deadPeers) if (!others.includes(peer)) state.deadPeers.delete(peer);
   const { role } = state;

@@ -197,7 +197,7 @@ function hasReady(state: RaftState): boolean {
   const role = state.role;
   return (
     !isEmpty(state.outbox) ||
-    state.reportedConfig !== state.members.configuration ||
+    state.reportedConfig !== state.latestConfiguration.configuration ||
     hasCommitted(state) ||
     needsPersist(state) ||
     hasReadsToStart(state) ||
@@ -212,7 +212,7 @@ function takeReady(state: RaftState): Ready {
   const persist = takePersist(state);
   const committed = takeCommitted(state);
   const { outbox, reportedConfig } = state;
-  const { configuration } = state.members;
+  const { configuration } = state.latestConfiguration;
   state.outbox = createOutbox();
   state.reportedConfig = configuration;
   // Fields are listed explicitly: this runs for every batch, and spread with overrides is slow.
@@ -256,8 +256,8 @@ function view(state: RaftState): RaftView {
     appliedIndex: state.appliedIndex,
     persistedIndex: log.persistedIndex,
     firstIndex: logIndex(log.compactedIndex + 1),
-    membership: state.members.membership,
-    configurationIndex: state.members.configuration.index,
+    membership: state.latestConfiguration.membership,
+    configurationIndex: state.latestConfiguration.configuration.index,
     awaitsSnapshot: isStateMissing(state),
     transferTarget: role.kind === 'leader' ? role.transfer?.target : undefined,
     committedInTerm: role.kind === 'leader' && role.committedInTerm,

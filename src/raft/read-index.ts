@@ -62,7 +62,7 @@ export function handleReadIndexRequest(
  * write acknowledged by then is covered by this node's commit index.
  */
 function formsQuorum(state: RaftState, requester: NodeId): boolean {
-  const { voters } = state.members.membership;
+  const { voters } = state.latestConfiguration.membership;
   const agreeing = [state.id, requester].filter((id) => isVoter(state, id));
   return agreeing.length >= quorumSize(voters.length);
 }

@@ -8,7 +8,7 @@ import {
   type ConfigHistory,
   type DecodedConfig,
   latestConfig,
-  openHistory,
+  createHistory,
 } from './config-history.ts';
 import type { Token } from './input.ts';
 import { lastTerm, openLog, type RaftLog } from './log.ts';
@@ -179,7 +179,7 @@ export interface RaftState {
   /** The configuration at the compaction point and all later ones. */
   history: ConfigHistory;
   /** The latest configuration, which is the one in effect. */
-  members: DecodedConfig;
+  latestConfiguration: DecodedConfig;
   readonly random: Random;
   readonly log: RaftLog;
   /** Peers reported dead that have sent no message since. */
@@ -248,7 +248,7 @@ export function createState(start: RaftStart): RaftState {
   assert(appliedIndex <= lastIndex, 'nothing is applied beyond the durable log');
   const needed = Math.max(appliedIndex, compacted.index) + 1;
   assert(log.firstCached <= needed, 'all unapplied entries are cached');
-  const history = openHistory(
+  const history = createHistory(
     config.decodeMembership,
     compacted.configuration,
     start.configurations,
@@ -258,7 +258,7 @@ export function createState(start: RaftStart): RaftState {
     config,
     id: config.id,
     history,
-    members: latestConfig(history),
+    latestConfiguration: latestConfig(history),
     random,
     log,
     deadPeers: new Set(),
@@ -326,7 +326,9 @@ const MAX_DOUBLINGS = 3;
  * does not split the vote. Jitter covers nodes that disagree about which voters survive.
  */
 export function failoverTimer(state: RaftState, failoverTicks: number): ElectionTimer {
-  const alive = state.members.membership.voters.filter((voter) => !state.deadPeers.has(voter));
+  const alive = state.latestConfiguration.membership.voters.filter(
+    (voter) => !state.deadPeers.has(voter),
+  );
   const rank = Math.max(0, alive.indexOf(state.id));
   const slot = (rank + state.term) % Math.max(1, alive.length);
   const earliestTicks = 1 + SLOT_TICKS * slot;

@@ -22,7 +22,8 @@ export function startTransfer(state: RaftState, leader: Leader, target: NodeId |
  * first if that is possible within an election timeout.
  */
 export function stepDownIfRemoved(state: RaftState, leader: Leader): void {
-  if (isVoter(state, state.id) || state.members.configuration.index > state.commitIndex) return;
+  if (isVoter(state, state.id) || state.latestConfiguration.configuration.index > state.commitIndex)
+    return;
   if (leader.transfer !== undefined) {
     leader.transfer.stepsDown = true;
     if (leader.transfer.sent) stepDown(state);

@@ -424,7 +424,9 @@ function reportReplaced(
   if (state.level < REPORT_REPLACED_LEVEL) return {};
   const replaced = findReplaced(changes);
   if (replaced.length === 0) return {};
-  return { replaced: { count: replaced.length, first: replaced.slice(0, MAX_REPLACED_REPORTED) } };
+  return {
+    replaced: { count: replaced.length, reported: replaced.slice(0, MAX_REPLACED_REPORTED) },
+  };
 }
 
 function generationOf(state: RegistryState, item: RegisterItem): Revision {

@@ -73,7 +73,7 @@ function levelOfItem({ checks, extendedChecks }: RegisterItem): number {
 }
 
 /** The part of a RegisterItem that describes the checks in its body. */
-export function checkSummary(
+export function summarizeChecks(
   checks: readonly HealthCheck[],
 ): Pick<RegisterItem, 'checks' | 'extendedChecks'> {
   if (checks.length === 0) return {};

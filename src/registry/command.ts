@@ -259,7 +259,7 @@ export interface Replaced {
    * Only the first MAX_REPLACED_REPORTED instances are listed, because results stay in the
    * deduplication table.
    */
-  readonly first: readonly Holder[];
+  readonly reported: readonly Holder[];
 }
 
 /**

@@ -77,7 +77,7 @@ export interface VirtualAddressTable {
    * Whether an `allocateVirtualAddresses` command with this range would change anything at this
    * registry time.
    */
-  mayAllocate(range: Ipv4Range, nowMs: number): boolean;
+  needsAllocationCommand(range: Ipv4Range, nowMs: number): boolean;
 }
 
 /** A query of the grant audit log. */

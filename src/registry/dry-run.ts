@@ -27,7 +27,7 @@ import { holderOf } from './holder.ts';
 import { hasRetainedMaintenance } from './overrides.ts';
 import type { RegistryState } from './registry-state.ts';
 import type { InstanceRecord } from './types.ts';
-import { mayAllocate } from './virtual-addresses.ts';
+import { needsAllocationCommand } from './virtual-addresses.ts';
 
 /**
  * Returns the result of a command that is rejected or changes nothing, or undefined if it would
@@ -57,7 +57,7 @@ export function noopResult(
         ? undefined
         : { kind: 'updated', revision: state.revision, count: 0 };
     case 'allocateVirtualAddresses':
-      return mayAllocate(state, body.range, state.registryTimeMs)
+      return needsAllocationCommand(state, body.range, state.registryTimeMs)
         ? undefined
         : { kind: 'updated', revision: state.revision, count: 0 };
     case 'makeGrant':

@@ -4,7 +4,7 @@ export type * from './command.ts';
 export type * from './contract.ts';
 export { EMPTY_GRPC_TARGET, EMPTY_HTTP_TARGET } from './codec/check-codec.ts';
 export {
-  checkSummary,
+  summarizeChecks,
   DEFINITIONS_LEVEL,
   FIRST_LEVEL,
   GRANT_CHANGES_LEVEL,
@@ -32,7 +32,7 @@ export {
 } from './access/grant.ts';
 export type { GrantChange } from './codec/grant-change-codec.ts';
 export {
-  ACCESS_KEY,
+  ACCESS_CONTROL_ENABLED_KEY,
   type GrantFields,
   grantKey,
   loadGrant,

@@ -14,7 +14,7 @@ export interface PinnedRevision {
    * has changed. It is valid until the next yield. Throws a `behind` error if the revision is no
    * longer available.
    */
-  sync(): Steps<UndoOverlay | undefined>;
+  undoOverlay(): Steps<UndoOverlay | undefined>;
 }
 
 /** The part of the catalogue that will be read at a pinned revision. */
@@ -147,5 +147,5 @@ function adjustCounts({ delta }: OverlayService, record: InstanceRecord, differe
 export function pinFromChanges(groups: readonly RevisionChanges[] = []): PinnedRevision {
   const overlay = groups.length === 0 ? undefined : new UndoOverlay();
   for (const { changes } of groups) for (const change of changes) overlay?.add(change);
-  return { sync: () => singleStep(() => overlay) };
+  return { undoOverlay: () => singleStep(() => overlay) };
 }

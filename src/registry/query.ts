@@ -42,7 +42,7 @@ function* search(
   after?: ListPosition,
 ): Steps<boolean> {
   for (let position = after; ; ) {
-    const result = searchStep(state, yield* pinned.sync(), query, position);
+    const result = searchStep(state, yield* pinned.undoOverlay(), query, position);
     if (typeof result === 'boolean') return result;
     position = result;
     yield STEP;
@@ -136,7 +136,7 @@ function* collectServices(
 ): Steps<{ readonly drafts: readonly SummaryDraft[]; readonly more: boolean }> {
   const drafts: SummaryDraft[] = [];
   for (let last = after; ; ) {
-    const overlay = yield* pinned.sync();
+    const overlay = yield* pinned.undoOverlay();
     let cost = 0;
     for (const view of serviceViews(state.catalog, scope, last, overlay)) {
       const { namespace, name: serviceName } = view;

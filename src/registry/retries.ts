@@ -180,7 +180,7 @@ function canSeeResult(grant: Grant, body: CommandBody, serviceName: string | und
 function withoutHidden(result: ApplyResult, view: View | undefined): ApplyResult {
   if (result.kind !== 'registered' || result.replaced === undefined) return result;
   const { replaced, ...rest } = result;
-  const first = replaced.first.filter((one) => canSee(view, one.namespace, one.serviceName));
-  if (first.length === replaced.first.length) return result;
-  return first.length === 0 ? rest : { ...rest, replaced: { count: first.length, first } };
+  const reported = replaced.reported.filter((one) => canSee(view, one.namespace, one.serviceName));
+  if (reported.length === replaced.reported.length) return result;
+  return reported.length === 0 ? rest : { ...rest, replaced: { count: reported.length, reported } };
 }

@@ -4,7 +4,7 @@ import type { VirtualAddressTable, VirtualAddress } from './contract.ts';
 import { addressKey, parseKey } from './codec/record-codec.ts';
 import { findDefined } from './definitions/defined-services.ts';
 import type { RegistryState } from './registry-state.ts';
-import { type Allocation, mayAllocate } from './virtual-addresses.ts';
+import { type Allocation, needsAllocationCommand } from './virtual-addresses.ts';
 import { capacityOf } from './virtual-range.ts';
 
 type State = Pick<RegistryState, 'addresses' | 'definitions'>;
@@ -59,6 +59,6 @@ export function virtualAddressTable(state: RegistryState): VirtualAddressTable {
       const { range } = state.addresses;
       return range === undefined ? 0 : capacityOf(range.value);
     },
-    mayAllocate: (range, nowMs) => mayAllocate(state, range, nowMs),
+    needsAllocationCommand: (range, nowMs) => needsAllocationCommand(state, range, nowMs),
   };
 }

@@ -278,7 +278,7 @@ function isWaiting({ waiting }: VirtualAddresses, key: string): boolean {
 }
 
 /** Whether `allocate` would change anything. */
-export function mayAllocate(
+export function needsAllocationCommand(
   { addresses }: Pick<AddressState, 'addresses'>,
   range: Ipv4Range,
   nowMs: number,

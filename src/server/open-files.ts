@@ -1,5 +1,6 @@
 // Fits the connection limit to the open file limit. Descriptors are reserved for the log and the
-// state, so that client connections cannot exhaust them.
+// state, so that client connections cannot exhaust them. Under a very low limit the reserve shrinks
+// to half of the descriptors, so that the node can still accept clients.
 import { readFile } from 'node:fs/promises';
 
 /** Reserved for the log, LevelDB, peers, listeners and Node itself. */

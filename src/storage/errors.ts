@@ -128,13 +128,13 @@ export function isReadOnly(error: unknown): boolean {
  * old identity.
  */
 export const replaceAdvice =
-  'Keep its files; the cluster stays available while a majority is healthy. Remove this ' +
+  "Keep this node's files; the cluster stays available while a majority is healthy. Remove this " +
   'member (`rollcall member remove ID` on another node), then rejoin with an empty data-dir ' +
   '(`--join`): see "Replace a dead node" in docs/operations/operations.md.';
 
 const damagedLogAdvice =
-  'Keep its files. Restart it without `--repair never`: the other members readmit it if ' +
-  'they form a majority. See "The log is damaged" in docs/operations/recovery.md.';
+  "Keep this node's files. Restart the node without `--repair never`: the other members " +
+  'readmit it if they form a majority. See "The log is damaged" in docs/operations/recovery.md.';
 
 /**
  * Acknowledged log data is corrupt. It is never repaired by guessing, and the node does not vote.

@@ -9,7 +9,7 @@ export interface CallContext {
   readonly node: RegistryNode;
   readonly clock: Clock;
   readonly limits: ApiLimits;
-  /** Accepts cluster changes from remote hosts. Ignored once access control is enabled. */
+  /** Accepts cluster administration calls from remote hosts while access control is off. */
   readonly allowRemoteAdmin: boolean;
   readonly secrets: Secrets;
 }
@@ -20,7 +20,7 @@ export interface Secrets {
   random(bytes: number): Uint8Array;
   /**
    * Reads the secret that an operator placed in this node's data directory, or '' if there is none.
-   * A client that knows it has proved write access to the directory.
+   * Presenting this secret proves write access to the directory.
    */
   bootstrapSecret(): Promise<string>;
 }

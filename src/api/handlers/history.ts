@@ -21,7 +21,7 @@ import { authorizeRead, viewOf } from '../auth/principal.ts';
 import { countFitting, readOptions } from './lists.ts';
 import type { InputOf } from '../validation/request-types.ts';
 import { parsePageSize, parseCurrentRead, parseNamespaceOrAll } from '../validation/request.ts';
-import { checkReadableId, checkLabel } from '../validation/text.ts';
+import { checkInstanceOrCopyId, checkLabel } from '../validation/text.ts';
 
 export const DEFAULT_PAGE_SIZE = 100;
 /** Size allowance for an entry's text fields, excluding the instance. */
@@ -39,7 +39,7 @@ export async function history(
   const { serviceName, instanceId, sinceMs, pageToken } = input;
   const namespace = parseNamespaceOrAll('namespace', input.namespace, limits);
   if (serviceName !== '') checkLabel('service_name', serviceName, limits.labelBytes);
-  if (instanceId !== '') checkReadableId('instance_id', instanceId, limits.instanceIdBytes);
+  if (instanceId !== '') checkInstanceOrCopyId('instance_id', instanceId, limits.instanceIdBytes);
   const pageSize = parsePageSize(
     input.pageSize || Math.min(DEFAULT_PAGE_SIZE, limits.pageSize),
     limits,

@@ -18,7 +18,7 @@ import { readOptions } from './lists.ts';
 import { pinRevision } from './pin-revision.ts';
 import type { InputOf } from '../validation/request-types.ts';
 import { parseRead } from '../validation/request.ts';
-import { checkReadableId, parseNamespace } from '../validation/text.ts';
+import { checkInstanceOrCopyId, parseNamespace } from '../validation/text.ts';
 
 /** The message suggests `explain`, which every API offers. */
 export const noSuchInstance = (): RegistryError =>
@@ -32,7 +32,7 @@ export async function getInstance(
   const { node, limits } = context;
   const { instanceId } = input;
   const namespace = parseNamespace('namespace', input.namespace, limits.labelBytes);
-  checkReadableId('instance_id', instanceId, limits.instanceIdBytes);
+  checkInstanceOrCopyId('instance_id', instanceId, limits.instanceIdBytes);
   const read = parseRead(input.read);
   const options = readOptions(read, caller);
   const { atRevision: at } = input.read;
@@ -80,7 +80,7 @@ async function getAtRevision(
   } as const;
   const { principal, pinned, ageMs } = await pinRevision(context, options, caller, target);
   function* read(): Steps<InstanceRecord | undefined> {
-    const change = (yield* pinned.sync())?.changeOf({ namespace, instanceId });
+    const change = (yield* pinned.undoOverlay())?.changeOf({ namespace, instanceId });
     return change === undefined ? registry.get(namespace, instanceId) : change.before;
   }
   const record = await slicer.run(read());

@@ -36,7 +36,7 @@ export async function register(
     revision: result.revision,
     generation: result.generations[0] ?? result.revision,
     heartbeatIntervalMs: sharedInterval([command.item.ttlMs]),
-    replaced: result.replaced?.first[0],
+    replaced: result.replaced?.reported[0],
   };
 }
 
@@ -71,7 +71,7 @@ export async function registerBatch(
     revision: result.revision,
     generations: result.generations,
     heartbeatIntervalMs: sharedInterval(command.items.map(({ ttlMs }) => ttlMs)),
-    replaced: result.replaced?.first ?? [],
+    replaced: result.replaced?.reported ?? [],
     replacedCount: result.replaced?.count ?? 0,
   };
 }

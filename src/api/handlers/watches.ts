@@ -9,7 +9,7 @@ import type { ApiLimits } from '../validation/limits.ts';
 import { redactingFormat } from './redacting-format.ts';
 import { defaultSelector, type WatchInput } from '../validation/request-types.ts';
 import { parseCurrentRead, parseSelector, staleRead } from '../validation/request.ts';
-import { checkCount, checkReadableId } from '../validation/text.ts';
+import { checkCount, checkInstanceOrCopyId } from '../validation/text.ts';
 import { reauthorizeStream } from '../auth/stream-reauthorization.ts';
 
 /**
@@ -24,7 +24,7 @@ export function parseAcknowledgement(
   checkCount('partial.in_use', partial.inUse.length, 'ids', MAX_IN_USE);
   for (const [position, id] of partial.inUse.entries()) {
     if (id !== ALL_IN_USE)
-      checkReadableId(`partial.in_use[${position}]`, id, limits.instanceIdBytes);
+      checkInstanceOrCopyId(`partial.in_use[${position}]`, id, limits.instanceIdBytes);
   }
   return [partial.revision > acknowledge ? partial.revision : acknowledge, partial.inUse];
 }

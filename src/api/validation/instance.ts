@@ -2,7 +2,7 @@
 // filled in, or an error that names the field.
 import { invalidArgument, RegistryError } from '../../lib/registry-error.ts';
 import {
-  checkSummary,
+  summarizeChecks,
   type InstanceBody,
   type Lifecycle,
   type RegisterItem,
@@ -45,7 +45,7 @@ const LIFECYCLES: readonly (Lifecycle | undefined)[] = [
   'draining',
 ];
 
-/** Throws invalidArgument or unimplemented, with a field path below `path`. */
+/** Throws invalidArgument, with a field path below `path`. */
 export function parseInstance(path: string, input: InstanceInput, limits: ApiLimits): RegisterItem {
   const body = parseBody(path, input, limits);
   const lifecycle = parseLifecycle(path, input);
@@ -55,7 +55,7 @@ export function parseInstance(path: string, input: InstanceInput, limits: ApiLim
   }
   const { namespace, serviceName, instanceId, ttlMs } = body;
   const item = { namespace, serviceName, instanceId, lifecycle, ttlMs, body: encoded };
-  return body.checks.length === 0 ? item : { ...item, ...checkSummary(body.checks) };
+  return body.checks.length === 0 ? item : { ...item, ...summarizeChecks(body.checks) };
 }
 
 function parseBody(path: string, input: InstanceInput, limits: ApiLimits): InstanceBody {

@@ -102,7 +102,7 @@ function originalOf(text: string, limit: number): string | undefined {
 }
 
 /** Like `checkInstanceId`, but also accepts the id of a copy. */
-export function checkReadableId(field: string, text: string, limit: number): void {
+export function checkInstanceOrCopyId(field: string, text: string, limit: number): void {
   if (originalOf(text, limit) === undefined) checkInstanceId(field, text, limit);
 }
 

@@ -38,9 +38,9 @@ const MAX_TIMEOUT_MS = 3_600_000;
 /** Signals that suspend or resume a process, and so are invalid for --stop-signal. */
 const JOB_CONTROL = new Set(['SIGSTOP', 'SIGTSTP', 'SIGTTIN', 'SIGTTOU', 'SIGCONT']);
 
-export function addRun(program: Command, context: CliContext): void {
+export function addRun(rootCommand: Command, context: CliContext): void {
   const duration = durationArg('milliseconds', 0, MAX_TIMEOUT_MS);
-  const command = program
+  const command = rootCommand
     .command('run')
     .summary('run a program and keep it registered while it runs')
     .usage('[options] -- <program> [arguments...]')

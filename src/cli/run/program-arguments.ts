@@ -5,9 +5,9 @@ import type { Command } from 'commander';
 /** Inserts -- before the program if it is missing. Other commands are unchanged. */
 export function separateProgramArguments(
   args: readonly string[],
-  program: Command,
+  rootCommand: Command,
 ): readonly string[] {
-  const run = program.commands.find((command) => command.name() === 'run');
+  const run = rootCommand.commands.find((command) => command.name() === 'run');
   if (run === undefined || args[0] !== 'run') return args;
   let at = 1;
   while (at < args.length) {

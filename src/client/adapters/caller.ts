@@ -24,7 +24,10 @@ export interface CallerParts {
 /** The longest wait for the registry's first response. Later calls use the cached list. */
 const FIRST_RESPONSE_MS = 5000;
 
-/** Low-level access to the load balancer of one service. Returned by `Rollcall.caller`. */
+/**
+ * The client-side load balancer of one service: picks instances and tracks retries, but sends no
+ * requests itself. Returned by `Rollcall.caller`.
+ */
 export class ServiceCaller {
   readonly #parts: CallerParts;
   #picker: Picker | undefined;
@@ -74,7 +77,10 @@ export class ServiceCaller {
     throw new NoInstanceError(this.#parts.view.name, this.explain());
   }
 
-  /** Like `pick`, but waits up to 5 s if the registry has not sent the instance list yet. */
+  /**
+   * Picks the instance for a request's first attempt. Like `pick`, but waits up to 5 s if the
+   * registry has not sent the instance list yet.
+   */
   async first(signal?: AbortSignal, key?: string): Promise<Picked> {
     const picked = this.picker.pick(undefined, key);
     if (picked !== undefined) return picked;
@@ -96,8 +102,8 @@ export class ServiceCaller {
   }
 
   /**
-   * Starts tracking the attempts of one request. `maxUnsent` limits the retries while the request
-   * has not been sent.
+   * Creates the tracker of one request's attempts, which picks the instances for its retries.
+   * `maxUnsent` limits the retries while the request has not been sent.
    */
   tries(maxUnsent?: number, key?: string): Attempts {
     const { picker } = this;

@@ -1,7 +1,7 @@
 // Converts instance records between protobuf messages and the state machine's types.
 import protobuf from 'protobufjs/minimal.js';
 import {
-  checkSummary,
+  summarizeChecks,
   type CheckTarget,
   encodeBody,
   type HealthCheck,
@@ -78,7 +78,7 @@ export function toRegisterItem(input: InstanceSpec): RegisterItem {
   });
   const lifecycle: Lifecycle =
     LIFECYCLES[(input.lifecycle ?? 'SERVING') as keyof typeof LIFECYCLES] ?? 'serving';
-  return { namespace, serviceName, instanceId, lifecycle, ttlMs, body, ...checkSummary(checks) };
+  return { namespace, serviceName, instanceId, lifecycle, ttlMs, body, ...summarizeChecks(checks) };
 }
 
 function toCheck(check: ProtoCheck, position: number): HealthCheck {

@@ -1,7 +1,7 @@
 // Records check results in the Raft log (`recordChecks` commands). Members send results to the
 // leader, which proposes a result only if its sender currently owns the instance in the check
-// assignment. Lost results are not resent, because the next probe produces the same result a second
-// later.
+// assignment. Lost results are not resent, because a check is probed at least once a second while
+// its status differs from the recorded one.
 import type { NodeId } from '../../lib/ids.ts';
 import type { CheckResults } from '../../ports/peer-protocol.ts';
 import type { CheckResultItem } from '../../registry/index.ts';
@@ -103,9 +103,8 @@ export class CheckResultQueue {
   }
 
   /**
-   * Whether the result differs from the recorded one. The sender may not have applied the recorded
-   * result yet, so a change of the output alone counts only if both results have the same
-   * `sinceMs`.
+   * Whether the result differs from the recorded one. A different `sinceMs` means that the sender
+   * has not applied the recorded result yet, so a change of its output alone is ignored.
    */
   #isNewResult({ namespace, instanceId, generation, check, ...result }: CheckResultItem): boolean {
     const record = this.#node.registry.get(namespace, instanceId);

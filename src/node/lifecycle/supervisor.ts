@@ -7,7 +7,7 @@ import { buildRaftConfig } from '../loop/raft-config.ts';
 import { readFailureCode } from '../runtime/read-failure.ts';
 import { FirstBoot, formedFrame } from '../members/first-boot.ts';
 import { MARKER_WRITE_FAILED, type MembershipMarker } from '../members/membership-marker.ts';
-import { logMismatch, createJoinMode } from './join-mode.ts';
+import { findLogIdentityMismatch, createJoiner } from './joiner.ts';
 import { encodeClusterRecord } from '../../ports/cluster-record.ts';
 import type { ClusterRecord } from '../../ports/peer-protocol.ts';
 import type { LogImage } from '../../ports/ports.ts';
@@ -68,18 +68,18 @@ export class Supervisor {
       this.#node;
     const { image } = this.#node.logStore;
     const empty = image.lastIndex === 0;
-    const mismatch = empty ? undefined : logMismatch(options, membership);
+    const mismatch = empty ? undefined : findLogIdentityMismatch(options, membership);
     if (mismatch !== undefined) return fatal(EXIT.dataDirRefused, mismatch);
     if (empty && stateStore.image.appliedIndex > 0) return fatal(EXIT.damagedData, LOST_LOG);
-    if (membership.selfStatus !== 'member') lifecycle.joinAttempt = createJoinMode(this.#node);
-    if (empty && lifecycle.joinAttempt === undefined) {
+    if (membership.selfStatus !== 'member') lifecycle.joiner = createJoiner(this.#node);
+    if (empty && lifecycle.joiner === undefined) {
       lifecycle.phase = 'forming';
       lifecycle.firstBoot = new FirstBoot({ ...this.#node, supervisor: this });
     }
     await transport.start(streams.handlers());
     streams.connect();
     ticker.start();
-    lifecycle.joinAttempt?.request();
+    lifecycle.joiner?.request();
     if (lifecycle.phase === 'forming') lifecycle.firstBoot?.tick();
     else void this.#run(image);
   }
@@ -114,8 +114,8 @@ export class Supervisor {
       learners: record?.members.filter(({ learner }) => learner).map(({ nodeId }) => nodeId),
     });
     if (selfStatus === 'member') {
-      lifecycle.joinAttempt?.stop();
-      lifecycle.joinAttempt = undefined;
+      lifecycle.joiner?.stop();
+      lifecycle.joiner = undefined;
     }
     streams.connect();
   }
@@ -125,7 +125,7 @@ export class Supervisor {
     const { lifecycle, ticker, loop, components } = this.#node;
     lifecycle.phase = 'ended';
     ticker.stop();
-    lifecycle.joinAttempt?.stop();
+    lifecycle.joiner?.stop();
     loop.stop();
     components.stop();
   }

@@ -39,7 +39,7 @@ interface Context
   readonly checks: Checks;
   readonly levels: CommandLevels;
   readonly diskReports: DiskSpaceReports;
-  readonly problems: QuorumDiagnosis;
+  readonly quorumDiagnosis: QuorumDiagnosis;
   readonly health: Health;
 }
 

@@ -48,7 +48,7 @@ interface Context
   readonly core: RaftHandle;
   readonly proposals: Proposals;
   readonly outbox: PeerOutbox;
-  readonly problems: QuorumDiagnosis;
+  readonly quorumDiagnosis: QuorumDiagnosis;
 }
 
 /**

@@ -55,7 +55,7 @@ export class AddressAllocator implements Component {
     this.#warnIfFull();
     const body = { kind: 'allocateVirtualAddresses', range: this.#range } as const;
     if (registry.level < requiredLevel(body)) return;
-    if (!registry.virtualIps.mayAllocate(body.range, registryTime.now())) return;
+    if (!registry.virtualIps.needsAllocationCommand(body.range, registryTime.now())) return;
     this.#nextMs = nowMs + PROPOSAL_TIMEOUT_MS;
     proposals.propose(body, () => {
       // Continue immediately: after a cluster upgrade many services wait, and each entry handles

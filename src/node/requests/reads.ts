@@ -13,7 +13,7 @@ import type { QuorumRounds } from '../runtime/rounds.ts';
 interface Context extends Pick<Environment, 'clock' | 'registry' | 'quorumMs'> {
   readonly health: Health;
   readonly rounds: QuorumRounds;
-  readonly problems: QuorumDiagnosis;
+  readonly quorumDiagnosis: QuorumDiagnosis;
 }
 
 interface PendingRead {
@@ -36,8 +36,8 @@ const RETRY_MS = 20;
  */
 const REFRESH_MS = 500;
 /** How long background rounds continue after the last bounded read, and their minimum interval. */
-const RENEW_FOR_MS = 5000;
-const MIN_RENEW_MS = 20;
+const KEEP_FRESH_MS = 5000;
+const MIN_REFRESH_INTERVAL_MS = 20;
 /** The age reported if no quorum round has succeeded yet: the largest uint32. */
 const UNKNOWN_AGE = 4_294_967_295;
 const MAX_PENDING = 100_000;
@@ -55,8 +55,8 @@ export class Reads implements Component {
    * Set by bounded reads: until when background rounds keep running, and the age of the state at
    * which the next round starts.
    */
-  #renewUntilMs = Number.NEGATIVE_INFINITY;
-  #renewAgeMs = 0;
+  #refreshUntilMs = Number.NEGATIVE_INFINITY;
+  #refreshAtAgeMs = 0;
 
   constructor(node: Context) {
     this.#node = node;
@@ -65,7 +65,7 @@ export class Reads implements Component {
 
   /** Whether a read is waiting at the barrier, or background rounds are running. */
   get busy(): boolean {
-    return this.#pending.size > 0 || this.#node.clock.now() < this.#renewUntilMs;
+    return this.#pending.size > 0 || this.#node.clock.now() < this.#refreshUntilMs;
   }
 
   read(options: ReadOptions): Promise<ReadBarrierResult> {
@@ -76,6 +76,7 @@ export class Reads implements Component {
     return new Promise((resolve, reject) => {
       const now = this.#node.clock.now();
       const deadline = options.deadline ?? Number.POSITIVE_INFINITY;
+      // There is no error code for cancellation, so this uses one that is safe to retry.
       const cancel = (): void => this.#fail(read, 'noQuorum', 'the client canceled the request');
       const read: PendingRead = {
         options,
@@ -122,7 +123,7 @@ export class Reads implements Component {
         if (now >= read.revisionDeadlineMs) this.#fail(read, 'behind', this.#behindMessage(read));
       } else if (now >= read.quorumDeadlineMs) {
         if (this.#node.rounds.isBehind) this.#fail(read, 'behind', BEHIND_MESSAGE);
-        else this.#fail(read, 'noQuorum', this.#node.problems.noQuorum());
+        else this.#fail(read, 'noQuorum', this.#node.quorumDiagnosis.noQuorum());
       }
     }
   }
@@ -166,14 +167,15 @@ export class Reads implements Component {
    * the next read need not wait.
    */
   #keepFresh(maxStalenessMs: number, now: number): void {
-    const expired = now >= this.#renewUntilMs;
-    const tightest = expired ? maxStalenessMs : Math.min(this.#renewAgeMs * 2, maxStalenessMs);
-    this.#renewAgeMs = Math.max(MIN_RENEW_MS, tightest / 2);
-    this.#renewUntilMs = now + RENEW_FOR_MS;
+    const expired = now >= this.#refreshUntilMs;
+    const tightest = expired ? maxStalenessMs : Math.min(this.#refreshAtAgeMs * 2, maxStalenessMs);
+    this.#refreshAtAgeMs = Math.max(MIN_REFRESH_INTERVAL_MS, tightest / 2);
+    this.#refreshUntilMs = now + KEEP_FRESH_MS;
   }
 
   #refreshIfDue(now: number): void {
-    if (now < this.#renewUntilMs && this.#stalenessMs(now) >= this.#renewAgeMs) this.refresh();
+    if (now < this.#refreshUntilMs && this.#stalenessMs(now) >= this.#refreshAtAgeMs)
+      this.refresh();
   }
 
   #stalenessMs(now: number): number {

@@ -70,7 +70,7 @@ export interface PendingRequest<Call> {
 
 interface Context extends Pick<Environment, 'clock' | 'self' | 'quorumMs' | 'firstId'> {
   readonly core: RaftHandle;
-  readonly problems: QuorumDiagnosis;
+  readonly quorumDiagnosis: QuorumDiagnosis;
 }
 
 /**
@@ -359,7 +359,7 @@ export class RequestTracker<Call extends TrackedCall<Success>, Success> {
   }
 
   #noQuorum(): Failure {
-    return { kind: 'failed', code: 'noQuorum', message: this.#node.problems.noQuorum() };
+    return { kind: 'failed', code: 'noQuorum', message: this.#node.quorumDiagnosis.noQuorum() };
   }
 }
 

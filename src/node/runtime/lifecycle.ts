@@ -11,7 +11,7 @@ interface Bootstrap {
   onFrame(from: NodeId, frame: FormationFrame): void;
 }
 
-interface JoinAttempt {
+interface Joiner {
   readonly problem: string;
   request(): void;
   stop(): void;
@@ -25,7 +25,7 @@ export class Lifecycle {
    */
   firstBoot: Bootstrap | undefined;
   /** Asks a cluster to add or readmit this node. undefined once the node is a member. */
-  joinAttempt: JoinAttempt | undefined;
+  joiner: Joiner | undefined;
 
   get ended(): boolean {
     return this.phase === 'ended';

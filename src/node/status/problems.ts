@@ -92,7 +92,7 @@ export class Problems {
     const { lifecycle, core, peers } = this.#node;
     if (lifecycle.phase === 'forming') return lifecycle.firstBoot?.problem;
     if (!core.running) return 'this node is replaying its log';
-    if (lifecycle.joinAttempt !== undefined) return lifecycle.joinAttempt.problem;
+    if (lifecycle.joiner !== undefined) return lifecycle.joiner.problem;
     if (peers.isSelfRemoved) return REMOVED;
     if (core.raftStatus?.awaitsSnapshot === true) {
       return 'the state up to the compaction point is missing: this node is waiting for a snapshot from the leader';

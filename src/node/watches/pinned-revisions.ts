@@ -89,7 +89,7 @@ export class PinnedRevisions {
       );
       return overlay;
     };
-    return { sync: () => catchUp(this.#ring, find(), scope) };
+    return { undoOverlay: () => catchUp(this.#ring, find(), scope) };
   }
 
   #touch(key: string, overlay: Overlay): Overlay {

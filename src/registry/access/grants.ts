@@ -13,7 +13,7 @@ import {
 } from './grant-changes.ts';
 import { isGrantChange } from '../codec/grant-change-codec.ts';
 import {
-  ACCESS_KEY,
+  ACCESS_CONTROL_ENABLED_KEY,
   grantKey,
   loadAccess,
   loadGrant,
@@ -68,7 +68,7 @@ interface GrantState {
 export function enableAccessControl({ grants, tracker }: GrantState, sinceMs: number): void {
   if (grants.access !== undefined) return;
   const stored = storeAccess(sinceMs);
-  grants.access = { stored, ...addRecord(tracker, ACCESS_KEY, stored) };
+  grants.access = { stored, ...addRecord(tracker, ACCESS_CONTROL_ENABLED_KEY, stored) };
   grants.changes += 1;
 }
 
@@ -145,7 +145,8 @@ export function* grantRecords({ access, byName, auditLog }: Grants): Generator<{
   readonly hash: RecordHash;
   readonly stored: Uint8Array;
 }> {
-  if (access !== undefined) yield { key: ACCESS_KEY, hash: access, stored: access.stored };
+  if (access !== undefined)
+    yield { key: ACCESS_CONTROL_ENABLED_KEY, hash: access, stored: access.stored };
   for (const [name, entry] of byName) {
     yield { key: grantKey(name), hash: entry, stored: entry.stored };
   }
@@ -164,7 +165,7 @@ export function loadAccessRecord(
   const stored = new Uint8Array(value);
   if (isGrantChange(key)) return loadStoredChange(grants.auditLog, tracker, key, stored);
   const hash = hashLoadedRecord(tracker, key, stored);
-  if (key === ACCESS_KEY) {
+  if (key === ACCESS_CONTROL_ENABLED_KEY) {
     loadAccess(stored);
     grants.access = { stored, ...hash };
   } else indexGrant(grants, { grant: loadGrant(name, stored), stored, ...hash });

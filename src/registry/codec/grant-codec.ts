@@ -20,7 +20,7 @@ const CREDENTIAL = { token: 1, certificate: 2, network: 3 } as const satisfies R
   number
 >;
 
-export const ACCESS_KEY = 'a/access/closed';
+export const ACCESS_CONTROL_ENABLED_KEY = 'a/access/closed';
 export const grantKey = (name: string): string => `a/grant/${name}`;
 
 export const storeAccess = (sinceMs: number): Uint8Array => pack([FORMAT_VERSION, sinceMs]);

@@ -186,13 +186,16 @@ function generationsOf(fields: Fields): readonly Revision[] {
   return generations.map((_, position) => revision(uintAt(generations, position, 'generation')));
 }
 
-function replacedToArray({ count, first }: Replaced): readonly unknown[] {
-  return [count, first.map(holderToArray)];
+function replacedToArray({ count, reported }: Replaced): readonly unknown[] {
+  return [count, reported.map(holderToArray)];
 }
 
 function replacedFrom(value: unknown): Replaced {
   const fields = asFields(value, 2, 'replaced');
-  return { count: uintAt(fields, 0, 'count'), first: asList(fields[1], 'first').map(holderFrom) };
+  return {
+    count: uintAt(fields, 0, 'count'),
+    reported: asList(fields[1], 'reported').map(holderFrom),
+  };
 }
 
 function holderToArray(holder: Holder): readonly unknown[] {

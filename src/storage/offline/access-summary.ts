@@ -1,7 +1,7 @@
 // The access control state in a set of stored records, which `snapshot restore` and `recover` show
 // to the operator because they bring old grants back into effect.
 import {
-  ACCESS_KEY,
+  ACCESS_CONTROL_ENABLED_KEY,
   type Grant,
   grantKey,
   loadGrant,
@@ -23,7 +23,7 @@ export async function summarizeAccess(
   const grants: Grant[] = [];
   for await (const batch of batches) {
     for (const { key, value } of batch) {
-      if (key === ACCESS_KEY) enabled = true;
+      if (key === ACCESS_CONTROL_ENABLED_KEY) enabled = true;
       if (value === undefined || !key.startsWith(GRANT_PREFIX)) continue;
       grants.push(loadGrant(key.slice(GRANT_PREFIX.length), value));
     }

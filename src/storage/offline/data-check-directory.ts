@@ -116,14 +116,15 @@ export async function checkQuarantine(
   const inside = await readdir(quarantine);
   const hasIdentity = inside.includes(IDENTITY_FILE);
   const isIdentityCopied =
-    hasIdentity && identity !== undefined && (await isOwner(identity, quarantine));
+    hasIdentity && identity !== undefined && (await hasSameIncarnation(identity, quarantine));
   if (lostLog !== undefined && !isIdentityCopied) {
     const text = `This node quarantined its log and state in damaged-log, and is rejoining the cluster. The log was quarantined because: ${lostLog.found}.`;
     add('note', text, `${rejoinAdvice} ${inspectAdvice(quarantine)}`);
     return false;
   }
   if (hasIdentity && !isIdentityCopied) {
-    const text = 'A quarantined log is kept in damaged-log, which is a separate data-dir.';
+    const text =
+      'A quarantined log is kept in damaged-log, which has its own identity.json and can be inspected like a data directory.';
     add('note', text, `${promotionAdvice} ${inspectAdvice(quarantine)}`);
     return false;
   }
@@ -144,7 +145,7 @@ export async function checkQuarantine(
 }
 
 /** True if `quarantine` belongs to the same incarnation. */
-async function isOwner({ incarnation }: Identity, quarantine: string): Promise<boolean> {
+async function hasSameIncarnation({ incarnation }: Identity, quarantine: string): Promise<boolean> {
   const inside = await readIdentity(quarantine).catch(() => undefined);
   return inside?.incarnation === incarnation;
 }

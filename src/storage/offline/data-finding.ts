@@ -2,8 +2,9 @@
 import { UnknownFormatError } from '../../lib/unknown-format.ts';
 
 /**
- * `absent`: no node data. `sound`: intact. `note`: startup resolves it without data loss. `later`:
- * written by a later version and unreadable by this one. `damaged`: corrupt.
+ * `check-data` prints these values. `absent`: no node data. `sound`: intact. `note`: worth
+ * knowing, but not a failure; the advice says whether the operator must act. `later`: written by a
+ * newer version and unreadable by this one. `damaged`: corrupt.
  */
 type Severity = 'absent' | 'sound' | 'note' | 'later' | 'damaged';
 

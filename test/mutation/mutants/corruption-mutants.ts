@@ -101,7 +101,7 @@ export const corruptionMutants: readonly Mutant[] = [
     'a rejoining node is promoted before it catches up',
     simulation,
     'raft/conf-change.ts',
-    "if (progress?.flow.kind !== 'replicate') return false;\n  if (progress.matchIndex < state.members.configuration.index) return false;\n  return state.log.lastIndex - progress.matchIndex <= state.config.maxPromotionLag;",
+    "if (progress?.flow.kind !== 'replicate') return false;\n  if (progress.matchIndex < state.latestConfiguration.configuration.index) return false;\n  return state.log.lastIndex - progress.matchIndex <= state.config.maxPromotionLag;",
     'return progress !== undefined;',
   ),
   damagedLog(
@@ -115,7 +115,7 @@ export const corruptionMutants: readonly Mutant[] = [
     'a learner is promoted before it has acknowledged its membership',
     simulation,
     'raft/conf-change.ts',
-    'if (progress.matchIndex < state.members.configuration.index) return false;',
+    'if (progress.matchIndex < state.latestConfiguration.configuration.index) return false;',
     '',
   ),
   damagedState(

@@ -17,7 +17,7 @@ export const memberMutants: readonly Mutant[] = [
     'a second change is appended while the first is not committed',
     scenario('a second change waits until the first one is committed'),
     'raft/conf-change.ts',
-    "if (state.members.configuration.index > state.commitIndex) return 'changePending';",
+    "if (state.latestConfiguration.configuration.index > state.commitIndex) return 'changePending';",
     '',
   ),
   membership(

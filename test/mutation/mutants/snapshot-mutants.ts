@@ -16,7 +16,7 @@ export const snapshotMutants: readonly Mutant[] = [
     'a configuration that was never committed survives a snapshot',
     scenario('a configuration that was never committed does not outlive a snapshot'),
     'raft/membership.ts',
-    'if (kept !== undefined && index > kept.after)',
+    'if (logKeptAfter !== undefined && index > logKeptAfter)',
     'if (index > configuration.index)',
   ),
   snapshots(

@@ -84,7 +84,7 @@ const describe = ({ address, port, ports }: VirtualAddress): string =>
 export function verifyAddresses(members: readonly Member[]): readonly Violation[] {
   return members.flatMap(({ id, node }) => {
     if (node?.status().role !== 'leader' || node.registry.level < 4) return [];
-    if (!node.registry.virtualIps.mayAllocate(rangeOf(id), 0)) return [];
+    if (!node.registry.virtualIps.needsAllocationCommand(rangeOf(id), 0)) return [];
     const { waiting, taken } = node.registry.virtualIps;
     const evidence = `${waiting} services wait, with ${taken} addresses taken, and ${id} does nothing`;
     return [{ guarantee: 'addresses', evidence }];

@@ -112,7 +112,7 @@ test('the journal is read once for all pages of a listing', async () => {
   const { node } = cluster.running('n1');
   const scope = { namespace: 'one', services: ['pay', 'web'] };
   const overlay = async () =>
-    runSteps((await cluster.finish(node.pinFromJournal(revision(50), scope))).sync());
+    runSteps((await cluster.finish(node.pinFromJournal(revision(50), scope))).undoOverlay());
   const first = await overlay();
   expect([...(first?.namespaces.keys() ?? [])]).toEqual(['one']);
   expect(await overlay()).toBe(first);

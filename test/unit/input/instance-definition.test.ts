@@ -1,4 +1,4 @@
-// Parsing of instance definition files from users, editors and other programs.
+// Parsing of instance files from users, editors and other programs.
 import { readFileSync } from 'node:fs';
 import { describe, expect, test } from 'vitest';
 import { decodeText } from '../../../src/input/decode-text.ts';

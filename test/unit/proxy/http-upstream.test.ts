@@ -45,7 +45,7 @@ describe.concurrent('an idle connection', () => {
     await using env = await httpProxy([instance], { runtime: manualClock().runtime });
     // More than the retry budget allows.
     for (let count = 0; count < 30; count += 1) expect(await call(env.port, GET)).toBe(OK);
-    expect(env.proxy.routes[0]?.repeated).toBe(29);
+    expect(env.proxy.routes[0]?.retries).toBe(29);
   });
 
   test('is not used for a POST after 500 ms, and a POST is never sent twice', async ({

@@ -116,8 +116,11 @@ const breaks: Record<string, { readonly message: RegExp; apply(broken: RaftState
     message: /newest of the log/,
     apply: (one) => {
       const [first] = one.history;
-      one.members = { ...first, configuration: { ...first.configuration, index: logIndex(3) } };
-      one.history = [first, one.members];
+      one.latestConfiguration = {
+        ...first,
+        configuration: { ...first.configuration, index: logIndex(3) },
+      };
+      one.history = [first, one.latestConfiguration];
     },
   },
   'a configuration that is not the newest': {
@@ -125,15 +128,15 @@ const breaks: Record<string, { readonly message: RegExp; apply(broken: RaftState
     apply: (one) => {
       const [first] = one.history;
       one.history = [first];
-      one.members = { ...first };
+      one.latestConfiguration = { ...first };
     },
   },
   'a node that is both voter and learner': {
     message: /disjoint/,
     apply: (one) => {
       const [first] = one.history;
-      one.members = { ...first, membership: { voters: [n1, n2], learners: [n2] } };
-      one.history = [one.members];
+      one.latestConfiguration = { ...first, membership: { voters: [n1, n2], learners: [n2] } };
+      one.history = [one.latestConfiguration];
     },
   },
 };

@@ -133,7 +133,7 @@ describe('an id in use', () => {
     const next = register({ instanceId: 'a', serviceName: 'orders', port: 81 });
     const { result } = session.apply(next, { requestId: 'r' });
     const was = { namespace: 'default', instanceId: 'a', serviceName: 'payments', port: 80 };
-    expect(result).toMatchObject({ kind: 'registered', replaced: { count: 1, first: [was] } });
+    expect(result).toMatchObject({ kind: 'registered', replaced: { count: 1, reported: [was] } });
     expect(session.apply(next, { requestId: 'r' }).result).toEqual(result);
     // A changed tag on the same service and address is not a replacement.
     const tagged = register({ instanceId: 'a', serviceName: 'orders', port: 81, tags: ['t'] });

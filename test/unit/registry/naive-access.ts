@@ -138,13 +138,15 @@ export class NaiveAccess {
     if (result.kind !== 'registered' || result.replaced === undefined) return result;
     const { replaced, ...rest } = result;
     const rules = this.#grantOf(command)?.rules ?? [];
-    const first = replaced.first.filter((one) =>
+    const reported = replaced.reported.filter((one) =>
       rules.some(
         (rule) => matches(rule.namespace, one.namespace) && matches(rule.service, one.serviceName),
       ),
     );
-    if (first.length === replaced.first.length) return result;
-    return first.length === 0 ? rest : { ...rest, replaced: { count: first.length, first } };
+    if (reported.length === replaced.reported.length) return result;
+    return reported.length === 0
+      ? rest
+      : { ...rest, replaced: { count: reported.length, reported } };
   }
 
   #grantOf({ header }: Command): NaiveGrant | undefined {

@@ -360,7 +360,7 @@ export class NaiveRegistry {
     const outcome = { kind: 'registered', generations } as const;
     if (changed.length + revived.length === 0) return { ...outcome, revision: now };
     if (replaced.length === 0 || this.level === 1) return { ...outcome, revision: next };
-    return { ...outcome, revision: next, replaced: { count: replaced.length, first: replaced } };
+    return { ...outcome, revision: next, replaced: { count: replaced.length, reported: replaced } };
   }
 
   #find(namespace: string, instanceId: string): NaiveInstance | undefined {

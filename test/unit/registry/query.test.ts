@@ -205,7 +205,7 @@ test('the summary of a large service from the journal reads few records in each 
     Object.defineProperty(record, 'revision', { get: () => (reads++, value) });
   }
   const steps = registry
-    .at({ sync: () => singleStep(() => overlay) })
+    .at({ undoOverlay: () => singleStep(() => overlay) })
     .services('default', undefined, 1);
   let step = steps.next();
   for (; step.done !== true; step = steps.next()) {

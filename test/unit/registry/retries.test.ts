@@ -122,7 +122,7 @@ describe('a principal that retries a write it may not see', () => {
     const { send } = at7({ ...grants, both: 'all:default/*' });
     send('both', at('a', 'web'));
     const done = send('both', at('a', 'pay'), retry);
-    expect(done).toMatchObject({ replaced: { count: 1, first: [{ serviceName: 'web' }] } });
+    expect(done).toMatchObject({ replaced: { count: 1, reported: [{ serviceName: 'web' }] } });
     const result = send('seer', at('a', 'pay'), retry);
     expect(result).toMatchObject({ kind: 'registered', revision: done.revision });
     expect(result).not.toHaveProperty('replaced');

@@ -186,7 +186,7 @@ describe('below level 4', () => {
     const restarted = sessionOf({}, session.image());
     for (const one of [session, restarted]) {
       expect(one.registry.virtualIps.waiting).toBe(1200);
-      while (one.registry.virtualIps.mayAllocate(WIDE, 0)) one.apply(allocate());
+      while (one.registry.virtualIps.needsAllocationCommand(WIDE, 0)) one.apply(allocate());
       expect(one.registry.virtualIps).toMatchObject({ waiting: 0, taken: 1200 });
       // The port of the oldest registration, not of the lowest id.
       expect(entryOf(one, 's7')).toMatchObject({ port: 1007, ports: new Map([['admin', 9]]) });

@@ -32,7 +32,7 @@ class Follower {
         },
         outbox: { add: (_to, frame) => this.sent.push(frame) },
         levels: { whyBlocked: () => undefined },
-        problems: { noQuorum: () => 'no leader' },
+        quorumDiagnosis: { noQuorum: () => 'no leader' },
         quorumMs: 2000,
         firstId: 1,
       }),

@@ -76,7 +76,7 @@ test('later pages extend the overlay of the first instead of building their own'
   const { env, write } = busyEnv(1);
   const scope = selector({ services: ['large'] });
   const { revision } = env.registry;
-  const overlay = () => runSteps(defined(env.hub.pin(revision, scope), 'the pin').sync());
+  const overlay = () => runSteps(defined(env.hub.pin(revision, scope), 'the pin').undoOverlay());
   write();
   const first = overlay();
   const size = first?.size ?? 0;
@@ -89,7 +89,7 @@ test('a query whose revision leaves the ring fails as retryable', () => {
   const env = new WatchFixture({ ringChanges: 2 });
   const pinned = defined(env.hub.pin(env.registry.revision, selector()), 'the pin');
   for (const id of ['a', 'b', 'c']) env.publish(env.catalogue.register({ id }));
-  expect(() => runSteps(pinned.sync())).toThrow(expect.objectContaining({ code: 'behind' }));
+  expect(() => runSteps(pinned.undoOverlay())).toThrow(expect.objectContaining({ code: 'behind' }));
 });
 
 test('a watch gets a large state over several loop iterations, then every change', () => {

@@ -17,7 +17,7 @@ interface Context extends Pick<Environment, 'options' | 'self' | 'clock' | 'log'
 }
 
 /** Returns why the log cannot belong to this node, or undefined if it can. */
-export function logMismatch(
+export function findLogIdentityMismatch(
   { self, clusterId, join, replaces }: NodeOptions,
   { record, selfStatus }: MembershipView,
 ): string | undefined {
@@ -30,14 +30,11 @@ export function logMismatch(
   return `the data directory belongs to another node or cluster (cluster "${record.clusterId}", members ${members}): check --node-id, --cluster-id and --data-dir`;
 }
 
-/** A join or rejoin request, retried until the log lists this node as a member. */
-export type JoinMode = JoinRequest | RejoinRequest;
-
 /**
- * Returns undefined if the node neither joins nor rejoins: it already belongs to a cluster, or
- * bootstraps a new one.
+ * Creates the join or rejoin request, which is retried until the log lists this node as a member.
+ * Returns undefined if the node already belongs to a cluster, or bootstraps a new one.
  */
-export function createJoinMode(node: Context): JoinMode | undefined {
+export function createJoiner(node: Context): JoinRequest | RejoinRequest | undefined {
   const { join, replaces } = node.options;
   if (replaces !== undefined) return new RejoinRequest(node, replaces);
   return join === undefined ? undefined : new JoinRequest(node, join);
