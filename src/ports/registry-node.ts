@@ -265,8 +265,8 @@ export interface NodeStatus {
   /** Last measured sizes on disk of the log and the state store. */
   readonly logBytes: number;
   readonly stateBytes: number;
-  /** Last measured free space on the data directory's disk; 0 if unknown. */
-  readonly diskFreeBytes: number;
+  /** Last measured free space on the data directory's disk; undefined if unknown. */
+  readonly diskFreeBytes: number | undefined;
   /** Records verified by the current scrub, or by the last one if none is running. */
   readonly scrubbedRecords: number;
   /** Unix time at which the last scrub finished; 0 before the first. */

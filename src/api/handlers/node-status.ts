@@ -39,6 +39,7 @@ export function statusFor(context: StatusContext, caller: Caller): VisibleStatus
   const status: VisibleStatus = {
     ...others,
     version: context.version,
+    diskFreeBytes: others.diskFreeBytes ?? 0,
     role: learner ? 'learner' : role === 'preCandidate' ? 'candidate' : role,
     members: members.map(memberMessage),
     withheld: [],

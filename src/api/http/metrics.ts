@@ -56,8 +56,8 @@ const GAUGES: readonly Row[] = [
   ],
   [
     'failure_tolerance',
-    'Number of additional voters that can fail before writes stop (leader only)',
-    ({ metrics }) => metrics.failureTolerance ?? [],
+    'Number of additional voters that can fail before writes stop; 0 except on the leader',
+    ({ metrics }) => metrics.failureTolerance ?? 0,
   ],
   [
     'tls_certificate_expiry_timestamp_seconds',
@@ -181,7 +181,7 @@ const GAUGES: readonly Row[] = [
   [
     'disk_free_bytes',
     'Free space on the data disk; absent if unknown',
-    ({ status }) => (status.diskFreeBytes === 0 ? [] : status.diskFreeBytes),
+    ({ status }) => status.diskFreeBytes ?? [],
   ],
 ];
 
@@ -296,6 +296,8 @@ export function createMetrics({
       ...settings(row),
       collect() {
         gauge.reset();
+        // `reset` sets a gauge without labels to 0, but an unknown value must have no sample.
+        gauge.remove({});
         for (const [labels, value] of labelled(row[2](sample))) gauge.set(labels, value);
       },
     });

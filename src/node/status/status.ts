@@ -56,7 +56,7 @@ export function nodeStatus(node: Context): NodeStatus {
     firstIndex: raftStatus?.firstIndex ?? logAtOpen.compacted.index + 1,
     logBytes: disk.logBytes,
     stateBytes: disk.stateBytes,
-    diskFreeBytes: reserve.freeBytes ?? 0,
+    diskFreeBytes: reserve.freeBytes,
     scrubbedRecords: stateScrub.records,
     scrubbedAtMs: stateScrub.scrubbedAtMs,
     instances: registry.instanceCount,

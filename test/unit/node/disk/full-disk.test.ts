@@ -1,6 +1,7 @@
 // Full disks in a cluster: which writes are rejected, which continue, and automatic recovery
 // (docs/adr/0019).
 import { describe, expect, test } from 'vitest';
+import { createMetrics } from '../../../../src/api/http/metrics.ts';
 import { deferred } from '../../../../src/lib/deferred.ts';
 import { revision } from '../../../../src/lib/ids.ts';
 import { OutOfSpace } from '../../../../src/lib/errors.ts';
@@ -34,6 +35,16 @@ async function fill(cluster: MemoryCluster, free: Map<string, number>, ...ids: s
   );
   await cluster.clock.advance(100);
 }
+
+test.each([
+  ['0 for a full disk', { freeSpace: () => 0 }, ['rollcall_disk_free_bytes 0']],
+  ['absent if free space is unknown', {}, []],
+])('the free space metric is %s', async (_, options, expected) => {
+  const cluster = await MemoryCluster.elected(options);
+  const node = cluster.node('n1');
+  const text = await createMetrics({ node, clock: cluster.clock, version: '1' })();
+  expect(text.match(/^rollcall_disk_free_bytes .*/gm) ?? []).toEqual(expected);
+});
 
 describe('one full disk of three', () => {
   test.each(['leader', 'follower'])('on the %s blocks nothing and is reported', async (which) => {
