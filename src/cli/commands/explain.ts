@@ -31,7 +31,9 @@ export function addExplain(program: Command, context: CliContext): void {
       const { service, id = idArg } = flags;
       if (idArg !== undefined && idArg !== id)
         throw new ConfigError('--id: conflicts with the id argument');
-      if ((id === undefined) === (service === undefined)) {
+      if (id !== undefined && service !== undefined)
+        throw new ConfigError('specify an instance id or --service, not both');
+      if (id === undefined && service === undefined) {
         throw new ConfigError(
           'specify an instance id or --service, for example: rollcall explain payment-1',
         );

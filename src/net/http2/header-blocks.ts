@@ -77,10 +77,11 @@ export class HeaderBlockReader {
     if (partial === undefined) return undefined;
     partial.parts.push(Buffer.from(payload));
     partial.bytes += payload.length;
-    if (partial.bytes > HARD_LIMIT_FACTOR * this.#byteLimit) {
+    const hardLimit = HARD_LIMIT_FACTOR * this.#byteLimit;
+    if (partial.bytes > hardLimit) {
       throw new ConnectionError(
         ERROR_CODE.enhanceYourCalm,
-        `field block exceeds ${this.#byteLimit} bytes`,
+        `field block exceeds ${hardLimit} bytes (header limit ${this.#byteLimit})`,
       );
     }
     if ((flags & FLAG.endHeaders) === 0) return undefined;

@@ -17,6 +17,13 @@ test.for(['explain', 'history'])('%s takes the id as argument and as option', as
   });
 });
 
+test('explain rejects an id together with --service', async () => {
+  expect(await runScripted('explain a --service payment', known)).toMatchObject({
+    exitCode: 2,
+    err: 'rollcall: specify an instance id or --service, not both',
+  });
+});
+
 const summary = 'i was deregistered by ann 5 s ago (19:20:01 UTC).';
 const gone = ({ method }: RecordedCall): Reply =>
   method === 'Explain'

@@ -232,6 +232,10 @@ describe('flood protection', () => {
     const peer = rawPeer(noop);
     await peer.send(HELLO, request(1, 0), ...Array(20).fill(frame(9, 0, 1, Buffer.alloc(1000))));
     expect(peer.goAwayCode).toBe(ERROR_CODE.enhanceYourCalm);
+    const goAway = peer.frames.find(({ type }) => type === FRAME_TYPE.goAway);
+    expect(goAway?.payload.toString('utf8', 8)).toBe(
+      'field block exceeds 16384 bytes (header limit 4096)',
+    );
   });
 });
 
