@@ -33,6 +33,8 @@ export class DrainSubject {
   readonly #evictedUpTo: number;
   /** The cached results of `healthyUntil`, because thousands of watchers share a selector. */
   readonly #healthyUntil = new Map<Selector, number>();
+  /** The namespace's deleted definitions that the audit log still has. Built on first use. */
+  #deletedNames: ReadonlySet<string> | undefined;
 
   constructor(name: InstanceName, revision: Revision, changes: RecentChanges, registry: Registry) {
     const { namespace, instanceId } = name;
@@ -77,11 +79,19 @@ export class DrainSubject {
     return isNamed && this.#histories.some((history) => history.mayMatch(selector));
   }
 
+  /** A service whose definition was deleted counts too, because it may have had copies. */
   #selectsDefinedService(selector: Selector): boolean {
     const { namespace } = this.#name;
     if (!coversNamespace(selector, namespace)) return false;
+    const { definitions } = this.#registry;
+    const deleted = (this.#deletedNames ??= new Set(
+      definitions
+        .changes()
+        .filter(({ isDeleted, definition }) => isDeleted && definition.namespace === namespace)
+        .map(({ definition }) => definition.name),
+    ));
     return selector.services.some(
-      (name) => this.#registry.definitions.get(namespace, name) !== undefined,
+      (name) => deleted.has(name) || definitions.get(namespace, name) !== undefined,
     );
   }
 }

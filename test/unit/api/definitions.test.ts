@@ -43,8 +43,8 @@ const drain = async (namespace: string) =>
   ).watchers_pending;
 
 /** Opens a watch that has acknowledged its initial state. */
-async function watch(selector: Selector) {
-  const stream = registry.watch();
+async function watch(selector: Selector, through = registry) {
+  const stream = through.watch();
   const messages: WatchResponse__Output[] = [];
   stream
     .on('error', () => undefined)
@@ -340,6 +340,29 @@ test('a drain waits for a copy in use whose removal the node no longer knows', a
     what: 'the drain to wait',
     timeoutMs: 5000,
   });
+});
+
+test('a drain waits for a watcher that lags behind the deletion of a definition', async () => {
+  await using env = await startFixture({ limits: { drainMinMs: 100, ringChanges: 150 } });
+  await newestLevel(env.node);
+  const small = env.registry();
+  using definitions = definitionsClient(env.address);
+  await rpc(small, 'Register', { instance: instance({}) });
+  await rpc(definitions, 'PutDefinition', { definition: FROM_PAYMENT });
+  using _ = await watch({ services: ['web'] }, small);
+  await rpc(definitions, 'DeleteDefinition', { name: 'web' });
+  // Evicts the removal of the copy from the ring buffer.
+  for (const batch of ['a', 'b', 'c']) {
+    const instances = Array.from({ length: 100 }, (_unused, at) =>
+      instance({ service_name: 'other', instance_id: `${batch}${at}` }),
+    );
+    await rpc(small, 'RegisterBatch', { instances });
+  }
+  const response = await rpc(small, 'Deregister', {
+    instance_id: 'p1',
+    drain: { timeout_ms: 100 },
+  });
+  expect(response).toMatchObject({ existed: true, watchers_pending: 1 });
 });
 
 test('a revision that is too large for one message arrives as a reset', async () => {
