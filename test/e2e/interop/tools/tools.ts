@@ -96,7 +96,8 @@ export const tools: Readonly<Record<string, Tool>> = {
     package: 'golang-go',
     start: async (context) => {
       const built = join(context.directory, 'caller');
-      await run('go', ['build', '-o', built, join(examples, 'caller.go')]);
+      // With an empty build cache, Go first compiles its standard library.
+      await run('go', ['build', '-o', built, join(examples, 'caller.go')], '', 300_000);
       return caller(built)(context);
     },
     addDelayS: undefined,

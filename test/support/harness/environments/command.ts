@@ -1,10 +1,15 @@
 // Runs host programs such as ip, iptables and mount. Errors include the program's output.
 import { execFile, spawnSync } from 'node:child_process';
 
-/** Runs a program and returns its output. Rejects if it fails or takes over 30 s. */
-export function run(program: string, args: readonly string[], input = ''): Promise<string> {
+/** Runs a program and returns its output. Rejects if it fails or times out. */
+export function run(
+  program: string,
+  args: readonly string[],
+  input = '',
+  timeoutMs = 30_000,
+): Promise<string> {
   return new Promise((resolve, reject) => {
-    const child = execFile(program, args, { timeout: 30_000 }, (error, stdout, stderr) => {
+    const child = execFile(program, args, { timeout: timeoutMs }, (error, stdout, stderr) => {
       if (error === null) resolve(stdout);
       else reject(new Error(`${program} ${args.join(' ')}: ${stderr.trim() || error.message}`));
     });
