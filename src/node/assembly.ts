@@ -122,7 +122,7 @@ function upcalls(node: () => NodeParts): Upcalls {
 /** The Raft handle, the peers, proposals, reads, and applying committed entries. */
 function withConsensus(environment: Environment, up: Upcalls) {
   const core = new RaftHandle({ ...environment, loop: up.loop });
-  const membership = new MembershipView(environment.self, environment.logStore.image);
+  const membership = new MembershipView(environment.self, environment.logStore.atOpen);
   const base = { ...environment, core, membership };
   const marker = new MembershipMarker(base);
   const peers = new Peers(base);
@@ -131,7 +131,7 @@ function withConsensus(environment: Environment, up: Upcalls) {
   const registryTime = new RegistryTime(base);
   const applier = new Applier(
     { ...base, grantEvents, loop: up.loop, hashes: up.hashes },
-    appliedPointOf(base.stateStore.image),
+    appliedPointOf(base.stateStore.atOpen),
   );
   const proposals = new Proposals({ ...base, registryTime, writes: up.writes });
   const rounds = new QuorumRounds(base);
@@ -156,7 +156,7 @@ function withConsensus(environment: Environment, up: Upcalls) {
 function withServices(base: ReturnType<typeof withConsensus>) {
   const leases = new Leases(base);
   const router = new HeartbeatRouter({ ...base, leases });
-  const holders = new StateHolders(base, base.logStore.image.lastIndex > 0);
+  const holders = new StateHolders(base, base.logStore.atOpen.lastIndex > 0);
   const hub = new NodeWatchHub({ ...base, holders }, base.limits);
   const pendingWatchers = new PendingWatchers({ ...base, holders, hub });
   return {

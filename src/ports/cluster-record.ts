@@ -63,12 +63,12 @@ export function withMembers(record: ClusterRecord, members: readonly Member[]): 
 /** Returns a copy with the given list of rejoining members. */
 export function withRejoins(
   { clusterId, clusterUuid, members, level }: ClusterRecord,
-  replacing: readonly PendingRejoin[],
+  pendingRejoins: readonly PendingRejoin[],
 ): ClusterRecord {
   const record = withLevel({ clusterId, clusterUuid, members }, clusterLevel({ level }));
-  if (replacing.length === 0) return record;
-  const sorted = replacing.toSorted((a, b) => (a.member.nodeId < b.member.nodeId ? -1 : 1));
-  return { ...record, replacing: sorted };
+  if (pendingRejoins.length === 0) return record;
+  const sorted = pendingRejoins.toSorted((a, b) => (a.member.nodeId < b.member.nodeId ? -1 : 1));
+  return { ...record, pendingRejoins: sorted };
 }
 
 /** Returns the record at the given command level. */
@@ -98,15 +98,15 @@ export function encodeMembership(record: ClusterRecord): Uint8Array {
     ...memberRow(member),
     member.learner ? LEARNER : VOTER,
   ]);
-  const { clusterId, clusterUuid, replacing, level } = record;
+  const { clusterId, clusterUuid, pendingRejoins, level } = record;
   const base = [clusterId, clusterUuid, rows];
-  const replaced = (replacing ?? []).map(rejoinRow);
+  const rejoinRows = (pendingRejoins ?? []).map(rejoinRow);
   if (level !== undefined) {
-    return Uint8Array.from(packr.pack([WITH_LEVEL, ...base, replaced, String(level)]));
+    return Uint8Array.from(packr.pack([WITH_LEVEL, ...base, rejoinRows, String(level)]));
   }
-  if (replacing === undefined) return Uint8Array.from(packr.pack([MEMBERSHIP, ...base]));
+  if (pendingRejoins === undefined) return Uint8Array.from(packr.pack([MEMBERSHIP, ...base]));
   // Older versions read the first four elements and ignore the fifth.
-  return Uint8Array.from(packr.pack([MEMBERSHIP, ...base, replaced]));
+  return Uint8Array.from(packr.pack([MEMBERSHIP, ...base, rejoinRows]));
 }
 
 function rejoinRow({ member, lost, voter }: PendingRejoin): readonly string[] {
@@ -120,7 +120,7 @@ function rejoinRow({ member, lost, voter }: PendingRejoin): readonly string[] {
 export function decodeClusterRecord(bytes: Uint8Array): ClusterRecord {
   const row = tryUnpack(bytes);
   assert(Array.isArray(row) && Number.isSafeInteger(row[0]), 'the entry holds a cluster record');
-  const [format, clusterId, clusterUuid, rows, replaced = [], level] = row as readonly unknown[];
+  const [format, clusterId, clusterUuid, rows, rejoinRows = [], level] = row as readonly unknown[];
   if (format !== BOOTSTRAP && format !== MEMBERSHIP && format !== WITH_LEVEL) {
     const found = `cluster record format ${String(format)}`;
     throw new UnknownFormatError(
@@ -139,9 +139,9 @@ export function decodeClusterRecord(bytes: Uint8Array): ClusterRecord {
     assert(record.clusterUuid === clusterUuid, 'the cluster uuid is the digest of the record');
     return record;
   }
-  assert(Array.isArray(replaced), 'rejoining members are a list');
+  assert(Array.isArray(rejoinRows), 'rejoining members are a list');
   const members = rows.map((member: unknown) => decodeMember(member, 5));
-  const record = withRejoins({ clusterId, clusterUuid, members }, replaced.map(decodeRejoin));
+  const record = withRejoins({ clusterId, clusterUuid, members }, rejoinRows.map(decodeRejoin));
   return format === WITH_LEVEL ? withLevel(record, decodeLevel(level)) : record;
 }
 

@@ -48,7 +48,7 @@ export interface ClusterRecord {
   /** Sorted by node id. */
   readonly members: readonly Member[];
   /** Members rejoining after log loss (docs/adr/0018), by node id. Older versions omit it. */
-  readonly replacing?: readonly PendingRejoin[];
+  readonly pendingRejoins?: readonly PendingRejoin[];
   /** The command level, which every member supports. Absent means level 1. */
   readonly level?: number;
 }
@@ -274,7 +274,7 @@ export interface DiskReport {
    * The node is low on disk space: free space is below the reserve, or a write failed for lack of
    * space.
    */
-  readonly short: boolean;
+  readonly lowOnSpace: boolean;
 }
 
 /**
@@ -282,15 +282,15 @@ export interface DiskReport {
  * check assignment. Sent five times a second while any instance has checks, and only to a leader
  * that supports this frame.
  */
-export interface CheckReport {
-  readonly kind: 'checkReport';
+export interface CheckerStatus {
+  readonly kind: 'checkerStatus';
   /** The member's probes can reach instances, so it is not cut off from them. */
   readonly canProbe: boolean;
   /** The sender's monotonic time in whole milliseconds, echoed in CheckAssignment. */
   readonly reportedMs: number;
 }
 /**
- * The leader's decision on which members run health checks. Sent in response to a CheckReport and
+ * The leader's decision on which members run health checks. Sent in response to a CheckerStatus and
  * on every change.
  */
 export interface CheckAssignment {
@@ -305,7 +305,7 @@ export interface CheckAssignment {
    * checker, and its results are accepted.
    */
   readonly allPartitioned: boolean;
-  /** Echoes `reportedMs` of the receiver's CheckReport. */
+  /** Echoes `reportedMs` of the receiver's CheckerStatus. */
   readonly reportedMs: number;
 }
 /**
@@ -394,7 +394,7 @@ export interface DrainRequest {
   /** A revision at which the instance was already out of rotation. */
   readonly revision: Revision;
   /** Milliseconds for which the sender wants responses; 0 cancels the request. */
-  readonly forMs: number;
+  readonly reportDurationMs: number;
 }
 /** Sent once the member has applied the revision, and whenever `pending` reaches or leaves 0. */
 export interface DrainResponse {
@@ -424,6 +424,6 @@ export type PeerFrame =
   | DiskReport
   | DrainRequest
   | DrainResponse
-  | CheckReport
+  | CheckerStatus
   | CheckAssignment
   | CheckResults;

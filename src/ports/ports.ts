@@ -11,7 +11,7 @@ import type {
   PersistBatch,
   TermRun,
 } from '../raft/index.ts';
-import type { RegistryImage, RegistryMeta, StoredRecord } from '../registry/index.ts';
+import type { StoredRegistry, RegistryMeta, StoredRecord } from '../registry/index.ts';
 import type { Hello, PeerFrame, Rejection } from './peer-protocol.ts';
 
 /**
@@ -32,7 +32,7 @@ export interface Clock {
 }
 
 /** The contents of a log store when it was opened. */
-export interface LogImage {
+export interface StoredLog {
   readonly hardState: HardState;
   /** The compaction point; index 0 for an uncompacted log. */
   readonly compacted: CompactionPoint;
@@ -47,7 +47,7 @@ export interface LogImage {
 /** The write-ahead log. One writer; appends become durable in the order of the calls. */
 export interface LogStore {
   /** The log as it was when opened. Later appends do not change it. */
-  readonly image: LogImage;
+  readonly atOpen: StoredLog;
   /** Size on disk, including preallocated space. Log compaction bounds it. */
   readonly bytes: number;
   /**
@@ -81,7 +81,7 @@ export interface StateBatch {
 }
 
 /** The contents of a state store when it was opened, or of the snapshot that replaced them. */
-export interface StateImage extends RegistryImage {
+export interface StoredState extends StoredRegistry {
   readonly appliedTerm: number;
   /**
    * Undefined if written by a version that did not store it; the log is then uncompacted and
@@ -139,7 +139,7 @@ export interface StateStore {
    * The content when the store was opened, verified by scanning the records and recomputing the
    * hash. Empty with appliedIndex 0 after any mismatch or error.
    */
-  readonly image: StateImage;
+  readonly atOpen: StoredState;
   /**
    * Why the content was discarded when the store was opened, as one sentence for the log and
    * Status.

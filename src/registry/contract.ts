@@ -242,7 +242,7 @@ export interface PageLimit {
 }
 
 /** The state that a state store returns when it is opened. */
-export interface RegistryImage {
+export interface StoredRegistry {
   readonly appliedIndex: LogIndex;
   readonly meta: RegistryMeta;
   /**

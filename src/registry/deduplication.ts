@@ -99,7 +99,7 @@ export function evictExpired(
 export interface DeduplicationLoader {
   add(key: string, value: Uint8Array): void;
   /** Restores the insertion order. Call after the last `add`. */
-  link(): void;
+  finish(): void;
 }
 
 // Entries arrive in key order but must be linked in sequence order. Sequence numbers are nearly
@@ -130,7 +130,7 @@ export function deduplicationLoader(
       bucket[at] = entry;
       table.byKey.set(key, entry);
     },
-    link() {
+    finish() {
       for (const number of [...buckets.keys()].toSorted((left, right) => left - right)) {
         // forEach skips holes.
         buckets.get(number)?.forEach((entry) => linkNewest(table, entry));

@@ -4,8 +4,8 @@
 const DEFAULT_INTERVAL_MS = 10_000;
 
 /**
- * A third of the smallest TTL in milliseconds, which tolerates two lost heartbeats. Pass Infinity
- * if there is no TTL.
+ * A third of the smallest TTL in milliseconds, which tolerates one lost heartbeat: after two, the
+ * next is sent only at the deadline. Pass Infinity if there is no TTL.
  */
 export const heartbeatInterval = (smallestTtlMs: number): number =>
   smallestTtlMs === Number.POSITIVE_INFINITY ? DEFAULT_INTERVAL_MS : Math.floor(smallestTtlMs / 3);

@@ -249,7 +249,7 @@ export function oldestRevisionOf({ blocks, open, number }: Journal): Revision | 
   return (blocks[0]?.number ?? number) === 0 ? revision(first - 1) : first;
 }
 
-/** Loads blocks from a state store or snapshot, in any order. Call `link` after the last one. */
+/** Loads blocks from a state store or snapshot, in any order. Call `finish` after the last one. */
 export function journalLoader(state: JournalState) {
   const { journal, tracker } = state;
   let last: { readonly number: number; readonly value: Uint8Array } | undefined;
@@ -265,7 +265,7 @@ export function journalLoader(state: JournalState) {
       // Only the newest block needs its entries; the others keep only their index (`BlockHead`).
       if (last === undefined || number > last.number) last = { number, value };
     },
-    link(): void {
+    finish(): void {
       if (last === undefined) return;
       journal.blocks.sort((one, other) => one.number - other.number);
       for (const { instances } of journal.blocks) journal.count += instances.length;

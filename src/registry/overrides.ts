@@ -138,10 +138,12 @@ export function evictOldOverrides(state: OverridesState): void {
   }
 }
 
-/** Loads overrides from a state store or snapshot, in any order. Call `link` after the last one. */
+/**
+ * Loads overrides from a state store or snapshot, in any order. Call `finish` after the last one.
+ */
 interface OverridesLoader {
   add(key: string, instance: string, value: Uint8Array): void;
-  link(): void;
+  finish(): void;
 }
 
 export function overridesLoader(overrides: Overrides, tracker: RecordTracker): OverridesLoader {
@@ -152,7 +154,7 @@ export function overridesLoader(overrides: Overrides, tracker: RecordTracker): O
       const hash = hashLoadedRecord(tracker, key, stored);
       found.push([instance, { key, stored, ...loadOverride(stored), ...hash }]);
     },
-    link() {
+    finish() {
       found.sort(([, one], [, other]) => one.sequence - other.sequence);
       for (const [instance, override] of found) append(overrides, instance, override);
     },

@@ -14,7 +14,7 @@ import { emptyOverrides, overridesLoader } from './overrides.ts';
 import {
   instanceKey,
   loadInstance,
-  loadService,
+  decodeLastRemovalRevision,
   parseKey,
   RANGE_KEY,
   type RecordKey,
@@ -71,7 +71,7 @@ export function createRegistryLoader(): RegistryLoader {
   let finished = false;
 
   const loadRecord = ({ key: rawKey, value }: StoredRecord): void => {
-    assert(value !== undefined, 'an image must not contain deletions');
+    assert(value !== undefined, 'a snapshot or stored state must not contain deletions');
     const key = parseKey(rawKey);
     if (key.type === 'i')
       definitions.addInstance(loadInstanceRecord(state, rawKey, key, value, intern));
@@ -99,16 +99,16 @@ export function createRegistryLoader(): RegistryLoader {
       finished = true;
       for (const { rawKey, key, value } of removals) {
         const known = loadRemoval(state, rawKey, key, value);
-        assert(known, 'a removal record requires a service with instances');
+        assert(known, 'a last-removal record requires a service with instances');
       }
-      dedup.link();
-      overrides.link();
-      journal.link();
-      definitions.link();
+      dedup.finish();
+      overrides.finish();
+      journal.finish();
+      definitions.finish();
       state.revision = meta.revision;
       state.registryTimeMs = meta.registryTimeMs;
       state.level = meta.level ?? FIRST_LEVEL;
-      addresses.link(state);
+      addresses.finish(state);
       if (currentHash(state) !== meta.hash) return undefined;
       const loaded = { instanceCount: state.catalog.instanceCount } as LoadedRegistry;
       loadedStates.set(loaded, state);
@@ -152,8 +152,8 @@ function loadRemoval(
 ): boolean {
   const service = findService(state.catalog, key.scope, key.name);
   if (service === undefined) return false;
-  assert(service.lastRemoval === undefined, 'a service record must occur only once');
-  const at = loadService(value);
+  assert(service.lastRemoval === undefined, 'a last-removal record must occur only once');
+  const at = decodeLastRemovalRevision(value);
   service.lastRemoval = { ...hashLoadedRecord(state.tracker, rawKey, value), revision: at };
   if (service.revision < at) service.revision = at;
   return true;

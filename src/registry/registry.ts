@@ -1,5 +1,5 @@
 // The facade of the state machine for the node and the APIs. Starts empty or from a stored state
-// (an image).
+// (a snapshot or stored state).
 import { assert } from '../lib/assert.ts';
 import { isCopyId } from '../lib/copy-id.ts';
 import { runSteps, type Steps } from '../lib/time-slicing.ts';
@@ -17,7 +17,7 @@ import type {
   Names,
   Page,
   PageLimit,
-  RegistryImage,
+  StoredRegistry,
   ServicePosition,
   VirtualAddressTable,
 } from './contract.ts';
@@ -138,12 +138,12 @@ export const registryDefaults: RegistryLimits = {
 };
 
 /**
- * Creates a registry, empty or from an image. The node's own `limits` apply only to
+ * Creates a registry, empty or from a stored state. The node's own `limits` apply only to
  * resultIfUnchanged and deduplicatedResult; apply uses the command's. Throws InvariantError if the
- * image's records do not match the hash in its metadata.
+ * stored state's records do not match the hash in its metadata.
  */
-export function createRegistry(limits: RegistryLimits, image?: RegistryImage): Registry {
-  const state = image === undefined ? emptyState() : takeLoadedState(loadImage(image));
+export function createRegistry(limits: RegistryLimits, contents?: StoredRegistry): Registry {
+  const state = contents === undefined ? emptyState() : takeLoadedState(loadContents(contents));
   const scrub = scrubber(state);
   const at = (pinned: PinnedRevision): SteppedQueries => steppedQueries(state, pinned);
   return {
@@ -224,11 +224,11 @@ function* allRecords(state: RegistryState): Generator<InstanceRecord> {
   }
 }
 
-function loadImage(image: RegistryImage): LoadedRegistry {
-  if (image.loaded !== undefined) return image.loaded;
+function loadContents(contents: StoredRegistry): LoadedRegistry {
+  if (contents.loaded !== undefined) return contents.loaded;
   const loader = createRegistryLoader();
-  for (const record of image.records) loader.add([record]);
-  const loaded = loader.finish(image.meta);
-  assert(loaded !== undefined, 'the records of an image must match its hash');
+  for (const record of contents.records) loader.add([record]);
+  const loaded = loader.finish(contents.meta);
+  assert(loaded !== undefined, 'the records of a stored state must match its hash');
   return loaded;
 }

@@ -113,7 +113,7 @@ export function stateHasher(): StateHasher {
   let b = 0;
   return {
     add({ key, value }) {
-      assert(value !== undefined, 'an image must not contain deletions');
+      assert(value !== undefined, 'a snapshot or stored state must not contain deletions');
       const hash = hashRecord(key, value);
       a = (a + hash.a) | 0;
       b = (b + hash.b) | 0;

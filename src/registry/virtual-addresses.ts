@@ -364,7 +364,7 @@ export function* addressRecords({ range, byService }: VirtualAddresses): Generat
   }
 }
 
-/** Loads records from a state store or snapshot, in any order. Call `link` after the last one. */
+/** Loads records from a state store or snapshot, in any order. Call `finish` after the last one. */
 export function addressesLoader(addresses: VirtualAddresses, tracker: RecordTracker) {
   return {
     addRange(value: Uint8Array): void {
@@ -377,7 +377,7 @@ export function addressesLoader(addresses: VirtualAddresses, tracker: RecordTrac
         ...hashLoadedRecord(tracker, key, value),
       });
     },
-    link(state: AddressState): void {
+    finish(state: AddressState): void {
       const emptied = [...addresses.byService.values()].filter(
         ({ service }) => service.emptyAt !== 0,
       );

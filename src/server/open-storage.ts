@@ -91,11 +91,11 @@ async function openStores(
     stateHasher,
     createLoader: createRegistryLoader,
     owner,
-    compactedIndex: logStore.image.compacted.index,
+    compactedIndex: logStore.atOpen.compacted.index,
     log,
   });
-  const { appliedIndex } = stateStore.image;
-  const { lastIndex, compacted } = logStore.image;
+  const { appliedIndex } = stateStore.atOpen;
+  const { lastIndex, compacted } = logStore.atOpen;
   // The state directory is created before the first log entry is written. State moved aside by an
   // interrupted snapshot install has been restored by now.
   if (stateIsMissing && lastIndex > 0 && appliedIndex === 0) {
@@ -151,8 +151,8 @@ async function clearMarker(
   log.info(
     {
       event: 'disk_verified',
-      last_index: logStore.image.lastIndex,
-      applied_index: stateStore.image.appliedIndex,
+      last_index: logStore.atOpen.lastIndex,
+      applied_index: stateStore.atOpen.appliedIndex,
       state_discarded: stateStore.discarded,
     },
     stateStore.discarded === undefined

@@ -5,7 +5,7 @@ import type { Limits } from '../config/limits.ts';
 import type { LoadedConfig, NodeConfig } from '../config/load-config.ts';
 import { formatAddress } from '../lib/address.ts';
 import { errorCode, messageOf, LostWritesError } from '../lib/errors.ts';
-import { createRemoteProber } from '../probes/remote-prober.ts';
+import { createWorkerProber } from '../probes/worker-prober.ts';
 import { nodeId } from '../lib/ids.ts';
 import { seededRandom } from '../lib/random.ts';
 import { createNode } from '../node/node.ts';
@@ -190,7 +190,7 @@ async function startNode(
     markFormed: (uuid) => dataDir.markFormed(uuid),
     freeSpace: freeSpaceReader(config.dataDir),
     certificates: trackValidity(tls),
-    prober: createRemoteProber({
+    prober: createWorkerProber({
       clock: systemClock,
       start: () => startThread('check-thread.js', threadData),
       onExit: (error) => log.warn({ event: 'check_thread_ended', detail: messageOf(error) }),

@@ -8,16 +8,16 @@ import {
   asList,
   MalformedArrayError,
 } from '../lib/positional.ts';
-import type { CheckResults, CheckReport, CheckAssignment } from '../ports/peer-protocol.ts';
+import type { CheckResults, CheckerStatus, CheckAssignment } from '../ports/peer-protocol.ts';
 import { commandBodyFromArray, commandBodyToArray } from '../registry/index.ts';
 import { nodeIdAt } from './fields.ts';
 
-type CheckFrame = CheckReport | CheckAssignment | CheckResults;
+type CheckFrame = CheckerStatus | CheckAssignment | CheckResults;
 
 /** Returns the fields that follow the frame kind. */
 export function checkFrameToFields(frame: CheckFrame): Fields {
   switch (frame.kind) {
-    case 'checkReport':
+    case 'checkerStatus':
       return [frame.canProbe, frame.reportedMs];
     case 'checkAssignment': {
       const { term, number, checkers, allPartitioned, reportedMs } = frame;
@@ -33,7 +33,7 @@ export function checkFrameToFields(frame: CheckFrame): Fields {
 /** `fields` is the whole frame, including its kind. */
 export function checkFrameFromFields(kind: CheckFrame['kind'], fields: Fields): CheckFrame {
   switch (kind) {
-    case 'checkReport':
+    case 'checkerStatus':
       asFields(fields, 3, kind);
       return {
         kind,

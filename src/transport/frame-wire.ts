@@ -66,7 +66,7 @@ const frameKinds = enumCodec<PeerFrame['kind']>({
   diskReport: 13,
   drainRequest: 14,
   drainResponse: 15,
-  checkReport: 16,
+  checkerStatus: 16,
   checkAssignment: 17,
   checkResults: 18,
   authRequest: 19,
@@ -120,14 +120,14 @@ export function frameToArray(frame: PeerFrame): readonly unknown[] {
     case 'memberResponse':
       return [tag, frame.id, memberOutcomeToArray(frame.outcome)];
     case 'diskReport':
-      return [tag, frame.freeBytes, frame.short];
+      return [tag, frame.freeBytes, frame.lowOnSpace];
     case 'drainRequest': {
-      const { id, namespace, instanceId, revision, forMs } = frame;
-      return [tag, id, namespace, instanceId, revision, forMs];
+      const { id, namespace, instanceId, revision, reportDurationMs } = frame;
+      return [tag, id, namespace, instanceId, revision, reportDurationMs];
     }
     case 'drainResponse':
       return [tag, frame.id, frame.pending];
-    case 'checkReport':
+    case 'checkerStatus':
     case 'checkAssignment':
     case 'checkResults':
       return [tag, ...checkFrameToFields(frame)];
@@ -199,26 +199,25 @@ export function frameFromArray(value: unknown): PeerFrame {
       return drainRequestFromFields(asFields(fields, 6, kind));
     case 'drainResponse':
       return drainResponseFromFields(asFields(fields, 3, kind));
-    case 'checkReport':
+    case 'checkerStatus':
     case 'checkAssignment':
     case 'checkResults':
       return checkFrameFromFields(kind, fields);
   }
 }
 
-/** `short` means that the sender is low on disk space. */
 function diskReportFromFields(fields: Fields): DiskReport {
   const kind = 'diskReport';
   return {
     kind,
     freeBytes: uintAt(fields, 1, `${kind}.freeBytes`),
-    short: flagAt(fields, 2, `${kind}.short`),
+    lowOnSpace: flagAt(fields, 2, `${kind}.lowOnSpace`),
   };
 }
 
 /**
- * `forMs` is how long the receiver should keep reporting its pending watchers; 0 cancels the
- * request.
+ * `reportDurationMs` is how long the receiver should keep reporting its pending watchers; 0 cancels
+ * the request.
  */
 function drainRequestFromFields(fields: Fields): DrainRequest {
   const kind = 'drainRequest';
@@ -228,7 +227,7 @@ function drainRequestFromFields(fields: Fields): DrainRequest {
     namespace: textAt(fields, 2, `${kind}.namespace`),
     instanceId: textAt(fields, 3, `${kind}.instanceId`),
     revision: revisionAt(fields, 4, `${kind}.revision`),
-    forMs: uintAt(fields, 5, `${kind}.forMs`),
+    reportDurationMs: uintAt(fields, 5, `${kind}.reportDurationMs`),
   };
 }
 

@@ -58,7 +58,7 @@ export interface PeerTransportLimits {
   readonly bulkPingTimeoutMs: number;
   /**
    * HTTP/2 receive window per inbound connection. Window divided by round-trip time caps a link's
-   * throughput: 75 MiB/s at 224 ms. Default 16 MiB; the Raft core keeps at most 8 MiB of entries in
+   * throughput: 71 MiB/s at 224 ms. Default 16 MiB; the Raft core keeps at most 8 MiB of entries in
    * flight per peer.
    */
   readonly receiveWindowBytes: number;

@@ -162,7 +162,7 @@ export async function writeMore(directory: string, count: number): Promise<void>
   const dataDir = await openDataDir(directory, options);
   const owner = dataDir.identity.incarnation;
   const wal = await openWal(dataDir.walPath, { owner, segmentBytes });
-  const { lastIndex } = wal.image;
+  const { lastIndex } = wal.atOpen;
   const added = Array.from({ length: count }, (_, at) => entryOf(lastIndex + at));
   await append(wal, added, logIndex(lastIndex + count));
   const all = await wal.read(logIndex(1), logIndex(lastIndex + count), Number.MAX_SAFE_INTEGER);

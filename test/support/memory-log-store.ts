@@ -2,7 +2,7 @@
 import { assert } from '../../src/lib/assert.ts';
 import { deferred, type Deferred } from '../../src/lib/deferred.ts';
 import { logIndex, type LogIndex, term } from '../../src/lib/ids.ts';
-import type { LogImage, LogStore } from '../../src/ports/ports.ts';
+import type { StoredLog, LogStore } from '../../src/ports/ports.ts';
 import {
   type Configuration,
   type HardState,
@@ -44,7 +44,7 @@ interface Queued {
 
 /** Use one store per process lifetime. After a crash, open a new one on the same MemoryLog. */
 export class MemoryLogStore implements LogStore {
-  readonly image: LogImage;
+  readonly atOpen: StoredLog;
   readonly #log: MemoryLog;
   /** Only reported. To block appends as well, a test makes `beforeDurable` wait. */
   outOfSpace: LogStore['outOfSpace'] = 'no';
@@ -58,7 +58,7 @@ export class MemoryLogStore implements LogStore {
   constructor(log: MemoryLog = emptyMemoryLog(), options: MemoryLogOptions = {}) {
     this.#log = log;
     this.#beforeDurable = options.beforeDurable ?? (() => Promise.resolve());
-    this.image = {
+    this.atOpen = {
       hardState: log.hardState,
       compacted: log.compacted,
       configurations: configurationsOf(log.entries),

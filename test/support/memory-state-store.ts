@@ -7,7 +7,7 @@ import type {
   SnapshotHeader,
   SnapshotStage,
   StateBatch,
-  StateImage,
+  StoredState,
   StateSnapshot,
   StateStore,
 } from '../../src/ports/ports.ts';
@@ -15,7 +15,7 @@ import type { StoredRecord } from '../../src/registry/index.ts';
 import { markerMismatch } from '../../src/storage/state/sealed-marker.ts';
 import { verifySnapshot } from '../../src/storage/state/state-validation.ts';
 import { compareBytewise } from '../../src/registry/byte-order.ts';
-import { hashOfImage } from './image-hash.ts';
+import { hashOfRecords } from './records-hash.ts';
 
 type Last = Omit<StateBatch, 'records'>;
 
@@ -59,7 +59,7 @@ export function recoverSealed(
   const { index, term, meta } = sealed.header;
   if (index !== compactedIndex || index <= (state.last?.appliedIndex ?? 0)) return undefined;
   installSealed(state, sealed);
-  return markerMismatch({ index, term, hash: meta.hash }, imageOf(state));
+  return markerMismatch({ index, term, hash: meta.hash }, storedOf(state));
 }
 
 /** An independent copy, like a file copy: unsettled batches become permanent in it. */
@@ -113,7 +113,7 @@ function installSealed(state: MemoryState, sealed: SealedState): void {
   state.unsettled.length = 0;
 }
 
-function imageOf({ last, records }: MemoryState): StateImage {
+function storedOf({ last, records }: MemoryState): StoredState {
   const empty = { revision: revision(0), registryTimeMs: 0, hash: '' };
   return {
     appliedIndex: last?.appliedIndex ?? logIndex(0),
@@ -158,7 +158,7 @@ function verify(
   options: MemoryStateOptions,
 ): void {
   const records = [...content].map(([key, value]) => ({ key, value }));
-  const hashOf = options.hashOfImage ?? hashOfImage;
+  const hashOf = options.hashOfRecords ?? hashOfRecords;
   verifySnapshot({ hash: (...at) => hashOf(records, ...at) }, records.length, meta);
 }
 
@@ -183,11 +183,11 @@ export interface MemoryStateOptions {
    */
   readonly compactedIndex?: LogIndex;
   /** Default: the registry's. */
-  readonly hashOfImage?: typeof hashOfImage;
+  readonly hashOfRecords?: typeof hashOfRecords;
 }
 
 export class MemoryStateStore implements StateStore {
-  readonly image: StateImage;
+  readonly atOpen: StoredState;
   readonly discarded: string | undefined;
   /** This store keeps no other copy of the state. */
   readonly quarantineReason = undefined;
@@ -209,7 +209,7 @@ export class MemoryStateStore implements StateStore {
     this.#state = state;
     this.#options = options;
     this.discarded = discarded;
-    this.image = imageOf(state);
+    this.atOpen = storedOf(state);
   }
 
   async write(batch: StateBatch): Promise<void> {

@@ -268,8 +268,8 @@ export const sampleFrames: readonly PeerFrame[] = [
     id: 16,
     change: { kind: 'replace', lost: ['f'.repeat(32), 'e'.repeat(32)], member },
   },
-  { kind: 'diskReport', freeBytes: 68_719_476_736, short: false },
-  { kind: 'diskReport', freeBytes: 0, short: true },
+  { kind: 'diskReport', freeBytes: 68_719_476_736, lowOnSpace: false },
+  { kind: 'diskReport', freeBytes: 0, lowOnSpace: true },
   {
     kind: 'writeResponse',
     id: 17,
@@ -286,10 +286,10 @@ export const sampleFrames: readonly PeerFrame[] = [
     namespace: 'default',
     instanceId: 'payment-1',
     revision: revision(4711),
-    forMs: 15_000,
+    reportDurationMs: 15_000,
   },
   { kind: 'drainResponse', id: 18, pending: 3 },
-  { kind: 'checkReport', canProbe: true, reportedMs: 86_400_000 },
+  { kind: 'checkerStatus', canProbe: true, reportedMs: 86_400_000 },
   {
     kind: 'checkAssignment',
     term: 7,

@@ -2,7 +2,7 @@
 import { MessageChannel, type MessagePort } from 'node:worker_threads';
 import { systemClock } from '../../src/server/system-clock.ts';
 import { serveProbes } from '../../src/probes/probe-thread.ts';
-import { createRemoteProber, type ProbeThread } from '../../src/probes/remote-prober.ts';
+import { createWorkerProber, type ProbeThread } from '../../src/probes/worker-prober.ts';
 import type { Prober } from '../../src/ports/prober.ts';
 
 export class ProberThread {
@@ -16,7 +16,7 @@ export class ProberThread {
 
   /** `delegate` performs the checks. */
   constructor(delegate: Prober) {
-    this.prober = createRemoteProber({
+    this.prober = createWorkerProber({
       clock: systemClock,
       start: () => this.#start(delegate),
       onExit: (error) => this.ends.push(error),

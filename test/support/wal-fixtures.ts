@@ -46,16 +46,16 @@ const plainConfiguration = ({ index, payload }: Configuration): string =>
 const plainCompaction = ({ index, term, configuration }: CompactionPoint): string =>
   `${index} ${term} ${plainConfiguration(configuration)}`;
 
-/** Asserts that the store matches the model, in its image and on disk. */
+/** Asserts that the store matches the model, in its stored log and on disk. */
 export async function expectLog(store: LogStore, model: LogModel): Promise<void> {
-  expect(store.image.hardState).toEqual(model.hardState);
-  expect(plainCompaction(store.image.compacted)).toEqual(plainCompaction(model.compacted));
-  expect(store.image.configurations.map(plainConfiguration)).toEqual(
+  expect(store.atOpen.hardState).toEqual(model.hardState);
+  expect(plainCompaction(store.atOpen.compacted)).toEqual(plainCompaction(model.compacted));
+  expect(store.atOpen.configurations.map(plainConfiguration)).toEqual(
     model.configurations.map(plainConfiguration),
   );
   await expectEntries(store, model);
-  expect(store.image.lastIndex).toBe(model.lastIndex);
-  expect(store.image.runs).toEqual(runsOf(model.entries));
+  expect(store.atOpen.lastIndex).toBe(model.lastIndex);
+  expect(store.atOpen.runs).toEqual(runsOf(model.entries));
 }
 
 /** Asserts that every entry matches the model. */

@@ -114,16 +114,16 @@ export async function resolvePrincipal(context: CallContext, caller: Caller): Pr
 }
 
 /**
- * Re-authenticates after the leader denied a request or reported its instances as unknown. If this
- * node has not applied `resultRevision` yet, it may have resolved the wrong principal, or may not
- * know yet that access control is enabled.
+ * Re-authenticates after the leader denied a request or reported the instances in the request as
+ * unknown. If this node has not applied `minRevision` yet, it may have resolved the wrong
+ * principal, or may not know yet that access control is enabled.
  */
-export function principalAsOf(
+export function reauthenticate(
   context: CallContext,
   caller: Caller,
-  resultRevision: Revision,
+  minRevision: Revision,
 ): Promise<Principal> {
-  const isBehind = context.node.registry.revision < resultRevision;
+  const isBehind = context.node.registry.revision < minRevision;
   return isBehind ? authenticateOnLeader(context, caller) : resolvePrincipal(context, caller);
 }
 
@@ -173,7 +173,7 @@ export async function submitAsClient(
   const outcome = await submitAs(await resolvePrincipal(context, caller));
   const { result, principal } = outcome;
   if (result.kind !== 'unknownCaller') return outcome;
-  const current = await principalAsOf(context, caller, result.revision);
+  const current = await reauthenticate(context, caller, result.revision);
   return hasNewGrant(current, principal) ? submitAs(current) : outcome;
 }
 

@@ -6,7 +6,12 @@ import { maskTokens } from '../../lib/token-text.ts';
 import type { Beat, BeatFailure } from '../../ports/peer-protocol.ts';
 import type { HeartbeatResult } from '../../ports/registry-node.ts';
 import type { CallContext, Caller } from './caller.ts';
-import { type Principal, principalAsOf, hasNewGrant, resolvePrincipal } from '../auth/principal.ts';
+import {
+  type Principal,
+  reauthenticate,
+  hasNewGrant,
+  resolvePrincipal,
+} from '../auth/principal.ts';
 import type { ApiLimits } from '../validation/limits.ts';
 import type { BeatInput } from '../validation/request-types.ts';
 import { parseBeat } from '../validation/request.ts';
@@ -45,7 +50,7 @@ export async function heartbeat(
   // The leader reports every beat of an unauthorized client as `unknown`. In that case this node's
   // grants may be stale, so authenticate again, and resend if the client has a different grant.
   if (valid.length > 0 && areAllUnknown(result, valid.length)) {
-    const current = await principalAsOf(context, caller, result.revision);
+    const current = await reauthenticate(context, caller, result.revision);
     if (hasNewGrant(current, principal)) result = await send(current);
   }
   if (valid.length === beats.length) return { result, beats };

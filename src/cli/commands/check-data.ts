@@ -65,18 +65,18 @@ function conclusion(result: DataCheck, intact: boolean): string {
  * Follows the API's JSON conventions: snake_case, 64-bit integers as strings, no omitted fields.
  */
 function toJson({ directory, identity, findings, log, state, rebuilt }: DataCheck): object {
-  const image = log?.image;
-  const content = state.kind === 'verified' ? state.image : undefined;
+  const atOpen = log?.atOpen;
+  const content = state.kind === 'verified' ? state.atOpen : undefined;
   return {
     data_dir: directory,
     node_id: identity?.nodeId ?? '',
     cluster_id: identity?.clusterId ?? '',
     cluster_uuid: identity?.clusterUuid ?? '',
     incarnation: identity?.incarnation ?? '',
-    first_index: String((image?.compacted.index ?? 0) + 1),
-    last_index: String(image?.lastIndex ?? 0),
-    commit_index: String(image?.hardState.commitIndex ?? 0),
-    term: String(image?.hardState.term ?? 0),
+    first_index: String((atOpen?.compacted.index ?? 0) + 1),
+    last_index: String(atOpen?.lastIndex ?? 0),
+    commit_index: String(atOpen?.hardState.commitIndex ?? 0),
+    term: String(atOpen?.hardState.term ?? 0),
     applied_index: String(content?.appliedIndex ?? 0),
     state_hash: content?.meta.hash ?? '',
     revision: String(rebuilt?.registry.revision ?? content?.meta.revision ?? 0),

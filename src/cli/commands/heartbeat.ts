@@ -42,12 +42,15 @@ async function heartbeat(
     instance_id: id,
     generation: flags.generation ?? '0',
   }));
-  await withClient(flags, context, 'read', async (client) => {
+  await withClient(flags, context, 'idempotent', async (client) => {
     const result = await client.heartbeat({ beats });
     if (flags.json === true) context.print(jsonLine(result));
     else if (result.failures.length < ids.length) {
       const renewed = ids.length - result.failures.length;
-      context.print(`renewed ${renewed}; next within ${result.heartbeat_interval_ms} ms`);
+      const leases = renewed === 1 ? 'lease' : 'leases';
+      context.print(
+        `renewed ${renewed} ${leases}; send the next heartbeat within ${result.heartbeat_interval_ms} ms`,
+      );
     }
     if (result.failures.length === 0) return;
     const current = await currentGeneration(client, ids, flags);

@@ -43,7 +43,7 @@ export function addMember(program: Command, context: CliContext): void {
         'With access control enabled, ' +
         'changes require the operate:* permission and may come from any host.\n' +
         'Without it, they ' +
-        "are accepted only from a member's host, unless the nodes run with --allow-remote-admin.",
+        "are accepted only from the receiving node's own host, unless the nodes run with --allow-remote-admin.",
     );
   const add = member
     .command('add')
@@ -98,7 +98,7 @@ export function addTransferLeader(program: Command, context: CliContext): void {
 }
 
 async function showMembers(flags: ClientFlags, context: CliContext): Promise<void> {
-  await withClient(flags, context, 'read', async (client) => {
+  await withClient(flags, context, 'idempotent', async (client) => {
     const responses = await queryNodes(client, endpointsOf(flags, context), flags.timeoutMs);
     const withMembers = responses.flatMap(({ status }) =>
       status === undefined || status.members.length === 0 ? [] : status,

@@ -138,7 +138,7 @@ async function run(flags: ProxyFlags, context: CliContext): Promise<void> {
   await withClient(
     flags,
     context,
-    'read',
+    'idempotent',
     async (registry) => {
       setReloadTarget(registry);
       const api = createRegistryApi(registry);

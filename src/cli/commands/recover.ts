@@ -130,7 +130,7 @@ function resultLines(recovered: Completed, dataDir: string): readonly string[] {
       ? []
       : [`The old data is kept in ${dataDir}/${recovered.archiveDir}.`];
   const next =
-    'Start it as before; start the other nodes with empty data directories and --join, and promote them.';
+    'Start this node with its usual flags; start the other nodes with empty data directories and --join, and promote them.';
   if (recovered.kind === 'completed') {
     const { nodeId, clusterUuid } = recovered.identity;
     return [

@@ -99,7 +99,7 @@ async function saveSnapshot(file: string, flags: ClientFlags, context: CliContex
   const { identifyFile, writeBackup } = await import('../../storage/offline/backup-file.ts');
   const signal = context.interruption();
   const existing = await identifyFile(path);
-  const summary = await withClient(flags, context, 'read', (client) =>
+  const summary = await withClient(flags, context, 'idempotent', (client) =>
     runOffline(() => writeBackup(path, takeBackup(client, signal), context.randomHex(4))),
   );
   if (flags.json === true) {

@@ -52,7 +52,7 @@ async function showStatus(flags: StatusFlags, context: CliContext): Promise<void
     flags.timeoutMs,
     flags.wait === undefined ? Infinity : ATTEMPT_TIMEOUT_MS,
   );
-  await withClient({ ...flags, timeoutMs }, context, 'read', async (client) => {
+  await withClient({ ...flags, timeoutMs }, context, 'idempotent', async (client) => {
     if (flags.wait !== undefined) await waitForWrites(client, flags.wait);
     // During --wait, nodes that were still starting may have refused connections.
     const retryMs = flags.wait === undefined ? 0 : RETRY_WINDOW_MS;
@@ -102,7 +102,7 @@ async function findMirrorProblems(
   const problems = await withClient(
     { ...flags, endpoints },
     context,
-    'read',
+    'idempotent',
     (client) => bestEffort(() => mirrorProblems(client)),
     () => undefined,
   );

@@ -37,7 +37,7 @@ export function addTokenHistory(token: Command, context: CliContext): void {
       if (nameArg !== undefined && nameArg !== name) {
         throw new ConfigError(`--name: conflicts with the name argument: ${nameArg}`);
       }
-      await withClient(flags, context, 'read', async (client) => {
+      await withClient(flags, context, 'idempotent', async (client) => {
         const result = await fetchHistory(flags, context, (page) =>
           client.access.history({ name, ...page }),
         );

@@ -306,7 +306,7 @@ async function changeGrant(
 }
 
 async function listGrants(flags: ClientFlags, context: CliContext): Promise<void> {
-  await withClient(flags, context, 'read', async (client) => {
+  await withClient(flags, context, 'idempotent', async (client) => {
     const result = await allGrants(client);
     if (flags.json === true) return context.print(jsonLine(result));
     if (result.grants.length > 0)

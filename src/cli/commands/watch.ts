@@ -54,7 +54,7 @@ async function follow(
     onEnd: () => context.warn('the registry is available again'),
   });
   let [hasFailedOver, rejection] = [false, ''];
-  await withClient(flags, context, 'read', async (client) => {
+  await withClient(flags, context, 'idempotent', async (client) => {
     const messages = watch(client, {
       selector: {
         namespace,

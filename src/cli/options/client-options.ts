@@ -265,7 +265,8 @@ export type Warn = (line: string, category: 'grant-ends' | 'certificate') => voi
 export async function withClient<T>(
   flags: ClientFlags,
   context: CliContext,
-  kind: 'read' | 'write',
+  // Only a 'write' reports an unknown outcome, with its own exit code.
+  kind: 'idempotent' | 'write',
   work: (client: RegistryClient) => Promise<T>,
   warn: Warn = (line) => context.warn(printable(line)),
 ): Promise<T> {
@@ -298,7 +299,7 @@ export async function withClient<T>(
 
 function commandFailure(
   error: ClientError,
-  kind: 'read' | 'write',
+  kind: 'idempotent' | 'write',
   { file, name }: ClientFlags,
 ): CommandFailed {
   const flagged = withFlagName(error.message, file);

@@ -37,7 +37,7 @@ export async function withReadClient<T>(
   warn?: (line: string) => void,
 ): Promise<T> {
   try {
-    return await withClient(flags, context, 'read', work, warn);
+    return await withClient(flags, context, 'idempotent', work, warn);
   } catch (error) {
     if (!(error instanceof CommandFailed) || !/\bno_quorum\b/.test(error.message)) throw error;
     const hint = "use --consistency stale to read a node's local state";

@@ -16,10 +16,13 @@ export function splitByZone(
   endpoints: readonly Endpoint[],
   ownZone: string | undefined,
 ): ZoneTables {
-  const shares = endpoints.map((endpoint) => ({ endpoint, weight: endpoint.instance.weight }));
-  const all = new WeightTable(shares);
+  const weightedEndpoints = endpoints.map((endpoint) => ({
+    endpoint,
+    weight: endpoint.instance.weight,
+  }));
+  const all = new WeightTable(weightedEndpoints);
   const weights = new Map<string, number>();
-  for (const { endpoint, weight } of shares) {
+  for (const { endpoint, weight } of weightedEndpoints) {
     const { zone } = endpoint.instance;
     weights.set(zone, (weights.get(zone) ?? 0) + weight);
   }
@@ -35,9 +38,9 @@ export function splitByZone(
     };
   };
   return {
-    local: new WeightTable(shares.filter(isLocal)),
+    local: new WeightTable(weightedEndpoints.filter(isLocal)),
     localShare: Math.min(1, (weights.get(ownZone) ?? 0) / fairShare),
-    remote: new WeightTable(shares.filter((share) => !isLocal(share)).map(spareCapacity)),
+    remote: new WeightTable(weightedEndpoints.filter((one) => !isLocal(one)).map(spareCapacity)),
     all,
   };
 }

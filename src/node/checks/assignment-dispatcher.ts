@@ -1,7 +1,7 @@
 // The check assignment protocol: each member reports to the leader whether it can run checks, and
 // receives a lease on its assignment in return.
 import type { NodeId } from '../../lib/ids.ts';
-import type { CheckReport, CheckAssignment, PeerFrame } from '../../ports/peer-protocol.ts';
+import type { CheckerStatus, CheckAssignment, PeerFrame } from '../../ports/peer-protocol.ts';
 import { LeasedAssignment } from './leased-assignment.ts';
 import type { Assignment, AssignmentSpec } from './assignment.ts';
 import { AssignmentLeases } from './assignment-leases.ts';
@@ -19,8 +19,8 @@ interface Context extends Pick<Environment, 'self' | 'clock'> {
 }
 
 /**
- * The type number of the `checkReport` frame (docs/internals/protocol.md). A peer that supports it
- * also supports the `checkAssignment` and `checkResults` frames.
+ * The type number of the `checkerStatus` frame (docs/internals/protocol.md). A peer that supports
+ * it also supports the `checkAssignment` and `checkResults` frames.
  */
 const CHECK_REPORT_FRAME = 16;
 /** Short enough that a few reports can be lost before a lease expires. */
@@ -51,7 +51,7 @@ export class AssignmentDispatcher {
 
   onReport(
     from: NodeId,
-    { canProbe, reportedMs }: CheckReport,
+    { canProbe, reportedMs }: CheckerStatus,
     reply: (frame: PeerFrame) => void,
   ): void {
     const leases = this.#leases?.table;
@@ -95,7 +95,7 @@ export class AssignmentDispatcher {
     const reportedMs = Math.floor(nowMs);
     if (leader !== self.nodeId) {
       if (!peers.supports(leader, CHECK_REPORT_FRAME)) return;
-      outbox.add(leader, { kind: 'checkReport', canProbe, reportedMs });
+      outbox.add(leader, { kind: 'checkerStatus', canProbe, reportedMs });
       return;
     }
     const leases = this.#leases?.table;

@@ -6,7 +6,7 @@ import type { NodeId } from '../../lib/ids.ts';
 import { seededRandom } from '../../lib/random.ts';
 import type {
   CheckResults,
-  CheckReport,
+  CheckerStatus,
   CheckAssignment,
   PeerFrame,
 } from '../../ports/peer-protocol.ts';
@@ -141,8 +141,8 @@ export class Checks implements Component {
     return problems;
   }
 
-  /** Called when the registry's state has been replaced. */
-  restart(): void {
+  /** Drops everything tracked and rescans, after the registry's state has been replaced. */
+  reset(): void {
     for (const key of this.#entries.keys()) this.#untrack(key);
     this.#scan = undefined;
     this.#isScanned = false;
@@ -189,7 +189,7 @@ export class Checks implements Component {
     this.#removals.tick(nowMs, this.#dispatcher.lease.at(nowMs)?.spec.allPartitioned === false);
   }
 
-  onReport(from: NodeId, report: CheckReport, reply: (frame: PeerFrame) => void): void {
+  onReport(from: NodeId, report: CheckerStatus, reply: (frame: PeerFrame) => void): void {
     this.#dispatcher.onReport(from, report, reply);
   }
 

@@ -1,5 +1,5 @@
 // A member's lease on its check assignment. The lease starts when the member sends its
-// `checkReport` to the leader, so it never lasts longer than the leader assumes.
+// `checkerStatus` to the leader, so it never lasts longer than the leader assumes.
 import { Assignment, type AssignmentSpec } from './assignment.ts';
 import { ASSIGNMENT_LEASE_MS } from './assignment-leases.ts';
 

@@ -66,7 +66,7 @@ export class DiskSpaceReports implements Component {
       // restarted.
       if (!isDue && this.#reportedOn.get(nodeId) === hello) continue;
       this.#reportedOn.set(nodeId, hello);
-      outbox.add(nodeId, { kind: 'diskReport', freeBytes, short: isLow });
+      outbox.add(nodeId, { kind: 'diskReport', freeBytes, lowOnSpace: isLow });
     }
     for (const peer of this.#lowOnSpace) {
       if (!members.some(({ nodeId }) => nodeId === peer)) this.#lowOnSpace.delete(peer);

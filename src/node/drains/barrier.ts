@@ -169,18 +169,18 @@ export class Barrier implements DrainBarrier, Component {
     drain.resendAtMs = nowMs + RESEND_MS;
     // Ask for at least 1 ms, so that each member reports its count once even if the write used up
     // the whole timeout.
-    const forMs = Math.max(1, Math.ceil(drain.untilMs - nowMs));
-    for (const member of this.#members()) this.#query(drain, member, forMs);
+    const reportDurationMs = Math.max(1, Math.ceil(drain.untilMs - nowMs));
+    for (const member of this.#members()) this.#query(drain, member, reportDurationMs);
   }
 
   /**
-   * Asks the member to keep reporting its count of pending watchers for the next `forMs`. A `forMs`
-   * of 0 cancels the request.
+   * Asks the member to keep reporting its count of pending watchers for the next
+   * `reportDurationMs`. A `reportDurationMs` of 0 cancels the request.
    */
-  #query({ id, target }: PendingDrain, member: NodeId, forMs: number): void {
+  #query({ id, target }: PendingDrain, member: NodeId, reportDurationMs: number): void {
     const { self, pendingWatchers, outbox } = this.#node;
     const { namespace, instanceId, revision } = target;
-    const query: DrainQuery = { namespace, instanceId, revision, forMs };
+    const query: DrainQuery = { namespace, instanceId, revision, reportDurationMs };
     if (member !== self.nodeId) {
       return outbox.add(member, { kind: 'drainRequest', id, ...query });
     }

@@ -21,7 +21,7 @@ export interface DrainQuery extends InstanceName {
   /** The revision at which the instance was out of rotation. */
   readonly revision: Revision;
   /** How long the requester waits, in milliseconds. 0 cancels the request. */
-  readonly forMs: number;
+  readonly reportDurationMs: number;
 }
 
 interface PendingQuery {
@@ -63,9 +63,9 @@ export class PendingWatchers implements Component {
   query(key: string, query: DrainQuery, report: (pending: number) => void): void {
     const before = this.#requests.get(key);
     this.#requests.delete(key);
-    if (query.forMs === 0) return;
+    if (query.reportDurationMs === 0) return;
     if (before === undefined && this.#requests.size >= MAX_QUERIES) return;
-    const untilMs = this.#node.clock.now() + query.forMs;
+    const untilMs = this.#node.clock.now() + query.reportDurationMs;
     const { subject, pending } = before ?? { subject: undefined, pending: [] };
     this.#requests.set(key, { query, untilMs, report, subject, pending, reported: undefined });
     this.changed();

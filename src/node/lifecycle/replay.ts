@@ -9,7 +9,7 @@ import {
   SLICE_ENTRIES,
   type Applier,
 } from '../state/applier.ts';
-import type { LogImage, LogStore, StateImage } from '../../ports/ports.ts';
+import type { StoredLog, LogStore, StoredState } from '../../ports/ports.ts';
 import type { Environment } from '../runtime/environment.ts';
 import type { StateFlusher } from '../state/state-flusher.ts';
 
@@ -26,27 +26,27 @@ const CHUNK_BYTES = 4 << 20;
  */
 export async function replay(
   node: Context,
-  image: LogImage,
+  atOpen: StoredLog,
   config: RaftConfig,
 ): Promise<RaftStart | undefined> {
   const { logStore, stateStore, applier, lifecycle } = node;
-  const { appliedIndex } = stateStore.image;
+  const { appliedIndex } = stateStore.atOpen;
   // This is data loss, not a bug: a state batch is written only after the log holds all its
   // entries.
-  if (appliedIndex > image.lastIndex) {
+  if (appliedIndex > atOpen.lastIndex) {
     throw new Error(
-      `the state store holds everything up to index ${appliedIndex} and the log ends at ${image.lastIndex}: the log has lost acknowledged entries; restore the whole data directory as it was, or remove this member and join it again with an empty one`,
+      `the state store holds everything up to index ${appliedIndex} and the log ends at ${atOpen.lastIndex}: the log has lost acknowledged entries; restore the whole data directory as it was, or remove this member and join it again with an empty one`,
     );
   }
   // Everything in the stored state is committed, even if the commit index saved in the log is
   // older.
-  const { compacted, configurations, runs, lastIndex } = image;
-  const committed = logIndex(Math.max(image.hardState.commitIndex, appliedIndex, compacted.index));
+  const { compacted, configurations, runs, lastIndex } = atOpen;
+  const committed = logIndex(Math.max(atOpen.hardState.commitIndex, appliedIndex, compacted.index));
   assert(committed <= lastIndex, 'the commit index is within the log');
   // Compacted entries cannot be applied. If the state is older than the compaction point, only a
   // snapshot can restore it.
   const canReplay = appliedIndex >= compacted.index;
-  applier.moveTo(startingPoint(image, stateStore.image));
+  applier.moveTo(startingPoint(atOpen, stateStore.atOpen));
   if (canReplay && !(await applyUpTo(committed, node))) return undefined;
   const tail: LogEntry[] = [];
   for await (const chunk of chunks(logStore, canReplay ? committed : compacted.index, lastIndex)) {
@@ -55,7 +55,7 @@ export async function replay(
   }
   return {
     config,
-    hardState: { ...image.hardState, commitIndex: committed },
+    hardState: { ...atOpen.hardState, commitIndex: committed },
     compacted,
     configurations,
     runs,
@@ -83,8 +83,8 @@ async function applyUpTo(committed: LogIndex, node: Context): Promise<boolean> {
  * point, only the state store has them.
  */
 function startingPoint(
-  { compacted, runs, configurations }: LogImage,
-  state: StateImage,
+  { compacted, runs, configurations }: StoredLog,
+  state: StoredState,
 ): AppliedPoint {
   const index = state.appliedIndex;
   if (index === 0 || index < compacted.index) return appliedPointOf(state);

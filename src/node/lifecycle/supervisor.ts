@@ -10,7 +10,7 @@ import { MARKER_WRITE_FAILED, type MembershipMarker } from '../members/membershi
 import { findLogIdentityMismatch, createJoiner } from './joiner.ts';
 import { encodeClusterRecord } from '../../ports/cluster-record.ts';
 import type { ClusterRecord } from '../../ports/peer-protocol.ts';
-import type { LogImage } from '../../ports/ports.ts';
+import type { StoredLog } from '../../ports/ports.ts';
 import { STOPPED } from '../runtime/request-error.ts';
 import { replay } from './replay.ts';
 import type { Components } from '../runtime/component.ts';
@@ -66,11 +66,11 @@ export class Supervisor {
   async start(): Promise<void> {
     const { options, ticker, stateStore, transport, membership, streams, lifecycle, fatal } =
       this.#node;
-    const { image } = this.#node.logStore;
-    const empty = image.lastIndex === 0;
+    const { atOpen } = this.#node.logStore;
+    const empty = atOpen.lastIndex === 0;
     const mismatch = empty ? undefined : findLogIdentityMismatch(options, membership);
     if (mismatch !== undefined) return fatal(EXIT.dataDirRefused, mismatch);
-    if (empty && stateStore.image.appliedIndex > 0) return fatal(EXIT.damagedData, LOST_LOG);
+    if (empty && stateStore.atOpen.appliedIndex > 0) return fatal(EXIT.damagedData, LOST_LOG);
     if (membership.selfStatus !== 'member') lifecycle.joiner = createJoiner(this.#node);
     if (empty && lifecycle.joiner === undefined) {
       lifecycle.phase = 'forming';
@@ -81,11 +81,11 @@ export class Supervisor {
     ticker.start();
     lifecycle.joiner?.request();
     if (lifecycle.phase === 'forming') lifecycle.firstBoot?.tick();
-    else void this.#run(image);
+    else void this.#run(atOpen);
   }
 
   /** Called once the first cluster record is durable on this node. */
-  onFormed(record: ClusterRecord, image: LogImage): void {
+  onFormed(record: ClusterRecord, atOpen: StoredLog): void {
     const { marker, membership, log, peers, transport, lifecycle } = this.#node;
     if (lifecycle.ended) return;
     marker.markWritten();
@@ -96,7 +96,7 @@ export class Supervisor {
     for (const { nodeId } of peers.dialTargets(undefined)) {
       transport.send(nodeId, [formedFrame(record)]);
     }
-    void this.#run(image);
+    void this.#run(atOpen);
   }
 
   /**
@@ -142,19 +142,19 @@ export class Supervisor {
     void transport.stop();
   }
 
-  async #run(image: LogImage): Promise<void> {
+  async #run(atOpen: StoredLog): Promise<void> {
     const { stateStore, log, marker, loop, lifecycle, fatal } = this.#node;
     lifecycle.phase = 'replaying';
     if (stateStore.discarded !== undefined) {
       log.warn({ event: 'state_discarded', reason: stateStore.discarded });
     }
     try {
-      await marker.writeAtStart(image.lastIndex);
+      await marker.writeAtStart(atOpen.lastIndex);
     } catch (error) {
       return fatal(EXIT.diskError, MARKER_WRITE_FAILED, error);
     }
     try {
-      const start = await replay(this.#node, image, buildRaftConfig(this.#node));
+      const start = await replay(this.#node, atOpen, buildRaftConfig(this.#node));
       if (start === undefined || lifecycle.ended) return;
       loop.begin(start);
       lifecycle.phase = 'running';

@@ -136,11 +136,11 @@ export class PeerDispatcher implements Component {
 
   /** Resolves with true once the peer has applied the revision; with false after a timeout. */
   async awaitApplied(peer: NodeId, revision: Revision): Promise<boolean> {
-    const { outbox, quorumMs: forMs } = this.#node;
+    const { outbox, quorumMs: reportDurationMs } = this.#node;
     // A peer responds to a drain request with no instance as soon as it has applied the revision.
     const emptyDrain = { kind: 'drainRequest', namespace: '', instanceId: '' } as const;
     const applied = await this.#appliedProbes.request(peer, this.#deadline(Infinity), (id) =>
-      outbox.add(peer, { ...emptyDrain, id, revision, forMs }),
+      outbox.add(peer, { ...emptyDrain, id, revision, reportDurationMs }),
     );
     return applied === true;
   }
@@ -214,8 +214,8 @@ export class PeerDispatcher implements Component {
         return hashes.onReport(from, frame.index, frame.hash);
       case 'diskReport':
         if (!peers.isFromMember(from)) return;
-        return diskReports.onReport(from, frame.short);
-      case 'checkReport':
+        return diskReports.onReport(from, frame.lowOnSpace);
+      case 'checkerStatus':
         if (!peers.isFromMember(from)) return;
         return checks.onReport(from, frame, this.#reply(from));
       case 'checkAssignment':

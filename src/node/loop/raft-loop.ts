@@ -73,7 +73,7 @@ const MAX_READIES = 8;
  * A process pause longer than this is logged and reported to the lease table (ARCHITECTURE.md,
  * lease rule 5).
  */
-const PAUSE_MS = 100;
+const MIN_REPORTED_PAUSE_MS = 100;
 
 export class RaftLoop {
   readonly #node: Context;
@@ -116,10 +116,10 @@ export class RaftLoop {
   elapsed(ticks: number, gapMs: number, atMs: number, sleptMs: number): void {
     if (this.#raft === undefined) return this.#tickBeforeReplay(atMs);
     this.#accountedMs = atMs;
-    // Raft ignores gaps shorter than a heartbeat interval, but the threshold for leases must not
-    // grow with that interval.
+    // `gapMs` is 0 for pauses shorter than a Raft heartbeat interval. Leases need those too, so
+    // derive them from the tick count.
     const pausedMs = Math.max(gapMs, (ticks - 1) * TICK_MS);
-    if (pausedMs > PAUSE_MS) {
+    if (pausedMs > MIN_REPORTED_PAUSE_MS) {
       this.#node.log.warn({ event: 'clock_gap', gap_ms: Math.round(pausedMs) });
       this.#node.leases.pause(pausedMs, sleptMs);
       this.#node.registryTime.pause(pausedMs);
@@ -166,8 +166,8 @@ export class RaftLoop {
   #stepRequests(raft: Raft): void {
     const { snapshotInstaller, writes, proposals, rounds, clock } = this.#node;
     if (this.#hasBacklog) this.#apply(raft);
-    snapshotInstaller.offerTo(raft);
-    writes.routeDue();
+    snapshotInstaller.stepReceivedSnapshot(raft);
+    writes.routeWaitingWrites();
     const batch = proposals.takeBatch();
     if (batch.length > 0) raft.step({ kind: 'propose', proposals: batch });
     const token = rounds.begin(clock.now());

@@ -65,7 +65,7 @@ export class ReadyRunner {
   constructor(node: Context) {
     this.#node = node;
     this.#gate = new MarkerGate(node, this);
-    this.#compactedIndex = node.logStore.image.compacted.index;
+    this.#compactedIndex = node.logStore.atOpen.compacted.index;
   }
 
   run(ready: Ready): void {

@@ -113,7 +113,7 @@ export class Writes implements Writer, Component {
   /**
    * Routes waiting writes. Called in every iteration, so that a new leader gets them immediately.
    */
-  routeDue(): void {
+  routeWaitingWrites(): void {
     for (const write of this.tracker.due()) this.#route(write);
   }
 

@@ -128,11 +128,11 @@ function rejection(level: number, reasons: readonly string[]): string {
 
 /** The other members, including those being readmitted, which must still be able to rejoin. */
 function otherMembers(
-  { members, replacing = [] }: ClusterRecord,
+  { members, pendingRejoins = [] }: ClusterRecord,
   self: MemberIdentity,
 ): readonly MemberIdentity[] {
   const all = new Map<NodeId, MemberIdentity>(
-    replacing.map(({ member }) => [member.nodeId, member]),
+    pendingRejoins.map(({ member }) => [member.nodeId, member]),
   );
   for (const member of members) all.set(member.nodeId, member);
   all.delete(self.nodeId);

@@ -7,14 +7,14 @@ import { UNCOMPACTED } from '../../raft/index.ts';
 import { encodeClusterRecord } from '../../ports/cluster-record.ts';
 import { createFormation, type Formation } from './formation.ts';
 import type { ClusterRecord, FormationFrame, Hello } from '../../ports/peer-protocol.ts';
-import type { LogImage } from '../../ports/ports.ts';
+import type { StoredLog } from '../../ports/ports.ts';
 import type { Environment } from '../runtime/environment.ts';
 import type { Peers } from '../peers/peers.ts';
 
 interface Context
   extends Pick<Environment, 'self' | 'options' | 'clock' | 'logStore' | 'transport' | 'fatal'> {
   readonly peers: Peers;
-  readonly supervisor: { onFormed(record: ClusterRecord, image: LogImage): void };
+  readonly supervisor: { onFormed(record: ClusterRecord, atOpen: StoredLog): void };
 }
 
 /** Frames can be lost, so they are resent at this interval. */
@@ -75,7 +75,7 @@ export class FirstBoot {
    */
   #frame(): FormationFrame {
     if (this.#writing === undefined) return this.#formation.frame();
-    return { ...formedFrame(this.#writing), formed: false };
+    return recordFrame(this.#writing, { formed: false });
   }
 
   #write(): void {
@@ -87,18 +87,18 @@ export class FirstBoot {
 
   async #persistRecord(record: ClusterRecord): Promise<void> {
     const payload = encodeClusterRecord(record);
-    const image = firstImage(payload);
+    const atOpen = bootstrapLog(payload);
     try {
       await this.#node.logStore.append({
         sequence: 0,
-        term: image.hardState.term,
-        hardState: image.hardState,
+        term: atOpen.hardState.term,
+        hardState: atOpen.hardState,
         truncateAfter: undefined,
         compacted: undefined,
         entries: [
           {
-            index: image.lastIndex,
-            term: image.hardState.term,
+            index: atOpen.lastIndex,
+            term: atOpen.hardState.term,
             kind: 'bootstrap',
             payload,
           },
@@ -107,10 +107,14 @@ export class FirstBoot {
       // The record is now durable, so the data directory can be marked with its cluster.
       await this.#node.options.markFormed(record.clusterUuid);
     } catch (error) {
-      this.#node.fatal(EXIT.diskError, 'the first record could not be written', error);
+      this.#node.fatal(
+        EXIT.diskError,
+        'the bootstrap entry could not be written to the log',
+        error,
+      );
       return;
     }
-    this.#node.supervisor.onFormed(record, image);
+    this.#node.supervisor.onFormed(record, atOpen);
   }
 }
 
@@ -118,7 +122,7 @@ export class FirstBoot {
  * The log with only the bootstrap entry, which is committed by definition because it is identical
  * on every node that has it.
  */
-function firstImage(payload: Uint8Array): LogImage {
+function bootstrapLog(payload: Uint8Array): StoredLog {
   const first = logIndex(1);
   return {
     hardState: { term: term(1), votedFor: undefined, commitIndex: first },
@@ -131,10 +135,14 @@ function firstImage(payload: Uint8Array): LogImage {
 
 /** Builds the frame that passes the written cluster record to a member that lacks it. */
 export function formedFrame(record: ClusterRecord): FormationFrame {
+  return recordFrame(record, { formed: true });
+}
+
+function recordFrame(record: ClusterRecord, { formed }: { formed: boolean }): FormationFrame {
   return {
     kind: 'formation',
     known: record.members,
     proposedUuid: record.clusterUuid,
-    formed: true,
+    formed,
   };
 }

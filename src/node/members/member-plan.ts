@@ -151,8 +151,8 @@ function propose(record: ClusterRecord, member: Member): MemberPlan {
 }
 
 /** All members and nodes being readmitted, except `nodeId`. */
-function othersIn({ members, replacing = [] }: ClusterRecord, nodeId: string) {
-  const all = [...members, ...replacing.map(({ member }) => member)];
+function othersIn({ members, pendingRejoins = [] }: ClusterRecord, nodeId: string) {
+  const all = [...members, ...pendingRejoins.map(({ member }) => member)];
   return all.filter((one) => one.nodeId !== nodeId);
 }
 
@@ -169,17 +169,17 @@ function addressConflict(
 }
 
 function readmissionOf(record: ClusterRecord, nodeId: string): PendingRejoin | undefined {
-  return record.replacing?.find(({ member }) => member.nodeId === nodeId);
+  return record.pendingRejoins?.find(({ member }) => member.nodeId === nodeId);
 }
 
 /** Returns the record without the node's pending readmission. */
 function dropReadmission(record: ClusterRecord, nodeId: string): ClusterRecord {
-  const others = (record.replacing ?? []).filter(({ member }) => member.nodeId !== nodeId);
+  const others = (record.pendingRejoins ?? []).filter(({ member }) => member.nodeId !== nodeId);
   return withRejoins(record, others);
 }
 
 function withReadmission(record: ClusterRecord, next: PendingRejoin): ClusterRecord {
-  const others = dropReadmission(record, next.member.nodeId).replacing ?? [];
+  const others = dropReadmission(record, next.member.nodeId).pendingRejoins ?? [];
   return withRejoins(record, [...others, next]);
 }
 

@@ -40,7 +40,7 @@ export class Readmission implements Component {
     this.#reportRestored();
     if (nowMs < this.#nextMs || !this.#node.core.isReadyLeader) return;
     this.#nextMs = nowMs + RETRY_MS;
-    const pending = this.#node.membership.record?.replacing ?? [];
+    const pending = this.#node.membership.record?.pendingRejoins ?? [];
     const raftStatus = this.#node.core.raftStatus;
     const rejoin = pending[this.#cursor++ % Math.max(1, pending.length)];
     if (rejoin === undefined || raftStatus === undefined) return;
@@ -51,7 +51,7 @@ export class Readmission implements Component {
   /** One sentence for each pending readmission. */
   problems(): readonly string[] {
     const { membership, self } = this.#node;
-    return (membership.record?.replacing ?? []).map(({ member, voter }) => {
+    return (membership.record?.pendingRejoins ?? []).map(({ member, voter }) => {
       const subject = member.nodeId === self.nodeId ? 'this node' : member.nodeId;
       const isMember = membership.member(member.nodeId, member.incarnation) !== undefined;
       if (!isMember) return `${subject} lost its log and is about to be added as a learner again`;
@@ -69,7 +69,7 @@ export class Readmission implements Component {
     proposals.proposeMembership(encodeMembership(plan.record), ({ kind }) => {
       this.#nextMs = nowMs + RETRY_MS;
       if (kind !== 'applied') return;
-      const isPending = plan.record.replacing?.some(
+      const isPending = plan.record.pendingRejoins?.some(
         ({ member }) => member.nodeId === rejoin.member.nodeId,
       );
       log.info({

@@ -104,9 +104,9 @@ export function hasNewerLog(
 export function mayRejoin(hello: Hello, records: readonly ClusterRecord[]): boolean {
   const { nodeId, incarnation, replaces = [] } = hello;
   return records.some(
-    ({ members, replacing = [] }) =>
+    ({ members, pendingRejoins = [] }) =>
       members.some((member) => member.nodeId === nodeId && replaces.includes(member.incarnation)) ||
-      replacing.some(
+      pendingRejoins.some(
         ({ member }) =>
           member.nodeId === nodeId && [incarnation, ...replaces].includes(member.incarnation),
       ),

@@ -97,7 +97,7 @@ function laneOf(frame: PeerFrame): Lane {
     case 'authRequest':
     case 'authResponse':
     case 'diskReport':
-    case 'checkReport':
+    case 'checkerStatus':
     case 'checkAssignment':
     case 'snapshotRequest':
     case 'logHold':
@@ -131,7 +131,7 @@ export function frameBytes(frame: PeerFrame): number {
     case 'lastHeartbeatResponse':
     case 'stateHash':
     case 'diskReport':
-    case 'checkReport':
+    case 'checkerStatus':
     case 'checkAssignment':
     case 'snapshotRequest':
     case 'logHold':

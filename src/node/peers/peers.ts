@@ -264,9 +264,9 @@ export class Peers {
         hello.nodeId === leader && membership.wasLastMember(hello.nodeId, hello.incarnation);
       if (isLeader || this.#hasNewerLog(hello)) add(hello);
     }
-    for (const { members, replacing = [] } of membership.records) {
+    for (const { members, pendingRejoins = [] } of membership.records) {
       for (const member of members) add(member);
-      for (const { member } of replacing) add(member);
+      for (const { member } of pendingRejoins) add(member);
     }
     if (membership.selfStatus !== 'member')
       for (const member of this.#joining?.members ?? []) add(member);

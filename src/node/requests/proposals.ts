@@ -143,7 +143,10 @@ export class Proposals {
     else this.#requests.set(requestId, count);
   }
 
-  /** Adds the command to the batch, with a header for the current time. */
+  /**
+   * Adds the command to the batch, with a header that holds the current time, the client's identity
+   * and the limits.
+   */
   #addToBatch(
     token: Token,
     call: Pick<WriteCall, 'body' | 'requestId' | 'fingerprint' | 'actor' | 'from' | 'grant'>,

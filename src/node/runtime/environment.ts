@@ -36,7 +36,7 @@ export interface Environment
 /** `abort` stops the components after a fatal error. */
 export function createEnvironment(options: NodeOptions, abort: () => void): Environment {
   const { clock, log, self, limits, logStore, stateStore, transport } = options;
-  const { image } = stateStore;
+  const { atOpen } = stateStore;
   const lifecycle = new Lifecycle();
   const fatal: Fatal = (code, reason, cause) => {
     if (lifecycle.ended) return;
@@ -70,7 +70,7 @@ export function createEnvironment(options: NodeOptions, abort: () => void): Envi
     counters: new NodeCounters(),
     slicer: new Slicer(clock),
     // An empty store has nothing to load and no hash to verify.
-    registry: createRegistry(limits, image.appliedIndex > 0 ? image : undefined),
+    registry: createRegistry(limits, atOpen.appliedIndex > 0 ? atOpen : undefined),
     lifecycle,
     fatal,
     crash,

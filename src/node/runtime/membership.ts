@@ -5,7 +5,7 @@ import { type LogIndex, logIndex, type NodeId } from '../../lib/ids.ts';
 import type { Configuration } from '../../raft/index.ts';
 import { decodeClusterRecord } from '../../ports/cluster-record.ts';
 import type { ClusterRecord, Member, MemberIdentity } from '../../ports/peer-protocol.ts';
-import type { LogImage } from '../../ports/ports.ts';
+import type { StoredLog } from '../../ports/ports.ts';
 
 export class MembershipView {
   readonly #self: Pick<MemberIdentity, 'nodeId' | 'incarnation'>;
@@ -22,12 +22,12 @@ export class MembershipView {
 
   constructor(
     self: Pick<MemberIdentity, 'nodeId' | 'incarnation'>,
-    image: Pick<LogImage, 'hardState' | 'compacted' | 'configurations'>,
+    atOpen: Pick<StoredLog, 'hardState' | 'compacted' | 'configurations'>,
   ) {
     this.#self = self;
-    for (const configuration of [image.compacted.configuration, ...image.configurations]) {
+    for (const configuration of [atOpen.compacted.configuration, ...atOpen.configurations]) {
       this.setLatest(configuration);
-      if (configuration.index <= image.hardState.commitIndex) this.setApplied(configuration);
+      if (configuration.index <= atOpen.hardState.commitIndex) this.setApplied(configuration);
     }
   }
 
@@ -115,8 +115,8 @@ export class MembershipView {
 
   /** Whether this node id is being readmitted under one of these incarnations. */
   isRejoining(nodeId: NodeId, incarnations: readonly string[]): boolean {
-    return this.records.some(({ replacing = [] }) =>
-      replacing.some(
+    return this.records.some(({ pendingRejoins = [] }) =>
+      pendingRejoins.some(
         ({ member }) => member.nodeId === nodeId && incarnations.includes(member.incarnation),
       ),
     );
@@ -124,10 +124,10 @@ export class MembershipView {
 
   /** Whether the applied configuration has the node as a member, with no readmission pending. */
   isFullMember({ nodeId, incarnation }: Pick<MemberIdentity, 'nodeId' | 'incarnation'>): boolean {
-    const { members = [], replacing = [] } = this.#applied ?? {};
+    const { members = [], pendingRejoins = [] } = this.#applied ?? {};
     return (
       members.some((one) => one.nodeId === nodeId && one.incarnation === incarnation) &&
-      !replacing.some(({ member }) => member.nodeId === nodeId)
+      !pendingRejoins.some(({ member }) => member.nodeId === nodeId)
     );
   }
 

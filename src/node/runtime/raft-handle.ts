@@ -71,12 +71,12 @@ export class RaftHandle {
 
   /** The highest index that this node's own log holds on disk. */
   get persistedIndex(): LogIndex {
-    return this.#raft?.view().persistedIndex ?? this.#node.logStore.image.lastIndex;
+    return this.#raft?.view().persistedIndex ?? this.#node.logStore.atOpen.lastIndex;
   }
 
   /** The term of the last entry in this node's log. */
   get lastTerm(): Term {
-    const { runs, compacted } = this.#node.logStore.image;
+    const { runs, compacted } = this.#node.logStore.atOpen;
     return this.#raft?.view().lastTerm ?? runs.at(-1)?.term ?? compacted.term;
   }
 

@@ -36,7 +36,7 @@ export class SnapshotInstaller {
     this.#node = node;
   }
 
-  offerTo(raft: Raft): void {
+  stepReceivedSnapshot(raft: Raft): void {
     const header = this.#node.snapshotPull.offer();
     if (header === undefined) return;
     const { index, term, configuration } = header;
@@ -83,7 +83,7 @@ export class SnapshotInstaller {
     proposals.skipped(index);
     hub.restart();
     this.#node.grantEvents.poll();
-    this.#node.checks.restart();
+    this.#node.checks.reset();
     snapshotPull.onInstalled();
     health.changed();
     loop.snapshotInstalled(index);

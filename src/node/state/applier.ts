@@ -7,7 +7,7 @@ import type { RevisionChanges, ApplyOutcome, CommandBody } from '../../registry/
 import { EntryQueue } from './entry-queue.ts';
 import { HASH_INTERVAL } from './hash-comparison.ts';
 import { entryCommand, isConfiguration, entryLevel } from '../../ports/entry-content.ts';
-import type { StateImage } from '../../ports/ports.ts';
+import type { StoredState } from '../../ports/ports.ts';
 import type { Environment } from '../runtime/environment.ts';
 import type { GrantEvents } from '../runtime/grant-events.ts';
 import type { RaftHandle } from '../runtime/raft-handle.ts';
@@ -27,7 +27,7 @@ export const nothingApplied: AppliedPoint = UNCOMPACTED;
  * replay supplies the configuration.
  */
 export function appliedPointOf(
-  state: Pick<StateImage, 'appliedIndex' | 'appliedTerm' | 'configuration'>,
+  state: Pick<StoredState, 'appliedIndex' | 'appliedTerm' | 'configuration'>,
 ): AppliedPoint {
   const { appliedIndex: index, appliedTerm, configuration } = state;
   if (index === 0) return nothingApplied;

@@ -47,7 +47,7 @@ export class StateFlusher {
 
   constructor(node: Context) {
     this.#node = node;
-    this.#flushedIndex = node.stateStore.image.appliedIndex;
+    this.#flushedIndex = node.stateStore.atOpen.appliedIndex;
   }
 
   /** The index up to which the state is on disk. */

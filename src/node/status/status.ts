@@ -36,7 +36,7 @@ export function nodeStatus(node: Context): NodeStatus {
   const { options, self, core, applier, registry, membership, peers, levels } = node;
   const { leases, hub, checks, reserve, stateScrub, disk, health, problems } = node;
   const { raftStatus } = core;
-  const logAtOpen = node.logStore.image;
+  const logAtOpen = node.logStore.atOpen;
   const { revision, hash } = registry.meta();
   return {
     clusterId: options.clusterId,

@@ -205,7 +205,7 @@ export function storeService(lastRemoval: Revision): Uint8Array {
   return pack([FORMAT_VERSION, lastRemoval]);
 }
 
-export function loadService(value: Uint8Array): Revision {
+export function decodeLastRemovalRevision(value: Uint8Array): Revision {
   return revision(uintAt(unpackVersioned(value, 'service', 2), 1, 'last removal'));
 }
 

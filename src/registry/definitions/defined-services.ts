@@ -240,7 +240,7 @@ export function* definedServices({ namespaces }: Definitions): Generator<Defined
   for (const { services } of namespaces.values()) yield* services.values();
 }
 
-/** Loads records from a state store or snapshot, in any order. Call `link` after the last one. */
+/** Loads records from a state store or snapshot, in any order. Call `finish` after the last one. */
 export function definitionsLoader(state: State & { readonly catalog: Catalog }) {
   const { definitions, tracker, catalog } = state;
   const published: InstanceEntry[] = [];
@@ -263,6 +263,6 @@ export function definitionsLoader(state: State & { readonly catalog: Catalog }) 
     addInstance(entry: InstanceEntry): void {
       if (hasRouting(entry.record)) published.push(entry);
     },
-    link: (): void => published.forEach(linkMember),
+    finish: (): void => published.forEach(linkMember),
   };
 }

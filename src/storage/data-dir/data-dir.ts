@@ -45,8 +45,9 @@ export interface DataDir {
   markFormed(clusterUuid: string): Promise<void>;
   /**
    * Handles a lost log: takes a new identity and quarantines the log and state (lost-log.ts). The
-   * stores must be closed. @throws DataDirError (exit code 11), without changing anything, if no
-   * known member could readmit the node or if the node has no cluster to rejoin.
+   * stores must be closed.
+   * @throws DataDirError (exit code 11), without changing anything, if no known member could
+   * readmit the node or if the node has no cluster to rejoin.
    */
   quarantineLog(loss: Pick<LostLog, 'found' | 'members'>): Promise<void>;
   /** Removes the quarantined data after the node has been readmitted. */

@@ -71,7 +71,10 @@ export async function lostLogReason(
   }
 }
 
-/** Durable when it resolves. @throws DiskError (exit code 10) */
+/**
+ * Durable when it resolves.
+ * @throws DiskError (exit code 10)
+ */
 export async function removeFailureMarker(directory: string): Promise<void> {
   try {
     await rm(join(directory, FAILURE_MARKER), { force: true });

@@ -24,7 +24,7 @@ export interface Identity {
    * a new incarnation.
    */
   readonly incarnation: string;
-  /** Hex; '' until the first record of the log is durable. */
+  /** Hex; '' until the bootstrap entry of the log is durable. */
   readonly clusterUuid: string;
   /**
    * Set after the log was lost (docs/adr/0018), until the node's new log lists the node as a member

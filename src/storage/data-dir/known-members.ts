@@ -49,7 +49,7 @@ async function configsInLog(directory: string, owner: string): Promise<readonly 
 async function configsInState(directory: string, owner: string): Promise<readonly Configuration[]> {
   try {
     const { state } = await inspectState(directory, owner, logIndex(0));
-    const configuration = state.kind === 'verified' ? state.image.configuration : undefined;
+    const configuration = state.kind === 'verified' ? state.atOpen.configuration : undefined;
     return configuration === undefined ? [] : [configuration];
   } catch (error) {
     if (error instanceof UnknownFormatError) throw error;

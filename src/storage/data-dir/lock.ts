@@ -174,8 +174,8 @@ function listen(server: Server, path: string): Promise<void> {
 
 /**
  * Probes a lock socket. Returns undefined if nothing listens. A listener that does not respond
- * counts as a holder, because it may be paused. @throws DiskError on a resource or permission
- * error.
+ * counts as a holder, because it may be paused.
+ * @throws DiskError on a resource or permission error.
  */
 function probeOwner(path: string): Promise<Owner | undefined> {
   return new Promise((resolve, reject) => {

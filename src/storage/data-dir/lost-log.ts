@@ -62,8 +62,8 @@ export function isMovedByHand(names: readonly string[]): boolean {
 }
 
 /**
- * Runs steps 1 to 4 and resolves with the new identity. @throws DataDirError (exit code 11),
- * without changing anything, if the node cannot rejoin.
+ * Runs steps 1 to 4 and resolves with the new identity.
+ * @throws DataDirError (exit code 11), without changing anything, if the node cannot rejoin.
  */
 export async function quarantineLog(
   directory: string,

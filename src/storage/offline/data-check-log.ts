@@ -30,7 +30,7 @@ export async function checkLog(
     add('damaged', `${error.damage}.`, advice.autoRejoin);
     return undefined;
   }
-  const { compacted, lastIndex, hardState } = log.image;
+  const { compacted, lastIndex, hardState } = log.atOpen;
   if (lastIndex === 0) {
     const isLost = identity !== undefined && identity.clusterUuid !== '';
     const joined = identity?.replaces === undefined ? 'joined a cluster' : 'rejoined its cluster';
@@ -73,11 +73,11 @@ export async function checkLog(
 
 /** Checks that the log and the identity name the same cluster. */
 function checkCluster(
-  { image }: InspectedLog,
+  { atOpen }: InspectedLog,
   identity: Identity | undefined,
   add: AddFinding,
 ): void {
-  const { payload } = image.configurations.at(-1) ?? image.compacted.configuration;
+  const { payload } = atOpen.configurations.at(-1) ?? atOpen.compacted.configuration;
   try {
     const record = decodeClusterRecord(payload);
     const members = record.members.map(

@@ -23,7 +23,7 @@ export async function checkState(
   findings: Finding[],
 ): Promise<InspectedState> {
   const add = findingAdder(findings, 'state');
-  const compactedIndex = log?.image.compacted.index ?? logIndex(0);
+  const compactedIndex = log?.atOpen.compacted.index ?? logIndex(0);
   const inspection = await catchNewerFormat(
     () => inspectState(join(directory, 'state'), owner, compactedIndex),
     undefined,
@@ -45,8 +45,8 @@ export async function checkState(
     case 'absent':
       if (hasFullLog) {
         const text =
-          log.image.lastIndex === 0 ? 'There is no state yet.' : 'There is no state store.';
-        add('note', text, log.image.lastIndex === 0 ? '' : advice.rebuildFromLog);
+          log.atOpen.lastIndex === 0 ? 'There is no state yet.' : 'There is no state store.';
+        add('note', text, log.atOpen.lastIndex === 0 ? '' : advice.rebuildFromLog);
       } else if (log !== undefined) {
         const text = `There is no state, and the log is compacted up to entry ${compactedIndex}.`;
         add('damaged', text, remedy);
@@ -58,7 +58,7 @@ export async function checkState(
       break;
     }
     case 'verified': {
-      const { appliedIndex, meta } = state.image;
+      const { appliedIndex, meta } = state.atOpen;
       const text = `The state is intact: applied up to entry ${appliedIndex}, revision ${meta.revision}, hash ${meta.hash}.`;
       add('sound', text);
       if (isQuarantineName(basename(state.path))) {
@@ -66,7 +66,7 @@ export async function checkState(
         add('note', message, 'Nothing to do: the next start uses it again.');
       }
       if (log !== undefined)
-        checkRange(log, state.image.appliedIndex, state.image.appliedTerm, add);
+        checkRange(log, state.atOpen.appliedIndex, state.atOpen.appliedTerm, add);
     }
   }
   if (state.kind !== 'unusable') await checkFiles(directory, state, add);
@@ -107,12 +107,12 @@ async function checkFiles(
 
 /** Checks that the state's last applied entry is in the log, with the same term. */
 function checkRange(
-  { image }: InspectedLog,
+  { atOpen }: InspectedLog,
   appliedIndex: LogIndex,
   appliedTerm: number,
   add: AddFinding,
 ): void {
-  const { compacted, lastIndex, runs } = image;
+  const { compacted, lastIndex, runs } = atOpen;
   if (appliedIndex > lastIndex) {
     add(
       'damaged',

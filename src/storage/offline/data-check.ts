@@ -45,8 +45,9 @@ const READ_ONLY: Finding = {
 
 /**
  * Holds the lock while reading. On a read-only file system it reads without the lock and reports
- * that. @throws DataDirError (exit code 14) if in use; DiskError (exit code 10) on a read error;
- * Error if the directory does not exist.
+ * that.
+ * @throws DataDirError (exit code 14) if in use; DiskError (exit code 10) on a read error; Error if
+ * the directory does not exist.
  */
 export async function checkData(path: string): Promise<DataCheck> {
   const directory = resolve(path);
@@ -140,12 +141,16 @@ async function checkContent(
   found: Finding[],
 ): Promise<RebuiltState | undefined> {
   const add = findingAdder(found, 'content');
-  const image = state.kind === 'verified' ? state.image : undefined;
-  const { compacted, lastIndex, hardState } = log.image;
-  const from = image?.appliedIndex ?? logIndex(0);
+  const atOpen = state.kind === 'verified' ? state.atOpen : undefined;
+  const { compacted, lastIndex, hardState } = log.atOpen;
+  const from = atOpen?.appliedIndex ?? logIndex(0);
   if (from < compacted.index || from > lastIndex || lastIndex === 0) return undefined;
   try {
-    const rebuilt = await rebuildState(log, image, logIndex(Math.max(from, hardState.commitIndex)));
+    const rebuilt = await rebuildState(
+      log,
+      atOpen,
+      logIndex(Math.max(from, hardState.commitIndex)),
+    );
     const { registry, applied } = rebuilt;
     const pendingText =
       applied === 0

@@ -44,7 +44,7 @@ export const advice = {
     'needed, move damaged-log out of the data directory.',
   rebuildFromLog: 'Nothing to do: the next start rebuilds it from the log, which is intact.',
   replayMissingWrites:
-    'Nothing to do: the next start uses what remains of it and replays the rest from the log.',
+    'Nothing to do: the next start uses the intact part of this file and replays the rest from the Raft log.',
   moveState:
     'Move the directory `state` out of the data directory and start the node: before serving, ' +
     'it rebuilds the state from the log if that is complete, or else from the leader. Without ' +

@@ -62,10 +62,11 @@ const FIRST_INDEX = logIndex(1);
 const FIRST_SEGMENT_BYTES = 1 << 20;
 
 /**
- * Builds the epoch next to the existing data; `installEpoch` installs it. It is durable and verified
- * when this resolves. Removes the leftovers of an interrupted call first, and its own output on
- * failure. The caller must hold the directory lock. @throws DataDirError (exit code 11) if the
- * source does not match its metadata or the output fails verification; DiskError (exit code 10).
+ * Builds the epoch next to the existing data; `installEpoch` installs it. It is durable and
+ * verified when this resolves. Removes the leftovers of an interrupted call first, and its own
+ * output on failure. The caller must hold the directory lock.
+ * @throws DataDirError (exit code 11) if the source does not match its metadata or the output fails
+ * verification; DiskError (exit code 10).
  */
 export async function buildEpoch(directory: string, plan: EpochPlan): Promise<Epoch> {
   try {

@@ -3,7 +3,7 @@
 import { type LogIndex, logIndex, type Revision } from '../../lib/ids.ts';
 import { UnknownFormatError } from '../../lib/unknown-format.ts';
 import { entryCommand, entryLevel } from '../../ports/entry-content.ts';
-import type { StateImage } from '../../ports/ports.ts';
+import type { StoredState } from '../../ports/ports.ts';
 import type { Configuration } from '../../raft/index.ts';
 import {
   createRegistry,
@@ -20,11 +20,11 @@ import { presentPaths, stateFiles, statePaths } from '../state/state-files.ts';
 import { detectCrash } from '../state/state-probe.ts';
 import type { InspectedLog } from '../wal/inspect.ts';
 
-/** The result of verifying one state store directory. The loaded registry is in `image.loaded`. */
+/** The result of verifying one state store directory. The loaded registry is in `atOpen.loaded`. */
 export type InspectedState =
   | { readonly kind: 'absent' }
   | { readonly kind: 'unusable'; readonly path: string; readonly reason: string }
-  | { readonly kind: 'verified'; readonly path: string; readonly image: StateImage };
+  | { readonly kind: 'verified'; readonly path: string; readonly atOpen: StoredState };
 
 export interface StateInspection {
   /** The state that startup would open. */
@@ -37,7 +37,10 @@ export interface StateInspection {
   readonly quarantined: readonly { readonly path: string; readonly reason: string }[];
 }
 
-/** `compactedIndex` is the log's compaction point. @throws UnknownFormatError */
+/**
+ * `compactedIndex` is the log's compaction point.
+ * @throws UnknownFormatError
+ */
 export async function inspectState(
   directory: string,
   owner: string,
@@ -78,14 +81,14 @@ async function verifySealed(
   sealed: SealedMarker,
 ): Promise<InspectedState> {
   const received = await verify(path, owner);
-  const reason = received.kind === 'verified' ? markerMismatch(sealed, received.image) : undefined;
+  const reason = received.kind === 'verified' ? markerMismatch(sealed, received.atOpen) : undefined;
   return reason === undefined ? received : { kind: 'unusable', path, reason };
 }
 
 const ABSENT = { kind: 'absent' } as const;
 
 const appliedIndexOf = (state: InspectedState): number =>
-  state.kind === 'verified' ? state.image.appliedIndex : 0;
+  state.kind === 'verified' ? state.atOpen.appliedIndex : 0;
 
 /**
  * Reads, decodes, counts and hashes every record. A child process reads first, because corrupt
@@ -105,8 +108,8 @@ function verify(path: string, owner: string): Promise<InspectedState> {
     if (attempt.kind === 'unusable') return { kind: 'unusable', path, reason: attempt.reason };
     await attempt.database.close();
     // An empty store counts as absent.
-    if (attempt.image.appliedIndex === 0) return ABSENT;
-    return { kind: 'verified', path, image: attempt.image };
+    if (attempt.atOpen.appliedIndex === 0) return ABSENT;
+    return { kind: 'verified', path, atOpen: attempt.atOpen };
   });
 }
 
@@ -124,19 +127,19 @@ const CHUNK_BYTES = 4 << 20;
 
 /**
  * Applies the entries after the state, up to `upTo`, including those not known to be committed.
- * `image` is undefined if there is no state and the log is uncompacted. Propagates errors from
+ * `atOpen` is undefined if there is no state and the log is uncompacted. Propagates errors from
  * reading or applying entries.
  */
 export async function rebuildState(
   log: InspectedLog,
-  image: StateImage | undefined,
+  atOpen: StoredState | undefined,
   upTo: LogIndex,
 ): Promise<RebuiltState> {
-  const registry = createRegistry(registryDefaults, image);
+  const registry = createRegistry(registryDefaults, atOpen);
   // Clear the dirty set, so that the next `takeDirty` returns only the log's changes.
   registry.takeDirty();
-  const from = image?.appliedIndex ?? logIndex(0);
-  const { compacted, configurations, hardState } = log.image;
+  const from = atOpen?.appliedIndex ?? logIndex(0);
+  const { compacted, configurations, hardState } = log.atOpen;
   let committedRevision = registry.revision;
   for (let done: number = from; done < upTo; ) {
     for (const entry of await log.read(logIndex(done + 1), upTo, CHUNK_BYTES)) {

@@ -85,8 +85,9 @@ export type RecoverResult =
     };
 
 /**
- * Holds the data directory lock throughout. @throws DataDirError with exit code 11 if the data is
- * corrupt or incomplete, and 14 if it is in use; DiskError (exit code 10).
+ * Holds the data directory lock throughout.
+ * @throws DataDirError with exit code 11 if the data is corrupt or incomplete, and 14 if it is in
+ * use; DiskError (exit code 10).
  */
 export async function recoverSurvivor(path: string, plan: RecoverPlan): Promise<RecoverResult> {
   const directory = resolve(path);
@@ -110,9 +111,9 @@ async function resumeRecovery(directory: string): Promise<RecoverResult> {
 async function recoverLocked(directory: string, plan: RecoverPlan): Promise<RecoverResult> {
   const identity = await requireIdentity(directory);
   const log = await requireIntactLog(directory, identity);
-  const { state, image } = await requireState(directory, identity, log);
-  const rebuilt = await rebuildState(log, image, log.image.lastIndex);
-  const committed = Math.max(log.image.hardState.commitIndex, image?.appliedIndex ?? 0);
+  const { state, atOpen } = await requireState(directory, identity, log);
+  const rebuilt = await rebuildState(log, atOpen, log.atOpen.lastIndex);
+  const committed = Math.max(log.atOpen.hardState.commitIndex, atOpen?.appliedIndex ?? 0);
   const survivor = await describeSurvivor(directory, identity, log, { ...rebuilt, committed });
   if (!(await plan.confirm(survivor))) return { kind: 'cancelled' };
   const { self } = survivor;
@@ -172,14 +173,14 @@ async function requireIdentity(directory: string): Promise<Identity> {
   return identity;
 }
 
-async function requireState(directory: string, identity: Identity, { image: log }: InspectedLog) {
+async function requireState(directory: string, identity: Identity, { atOpen: log }: InspectedLog) {
   const { state } = await inspectState(
     join(directory, 'state'),
     identity.incarnation,
     log.compacted.index,
   );
-  const image = state.kind === 'verified' ? state.image : undefined;
-  const from = image?.appliedIndex ?? 0;
+  const atOpen = state.kind === 'verified' ? state.atOpen : undefined;
+  const from = atOpen?.appliedIndex ?? 0;
   if (from > log.lastIndex) {
     throw new DataDirError(
       EXIT.damagedData,
@@ -194,7 +195,7 @@ async function requireState(directory: string, identity: Identity, { image: log 
         'node cannot be recovered. Use another survivor or a backup.',
     );
   }
-  return { state, image };
+  return { state, atOpen };
 }
 
 async function describeSurvivor(
@@ -217,7 +218,7 @@ async function describeSurvivor(
   }
   const { members } = decodeClusterRecord(configuration.payload);
   const { nodeId, incarnation } = identity;
-  const { lastIndex, runs, compacted } = log.image;
+  const { lastIndex, runs, compacted } = log.atOpen;
   return {
     directory,
     identity,
@@ -245,7 +246,7 @@ const MAX_LISTED = 50;
 const LOOKBACK_ENTRIES = 64;
 
 async function lastWriteTime(log: InspectedLog): Promise<number | undefined> {
-  const { compacted, lastIndex } = log.image;
+  const { compacted, lastIndex } = log.atOpen;
   const from = Math.max(compacted.index + 1, lastIndex - LOOKBACK_ENTRIES);
   if (from > lastIndex) return undefined;
   const entries = await log.read(logIndex(from), lastIndex, Number.MAX_SAFE_INTEGER);

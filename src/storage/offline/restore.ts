@@ -19,10 +19,10 @@ export interface RestoreResult extends Epoch {
 }
 
 /**
- * Verifies the backup before writing, and the output before installing it. @throws
- * CorruptBackupError (exit code 11); DataDirError (exit code 11) if the output failed verification
- * and was removed; DataDirError (exit code 14) if the directory is in use or not empty; DiskError
- * (exit code 10).
+ * Verifies the backup before writing, and the output before installing it.
+ * @throws CorruptBackupError (exit code 11); DataDirError (exit code 11) if the output failed
+ * verification and was removed; DataDirError (exit code 14) if the directory is in use or not
+ * empty; DiskError (exit code 10).
  */
 export async function restoreBackup(
   file: string,

@@ -49,8 +49,8 @@ export function encodeMeta(state: StateMeta): Uint8Array {
 
 /**
  * Returns undefined if the value is corrupt. The format number also covers the keys and records:
- * increase it when either changes. @throws UnknownFormatError for an intact value in an unknown
- * format
+ * increase it when either changes.
+ * @throws UnknownFormatError for an intact value in an unknown format
  */
 export function decodeMeta(value: Uint8Array): StateMeta | undefined {
   const fields = decodeWithCrc(value);

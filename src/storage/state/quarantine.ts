@@ -24,7 +24,10 @@ const SUFFIX = /^\.(doubted|foreign)(-[2-9])?$/;
 export const isQuarantineName = (name: string): boolean =>
   name.startsWith('state') && SUFFIX.test(name.slice('state'.length));
 
-/** Paths of the quarantined states, newest first. */
+/**
+ * Paths of the quarantined states, highest suffix first. That is not always the newest, because a
+ * suffix is reused once an operator has moved its directory away.
+ */
 export async function listQuarantined(
   files: Pick<StateFiles, 'list'>,
   { parent, current }: Pick<StatePaths, 'parent' | 'current'>,
@@ -41,8 +44,8 @@ export async function listQuarantined(
 }
 
 /**
- * Durably renames `path` to a quarantine name, or removes it if it has no records. @throws
- * DataDirError (exit code 11) if the limit is reached and an operator must intervene.
+ * Durably renames `path` to a quarantine name, or removes it if it has no records.
+ * @throws DataDirError (exit code 11) if the limit is reached and an operator must intervene.
  */
 export async function quarantineState(
   files: StateFiles,

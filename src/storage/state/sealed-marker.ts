@@ -3,7 +3,7 @@
 // differs from the log's compaction point.
 import { logIndex, type LogIndex, term, type Term } from '../../lib/ids.ts';
 import { UnknownFormatError } from '../../lib/unknown-format.ts';
-import type { StateImage } from '../../ports/ports.ts';
+import type { StoredState } from '../../ports/ports.ts';
 import { encodeWithCrc, decodeWithCrc } from '../checksummed-fields.ts';
 import { readIfExists, type StateFiles, type StatePaths } from './state-files.ts';
 
@@ -36,7 +36,10 @@ function decode(bytes: Uint8Array, path: string): SealedMarker | undefined {
   return Buffer.compare(encode(marker), bytes) === 0 ? marker : undefined;
 }
 
-/** Returns undefined if the marker is missing or corrupt. @throws UnknownFormatError */
+/**
+ * Returns undefined if the marker is missing or corrupt.
+ * @throws UnknownFormatError
+ */
 export async function readMarker(paths: StatePaths): Promise<SealedMarker | undefined> {
   const bytes = await readIfExists(paths.marker);
   return bytes === undefined ? undefined : decode(bytes, paths.marker);
@@ -48,7 +51,7 @@ export async function readMarker(paths: StatePaths): Promise<SealedMarker | unde
  */
 export function markerMismatch(
   { index, term: markerTerm, hash }: Omit<SealedMarker, 'owner'>,
-  { appliedIndex, appliedTerm, meta }: Pick<StateImage, 'appliedIndex' | 'appliedTerm' | 'meta'>,
+  { appliedIndex, appliedTerm, meta }: Pick<StoredState, 'appliedIndex' | 'appliedTerm' | 'meta'>,
 ): string | undefined {
   if (appliedIndex === index && appliedTerm === markerTerm && meta.hash === hash) return undefined;
   const found = `the received snapshot ends at entry ${appliedIndex}, term ${appliedTerm}, hash ${meta.hash}`;

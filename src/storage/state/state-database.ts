@@ -3,7 +3,7 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { ClassicLevel } from 'classic-level';
 import { assert, InvariantError } from '../../lib/assert.ts';
 import { UnknownFormatError } from '../../lib/unknown-format.ts';
-import type { StateImage } from '../../ports/ports.ts';
+import type { StoredState } from '../../ports/ports.ts';
 import type { StoredRecord } from '../../registry/index.ts';
 import { resourceErrorOf, isOutOfSpace } from '../errors.ts';
 import { decodeMeta, metaKey, registryKey, type StateMeta } from './keys.ts';
@@ -28,7 +28,7 @@ const lockTimeoutMs = 30_000;
 const lockPollMs = 50;
 
 export type OpenResult =
-  | { readonly kind: 'verified'; readonly database: Database; readonly image: StateImage }
+  | { readonly kind: 'verified'; readonly database: Database; readonly atOpen: StoredState }
   | {
       readonly kind: 'unusable';
       readonly reason: string;
@@ -47,7 +47,10 @@ export interface VerifyOptions extends ContentOptions {
   readonly detectCrash: (directory: string) => Promise<string | undefined>;
 }
 
-/** The directory must exist. @throws UnknownFormatError */
+/**
+ * The directory must exist.
+ * @throws UnknownFormatError
+ */
 export async function openVerified(directory: string, options: VerifyOptions): Promise<OpenResult> {
   const names = await options.files.list(directory);
   // Without CURRENT, LevelDB would create a new database and delete the existing tables.
@@ -61,7 +64,7 @@ export async function openVerified(directory: string, options: VerifyOptions): P
     await openWhenUnlocked(database);
     const found = await scan(database, contentBuilder(options));
     const outcome = found.kind === 'invalid' ? found.reason : validateState(found, options);
-    if (typeof outcome === 'object') return { kind: 'verified', database, image: outcome };
+    if (typeof outcome === 'object') return { kind: 'verified', database, atOpen: outcome };
     await database.close();
     return { kind: 'unusable', reason: outcome, foreign: outcome === FOREIGN_REASON };
   } catch (error) {

@@ -4,7 +4,7 @@
 import { basename } from 'node:path';
 import type { Logger } from 'pino';
 import type { LogIndex } from '../../lib/ids.ts';
-import type { StateImage } from '../../ports/ports.ts';
+import type { StoredState } from '../../ports/ports.ts';
 import { markerMismatch, readMarker, type SealedMarker } from './sealed-marker.ts';
 import { discardStaged, swapStates } from './snapshot-stage.ts';
 import { listQuarantined, dropQuarantined, quarantineState } from './quarantine.ts';
@@ -24,7 +24,7 @@ export interface RecoveryOptions extends VerifyOptions {
 
 export interface RecoveredState {
   readonly database: Database;
-  readonly image: StateImage;
+  readonly atOpen: StoredState;
   /** Why the existing state was not used. */
   readonly discarded: string | undefined;
   /** A sentence that says which state is quarantined, and why. */
@@ -65,7 +65,7 @@ function reachesCompactionPoint(
   attempt: OpenResult,
   { compactedIndex }: Pick<RecoveryOptions, 'compactedIndex'>,
 ): boolean {
-  return attempt.kind === 'verified' && attempt.image.appliedIndex >= compactedIndex;
+  return attempt.kind === 'verified' && attempt.atOpen.appliedIndex >= compactedIndex;
 }
 
 async function openExisting(
@@ -203,7 +203,7 @@ async function usableSealedMarker(
 }
 
 async function checkAgainstMarker(sealed: SealedMarker, attempt: OpenResult): Promise<OpenResult> {
-  const reason = attempt.kind === 'verified' ? markerMismatch(sealed, attempt.image) : undefined;
+  const reason = attempt.kind === 'verified' ? markerMismatch(sealed, attempt.atOpen) : undefined;
   if (attempt.kind === 'unusable' || reason === undefined) return attempt;
   await attempt.database.close();
   // This is not the snapshot that this node received. It is marked foreign because it is intact,
@@ -212,5 +212,5 @@ async function checkAgainstMarker(sealed: SealedMarker, attempt: OpenResult): Pr
 }
 
 function appliedIndexOf(attempt: OpenResult): number {
-  return attempt.kind === 'verified' ? attempt.image.appliedIndex : 0;
+  return attempt.kind === 'verified' ? attempt.atOpen.appliedIndex : 0;
 }

@@ -15,7 +15,8 @@ type View = ReturnType<Database['snapshot']>;
 
 /**
  * Rejects if nothing has been written since the store was created or upgraded from format 1, which
- * has no configuration. @throws DiskError if the metadata is unreadable or corrupt
+ * has no configuration.
+ * @throws DiskError if the metadata is unreadable or corrupt
  */
 export async function openSnapshot(database: Database): Promise<Omit<StateSnapshot, 'ended'>> {
   const view = database.snapshot();

@@ -10,7 +10,7 @@ import type {
   SnapshotHeader,
   SnapshotStage,
   StateBatch,
-  StateImage,
+  StoredState,
   StateSnapshot,
   StateStore,
 } from '../../ports/ports.ts';
@@ -31,7 +31,7 @@ export interface StateStoreOptions {
    * The order-independent hash over all records, the revision and the registry time (src/registry).
    */
   readonly stateHasher: () => StateHasher;
-  /** If set, the image contains the loaded registry instead of raw records. */
+  /** If set, the stored state contains the loaded registry instead of raw records. */
   readonly createLoader?: () => RegistryLoader;
   /** The node's incarnation. Another node's state is not used. Default ''. */
   readonly owner?: string;
@@ -85,7 +85,7 @@ function outOfSpace(action: string, cause: unknown): OutOfSpace {
 type StoreContext = Pick<StageContext, 'paths' | 'files' | 'owner' | 'stateHasher'>;
 
 class LevelStateStore implements StateStore {
-  readonly image: StateImage;
+  readonly atOpen: StoredState;
   readonly discarded: string | undefined;
   readonly #base: StoreContext;
   #database: Database;
@@ -105,13 +105,13 @@ class LevelStateStore implements StateStore {
 
   constructor(
     base: StoreContext,
-    { database, image, discarded, quarantineReason }: RecoveredState,
+    { database, atOpen, discarded, quarantineReason }: RecoveredState,
   ) {
     this.#base = base;
     this.#database = database;
-    this.#appliedIndex = image.appliedIndex;
+    this.#appliedIndex = atOpen.appliedIndex;
     this.#quarantineReason = quarantineReason;
-    this.image = image;
+    this.atOpen = atOpen;
     this.discarded = discarded;
   }
 

@@ -4,7 +4,7 @@
 import { assert } from '../../lib/assert.ts';
 import { logIndex, revision } from '../../lib/ids.ts';
 import { SnapshotMismatch } from '../../lib/errors.ts';
-import type { StateImage } from '../../ports/ports.ts';
+import type { StoredState } from '../../ports/ports.ts';
 import type {
   StateHasher,
   RegistryLoader,
@@ -17,7 +17,7 @@ export interface ContentOptions {
   readonly stateHasher: () => StateHasher;
   /**
    * Builds the registry while reading, so the data is read, hashed and held in memory only once. By
-   * default the image contains the raw records.
+   * default the stored state contains the raw records.
    */
   readonly createLoader?: (() => RegistryLoader) | undefined;
 }
@@ -25,7 +25,7 @@ export interface ContentOptions {
 /** Accumulates records and finally checks them against the metadata. */
 export interface ContentBuilder {
   add(records: StoredRecord[]): void;
-  finish(meta: RegistryMeta): Pick<StateImage, 'records' | 'loaded'> | string;
+  finish(meta: RegistryMeta): Pick<StoredState, 'records' | 'loaded'> | string;
 }
 
 export function contentBuilder({ createLoader, stateHasher }: ContentOptions): ContentBuilder {
@@ -86,7 +86,7 @@ export interface FoundState {
 export const FOREIGN_REASON = 'it was written by another node';
 
 /**
- * Returns the image, or the reason it is unusable.
+ * Returns the stored state, or the reason it is unusable.
  *
  * If LevelDB drops a corrupt or missing log tail or log file, the result is an older state that
  * still passes verification, because each batch carries the metadata for exactly its records. This
@@ -97,7 +97,7 @@ export const FOREIGN_REASON = 'it was written by another node';
 export function validateState(
   { state, content }: FoundState,
   { owner, stateHasher }: Pick<ContentOptions, 'stateHasher'> & { readonly owner: string },
-): StateImage | string {
+): StoredState | string {
   if (state === undefined) {
     const hash = stateHasher().hash({ revision: revision(0), registryTimeMs: 0 });
     const meta = { revision: revision(0), registryTimeMs: 0, hash };
@@ -132,7 +132,7 @@ function consumeOnce(records: StoredRecord[]): Iterable<StoredRecord> {
   let taken = false;
   return {
     *[Symbol.iterator]() {
-      assert(!taken, 'the state image can be read only once');
+      assert(!taken, 'the stored state can be read only once');
       taken = true;
       records.reverse();
       for (let record = records.pop(); record !== undefined; record = records.pop()) yield record;

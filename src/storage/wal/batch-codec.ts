@@ -131,8 +131,8 @@ export interface BodyVisitor {
 }
 
 /**
- * Visits a body whose checksum was verified. Throws if it is malformed. @throws UnknownFormatError
- * if a later version may have written it
+ * Visits a body whose checksum was verified. Throws if it is malformed.
+ * @throws UnknownFormatError if a later version may have written it
  */
 export function walkBody(body: Buffer, batchCount: number, visitor: BodyVisitor): void {
   let at = 0;

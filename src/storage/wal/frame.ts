@@ -121,7 +121,8 @@ function frameType(sector: Buffer): FrameType {
 
 /**
  * Decodes the header in a frame's first sector, or returns undefined if it is corrupt. The checksum
- * covers the length, so the extent of a torn frame is known. @throws UnknownFormatError
+ * covers the length, so the extent of a torn frame is known.
+ * @throws UnknownFormatError
  */
 export function decodeHeader(sector: Buffer): FrameHeader | undefined {
   const previousCrc = sector.readUInt32LE(12);

@@ -2,7 +2,7 @@
 // does not zero a torn write, rewrite the last write or prepare segments.
 import { InvariantError } from '../../lib/assert.ts';
 import type { LogIndex } from '../../lib/ids.ts';
-import type { LogImage } from '../../ports/ports.ts';
+import type { StoredLog } from '../../ports/ports.ts';
 import type { LogEntry } from '../../raft/index.ts';
 import { UnknownFormatError } from '../../lib/unknown-format.ts';
 import { DamagedLogError, DiskError } from '../errors.ts';
@@ -15,7 +15,7 @@ import { diskFiles, type WalFiles } from './wal-files.ts';
 
 /** A log that was verified as intact. */
 export interface InspectedLog {
-  readonly image: LogImage;
+  readonly atOpen: StoredLog;
   readonly segments: number;
   /** A torn write after the last complete one. The next start truncates it. */
   readonly torn:
@@ -47,8 +47,8 @@ export async function ownerOfLog(
 }
 
 /**
- * The directory must exist. @throws DamagedLogError if startup would reject the log; DiskError on
- * an I/O error.
+ * The directory must exist.
+ * @throws DamagedLogError if startup would reject the log; DiskError on an I/O error.
  */
 export async function inspectLog(
   directory: string,
@@ -61,7 +61,7 @@ export async function inspectLog(
     const { entries, hardState, compacted, configurations } = replay;
     const { runs, lastIndex } = entries;
     return {
-      image: { hardState, compacted, configurations, runs: runs.all, lastIndex },
+      atOpen: { hardState, compacted, configurations, runs: runs.all, lastIndex },
       segments: segments.length,
       torn: end.torn === undefined ? undefined : locationOf(end.torn),
       read: (from, to, maxBytes) => readEntries({ files, entries, segments }, from, to, maxBytes),

@@ -86,7 +86,8 @@ export async function openWal(directory: string, options: WalOptions = {}): Prom
 
 /**
  * True if the directory has no log, or one that was never written to. An unreadable log counts as
- * non-empty and is diagnosed on open. @throws DiskError (exit 10) on other I/O errors.
+ * non-empty and is diagnosed on open.
+ * @throws DiskError (exit 10) on other I/O errors.
  */
 export async function walIsEmpty(directory: string, files: WalFiles = diskFiles): Promise<boolean> {
   try {
@@ -160,7 +161,7 @@ async function open(settings: WalSettings, formed: boolean): Promise<WriteAheadL
   );
   const { entries, sequence, previousCrc, compactionSegment } = replay;
   return new WriteAheadLog(settings, {
-    image: {
+    atOpen: {
       hardState: replay.hardState,
       compacted: replay.compacted,
       configurations: replay.configurations,
@@ -186,7 +187,10 @@ export interface ReplayResult {
   readonly unused: readonly Segment[];
 }
 
-/** Reads every segment without modifying anything. @throws DamagedLogError */
+/**
+ * Reads every segment without modifying anything.
+ * @throws DamagedLogError
+ */
 export async function replayAll(
   { directory, files }: Pick<WalSettings, 'directory' | 'files'>,
   replay: Replay,

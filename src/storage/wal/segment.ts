@@ -59,7 +59,8 @@ export function encodeSegmentHeader(target: Buffer, header: SegmentHeader): numb
 /**
  * Returns the header and its checksum (to which the first frame is chained), or an error message if
  * the sector is not a valid header. The magic, version and checksum are at the same offsets in
- * every format version. @throws UnknownFormatError
+ * every format version.
+ * @throws UnknownFormatError
  */
 export function decodeSegmentHeader(
   sector: Buffer,

@@ -5,7 +5,7 @@ import { assert, InvariantError, defined } from '../../lib/assert.ts';
 import { deferred, type Deferred } from '../../lib/deferred.ts';
 import { toError } from '../../lib/errors.ts';
 import type { LogIndex } from '../../lib/ids.ts';
-import type { LogImage, LogStore } from '../../ports/ports.ts';
+import type { StoredLog, LogStore } from '../../ports/ports.ts';
 import type { HardState, LogEntry, CompactionPoint, PersistBatch } from '../../raft/index.ts';
 import { DiskError } from '../errors.ts';
 import { encodePiece, pieceSize, splitBatch, type BatchPiece } from './batch-codec.ts';
@@ -44,7 +44,7 @@ export interface WalSettings extends SpareSettings {
 
 /** The position at which the writer resumes, as found by recovery. */
 export interface WriterStart {
-  readonly image: LogImage;
+  readonly atOpen: StoredLog;
   readonly entries: EntryMap;
   /** The last segment is the active one. */
   readonly segments: readonly Segment[];
@@ -75,7 +75,7 @@ export function largestBody(segmentBytes: number): number {
 
 /** A segmented LogStore. The queue is bounded by Raft's limit on uncommitted bytes. */
 export class WriteAheadLog implements LogStore {
-  readonly image: LogImage;
+  readonly atOpen: StoredLog;
   readonly #settings: WalSettings;
   readonly #entries: EntryMap;
   readonly #segments: Segment[];
@@ -101,7 +101,7 @@ export class WriteAheadLog implements LogStore {
 
   /** Use openWal. */
   constructor(settings: WalSettings, start: WriterStart) {
-    this.image = start.image;
+    this.atOpen = start.atOpen;
     this.#settings = settings;
     this.#entries = start.entries;
     this.#segments = [...start.segments];
@@ -109,7 +109,7 @@ export class WriteAheadLog implements LogStore {
     this.#nextSector = start.nextSector;
     this.#sequence = start.sequence;
     this.#previousCrc = start.previousCrc;
-    const { compacted, runs, lastIndex, hardState } = start.image;
+    const { compacted, runs, lastIndex, hardState } = start.atOpen;
     this.#planned = new TermRuns(compacted, runs, lastIndex);
     this.#plannedState = hardState;
     this.#spares = new SpareSegments(settings, start.spareReady ? this.#active.id + 1 : undefined);

@@ -62,7 +62,7 @@ async function openAndRead(bytes: Buffer): Promise<void> {
   if ((inspected === undefined) !== (wal === undefined))
     throw new Error('check-data and startup disagree');
   if (wal === undefined) return;
-  const { compacted, lastIndex, hardState } = wal.image;
+  const { compacted, lastIndex, hardState } = wal.atOpen;
   if (compacted.index < lastIndex)
     await wal.read(logIndex(compacted.index + 1), lastIndex, 1 << 30);
   const { term } = hardState;

@@ -30,9 +30,9 @@ export async function describeDataDir(directory: string): Promise<DataDirDescrip
   const problems = check.findings.filter(isProblem);
   if (problems.length > 0) throw new Error(problems.map(({ text }) => text).join('\n'));
   const identity = defined(check.identity, 'an intact data-dir has an identity');
-  const { image } = defined(check.log, 'an intact data-dir has a log');
+  const { atOpen } = defined(check.log, 'an intact data-dir has a log');
   const { registry } = defined(check.rebuilt, 'an intact data-dir has a state');
-  const { payload } = image.configurations.at(-1) ?? image.compacted.configuration;
+  const { payload } = atOpen.configurations.at(-1) ?? atOpen.compacted.configuration;
   const { revision, hash } = registry.meta();
   const rows = [...registry.records()].map(
     ({ namespace, serviceName, instanceId, generation }) =>
@@ -43,11 +43,11 @@ export async function describeDataDir(directory: string): Promise<DataDirDescrip
     clusterId: identity.clusterId,
     clusterUuid: identity.clusterUuid,
     incarnation: identity.incarnation,
-    firstIndex: image.compacted.index + 1,
-    lastIndex: image.lastIndex,
-    term: image.hardState.term,
+    firstIndex: atOpen.compacted.index + 1,
+    lastIndex: atOpen.lastIndex,
+    term: atOpen.hardState.term,
     members: decodeClusterRecord(payload).members.map(({ nodeId }) => nodeId),
-    appliedIndex: check.state.kind === 'verified' ? check.state.image.appliedIndex : 0,
+    appliedIndex: check.state.kind === 'verified' ? check.state.atOpen.appliedIndex : 0,
     revision,
     stateHash: hash,
     instances: rows.toSorted(),

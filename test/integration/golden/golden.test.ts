@@ -101,7 +101,7 @@ describe.for(dataDirs)('the data-dir "$which" of $name', ({ name, which, expecte
     const dataDir = await openDataDir(directory, { nodeId, clusterId });
     const owner = dataDir.identity.incarnation;
     const wal = await openWal(dataDir.walPath, { owner, formed: true });
-    const { compacted, lastIndex } = wal.image;
+    const { compacted, lastIndex } = wal.atOpen;
     const state = await openStateStore(dataDir.statePath, {
       stateHasher,
       createLoader: createRegistryLoader,
@@ -110,7 +110,7 @@ describe.for(dataDirs)('the data-dir "$which" of $name', ({ name, which, expecte
     });
     expect([compacted.index + 1, lastIndex]).toEqual([expected.firstIndex, expected.lastIndex]);
     expect(state.discarded).toBeUndefined();
-    expect(state.image.appliedIndex).toBe(expected.appliedIndex);
+    expect(state.atOpen.appliedIndex).toBe(expected.appliedIndex);
     // Every entry after the compaction point must be readable.
     const next = logIndex(compacted.index + 1);
     const entries = next > lastIndex ? [] : await wal.read(next, lastIndex, 1 << 30);
@@ -131,7 +131,7 @@ test.for(['stopped', 'restored'])(
   'the data-dir "%s" keeps the virtual addresses of its services',
   async (which) => {
     const state = await openState(unpacked('v5', which));
-    const { virtualIps } = createRegistry(registryDefaults, state.image);
+    const { virtualIps } = createRegistry(registryDefaults, state.atOpen);
     expect(virtualIps).toMatchObject({ waiting: 0, taken: 10 });
     const address = '127.79.152.239';
     expect(virtualIps.of('default', 'service-3')).toMatchObject({ address, port: 8003 });
@@ -143,7 +143,7 @@ test.for(['stopped', 'restored'])(
   'the data-dir "%s" keeps the actors of changes and the grants',
   async (which) => {
     const state = await openState(unpacked('v7', which));
-    const { grants, journal } = createRegistry(registryDefaults, state.image);
+    const { grants, journal } = createRegistry(registryDefaults, state.atOpen);
     const everything = { namespace: '*', serviceName: '', instanceId: '', sinceMs: 0 };
     const positions = journal.find({ ...everything, view: undefined }, Infinity, 1000);
     const newest = defined(journal.block(defined(positions[0], 'a change')), 'its block');
@@ -172,7 +172,7 @@ test.for(['stopped', 'restored'])(
   'the data-dir "%s" remembers a write that succeeded after another token was denied',
   async (which) => {
     const state = await openState(unpacked('v8', which));
-    const registry = createRegistry(registryDefaults, state.image);
+    const registry = createRegistry(registryDefaults, state.atOpen);
     await state.close();
     const named = { namespace: 'default', instanceId: 'instance-3' };
     const body = { kind: 'deregister', ...named, generation: revision(0), reason: '' } as const;
@@ -190,7 +190,7 @@ test.for(['stopped', 'restored'])(
   'the data-dir "%s" keeps the actors of token changes',
   async (which) => {
     const state = await openState(unpacked('v9', which));
-    const { grants } = createRegistry(registryDefaults, state.image);
+    const { grants } = createRegistry(registryDefaults, state.atOpen);
     await state.close();
     const changes = grants.changes({ name: '', sinceMs: 0, beforeRevision: Infinity, limit: 9 });
     expect(changes.map(({ name, from }) => `${name} ${from}`)).toEqual(
@@ -251,14 +251,14 @@ test('the disk failure marker is read, and the log of a readmission identifies t
   const directory = unpacked('v3', 'returned');
   const identity = defined(await readIdentity(directory), 'the identity');
   const log = await inspectLog(join(directory, 'wal'), identity.incarnation);
-  const { compacted, lastIndex } = log.image;
+  const { compacted, lastIndex } = log.atOpen;
   const entries = await log.read(logIndex(compacted.index + 1), lastIndex, Number.MAX_SAFE_INTEGER);
   const records = entries
     .filter(({ kind }) => kind === 'membership')
     .map(({ payload }) => decodeClusterRecord(payload));
-  expect(records.map(({ replacing = [] }) => replacing.map(({ member }) => member.nodeId))).toEqual(
-    [['n3'], ['n3'], []],
-  );
+  expect(
+    records.map(({ pendingRejoins = [] }) => pendingRejoins.map(({ member }) => member.nodeId)),
+  ).toEqual([['n3'], ['n3'], []]);
 });
 
 test.for(backups)('the backup "$which" of $name is intact', async ({ name, which, expected }) => {

@@ -19,7 +19,7 @@ export async function makeSealedDir(directory: string): Promise<void> {
   const dataDir = await openDataDir(directory, options);
   const owner = dataDir.identity.incarnation;
   const wal = await openWal(dataDir.walPath, { owner, segmentBytes: 1 << 17 });
-  const [configuration] = wal.image.configurations;
+  const [configuration] = wal.atOpen.configurations;
   if (configuration === undefined) throw new Error('the log begins with the members');
   const registry = createRegistry(registryDefaults);
   for (const { payload } of entriesOf({ instances: received })) {
@@ -33,7 +33,7 @@ export async function makeSealedDir(directory: string): Promise<void> {
   await wal.append({
     sequence: 0,
     term: term(2),
-    hardState: { ...wal.image.hardState, commitIndex: index },
+    hardState: { ...wal.atOpen.hardState, commitIndex: index },
     truncateAfter: undefined,
     compacted: { index, term: term(2), configuration },
     entries: [],

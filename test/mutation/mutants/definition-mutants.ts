@@ -24,7 +24,7 @@ export const definitionMutants: readonly Mutant[] = [
     'members are not rebuilt when the state is loaded',
     simulation,
     'registry/registry-loader.ts',
-    'definitions.link();',
+    'definitions.finish();',
     '',
   ),
   definitions(

@@ -1,7 +1,7 @@
 // Corrupts the state store: a changed or missing record, unreadable files, a stale copy or one from
 // another node, or a received snapshot that is not installed yet.
 import type { Random } from '../../../src/lib/random.ts';
-import { hashOfImage } from '../../support/image-hash.ts';
+import { hashOfRecords } from '../../support/records-hash.ts';
 import { copyOf, type MemoryState } from '../../support/memory-state-store.ts';
 
 export const stateDamages = [
@@ -50,7 +50,7 @@ export function damageRecords(
 export function isIntact({ records, last }: MemoryState): boolean {
   if (last === undefined) return records.size === 0;
   const content = [...records].map(([key, value]) => ({ key, value }));
-  return hashOfImage(content, last.meta) === last.meta.hash;
+  return hashOfRecords(content, last.meta) === last.meta.hash;
 }
 
 export function copied({ state, owner }: OwnedState): OwnedState {

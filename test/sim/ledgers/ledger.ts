@@ -3,7 +3,7 @@
 // on a quorum. The Raft core asserts only what a single node can see.
 import { crc32 } from 'node:zlib';
 import type { Violation } from '../../support/checkers/history.ts';
-import type { LogImage, LogStore } from '../../../src/ports/ports.ts';
+import type { StoredLog, LogStore } from '../../../src/ports/ports.ts';
 import type { NodeStatus } from '../../../src/ports/registry-node.ts';
 import type { LogEntry, CompactionPoint, PersistBatch } from '../../../src/raft/index.ts';
 import { termsOf } from './log-terms.ts';
@@ -77,29 +77,29 @@ export class RaftLedger {
   }
 
   /** Called when a node has opened its log. Everything durable before the restart must be there. */
-  opened(node: string, image: LogImage): void {
+  opened(node: string, atOpen: StoredLog): void {
     const before = this.#logs.get(node);
-    const found = [...this.#termsUpTo(image.compacted, before?.submitted), ...termsOf(image)];
+    const found = [...this.#termsUpTo(atOpen.compacted, before?.submitted), ...termsOf(atOpen)];
     if (before !== undefined) {
       for (const [at, term] of before.durable.entries()) {
         // A truncation may have become durable without being confirmed.
         if (found[at] === term || before.submitted[at] !== term) continue;
         this.#report('G1', `${node} lost entry ${at + 1} of term ${term}, which its disk had`);
       }
-      if (image.hardState.term < before.term) {
+      if (atOpen.hardState.term < before.term) {
         this.#report(
           'raft',
-          `${node} went back from term ${before.term} to ${image.hardState.term}`,
+          `${node} went back from term ${before.term} to ${atOpen.hardState.term}`,
         );
       } else if (
-        image.hardState.term === before.term &&
+        atOpen.hardState.term === before.term &&
         before.votedFor !== undefined &&
-        image.hardState.votedFor !== before.votedFor
+        atOpen.hardState.votedFor !== before.votedFor
       ) {
         this.#report('raft', `${node} forgot its vote of term ${before.term}`);
       }
     }
-    const { term, votedFor } = image.hardState;
+    const { term, votedFor } = atOpen.hardState;
     // The vote may have become durable without being confirmed.
     if (votedFor !== undefined) this.#votes.set(`${term} ${node}`, votedFor);
     const reached = new Map([[term, found.length]]);
@@ -169,9 +169,9 @@ export class RaftLedger {
 
   /** Wraps a node's log store to observe every batch. */
   observe(node: string, store: LogStore, observer: LogObserver): LogStore {
-    this.opened(node, store.image);
+    this.opened(node, store.atOpen);
     return {
-      image: store.image,
+      atOpen: store.atOpen,
       get bytes() {
         return store.bytes;
       },

@@ -1,8 +1,8 @@
 // Expands the run-length encoded terms of a log store.
-import type { LogImage } from '../../../src/ports/ports.ts';
+import type { StoredLog } from '../../../src/ports/ports.ts';
 
 /** Returns the term of each entry after the compaction point. */
-export function termsOf({ runs, lastIndex, compacted }: LogImage): number[] {
+export function termsOf({ runs, lastIndex, compacted }: StoredLog): number[] {
   const terms: number[] = [];
   for (const [at, { firstIndex, term }] of runs.entries()) {
     const end = runs[at + 1]?.firstIndex ?? lastIndex + 1;

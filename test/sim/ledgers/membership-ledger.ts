@@ -27,8 +27,8 @@ export class MembershipLedger {
     if (kind !== 'bootstrap' && kind !== 'membership') return;
     const key = `${index} ${term}`;
     if (this.#byEntry.has(key)) return;
-    const { members, replacing = [] } = decodeClusterRecord(payload);
-    const returning = replacing.map(({ member }) => member.nodeId as string);
+    const { members, pendingRejoins = [] } = decodeClusterRecord(payload);
+    const returning = pendingRejoins.map(({ member }) => member.nodeId as string);
     const voters = members.filter(({ learner }) => !learner).map(({ nodeId }) => nodeId as string);
     this.#byEntry.set(key, { index, term, members, voters, returning });
     for (const { nodeId, incarnation, learner } of members) {

@@ -94,7 +94,7 @@ export async function boot(env: MachineContext, options: BootOptions): Promise<R
     files: disk.files,
     log: log(id),
   });
-  logRead(wal.image.compacted.index);
+  logRead(wal.atOpen.compacted.index);
   const transport = new SimTransport({
     network,
     self: id,
@@ -110,7 +110,7 @@ export async function boot(env: MachineContext, options: BootOptions): Promise<R
     compacted: ({ index }) => onCompact(index),
     starved: () => coverage.count('starvedLogs'),
   });
-  const { index: compactedIndex } = wal.image.compacted;
+  const { index: compactedIndex } = wal.atOpen.compacted;
   const node = await createNode({
     ...joining,
     self: {

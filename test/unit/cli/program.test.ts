@@ -286,7 +286,7 @@ describe('a registry response', () => {
     const { exitCode, out, err } = await runCli('heartbeat a b c', () => ({ kind: 'ok', message }));
     expect({ exitCode, out, err }).toEqual({
       exitCode: 1,
-      out: 'renewed 1; next within 10000 ms',
+      out: 'renewed 1 lease; send the next heartbeat within 10000 ms',
       err: 'rollcall: b is not registered, c is not registered',
     });
   });

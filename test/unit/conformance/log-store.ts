@@ -149,8 +149,8 @@ export function describeLogStore(name: string, create: () => Promise<LogStoreHar
         await store.append(model.next({ compact: 4, payloads: [payload(9)] }));
         expect(plain(await all())).toEqual(plain(model.entries));
         await expectDurable();
-        expect(store.image.compacted.index).toBe(4);
-        expect(store.image.runs).toEqual([{ firstIndex: 5, term: 1 }]);
+        expect(store.atOpen.compacted.index).toBe(4);
+        expect(store.atOpen.runs).toEqual([{ firstIndex: 5, term: 1 }]);
         await store.append(model.next({ rise: 1, cut: 2, ...someEntries(3) }));
         await expectDurable();
       });
@@ -171,7 +171,7 @@ export function describeLogStore(name: string, create: () => Promise<LogStoreHar
         await store.append(model.next({ rise: 3, ...someEntries(3), commit: 3 }));
         await store.append(model.next({ compact: 3 }));
         await expectDurable();
-        expect(store.image).toMatchObject({ lastIndex: 3, runs: [] });
+        expect(store.atOpen).toMatchObject({ lastIndex: 3, runs: [] });
         await store.append(model.next({ ...someEntries(2), commit: 2 }));
         await expect(store.read(logIndex(3), logIndex(4), 1_000)).rejects.toThrow();
         await store.append(model.next({ compact: 1, payloads: [payload(7)] }));
@@ -184,11 +184,11 @@ export function describeLogStore(name: string, create: () => Promise<LogStoreHar
         await store.append(model.next({ membership: true, ...someEntries(2), commit: 1 }));
         await store.append(model.next({ compact: 3 }));
         await expectDurable();
-        expect(store.image.compacted.configuration.index).toBe(3);
-        expect(store.image.configurations.map(({ index }) => index)).toEqual([5]);
+        expect(store.atOpen.compacted.configuration.index).toBe(3);
+        expect(store.atOpen.configurations.map(({ index }) => index)).toEqual([5]);
         await store.append(model.next({ rise: 1, cut: 2 }));
         await expectDurable();
-        expect(store.image.configurations).toEqual([]);
+        expect(store.atOpen.configurations).toEqual([]);
       });
 
       test.for([
@@ -200,7 +200,7 @@ export function describeLogStore(name: string, create: () => Promise<LogStoreHar
         expect(plain(await all())).toEqual(plain(model.entries));
         expect(model.firstIndex).toBe(install.beyond + 2);
         await expectDurable();
-        expect(store.image.configurations).toEqual([]);
+        expect(store.atOpen.configurations).toEqual([]);
       });
 
       test('keeps later entries if the point matches an uncommitted entry', async () => {

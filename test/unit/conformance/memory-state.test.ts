@@ -16,7 +16,7 @@ import { contentOf, headerOf, StateModel, testHash } from '../../support/state-b
 const open = (state: MemoryState, compacted = 0, dieAt?: DiskStep): MemoryStateStore =>
   new MemoryStateStore(state, {
     compactedIndex: logIndex(compacted),
-    hashOfImage: testHash,
+    hashOfRecords: testHash,
     beforeStep: (step) =>
       step === dieAt ? Promise.reject(new Error('killed')) : Promise.resolve(),
   });
@@ -39,7 +39,7 @@ describe('a power cut', () => {
     expect(state.last?.appliedIndex).toBe(6);
     loseUnsettled(other, 0);
     expect(contentIn(other)).toEqual({ a: '1', b: '1' });
-    expect(open(other).image.appliedIndex).toBe(3);
+    expect(open(other).atOpen.appliedIndex).toBe(3);
     loseUnsettled(other, 0);
     expect(contentIn(other)).toEqual({ a: '1', b: '1' });
   });
@@ -85,7 +85,7 @@ describe('a process killed while', () => {
     const state = emptyMemoryState();
     const { stage, index } = await staged(open(state, 0, 'seal'));
     await expect(stage.seal()).rejects.toThrow('killed');
-    expect(contentOf(open(state, index).image.records)).toEqual({ mine: 'old' });
+    expect(contentOf(open(state, index).atOpen.records)).toEqual({ mine: 'old' });
   });
 
   test('installing a snapshot has it after a restart if the log starts there', async () => {
@@ -95,10 +95,10 @@ describe('a process killed while', () => {
     await expect(stage.install()).rejects.toThrow('killed');
     expect(contentIn(state)).toEqual({ mine: 'old' });
     const other = structuredClone(state);
-    expect(contentOf(open(other, index - 1).image.records)).toEqual({ mine: 'old' });
-    const { image } = open(state, index);
-    expect(contentOf(image.records)).toEqual(contentOf(remote.stored()));
-    expect(image.appliedIndex).toBe(index);
+    expect(contentOf(open(other, index - 1).atOpen.records)).toEqual({ mine: 'old' });
+    const { atOpen } = open(state, index);
+    expect(contentOf(atOpen.records)).toEqual(contentOf(remote.stored()));
+    expect(atOpen.appliedIndex).toBe(index);
   });
 
   test('running an operation rejects that one and all later ones', async () => {

@@ -53,17 +53,17 @@ export function describeStateSnapshots(
     await store.close();
     store = await harness.open(logIndex(compactedIndex));
   };
-  const expectImage = (expected: StateModel): void => {
+  const expectStored = (expected: StateModel): void => {
     expect(store.discarded).toBeUndefined();
     const { last } = expected;
-    expect(store.image.appliedIndex).toBe(last?.appliedIndex ?? 0);
+    expect(store.atOpen.appliedIndex).toBe(last?.appliedIndex ?? 0);
     if (last !== undefined) {
-      expect(store.image).toMatchObject({ appliedTerm: last.appliedTerm, meta: last.meta });
-      const { index, payload } = defined(store.image.configuration, 'it is stored');
+      expect(store.atOpen).toMatchObject({ appliedTerm: last.appliedTerm, meta: last.meta });
+      const { index, payload } = defined(store.atOpen.configuration, 'it is stored');
       expect(index).toBe(last.configuration.index);
       expect(Buffer.from(payload)).toEqual(Buffer.from(last.configuration.payload));
     }
-    expect(contentOf(store.image.records)).toEqual(contentOf(expected.stored()));
+    expect(contentOf(store.atOpen.records)).toEqual(contentOf(expected.stored()));
   };
   const contentNow = async (): Promise<Readonly<Record<string, string>>> => {
     const view = await store.snapshot();
@@ -204,7 +204,7 @@ export function describeStateSnapshots(
       expect(await store.sync()).toBe(sealedIndex());
       await store.write(other.next({ put: { after: 'install' }, remove: ['k5'] }));
       await reopen(0);
-      expectImage(other);
+      expectStored(other);
     });
 
     test('is invisible until it is installed', async () => {
@@ -258,7 +258,7 @@ export function describeStateSnapshots(
       await stage.discard();
       await stage.discard();
       await reopen(sealedIndex());
-      expectImage(model);
+      expectStored(model);
     });
 
     test('is discarded by the next one', async () => {
@@ -267,7 +267,7 @@ export function describeStateSnapshots(
       const stage = await store.stage(header);
       await stage.add(other.stored());
       await reopen(sealedIndex());
-      expectImage(model);
+      expectStored(model);
     });
 
     test('is discarded after a crash if it was not sealed', async () => {
@@ -276,23 +276,23 @@ export function describeStateSnapshots(
       const stage = await store.stage(header);
       await stage.add(other.stored());
       await reopen(header.index);
-      expectImage(model);
+      expectStored(model);
     });
 
     test('is installed at open if it was sealed and the log starts there', async () => {
       await sealed();
       await reopen(sealedIndex());
-      expectImage(other);
+      expectStored(other);
       await reopen(sealedIndex());
-      expectImage(other);
+      expectStored(other);
     });
 
     test('is discarded at open if the log starts elsewhere', async () => {
       await sealed();
       await reopen(sealedIndex() - 1);
-      expectImage(model);
+      expectStored(model);
       await reopen(sealedIndex());
-      expectImage(model);
+      expectStored(model);
     });
 
     test('is discarded at open if the content has moved past it', async () => {
@@ -301,7 +301,7 @@ export function describeStateSnapshots(
         await store.write(model.next({ put: { mine: `at ${model.last?.appliedIndex}` } }));
       }
       await reopen(sealedIndex());
-      expectImage(model);
+      expectStored(model);
     });
   });
 }

@@ -21,7 +21,7 @@ async function inMemory(): Promise<StateStoreHarness> {
   const state = emptyMemoryState();
   return {
     open: async (compactedIndex) =>
-      new MemoryStateStore(state, { compactedIndex, hashOfImage: testHash }),
+      new MemoryStateStore(state, { compactedIndex, hashOfRecords: testHash }),
   };
 }
 

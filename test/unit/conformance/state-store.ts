@@ -35,20 +35,20 @@ export function describeStateStore(name: string, create: () => Promise<StateStor
     };
     const expectModel = (): void => {
       expect(store.discarded).toBeUndefined();
-      expect(store.image.appliedIndex).toBe(model.last?.appliedIndex);
-      expect(store.image.appliedTerm).toBe(model.last?.appliedTerm);
-      expect(store.image.configuration?.index).toBe(model.last?.configuration.index);
-      const payload = Buffer.from(store.image.configuration?.payload ?? []).toString();
+      expect(store.atOpen.appliedIndex).toBe(model.last?.appliedIndex);
+      expect(store.atOpen.appliedTerm).toBe(model.last?.appliedTerm);
+      expect(store.atOpen.configuration?.index).toBe(model.last?.configuration.index);
+      const payload = Buffer.from(store.atOpen.configuration?.payload ?? []).toString();
       expect(payload).toBe(Buffer.from(model.last?.configuration.payload ?? []).toString());
-      expect(store.image.meta).toEqual(model.last?.meta);
-      expect(contentOf(store.image.records)).toEqual(contentOf(model.stored()));
+      expect(store.atOpen.meta).toEqual(model.last?.meta);
+      expect(contentOf(store.atOpen.records)).toEqual(contentOf(model.stored()));
     };
 
     test('opens empty, at index 0 and revision 0', () => {
       expect(store.discarded).toBeUndefined();
-      expect(store.image.appliedIndex).toBe(0);
-      expect(store.image.meta).toMatchObject({ revision: 0, registryTimeMs: 0 });
-      expect(contentOf(store.image.records)).toEqual({});
+      expect(store.atOpen.appliedIndex).toBe(0);
+      expect(store.atOpen.meta).toMatchObject({ revision: 0, registryTimeMs: 0 });
+      expect(contentOf(store.atOpen.records)).toEqual({});
     });
 
     test('persists records and metadata across a restart', async () => {
@@ -111,7 +111,7 @@ export function describeStateStore(name: string, create: () => Promise<StateStor
       await expect(store.write({ ...late, appliedIndex: logIndex(9) })).rejects.toThrow();
       store = await harness.open(logIndex(0));
       expectModel();
-      expect(store.image.meta.revision).toBe(revision(1));
+      expect(store.atOpen.meta.revision).toBe(revision(1));
     });
   });
 }

@@ -17,7 +17,7 @@ import {
 const WINDOW_MS = 600_000;
 
 function dedupKeys(session: Session): readonly string[] {
-  session.image();
+  session.contents();
   return [...session.stored.keys()].filter((key) => key.startsWith('d/'));
 }
 
@@ -104,7 +104,7 @@ describe('G4: exactly once by request_id', () => {
           group: undefined,
         });
         expect(session.registry.revision).toBe(revision);
-        session = sessionOf({}, session.image());
+        session = sessionOf({}, session.contents());
       }
     },
   );
@@ -152,7 +152,7 @@ describe('G4: exactly once by request_id', () => {
     for (const [n, requestId] of ids.entries()) {
       session.apply(register({ instanceId: `i${n}` }), { requestId });
     }
-    const restarted = sessionOf({}, session.image());
+    const restarted = sessionOf({}, session.contents());
     for (const [n, requestId] of ids.entries()) {
       const { result } = restarted.apply(register({ instanceId: `i${n}` }), { requestId });
       expect(result).toMatchObject({ generations: [n + 1] });
@@ -238,8 +238,8 @@ describe('the deduplication window', () => {
       restarted.apply(deregister('a'), quiet);
       steady.apply(deregister('a'), quiet);
       expect(restarted.registry.meta()).toEqual(steady.registry.meta());
-      restarted = sessionOf(limits, restarted.image());
-      steady.image();
+      restarted = sessionOf(limits, restarted.contents());
+      steady.contents();
       expect(new Map(restarted.stored)).toEqual(new Map(steady.stored));
     }
   });

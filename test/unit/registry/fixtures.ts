@@ -15,7 +15,7 @@ import {
   type InstanceBody,
   type Lifecycle,
   type Registry,
-  type RegistryImage,
+  type StoredRegistry,
   type RegistryLimits,
   type RegisterItem,
   registryDefaults,
@@ -200,20 +200,20 @@ export interface Session {
   readonly stored: Map<string, Uint8Array>;
   readonly groups: RevisionChanges[];
   readonly apply: (body: CommandBody, header?: HeaderFields) => ApplyOutcome;
-  /** Flushes and returns the image that a restart would load. */
-  readonly image: () => RegistryImage;
+  /** Flushes and returns the stored state that a restart would load. */
+  readonly contents: () => StoredRegistry;
 }
 
 export function sessionOf(
   limits: Partial<RegistryLimits> = {},
-  image?: RegistryImage,
+  contents?: StoredRegistry,
   level = 1,
 ): Session {
   const all = { ...registryDefaults, ...limits };
-  const registry = createRegistry(all, image);
+  const registry = createRegistry(all, contents);
   registry.raiseLevel(level);
   const stored = new Map<string, Uint8Array>();
-  for (const { key, value } of image?.records ?? [])
+  for (const { key, value } of contents?.records ?? [])
     if (value !== undefined) stored.set(key, value);
   const groups: RevisionChanges[] = [];
   return {
@@ -225,7 +225,7 @@ export function sessionOf(
       if (applied.group !== undefined) groups.push(applied.group);
       return applied;
     },
-    image() {
+    contents() {
       for (const { key, value } of registry.takeDirty()) {
         if (value === undefined) stored.delete(key);
         else stored.set(key, value);

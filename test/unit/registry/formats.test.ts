@@ -18,7 +18,7 @@ import {
   type MakeGrant,
   type Credential,
   registryDefaults,
-  type RegistryImage,
+  type StoredRegistry,
   type Rule,
 } from '../../../src/registry/index.ts';
 import { encodeInstance } from '../../../src/registry/codec/instance-writer.ts';
@@ -183,47 +183,47 @@ const results: Readonly<Record<string, ApplyResult>> = {
 };
 const bodies: Readonly<Record<string, InstanceBody>> = { full, plain: bodyOf(), checked };
 
-const vectorsIn = (image: RegistryImage): readonly Vector[] =>
-  [...image.records].map(({ key, value }) => ({ name: key, hex: hex(value ?? bytesOf('')) }));
+const vectorsIn = (contents: StoredRegistry): readonly Vector[] =>
+  [...contents.records].map(({ key, value }) => ({ name: key, hex: hex(value ?? bytesOf('')) }));
 
 /** The records of a small registry with one record of each kind. */
 function records(): readonly Vector[] {
-  const { apply, image } = sessionOf();
+  const { apply, contents } = sessionOf();
   apply(registerBatch({ instanceId: 'a' }, { ...full, namespace: 'default' }), header);
   apply(deregister('a'), { ...header, requestId: 'r' });
-  return vectorsIn(image());
+  return vectorsIn(contents());
 }
 
 /**
  * Instances with health state: one with checks, some without a verdict, and one without checks that
  * has missed its TTL.
  */
-function healthRecords(): RegistryImage {
+function healthRecords(): StoredRegistry {
   const { requestId: _, ...times } = header;
-  const { apply, image } = sessionOf({}, undefined, 3);
+  const { apply, contents } = sessionOf({}, undefined, 3);
   apply(registerBatch({ ...checked, instanceId: 'a' }, { instanceId: 'b' }), times);
   const failing = verdict('a', 1, 'unhealthy');
   apply(verdicts(verdict('a', 1, 'healthy', { check: 'up' }), failing), times);
   apply(silence(['b', 1, true]), times);
-  return image();
+  return contents();
 }
 
 /** Records of a service with an address, and of one whose last instance was just removed. */
-function addressRecords(): RegistryImage {
+function addressRecords(): StoredRegistry {
   const { requestId: _, ...times } = header;
-  const { apply, image } = sessionOf({}, undefined, 4);
+  const { apply, contents } = sessionOf({}, undefined, 4);
   apply({ kind: 'allocateVirtualAddresses', range: { first: 0x0a_01_02_10, bits: 28 } }, times);
   const ports = new Map([['admin', 81]]);
   apply(register({ instanceId: 'a', serviceName: 'web', port: 80, ports }), times);
   apply(register({ instanceId: 'b', serviceName: 'api', port: 82 }), times);
   apply(deregister('b'), times);
-  return image();
+  return contents();
 }
 
 /** One grant for each kind of credential. */
-function grantRecords(level = 6): RegistryImage {
+function grantRecords(level = 6): StoredRegistry {
   const { requestId: _, ...times } = header;
-  const { apply, image } = sessionOf({}, undefined, level);
+  const { apply, contents } = sessionOf({}, undefined, level);
   apply(
     { ...makeGrant('bootstrap', { kind: 'token', digest: 'ab' }), purpose: 'bootstrap' },
     times,
@@ -232,19 +232,19 @@ function grantRecords(level = 6): RegistryImage {
   apply(makeGrant('office', { kind: 'network', ranges: ['10.0.0.0/8', '::/0'] }), by);
   apply(makeGrant('web', { kind: 'certificate' }), by);
   if (level > 6) apply({ kind: 'revokeGrant', name: 'office' }, by);
-  return image();
+  return contents();
 }
 
 /** A definition with a reweighted instance and a copy at 0 %. */
-function definitionRecords(): RegistryImage {
+function definitionRecords(): StoredRegistry {
   const { requestId: _, ...times } = header;
-  const { apply, image, registry } = newSession();
+  const { apply, contents, registry } = newSession();
   apply(register({ instanceId: 'a', serviceName: 'web', version: 'v2', weight: 7 }), times);
   apply(register({ instanceId: 'b', serviceName: 'pods', version: 'v3' }), times);
   const selector = selectorOf({ services: ['pods'] });
   const ports = [portMap({ name: 'http', targetPort: 81 })];
   apply(put(registry, { selector, ports, split: fullPut.definition.split }), times);
-  return image();
+  return contents();
 }
 
 describe('formats', () => {
@@ -297,10 +297,10 @@ describe('formats', () => {
     const pinned = vectorsOf('records');
     expect(records()).toEqual(pinned);
     const stored = pinned.map(({ name: key, hex: value }) => ({ key, value: bytesOf(value) }));
-    const { apply, image } = sessionOf();
+    const { apply, contents } = sessionOf();
     apply(registerBatch({ instanceId: 'a' }, { ...full, namespace: 'default' }), header);
     apply(deregister('a'), { ...header, requestId: 'r' });
-    const { appliedIndex, meta } = image();
+    const { appliedIndex, meta } = contents();
     expect(meta.hash).toBe(vectorsOf('stateHash')[0]?.hex);
     // Throws if the pinned bytes do not match the pinned hash.
     createRegistry(registryDefaults, { appliedIndex, meta, records: stored });
@@ -308,10 +308,10 @@ describe('formats', () => {
 
   test('the stored records of instances with health state', () => {
     const pinned = vectorsOf('healthRecords');
-    const image = healthRecords();
-    expect(vectorsIn(image)).toEqual(pinned);
+    const contents = healthRecords();
+    expect(vectorsIn(contents)).toEqual(pinned);
     const stored = pinned.map(({ name: key, hex: value }) => ({ key, value: bytesOf(value) }));
-    const { registry } = sessionOf({}, { ...image, records: stored }, 3);
+    const { registry } = sessionOf({}, { ...contents, records: stored }, 3);
     expect(registry.get('default', 'a')).toMatchObject({
       status: 'starting',
       health: { failingSinceMs: 123_456, checks: { length: 3 } },
@@ -320,12 +320,12 @@ describe('formats', () => {
   });
 
   test('the stored virtual addresses', () => {
-    const image = addressRecords();
-    const found = vectorsIn(image).filter(({ name }) => !name.startsWith('i/'));
+    const contents = addressRecords();
+    const found = vectorsIn(contents).filter(({ name }) => !name.startsWith('i/'));
     expect(found).toEqual(vectorsOf('addressRecords'));
     expect(found.map(({ name }) => name[0])).toEqual(['r', 'v', 'v']);
     // Throws if the records cannot be loaded.
-    const { registry } = sessionOf({}, image);
+    const { registry } = sessionOf({}, contents);
     expect(registry.virtualIps.of('default', 'web')).toMatchObject({
       address: '10.1.2.30',
       port: 80,
@@ -333,10 +333,10 @@ describe('formats', () => {
   });
 
   test('the stored grants', () => {
-    const image = grantRecords();
-    expect(vectorsIn(image)).toEqual(vectorsOf('grantRecords'));
+    const contents = grantRecords();
+    expect(vectorsIn(contents)).toEqual(vectorsOf('grantRecords'));
     // Throws if the records cannot be loaded.
-    const { registry } = sessionOf({}, image);
+    const { registry } = sessionOf({}, contents);
     expect(registry.grants.all()).toMatchObject([
       { name: 'bootstrap', number: 1, rules, expiresAtMs: 9 },
       { credential: { ranges: ['10.0.0.0/8', '::/0'] } },
@@ -345,11 +345,11 @@ describe('formats', () => {
   });
 
   test('the stored grant audit log', () => {
-    const image = grantRecords(8);
-    const found = vectorsIn(image).filter(({ name }) => name.startsWith('a/change/'));
+    const contents = grantRecords(8);
+    const found = vectorsIn(contents).filter(({ name }) => name.startsWith('a/change/'));
     expect(found).toEqual(vectorsOf('grantChanges'));
     // Throws if the records cannot be loaded.
-    const { registry } = sessionOf({}, image);
+    const { registry } = sessionOf({}, contents);
     const query = { name: 'office', sinceMs: 0, beforeRevision: Infinity, limit: 9 };
     const credential = { kind: 'network', ranges: ['10.0.0.0/8', '::/0'] };
     expect(registry.grants.changes(query)).toMatchObject([
@@ -359,11 +359,11 @@ describe('formats', () => {
   });
 
   test('the stored definitions, copies and reweighted instances', () => {
-    const image = definitionRecords();
-    const found = vectorsIn(image).filter(({ name }) => /^[fi]\//.test(name));
+    const contents = definitionRecords();
+    const found = vectorsIn(contents).filter(({ name }) => /^[fi]\//.test(name));
     expect(found).toEqual(vectorsOf('definitionRecords'));
     // Throws if the records cannot be loaded.
-    const { registry } = sessionOf({}, image);
+    const { registry } = sessionOf({}, contents);
     expect(weightsOf(registry)).toEqual({ a: 6000 });
     expect(registry.get('default', 'b@web')).toMatchObject({ status: 'starting' });
   });

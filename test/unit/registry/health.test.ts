@@ -148,7 +148,7 @@ describe('a missed TTL', () => {
   test('takes an instance out of rotation until its next heartbeat', () => {
     const session = sessionOf({}, undefined, 3);
     session.apply(register({ instanceId: 'a' }), { unixTimeMs: 5 });
-    const [plain] = session.image().records;
+    const [plain] = session.contents().records;
     session.apply(silence(['a', 1, true], ['b', 1, true], ['a', 7, false]), { unixTimeMs: 6 });
     expect([statusOf(session), reasonOf(session)]).toEqual(['unhealthy', 'silent']);
     expect(session.registry.get('default', 'a')?.lastHeartbeatMs).toBe(5);
@@ -163,7 +163,7 @@ describe('a missed TTL', () => {
       lastHeartbeatMs: 7,
     });
     // The stored record is as before, except for revision and time.
-    const [resumed] = session.image().records;
+    const [resumed] = session.contents().records;
     expect(resumed?.value).toHaveLength(plain?.value?.length ?? 0);
   });
 
@@ -220,8 +220,8 @@ describe('a missed TTL', () => {
   });
 });
 
-function bytes({ stored, image }: Session): string {
-  image();
+function bytes({ stored, contents }: Session): string {
+  contents();
   return hex(stored.get('i/default/a') ?? new Uint8Array());
 }
 
@@ -229,7 +229,7 @@ test('health state survives a restart byte for byte', () => {
   const session = withCheck();
   session.apply(verdicts(verdict('a', 1, 'unhealthy')), { registryTimeMs: 40 });
   session.apply(silence(['a', 1, true]));
-  const restarted = sessionOf({}, session.image());
+  const restarted = sessionOf({}, session.contents());
   expect(restarted.registry.get('default', 'a')).toEqual(session.registry.get('default', 'a'));
   const next = verdicts(verdict('a', 1, 'healthy'));
   for (const one of [session, restarted]) one.apply(next);

@@ -21,7 +21,7 @@ const ALL = { namespace: '*', serviceName: '', instanceId: '', sinceMs: 0, view:
 
 /** The entries that a restart would load. */
 function persisted(session: Session): readonly JournalEntry[] {
-  const blocks = [...session.image().records].filter(({ key }) => key.startsWith('j/'));
+  const blocks = [...session.contents().records].filter(({ key }) => key.startsWith('j/'));
   return blocks.flatMap(({ value }) => (value === undefined ? [] : loadBlockEntries(value)));
 }
 
@@ -57,7 +57,7 @@ describe('the journal', () => {
         steady.apply(command.body, header);
         restarting.apply(command.body, header);
         if (restarts[at % Math.max(1, restarts.length)] === true) {
-          restarting = sessionOf(limits, restarting.image(), LEVEL);
+          restarting = sessionOf(limits, restarting.contents(), LEVEL);
         }
       }
       const entries = persisted(steady);
@@ -99,7 +99,7 @@ describe('the journal', () => {
     };
     for (let nth = 1; nth <= 99; nth++) batch(nth);
     // Small instances give 64 entries per block, so eviction cuts through a batch.
-    const restarted = sessionOf({}, session.image(), LEVEL);
+    const restarted = sessionOf({}, session.contents(), LEVEL);
     for (let nth = 100; nth <= 103; nth++) {
       const command = registerBatch(...ids.map((id) => ({ ...id, weight: nth })));
       session.apply(command);

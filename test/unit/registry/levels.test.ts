@@ -64,7 +64,7 @@ describe('the override of a removed instance', () => {
   test('expires after a day, also after a restart', () => {
     const session = inMaintenance();
     session.apply(expire(session));
-    const restarted = sessionOf({}, session.image());
+    const restarted = sessionOf({}, session.contents());
     for (const one of [session, restarted]) {
       one.apply(register({ instanceId: 'a' }), { registryTimeMs: DAY_MS });
       expect(statusOf(one)).toBe('healthy');
@@ -102,7 +102,7 @@ describe('the override of a removed instance', () => {
       session.apply(deregister(id));
     };
     for (let at = 0; at < 10_000; at++) put(`i-${at}`);
-    const restarted = sessionOf({}, session.image());
+    const restarted = sessionOf({}, session.contents());
     put('one-more');
     restarted.apply(register({ instanceId: 'one-more' }));
     restarted.apply(maintenance(true, { instanceId: 'one-more' }));

@@ -6,7 +6,7 @@ import {
   createRegistryLoader,
   type LoadedRegistry,
   type Registry,
-  type RegistryImage,
+  type StoredRegistry,
   type StoredRecord,
 } from '../../../src/registry/index.ts';
 import { forAll } from '../../support/properties.ts';
@@ -21,17 +21,19 @@ import {
   NO_LIMIT,
 } from './fixtures.ts';
 
-function load(image: RegistryImage, slice = 3): LoadedRegistry | undefined {
+function load(contents: StoredRegistry, slice = 3): LoadedRegistry | undefined {
   const loader = createRegistryLoader();
-  const records = [...image.records];
+  const records = [...contents.records];
   for (let at = 0; at < records.length; at += slice) loader.add(records.slice(at, at + slice));
-  return loader.finish(image.meta);
+  return loader.finish(contents.meta);
 }
 
-function install(target: Registry, image: RegistryImage, slice?: number): void {
-  const loaded = load(image, slice);
-  if (loaded === undefined) throw new Error('the image failed to load');
-  expect(loaded.instanceCount).toBe([...image.records].filter(({ key }) => key[0] === 'i').length);
+function install(target: Registry, contents: StoredRegistry, slice?: number): void {
+  const loaded = load(contents, slice);
+  if (loaded === undefined) throw new Error('the stored state failed to load');
+  expect(loaded.instanceCount).toBe(
+    [...contents.records].filter(({ key }) => key[0] === 'i').length,
+  );
   target.replace(loaded);
 }
 
@@ -74,10 +76,10 @@ describe('replace', () => {
       (past, other, future, at, slice) => {
         const source = sessionOf(HISTORY_LIMITS, undefined, at);
         for (const command of past) source.registry.apply(command);
-        const image = source.image();
+        const contents = source.contents();
         const target = sessionOf(HISTORY_LIMITS);
         for (const command of other) target.registry.apply(command);
-        install(target.registry, image, slice);
+        install(target.registry, contents, slice);
         // Ten times faster than `toEqual`, which matters for this many runs.
         deepStrictEqual(target.registry.takeDirty(), []);
         deepStrictEqual(viewOf(target.registry), viewOf(source.registry));
@@ -92,14 +94,14 @@ describe('replace', () => {
 
   test('accepts records in any order', () => {
     const source = busySession();
-    const image = source.image();
-    const records = [...image.records];
+    const contents = source.contents();
+    const records = [...contents.records];
     for (const order of [
       records.toReversed(),
       records.toSorted((a, b) => (a.key.slice(2) < b.key.slice(2) ? -1 : 1)),
     ]) {
       const target = sessionOf();
-      install(target.registry, { ...image, records: order });
+      install(target.registry, { ...contents, records: order });
       expect(viewOf(target.registry)).toEqual(viewOf(source.registry));
     }
   });
@@ -107,7 +109,7 @@ describe('replace', () => {
   test('G4: a result from before the snapshot is still returned, and is evicted in order', () => {
     const source = busySession();
     const target = sessionOf({ maxRememberedAnswers: 5 });
-    install(target.registry, source.image());
+    install(target.registry, source.contents());
     const again = { requestId: 'r-z', registryTimeMs: 30 };
     const { result } = target.apply(register({ instanceId: 'z' }), again);
     expect(result).toEqual({ kind: 'registered', revision: 1, generations: [1] });
@@ -125,7 +127,7 @@ describe('replace', () => {
       source.apply(register({ instanceId: 'a', port: 1 + n }), { requestId: idOf(n) });
     }
     const target = sessionOf(limits);
-    install(target.registry, source.image(), 100);
+    install(target.registry, source.contents(), 100);
     const evicted: string[] = [];
     for (let n = 0; n < count; n++) {
       target.apply(deregister('nobody'), { requestId: `new-${n}` });
@@ -142,7 +144,7 @@ describe('replace', () => {
     target.registry.services('*', undefined, 10);
     target.registry.scrub(7);
     const source = busySession();
-    install(target.registry, source.image());
+    install(target.registry, source.contents());
     expect(target.registry.get('default', 'old-3')).toBeUndefined();
     expect(target.registry.resultIfUnchanged(register({ instanceId: 'old-3', tags: ['x'] }))).toBe(
       undefined,
@@ -155,7 +157,7 @@ describe('replace', () => {
     for (let n = 0; n < 50; n++) target.apply(register({ instanceId: `old-${n}` }));
     target.registry.scrub(20);
     const source = busySession();
-    install(target.registry, source.image());
+    install(target.registry, source.contents());
     const record = target.registry.get('default', 'q');
     if (record === undefined) throw new Error('it was registered');
     record.encoded[5] = (record.encoded[5] ?? 0) ^ 1;
@@ -170,49 +172,49 @@ describe('replace', () => {
     record.encoded[5] = (record.encoded[5] ?? 0) ^ 1;
     expect(target.registry.scrub(1000)).toBe(1);
     const source = busySession();
-    install(target.registry, source.image());
+    install(target.registry, source.contents());
     expect(target.registry.meta().hash).not.toBe(source.registry.meta().hash);
     expect(target.registry.scrub(1000)).toBe(0);
   });
 
   test('accepts a loaded state only once', () => {
     const target = sessionOf();
-    const loaded = load(busySession().image());
-    if (loaded === undefined) throw new Error('the image failed to load');
+    const loaded = load(busySession().contents());
+    if (loaded === undefined) throw new Error('the stored state failed to load');
     target.registry.replace(loaded);
     expect(() => target.registry.replace(loaded)).toThrow('once');
   });
 });
 
 describe('a loader', () => {
-  test('rejects an image with any record missing, including deduplication and service records', () => {
-    const image = busySession().image();
-    const records = [...image.records];
+  test('rejects a stored state with any record missing, including deduplication and last-removal records', () => {
+    const contents = busySession().contents();
+    const records = [...contents.records];
     expect(new Set(records.map(({ key }) => key[0]))).toEqual(new Set(['d', 'i', 's']));
     for (const omitted of records) {
       const rest = records.filter((record) => record !== omitted);
-      // A missing service record leaves a valid service; missing instances orphan the service
+      // A missing last-removal record leaves a valid service; missing instances orphan the service
       // record.
-      expect(load({ ...image, records: rest })).toBeUndefined();
+      expect(load({ ...contents, records: rest })).toBeUndefined();
     }
   });
 
   test('rejects a different revision or registry time', () => {
-    const image = busySession().image();
-    const { revision, registryTimeMs } = image.meta;
-    const other = { ...image.meta, registryTimeMs: registryTimeMs + 1 };
-    expect(load({ ...image, meta: other })).toBeUndefined();
-    const later = { ...image.meta, revision: (revision + 1) as typeof revision };
-    expect(load({ ...image, meta: later })).toBeUndefined();
+    const contents = busySession().contents();
+    const { revision, registryTimeMs } = contents.meta;
+    const other = { ...contents.meta, registryTimeMs: registryTimeMs + 1 };
+    expect(load({ ...contents, meta: other })).toBeUndefined();
+    const later = { ...contents.meta, revision: (revision + 1) as typeof revision };
+    expect(load({ ...contents, meta: later })).toBeUndefined();
   });
 
   test('rejects a duplicate record', () => {
-    const image = busySession().image();
-    const records = [...image.records];
+    const contents = busySession().contents();
+    const records = [...contents.records];
     for (const type of ['i', 's', 'd']) {
       const twice = records.filter(({ key }) => key[0] === type).slice(0, 1);
       const attempt = (): LoadedRegistry | undefined =>
-        load({ ...image, records: [...records, ...twice] });
+        load({ ...contents, records: [...records, ...twice] });
       if (type === 'i') expect(attempt()).toBeUndefined();
       else expect(attempt).toThrow('once');
     }
@@ -228,23 +230,23 @@ describe('a loader', () => {
       expect(() => createRegistryLoader().add([record])).toThrow(/record|deletions/);
     }
     const loader = createRegistryLoader();
-    const removals = [...busySession().image().records].filter(({ key }) => key[0] === 's');
+    const removals = [...busySession().contents().records].filter(({ key }) => key[0] === 's');
     loader.add(removals);
-    expect(() => loader.finish(busySession().registry.meta())).toThrow('removal record');
+    expect(() => loader.finish(busySession().registry.meta())).toThrow('last-removal record');
   });
 
   test('retains no reference to the input buffers', () => {
     const source = busySession();
-    const image = source.image();
-    const records = [...image.records].map(({ key, value = new Uint8Array() }) => {
+    const contents = source.contents();
+    const records = [...contents.records].map(({ key, value = new Uint8Array() }) => {
       const shared = new Uint8Array(value.length + 8);
       shared.set(value, 4);
       return { key, value: shared.subarray(4, 4 + value.length), shared };
     });
     const target = sessionOf();
-    const loaded = load({ ...image, records });
+    const loaded = load({ ...contents, records });
     for (const { shared } of records) shared.fill(0xff);
-    if (loaded === undefined) throw new Error('the image failed to load');
+    if (loaded === undefined) throw new Error('the stored state failed to load');
     target.registry.replace(loaded);
     expect(target.registry.scrub(1000)).toBe(0);
     expect(viewOf(target.registry)).toEqual(viewOf(source.registry));

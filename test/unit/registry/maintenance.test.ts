@@ -40,7 +40,7 @@ describe.for(['deregistered', 'crashed'])('the successor of an instance that %s'
   test('is in maintenance from level 9 on, also on a restarted node', () => {
     expect(start(stopped(8), 2)).toBe(false);
     const session = stopped();
-    const restarted = sessionOf({}, session.image());
+    const restarted = sessionOf({}, session.contents());
     expect([start(session, 2), start(restarted, 2)]).toEqual([true, true]);
     expect(restarted.registry.meta()).toEqual(session.registry.meta());
     expect(session.groups.at(-1)?.changes[0]?.reason).toBe('maintenance_inherited');
@@ -88,11 +88,11 @@ test('a crash loop keeps 8 overrides, among them that of the first id', () => {
   let session = inMaintenance();
   for (let run = 1; run < 30; run++) {
     session.apply(deregister(id(run)));
-    session = sessionOf({}, session.image());
+    session = sessionOf({}, session.contents());
     expect(start(session, run + 1)).toBe(true);
   }
-  expect([...session.image().records].filter(({ key }) => key.startsWith('o/'))).toHaveLength(8);
+  expect([...session.contents().records].filter(({ key }) => key.startsWith('o/'))).toHaveLength(8);
   session.apply(setStatus(id(1), { maintenance: false }));
   expect(session.registry.get('default', id(30))?.status).toBe('healthy');
-  expect([...session.image().records].filter(({ key }) => key.startsWith('o/'))).toEqual([]);
+  expect([...session.contents().records].filter(({ key }) => key.startsWith('o/'))).toEqual([]);
 });

@@ -3,7 +3,7 @@
 import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { decodeInstance, type InstanceRecord, type Registry } from '../../../src/registry/index.ts';
-import { hashOfImage } from '../../support/image-hash.ts';
+import { hashOfRecords } from '../../support/records-hash.ts';
 import { forAll } from '../../support/properties.ts';
 import {
   HISTORY_LIMITS as limits,
@@ -162,14 +162,14 @@ describe('G12: convergence', () => {
           const action = actions[index % Math.max(1, actions.length)] ?? 0;
           expect(restarting.registry.apply(command)).toEqual(expected);
           expect(restarting.registry.meta()).toEqual(steady.registry.meta());
-          if (action === 1) restarting.image();
-          if (action === 2) restarting = sessionOf(limits, restarting.image());
+          if (action === 1) restarting.contents();
+          if (action === 2) restarting = sessionOf(limits, restarting.contents());
           if (action === 3) expect(restarting.registry.scrub(4)).toBe(0);
         }
         // The records are identical, regardless of restarts.
-        const { records, meta } = steady.image();
-        expect(restarting.image().records).toEqual(records);
-        expect(hashOfImage(records, meta)).toBe(meta.hash);
+        const { records, meta } = steady.contents();
+        expect(restarting.contents().records).toEqual(records);
+        expect(hashOfRecords(records, meta)).toBe(meta.hash);
         expect(restarting.registry.services('*', undefined, 100)).toEqual(
           steady.registry.services('*', undefined, 100),
         );
@@ -185,7 +185,7 @@ describe('G12: convergence', () => {
       expect(new Set(dirty.map((record) => record.key)).size).toBe(dirty.length);
       const meta = registry.meta();
       const records = dirty.filter((record) => record.value !== undefined);
-      expect(hashOfImage(records, meta)).toBe(meta.hash);
+      expect(hashOfRecords(records, meta)).toBe(meta.hash);
       expect(registry.takeDirty()).toEqual([]);
     });
   });

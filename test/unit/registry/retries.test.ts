@@ -54,7 +54,7 @@ describe('a write rejected with one token and applied with a second', () => {
     before.send('reader', at('a', 'web'), retry);
     const done = before.send('one', at('a', 'web'), retry);
     before.send('bootstrap', deregister('a'));
-    const { registry, apply } = sessionOf({}, before.image(), 7);
+    const { registry, apply } = sessionOf({}, before.contents(), 7);
     expect(apply(at('a', 'web'), { ...before.as('two'), ...retry }).result).toEqual(done);
     expect(registry.get('default', 'a')).toBeUndefined();
   });
@@ -181,7 +181,7 @@ test('no request_id is applied twice with the same content, for any order of pri
         applied.add(key);
       }
       expect(fixture.registry.scrub(1000)).toBe(0);
-      expect(sessionOf({}, fixture.image(), 7).registry.meta()).toEqual(fixture.registry.meta());
+      expect(sessionOf({}, fixture.contents(), 7).registry.meta()).toEqual(fixture.registry.meta());
     },
   );
   expect(retries).toBeGreaterThan(100);

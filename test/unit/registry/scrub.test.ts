@@ -39,7 +39,7 @@ describe('G12: scrub', () => {
     flip(corrupt.registry, 'i3', at);
     expect(corrupt.registry.meta()).toEqual(intact.registry.meta());
     let found = 0;
-    // 19 instances, one service record and ten deduplication entries.
+    // 19 instances, one last-removal record and ten deduplication entries.
     for (let checked = 0; checked < 30; checked += 5) found += corrupt.registry.scrub(5);
     expect(found).toBe(1);
     const { hash } = corrupt.registry.meta();
@@ -90,7 +90,7 @@ describe('G12: scrub', () => {
     const [corrupt] = twoNodes();
     flip(corrupt.registry, 'i3', 20);
     corrupt.registry.scrub(1_000);
-    const image = corrupt.image();
-    expect(() => sessionOf({}, image)).toThrow('must match its hash');
+    const contents = corrupt.contents();
+    expect(() => sessionOf({}, contents)).toThrow('must match its hash');
   });
 });

@@ -156,7 +156,7 @@ describe('register', () => {
   test('a limit below the current count rejects only new instances', () => {
     const before = sessionOf();
     before.apply(registerBatch({ instanceId: 'a' }, { instanceId: 'b' }));
-    const { apply } = sessionOf({ maxInstances: 1 }, before.image());
+    const { apply } = sessionOf({ maxInstances: 1 }, before.contents());
     expect(apply(register({ instanceId: 'c' })).result.kind).toBe('tooManyInstances');
     expect(apply(register({ instanceId: 'a', port: 2 })).result.kind).toBe('registered');
   });

@@ -3,7 +3,7 @@
 import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { type Hash64, hashRecord, hashText } from '../../../src/registry/state-hash.ts';
-import { hashOfImage } from '../../support/image-hash.ts';
+import { hashOfRecords } from '../../support/records-hash.ts';
 import { forAll } from '../../support/properties.ts';
 import { rev } from './fixtures.ts';
 
@@ -89,7 +89,7 @@ describe('the hash of a record', () => {
   });
 });
 
-describe('the hash of an image', () => {
+describe('the hash of a stored state', () => {
   const records = fc.uniqueArray(
     fc.record({ key: fc.string({ maxLength: 8 }), value: fc.uint8Array({ maxLength: 40 }) }),
     { selector: (record) => record.key, maxLength: 20 },
@@ -97,21 +97,21 @@ describe('the hash of an image', () => {
 
   test('does not depend on the order of the records', () => {
     forAll([records], { numRuns: 100 }, (given) => {
-      const hash = hashOfImage(given, stampAt(3, 4));
+      const hash = hashOfRecords(given, stampAt(3, 4));
       expect(hash).toMatch(/^[0-9a-f]{16}$/);
-      expect(hashOfImage(given.toReversed(), stampAt(3, 4))).toBe(hash);
+      expect(hashOfRecords(given.toReversed(), stampAt(3, 4))).toBe(hash);
     });
   });
 
   test('depends on each record, on the revision and on the registry time', () => {
     forAll([records, fc.nat()], { numRuns: 100 }, (given, where) => {
-      const hash = hashOfImage(given, stampAt(3, 4));
-      expect(hashOfImage(given, stampAt(4, 4))).not.toBe(hash);
-      expect(hashOfImage(given, stampAt(3, 5))).not.toBe(hash);
-      expect(hashOfImage(given, stampAt(3, 4, 2))).not.toBe(hash);
+      const hash = hashOfRecords(given, stampAt(3, 4));
+      expect(hashOfRecords(given, stampAt(4, 4))).not.toBe(hash);
+      expect(hashOfRecords(given, stampAt(3, 5))).not.toBe(hash);
+      expect(hashOfRecords(given, stampAt(3, 4, 2))).not.toBe(hash);
       if (given.length === 0) return;
       const without = given.filter((_, index) => index !== where % given.length);
-      expect(hashOfImage(without, stampAt(3, 4))).not.toBe(hash);
+      expect(hashOfRecords(without, stampAt(3, 4))).not.toBe(hash);
     });
   });
 
@@ -122,6 +122,8 @@ describe('the hash of an image', () => {
       { key: one.key, value: two.value },
       { key: two.key, value: one.value },
     ];
-    expect(hashOfImage(swapped, stampAt(0, 0))).not.toBe(hashOfImage([one, two], stampAt(0, 0)));
+    expect(hashOfRecords(swapped, stampAt(0, 0))).not.toBe(
+      hashOfRecords([one, two], stampAt(0, 0)),
+    );
   });
 });

@@ -30,7 +30,7 @@ function sessionAt(range: Ipv4Range | undefined = WIDE): Session {
 
 /** Asserts that a restart or snapshot preserves the addresses. */
 function expectSameAfterRestart(session: Session): void {
-  const restarted = sessionOf({}, session.image());
+  const restarted = sessionOf({}, session.contents());
   const names = Array.from({ length: 20 }, (_, at) => `s${at}`);
   for (const name of ['web', 'api', ...names]) {
     expect(entryOf(restarted, name)).toEqual(entryOf(session, name));
@@ -97,7 +97,7 @@ describe('a service', () => {
     session.apply(deregister('a'), { registryTimeMs: 3 * DAY_MS });
     session.apply(allocate(), { registryTimeMs: 4 * DAY_MS - 1 });
     expect(addressOf(session)).toBe(address);
-    const restarted = sessionOf({}, session.image());
+    const restarted = sessionOf({}, session.contents());
     for (const one of [session, restarted]) {
       one.apply(allocate(), { registryTimeMs: 4 * DAY_MS });
       expect(addressOf(one)).toBeUndefined();
@@ -112,7 +112,7 @@ describe('a service', () => {
     for (const name of ['web', 'api']) session.apply(put(name, name));
     session.apply(deregister('web'), { registryTimeMs: 1 });
     session.apply(deregister('api'), { registryTimeMs: 2 });
-    const restarted = sessionOf({}, session.image());
+    const restarted = sessionOf({}, session.contents());
     for (const one of [session, restarted]) {
       one.apply(allocate(), { registryTimeMs: DAY_MS + 1 });
       expect([addressOf(one), typeof addressOf(one, 'api')]).toEqual([undefined, 'string']);
@@ -181,9 +181,9 @@ describe('below level 4', () => {
     for (let at = 0; at < 1500; at++) session.apply(put(`i${at}`, `s${at % 1200}`, 1000 + at));
     session.apply(put('late', 's7', 1, { admin: 9 }));
     expect(session.registry.virtualIps).toMatchObject({ waiting: 0, taken: 0 });
-    expect([...session.image().records].filter(({ key }) => key.startsWith('v/'))).toEqual([]);
+    expect([...session.contents().records].filter(({ key }) => key.startsWith('v/'))).toEqual([]);
     session.registry.raiseLevel(4);
-    const restarted = sessionOf({}, session.image());
+    const restarted = sessionOf({}, session.contents());
     for (const one of [session, restarted]) {
       expect(one.registry.virtualIps.waiting).toBe(1200);
       while (one.registry.virtualIps.needsAllocationCommand(WIDE, 0)) one.apply(allocate());

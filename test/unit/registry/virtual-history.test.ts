@@ -50,7 +50,7 @@ test('a service keeps its address until it has been empty for a day', () => {
     let registryTimeMs = 0;
     for (const { body: next, passedMs: elapsedMs, restart } of steps) {
       registryTimeMs += elapsedMs;
-      if (restart) session = sessionOf({}, session.image());
+      if (restart) session = sessionOf({}, session.contents());
       for (const one of [session, steady]) one.apply(next, { registryTimeMs });
       expect(session.registry.meta()).toEqual(steady.registry.meta());
       const { registry } = session;

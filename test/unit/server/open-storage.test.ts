@@ -31,8 +31,8 @@ function open(flags: Readonly<Record<string, string>> = {}): Promise<Storage> {
 async function opened(flags?: Readonly<Record<string, string>>): Promise<Identity> {
   const storage = await open(flags);
   const { dataDir, logStore, stateStore } = storage;
-  expect(logStore.image.lastIndex).toBe(0);
-  expect(stateStore.image.appliedIndex).toBe(0);
+  expect(logStore.atOpen.lastIndex).toBe(0);
+  expect(stateStore.atOpen.appliedIndex).toBe(0);
   await Promise.all([logStore.close(), stateStore.close()]);
   await storage.release();
   return dataDir.identity;

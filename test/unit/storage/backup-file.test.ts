@@ -11,7 +11,7 @@ import {
 } from '../../../src/storage/offline/backup-file.ts';
 import { backupParts, contentOf } from '../../support/backups.ts';
 import { tempDirForEach } from '../../support/hooks.ts';
-import { hashOfImage } from '../../support/image-hash.ts';
+import { hashOfRecords } from '../../support/records-hash.ts';
 
 const directory = tempDirForEach('backup');
 const path = join(directory, 'registry.backup');
@@ -27,7 +27,7 @@ async function* failing(): AsyncGenerator<Uint8Array> {
 
 function atLevel(level: number): typeof content {
   const stamp = { ...content.meta, level };
-  return { ...content, meta: { ...stamp, hash: hashOfImage(content.records, stamp) } };
+  return { ...content, meta: { ...stamp, hash: hashOfRecords(content.records, stamp) } };
 }
 
 /** The chunks as read by releases 0.1.0 and 0.2.0, which do not know the marker record. */
@@ -43,7 +43,7 @@ describe('the command level of a backup', () => {
     const records = chunks.flatMap((chunk) => chunk.records);
     const { revision, registryTimeMs } = content.meta;
     const stamp = { revision, registryTimeMs };
-    expect(chunks[0]?.header?.meta).toEqual({ ...stamp, hash: hashOfImage(records, stamp) });
+    expect(chunks[0]?.header?.meta).toEqual({ ...stamp, hash: hashOfRecords(records, stamp) });
     expect(chunks[1]?.total).toBe(records.length);
 
     const summary = await writeBackup(path, backupParts(atLevel(NEWEST_LEVEL)), 'x');

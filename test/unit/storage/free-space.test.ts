@@ -44,6 +44,6 @@ test('is capped to a value that peers accept on an unbounded file system', async
   const freeBytes = await freeSpaceReader('somewhere', () =>
     Promise.resolve({ bavail: 2 ** 53 - 1, bsize: 1 << 20, frsize: 1 << 20 }),
   )();
-  const report = { kind: 'diskReport', freeBytes, short: false } as const;
+  const report = { kind: 'diskReport', freeBytes, lowOnSpace: false } as const;
   expect(frameFromArray(frameToArray(report))).toEqual(report);
 });

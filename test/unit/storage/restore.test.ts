@@ -41,19 +41,19 @@ async function opened(directory: string) {
   const dataDir = await openDataDir(directory, options);
   const owner = dataDir.identity.incarnation;
   const wal = await openWal(dataDir.walPath, { owner, formed: true });
-  const { compacted } = wal.image;
+  const { compacted } = wal.atOpen;
   const store = await openStateStore(dataDir.statePath, {
     stateHasher,
     owner,
     compactedIndex: compacted.index,
   });
-  const { image, discarded } = store;
+  const { atOpen, discarded } = store;
   const found = {
     identity: dataDir.identity,
-    log: wal.image,
-    state: image,
+    log: wal.atOpen,
+    state: atOpen,
     discarded,
-    records: sorted(image.records),
+    records: sorted(atOpen.records),
   };
   await store.close();
   await wal.close();

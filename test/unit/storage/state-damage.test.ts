@@ -62,8 +62,8 @@ async function outcomeOf(
   const path = join(directory, name ?? '');
   await damage(path, await readFile(path));
   const store = await open(directory);
-  const { appliedIndex } = store.image;
-  expect(contentOf(store.image.records)).toEqual(states.get(appliedIndex));
+  const { appliedIndex } = store.atOpen;
+  expect(contentOf(store.atOpen.records)).toEqual(states.get(appliedIndex));
   if (store.discarded !== undefined) expect(appliedIndex).toBe(0);
   await store.close();
   await rm(directory, { recursive: true });
@@ -125,7 +125,7 @@ describe('a corrupt LevelDB file', () => {
     await rm(join(directory, 'CURRENT'));
     const store = await open(directory);
     expect(store.discarded).toBe('its CURRENT file is missing');
-    expect(contentOf(store.image.records)).toEqual({});
+    expect(contentOf(store.atOpen.records)).toEqual({});
     await store.close();
     await rm(directory, { recursive: true });
   });

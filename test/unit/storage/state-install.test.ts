@@ -33,7 +33,7 @@ const open = (directory: string, point: number, more: object = {}): Promise<Stat
 
 /** Which state the store holds; undefined for neither. */
 function contentName(store: StateStore): 'old' | 'new' | undefined {
-  const { appliedIndex, records } = store.image;
+  const { appliedIndex, records } = store.atOpen;
   const content = JSON.stringify(contentOf(records));
   for (const [name, model] of [
     ['old', local],
@@ -173,7 +173,7 @@ describe('crash leftovers', () => {
   test('a snapshot received by another node is not used', async () => {
     const store = await open(directory, newPoint, { owner: 'other' });
     expect(store.discarded).toMatch('another node');
-    expect(contentOf(store.image.records)).toEqual({});
+    expect(contentOf(store.atOpen.records)).toEqual({});
     await store.close();
     // It may be the only copy that the other node has.
     expect(await readdir(directory)).toEqual(['state', 'state.foreign']);
@@ -220,8 +220,8 @@ describe('crash leftovers', () => {
     await rm(inside('state.incoming'), { recursive: true });
     const store = await open(directory, newPoint);
     expect(store.discarded).toBeUndefined();
-    expect(store.image).toMatchObject({ appliedIndex: 0, appliedTerm: 0 });
-    expect(contentOf(store.image.records)).toEqual({});
+    expect(store.atOpen).toMatchObject({ appliedIndex: 0, appliedTerm: 0 });
+    expect(contentOf(store.atOpen.records)).toEqual({});
     await store.close();
     expect(await readdir(directory)).toEqual(['state']);
   });

@@ -31,7 +31,7 @@ const open = (options: Options = {}): Promise<StateStore> =>
 async function opened(options?: Options) {
   const store = await open(options);
   const { quarantineReason, discarded } = store;
-  const records = contentOf(store.image.records);
+  const records = contentOf(store.atOpen.records);
   await store.close();
   return { records, kept: quarantineReason, discarded, names: await readdir(directory) };
 }

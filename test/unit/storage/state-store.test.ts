@@ -1,4 +1,4 @@
-// The LevelDB state store rejects inconsistent contents and releases its image after use.
+// The LevelDB state store rejects inconsistent contents and releases its stored state after use.
 import { readdir, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { ClassicLevel } from 'classic-level';
@@ -42,14 +42,14 @@ async function tamper(change: (level: ClassicLevel) => Promise<void>): Promise<v
 async function expectDiscarded(reason: RegExp, owner = 'a'): Promise<void> {
   const store = await open(owner);
   expect(store.discarded).toMatch(reason);
-  expect(store.image.appliedIndex).toBe(0);
-  expect(contentOf(store.image.records)).toEqual({});
+  expect(store.atOpen.appliedIndex).toBe(0);
+  expect(contentOf(store.atOpen.records)).toEqual({});
   const model = new StateModel();
   await store.write(model.next({ put: { fresh: 'start' } }));
   await store.close();
   const again = await open(owner);
   expect(again.discarded).toBeUndefined();
-  expect(contentOf(again.image.records)).toEqual({ fresh: 'start' });
+  expect(contentOf(again.atOpen.records)).toEqual({ fresh: 'start' });
   await again.close();
 }
 
@@ -108,19 +108,19 @@ test('a second open of the store is rejected and deletes nothing', async () => {
   await store.write(model.next({ put: { c: 'three' } }));
   await store.close();
   const again = await open();
-  expect(contentOf(again.image.records)).toEqual({ a: 'one', b: 'two', c: 'three' });
+  expect(contentOf(again.atOpen.records)).toEqual({ a: 'one', b: 'two', c: 'three' });
   await again.close();
 });
 
-test('the image can be read once and is not retained', async () => {
+test('the stored state can be read once and is not retained', async () => {
   await writeSome();
   const store = await open();
-  const iterator = store.image.records[Symbol.iterator]();
+  const iterator = store.atOpen.records[Symbol.iterator]();
   const first = iterator.next().value;
   expect(first?.key).toBe('a');
   iterator.next();
   iterator.next();
-  expect(() => [...store.image.records]).toThrow('read only once');
+  expect(() => [...store.atOpen.records]).toThrow('read only once');
   await store.close();
 });
 
@@ -167,14 +167,14 @@ test('a format 1 store opens without a configuration and can snapshot after its 
   await level.close();
   const store = await open();
   expect(store.discarded).toBeUndefined();
-  expect(store.image).toMatchObject({ appliedIndex, appliedTerm, configuration: undefined, meta });
-  expect(contentOf(store.image.records)).toEqual({ a: 'one' });
+  expect(store.atOpen).toMatchObject({ appliedIndex, appliedTerm, configuration: undefined, meta });
+  expect(contentOf(store.atOpen.records)).toEqual({ a: 'one' });
   await expect(store.snapshot()).rejects.toThrow('is still empty');
   await store.write({ ...batch, records: [] });
   await (await store.snapshot()).close();
   await store.close();
   const again = await open();
-  expect(again.image.configuration?.index).toBe(batch.configuration.index);
+  expect(again.atOpen.configuration?.index).toBe(batch.configuration.index);
   await again.close();
 });
 
@@ -190,19 +190,19 @@ async function writeRegistry(): Promise<Session> {
   session.apply(deregister('two'));
   const store = await reopened();
   const batch = new StateModel().next({});
-  const records = [...session.image().records];
+  const records = [...session.contents().records];
   await store.write({ ...batch, records, meta: session.registry.meta() });
   await store.close();
   return session;
 }
 
 describe('with a loader', () => {
-  test('the image contains the loaded registry', async () => {
+  test('the stored state contains the loaded registry', async () => {
     const { registry } = await writeRegistry();
     const store = await reopened();
-    expect([...store.image.records]).toEqual([]);
-    expect(store.image.loaded?.instanceCount).toBe(2);
-    const built = createRegistry(registryDefaults, store.image);
+    expect([...store.atOpen.records]).toEqual([]);
+    expect(store.atOpen.loaded?.instanceCount).toBe(2);
+    const built = createRegistry(registryDefaults, store.atOpen);
     expect(built.meta()).toEqual(registry.meta());
     expect([...built.records()]).toEqual([...registry.records()]);
     expect(built.scrub(100)).toBe(0);
@@ -224,8 +224,8 @@ describe('with a loader', () => {
     await level.close();
     const store = await reopened();
     expect(store.discarded).toMatch(/cannot be read|do not have the hash/);
-    expect(store.image.appliedIndex).toBe(0);
-    expect(store.image.loaded).toBeUndefined();
+    expect(store.atOpen.appliedIndex).toBe(0);
+    expect(store.atOpen.loaded).toBeUndefined();
     await store.close();
   });
 });

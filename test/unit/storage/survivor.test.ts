@@ -46,7 +46,7 @@ async function recordsOf(path: string): Promise<readonly string[]> {
   const dataDir = await openDataDir(path, options);
   const owner = dataDir.identity.incarnation;
   const store = await openStateStore(dataDir.statePath, { stateHasher, owner });
-  const records = sorted(store.image.records);
+  const records = sorted(store.atOpen.records);
   await store.close();
   await dataDir.release();
   return records;
@@ -115,8 +115,8 @@ describe('a recovered survivor', () => {
     const after = JSON.parse(identityOf(directory)) as Record<string, string>;
     expect(after['clusterUuid']).not.toBe(before['clusterUuid']);
     expect(after['incarnation']).not.toBe(before['incarnation']);
-    const { image } = await inspectLog(join(directory, 'wal'), after['incarnation'] ?? '');
-    const { members, clusterUuid } = decodeClusterRecord(image.compacted.configuration.payload);
+    const { atOpen } = await inspectLog(join(directory, 'wal'), after['incarnation'] ?? '');
+    const { members, clusterUuid } = decodeClusterRecord(atOpen.compacted.configuration.payload);
     expect(clusterUuid).toBe(after['clusterUuid']);
     expect(members).toMatchObject([{ nodeId: 'n1', peerAddress: '10.0.0.1:7401', learner: false }]);
   });
@@ -247,7 +247,7 @@ describe('a crash while installing the new epoch', () => {
       expect(identityOf(join(copy, kept))).toBe(former);
       expect(readdirSync(join(copy, kept)).toSorted()).toEqual(['identity.json', 'state', 'wal']);
       const owner = (JSON.parse(built) as { readonly incarnation: string }).incarnation;
-      expect((await inspectLog(join(copy, 'wal'), owner)).image.lastIndex).toBe(1);
+      expect((await inspectLog(join(copy, 'wal'), owner)).atOpen.lastIndex).toBe(1);
       rmSync(copy, { recursive: true });
     }
     expect(failedStarts).toBeGreaterThan(4);

@@ -22,6 +22,6 @@ test.for([
   expect(filesOf('segment-oldest', readTree(directory))).toHaveLength(1);
   const after = await checkData(directory);
   expect(isIntact(after)).toBe(true);
-  expect(after.log?.image).toEqual(before.log?.image);
+  expect(after.log?.atOpen).toEqual(before.log?.atOpen);
   expect(after.rebuilt?.registry.meta()).toEqual(before.rebuilt?.registry.meta());
 });

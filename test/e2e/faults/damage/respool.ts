@@ -26,7 +26,7 @@ export async function respool(dataDir: string, logBytes = Infinity): Promise<voi
   const [from, to] = [join(dataDir, 'wal'), join(dataDir, 'wal.respooled')];
   const log = await inspectLog(from, owner);
   const wal = await openWal(to, { owner, segmentBytes, maxFrameBytes: 4 << 10 });
-  const { hardState, compacted, lastIndex } = log.image;
+  const { hardState, compacted, lastIndex } = log.atOpen;
   let sequence = 0;
   // Entries must be appended before they are marked as committed.
   const append = async (

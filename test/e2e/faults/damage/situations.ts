@@ -241,10 +241,10 @@ async function arrange(
   const meta = await metaOf(paths.current);
   const identity = await readIdentity(dataDir);
   if (meta === undefined || identity === undefined) return false;
-  const { image } = await inspectLog(join(dataDir, 'wal'), identity.incarnation);
+  const { atOpen } = await inspectLog(join(dataDir, 'wal'), identity.incarnation);
   // Opening the directory has changed it.
   putBack(dataDir, now, 'state');
-  if (image.compacted.index !== meta.appliedIndex) return false;
+  if (atOpen.compacted.index !== meta.appliedIndex) return false;
   const target = phase === 'exchanged' ? 'state.old' : 'state';
   if (phase === 'nothing exchanged') await stateFiles.rename(paths.current, paths.incoming);
   for (const [path, file] of before) {
@@ -252,7 +252,7 @@ async function arrange(
     writeStored(join(dataDir, path.replace(/^state/, target)), file);
   }
   const { appliedIndex: index } = meta;
-  const { term } = image.compacted;
+  const { term } = atOpen.compacted;
   const { hash } = meta.meta;
   await writeMarker(stateFiles, paths, { index, term, hash, owner: identity.incarnation });
   return true;

@@ -133,12 +133,12 @@ describe('reports', () => {
     for (let now = 0; now < 12_000; now += 10) reports.tick(now);
     expect(state.sent).toHaveLength(4);
     expect(state.sent.slice(0, 2)).toEqual([
-      ['n2', { kind: 'diskReport', freeBytes: 77, short: false }],
-      ['n4l', { kind: 'diskReport', freeBytes: 77, short: false }],
+      ['n2', { kind: 'diskReport', freeBytes: 77, lowOnSpace: false }],
+      ['n4l', { kind: 'diskReport', freeBytes: 77, lowOnSpace: false }],
     ]);
     state.own = true;
     for (let now = 12_000; now < 14_000; now += 10) reports.tick(now);
-    const report = { kind: 'diskReport', freeBytes: 77, short: true };
+    const report = { kind: 'diskReport', freeBytes: 77, lowOnSpace: true };
     const frames = state.sent.slice(4).map(([, frame]) => frame);
     expect(frames).toEqual([report, report, report, report]);
   });
@@ -154,7 +154,7 @@ describe('reports', () => {
     state.hellos = hellos;
     reports.tick(100);
     reports.tick(200);
-    expect(state.sent).toEqual([['n2', { kind: 'diskReport', freeBytes: 77, short: false }]]);
+    expect(state.sent).toEqual([['n2', { kind: 'diskReport', freeBytes: 77, lowOnSpace: false }]]);
   });
 });
 

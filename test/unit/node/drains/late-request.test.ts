@@ -25,5 +25,5 @@ test.for([-1500.25, -0.5, 0])('with %d ms left, the peers still get one request'
   const departure = { namespace: 'default', instanceId: 'a', revision: revision(1) };
   void barrier.wait(departure, { untilMs: clock.now() + leftMs });
   const [payload] = encodeFrames(sent, 1000).flatMap(decodeMessage);
-  expect(payload).toMatchObject({ frames: [{ kind: 'drainRequest', forMs: 1 }] });
+  expect(payload).toMatchObject({ frames: [{ kind: 'drainRequest', reportDurationMs: 1 }] });
 });

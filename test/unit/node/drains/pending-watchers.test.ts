@@ -35,7 +35,7 @@ class DrainEnv extends WatchFixture {
 
   /** Requests the count for an instance as of now. The responses are in `counts`. */
   query(instanceId: string, revision = this.registry.revision): readonly number[] {
-    const request = { namespace: 'default', instanceId, revision, forMs: FOR_MS };
+    const request = { namespace: 'default', instanceId, revision, reportDurationMs: FOR_MS };
     this.pendingWatchers.query('one', request, (pending) => this.counts.push(pending));
     this.clock.flush();
     return this.counts;
@@ -70,7 +70,7 @@ describe('an instance that a watcher reports as in use', () => {
     env.clock.flush();
     watcher.cursor?.acknowledge(at(3), ['a']);
     expect(env.query('b')).toEqual([0]);
-    const cancel = { namespace: 'default', instanceId: 'b', revision: at(3), forMs: 0 };
+    const cancel = { namespace: 'default', instanceId: 'b', revision: at(3), reportDurationMs: 0 };
     env.pendingWatchers.query('one', cancel, () => undefined);
     expect(env.query('a')).toEqual([0, 1]);
     env.acknowledge(watcher);
@@ -293,7 +293,12 @@ describe('a node', () => {
     const counts: number[] = [];
     const pendingWatchers = new PendingWatchers(nodeOf({ ...env.parts, holders }));
     env.publish(env.catalogue.deregister('a'));
-    const request = { namespace: 'default', instanceId: 'a', revision: at(2), forMs: FOR_MS };
+    const request = {
+      namespace: 'default',
+      instanceId: 'a',
+      revision: at(2),
+      reportDurationMs: FOR_MS,
+    };
     pendingWatchers.query('one', request, (pending) => counts.push(pending));
     clock.flush();
     expect(counts).toEqual([1]);
@@ -329,7 +334,7 @@ describe('a node', () => {
     const watcher = env.watchAcked();
     env.publish(env.catalogue.deregister('a'));
     env.query('a');
-    const request = { namespace: 'default', instanceId: 'a', revision: at(2), forMs: 0 };
+    const request = { namespace: 'default', instanceId: 'a', revision: at(2), reportDurationMs: 0 };
     env.pendingWatchers.query('one', request, (pending) => env.counts.push(pending));
     env.acknowledge(watcher);
     expect(env.counts).toEqual([1]);
@@ -376,7 +381,7 @@ describe('a node', () => {
     for (const id of ids) {
       env.publish(env.catalogue.deregister(id));
       const { revision } = env.registry;
-      const request = { namespace: 'default', instanceId: id, revision, forMs: FOR_MS };
+      const request = { namespace: 'default', instanceId: id, revision, reportDurationMs: FOR_MS };
       env.pendingWatchers.query(id, request, (pending) => counts.set(id, pending));
     }
     env.clock.flush();

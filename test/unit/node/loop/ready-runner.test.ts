@@ -53,7 +53,7 @@ function harness() {
     nodeOf({
       clock: { now: () => 0 },
       logStore: {
-        image: new MemoryLogStore().image,
+        atOpen: new MemoryLogStore().atOpen,
         append({ sequence }) {
           trace.push(`append ${sequence}`);
           const write = deferred<void>();

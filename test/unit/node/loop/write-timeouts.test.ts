@@ -47,7 +47,7 @@ class Follower {
       deadlineMs: Number.POSITIVE_INFINITY,
       done: (outcome) => this.outcomes.push(outcome),
     });
-    this.writes.routeDue();
+    this.writes.routeWaitingWrites();
   }
 
   lead(leader: NodeId | undefined): void {

@@ -1,5 +1,5 @@
 // Cluster bootstrap (docs/adr/0006): no node forms a cluster by default or unilaterally, and all
-// write the same first record.
+// write the same bootstrap entry.
 import { describe, expect, test } from 'vitest';
 import { deferred } from '../../../../src/lib/deferred.ts';
 import { revision } from '../../../../src/lib/ids.ts';
@@ -19,7 +19,7 @@ const trusts = (cluster: MemoryCluster, id: string, other: string): boolean =>
     .members.some((member) => member.nodeId === other);
 
 describe('formation', () => {
-  test('writes the same first record on every node and marks each data directory', async () => {
+  test('writes the same bootstrap entry on every node and marks each data directory', async () => {
     const cluster = await MemoryCluster.elected();
     const records = cluster.ids.map((id) => firstRecord(cluster, id));
     expect(records[0]?.members.map((member) => member.nodeId)).toEqual(['n1', 'n2', 'n3']);

@@ -161,7 +161,7 @@ describe('impostors with member ids, the cluster UUID and a term that no member 
 
   test('cannot stop writes with false disk reports', async () => {
     const { cluster, leader } = await electedCluster();
-    await sendForged(cluster, leader, [{ kind: 'diskReport', freeBytes: 0, short: true }]);
+    await sendForged(cluster, leader, [{ kind: 'diskReport', freeBytes: 0, lowOnSpace: true }]);
     expect(cluster.node(leader).status().problems.join()).not.toContain('disk_reserve_bytes');
   });
 });

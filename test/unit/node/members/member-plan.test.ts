@@ -114,7 +114,7 @@ describe('remove', () => {
 });
 
 describe('the record of a membership entry', () => {
-  test('keeps the UUID of the first record and lists the voters', () => {
+  test('keeps the UUID of the bootstrap entry and lists the voters', () => {
     const read = decodeClusterRecord(encodeMembership(record));
     expect(read).toEqual(record);
     expect(read.clusterUuid).toBe(first.clusterUuid);

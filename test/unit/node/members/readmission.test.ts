@@ -28,12 +28,14 @@ const proposed = (plan: MemberPlan): ClusterRecord =>
 const rejection = (plan: MemberPlan): string =>
   plan.kind === 'rejected' ? `${plan.code}: ${plan.message}` : expect.fail(JSON.stringify(plan));
 const advance = (record: ClusterRecord): MemberPlan =>
-  planReadmission(record, record.replacing?.[0] ?? expect.fail());
+  planReadmission(record, record.pendingRejoins?.[0] ?? expect.fail());
 const shortId = ({ incarnation }: MemberIdentity): string => incarnation.replace(/0+$/, '');
 /** `n1-1 n3-1 | n2-2`: the members (learners with a question mark), then pending readmissions. */
-function summary({ members, replacing = [] }: ClusterRecord): string {
+function summary({ members, pendingRejoins = [] }: ClusterRecord): string {
   const current = members.map((member) => `${shortId(member)}${member.learner ? '?' : ''}`);
-  const pending = replacing.map(({ member, voter }) => `${shortId(member)}${voter ? '' : '?'}`);
+  const pending = pendingRejoins.map(
+    ({ member, voter }) => `${shortId(member)}${voter ? '' : '?'}`,
+  );
   return [...current, ...(pending.length > 0 ? ['|', ...pending] : [])].join(' ');
 }
 
@@ -117,7 +119,7 @@ describe('the cluster record during a readmission', () => {
     const removed = proposed(replace(three, dataDir('n2', 2), lostIds('n2', 1)));
     const read = decodeClusterRecord(encodeMembership(removed));
     expect(read).toEqual(removed);
-    expect(read.replacing).toEqual([
+    expect(read.pendingRejoins).toEqual([
       { member: dataDir('n2', 2), lost: dataDir('n2').incarnation, voter: true },
     ]);
     expect(decodeClusterRecord(encodeMembership(three))).toEqual(three);

@@ -1,4 +1,4 @@
-// Peer admission, agreement on the first record, and trust for Raft messages.
+// Peer admission, agreement on the bootstrap entry, and trust for Raft messages.
 import { describe, expect, test } from 'vitest';
 import { logIndex, nodeId, term } from '../../../../src/lib/ids.ts';
 import {

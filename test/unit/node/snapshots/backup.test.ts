@@ -6,7 +6,7 @@ import { RegistryError } from '../../../../src/lib/registry-error.ts';
 import { Backups } from '../../../../src/node/snapshots/backup.ts';
 import type { CallOptions } from '../../../../src/ports/registry-node.ts';
 import { FakeClock } from '../../../support/fake-clock.ts';
-import { hashOfImage } from '../../../support/image-hash.ts';
+import { hashOfRecords } from '../../../support/records-hash.ts';
 import {
   emptyMemoryState,
   flipBit,
@@ -21,7 +21,7 @@ async function setUp({ flushed = 3, quorum = true } = {}) {
   const stateStore = new MemoryStateStore(disk);
   const put = Object.fromEntries(Array.from({ length: 40 }, (_, at) => [`k${at}`, 'x'.repeat(50)]));
   const batch = new StateModel().next({ put });
-  const hash = hashOfImage(batch.records, batch.meta);
+  const hash = hashOfRecords(batch.records, batch.meta);
   await stateStore.write({ ...batch, meta: { ...batch.meta, hash } });
   const state = { flushed, fatals: [] as string[], disk };
   const backups = new Backups(

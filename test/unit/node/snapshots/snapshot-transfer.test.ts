@@ -62,9 +62,9 @@ describe('a snapshot', () => {
     await env.run(RUN_MS);
     await env.install();
     const { registry } = env.node().catalogue;
-    const image = { ...env.target.image, ...env.state.last };
+    const atOpen = { ...env.target.atOpen, ...env.state.last };
     const records = [...env.state.records].map(([key, value]) => ({ key, value }));
-    const meta = env.state.last?.meta ?? image.meta;
+    const meta = env.state.last?.meta ?? atOpen.meta;
     const loaded = createRegistry(registryDefaults, {
       appliedIndex: logIndex(10),
       meta,

@@ -152,13 +152,13 @@ describe('the applier', () => {
 
   test('starts at the position of its registry', () => {
     expect(harness(point(7)).applier.point).toEqual(point(7));
-    const image = {
+    const atOpen = {
       appliedIndex: logIndex(7),
       appliedTerm: 3,
       configuration: point(7).configuration,
     };
-    expect(appliedPointOf(image)).toEqual(point(7));
-    expect(appliedPointOf({ ...image, appliedIndex: logIndex(0) })).toEqual(nothingApplied);
+    expect(appliedPointOf(atOpen)).toEqual(point(7));
+    expect(appliedPointOf({ ...atOpen, appliedIndex: logIndex(0) })).toEqual(nothingApplied);
   });
 
   test('never goes back, and leaves no gap', () => {

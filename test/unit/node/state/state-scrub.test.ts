@@ -7,7 +7,7 @@ import { StateScrub } from '../../../../src/node/state/state-scrub.ts';
 import { DiskError } from '../../../../src/storage/errors.ts';
 import { electedCluster } from '../../../support/elected-cluster.ts';
 import { FakeClock } from '../../../support/fake-clock.ts';
-import { hashOfImage } from '../../../support/image-hash.ts';
+import { hashOfRecords } from '../../../support/records-hash.ts';
 import { nodeOf } from '../node-of.ts';
 import { emptyMemoryState, MemoryStateStore } from '../../../support/memory-state-store.ts';
 
@@ -24,7 +24,7 @@ async function harness(count: number) {
   let index = 0;
   const write = async (): Promise<void> => {
     index++;
-    const hash = hashOfImage(records, { revision: revision(index), registryTimeMs: 0 });
+    const hash = hashOfRecords(records, { revision: revision(index), registryTimeMs: 0 });
     await store.write({
       records,
       appliedIndex: logIndex(index),

@@ -29,7 +29,7 @@ const rowOf = ({ name, actor, from, atMs, before, after }: GrantChange): readonl
 ];
 
 test('records who created, changed and revoked a grant, with the rules before and after', () => {
-  const { send, registry, image } = fixtureOf({}, at(GRANT_CHANGES_LEVEL));
+  const { send, registry, contents } = fixtureOf({}, at(GRANT_CHANGES_LEVEL));
   const header = { from: '10.0.0.7', unixTimeMs: 5 };
   send('bootstrap', makeGrant('ci', 'read:*', { requestId: 'guess' }), header);
   send('bootstrap', change('ci', 'read:shop/*'), header);
@@ -44,7 +44,7 @@ test('records who created, changed and revoked a grant, with the rules before an
     [...by, undefined, 'read:*'],
     ['bootstrap', '', '', 0, undefined, 'all:*'],
   ]);
-  const stored = [...image().records].filter(({ key }) => key.startsWith('a/change/'));
+  const stored = [...contents().records].filter(({ key }) => key.startsWith('a/change/'));
   expect(stored).toHaveLength(4);
   for (const { value } of stored) {
     expect(Buffer.from(value ?? []).toString('latin1')).not.toMatch(/digest of|guess/);
@@ -63,10 +63,10 @@ test('filters by name, time and revision', () => {
 });
 
 test('records nothing below level 8, so older logs produce the same state', () => {
-  const { send, registry, image } = fixtureOf({ ci: 'read:*' }, at(GRANT_CHANGES_LEVEL - 1));
+  const { send, registry, contents } = fixtureOf({ ci: 'read:*' }, at(GRANT_CHANGES_LEVEL - 1));
   send('bootstrap', change('ci', 'read:shop/*'));
   expect(changesOf(registry)).toEqual([]);
-  expect([...image().records].map(({ key }) => key)).toEqual([
+  expect([...contents().records].map(({ key }) => key)).toEqual([
     'a/access/closed',
     'a/grant/bootstrap',
     'a/grant/ci',
@@ -83,11 +83,11 @@ test('evicts the oldest beyond 10,000 entries, also after a restart', () => {
   session.apply(makeGrant('ci', 'read:*'));
   const again = change('ci', 'read:*');
   for (let n = 0; n < 10_050; n++) session.apply(again, { unixTimeMs: n });
-  const image = session.image();
+  const contents = session.contents();
   // Records may be loaded in any order.
-  const older = [...image.records];
+  const older = [...contents.records];
   const records = [...older.splice(5000), ...older];
-  const restarted = sessionOf({}, { ...image, records }, GRANT_CHANGES_LEVEL);
+  const restarted = sessionOf({}, { ...contents, records }, GRANT_CHANGES_LEVEL);
   expect(restarted.registry.meta()).toEqual(session.registry.meta());
   for (const one of [session, restarted]) {
     one.apply(revoke('ci'), { unixTimeMs: 20_000 });
@@ -98,7 +98,7 @@ test('evicts the oldest beyond 10,000 entries, also after a restart', () => {
     expect(one.registry.scrub(100_000)).toBe(0);
   }
   expect(restarted.registry.meta()).toEqual(session.registry.meta());
-  expect([...session.image().records]).toHaveLength(10_000);
+  expect([...session.contents().records]).toHaveLength(10_000);
 });
 
 test('evicts earlier if the entries are large', () => {
@@ -108,7 +108,7 @@ test('evicts earlier if the entries are large', () => {
   session.apply(makeGrant('ci', scopes));
   const again = change('ci', scopes);
   for (let n = 0; n < 1050; n++) session.apply(again);
-  const records = [...session.image().records].filter(({ key }) => key.startsWith('a/change/'));
+  const records = [...session.contents().records].filter(({ key }) => key.startsWith('a/change/'));
   const bytes = records.reduce((sum, { value }) => sum + (value?.length ?? 0), 0);
   expect(bytes).toBeLessThanOrEqual(16 << 20);
   expect(bytes).toBeGreaterThan(15 << 20);
@@ -117,7 +117,7 @@ test('evicts earlier if the entries are large', () => {
 test('G12: the scrubber detects a corrupt byte in memory', () => {
   const session = at(GRANT_CHANGES_LEVEL);
   session.apply(bootstrapGrant);
-  const entries = [...session.image().records].find(({ key }) => key.startsWith('a/change/'));
+  const entries = [...session.contents().records].find(({ key }) => key.startsWith('a/change/'));
   // The in-memory entry shares these bytes.
   entries?.value?.fill(0, -1);
   expect(session.registry.scrub(100)).toBe(1);

@@ -266,7 +266,7 @@ test('grants survive a restart and are part of the state hash', () => {
     makeGrant('cert', 'all:*', { credential: { kind: 'certificate' }, expiresAtMs: 7 }),
   );
   fixture.send('bootstrap', { kind: 'revokeGrant', name: 'gone' });
-  const again = sessionOf({}, fixture.image(), LEVEL);
+  const again = sessionOf({}, fixture.contents(), LEVEL);
   expect(again.registry.meta()).toEqual(fixture.registry.meta());
   expect(again.registry.grants.enabled).toBe(true);
   expect(again.registry.grants.all()).toEqual(fixture.registry.grants.all());

@@ -96,10 +96,10 @@ const AUTHOR = { actor: '', unixTimeMs: 0 };
 
 /** Applies each step to a registry and to a replica that is reloaded before every third step. */
 function run(steps: readonly Step[], check: (registry: Registry) => void): Registry {
-  const { registry, apply, image } = newSession();
-  let replica = createRegistry(registryDefaults, image());
+  const { registry, apply, contents } = newSession();
+  let replica = createRegistry(registryDefaults, contents());
   for (const [position, one] of steps.entries()) {
-    if (position % 3 === 0) replica = createRegistry(registryDefaults, image());
+    if (position % 3 === 0) replica = createRegistry(registryDefaults, contents());
     const body = 'kind' in one ? one : put(registry, one);
     const preview =
       body.kind === 'putDefinition' ? registry.definitions.preview(body, AUTHOR) : undefined;

@@ -167,10 +167,10 @@ interface LogContent {
 }
 
 async function readText(store: LogStore): Promise<string> {
-  const { compacted, lastIndex } = store.image;
+  const { compacted, lastIndex } = store.atOpen;
   const from = logIndex(compacted.index + 1);
   const entries = from > lastIndex ? [] : await store.read(from, lastIndex, 1 << 30);
-  return textOf({ ...store.image, entries });
+  return textOf({ ...store.atOpen, entries });
 }
 
 function textOf({ hardState, compacted, configurations, entries }: LogContent): string {

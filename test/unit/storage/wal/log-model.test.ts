@@ -109,13 +109,13 @@ describe('any history', () => {
         }
         disk.fault = () => undefined;
         disk.cutPower();
-        const { image } = await openOn(disk, { segmentBytes: 16_384 });
+        const { atOpen } = await openOn(disk, { segmentBytes: 16_384 });
         const match = candidates.find(
           (candidate) =>
-            candidate.lastIndex === image.lastIndex &&
-            candidate.hardState.term === image.hardState.term &&
-            candidate.hardState.votedFor === image.hardState.votedFor &&
-            candidate.hardState.commitIndex === image.hardState.commitIndex,
+            candidate.lastIndex === atOpen.lastIndex &&
+            candidate.hardState.term === atOpen.hardState.term &&
+            candidate.hardState.votedFor === atOpen.hardState.votedFor &&
+            candidate.hardState.commitIndex === atOpen.hardState.commitIndex,
         );
         expect(match).toBeDefined();
         const again = await openOn(disk, { segmentBytes: 16_384 });

@@ -89,9 +89,9 @@ describe('group commit', () => {
     await expect(wal.append(model.next(big))).rejects.toThrow('EIO');
     disk.fault = () => undefined;
     disk.cutPower();
-    const { image } = await openOn(disk);
-    expect(image.lastIndex).toBe(3);
-    expect(image.hardState).toEqual({ ...model.hardState, commitIndex: 3 });
+    const { atOpen } = await openOn(disk);
+    expect(atOpen.lastIndex).toBe(3);
+    expect(atOpen.hardState).toEqual({ ...model.hardState, commitIndex: 3 });
   });
 
   test('an entry larger than a segment is rejected with the limit, and nothing is written', async () => {

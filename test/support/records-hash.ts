@@ -2,7 +2,7 @@
 import { stateHasher, type StoredRecord } from '../../src/registry/index.ts';
 import type { MetaWithoutHash } from '../../src/registry/state-hash.ts';
 
-export function hashOfImage(records: Iterable<StoredRecord>, stamp: MetaWithoutHash): string {
+export function hashOfRecords(records: Iterable<StoredRecord>, stamp: MetaWithoutHash): string {
   const hasher = stateHasher();
   for (const record of records) hasher.add(record);
   return hasher.hash(stamp);

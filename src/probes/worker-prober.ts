@@ -11,7 +11,7 @@ export interface ProbeThread {
   onEnd(listener: (error: Error | undefined) => void): void;
 }
 
-export interface RemoteProberOptions {
+export interface WorkerProberOptions {
   readonly clock: Pick<Clock, 'defer'>;
   readonly start: () => ProbeThread;
   readonly onExit: (error: Error | undefined) => void;
@@ -19,7 +19,7 @@ export interface RemoteProberOptions {
 
 const NO_RESULT: ProbeOutcome = { result: 'unknown', output: '', reached: false };
 
-export function createRemoteProber({ clock, start, onExit }: RemoteProberOptions): Prober {
+export function createWorkerProber({ clock, start, onExit }: WorkerProberOptions): Prober {
   const waiting = new Map<number, (outcome: ProbeOutcome) => void>();
   let thread: ProbeThread | undefined;
   let lastId = 0;
