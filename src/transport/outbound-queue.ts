@@ -15,7 +15,8 @@ export interface MessageBatch {
 
 export class OutboundQueue {
   readonly #limits: OutboundQueueLimits;
-  #waiting: Buffer[] = [];
+  /** Slots before `#head` are cleared, so that a backlog does not retain sent messages. */
+  #waiting: (Buffer | undefined)[] = [];
   #head = 0;
   #messages = 0;
   #bytes = 0;
@@ -39,18 +40,20 @@ export class OutboundQueue {
   dequeue(): MessageBatch | undefined {
     const first = this.#waiting[this.#head];
     if (first === undefined) return undefined;
+    const batch = [first];
     let end = this.#head + 1;
     let size = first.length;
     for (let next = this.#waiting[end]; next !== undefined; next = this.#waiting[++end]) {
       if (size + next.length > this.#limits.maxBatchBytes) break;
       size += next.length;
+      batch.push(next);
     }
-    const messages = end - this.#head;
-    const bytes =
-      messages === 1 ? first : Buffer.concat(this.#waiting.slice(this.#head, end), size);
+    const messages = batch.length;
+    const bytes = messages === 1 ? first : Buffer.concat(batch, size);
+    this.#waiting.fill(undefined, this.#head, end);
     this.#head = end;
-    if (this.#head === this.#waiting.length) {
-      this.#waiting = [];
+    if (this.#head * 2 >= this.#waiting.length) {
+      this.#waiting = this.#waiting.slice(this.#head);
       this.#head = 0;
     }
     return { bytes, messages };

@@ -2,6 +2,7 @@
 import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { type MessageBatch, OutboundQueue } from '../../../src/transport/outbound-queue.ts';
+import { collectGarbage } from '../../support/collect-garbage.ts';
 import { forAll } from '../../support/properties.ts';
 
 const limits = { maxQueuedMessages: 4, maxQueuedBytes: 100, maxBatchBytes: 50 };
@@ -17,6 +18,20 @@ describe('the outbound queue', () => {
     expect(queue.offer([message(1)])).toBe(false);
     if (written !== undefined) queue.markFlushed(written);
     expect(queue.offer([message(1)])).toBe(true);
+  });
+
+  test('releases a sent message while others are still queued', async () => {
+    const queue = new OutboundQueue(limits);
+    const offer = (): WeakRef<Buffer> => {
+      const bytes = message(30);
+      queue.offer([bytes]);
+      return new WeakRef(bytes);
+    };
+    const queued = [offer(), offer(), offer()];
+    queue.dequeue();
+    await collectGarbage();
+    expect(queued.map((one) => one.deref() !== undefined)).toEqual([false, true, true]);
+    expect(queue.dequeue()?.messages).toBe(1);
   });
 
   test('enforces its byte limit', () => {
