@@ -67,6 +67,8 @@ export class ServiceChannel implements ChannelInterface {
    * connected too.
    */
   #mustConnect = false;
+  /** An instance list known to cover every subchannel, so that most calls skip the scan. */
+  #coveringInstances: readonly Instance[] | undefined;
 
   constructor(parts: ServiceChannelParts) {
     this.#parts = parts;
@@ -218,16 +220,22 @@ export class ServiceChannel implements ChannelInterface {
     };
     const subchannel = { channel: new this.#grpc.Channel(address, credentials, merged), calls: 0 };
     this.#subchannels.set(address, subchannel);
+    this.#coveringInstances = undefined;
     return subchannel;
   }
 
   /** Closes the channels of removed instances after their last call. */
   #closeUnused(): void {
     const { instances } = this.#parts.caller.picker;
-    if (this.#subchannels.size <= instances.length) return;
+    if (instances === this.#coveringInstances) return;
+    this.#coveringInstances = instances;
     const present = new Set(instances.map(formatAddress));
     for (const [address, { channel, calls }] of this.#subchannels) {
-      if (calls > 0 || present.has(address)) continue;
+      if (present.has(address)) continue;
+      if (calls > 0) {
+        this.#coveringInstances = undefined;
+        continue;
+      }
       channel.close();
       this.#subchannels.delete(address);
     }

@@ -1,6 +1,7 @@
 // Service discovery for grpc-js clients, against real gRPC servers.
 import {
   type ClientUnaryCall,
+  connectivityState,
   credentials,
   makeGenericClientConstructor,
   Metadata,
@@ -53,15 +54,22 @@ async function echo(reply: string): Promise<Echo> {
   };
 }
 
-function echoStub(client: Rollcall, service: string) {
-  const options = client.grpc({ policy: 'round-robin' });
+function echoStub(
+  client: Rollcall,
+  service: string,
+  options = client.grpc({ policy: 'round-robin' }),
+) {
   const stub = new EchoClient(`rollcall:///${service}`, credentials.createInsecure(), options);
   return {
     ask: (waitMs = 10_000, onCall = (_call: ClientUnaryCall): void => undefined) =>
       new Promise<string>((resolve, reject) => {
         const done = (error: ServiceError | null, value: string): void =>
           error === null ? resolve(value) : reject(error);
-        onCall(stub['ask']?.('?', { deadline: Date.now() + waitMs }, done) as ClientUnaryCall);
+        const metadata = new Metadata();
+        metadata.set('x-user', 'ann');
+        onCall(
+          stub['ask']?.('?', metadata, { deadline: Date.now() + waitMs }, done) as ClientUnaryCall,
+        );
       }),
     ready: () =>
       new Promise<void>((resolve, reject) =>
@@ -69,6 +77,7 @@ function echoStub(client: Rollcall, service: string) {
           error === undefined ? resolve() : reject(error),
         ),
       ),
+    state: () => stub.getChannel().getConnectivityState(false),
     close: () => stub.close(),
   };
 }
@@ -95,6 +104,29 @@ describe('a gRPC client', () => {
     registry.remove(leaving);
     await registry.advance(0);
     expect(new Set([await ask(), await ask(), await ask()])).toEqual(new Set(['one']));
+    close();
+  });
+
+  test('closes the channel of a removed instance while others have no channel', async () => {
+    await using removed = await echo('removed');
+    const registry = testRegistry();
+    await using client = registry.client();
+    const leaving = registry.put('echo', removed);
+    // With affinity, only the instance that the key maps to gets a channel.
+    const options = client.grpc({ affinity: { header: 'x-user' } });
+    const { ask, state, close } = echoStub(client, 'echo', options);
+    expect(await ask()).toBe('removed');
+    {
+      await using one = await echo('added');
+      await using other = await echo('added');
+      registry.put('echo', one);
+      registry.put('echo', other);
+      registry.remove(leaving);
+      await registry.advance(0);
+      expect(await ask()).toBe('added');
+    }
+    // Only the removed instance's server is still running.
+    await expect.poll(state, { timeout: 3000 }).not.toBe(connectivityState.READY);
     close();
   });
 
