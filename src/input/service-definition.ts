@@ -128,7 +128,8 @@ export const readDefinition = messageReader<Definition>({
     status: reader({ type: 'object' }, () => undefined),
   },
   suggestions: { service: 'name', service_name: 'name', subsets: 'split', select: 'selector' },
-  unknownHint: 'valid fields: namespace, name, selector, ports, split, failover, min_healthy',
+  unknownHint:
+    'valid fields: namespace, name, selector, ports, split, failover, min_healthy, version',
   example: '{name: payment, selector: {metadata: {app: payment}}}',
 });
 
