@@ -49,7 +49,7 @@ export function classify(path: string): PathClass | undefined {
   // The quarantined log, kept until the node is readmitted.
   if (top === 'damaged-log' && name !== undefined) return 'passing';
   // A quarantined state, which is read only by a start that finds no other state.
-  if (/^state\.(doubted|foreign)$/.test(top) && name !== undefined) return 'passing';
+  if (/^state\.(doubted|foreign)(-\d)?$/.test(top) && name !== undefined) return 'passing';
   if (deeper.length > 0) return undefined;
   if (name === undefined) {
     if (top === 'identity.json') return 'identity';

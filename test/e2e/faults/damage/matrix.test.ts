@@ -26,6 +26,7 @@ describe('the files of a data directory', () => {
     ['state.incoming/CURRENT', 'staged'],
     ['state.old/000012.ldb', 'former-state'],
     ['state.foreign/000012.ldb', 'passing'],
+    ['state.foreign-2/000012.ldb', 'passing'],
     ['state.doubted/CURRENT', 'passing'],
     ['state.sealed', 'sealed-marker'],
   ] as const)('%s has the class %s', ([path, kind]) => {
