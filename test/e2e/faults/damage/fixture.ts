@@ -1,6 +1,7 @@
 // The test cluster shared by many cells: its processes, its single writer, its watchers and earlier
 // copies of the data directories.
-import { readFileSync, statSync } from 'node:fs';
+import { readdirSync, readFileSync, rmSync, statSync } from 'node:fs';
+import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import { clusterClient, registryClient, rpc } from '../../../support/grpc-client.ts';
 import { pollUntil } from '../../../support/poll.ts';
