@@ -42,6 +42,9 @@ export class ActiveMirror {
   #roundTripMs = 0;
   #writeDelayMs = 0;
   #wasSynced = false;
+  /** How often freshness was regained, and for how many of those the held-back writes are done. */
+  #recoveries = 0;
+  #writtenRecoveries = 0;
   #sourceProblem = '';
   #localProblem = '';
 
@@ -114,7 +117,10 @@ export class ActiveMirror {
       markCurrentAsOf: (asOfMs) => {
         const wasFresh = this.#isFresh;
         this.#confirmedMs = Math.max(this.#confirmedMs, asOfMs);
-        if (!wasFresh) table.markAll();
+        if (!wasFresh) {
+          this.#recoveries++;
+          table.markAll();
+        }
         // The round after the first proof completes the first sync.
         if (!this.#wasSynced) this.#wakeWriter.resolve();
       },
@@ -163,6 +169,7 @@ export class ActiveMirror {
       const sinceMs = (this.#writingSinceMs ??= this.#markedMs ?? this.#runtime.now());
       this.#markedMs = undefined;
       const isFull = this.#table.isComplete && this.#isFresh && this.#isConfirmed;
+      const recoveries = this.#recoveries;
       const writes = this.#planRound();
       const isLast = this.#table.dirty.size === 0;
       if (!isLast) this.#wakeWriter.resolve();
@@ -175,6 +182,7 @@ export class ActiveMirror {
         if (this.#wasSynced && writes.length > 0)
           this.#writeDelayMs = this.#runtime.now() - sinceMs;
         this.#wasSynced ||= isFull;
+        if (isFull) this.#writtenRecoveries = recoveries;
       }
     }
   }
@@ -261,7 +269,8 @@ export class ActiveMirror {
     const proofAgeMs = nowMs - (this.#isConfirmed ? this.#confirmedMs : this.#startedMs);
     const backlogMs = nowMs - (this.#writingSinceMs ?? nowMs);
     const behindMs = Math.max(proofAgeMs, backlogMs);
-    let state: MirrorState = behindMs > this.#maxProofAgeMs ? 'lagging' : 'synced';
+    const isRestoring = this.#writtenRecoveries < this.#recoveries;
+    let state: MirrorState = isRestoring || behindMs > this.#maxProofAgeMs ? 'lagging' : 'synced';
     if (!this.#wasSynced) state = 'syncing';
     if (this.#sourceProblem !== '') state = 'disconnected';
     if (proofAgeMs > staleAfterMs && state !== 'syncing') state = 'stale';

@@ -49,6 +49,7 @@ async function startScripted(options: Partial<MirrorOptions> = {}, maxInstances 
     faults: proxy.faults,
     clock,
     follows,
+    mirror,
     sink,
     put,
     remove: (id: string) => sink.remove('default', id),
@@ -90,6 +91,24 @@ test('without a recent proof, a removal waits for its replacement', async () => 
   it.markCurrentAsOf();
   await it.east.shows('west:b HEALTHY');
   expect(await it.history()).toEqual(['PUT west:a', 'PUT west:b', 'REMOVE west:a']);
+});
+
+test('after an outage, the mirror is not synced until the held-back writes are done', async () => {
+  await using it = await startScripted();
+  // An old first proof lets freshness end while the lease is still valid.
+  it.clock.offsetMs = -6000;
+  it.sink.beginSnapshot();
+  it.sink.endSnapshot();
+  it.markCurrentAsOf();
+  it.clock.offsetMs = 0;
+  await it.mirror.logs('synced');
+  it.clock.offsetMs = 4500;
+  await it.mirror.logs('lagging');
+  for (const id of ['a', 'b']) it.put(id);
+  it.faults.rejects = ['RegisterBatch'];
+  it.markCurrentAsOf();
+  await it.mirror.logs('synced', 2);
+  expect(it.mirror.logged.at(-1)).toBe('synced: 2 records, 0 skipped');
 });
 
 test('a removal waits for a replacement that fails once', async () => {
