@@ -48,3 +48,7 @@ const compact = new Intl.NumberFormat('en', { notation: 'compact', maximumSignif
 
 /** Formats a compact number, such as 1.24K. */
 export const shortCount = (count: number): string => compact.format(count);
+
+/** Formats a latency, such as 12.5 ms or 1.84 s. */
+export const formatLatency = (ms: number): string =>
+  ms < 999.5 ? `${shortCount(ms)} ms` : `${shortCount(ms / 1000)} s`;

@@ -9,9 +9,9 @@ import {
   leaderPeriodsOf,
 } from '../model/cluster-metrics.ts';
 import type { NodeStatus } from '../model/messages.ts';
-import { pluralize, formatDuration, formatBytes } from '../model/format.ts';
+import { pluralize, formatDuration, formatBytes, formatLatency } from '../model/format.ts';
 import { Timestamp } from './badges.tsx';
-import { Mirrors } from './mirrors.tsx';
+import { Mirrors, useMirrorProblems } from './mirrors.tsx';
 import { type Line, Plot } from './plot.tsx';
 
 interface NodeState {
@@ -33,15 +33,19 @@ export function ClusterView({ session }: { readonly session: Session }): VNode {
     };
   }, [session, session.pollCount]);
   const perNode = useMemo(() => nodes.flatMap(({ metrics }) => metrics ?? []), [nodes]);
-  const problems = nodes.flatMap(({ nodeId, status }) =>
-    (status?.problems ?? []).map((problem) => `${nodeId}: ${problem}`),
-  );
+  const mirrorProblems = useMirrorProblems(session);
+  const problems = [
+    ...nodes.flatMap(({ nodeId, status }) =>
+      (status?.problems ?? []).map((problem) => `${nodeId}: ${problem}`),
+    ),
+    ...(mirrorProblems ?? []).map(({ sentence }) => sentence),
+  ];
   return (
     <section class="page">
       <h1>Cluster {session.status?.cluster_id}</h1>
       {nodes.length === 0 ? <p class="muted">Loading</p> : undefined}
       {problems.length === 0 ? (
-        <p>{healthSummary(nodes)}</p>
+        <p>{mirrorProblems && healthSummary(nodes)}</p>
       ) : (
         <ul class="problems">
           {problems.map((problem) => (
@@ -50,14 +54,14 @@ export function ClusterView({ session }: { readonly session: Session }): VNode {
         </ul>
       )}
       <Nodes nodes={nodes} />
-      <Mirrors session={session} />
+      <Mirrors session={session} problems={mirrorProblems ?? []} />
       <Leaders periods={leaderPeriodsOf(perNode, Date.now())} />
       <Plots perNode={perNode} />
     </section>
   );
 }
 
-/** Returns the summary shown when no node reports a problem. */
+/** Returns the summary shown when there is no problem to list. */
 function healthSummary(nodes: readonly NodeState[]): string {
   const reached = nodes.filter(({ status }) => status !== undefined).length;
   if (reached === 0) return '';
@@ -171,9 +175,12 @@ function Leaders({ periods }: { readonly periods: readonly LeaderPeriod[] }): VN
         {periods
           .toReversed()
           .slice(0, 8)
-          .map(({ nodeId, fromMs, toMs, term }) => (
+          .map(({ nodeId, fromMs, toMs, term }, position) => (
             <li key={fromMs}>
-              <Timestamp ms={fromMs} /> {nodeId === '' ? 'no known leader' : `${nodeId} was leader`}
+              <Timestamp ms={fromMs} />{' '}
+              {nodeId === ''
+                ? 'no known leader'
+                : `${nodeId} ${position === 0 ? 'has been' : 'was'} leader`}
               <span class="muted">{` for ${formatDuration(toMs - fromMs)}, term ${term}`}</span>
             </li>
           ))}
@@ -206,15 +213,10 @@ function Plots({ perNode }: { readonly perNode: readonly NodeMetrics[] }): VNode
   ];
   return (
     <div class="plots">
-      <Plot name="Registrations" unit="" times={times} lines={registrations} />
-      <Plot
-        name="Heartbeats"
-        unit=""
-        times={times}
-        lines={[lineOf('per 10 s', metrics.heartbeats)]}
-      />
-      <Plot name="Watches" unit="" times={times} lines={[lineOf('open', metrics.watches)]} />
-      <Plot name="Commit latency" unit=" ms" times={times} lines={commits} />
+      <Plot name="Registrations" times={times} lines={registrations} />
+      <Plot name="Heartbeats" times={times} lines={[lineOf('per 10 s', metrics.heartbeats)]} />
+      <Plot name="Watches" times={times} lines={[lineOf('open', metrics.watches)]} />
+      <Plot name="Commit latency" format={formatLatency} times={times} lines={commits} />
     </div>
   );
 }

@@ -1,19 +1,102 @@
-// The active mirrors, from the metadata of their leases (lib/mirror-status.ts).
+// The mirrors, from the metadata of their leases (lib/mirror-status.ts), and their problems.
 import type { VNode } from 'preact';
+import { useEffect, useState } from 'preact/hooks';
+import {
+  type DefinitionReferences,
+  findMirrorProblems,
+  type MirrorProblem,
+} from '../../lib/mirror-problems.ts';
+import {
+  lagText,
+  MIRROR_KEY,
+  MIRROR_SERVICE,
+  type MirrorStatus,
+  parseStatus,
+} from '../../lib/mirror-status.ts';
 import type { Session } from '../api-client/session.ts';
-import { formatDuration } from '../model/format.ts';
-import type { Instance } from '../model/messages.ts';
+import type { History } from '../model/messages.ts';
+import { useResponse } from './use-response.ts';
 
-const LEASE_ID = /^mirror:([^@]+)$/;
 const HEADINGS = ['Mirror', 'State', 'Records', 'Skipped', 'Lag', 'Source', 'Problem'];
+const LEASE_HISTORY = `history?service_name=${MIRROR_SERVICE}&page_size=1000&consistency=stale`;
+/** The history is large, so it is fetched when a mirror starts or stops, and else once a minute. */
+const POLLS_PER_HISTORY = 12;
 
-export function Mirrors({ session }: { readonly session: Session }): VNode | undefined {
-  const { catalogue } = session;
-  const service = catalogue.service('default', 'rollcall-mirror');
-  const leases = (service === undefined ? [] : catalogue.entries(service)).filter(({ instance }) =>
-    LEASE_ID.test(instance.instance_id),
+/** The status of each mirror with a current or recently removed lease; undefined if stopped. */
+function mirrorsOf({ catalogue }: Session): Map<string, MirrorStatus | undefined> {
+  const service = catalogue.service('default', MIRROR_SERVICE);
+  const mirrors = new Map<string, MirrorStatus | undefined>();
+  for (const { instance, gone } of service === undefined ? [] : catalogue.entries(service)) {
+    const ageMs = Date.now() - Number(instance.registered_at_ms);
+    const status = parseStatus(instance.instance_id, instance.metadata, ageMs);
+    const isStopped =
+      gone !== undefined || (instance.status === 'unhealthy' && !instance.maintenance);
+    if (status !== undefined) mirrors.set(status.name, isStopped ? undefined : status);
+  }
+  return mirrors;
+}
+
+interface DefinitionPage {
+  readonly definitions: readonly DefinitionReferences[];
+  readonly next_page_token: string;
+}
+
+async function listDefinitions(session: Session): Promise<readonly DefinitionReferences[]> {
+  const definitions: DefinitionReferences[] = [];
+  let token = '';
+  do {
+    const query = new URLSearchParams({ namespace: '*', consistency: 'stale', page_token: token });
+    const page = await session.get<DefinitionPage>(`definitions?${query}`);
+    definitions.push(...page.definitions);
+    token = page.next_page_token;
+  } while (token !== '');
+  return definitions;
+}
+
+async function hasRecords(session: Session, name: string): Promise<boolean> {
+  const query = `namespace=*&metadata.${MIRROR_KEY}=${encodeURIComponent(name)}&page_size=1&consistency=stale`;
+  const page = await session.get<{ readonly instances: readonly unknown[] }>(
+    `services/*/instances?${query}`,
   );
-  if (leases.length === 0) return undefined;
+  return page.instances.length > 0;
+}
+
+/** The problems that `rollcall status` reports, or undefined until they are known. */
+export function useMirrorProblems(session: Session): readonly MirrorProblem[] | undefined {
+  const [problems, setProblems] = useState<readonly MirrorProblem[]>();
+  const { pollCount } = session;
+  const active = [...mirrorsOf(session).values()].flatMap((status) => status ?? []);
+  const historyKey = `${active.map(({ name }) => name).join()} ${Math.floor(pollCount / POLLS_PER_HISTORY)}`;
+  const history = useResponse<History>(session, LEASE_HISTORY, historyKey);
+  const states = active.map(({ name, state }) => `${name} ${state}`).join();
+  const isLoaded = session.catalogue.isLoaded && (history.value ?? history.problem) !== undefined;
+  useEffect(() => {
+    if (!isLoaded) return undefined;
+    let isActive = true;
+    // A failed lookup must not hide the problems that are known without it.
+    void findMirrorProblems({
+      active,
+      leaseChanges: history.value?.entries ?? [],
+      nowMs: Date.now(),
+      definitions: () => listDefinitions(session).catch(() => []),
+      hasRecords: (name) => hasRecords(session, name).catch(() => false),
+    }).then((found) => isActive && setProblems(found));
+    return () => {
+      isActive = false;
+    };
+  }, [session, pollCount, states, history, isLoaded]);
+  return problems;
+}
+
+interface MirrorsProps {
+  readonly session: Session;
+  readonly problems: readonly MirrorProblem[];
+}
+
+export function Mirrors({ session, problems }: MirrorsProps): VNode | undefined {
+  const mirrors = mirrorsOf(session);
+  const names = new Set([...mirrors.keys(), ...problems.map(({ name }) => name)]);
+  if (names.size === 0) return undefined;
   return (
     <section>
       <h2>Mirrors</h2>
@@ -29,17 +112,10 @@ export function Mirrors({ session }: { readonly session: Session }): VNode | und
             </tr>
           </thead>
           <tbody>
-            {leases.map(({ key, instance, gone }) => (
-              <tr key={key}>
-                <th scope="row">{LEASE_ID.exec(instance.instance_id)?.[1]}</th>
-                {gone !== undefined ||
-                (instance.status === 'unhealthy' && !instance.maintenance) ? (
-                  <td colSpan={HEADINGS.length - 1} class="unhealthy">
-                    not running
-                  </td>
-                ) : (
-                  <Status lease={instance} />
-                )}
+            {[...names].toSorted().map((name) => (
+              <tr key={name}>
+                <th scope="row">{name}</th>
+                <Status status={mirrors.get(name)} />
               </tr>
             ))}
           </tbody>
@@ -49,17 +125,21 @@ export function Mirrors({ session }: { readonly session: Session }): VNode | und
   );
 }
 
-function Status({ lease }: { readonly lease: Instance }): VNode {
-  const { state, records, skipped, lag_ms: published, source, problem } = lease.metadata;
-  // The lag of a mirror that is not synced has grown since it was published.
-  const ageMs = state === 'synced' ? 0 : Math.max(0, Date.now() - Number(lease.registered_at_ms));
-  const lagMs = Number(published ?? 0) + ageMs;
+function Status({ status }: { readonly status: MirrorStatus | undefined }): VNode {
+  if (status === undefined) {
+    return (
+      <td colSpan={HEADINGS.length - 1} class="unhealthy">
+        not running
+      </td>
+    );
+  }
+  const { state, records, skipped, lagMs, source, problem } = status;
   return (
     <>
       <td class={state === 'synced' || state === 'syncing' ? '' : 'unhealthy'}>{state}</td>
       <td>{records}</td>
       <td>{skipped}</td>
-      <td>{lagMs < 2000 ? `${lagMs} ms` : formatDuration(lagMs)}</td>
+      <td>{lagText(lagMs)}</td>
       <td>{source}</td>
       <td>{problem}</td>
     </>

@@ -14,20 +14,20 @@ export interface Line {
 
 interface PlotProps {
   readonly name: string;
-  /** Suffix for the values, such as ' ms'. */
-  readonly unit: string;
+  /** Formats the values in the caption and on the axis. Default: as a count. */
+  readonly format?: (value: number) => string;
   /** Unix seconds. */
   readonly times: readonly number[];
   readonly lines: readonly Line[];
 }
 
-export function Plot({ name, unit, times, lines }: PlotProps): VNode {
+export function Plot({ name, format = shortCount, times, lines }: PlotProps): VNode {
   const [hovered, onHover] = useState<number | undefined>(undefined);
-  const box = usePlotter({ times, lines }, onHover);
+  const box = usePlotter({ times, lines, format }, onHover);
   const at = hovered ?? times.length - 1;
   const atMs = (times[at] ?? 0) * 1000;
   const formatValue = (value: number | null = null): string =>
-    value === null ? '–' : `${shortCount(value)}${unit}`;
+    value === null ? '–' : format(value);
   return (
     <figure class="plot">
       <figcaption>
@@ -45,7 +45,7 @@ export function Plot({ name, unit, times, lines }: PlotProps): VNode {
 }
 
 function usePlotter(
-  { times, lines }: Pick<PlotProps, 'times' | 'lines'>,
+  { times, lines, format }: Required<Omit<PlotProps, 'name'>>,
   onHover: (index: number | undefined) => void,
 ) {
   const box = useRef<HTMLDivElement>(null);
@@ -66,11 +66,13 @@ function usePlotter(
     const element = box.current;
     if (element === null) return undefined;
     const styles = lines.map(({ lineStyle }) => lineStyle);
-    const drawn = drawPlot(element, styles, latest.current, onHover).then((plot) => {
-      plotter.current = plot;
-      plot.setData(latest.current);
-      return plot;
-    });
+    const drawn = drawPlot(element, { lineStyles: styles, format }, latest.current, onHover).then(
+      (plot) => {
+        plotter.current = plot;
+        plot.setData(latest.current);
+        return plot;
+      },
+    );
     const observer = new ResizeObserver(() =>
       plotter.current?.setSize({ width: element.clientWidth, height: PLOT_HEIGHT }),
     );

@@ -1,12 +1,17 @@
 // Draws lines over time with uPlot, in the colours that page.css gives the element.
 import type { default as Plotter, Options, Series } from 'uplot';
-import { shortCount } from '../model/format.ts';
 
 export const PLOT_HEIGHT = 96;
 
 export type LineStyle = 'accent' | 'muted';
 /** Headroom above the maximum value, which is labelled on the axis. */
 const HEADROOM = 1.15;
+
+interface Appearance {
+  readonly lineStyles: readonly LineStyle[];
+  /** Formats a label of the axis. */
+  readonly format: (value: number) => string;
+}
 
 type Data = Parameters<Plotter['setData']>[0];
 
@@ -18,7 +23,7 @@ export const plotData = (
 /** Calls `onHover` with the index of the data point under the pointer. Loads uPlot lazily. */
 export async function drawPlot(
   element: HTMLElement,
-  lineStyles: readonly LineStyle[],
+  { lineStyles, format }: Appearance,
   data: Data,
   onHover: (index: number | undefined) => void,
 ): Promise<Plotter> {
@@ -41,12 +46,13 @@ export async function drawPlot(
     axes: [
       { show: false },
       {
-        size: 36,
+        // Fits the widest label, such as `1.84 ms`.
+        size: 60,
         stroke: colours.muted,
         grid: { stroke: style.borderTopColor, width: 1 },
         ticks: { show: false },
         splits: (_plot, _axis, _min, max) => [0, max / HEADROOM],
-        values: (_plot, splits) => splits.map(shortCount),
+        values: (_plot, splits) => splits.map(format),
       },
     ],
     series: [{}, ...series],

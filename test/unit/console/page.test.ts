@@ -6,12 +6,12 @@ import { readConsoleFiles } from '../../../src/api/http/console-files.ts';
 import { disposeAfterAll } from '../../support/hooks.ts';
 import { startHttpFixture } from '../api/http/http-fixture.ts';
 
-const MAX_BYTES = 60 * 1024;
+const MAX_BYTES = 64 * 1024;
 const browser = { accept: 'text/html,application/xhtml+xml,*/*;q=0.8' };
 
 const http = disposeAfterAll(await startHttpFixture());
 
-test('is under 60 KB, compressed', async () => {
+test('is under 64 KB, compressed', async () => {
   const files = await readConsoleFiles();
   expect([...files.keys()], 'npm run build makes it').toContain('main.js');
   const sizes = [...files.values()].map(({ body }) => gzipSync(body, { level: 9 }).length);

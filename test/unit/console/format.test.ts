@@ -1,0 +1,7 @@
+// Formatting of the console's chart values.
+import { expect, test } from 'vitest';
+import { formatLatency } from '../../../src/console/model/format.ts';
+
+test('a latency has a unit instead of a thousands suffix', () => {
+  expect([12.54, 999.6, 1840].map(formatLatency)).toEqual(['12.5 ms', '1 s', '1.84 s']);
+});
