@@ -46,8 +46,7 @@ export function removalText(change: PastChange | undefined, nowMs: number): stri
   const { instanceId, reason, before } = change;
   const attribution = actorText(change, nowMs);
   if (isCopyId(instanceId)) {
-    const why = reason === 'no_longer_matches' ? '' : reasonText(change);
-    return `${instanceId} was removed ${attribution}, because the definition of ${before.serviceName} no longer includes its original${why}`;
+    return `${instanceId} was removed ${attribution}, because ${copyRemovalCause(change, before)}`;
   }
   switch (reason) {
     case 'deregistered':
@@ -60,6 +59,21 @@ export function removalText(change: PastChange | undefined, nowMs: number): stri
       return `${instanceId} moved to another service ${attribution}`;
     default:
       return `${instanceId} was deregistered ${attribution}${reasonText(change)}`;
+  }
+}
+
+function copyRemovalCause(change: PastChange, { serviceName }: InstanceRecord): string {
+  switch (change.reason) {
+    case 'no_longer_matches':
+      return `${serviceName} no longer selects its original or needs it for failover`;
+    case 'deregistered':
+      return 'its original was deregistered';
+    case 'ttl_expired':
+      return 'the TTL of its original expired';
+    case 'checks_failed':
+      return 'the checks of its original failed';
+    default:
+      return `its original was removed or left rotation${reasonText(change)}`;
   }
 }
 

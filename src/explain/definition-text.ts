@@ -1,6 +1,5 @@
 // Describes what a service definition does to a service or to one of its instances.
 import { parseCopyId } from '../lib/copy-id.ts';
-import { plural } from '../lib/plural.ts';
 import { printable } from '../lib/printable.ts';
 import {
   type PortMapFields,
@@ -51,7 +50,8 @@ export function definitionText(
   const shares = splitShares(subsets, splitHealthy).map(
     ({ subset, percent, state }) => `${percent}% to ${subset} (${state})`,
   );
-  const threshold = `fewer than ${plural(minHealthy, 'instance')} ${minHealthy === 1 ? 'is' : 'are'} healthy`;
+  const threshold =
+    minHealthy === 1 ? 'no instance is healthy' : `fewer than ${minHealthy} instances are healthy`;
   const sentences = [
     `Its definition was last changed ${updatedBy && `by ${updatedBy} `}${timeAgo(status.updatedAtMs, nowMs)}.`,
     selector && `It selects ${selectedText(selector)}.`,

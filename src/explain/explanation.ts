@@ -18,7 +18,12 @@ import {
 import { describeInstance, type ExplainContext, shortReason } from './instance-sentence.ts';
 import { definitionText, membershipText } from './definition-text.ts';
 import { removalText } from './change-text.ts';
-import { mirrorNote, removedMirrorNote, serviceMirrorNotes } from './mirror-note.ts';
+import {
+  failoverMirrorNote,
+  mirrorNote,
+  removedMirrorNote,
+  serviceMirrorNotes,
+} from './mirror-note.ts';
 import { unknownIdHint, unknownServiceHint } from './unknown-names.ts';
 
 export interface Explanation {
@@ -128,7 +133,9 @@ export async function explainService(
   const { registry, view, nowMs } = sources;
   const { revision } = registry;
   const scope = visibleRegistry(registry, view);
-  const registered = scope.countOf(namespace, serviceName);
+  const isVisible = canSee(view, namespace, serviceName);
+  const total = scope.countOf(namespace, serviceName);
+  const copies = isVisible ? registry.definitions.copiesIn(namespace, serviceName) : 0;
   const selector = { ...selectAll(namespace), services: [serviceName], view };
   const limit = { count: MAX_COUNTED, bytes: Number.POSITIVE_INFINITY };
   const { records, more } = registry.list(
@@ -138,20 +145,27 @@ export async function explainService(
   );
   const counts = countEach(records.map((one) => shortReason(one, originalOf(registry, one))));
   const remarks = more ? ['more not counted'] : [];
-  const summary = trafficSummary({ service: serviceName, namespace, registered, counts, remarks });
+  const summary = trafficSummary({
+    service: serviceName,
+    namespace,
+    registered: total - copies,
+    copies,
+    counts,
+    remarks,
+  });
   const context = { nowMs, heartbeatMs: undefined, changes: [] };
   const reasons = records.slice(0, MAX_REASONS).map((record) => ({
     instanceId: record.instanceId,
     status: record.status,
     sentence: prepareDescription(registry, record)(context) + mirrorNote(record, sources),
   }));
-  const definition = canSee(view, namespace, serviceName)
+  const definition = isVisible
     ? definitionText(registry.definitions, { namespace, serviceName }, nowMs)
     : '';
   const mirrors = serviceMirrorNotes(registry.list(selector, undefined, limit).records, sources);
-  const notes = [definition, ...mirrors].filter((note) => note !== '').join(' ');
-  if (registered > 0)
-    return { revision, summary: notes ? `${summary}. ${notes}` : summary, reasons };
+  const standby = isVisible ? await standbyNotes(sources, namespace, serviceName) : [];
+  const notes = [definition, ...standby, ...mirrors].filter((note) => note !== '').join(' ');
+  if (total > 0) return { revision, summary: notes ? `${summary}. ${notes}` : summary, reasons };
   const [last] = await sources.changes({ namespace, serviceName, instanceId: '' }, 1);
   const removal = removalText(last, nowMs);
   if (removal === undefined) {
@@ -162,4 +176,28 @@ export async function explainService(
   }
   const details = removedMirrorNote(last, sources) + (notes && ` ${notes}`);
   return { revision, summary: `${summary}: ${removal}${details && `.${details}`}`, reasons };
+}
+
+/** Sentences about the inactive failover services whose mirror is not synced. */
+async function standbyNotes(
+  sources: ExplainSources,
+  namespace: string,
+  name: string,
+): Promise<readonly string[]> {
+  const { registry, view } = sources;
+  const failover = registry.definitions.get(namespace, name)?.definition.failover ?? [];
+  if (failover.length === 0) return [];
+  const { activeFailover } = registry.definitions.status(namespace, name);
+  const standby = failover.filter((service) => !activeFailover.includes(service));
+  return Promise.all(
+    standby.map(async (serviceName) => {
+      const selector = { ...selectAll(namespace), services: [serviceName], view };
+      const limit = { count: 1, bytes: Number.POSITIVE_INFINITY };
+      // The records of a stale or stopped mirror expire, and then only the journal has them.
+      const sample =
+        registry.list(selector, undefined, limit).records[0] ??
+        (await sources.changes({ namespace, serviceName, instanceId: '' }, 1))[0]?.before;
+      return failoverMirrorNote(serviceName, sample, sources);
+    }),
+  );
 }

@@ -73,3 +73,24 @@ export function serviceMirrorNotes(
     .flatMap((one) => mirrorOf(one) ?? [])
     .map((name) => `It has instances from ${mirrorText(name, sources)}.`);
 }
+
+/**
+ * Returns a sentence if a failover service comes from a mirror that is not synced, else ''.
+ * `sample` is a current or former instance of the service.
+ */
+export function failoverMirrorNote(
+  service: string,
+  sample: InstanceRecord | undefined,
+  sources: Sources,
+): string {
+  const { registry, view, nowMs } = sources;
+  if (!canSee(view, DEFAULT_NAMESPACE, MIRROR_SERVICE)) return '';
+  const leaseOf = (name: string) => registry.get(DEFAULT_NAMESPACE, leaseId(name));
+  // A mirror that has never synced is known only by the suffix that it gives to service names.
+  const suffixes = [...service.matchAll(/-/g)].map(({ index }) => service.slice(index + 1));
+  const name = sample ? mirrorOf(sample) : suffixes.find((one) => leaseOf(one) !== undefined);
+  if (name === undefined) return '';
+  const lease = leaseOf(name);
+  if (lease && mirrorStatusOf(lease, nowMs)?.state === 'synced') return '';
+  return `The failover service ${service} comes from ${mirrorText(name, sources)}.`;
+}

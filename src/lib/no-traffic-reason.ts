@@ -35,6 +35,8 @@ interface ServiceCounts {
   readonly service: string;
   readonly namespace: string;
   readonly registered: number;
+  /** The copies that a service definition adds to the registered instances. Default: 0. */
+  readonly copies?: number;
   /** The number of instances for each reason. */
   readonly counts: ReadonlyMap<string, number>;
   /** Extra notes appended to the summary, such as "more not counted". */
@@ -48,10 +50,12 @@ export function trafficSummary({
   service,
   namespace,
   registered,
+  copies = 0,
   counts,
   remarks,
 }: ServiceCounts): string {
-  const where = registered === 0 ? ` as ${service} in namespace ${namespace}` : '';
+  const added = copies === 0 ? '' : ` and ${copies} ${copies === 1 ? 'copy' : 'copies'}`;
+  const where = registered + copies === 0 ? ` as ${service} in namespace ${namespace}` : '';
   const all = [...counts].toSorted(([, one], [, other]) => other - one);
   const rest = all.slice(MAX_LISTED).reduce((sum, [, count]) => sum + count, 0);
   const listed = all.slice(0, MAX_LISTED).map(([what, count]) => `${count} ${what}`);
@@ -60,7 +64,7 @@ export function trafficSummary({
     ...(rest === 0 ? [] : [`${rest} without traffic for other reasons`]),
     ...remarks,
   ];
-  return `${registered} registered${where}${parts.length === 0 ? '' : `: ${parts.join(', ')}`}`;
+  return `${registered} registered${added}${where}${parts.length === 0 ? '' : `: ${parts.join(', ')}`}`;
 }
 
 /** Counts the occurrences of each string, skipping undefined. */

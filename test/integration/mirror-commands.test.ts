@@ -70,6 +70,11 @@ test('history, status and explain follow a mirror that becomes stale and then st
     'It has instances from the mirror west, which is synced',
   );
   expect((await cli('status')).err).not.toContain('mirror');
+  await east.put(record('c', { service_name: 'cart' }));
+  await cli('failover cart payment-west');
+  const explain = async (service: string) => (await cli(`explain --service ${service}`)).out;
+  expect(await explain('payment')).toMatch(/^0 registered and 1 copy\. /);
+  expect(await explain('cart')).toMatch(/^1 registered\. .* when no instance is healthy\.$/);
 
   await west[Symbol.asyncDispose]();
   await until('the stale state', async () => (await east.mirror())?.state === 'stale');
@@ -79,11 +84,15 @@ test('history, status and explain follow a mirror that becomes stale and then st
       /west:a was removed .*\. It came from the mirror west, which is stale with a lag of/,
     );
   }
+  expect(await explain('payment')).toContain('because the TTL of its original expired.');
+  const standby = 'The failover service payment-west comes from the mirror west, which is';
+  expect(await explain('cart')).toContain(`${standby} stale`);
   expect((await cli('status')).err).toMatch(
     /^mirror west is stale .* To fix this, check the network/m,
   );
 
   await mirror.stop();
+  expect(await explain('cart')).toContain(`${standby} not running.`);
   expect(JSON.parse((await cli('status --json')).out).mirror_problems).toMatchObject([
     { state: 'stopped', sentence: expect.stringContaining('remove payment-west from the') },
   ]);

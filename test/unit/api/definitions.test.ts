@@ -265,7 +265,7 @@ describe('a copy', () => {
       'the split of web gives its subset 0%',
     );
     expect(await summary({ service_name: 'web' })).toMatch(
-      /^2 registered: 1 at 0% of the split\. .* It sends 0% to version v2 .* It fails over to west when/,
+      /^0 registered and 2 copies: 1 at 0% of the split\. .* It sends 0% to version v2 .* It fails over to west when/,
     );
     const { entries } = await rpc(registry, 'History', target);
     expect(entries).toMatchObject([
