@@ -236,8 +236,16 @@ async function sendUpdate(
   } catch (error) {
     if (!(error instanceof ClientError) || error.unreachable) throw error;
     const { fate, status } = error;
-    throw new ClientError(withUserPath(error.message, update), { fate, status, cause: error });
+    const message = withUserPath(error.message, update) + permissionHint(error, update);
+    throw new ClientError(message, { fate, status, cause: error });
   }
+}
+
+/** A selector that names no services needs the permission to read the whole namespace. */
+function permissionHint({ status, message }: ClientError, { source }: UserUpdate): string {
+  if (status !== 'PERMISSION_DENIED' || !/ to read \S+\/\*$/.test(message)) return '';
+  const inFile = source === '' ? '' : ', or with selector.services in a Definition';
+  return `: limit the selector to services that you may read with rollcall define NAME --from SERVICE${inFile}`;
 }
 
 function resultText(

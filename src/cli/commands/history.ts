@@ -148,12 +148,27 @@ function mergeRows(
     ...definitionChanges,
     ...failovers.map((event) => ({ ...event, actor: '', from: '', what: failoverText(event) })),
   ].toSorted((one, other) => one.newer_entries - other.newer_entries);
-  const rows = [...entries];
+  const rows = entries.map((entry) => ({ ...entry, reason: reasonText(entry, failovers) }));
   for (const event of serviceEvents.toReversed()) {
     const instance = { ...event, instance_id: '' };
     rows.splice(event.newer_entries, 0, { ...event, reason: '', change: { instance } });
   }
   return rows;
+}
+
+/** The journal has one reason for a copy that is no longer selected and for a failback. */
+function reasonText(
+  { reason, revision, change }: Row,
+  failovers: readonly FailoverEvent[],
+): string {
+  if (reason !== 'no_longer_matches') return reason;
+  const endsFailover = failovers.some(
+    (event) =>
+      event.kind === 'ended' &&
+      event.revision === revision &&
+      event.service_name === change?.instance?.service_name,
+  );
+  return endsFailover ? 'failover ended' : 'no longer selected or needed for failover';
 }
 
 const failoverText = ({ kind, failover_services: services }: FailoverEvent): string =>

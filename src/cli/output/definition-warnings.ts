@@ -5,7 +5,7 @@ import { selectorText } from '../../lib/rule-text.ts';
 import type { Definition__Output as Definition } from '../../schema/gen/rollcall/v1/Definition.ts';
 import type { Instance__Output as Instance } from '../../schema/gen/rollcall/v1/Instance.ts';
 import type { Selector } from '../../schema/gen/rollcall/v1/Selector.ts';
-import { explainEmptyList } from './empty-list-hint.ts';
+import { similarServiceHint } from './empty-list-hint.ts';
 
 /** Resolves with true if no instance matches both the selector and `isWanted`. */
 type MatchesNone = (selector: Selector, isWanted?: (one: Instance) => boolean) => Promise<boolean>;
@@ -36,18 +36,26 @@ export async function definitionWarnings(
   client: RegistryClient,
   definition: Definition,
 ): Promise<readonly string[]> {
-  const { namespace, name, status } = definition;
+  const { namespace } = definition;
   const matchesNone: MatchesNone = async (selector, isWanted = () => true) =>
     (await findInstance(client, { ...selector, namespace }, isWanted)) === 'none';
-  const isUnknownService = definition.selector === null && status?.total === 0;
   const found = await Promise.all([
-    isUnknownService ? explainEmptyList(client, { namespace, service: name, read: {} }) : '',
+    emptyServiceWarning(client, definition),
     selectorWarning(definition, matchesNone),
     targetWarning(client, definition),
     ...splitWarnings(definition, matchesNone),
     ...definition.failover.map((service) => failoverWarning(client, namespace, service)),
   ]);
   return found.filter((warning) => warning !== '');
+}
+
+async function emptyServiceWarning(
+  client: RegistryClient,
+  { namespace, name, selector, status }: Definition,
+): Promise<string> {
+  if (selector !== null || status?.total !== 0) return '';
+  const hint = await similarServiceHint(client, namespace, name);
+  return `has no selector, and no instances are registered under its name${hint && `. ${hint}`}`;
 }
 
 const isOriginal = (instance: Instance): boolean => instance.copy_of === '';

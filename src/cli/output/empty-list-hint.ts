@@ -73,6 +73,23 @@ export async function explainEmptyList(client: RegistryClient, query: ListQuery)
   return `${prefix} ${service}${where}${hint}${suffix}.${suggestion}`;
 }
 
+/** A sentence about the service that may have been meant instead, or ''. */
+export async function similarServiceHint(
+  client: RegistryClient,
+  namespace: string,
+  service: string,
+): Promise<string> {
+  const all = (await fetchServices(client, {})) ?? [];
+  const elsewhere = all.find((one) => one.service_name === service && one.namespace !== namespace);
+  if (elsewhere !== undefined) return `Namespace ${elsewhere.namespace} has a service ${service}.`;
+  const others = all.filter((one) => one.namespace === namespace && one.service_name !== service);
+  const match = suggestedName(
+    service,
+    others.map((one) => one.service_name),
+  );
+  return match === undefined ? '' : `Did you mean ${match}?`;
+}
+
 /**
  * Explains why the filters match no instance of the service. Returns '' if there are no filters.
  */

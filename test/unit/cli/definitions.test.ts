@@ -1,6 +1,7 @@
 // `rollcall define`, `split`, `failover`, `definitions` and `undefine` against a real node.
 import { expect, test } from 'vitest';
 import type { Definition__Output } from '../../../src/schema/gen/rollcall/v1/Definition.ts';
+import { startTokenFixture } from '../../support/token-fixture.ts';
 import { newestLevel, startFixture } from '../api/grpc/server-fixture.ts';
 import { runAt } from './live-cli.ts';
 
@@ -74,6 +75,11 @@ test('history reports when a failover began and ended, whatever else its copies 
   expect(await events('--limit 2')).toBeNull();
   await env.cli('maintenance off v1');
   expect(await events()).toEqual(['failover to west ended', 'failover to west began']);
+  expect((await env.cli('history --service web')).out).toMatch(
+    /w2@web +removed.* failover ended$/m,
+  );
+  expect((await env.cli('history w2@web')).out).toContain('no longer selected or needed');
+  expect((await env.cli('history w2@web --json')).out).toContain('"no_longer_matches"');
   // The addition of the last copy is beyond the limit.
   expect(await events('--limit 2')).toEqual(['failover to west ended']);
   await env.cli('undefine web');
@@ -196,7 +202,11 @@ test('a part that matches nothing gets a warning', async () => {
     ['split web v3=0', 'no instance matches version v3'],
     ['split web v1=0 v2=0', 'version v1 has 0%, and no other instance is healthy'],
     ['split web v2=0', ''],
-    ['split pai v2=10', 'There is no service pai in namespace default. Did you mean pay?'],
+    ['split pai v2=10', 'registered under its name. Did you mean pay?'],
+    [
+      'define kubernetes --port 443',
+      'kubernetes: has no selector, and no instances are registered',
+    ],
     ['failover other web', 'no instance is registered under the failover service web'],
     ['failover other pay', ''],
     ['failover other default/pay', ''],
@@ -205,6 +215,16 @@ test('a part that matches nothing gets a warning', async () => {
     const err = warning === '' ? '' : expect.stringContaining(warning);
     expect.soft(await env.cli(line), line).toMatchObject({ exitCode: 0, err });
   }
+});
+
+test('a selector that may not read the whole namespace gets the advice to use --from', async () => {
+  await using env = await startTokenFixture();
+  await env.issue('ann', 'read,operate:default/front');
+  const define = (flags: string) =>
+    runAt(env.address, `define front --select app=x ${flags}--token-file ${env.file}`);
+  expect((await define('')).err).toMatch(/no permission to read default\/\*: .* --from SERVICE/);
+  expect((await define('--from other ')).err).not.toContain('--from');
+  expect((await define('--from front ')).exitCode).toBe(0);
 });
 
 test('lookups accept the longest id of a copy, and show its original and weight', async () => {
