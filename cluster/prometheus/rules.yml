@@ -125,7 +125,7 @@ groups:
       - alert: RollcallMirrorStopped
         # The metrics of a mirror are absent while no process is active. The query is the number of
         # seconds since the last sample, for the mirrors that were seen within the last day.
-        expr: 'time() - max by (mirror) (max_over_time(timestamp(rollcall_mirror_records)[1d:10s])) > 60'
+        expr: "time() - max by (mirror) (max_over_time(timestamp(rollcall_mirror_records)[1d:10s])) > 60"
         for: 0m
         labels: { severity: critical }
         annotations:

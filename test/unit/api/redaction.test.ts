@@ -140,7 +140,7 @@ test('a redacted record cannot be registered again', async () => {
   const { out } = await rollcall('reader', 'get billing --json');
   expect(await rollcall('admin', 'register --file f', { f: out })).toMatchObject({
     exitCode: 2,
-    err: expect.stringContaining('checks[0].http.path: the query string is [redacted]: set the'),
+    err: expect.stringContaining('checks[0].http.path: the query string is [redacted]: supply the'),
   });
   const f = out.replace('?[redacted]', '');
   expect(await rollcall('admin', 'register --file f', { f })).toMatchObject({
