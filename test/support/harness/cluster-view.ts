@@ -74,10 +74,14 @@ export async function untilHealthy(testbed: Testbed, signal: AbortSignal): Promi
           .join('\n');
         const leader = leaderOf(results);
         if (leader === undefined || results.length < testbed.nodes.length) return false;
-        const committed = Number(leader.status.commit_index) - toleratedLag;
+        // A node behind the leader's compaction point needs a snapshot, however small its lag.
+        const required = Math.max(
+          Number(leader.status.commit_index) - toleratedLag,
+          Number(leader.status.first_index) - 1,
+        );
         return results.every(
           ({ status }) =>
-            status.leader_id === leader.node.id && Number(status.applied_index) >= committed,
+            status.leader_id === leader.node.id && Number(status.applied_index) >= required,
         );
       },
       { what: 'all nodes to be healthy', timeoutMs: healthyTimeoutMs, everyMs: 50 },
