@@ -306,8 +306,9 @@ export class Simulation {
       ) &&
       this.watchers.every(
         // A filtered watcher gets progress notifications only occasionally, so its content is
-        // compared at the end instead.
-        (watcher) => watcher.service !== undefined || this.#isLast(watcher.revision),
+        // compared at the end instead, once no message is in flight.
+        (watcher) =>
+          watcher.service === undefined ? this.#isLast(watcher.revision) : !watcher.isReceiving,
       )
     );
   }

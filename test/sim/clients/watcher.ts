@@ -36,6 +36,7 @@ export class Watcher {
   /** By stream, the interval in which it was known to be open on a running voter. */
   readonly #connected = new Map<number, { readonly fromMs: number; readonly toMs: number }>();
   #position: number;
+  #lastArrivalMs = 0;
   #token = '';
   #stream = 0;
   #slow: boolean;
@@ -60,6 +61,11 @@ export class Watcher {
     this.#slow = slowMs > 0;
     this.#position = random.integer(0, env.machines().length);
     void this.#open();
+  }
+
+  /** Whether a message that a node has sent has yet to arrive. */
+  get isReceiving(): boolean {
+    return this.#env.timeline.nowMs <= this.#lastArrivalMs;
   }
 
   get revision(): number {
@@ -102,6 +108,7 @@ export class Watcher {
         slow: () => (this.#slow ? this.#slowMs * this.#random.next() : 0),
         applyMs: () =>
           this.#applyMs === undefined ? undefined : this.#applyMs * this.#random.next(),
+        sent: (arrivalMs) => (this.#lastArrivalMs = arrivalMs),
         receive: (bytes) => this.#receive(bytes),
         ended: () => this.#reopen(stream),
       });
@@ -161,6 +168,8 @@ interface SinkHost {
   readonly slow: () => number;
   /** The time to apply the next message; undefined if the watcher does not acknowledge. */
   readonly applyMs: () => number | undefined;
+  /** Called with the time at which a message will arrive. */
+  readonly sent: (arrivalMs: number) => void;
   readonly receive: (bytes: Uint8Array) => void;
   readonly ended: () => void;
 }
@@ -187,6 +196,7 @@ class Sink {
     // Deliver in order, regardless of the individual delays.
     const applyMs = this.#host.applyMs();
     this.#lastMs = Math.max(this.#lastMs, timeline.nowMs + api.delayMs() + (applyMs ?? 0));
+    this.#host.sent(this.#lastMs);
     timeline.at(this.#lastMs, undefined, 'watch message', () => {
       if (this.#host.stop()) return;
       this.#host.receive(message);
