@@ -145,7 +145,7 @@ test('a redacted record cannot be registered again', async () => {
   const f = out.replace('?[redacted]', '');
   expect(await rollcall('admin', 'register --file f', { f })).toMatchObject({
     exitCode: 2,
-    err: expect.stringContaining('checks[0].http.headers: authorization is [redacted]: set the'),
+    err: expect.stringContaining('checks[0].http.headers: authorization is [redacted]: supply the'),
   });
   expect(secretsIn(await rollcall('admin', 'get billing --json'))).toEqual(['billing-secret']);
 });
