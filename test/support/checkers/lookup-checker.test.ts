@@ -65,30 +65,21 @@ test.for([
 });
 
 test.for([
-  ['an unhealthy instance', 3500, A1],
-  ['a removed instance', 5500, { type: 'AAAA', records: ['fd00::2'] }],
-  ['half of the instances', 2500, { type: 'SRV', records: ['10.0.0.1:80'] }],
+  ['an unhealthy instance', 8500, A1],
+  ['a removed instance', 10_500, { type: 'AAAA', records: ['fd00::2'] }],
+  ['half of the instances', 7500, { type: 'SRV', records: ['10.0.0.1:80'] }],
   ['an instance that is not registered yet', 1500, { records: ['10.0.0.3'] }],
   ['instances of two revisions', 6500, { records: ['10.0.0.1', '10.0.0.3'] }],
-  ['an empty response instead of NXDOMAIN', 5500, {}],
-  ['NXDOMAIN for an unhealthy service', 3500, { code: 'NXDOMAIN' }],
+  ['an empty response instead of NXDOMAIN', 10_500, {}],
+  ['NXDOMAIN for a registered service', 11_500, { code: 'NXDOMAIN' }],
   ['REFUSED', 1500, { code: 'REFUSED' }],
 ] as const)('detects %s', ([, atMs, more]) => {
   expect(check([lookup(atMs, more)])).toEqual([expect.stringMatching(/^DNS: n1 returned </)]);
 });
 
-test('a change may take the documented time plus a margin for a busy host', () => {
-  expect(check([lookup(3300, A1)])).toEqual([]);
-  expect(check([lookup(3400, A1)])[0]).toContain('390 ms after it had revision 3');
-});
-
-test('a change may take longer just after a restart, but not indefinitely', () => {
-  const held = [
-    { atMs: 2000, revision: 0 },
-    { atMs: 3000, revision: 5 },
-  ];
-  expect(check([lookup(4000, A1)], { held })).toEqual([]);
-  expect(check([lookup(4200, A1)], { held })).toHaveLength(1);
+test('a starved DNS thread may apply a change late, but must apply it', () => {
+  expect(check([lookup(4400, A1)])).toEqual([]);
+  expect(check([lookup(8100, A1)])[0]).toContain('5090 ms after it had revision 3');
 });
 
 test('a partitioned node keeps serving its last state', () => {
@@ -100,7 +91,7 @@ test('a partitioned node keeps serving its last state', () => {
   expect(check([lookup(5900, A1)], { held, calm })).toEqual([]);
   const again = [...held, { atMs: 6000, revision: 5 }];
   expect(check([lookup(6300, A1)], { held: again, calm })).toEqual([]);
-  expect(check([lookup(6400, A1)], { held: again, calm })).toHaveLength(1);
+  expect(check([lookup(11_100, A1)], { held: again, calm })).toHaveLength(1);
 });
 
 test('a node that was unavailable must respond soon after it has caught up', () => {
@@ -118,12 +109,12 @@ test('a node that was unavailable must respond soon after it has caught up', () 
 
 test('a restarted node may be behind the revision it reported earlier', () => {
   const held = [...inSync.slice(0, 3), { atMs: 3100, revision: 0 }];
-  expect(check([lookup(3500, A1)], { held })).toEqual([]);
+  expect(check([lookup(8500, A1)], { held })).toEqual([]);
 });
 
 test('inferred revisions cause no violation', () => {
-  expect(check([lookup(3500, A1)], {}, [3])).toEqual([]);
-  expect(check([lookup(5900, A1)], {}, [3])).toHaveLength(1);
+  expect(check([lookup(8500, A1)], {}, [3])).toEqual([]);
+  expect(check([lookup(10_900, A1)], {}, [3])).toHaveLength(1);
 });
 
 const virtualLookup = (atMs: number, more: Partial<LookupRecord>): LookupRecord =>

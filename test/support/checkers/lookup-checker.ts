@@ -1,6 +1,6 @@
 // Checks the guarantees of docs/guides/dns.md: each response lists a service's healthy instances at
-// one point in time, and a change appears within the documented time. A node without a quorum
-// serves its last state. A virtual address is stable and belongs to one service.
+// one point in time, and every change appears. A node without a quorum serves its last state. A
+// virtual address is stable and belongs to one service.
 import type { FirstReported } from './first-reported.ts';
 import type { LookupHistory, LookupRecord, Violation } from './history.ts';
 import { NodeRevisions } from './node-revisions.ts';
@@ -17,14 +17,14 @@ interface Evidence {
   readonly notBeforeMs: readonly number[];
 }
 
-/** The documented time for a change to appear in DNS. */
-const PROPAGATION_MS = 100;
-/** How long a busy host can stall a thread undetected. */
-const STALL_SLACK_MS = 250;
+/**
+ * Detects lost updates, not slow ones: the DNS thread has a low scheduling priority, so the nodes
+ * and clients of a test can starve it for over a second. dns/freshness.test.ts checks the
+ * documented propagation time on a virtual clock.
+ */
+const MAX_STALE_MS = 5000;
 /** After catching up on a busy host, a node may fail queries or respond late for this long. */
 const SETTLING_MS = 5000;
-/** The slack within SETTLING_MS of a restart, while the node warms up and catches up. */
-const RESTART_SLACK_MS = 1000;
 const MAX_VIOLATIONS = 10;
 
 export function checkLookups(
@@ -72,13 +72,11 @@ function errorOf(
   const text = responseText(code, records);
   const highest = firstAbove(notBeforeMs, doneAtMs);
   const lateMs = ({ from }: ServiceState): number => sentAtMs - nodes.since(node, from, sentAtMs);
-  const hasRestarted = nodes.wasDown(node, sentAtMs - SETTLING_MS, sentAtMs);
-  const slackMs = hasRestarted ? RESTART_SLACK_MS : STALL_SLACK_MS;
   let at = states.findLastIndex(({ from }) => from <= highest);
   let state = states[at];
   for (; state !== undefined; state = states[--at]) {
     if (state.textOf(type) === text) return undefined;
-    if (lateMs(state) > PROPAGATION_MS + slackMs) break;
+    if (lateMs(state) > MAX_STALE_MS) break;
   }
   // It is unknown which inferred revision removed which instance.
   const hole = holes[firstAbove(holes, (state?.from ?? 0) - 1)];
