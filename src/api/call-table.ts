@@ -19,7 +19,13 @@ import { history } from './handlers/history.ts';
 import { getInstance } from './handlers/instance.ts';
 import { addMember, promoteMember, removeMember, transferLeadership } from './handlers/members.ts';
 import { type StatusContext, statusFor } from './handlers/node-status.ts';
-import { deregister, register, registerBatch, setStatus } from './handlers/registrations.ts';
+import {
+  deregister,
+  register,
+  registerBatch,
+  reportCheck,
+  setStatus,
+} from './handlers/registrations.ts';
 import type { Input } from './validation/request-types.ts';
 
 type Handler<Request, Response> = (
@@ -57,6 +63,10 @@ export const unaryCalls: readonly UnaryCall[] = [
   }),
   row(registry, 'SetStatus', setStatus, {
     'PUT /instances/:instance_id/status': 'Sets the status or the maintenance mode of an instance.',
+  }),
+  row(registry, 'ReportCheck', reportCheck, {
+    'PUT /instances/:instance_id/checks/:check':
+      'Reports the status of a check and restarts its TTL.',
   }),
   row(registry, 'GetInstance', getInstance, {
     'GET /instances/:instance_id': 'Returns one instance.',

@@ -67,6 +67,8 @@ function recordOf(name: string, instance: FixedInstance): Instance__Output {
     weight,
     registered_weight: 0,
     copy_of: '',
+    permanent: false,
+    origin: null,
     ports: {},
     checks: [],
     ttl_ms: 0,

@@ -52,9 +52,9 @@ export const recordLimitSpecs = {
     help: 'maximum tags per instance, after removing duplicates',
   },
   tagBytes: {
-    default: 128,
+    default: 1024,
     min: 1,
-    max: 128,
+    max: 1024,
     unit: 'bytes',
     help: 'maximum length of a tag, in instances and selectors',
   },

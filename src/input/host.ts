@@ -7,7 +7,7 @@ import { invalidCharacter } from './invalid-character.ts';
 const LABEL_BYTES = 63;
 const HOST_BYTES = 253;
 const HOST_RULE =
-  'a host is an IP address or a name of lower-case letters, digits, hyphens and dots';
+  'a host is an IP address or a name of lower-case letters, digits, hyphens, underscores and dots';
 
 /**
  * Validates a host without normalizing it. Returns the problem and the expected format, without
@@ -30,7 +30,7 @@ function addressProblem(host: string): string | undefined {
 }
 
 function nameProblem(host: string): string | undefined {
-  const bad = invalidCharacter(host, /[a-z0-9.-]/);
+  const bad = invalidCharacter(host, /[a-z0-9._-]/);
   if (bad !== undefined) return `has ${bad}`;
   if (host.endsWith('.')) return 'ends in a dot';
   const labels = host.split('.');

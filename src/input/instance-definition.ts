@@ -43,6 +43,18 @@ const readPort = integerReader(1, 65_535);
 /** The uint32 maximum; the registry's limits are lower, and some are configurable. */
 const readCount = integerReader(0, 2 ** 32 - 1);
 
+const ORIGIN: MappingSpec = {
+  readers: { source: readName, agent: readName, details: readText },
+  suggestions: {},
+  unknownHint: 'an origin has source, agent and details',
+};
+
+const readOrigin = reader({ type: 'object' }, (path, value) => {
+  if (!isRawMap(value)) throw new InputError(path, 'is not an origin: specify at least source');
+  const pathTo = (key: string): string => `${path}.${key}`;
+  return readFields<object>(ORIGIN, matchFields(ORIGIN, value, pathTo), pathTo);
+});
+
 export const REQUIRED_FIELDS = {
   service_name: 'the name of the service',
   host: 'the address that clients connect to',
@@ -76,6 +88,8 @@ export const INSTANCE_FIELDS = {
   lifecycle: oneOf(['UNSPECIFIED', 'SERVING', 'STARTING', 'DRAINING']),
   copy_of: readText,
   registered_weight: readCount,
+  permanent: readBoolean,
+  origin: readOrigin,
 } as const satisfies Readonly<Record<keyof Instance, FieldReader>>;
 
 const INSTANCE: MappingSpec = {

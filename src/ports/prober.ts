@@ -15,7 +15,7 @@ export interface Probe {
 
 export interface ProbeOutcome {
   /** `unknown`: inconclusive because of a local problem, such as no free sockets or a pause. */
-  readonly result: 'passed' | 'failed' | 'unknown';
+  readonly result: 'passed' | 'warning' | 'failed' | 'unknown';
   /** A short summary: `200`, `503`, `connection refused`, `timed out after 2000 ms`. */
   readonly output: string;
   /** The host responded, even if only to refuse the connection, so the network path works. */

@@ -3,6 +3,7 @@
 // revision, and its changes form one atomic group.
 import { assert } from '../lib/assert.ts';
 import { nextRevision, type Revision } from '../lib/ids.ts';
+import { setAgentMaintenance } from './agents.ts';
 import { findInstance, type InstanceEntry } from './catalog.ts';
 import type {
   Allocate,
@@ -26,12 +27,9 @@ import { type AccessCommand, applyAccess, isAccessCommand } from './access/apply
 import { checkAccess } from './access/authorize.ts';
 import type { ApplyOutcome } from './contract.ts';
 import { JOURNAL_LEVEL } from './command-level.ts';
-import {
-  restartRemovalTimer,
-  healthOfRegistration,
-  afterHeartbeat,
-  hasMissedTtl,
-} from './health.ts';
+import { restartRemovalTimer, afterHeartbeat, hasMissedTtl } from './health.ts';
+import { healthOfRegistration } from './registered-health.ts';
+import { reportCheck, setHealth, setHealths, updateRecord } from './apply-health.ts';
 import { appendToJournal } from './journal.ts';
 import {
   addressToRestore,
@@ -49,7 +47,7 @@ import {
 } from './overrides.ts';
 import { type Cause, putRecord, type RegistryState, removeRecord } from './registry-state.ts';
 import { deduplicatedResult, storeFirstResult, targetService } from './retries.ts';
-import { deriveStatus, ownStatus } from './status.ts';
+import { deriveStatus } from './status.ts';
 import {
   noopResult,
   targetsRetainedMaintenance,
@@ -58,7 +56,7 @@ import {
   healthChanges,
   isUnchanged,
 } from './dry-run.ts';
-import type { Change, RevisionChanges, Health, InstanceRecord } from './types.ts';
+import type { Change, RevisionChanges, InstanceRecord } from './types.ts';
 import { allocate, queueServices, updateAddresses, freeAddresses } from './virtual-addresses.ts';
 
 /**
@@ -145,6 +143,10 @@ function applyBody(state: RegistryState, header: CommandHeader, body: CommandBod
     return { result, group: commit(state, header, { revision: at, changes, isDerived: true }) };
   }
   const direct = write(state, header, body, at);
+  // The flag of an agent without instances notifies no watcher.
+  if (direct.length === 0 && body.kind === 'setAgentMaintenance') {
+    return { result: { kind: 'updated', revision: state.revision, count: 0 }, group: undefined };
+  }
   assert(direct.length > 0, 'a write must produce a change');
   const changes =
     state.definitions.count === 0 ? direct : followChanges(state, direct, at, header.actor);
@@ -219,9 +221,11 @@ function write(
       });
     case 'recordChecks':
     case 'markMissedTtl':
-      return [...healthChanges(state, body)].map(([record, health]) =>
-        setHealth(state, header, { before: record, health, at }),
-      );
+      return setHealths(state, header, healthChanges(state, body), at);
+    case 'reportCheck':
+      return [reportCheck(state, header, body, at)];
+    case 'setAgentMaintenance':
+      return setHealths(state, header, setAgentMaintenance(state, body, header.unixTimeMs), at);
   }
 }
 
@@ -276,7 +280,7 @@ function register(
   const maintenance = hadMaintenance || isInherited;
   dropOverride(state, item.namespace, item.instanceId);
   const { lifecycle } = item;
-  const health = healthOfRegistration(before, item, state.registryTimeMs);
+  const health = healthOfRegistration(state, before, item, header.unixTimeMs);
   const record = {
     // Reuse the catalogue's strings, so that each record does not retain its own copy.
     namespace: namespace?.name ?? item.namespace,
@@ -344,45 +348,6 @@ function setStatus(
   return updateRecord(state, changed, { reason: body.reason, actor: header.actor });
 }
 
-/** Updates health. `lastHeartbeatMs` changes only if the instance has resumed heartbeats. */
-function setHealth(
-  state: RegistryState,
-  header: CommandHeader,
-  {
-    before,
-    health,
-    at,
-  }: {
-    readonly before: InstanceRecord;
-    readonly health: Health | undefined;
-    readonly at: Revision;
-  },
-): Change {
-  const status = deriveStatus(before.lifecycle, before.maintenance, health);
-  const resumed = hasMissedTtl(before) && health?.removeAtMs === undefined;
-  const lastHeartbeatMs = resumed ? header.unixTimeMs : before.lastHeartbeatMs;
-  const changed = { ...before, health, status, revision: at, lastHeartbeatMs };
-  const reason = changeReason(before, changed);
-  return updateRecord(state, changed, { reason, actor: header.actor });
-}
-
-/**
- * The reason for a change made by the cluster itself; '' if the status is unchanged. `silent` means
- * that the instance missed its TTL, and `heard` that its heartbeats resumed.
- */
-function changeReason(before: InstanceRecord, after: InstanceRecord): string {
-  if (hasMissedTtl(before) !== hasMissedTtl(after)) return hasMissedTtl(after) ? 'silent' : 'heard';
-  if (ownStatus(before) === after.status) return '';
-  return after.health?.failingSinceMs === undefined ? 'checks_passed' : 'checks_failed';
-}
-
-/** Stores a modified record. `record.encoded` still holds the bytes from before the change. */
-function updateRecord(state: RegistryState, record: InstanceRecord, cause: Cause): Change {
-  const { encoded, bodyLength, namespace, instanceId } = record;
-  const entry = findInstance(state.catalog, namespace, instanceId);
-  return putRecord(state, entry, record, { body: encoded.subarray(0, bodyLength) }, cause);
-}
-
 /** Builds the result of a command that changed instances. */
 function writeResult(
   state: RegistryState,
@@ -404,11 +369,13 @@ function writeResult(
     case 'deregister':
       return { kind: 'deregistered', revision: at, existed: true };
     case 'setStatus':
+    case 'reportCheck':
       return { kind: 'statusSet', revision: at };
     case 'expire':
       return { kind: 'expired', revision: at, count: changes.length };
     case 'recordChecks':
     case 'markMissedTtl':
+    case 'setAgentMaintenance':
       return { kind: 'updated', revision: at, count: changes.length };
   }
 }

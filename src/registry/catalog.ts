@@ -4,6 +4,7 @@ import { defined } from '../lib/assert.ts';
 import { isCopyId } from '../lib/copy-id.ts';
 import { type Revision, revision } from '../lib/ids.ts';
 import { tagsOf } from './codec/body-scan.ts';
+import { agentOf } from './codec/origin-codec.ts';
 import { maintenanceKey } from './holder.ts';
 import type { RecordHash } from './record-tracker.ts';
 import { cursorFrom, insert, remove, type SortedList, sortedList } from './sorted-list.ts';
@@ -45,6 +46,8 @@ interface NamespaceEntry {
   readonly instances: Map<string, InstanceEntry>;
   readonly services: Map<string, ServiceEntry>;
   readonly sortedServices: SortedList<ServiceEntry>;
+  /** The instances of each agent (agents.ts), sorted by id. */
+  readonly agents: Map<string, SortedList<InstanceEntry>>;
 }
 
 export interface Catalog {
@@ -101,6 +104,7 @@ export function addInstance(catalog: Catalog, entry: InstanceEntry): ServiceEntr
       instances: new Map(),
       services: new Map(),
       sortedServices: sortedList<ServiceEntry>(nameOf),
+      agents: new Map(),
     };
     catalog.namespaces.set(name, namespace);
     insert(catalog.sortedNamespaces, namespace);
@@ -108,6 +112,7 @@ export function addInstance(catalog: Catalog, entry: InstanceEntry): ServiceEntr
   namespace.instances.set(instanceId, entry);
   if (!isCopyId(instanceId)) catalog.instanceCount += 1;
   indexMaintenance(catalog, entry, entry.record);
+  moveToAgent(namespace, entry, '', agentOf(entry.record));
   return addToService(namespace, entry);
 }
 
@@ -121,6 +126,7 @@ export function removeInstance(catalog: Catalog, entry: InstanceEntry): void {
   namespace.instances.delete(record.instanceId);
   if (!isCopyId(record.instanceId)) catalog.instanceCount -= 1;
   unindexMaintenance(catalog, entry);
+  moveToAgent(namespace, entry, agentOf(record), '');
   removeFromService(namespace, entry);
   if (namespace.instances.size === 0) {
     catalog.namespaces.delete(namespace.name);
@@ -143,6 +149,7 @@ export function replaceInstance(
   );
   unindexMaintenance(catalog, entry);
   indexMaintenance(catalog, entry, record);
+  moveToAgent(namespace, entry, agentOf(entry.record), agentOf(record));
   const service = namespace.services.get(record.serviceName);
   if (record.serviceName !== entry.record.serviceName || service === undefined) {
     removeFromService(namespace, entry);
@@ -159,6 +166,23 @@ export function replaceInstance(
   }
   countTags(service, record, 1);
   return service;
+}
+
+/** Updates the index by agent. '' means no agent. */
+function moveToAgent(
+  { agents }: NamespaceEntry,
+  entry: InstanceEntry,
+  from: string,
+  to: string,
+): void {
+  if (from === to) return;
+  const old = agents.get(from);
+  if (old !== undefined) remove(old, idOf(entry));
+  if (old?.size === 0) agents.delete(from);
+  if (to === '') return;
+  const list = agents.get(to) ?? sortedList(idOf);
+  insert(list, entry);
+  agents.set(to, list);
 }
 
 function indexMaintenance(catalog: Catalog, entry: InstanceEntry, record: InstanceRecord): void {

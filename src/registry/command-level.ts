@@ -4,12 +4,12 @@
 // docs/reference/compatibility.md.
 import { UnknownFormatError } from '../lib/unknown-format.ts';
 import type { Command, CommandBody, RegisterItem } from './command.ts';
-import type { HealthCheck } from './types.ts';
+import type { HealthCheck, InstanceBody } from './types.ts';
 
 /** The level of a new cluster, and of versions that predate levels. */
 export const FIRST_LEVEL = 1;
 /** The highest level that this version supports. */
-export const NEWEST_LEVEL = 11;
+export const NEWEST_LEVEL = 12;
 /** From this level on, commands carry the client's address and changes are journaled. */
 export const JOURNAL_LEVEL = 5;
 
@@ -27,6 +27,12 @@ const DNS_RULE_LEVEL = 10;
 
 /** From this level on, service definitions exist. */
 export const DEFINITIONS_LEVEL = 11;
+
+/**
+ * From this level on, there are permanent instances, origins, reported checks and warnings, and
+ * each check keeps its own result on re-registration.
+ */
+export const REPORTED_CHECKS_LEVEL = 12;
 
 /** From this level on, grants exist and a command carries the grant that requested it. */
 const GRANTS_LEVEL = 6;
@@ -47,8 +53,12 @@ export function requiredLevel(body: CommandBody): number {
     case 'expire':
       return body.reason === undefined ? FIRST_LEVEL : 3;
     case 'recordChecks':
+      return body.items.some(({ status }) => status === 'warning') ? REPORTED_CHECKS_LEVEL : 3;
     case 'markMissedTtl':
       return 3;
+    case 'reportCheck':
+    case 'setAgentMaintenance':
+      return REPORTED_CHECKS_LEVEL;
     case 'allocateVirtualAddresses':
       return 4;
     case 'makeGrant':
@@ -67,22 +77,30 @@ export function requiredLevel(body: CommandBody): number {
   }
 }
 
-function levelOfItem({ checks, extendedChecks }: RegisterItem): number {
-  if (extendedChecks === true) return EXTENDED_CHECKS_LEVEL;
-  return checks === undefined ? FIRST_LEVEL : 3;
+function levelOfItem({ checks, level }: RegisterItem): number {
+  return level ?? (checks === undefined ? FIRST_LEVEL : 3);
 }
 
-/** The part of a RegisterItem that describes the checks in its body. */
-export function summarizeChecks(
-  checks: readonly HealthCheck[],
-): Pick<RegisterItem, 'checks' | 'extendedChecks'> {
-  if (checks.length === 0) return {};
-  const names = checks.map(({ name }) => name);
-  return checks.some(isExtended) ? { checks: names, extendedChecks: true } : { checks: names };
+/** The part of a RegisterItem that describes its body. */
+export function summarizeBody(body: InstanceBody): Pick<RegisterItem, 'checks' | 'level'> {
+  const { checks } = body;
+  const names = checks.length === 0 ? {} : { checks: checks.map(({ name }) => name) };
+  if (body.permanent === true || body.origin !== undefined || checks.some(needsReportedLevel)) {
+    return { ...names, level: REPORTED_CHECKS_LEVEL };
+  }
+  return checks.some(isExtended) ? { ...names, level: EXTENDED_CHECKS_LEVEL } : names;
+}
+
+function needsReportedLevel(check: HealthCheck): boolean {
+  const { target } = check;
+  if (target.kind === 'reported' || check.timeoutMs > check.intervalMs) return true;
+  if ((check.initialStatus ?? check.address ?? check.deregisterAfterMs) !== undefined) return true;
+  if (target.kind !== 'http') return false;
+  return target.body !== '' || target.maxRedirects > 0 || target.warningStatuses !== '';
 }
 
 function isExtended({ target }: HealthCheck): boolean {
-  if (target.kind === 'tcp') return false;
+  if (target.kind === 'tcp' || target.kind === 'reported') return false;
   if (target.tlsVerify || target.tlsCa !== '' || target.tlsServerName !== '') return true;
   return target.kind === 'http' && (target.expectedStatuses !== '' || target.bodyContains !== '');
 }

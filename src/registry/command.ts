@@ -6,7 +6,7 @@ import type { Ipv4Range } from '../lib/ipv4.ts';
 import type { Permission, Rule } from './access/access-rule.ts';
 import type { Credential } from './access/grant.ts';
 import type { Definition, DefinitionStatus } from './definitions/definition.ts';
-import type { RecordedResult, Lifecycle } from './types.ts';
+import type { CheckStatus, RecordedResult, Lifecycle } from './types.ts';
 
 /**
  * Limits enforced by apply. Each command carries the leader's values, so differently configured
@@ -67,8 +67,8 @@ export interface RegisterItem {
   readonly ttlMs: number;
   /** Names of the health checks in `body`. Absent if there are none. Since level 3. */
   readonly checks?: readonly string[];
-  /** Set if a check in the body has fields that nodes below level 9 would skip. Since level 9. */
-  readonly extendedChecks?: true;
+  /** Set if the body has fields that nodes below this command level would skip or misread. */
+  readonly level?: 9 | 12;
   /** Canonical encoding of the InstanceBody. */
   readonly body: Uint8Array;
 }
@@ -104,6 +104,28 @@ export interface SetStatus {
   readonly maintenance: boolean | undefined;
   readonly reason: string;
 }
+/** Sets the status of a reported check. Changes nothing if the status is the same. Since level 12. */
+export interface ReportCheck {
+  readonly kind: 'reportCheck';
+  readonly namespace: string;
+  readonly instanceId: string;
+  /** 0 matches any generation. */
+  readonly generation: Revision;
+  readonly check: string;
+  readonly status: CheckStatus;
+  readonly output: string;
+}
+/**
+ * Sets an agent's maintenance flag, and updates up to AGENT_BATCH (agents.ts) of its instances.
+ * Repeat the command until its result counts fewer. Since level 12.
+ */
+export interface SetAgentMaintenance {
+  readonly kind: 'setAgentMaintenance';
+  readonly namespace: string;
+  readonly agent: string;
+  /** Undefined ends maintenance mode. */
+  readonly reason: string | undefined;
+}
 /** Identifies one registration. A reference to a generation that is not current is ignored. */
 export interface RegistrationRef {
   readonly namespace: string;
@@ -121,8 +143,8 @@ export interface Expire {
   readonly reason?: 'checks_failed';
 }
 /**
- * Records the results of active health checks. Items are ignored if the instance has no such check,
- * or if the status and output are unchanged. Since level 3.
+ * Records the results of probes, and the expiry of reported checks. Items are ignored if the
+ * instance has no such check, or if the status and output are unchanged. Since level 3.
  */
 export interface RecordChecks {
   readonly kind: 'recordChecks';
@@ -220,6 +242,8 @@ export type CommandBody =
   | RegisterBatch
   | Deregister
   | SetStatus
+  | ReportCheck
+  | SetAgentMaintenance
   | Expire
   | RecordChecks
   | MarkMissedTtl
@@ -283,9 +307,9 @@ export type ApplyResult =
   | { readonly kind: 'statusSet'; readonly revision: Revision }
   | { readonly kind: 'expired'; readonly revision: Revision; readonly count: number }
   /**
-   * For `recordChecks` (check results) and `markMissedTtl` (missed TTL), both since level 3,
-   * `count` is the number of changed instances. For `allocateVirtualAddresses`, it is the number of
-   * services that got an address.
+   * For `recordChecks`, `markMissedTtl` and `setAgentMaintenance`, `count` is the number of changed
+   * instances. For `allocateVirtualAddresses`, it is the number of services that got an address.
+   * Since level 3.
    */
   | { readonly kind: 'updated'; readonly revision: Revision; readonly count: number }
   | { readonly kind: 'notFound'; readonly revision: Revision }
@@ -295,6 +319,7 @@ export type ApplyResult =
       readonly current: Revision;
     }
   | { readonly kind: 'requestIdReused'; readonly revision: Revision }
+  /** For `setAgentMaintenance`, too many agents are in maintenance mode. */
   | { readonly kind: 'tooManyInstances'; readonly revision: Revision; readonly limit: number }
   /** A grant was created or changed. This result and all below require level 6. */
   | { readonly kind: 'granted'; readonly revision: Revision }

@@ -1,6 +1,7 @@
 // Read-only evaluation of commands: the results of rejections and no-ops, and the records that
 // other commands would affect.
 import { type Revision, revision } from '../lib/ids.ts';
+import { checkAgentMaintenance } from './agents.ts';
 import { sameBytes } from './codec/body-scan.ts';
 import { findInstance } from './catalog.ts';
 import type {
@@ -12,13 +13,16 @@ import type {
   RegisterBatch,
   RegisterItem,
   RegistryLimits,
+  ReportCheck,
   SetStatus,
   MarkMissedTtl,
   RecordChecks,
 } from './command.ts';
 import {
   type HealthChanges,
+  findReportedCheck,
   hasMissedTtl,
+  isRemovable,
   checkResultChanges,
   resolveRef,
   missedTtlChanges,
@@ -47,6 +51,10 @@ export function noopResult(
       return checkDeregister(state, body);
     case 'setStatus':
       return checkSetStatus(state, body);
+    case 'reportCheck':
+      return checkReport(state, body);
+    case 'setAgentMaintenance':
+      return checkAgentMaintenance(state, body);
     case 'expire':
       return recordsToExpire(state, body).length > 0
         ? undefined
@@ -168,6 +176,15 @@ function checkSetStatus(state: RegistryState, body: SetStatus): ApplyResult | un
   return same ? { kind: 'statusSet', revision: state.revision } : undefined;
 }
 
+function checkReport(state: RegistryState, body: ReportCheck): ApplyResult | undefined {
+  const record = findRecord(state, body.namespace, body.instanceId);
+  if (record && isFenced(record, body.generation)) return staleGeneration(state, record);
+  const check = record && findReportedCheck(record, body.check);
+  if (check === undefined) return { kind: 'notFound', revision: state.revision };
+  const same = check.result?.status === body.status;
+  return same ? { kind: 'statusSet', revision: state.revision } : undefined;
+}
+
 /**
  * Whether the command changes only the maintenance mode of an instance that was removed while in
  * maintenance (overrides.ts).
@@ -191,8 +208,7 @@ export function recordsToExpire(
     const record = resolveRef(state, item);
     if (record === undefined) continue;
     // Since the expiry was proposed, the checks may have recovered or maintenance may have begun.
-    const isFailing = record.health?.failingSinceMs !== undefined && !record.maintenance;
-    if (reason !== 'checks_failed' || isFailing) records.add(record);
+    if (reason !== 'checks_failed' || isRemovable(record)) records.add(record);
   }
   return [...records];
 }

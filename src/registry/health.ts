@@ -1,43 +1,56 @@
-// Computes an instance's health after a registration, a check result or a missed TTL. These
-// functions do not modify the state.
-import protobuf from 'protobufjs/minimal.js';
-import { sameBytes } from './codec/body-scan.ts';
+// Computes an instance's health after a check result or a missed TTL. These functions do not
+// modify the state.
 import { findInstance } from './catalog.ts';
-import type {
-  RegisterItem,
-  RegistrationRef,
-  MarkMissedTtl,
-  RecordChecks,
-  CheckResultItem,
-} from './command.ts';
+import type { RegistrationRef, MarkMissedTtl, RecordChecks } from './command.ts';
 import type { RegistryState } from './registry-state.ts';
-import type { CheckState, Health, InstanceRecord } from './types.ts';
+import type { CheckState, Health, InstanceRecord, RecordedResult } from './types.ts';
 
 const EMPTY_HEALTH: Health = { removeAtMs: undefined, checks: [], failingSinceMs: undefined };
 
-/**
- * A registration counts as a heartbeat. The instance keeps its previous check results if the checks
- * and the address are unchanged.
- */
-export function healthOfRegistration(
-  before: InstanceRecord | undefined,
-  item: RegisterItem,
-  registryTimeMs: number,
-): Health | undefined {
-  if (item.checks === undefined) return undefined;
-  const known = before?.health;
-  if (before !== undefined && known !== undefined && sameChecks(before, item.body)) {
-    return { ...restartRemovalTimer(known, registryTimeMs), removeAtMs: undefined };
-  }
-  return { ...EMPTY_HEALTH, checks: item.checks.map((name) => ({ name, result: undefined })) };
+/** Restarts the removal timers of an instance with failing checks. */
+export function restartRemovalTimer(health: Health, registryTimeMs: number): Health {
+  if (health.failingSinceMs === undefined) return health;
+  const checks = health.checks.map((check) => restartCheck(check, registryTimeMs));
+  return { ...health, checks, failingSinceMs: registryTimeMs };
 }
 
-/** Restarts the removal timer of an instance with failing checks. */
-export function restartRemovalTimer(health: Health, registryTimeMs: number): Health {
-  return health.failingSinceMs === undefined
-    ? health
-    : { ...health, failingSinceMs: registryTimeMs };
+/** Starts the check's own removal timer if the check fails, and stops it otherwise. */
+function restartCheck(check: CheckState, registryTimeMs: number): CheckState {
+  if (check.removal === undefined) return check;
+  const failingSinceMs = isFailing(check) ? registryTimeMs : undefined;
+  return { ...check, removal: { afterMs: check.removal.afterMs, failingSinceMs } };
 }
+
+const isFailing = ({ result }: CheckState): boolean => result?.status === 'unhealthy';
+
+/** Returns the health with other checks, or undefined if that leaves nothing to record. */
+export function withChecks(
+  health: Health | undefined,
+  checks: readonly CheckState[],
+  registryTimeMs: number,
+): Health | undefined {
+  const { removeAtMs, failingSinceMs = registryTimeMs } = health ?? EMPTY_HEALTH;
+  if (checks.length === 0 && removeAtMs === undefined) return undefined;
+  return {
+    removeAtMs,
+    checks,
+    failingSinceMs: checks.some(isFailing) ? failingSinceMs : undefined,
+  };
+}
+
+/**
+ * Whether an expiry for failed checks applies. If some checks have their own removal timeout, one
+ * of those must be failing.
+ */
+export function isRemovable({ health, maintenance }: InstanceRecord): boolean {
+  if (health?.failingSinceMs === undefined || maintenance) return false;
+  const timed = health.checks.filter(({ removal }) => removal !== undefined);
+  return timed.length === 0 || timed.some(isFailing);
+}
+
+/** The named check, if the client reports its status. */
+export const findReportedCheck = (record: InstanceRecord, name: string): CheckState | undefined =>
+  record.health?.checks.find((check) => check.name === name && check.ttlMs !== undefined);
 
 /** Whether the instance has missed its TTL but has not been removed yet. */
 export const hasMissedTtl = ({ health }: InstanceRecord): boolean =>
@@ -82,53 +95,28 @@ export function checkResultChanges(state: RegistryState, { items }: RecordChecks
     const record = resolveRef(state, item);
     const health = record && (changes.get(record) ?? record.health);
     if (record === undefined || health === undefined) continue;
-    const next = applyCheckResult(health, item, state.registryTimeMs);
+    const next = applyCheckResult(health, item.check, item, state.registryTimeMs);
     if (next !== health) changes.set(record, next);
   }
   return changes;
 }
 
 /** Returns the same object if the check does not exist or its result is unchanged. */
-function applyCheckResult(health: Health, item: CheckResultItem, registryTimeMs: number): Health {
-  const { check, status, output, checkedAtMs, nodeId } = item;
+export function applyCheckResult(
+  health: Health,
+  check: string,
+  item: RecordedResult,
+  registryTimeMs: number,
+): Health {
+  const { status, output, checkedAtMs, nodeId } = item;
   const known = health.checks.find(({ name }) => name === check);
   if (known === undefined) return health;
   const { result } = known;
   const sameStatus = result?.status === status;
   if (sameStatus && result.output === output) return health;
   const sinceMs = sameStatus ? result.sinceMs : item.sinceMs;
-  const next: CheckState = {
-    name: check,
-    result: { status, output, sinceMs, checkedAtMs, nodeId },
-  };
+  const updated = { ...known, result: { status, output, sinceMs, checkedAtMs, nodeId } };
+  const next = sameStatus ? updated : restartCheck(updated, registryTimeMs);
   const checks = health.checks.map((one) => (one === known ? next : one));
-  const fails = checks.some((one) => one.result?.status === 'unhealthy');
-  const failingSinceMs = fails ? (health.failingSinceMs ?? registryTimeMs) : undefined;
-  return { ...health, checks, failingSinceMs };
-}
-
-/** Field numbers of host, port and checks in rollcall.v1.Instance. */
-const PROBED_FIELDS = new Set([4, 5, 14]);
-const NO_BYTES = new Uint8Array();
-
-/** True when the new registration has the same checks, at the same host and port. */
-function sameChecks(before: InstanceRecord, body: Uint8Array): boolean {
-  const oldFields = probedFields(before.encoded.subarray(0, before.bodyLength));
-  const newFields = probedFields(body);
-  return (
-    oldFields.length === newFields.length &&
-    oldFields.every((field, at) => sameBytes(field, 0, field.length, newFields[at] ?? NO_BYTES))
-  );
-}
-
-function probedFields(body: Uint8Array): readonly Uint8Array[] {
-  const fields: Uint8Array[] = [];
-  const reader = protobuf.Reader.create(body);
-  while (reader.pos < reader.len) {
-    const start = reader.pos;
-    const key = reader.uint32();
-    reader.skipType(key & 7);
-    if (PROBED_FIELDS.has(key >>> 3)) fields.push(body.subarray(start, reader.pos));
-  }
-  return fields;
+  return withChecks(health, checks, registryTimeMs) ?? health;
 }

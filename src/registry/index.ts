@@ -2,9 +2,14 @@
 // pure: no clock, I/O or randomness.
 export type * from './command.ts';
 export type * from './contract.ts';
-export { EMPTY_GRPC_TARGET, EMPTY_HTTP_TARGET } from './codec/check-codec.ts';
+export { AGENT_BATCH, AGENT_MAINTENANCE } from './agents.ts';
 export {
-  summarizeChecks,
+  CHECK_STATUS_BY_NUMBER,
+  EMPTY_GRPC_TARGET,
+  EMPTY_HTTP_TARGET,
+} from './codec/check-codec.ts';
+export {
+  summarizeBody,
   DEFINITIONS_LEVEL,
   FIRST_LEVEL,
   GRANT_CHANGES_LEVEL,
@@ -49,7 +54,7 @@ export {
 } from './definitions/definition.ts';
 export type { DefinitionTable, VersionedDefinition } from './definitions/definition-table.ts';
 export { ownStatus } from './status.ts';
-export { hasMissedTtl } from './health.ts';
+export { findReportedCheck, hasMissedTtl } from './health.ts';
 export { heartbeatInterval, sharedInterval } from './heartbeat-interval.ts';
 export {
   type DecodedInstance,

@@ -2,6 +2,7 @@
 // does not block the event loop. Used both at startup and to install a snapshot.
 import { assert } from '../lib/assert.ts';
 import { revision } from '../lib/ids.ts';
+import { loadFlag } from './agents.ts';
 import { deduplicationLoader, emptyDeduplicationTable } from './deduplication.ts';
 import { addInstance, emptyCatalog, findService, type InstanceEntry } from './catalog.ts';
 import { FIRST_LEVEL } from './command-level.ts';
@@ -39,6 +40,7 @@ export function emptyState(): RegistryState {
     catalog: emptyCatalog(),
     dedup: emptyDeduplicationTable(),
     overrides: emptyOverrides(),
+    agentMaintenance: new Map(),
     addresses: emptyAddresses(),
     grants: emptyGrants(),
     definitions: emptyDefinitions(),
@@ -77,6 +79,7 @@ export function createRegistryLoader(): RegistryLoader {
       definitions.addInstance(loadInstanceRecord(state, rawKey, key, value, intern));
     else if (key.type === 'd') dedup.add(rawKey, value);
     else if (key.type === 'o') overrides.add(rawKey, instanceKey(key.scope, key.name), value);
+    else if (key.type === 'm') loadFlag(state, rawKey, value);
     else if (key.type === 'v') addresses.add(rawKey, value);
     else if (key.type === 'f') definitions.add(rawKey, value);
     else if (key.type === 'h')

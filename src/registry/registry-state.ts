@@ -25,7 +25,13 @@ import {
 } from './codec/record-codec.ts';
 import type { RoutingFields } from './codec/routing-fields.ts';
 import type { Definitions } from './definitions/defined-services.ts';
-import { addRecord, type RecordTracker, replaceRecord, deleteRecord } from './record-tracker.ts';
+import {
+  addRecord,
+  type RecordHash,
+  type RecordTracker,
+  replaceRecord,
+  deleteRecord,
+} from './record-tracker.ts';
 import { storedBytes } from './record-memory.ts';
 import { addHash, stateHash, type MetaWithoutHash } from './state-hash.ts';
 import type { Change, InstanceRecord } from './types.ts';
@@ -38,6 +44,8 @@ export interface RegistryState {
   catalog: Catalog;
   dedup: DeduplicationTable;
   overrides: Overrides;
+  /** The maintenance flags of agents (agents.ts), by record key. */
+  agentMaintenance: Map<string, RecordHash & { readonly reason: string }>;
   addresses: VirtualAddresses;
   grants: Grants;
   definitions: Definitions;

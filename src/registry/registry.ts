@@ -4,6 +4,7 @@ import { assert } from '../lib/assert.ts';
 import { isCopyId } from '../lib/copy-id.ts';
 import { runSteps, type Steps } from '../lib/time-slicing.ts';
 import type { Revision } from '../lib/ids.ts';
+import { type AgentTable, agentTable } from './agents.ts';
 import { applyCommand, raiseLevel, type StateMachine } from './apply.ts';
 import { checkAccess } from './access/authorize.ts';
 import { findInstance, findService } from './catalog.ts';
@@ -114,6 +115,7 @@ export interface Registry extends StateMachine {
    */
   at(pinned: PinnedRevision): SteppedQueries;
   readonly virtualIps: VirtualAddressTable;
+  readonly agents: AgentTable;
   readonly grants: GrantTable;
   readonly definitions: DefinitionTable;
   readonly journal: JournalIndex;
@@ -189,6 +191,7 @@ export function createRegistry(limits: RegistryLimits, contents?: StoredRegistry
       runSteps(at(pinFromChanges(undo)).services(namespace, after, limit, view)),
     at,
     virtualIps: virtualAddressTable(state),
+    agents: agentTable(state),
     grants: grantTable(state),
     definitions: definitionTable(state),
     scrub: (count) => scrub.scrub(count),

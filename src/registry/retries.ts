@@ -168,6 +168,9 @@ function canSeeResult(grant: Grant, body: CommandBody, serviceName: string | und
     case 'changeGrant':
     case 'revokeGrant':
       return allowsAllOf(grant, 'operate', ALL_SERVICES);
+    // These commands have no request id.
+    case 'reportCheck':
+    case 'setAgentMaintenance':
     case 'expire':
     case 'recordChecks':
     case 'markMissedTtl':

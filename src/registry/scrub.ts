@@ -3,7 +3,12 @@
 import { grantRecords } from './access/grants.ts';
 import { storeChange, storeDefinition } from './codec/definition-codec.ts';
 import { definedServices } from './definitions/defined-services.ts';
-import { instanceKey, serviceKey, storeService } from './codec/record-codec.ts';
+import {
+  instanceKey,
+  serviceKey,
+  storeAgentMaintenance,
+  storeService,
+} from './codec/record-codec.ts';
 import { type RecordHash, verifyRecord } from './record-tracker.ts';
 import { slabCompactor, storedBytes } from './record-memory.ts';
 import type { RegistryState } from './registry-state.ts';
@@ -42,6 +47,9 @@ function* memoryRecords(state: RegistryState): Generator<MemoryRecord> {
   }
   for (const override of state.overrides.byInstance.values()) {
     yield { key: override.key, hash: override, stored: override.stored };
+  }
+  for (const [key, flag] of state.agentMaintenance) {
+    yield { key, hash: flag, stored: storeAgentMaintenance(flag.reason) };
   }
   yield* addressRecords(state.addresses);
   yield* grantRecords(state.grants);

@@ -7,20 +7,36 @@ export type Lifecycle = 'serving' | 'starting' | 'draining';
 /** Always derived from the lifecycle, maintenance override, check results and lease liveness. */
 export type Status = 'starting' | 'healthy' | 'unhealthy' | 'draining';
 
+/** `warning` passes: it keeps the instance in rotation. */
+export type CheckStatus = 'healthy' | 'warning' | 'unhealthy';
+
 /**
- * A registered active check. Defaults are filled in, except that port 0 and host '' refer to the
- * instance's own.
+ * A registered check. Defaults are filled in, except that port 0 and host '' refer to the
+ * instance's own. The times and thresholds of a reported check are 0.
  */
 export interface HealthCheck {
   /** Unique among the checks of its instance. */
   readonly name: string;
-  readonly target: CheckTarget;
+  readonly target: CheckTarget | ReportedTarget;
   readonly intervalMs: number;
   readonly timeoutMs: number;
   /** Both thresholds count consecutive results. */
   readonly failuresToUnhealthy: number;
   readonly successesToHealthy: number;
+  /** Absent: the check has no result until its first probe or report. */
+  readonly initialStatus?: CheckStatus;
+  /** The host to probe. Absent: the instance's host. */
+  readonly address?: string;
+  /** How long this check may fail before the instance is removed. Absent: forever. */
+  readonly deregisterAfterMs?: number;
 }
+/** A check whose status the client reports. */
+export interface ReportedTarget {
+  readonly kind: 'reported';
+  /** The check fails after this long without a report; 0 means never. */
+  readonly ttlMs: number;
+}
+/** What an active check probes. */
 export type CheckTarget = HttpTarget | TcpTarget | GrpcTarget;
 export interface TlsSettings {
   readonly tls: boolean;
@@ -44,6 +60,11 @@ export interface HttpTarget extends TlsSettings {
   readonly expectedStatuses: string;
   /** Text that the body must contain; '': any body passes. */
   readonly bodyContains: string;
+  /** The request body; '': none. */
+  readonly body: string;
+  readonly maxRedirects: number;
+  /** The status codes that pass with a warning; '': none. */
+  readonly warningStatuses: string;
 }
 export interface TcpTarget {
   readonly kind: 'tcp';
@@ -60,27 +81,36 @@ export interface GrpcTarget extends TlsSettings {
 
 /** The result of one check of an instance, as determined by a node. */
 export interface RecordedResult {
-  readonly status: 'healthy' | 'unhealthy';
+  readonly status: CheckStatus;
   /** A short reason, such as `503`, `connection refused`. */
   readonly output: string;
   /** Unix time of the last status change. */
   readonly sinceMs: number;
   /** Unix time of the probe that produced this result. */
   readonly checkedAtMs: number;
-  /** The node that ran the probe. */
+  /** The node that ran the probe; '' for an initial or reported status. */
   readonly nodeId: string;
 }
 export interface CheckState {
   readonly name: string;
   /** Undefined until the first result. */
   readonly result: RecordedResult | undefined;
+  /** Set for a reported check: its TTL, or 0 if it has none. */
+  readonly ttlMs?: number;
+  /** Set if the check has its own removal timeout. */
+  readonly removal?: CheckRemoval;
+}
+export interface CheckRemoval {
+  readonly afterMs: number;
+  /** Registry time from which the failure counts towards removal; undefined unless it fails. */
+  readonly failingSinceMs: number | undefined;
 }
 
 /** The health that the cluster has observed, as opposed to the state that clients have set. */
 export interface Health {
   /** Set if the instance has missed its TTL: the registry time at which it will be removed. */
   readonly removeAtMs: number | undefined;
-  /** One per registered check, in registration order. */
+  /** One per registered check, in registration order, then AGENT_MAINTENANCE (agents.ts). */
   readonly checks: readonly CheckState[];
   /**
    * Registry time from which failing checks count towards removal; undefined if none is failing.
@@ -106,10 +136,20 @@ export interface InstanceBody {
   readonly weight: number;
   readonly ports: ReadonlyMap<string, number>;
   readonly checks: readonly HealthCheck[];
-  /** 0 means no TTL, which is allowed only with checks. */
+  /** 0 means no TTL, which is allowed only with checks or for a permanent instance. */
   readonly ttlMs: number;
   /** How long a check may fail before the instance is removed; 0 means forever. */
   readonly deregisterAfterMs: number;
+  readonly permanent?: boolean;
+  readonly origin?: Origin | undefined;
+}
+
+/** See rollcall.v1.Origin. */
+export interface Origin {
+  readonly source: string;
+  /** '' means none. Only an instance without a TTL has an agent. */
+  readonly agent: string;
+  readonly details: string;
 }
 
 /** A registered instance in the catalogue. Immutable: a change creates a new record. */

@@ -161,6 +161,9 @@ function onRegistered(state: AddressState, record: InstanceRecord): void {
   }
   if (addresses.vacant.delete(alloc))
     updateAllocation(state, alloc, { emptyMs: 0, emptyAt: NO_REVISION });
+  // Until now, the service had only instances without a port.
+  const port = alloc.service.port === 0 ? portsOf(record).port : 0;
+  if (port !== 0) updateAllocation(state, alloc, { port });
   // Most instances have no named ports.
   if (!hasNamedPorts(record)) return;
   const { ports } = alloc.service;
@@ -188,7 +191,7 @@ function mergePorts(
 function assignAddress(state: AddressState, key: string, instances: readonly Ports[]): boolean {
   const { addresses, tracker } = state;
   const address = findFreeAddress(addresses, key);
-  const [first] = instances;
+  const first = instances.find(({ port }) => port !== 0) ?? instances[0];
   if (address === undefined || first === undefined) return false;
   const ports = instances.reduce(mergePorts, new Map<string, number>());
   const service = { address, port: first.port, ports, emptyMs: 0, emptyAt: NO_REVISION };

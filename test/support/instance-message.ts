@@ -11,6 +11,8 @@ export const instanceMessage = (fields: Partial<Instance__Output> = {}): Instanc
   tags: [],
   version: '',
   copy_of: '',
+  permanent: false,
+  origin: null,
   registered_weight: 0,
   region: '',
   zone: '',

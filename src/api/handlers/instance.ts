@@ -59,7 +59,15 @@ const NOT_CHECKED = {
 
 /** The result of each health check, in definition order. */
 const checkResults = ({ health }: InstanceRecord): readonly MessageOf<'CheckResult'>[] =>
-  (health?.checks ?? []).map(({ name, result }) => ({ name, ...(result ?? NOT_CHECKED) }));
+  (health?.checks ?? []).map(({ name, result = NOT_CHECKED }) => {
+    const { status } = result;
+    return {
+      name,
+      ...result,
+      status: status === 'warning' ? 'healthy' : status,
+      warning: status === 'warning',
+    };
+  });
 
 /** Reads the instance at a past revision. */
 async function getAtRevision(

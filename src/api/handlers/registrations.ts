@@ -3,15 +3,25 @@
 import { formatAddress } from '../../lib/address.ts';
 import { revision } from '../../lib/ids.ts';
 import { RegistryError, invalidArgument } from '../../lib/registry-error.ts';
-import { type ApplyResult, type CommandBody, sharedInterval } from '../../registry/index.ts';
+import {
+  AGENT_BATCH,
+  type ApplyResult,
+  type CommandBody,
+  findReportedCheck,
+  type ReportCheck,
+  type SetAgentMaintenance,
+  sharedInterval,
+  visibleRegistry,
+} from '../../registry/index.ts';
 import type { MessageOf } from '../../schema/messages.ts';
 import { accessDenied } from '../auth/access-error.ts';
 import type { CallContext, Caller } from './caller.ts';
 import { checkDrainable, withDrain, parseDrain } from './drains.ts';
-import { submitAsClient, type Principal } from '../auth/principal.ts';
+import { submitAsClient, type Principal, viewOf } from '../auth/principal.ts';
 import { noSuchInstance } from './instance.ts';
 import type {
   DeregisterInput,
+  InputOf,
   RegisterBatchInput,
   RegisterInput,
   SetStatusInput,
@@ -20,8 +30,11 @@ import {
   parseDeregister,
   parseRegister,
   parseRegisterBatch,
+  parseReportCheck,
   parseSetStatus,
 } from '../validation/request.ts';
+import { checkAgent } from '../validation/instance.ts';
+import { checkText, parseNamespace } from '../validation/text.ts';
 
 type ResultOf<Kind extends ApplyResult['kind']> = Extract<ApplyResult, { readonly kind: Kind }>;
 
@@ -101,6 +114,56 @@ export function setStatus(
   );
 }
 
+export async function reportCheck(
+  context: CallContext,
+  input: InputOf<'ReportCheckRequest'>,
+  caller: Caller,
+): Promise<MessageOf<'ReportCheckResponse'>> {
+  const command = parseReportCheck(input, context.limits);
+  const { result, principal } = await submit(context, command, '', caller);
+  if (result.kind === 'statusSet') return { revision: result.revision };
+  throw result.kind === 'notFound'
+    ? noSuchCheck(context, command, principal)
+    : toError(result, principal);
+}
+
+function noSuchCheck({ node }: CallContext, command: ReportCheck, principal: Principal): Error {
+  const { namespace, instanceId, check } = command;
+  const record = visibleRegistry(node.registry, viewOf(principal)).get(namespace, instanceId);
+  if (record === undefined) return noSuchInstance();
+  const isActive =
+    record.health?.checks.some(({ name }) => name === check) && !findReportedCheck(record, check);
+  return isActive === true
+    ? new RegistryError('failedPrecondition', `check: ${check} is run by the cluster, not reported`)
+    : new RegistryError('notFound', `no such check: the instance has no check named ${check}`);
+}
+
+/**
+ * Takes all present and future instances of an agent out of rotation, or ends that if `reason` is
+ * undefined. Many instances take several log entries; after a failure, repeat the call.
+ */
+export async function setAgentMaintenance(
+  context: CallContext,
+  input: Omit<SetAgentMaintenance, 'kind'>,
+  caller: Caller,
+): Promise<void> {
+  const { limits } = context;
+  const { agent, reason } = input;
+  const namespace = parseNamespace('namespace', input.namespace, limits.labelBytes);
+  checkAgent('agent', agent, limits);
+  checkText('reason', reason ?? '', limits.reasonBytes);
+  const command = { kind: 'setAgentMaintenance', namespace, agent, reason } as const;
+  for (;;) {
+    const { result, principal } = await submit(context, command, '', caller);
+    if (result.kind === 'tooManyInstances') {
+      const problem = `too many agents in maintenance mode, limit ${result.limit}`;
+      throw new RegistryError('resourceExhausted', problem);
+    }
+    if (result.kind !== 'updated') throw toError(result, principal);
+    if (result.count < AGENT_BATCH) return;
+  }
+}
+
 /** The request specified a generation, but the instance does not exist. */
 class UnknownInstanceError extends RegistryError {
   constructor() {
@@ -116,16 +179,20 @@ async function write<Kind extends ApplyResult['kind']>(
   caller: Caller,
   kind: Kind,
 ): Promise<ResultOf<Kind>> {
-  const { writes } = context.node;
-  const { result, principal } = await submitAsClient(
-    context,
-    { command, requestId },
-    caller,
-    (options) => writes.execute(command, options),
-  );
+  const { result, principal } = await submit(context, command, requestId, caller);
   if (hasKind(result, kind)) return result;
   throw toError(result, principal);
 }
+
+const submit = (
+  context: CallContext,
+  command: CommandBody,
+  requestId: string,
+  caller: Caller,
+): ReturnType<typeof submitAsClient> =>
+  submitAsClient(context, { command, requestId }, caller, (options) =>
+    context.node.writes.execute(command, options),
+  );
 
 const hasKind = <Kind extends ApplyResult['kind']>(
   result: ApplyResult,

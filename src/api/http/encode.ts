@@ -3,7 +3,7 @@
 import { jsonText } from '../../lib/json-text.ts';
 import type { HeartbeatResult } from '../../ports/registry-node.ts';
 import {
-  type CheckTarget,
+  CHECK_STATUS_BY_NUMBER,
   decodeInstance,
   type HealthCheck,
   type ServiceSummary,
@@ -49,8 +49,12 @@ export function encodeInstance(encoded: Uint8Array): string {
     lifecycle: instance.lifecycle,
     copy_of: instance.copyOf,
     registered_weight: instance.registeredWeight,
+    permanent: instance.permanent ?? false,
+    origin: instance.origin ?? null,
   } satisfies EveryField);
 }
+
+const CHECK_STATUS_NAMES = ['check_status_unspecified', 'passing', 'warning', 'critical'];
 
 const checkJson = ({ target, ...check }: HealthCheck): object => ({
   name: check.name,
@@ -58,11 +62,15 @@ const checkJson = ({ target, ...check }: HealthCheck): object => ({
   timeout_ms: check.timeoutMs,
   failures_to_unhealthy: check.failuresToUnhealthy,
   successes_to_healthy: check.successesToHealthy,
+  initial_status: CHECK_STATUS_NAMES[CHECK_STATUS_BY_NUMBER.indexOf(check.initialStatus)],
+  address: check.address ?? '',
+  deregister_after_ms: check.deregisterAfterMs ?? 0,
   [target.kind]: targetJson(target),
   kind: target.kind,
 });
 
-function targetJson(target: CheckTarget): object {
+function targetJson(target: HealthCheck['target']): object {
+  if (target.kind === 'reported') return { ttl_ms: target.ttlMs };
   const { port } = target;
   if (target.kind === 'tcp') return { port };
   const { tls } = target;
@@ -86,6 +94,9 @@ function targetJson(target: CheckTarget): object {
     expected_statuses: target.expectedStatuses,
     body_contains: target.bodyContains,
     ...verification,
+    body: target.body,
+    max_redirects: target.maxRedirects,
+    warning_statuses: target.warningStatuses,
   } satisfies Required<Protos['HttpCheck']>;
 }
 

@@ -79,6 +79,12 @@ const SET_STATUS = {
   drain_ms: [readDrain, DRAIN.drain_ms[1]],
 } as const;
 
+const REPORT_CHECK = {
+  status: [oneOf(['PASSING', 'WARNING', 'CRITICAL']), 'passing, warning or critical.'],
+  output: [readText, 'A short reason, stored if the status changes.'],
+  ...GENERATION,
+} as const;
+
 const HISTORY = {
   ...NAMESPACE,
   service: [readName, 'Only changes to instances of this service. Default: all services.'],
@@ -133,6 +139,12 @@ export const registryBindings: Bindings = {
         }
         return invoke(call, { drain: drainOf(body.drain_ms), ...query, ...body });
       },
+    }),
+  ReportCheck: (invoke) =>
+    bind({
+      query: objectSchema(NAMESPACE),
+      body: objectSchema(REPORT_CHECK),
+      handle: (call) => invoke(call, { ...call.query, ...call.body }),
     }),
   History: (invoke, context) =>
     bind({

@@ -1,8 +1,10 @@
-// Validation of active health checks (registry.proto, HealthCheck). Fills in defaults and names,
-// and prevents injection into probe requests.
+// Validation of health checks (registry.proto, HealthCheck). Fills in defaults and names, and
+// prevents injection into probe requests.
 import { type RegistryError, invalidArgument } from '../../lib/registry-error.ts';
 import { normalizeStatuses } from '../../lib/status-ranges.ts';
 import {
+  CHECK_STATUS_BY_NUMBER,
+  type CheckStatus,
   type CheckTarget,
   type GrpcTarget,
   type HealthCheck,
@@ -34,6 +36,10 @@ const MAX_STATUSES_BYTES = 128;
 /** The limit for `expected_statuses` before whitespace is removed. */
 const MAX_RAW_STATUSES_BYTES = 1024;
 const MAX_BODY_TEXT_BYTES = 1024;
+const MAX_REQUEST_BODY_BYTES = 4096;
+const MAX_REDIRECTS = 10;
+/** A timeout may exceed the interval up to this value. */
+export const LONG_TIMEOUT_MS = 60_000;
 const MAX_CA_BYTES = 8 * 1024;
 
 /** `field` is the path of the list. Throws invalidArgument with a path below it. */
@@ -47,10 +53,16 @@ export function parseChecks(
   return inputs.map((input, position) => {
     const path = `${field}[${position}]`;
     const { target } = input;
-    if (target === undefined) throw invalidArgument(path, 'must set one of http, tcp and grpc');
+    if (target === undefined)
+      throw invalidArgument(path, 'must set one of http, tcp, grpc and reported');
+    const common = { name: names[position] ?? target.kind, ...parseOptions(path, input, limits) };
+    if (target.kind === 'reported') {
+      checkReported(path, input, target.ttlMs, limits);
+      return { ...common, target, ...NO_PROBES };
+    }
     const intervalMs = parseInterval(`${path}.interval_ms`, input.intervalMs, limits);
     return {
-      name: names[position] ?? target.kind,
+      ...common,
       target: parseTarget(`${path}.${target.kind}`, target, limits),
       intervalMs,
       timeoutMs: parseTimeout(`${path}.timeout_ms`, input.timeoutMs, intervalMs, limits),
@@ -62,6 +74,56 @@ export function parseChecks(
         Math.min(SUCCESSES_TO_HEALTHY, limits.checkThreshold),
     };
   });
+}
+
+const NO_PROBES = { intervalMs: 0, timeoutMs: 0, failuresToUnhealthy: 0, successesToHealthy: 0 };
+
+function parseOptions(
+  path: string,
+  { initialStatus = 0, address = '', deregisterAfterMs = 0 }: HealthCheckInput,
+  limits: ApiLimits,
+): Pick<HealthCheck, 'initialStatus' | 'address' | 'deregisterAfterMs'> {
+  if (address !== '') checkHost(`${path}.address`, address, limits.hostBytes);
+  return {
+    ...(initialStatus === 0
+      ? {}
+      : { initialStatus: parseCheckStatus(`${path}.initial_status`, initialStatus) }),
+    ...(address === '' ? {} : { address }),
+    ...(deregisterAfterMs === 0 ? {} : { deregisterAfterMs }),
+  };
+}
+
+/** Parses a rollcall.v1.CheckStatus value. */
+export function parseCheckStatus(field: string, value: number): CheckStatus {
+  const status = CHECK_STATUS_BY_NUMBER[value];
+  if (status === undefined) throw invalidArgument(field, 'must be PASSING, WARNING or CRITICAL');
+  return status;
+}
+
+function checkReported(
+  path: string,
+  input: HealthCheckInput,
+  ttlMs: number,
+  limits: ApiLimits,
+): void {
+  if (ttlMs !== 0) checkTtl(`${path}.reported.ttl_ms`, ttlMs, limits);
+  const probeFields = {
+    interval_ms: input.intervalMs,
+    timeout_ms: input.timeoutMs,
+    failures_to_unhealthy: input.failuresToUnhealthy,
+    successes_to_healthy: input.successesToHealthy,
+    address: input.address,
+  };
+  const [field] = Object.entries(probeFields).find(([, value]) => Boolean(value)) ?? [];
+  if (field !== undefined) {
+    throw invalidArgument(`${path}.${field}`, 'does not apply to a reported check: remove it');
+  }
+}
+
+export function checkTtl(field: string, ttlMs: number, limits: ApiLimits): void {
+  const { ttlMinMs: min, ttlMaxMs: max } = limits;
+  if (ttlMs < min) throw invalidArgument(field, `${ttlMs} ms is too short`, min);
+  if (ttlMs > max) throw invalidArgument(field, `${ttlMs} ms is too long`, max);
 }
 
 /**
@@ -108,8 +170,9 @@ function parseTimeout(
   const { checkTimeoutMinMs: min } = limits;
   if (timeoutMs === 0) return Math.min(Math.max(DEFAULT_TIMEOUT_MS, min), intervalMs);
   if (timeoutMs < min) throw invalidArgument(field, `${timeoutMs} ms is too short`, min);
-  if (timeoutMs <= intervalMs) return timeoutMs;
-  throw invalidArgument(field, `${timeoutMs} ms is longer than the interval`, intervalMs);
+  const max = Math.max(intervalMs, LONG_TIMEOUT_MS);
+  if (timeoutMs > max) throw invalidArgument(field, `${timeoutMs} ms is too long`, max);
+  return timeoutMs;
 }
 
 function parseThreshold(field: string, count: number, { checkThreshold }: ApiLimits): number {
@@ -190,13 +253,25 @@ function parseHttp(path: string, target: HttpTarget, limits: ApiLimits): HttpTar
   if (method === 'HEAD' && target.bodyContains !== '') {
     throw invalidArgument(`${path}.body_contains`, 'never matches a response to HEAD: use GET');
   }
+  checkBody(`${path}.body`, target.body);
+  checkCount(`${path}.max_redirects`, target.maxRedirects, 'redirects', MAX_REDIRECTS);
   return {
     ...target,
     ...parseTls(path, target, limits),
     path: target.path === '' ? '/' : target.path,
     method,
     expectedStatuses: parseStatuses(`${path}.expected_statuses`, target.expectedStatuses),
+    warningStatuses: parseStatuses(`${path}.warning_statuses`, target.warningStatuses),
   };
+}
+
+function checkBody(field: string, body: string): void {
+  checkSize(field, body, MAX_REQUEST_BODY_BYTES);
+  if (body !== REDACTED) return;
+  throw invalidArgument(
+    field,
+    `is ${REDACTED}: supply the real body; to see it, get the instance with a token that has the register permission`,
+  );
 }
 
 function checkPath(field: string, path: string, limit: number): void {

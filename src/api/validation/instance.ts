@@ -2,15 +2,18 @@
 // filled in, or an error that names the field.
 import { invalidArgument, RegistryError } from '../../lib/registry-error.ts';
 import {
-  summarizeChecks,
+  summarizeBody,
+  type HealthCheck,
   type InstanceBody,
   type Lifecycle,
+  type Origin,
   type RegisterItem,
 } from '../../registry/index.ts';
 import { encodeBody } from '../../registry/codec/instance-codec.ts';
+import { invalidCharacter } from '../../input/invalid-character.ts';
 import type { ApiLimits } from './limits.ts';
 import type { InstanceInput } from './request-types.ts';
-import { parseChecks } from './checks.ts';
+import { checkTtl, parseChecks } from './checks.ts';
 import {
   checkCount,
   checkHost,
@@ -55,7 +58,9 @@ export function parseInstance(path: string, input: InstanceInput, limits: ApiLim
   }
   const { namespace, serviceName, instanceId, ttlMs } = body;
   const item = { namespace, serviceName, instanceId, lifecycle, ttlMs, body: encoded };
-  return body.checks.length === 0 ? item : { ...item, ...summarizeChecks(body.checks) };
+  // Hot path: most instances have a TTL and nothing else to summarize.
+  const isPlain = ttlMs > 0 && body.checks.length === 0 && body.origin === undefined;
+  return isPlain ? item : { ...item, ...summarizeBody(body) };
 }
 
 function parseBody(path: string, input: InstanceInput, limits: ApiLimits): InstanceBody {
@@ -63,7 +68,8 @@ function parseBody(path: string, input: InstanceInput, limits: ApiLimits): Insta
   checkLabel(`${path}.service_name`, input.serviceName, limits.labelBytes);
   checkInstanceId(`${path}.instance_id`, input.instanceId, limits.instanceIdBytes);
   checkHost(`${path}.host`, input.host, limits.hostBytes);
-  checkPort(`${path}.port`, input.port);
+  const { permanent = false, origin } = input;
+  if (input.port !== 0 || origin === undefined) checkPort(`${path}.port`, input.port);
   checkPairs(`${path}.metadata`, input.metadata, {
     count: limits.metadataPairs,
     keyBytes: limits.metadataKeyBytes,
@@ -74,9 +80,9 @@ function parseBody(path: string, input: InstanceInput, limits: ApiLimits): Insta
   checkText(`${path}.zone`, input.zone, limits.zoneBytes);
   checkNamedPorts(`${path}.ports`, input.ports, limits);
   const checks = parseChecks(`${path}.checks`, input.checks, limits);
-  if (input.deregisterAfterMs > 0 && checks.length === 0) {
-    throw invalidArgument(`${path}.deregister_after_ms`, 'requires at least one check');
-  }
+  checkCombination(path, input, checks);
+  const ttlMs = parseTtl(`${path}.ttl_ms`, input.ttlMs, limits, permanent || checks.length > 0);
+  if (origin !== undefined) checkOrigin(`${path}.origin`, origin, ttlMs, limits);
   return {
     namespace,
     serviceName: input.serviceName,
@@ -95,9 +101,60 @@ function parseBody(path: string, input: InstanceInput, limits: ApiLimits): Insta
       : parseWeight(`${path}.weight`, input.weight, limits),
     ports: input.ports,
     checks,
-    ttlMs: parseTtl(`${path}.ttl_ms`, input.ttlMs, limits, checks.length > 0),
+    ttlMs,
     deregisterAfterMs: input.deregisterAfterMs,
+    permanent,
+    origin,
   };
+}
+
+/** Rejects fields that contradict each other. */
+function checkCombination(
+  path: string,
+  input: InstanceInput,
+  checks: readonly HealthCheck[],
+): void {
+  if (input.permanent === true && input.ttlMs > 0) {
+    throw invalidArgument(`${path}.ttl_ms`, 'must be 0 for a permanent instance');
+  }
+  if (input.deregisterAfterMs > 0 && checks.length === 0) {
+    throw invalidArgument(`${path}.deregister_after_ms`, 'requires at least one check');
+  }
+  if (input.deregisterAfterMs > 0 && input.origin?.agent) {
+    const problem = 'cannot be combined with origin.agent: set it on the checks';
+    throw invalidArgument(`${path}.deregister_after_ms`, problem);
+  }
+  for (const [position, { target, deregisterAfterMs }] of checks.entries()) {
+    const field = `${path}.checks[${position}]`;
+    if (deregisterAfterMs !== undefined && input.deregisterAfterMs > 0) {
+      const problem = `cannot be combined with ${path}.deregister_after_ms: set only one`;
+      throw invalidArgument(`${field}.deregister_after_ms`, problem);
+    }
+    if (input.port === 0 && target.kind !== 'reported' && target.port === 0) {
+      throw invalidArgument(
+        `${field}.${target.kind}.port`,
+        'is required: the instance has no port',
+      );
+    }
+  }
+}
+
+const MAX_SOURCE_BYTES = 128;
+
+function checkOrigin(path: string, origin: Origin, ttlMs: number, limits: ApiLimits): void {
+  if (origin.source === '') throw invalidArgument(`${path}.source`, 'is empty');
+  checkText(`${path}.source`, origin.source, MAX_SOURCE_BYTES);
+  checkText(`${path}.details`, origin.details, limits.recordBytes);
+  if (origin.agent === '') return;
+  checkAgent(`${path}.agent`, origin.agent, limits);
+  if (ttlMs > 0) throw invalidArgument(`${path}.agent`, 'requires an instance without a TTL');
+}
+
+export function checkAgent(field: string, agent: string, limits: ApiLimits): void {
+  if (agent === '') throw invalidArgument(field, 'is empty');
+  checkText(field, agent, limits.hostBytes);
+  const invalid = invalidCharacter(agent, /[ -~]/);
+  if (invalid !== undefined) throw invalidArgument(field, `has ${invalid}`);
 }
 
 function checkNamedPorts(
@@ -132,14 +189,10 @@ function parseWeight(field: string, weight: number, limits: ApiLimits): number {
   return weight === 0 ? defaultWeight(limits) : weight;
 }
 
-/** For an instance with health checks, 0 means no TTL. */
-function parseTtl(field: string, ttlMs: number, limits: ApiLimits, hasChecks: boolean): number {
-  if (ttlMs === 0 && hasChecks) return 0;
-  if (ttlMs === 0) return defaultTtlMs(limits);
-  if (ttlMs < limits.ttlMinMs)
-    throw invalidArgument(field, `${ttlMs} ms is too short`, limits.ttlMinMs);
-  if (ttlMs > limits.ttlMaxMs)
-    throw invalidArgument(field, `${ttlMs} ms is too long`, limits.ttlMaxMs);
+/** `isOptional`: 0 means no TTL, as for an instance with health checks. */
+function parseTtl(field: string, ttlMs: number, limits: ApiLimits, isOptional: boolean): number {
+  if (ttlMs === 0) return isOptional ? 0 : defaultTtlMs(limits);
+  checkTtl(field, ttlMs, limits);
   return ttlMs;
 }
 

@@ -1,7 +1,7 @@
 // Decoded but unvalidated requests, shared by all APIs and derived from the generated types. The
 // other modules in this folder turn them into commands and selectors.
 import { type Revision, revision } from '../../lib/ids.ts';
-import type { CheckTarget } from '../../registry/index.ts';
+import type { HealthCheck } from '../../registry/index.ts';
 import type { CamelCase, Protos } from '../../schema/messages.ts';
 
 /**
@@ -46,7 +46,7 @@ type Optional<T, Name extends keyof T> = Omit<T, Name> & Partial<Pick<T, Name>>;
 /** An Instance without the output-only fields, which the decoder skips. */
 export interface InstanceInput
   extends Omit<
-    InputOf<'Instance'>,
+    Optional<InputOf<'Instance'>, 'permanent' | 'origin'>,
     | 'generation'
     | 'revision'
     | 'registeredAtMs'
@@ -61,9 +61,12 @@ export interface InstanceInput
 }
 
 export interface HealthCheckInput
-  extends Omit<InputOf<'HealthCheck'>, 'kind' | CheckTarget['kind']> {
+  extends Omit<
+    Optional<InputOf<'HealthCheck'>, 'initialStatus' | 'address' | 'deregisterAfterMs'>,
+    'kind' | HealthCheck['target']['kind']
+  > {
   /** Undefined if no check kind was set. */
-  readonly target: CheckTarget | undefined;
+  readonly target: HealthCheck['target'] | undefined;
 }
 
 /** AddMemberRequest.member, without the fields that the call ignores. */

@@ -9,6 +9,7 @@ import type {
   Register,
   RegisterBatch,
   RegisterItem,
+  ReportCheck,
   Selector,
   SetStatus,
   Status,
@@ -17,12 +18,14 @@ import type { ApiLimits } from './limits.ts';
 import type {
   BeatInput,
   DeregisterInput,
+  InputOf,
   ReadInput,
   RegisterBatchInput,
   RegisterInput,
   SelectorInput,
   SetStatusInput,
 } from './request-types.ts';
+import { parseCheckStatus } from './checks.ts';
 import { lifecycleOfStatus, parseInstance } from './instance.ts';
 import {
   ALL_NAMESPACES,
@@ -95,6 +98,18 @@ export function parseSetStatus(input: SetStatusInput, limits: ApiLimits): SetSta
   const maintenance = parseMaintenance(input.maintenance);
   const { generation, reason } = input;
   return { kind: 'setStatus', ...target, generation, lifecycle, maintenance, reason };
+}
+
+export function parseReportCheck(
+  input: InputOf<'ReportCheckRequest'>,
+  limits: ApiLimits,
+): ReportCheck {
+  const target = parseTarget(input, limits);
+  const { generation, check, output } = input;
+  checkLabel('check', check, limits.labelBytes);
+  checkText('output', output, limits.reasonBytes);
+  const status = parseCheckStatus('status', input.status);
+  return { kind: 'reportCheck', ...target, generation, check, status, output };
 }
 
 /** Parses a rollcall.v1.SetStatusRequest.Maintenance value. */

@@ -1,7 +1,7 @@
 // Converts instance records between protobuf messages and the state machine's types.
 import protobuf from 'protobufjs/minimal.js';
 import {
-  summarizeChecks,
+  summarizeBody,
   type CheckTarget,
   encodeBody,
   type HealthCheck,
@@ -40,7 +40,8 @@ export const STATUS_NAMES = {
 export const checkResults = ({ health }: InstanceRecord): CheckResult__Output[] =>
   (health?.checks ?? []).map(({ name, result }) => ({
     name,
-    status: STATUS_NAMES[result?.status ?? 'starting'],
+    status: result?.status === 'warning' ? 'HEALTHY' : STATUS_NAMES[result?.status ?? 'starting'],
+    warning: result?.status === 'warning',
     output: result?.output ?? '',
     since_ms: String(result?.sinceMs ?? 0),
     checked_at_ms: String(result?.checkedAtMs ?? 0),
@@ -59,7 +60,7 @@ export function toRegisterItem(input: InstanceSpec): RegisterItem {
   const namespace = input.namespace || 'default';
   const checks = (input.checks ?? []).map(toCheck);
   const ttlMs = input.ttl_ms ?? 0;
-  const body = encodeBody({
+  const body = {
     namespace,
     serviceName,
     instanceId,
@@ -75,10 +76,18 @@ export function toRegisterItem(input: InstanceSpec): RegisterItem {
     weight: input.registered_weight || input.weight || 100,
     ports: new Map(Object.entries(input.ports ?? {})),
     deregisterAfterMs: input.deregister_after_ms ?? 0,
-  });
+  };
   const lifecycle: Lifecycle =
     LIFECYCLES[(input.lifecycle ?? 'SERVING') as keyof typeof LIFECYCLES] ?? 'serving';
-  return { namespace, serviceName, instanceId, lifecycle, ttlMs, body, ...summarizeChecks(checks) };
+  return {
+    namespace,
+    serviceName,
+    instanceId,
+    lifecycle,
+    ttlMs,
+    body: encodeBody(body),
+    ...summarizeBody(body),
+  };
 }
 
 function toCheck(check: ProtoCheck, position: number): HealthCheck {
@@ -110,6 +119,9 @@ function targetOf({ http, tcp, grpc }: ProtoCheck): CheckTarget {
     host: http.host ?? '',
     expectedStatuses: http.expected_statuses ?? '',
     bodyContains: http.body_contains ?? '',
+    body: http.body ?? '',
+    maxRedirects: http.max_redirects ?? 0,
+    warningStatuses: http.warning_statuses ?? '',
   };
 }
 

@@ -1,6 +1,13 @@
 // The state of one check of one instance, with its consecutive probe results. This is the only
 // place where thresholds are applied.
-import type { RecordedResult, HealthCheck, InstanceRecord } from '../../registry/index.ts';
+import type { ProbeOutcome } from '../../ports/prober.ts';
+import type {
+  CheckStatus,
+  CheckTarget,
+  RecordedResult,
+  HealthCheck,
+  InstanceRecord,
+} from '../../registry/index.ts';
 
 /** An instance with checks, as last registered. */
 export interface CheckedInstance {
@@ -16,9 +23,17 @@ export interface CheckedInstance {
   readonly recoveryMs: number;
 }
 
+/** A check that the cluster runs. */
+export interface ActiveCheck extends HealthCheck {
+  readonly target: CheckTarget;
+}
+
+export const isActive = (check: HealthCheck): check is ActiveCheck =>
+  check.target.kind !== 'reported';
+
 export interface CheckTask {
   readonly instance: CheckedInstance;
-  readonly check: HealthCheck;
+  readonly check: ActiveCheck;
   /** Determines the offset within each interval at which the check is due. */
   readonly jitterHash: number;
   /** The task's slot number in `CheckSchedule`. */
@@ -29,6 +44,8 @@ export interface CheckTask {
   /** Consecutive results seen by this node. One of the two is 0. */
   successes: number;
   failures: number;
+  /** Whether the last success had a warning. */
+  isWarning: boolean;
   readonly reason: FailureReason;
 }
 
@@ -50,7 +67,8 @@ export const emptyReason = (): FailureReason => ({
   refilledAtMs: Number.NEGATIVE_INFINITY,
 });
 
-type CheckStatus = RecordedResult['status'];
+/** The host that the check probes. */
+export const hostOf = ({ instance, check }: CheckTask): string => check.address ?? instance.host;
 
 /**
  * The time allowed for the last successful probe's result to reach the Raft log, including time
@@ -81,8 +99,10 @@ export const recordedStatus = (task: CheckTask): CheckStatus | undefined =>
   recordedResult(task)?.status;
 
 /** Counts a probe result. `output` is the failure reason. */
-export function countResult(task: CheckTask, hasPassed: boolean, output = ''): void {
+export function countResult(task: CheckTask, result: ProbeOutcome['result'], output = ''): void {
   const { reason } = task;
+  const hasPassed = result !== 'failed';
+  task.isWarning = result === 'warning';
   task.successes = hasPassed ? task.successes + 1 : 0;
   task.failures = hasPassed ? 0 : task.failures + 1;
   reason.repeats = hasPassed ? 0 : output === reason.output ? reason.repeats + 1 : 1;
@@ -103,7 +123,8 @@ export function resetCounts(task: CheckTask): void {
 export function nextStatus(task: CheckTask): CheckStatus | undefined {
   const { successesToHealthy, failuresToUnhealthy } = task.check;
   const recorded = recordedStatus(task);
-  if (task.successes >= successesToHealthy && recorded !== 'healthy') return 'healthy';
+  const passing = task.isWarning ? 'warning' : 'healthy';
+  if (task.successes >= successesToHealthy && recorded !== passing) return passing;
   if (task.failures >= failuresToUnhealthy && recorded !== 'unhealthy') return 'unhealthy';
   return undefined;
 }
@@ -129,13 +150,18 @@ export function hasNewReason(task: CheckTask, nowMs: number): boolean {
 /** Computes `recoveryMs` for an instance with these checks. */
 export function recoveryTimeMs(checks: readonly HealthCheck[]): number {
   const timesMs = checks.map(
-    ({ intervalMs, timeoutMs, successesToHealthy }) => intervalMs * successesToHealthy + timeoutMs,
+    ({ intervalMs, timeoutMs, successesToHealthy }) =>
+      Math.max(intervalMs, timeoutMs) * successesToHealthy + timeoutMs,
   );
   return Math.max(0, ...timesMs) + REPORT_DELAY_MS;
 }
 
 export function probeInterval(task: CheckTask): number {
   const { intervalMs } = task.check;
-  const isSettled = recordedStatus(task) !== undefined && nextStatus(task) === undefined;
+  const recorded = recordedResult(task);
+  // An initial status that keeps the instance out of rotation is no reason to wait.
+  const isProbed =
+    recorded !== undefined && (recorded.nodeId !== '' || recorded.status !== 'unhealthy');
+  const isSettled = isProbed && nextStatus(task) === undefined;
   return isSettled ? intervalMs : Math.min(intervalMs, FAST_INTERVAL_MS);
 }

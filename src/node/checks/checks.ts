@@ -17,7 +17,15 @@ import {
   type HealthCheck,
   type InstanceRecord,
 } from '../../registry/index.ts';
-import { type CheckedInstance, type CheckTask, emptyReason, recoveryTimeMs } from './check-task.ts';
+import {
+  type ActiveCheck,
+  type CheckedInstance,
+  type CheckTask,
+  emptyReason,
+  hostOf,
+  isActive,
+  recoveryTimeMs,
+} from './check-task.ts';
 import { Connectivity } from './connectivity.ts';
 import { CheckResultQueue } from './check-results.ts';
 import { areOnLoopback } from './loopback.ts';
@@ -186,7 +194,8 @@ export class Checks implements Component {
     this.#runner.tick(nowMs);
     this.#results.tick(nowMs);
     // Pause removals if no member reaches any instance, because the instances may be healthy.
-    this.#removals.tick(nowMs, this.#dispatcher.lease.at(nowMs)?.spec.allPartitioned === false);
+    const isAssigned = this.#dispatcher.lease.at(nowMs)?.spec.allPartitioned === false;
+    this.#removals.tick(nowMs, isAssigned, this.#entries.size);
   }
 
   onReport(from: NodeId, report: CheckerStatus, reply: (frame: PeerFrame) => void): void {
@@ -235,13 +244,13 @@ export class Checks implements Component {
     const hash = instanceHash(record);
     const recoveryMs = recoveryTimeMs(checks);
     const instance = { record, host, port, hash, deregisterAfterMs, recoveryMs };
-    const tasks = checks.map((check) => this.#addTask(instance, check));
+    const tasks = checks.filter(isActive).map((check) => this.#addTask(instance, check));
     this.#changeCount++;
     this.#entries.set(key, { instance, tasks, signature: signatureOf(host, port, checks) });
     this.#removals.track(instance);
   }
 
-  #addTask(instance: CheckedInstance, check: HealthCheck): CheckTask {
+  #addTask(instance: CheckedInstance, check: ActiveCheck): CheckTask {
     const task = this.#schedule.add((slot) => ({
       instance,
       check,
@@ -251,6 +260,7 @@ export class Checks implements Component {
       inFlight: false,
       successes: 0,
       failures: 0,
+      isWarning: false,
       reason: emptyReason(),
     }));
     this.#runner.addTask(task);
@@ -269,9 +279,10 @@ export class Checks implements Component {
     }
   }
 
-  #probe({ instance, check }: CheckTask): Promise<ProbeOutcome> {
-    const { host, port } = instance;
-    const { target, timeoutMs } = check;
+  #probe(task: CheckTask): Promise<ProbeOutcome> {
+    const host = hostOf(task);
+    const { port } = task.instance;
+    const { target, timeoutMs } = task.check;
     const prober = defined(this.#node.options.prober, 'only a node with a prober runs checks');
     return prober.probe({ host, port, target, timeoutMs, loopback: this.#allowsLoopback() });
   }

@@ -4,7 +4,7 @@
 // few other hosts, called witnesses, to find out.
 import type { Random } from '../../lib/random.ts';
 import type { ProbeOutcome } from '../../ports/prober.ts';
-import { type CheckTask, recordedStatus } from './check-task.ts';
+import { type CheckTask, hostOf, recordedStatus } from './check-task.ts';
 import type { CheckSchedule } from './schedule.ts';
 import type { Environment } from '../runtime/environment.ts';
 
@@ -106,7 +106,7 @@ export class Connectivity {
     const others = new Map<string, CheckTask>();
     for (const task of this.#schedule.scan(this.#random.next(), MAX_SCANNED)) {
       if (healthy.size === WITNESSES) break;
-      const { host } = task.instance;
+      const host = hostOf(task);
       if (host !== except) (recordedStatus(task) === 'healthy' ? healthy : others).set(host, task);
     }
     if (fallback === undefined || healthy.size >= MIN_WITNESSES) return [...healthy.values()];

@@ -1,12 +1,13 @@
 // Probes this node's assigned instances when they are due, with bounded concurrency, and reports
 // results that differ from those recorded in the Raft log.
 import type { ProbeOutcome } from '../../ports/prober.ts';
-import type { CheckTarget } from '../../registry/index.ts';
+import type { CheckStatus, CheckTarget } from '../../registry/index.ts';
 import {
   type CheckTask,
   countResult,
   resetCounts,
   hasNewReason,
+  hostOf,
   nextStatus,
   probeInterval,
 } from './check-task.ts';
@@ -29,7 +30,7 @@ export interface ProbeRunnerParts {
 /** A check result to be recorded in the log. */
 export interface CheckResult {
   readonly task: CheckTask;
-  readonly status: 'healthy' | 'unhealthy';
+  readonly status: CheckStatus;
   readonly output: string;
   /** The assignment under which the probe ran. */
   readonly assignment: Assignment;
@@ -122,7 +123,8 @@ export class ProbeRunner {
     this.#arm(task);
     const owner = this.#assignment?.ownerOf(task.instance.hash);
     if (owner === this.#node.self.nodeId) {
-      this.#waiting.add(task);
+      // With a timeout above the interval, runs are skipped until the current probe has ended.
+      if (!task.inFlight || task.check.timeoutMs <= task.check.intervalMs) this.#waiting.add(task);
       return;
     }
     this.#skipped.push(task);
@@ -188,15 +190,13 @@ export class ProbeRunner {
     { assignment, beganMs }: { readonly assignment: Assignment; readonly beganMs: number },
   ): void {
     const { connectivity, report } = this.#parts;
-    countResult(task, result === 'passed', output);
+    countResult(task, result, output);
     this.#arm(task);
     const nowMs = this.#node.clock.now();
     const status = nextStatus(task) ?? (hasNewReason(task, nowMs) ? 'unhealthy' : undefined);
     if (status === undefined) return;
     const isCertain =
-      reached ||
-      assignment.spec.allPartitioned ||
-      connectivity.isHostDown(task.instance.host, beganMs);
+      reached || assignment.spec.allPartitioned || connectivity.isHostDown(hostOf(task), beganMs);
     if (isCertain) report({ task, status, output, assignment });
   }
 }

@@ -22,10 +22,18 @@ const MAX_TICK_GAP_MS = 1000;
 const HANDOVER_MS = 5000;
 /** The maximum number of removals in one log entry. */
 const MAX_ITEMS = 1000;
+/**
+ * Mass-removal protection for the timeouts of single checks. If most instances fail at once, a
+ * network failure is more likely than a crash of them all, so their removal is delayed.
+ */
+const MASS_FAILURE_MIN = 10;
+const MASS_FAILURE_DELAY_MS = 120_000;
 
 interface FailurePeriod {
   /** When the instance began to fail according to the log, in registry time. */
   readonly sinceMs: number;
+  /** How long it may fail. */
+  readonly afterMs: number;
   /** When the countdown started, on the `#activeMs` clock. */
   readonly fromMs: number;
 }
@@ -52,13 +60,14 @@ export class Removals {
 
   /** Called when the instance's record changes. */
   track(instance: CheckedInstance): void {
-    const { record, deregisterAfterMs } = instance;
-    const sinceMs = record.health?.failingSinceMs;
-    if (deregisterAfterMs === 0 || sinceMs === undefined) return this.forget(instance);
-    if (this.#failing.get(instance)?.sinceMs === sinceMs) return;
+    const timeout = earliestTimeout(instance);
+    if (timeout === undefined) return this.forget(instance);
+    const { sinceMs, afterMs } = timeout;
+    const known = this.#failing.get(instance);
+    if (known?.sinceMs === sinceMs) return void this.#failing.set(instance, { ...known, afterMs });
     // This node may not have seen the failure begin, so count the registry time since then.
     const failingForMs = this.#node.registry.registryTimeMs - sinceMs;
-    this.#failing.set(instance, { sinceMs, fromMs: this.#activeMs - failingForMs });
+    this.#failing.set(instance, { sinceMs, afterMs, fromMs: this.#activeMs - failingForMs });
   }
 
   /**
@@ -77,15 +86,22 @@ export class Removals {
     this.#failing.delete(instance);
   }
 
-  /** `isAssigned` is whether every instance is currently assigned to a node that could reach it. */
-  tick(nowMs: number, isAssigned: boolean): void {
+  /**
+   * `isAssigned` is whether every instance is currently assigned to a node that could reach it.
+   * `total` is the number of instances with checks.
+   */
+  tick(nowMs: number, isAssigned: boolean, total: number): void {
     this.#advanceClock(nowMs, isAssigned);
     const { core } = this.#node;
     if (nowMs < this.#nextPollMs || this.#failing.size === 0 || !core.isReadyLeader || !isAssigned)
       return;
     this.#nextPollMs = nowMs + INTERVAL_MS;
     if (this.#proposedTerm === core.raftStatus?.term) return;
-    const due = [...this.#failing].filter((one) => this.#isDue(...one)).slice(0, MAX_ITEMS);
+    const { size } = this.#failing;
+    const delayMs = size >= MASS_FAILURE_MIN && 2 * size > total ? MASS_FAILURE_DELAY_MS : 0;
+    const due = [...this.#failing]
+      .filter((one) => this.#isDue(...one, delayMs))
+      .slice(0, MAX_ITEMS);
     if (due.length > 0) this.#remove(due.map(([instance]) => instance));
   }
 
@@ -101,12 +117,14 @@ export class Removals {
 
   #isDue(
     { record, deregisterAfterMs, recoveryMs }: CheckedInstance,
-    { fromMs }: FailurePeriod,
+    { fromMs, afterMs }: FailurePeriod,
+    massFailureDelayMs: number,
   ): boolean {
+    const delayMs = deregisterAfterMs === 0 ? massFailureDelayMs : 0;
     // An instance in maintenance mode is expected to fail.
-    if (record.maintenance || this.#activeMs < fromMs + deregisterAfterMs) return false;
+    if (record.maintenance || this.#activeMs < fromMs + afterMs + delayMs) return false;
     // The instance may have recovered while no node could probe it.
-    return this.#activeMs >= this.#probedFromMs + Math.min(deregisterAfterMs, recoveryMs);
+    return this.#activeMs >= this.#probedFromMs + Math.min(afterMs, recoveryMs);
   }
 
   /** An instance whose checks pass again by the time the entry is applied is not removed. */
@@ -124,4 +142,20 @@ export class Removals {
       this.#removing = new Map();
     });
   }
+}
+
+type Timeout = Omit<FailurePeriod, 'fromMs'>;
+
+/** The running removal timeout that ends first: the instance's own, or that of one of its checks. */
+function earliestTimeout({ record, deregisterAfterMs }: CheckedInstance): Timeout | undefined {
+  const { checks = [], failingSinceMs } = record.health ?? {};
+  if (failingSinceMs === undefined) return undefined;
+  if (deregisterAfterMs > 0) return { sinceMs: failingSinceMs, afterMs: deregisterAfterMs };
+  return checks
+    .flatMap(({ removal }): Timeout[] =>
+      removal?.failingSinceMs === undefined
+        ? []
+        : [{ sinceMs: removal.failingSinceMs, afterMs: removal.afterMs }],
+    )
+    .toSorted((one, other) => one.sinceMs + one.afterMs - (other.sinceMs + other.afterMs))[0];
 }

@@ -113,7 +113,9 @@ export function needsDiskSpace(body: CommandBody): boolean {
     case 'changeGrant':
     case 'putDefinition':
     case 'setStatus':
+    case 'setAgentMaintenance':
       return true;
+    case 'reportCheck':
     case 'deregister':
     case 'expire':
     case 'recordChecks':

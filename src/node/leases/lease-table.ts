@@ -4,6 +4,7 @@
 import type { Steps } from '../../lib/time-slicing.ts';
 import { isCopyId } from '../../lib/copy-id.ts';
 import { type Change, type InstanceRecord, hasMissedTtl } from '../../registry/index.ts';
+import { CheckTimers } from './check-timers.ts';
 import { ExpiryBrake } from './expiry-brake.ts';
 import { HeartbeatRounds, type LeaseLimits } from './heartbeat-rounds.ts';
 import { LeaseExpirer, type LeaseState } from './lease-expirer.ts';
@@ -22,6 +23,7 @@ import type { RaftHandle } from '../runtime/raft-handle.ts';
 /** The state that is discarded when a leadership ends. */
 interface Leadership extends LeaseState {
   readonly expirer: LeaseExpirer;
+  readonly checkTimers: CheckTimers;
 }
 
 interface Context
@@ -102,6 +104,7 @@ export class Leases {
     // Cleared first, so that callbacks see a node that no longer leads.
     this.#current = undefined;
     ended?.expirer.stop();
+    ended?.checkTimers.stop();
     ended?.rounds.stop();
   }
 
@@ -130,11 +133,13 @@ export class Leases {
   /**
    * Called right after each change is applied. On the leader, a new registration gets a full TTL.
    */
-  applied({ before, after }: Change): void {
+  applied(change: Change): void {
+    const { before, after } = change;
     const current = this.#current;
     if (current === undefined || isCopyId((after ?? before)?.instanceId ?? '')) return;
     if (this.#isGranting && before !== undefined) grantOnce(current, before, this.#time.now());
     current.brake.applied({ before, after });
+    current.checkTimers.applied(change);
     if (after === undefined) {
       if (before !== undefined) revoke(current, before);
     } else if (before?.generation === after.generation) {
@@ -155,10 +160,16 @@ export class Leases {
     const slots = this.#current?.slots;
     const slot = this.#current?.find(namespace, instanceId);
     if (slots === undefined || slot === undefined) return true;
+    const areChecksRenewed = this.#current?.checkTimers.renew(namespace, instanceId) ?? true;
     if (slots.hasPendingProposal(slot)) return false;
     extend(slots, slot, this.#time.now());
     slots.setLastHeartbeat(slot, this.#node.clock.unixNow());
-    return true;
+    return areChecksRenewed;
+  }
+
+  /** Like `renew`, for the TTL of one reported check. */
+  renewCheck(namespace: string, instanceId: string, check: string): boolean {
+    return this.#current?.checkTimers.renew(namespace, instanceId, check) ?? true;
   }
 
   /**
@@ -188,7 +199,7 @@ export class Leases {
   tick(nowMs: number): void {
     const nowLeaseMs = this.#time.reportedUpTo(nowMs);
     if (this.#current === undefined) return;
-    const { slots, wheel, rounds, expirer, brake } = this.#current;
+    const { slots, wheel, rounds, expirer, brake, checkTimers } = this.#current;
     if (this.#isGranting) return rounds.tick(nowMs);
     wheel.advance(nowLeaseMs, (slot) => {
       // Lazy re-arming: a heartbeat only updates the deadline, and the slot is moved when it comes
@@ -197,6 +208,7 @@ export class Leases {
       else expirer.addOverdue(slot);
     });
     expirer.tick();
+    checkTimers.tick(nowLeaseMs);
     rounds.tick(nowMs);
     brake.tick(nowMs);
   }
@@ -204,10 +216,12 @@ export class Leases {
   /** How long `tick` will have nothing to do, in milliseconds, up to `maxMs`. */
   idleMs(nowMs: number, maxMs: number): number {
     if (this.#current === undefined) return maxMs;
-    const { rounds, expirer, wheel } = this.#current;
-    if (this.#isGranting || rounds.waiting > 0 || expirer.busy)
+    const { rounds, expirer, wheel, checkTimers } = this.#current;
+    const nowLeaseMs = this.#time.at(nowMs);
+    const checksIdleMs = checkTimers.idleMs(nowLeaseMs, maxMs);
+    if (this.#isGranting || rounds.waiting > 0 || expirer.busy || checksIdleMs === undefined)
       return Math.min(maxMs, BUSY_TICK_MS);
-    return wheel.idleMs(this.#time.at(nowMs), maxMs);
+    return wheel.idleMs(nowLeaseMs, checksIdleMs);
   }
 
   /** Records that the node sleeps until `untilMs` (monotonic) unless input arrives. */
@@ -237,7 +251,8 @@ export class Leases {
     const revive = (slot: number): void => expirer.revive(slot);
     const rounds = new HeartbeatRounds(this.#node, { ...base, revive }, this.#limits);
     const expirer = new LeaseExpirer(this.#node, { ...base, rounds, brake });
-    const leadership = { ...base, rounds, expirer, brake };
+    const checkTimers = new CheckTimers(this.#node, this.#time, startMs);
+    const leadership = { ...base, rounds, expirer, brake, checkTimers };
     return leadership;
   }
 }
@@ -252,6 +267,7 @@ const NOT_LEADING: HeartbeatOutcome = {
 function grantOnce(leadership: Leadership, record: InstanceRecord, fromMs: number): void {
   if (leadership.slots.find(record.namespace, record.instanceId) !== undefined) return;
   grant(leadership, record, fromMs);
+  leadership.checkTimers.grant(record, fromMs);
   leadership.brake.applied({ before: undefined, after: record });
 }
 

@@ -186,8 +186,8 @@ export class Writes implements Writer, Component {
 
   #handleAsLeader(write: Write): void {
     const { body, requestId, grant } = write.call;
-    // A registration counts as a heartbeat on arrival, but is acknowledged only after a quorum
-    // round or through the log.
+    // A registration or a check report counts as a heartbeat on arrival, but is acknowledged only
+    // after a quorum round or through the log.
     const isRenewed = this.#renew(body, grant);
     const { registry, rounds } = this.#node;
     const isUnchanged = registry.resultIfUnchanged(body, grant) !== undefined;
@@ -248,12 +248,17 @@ export class Writes implements Writer, Component {
   }
 
   /**
-   * Renews the registrations in `body`. Returns false if the expiry or removal of any of them is
-   * already in the log; the others are still renewed. A registration that is rejected or differs
+   * Renews the registrations or the check in `body`. Returns false if the expiry or removal of any
+   * is already in the log; the others are still renewed. A registration that is rejected or differs
    * from the stored one does not count as a heartbeat for the stored instance (guarantee G10).
    */
   #renew(body: CommandBody, grant: Revision | undefined): boolean {
     const { registry, leases, checks } = this.#node;
+    if (body.kind === 'reportCheck') {
+      const result = registry.resultIfUnchanged(body, grant);
+      const isRejected = result !== undefined && result.kind !== 'statusSet';
+      return isRejected || leases.renewCheck(body.namespace, body.instanceId, body.check);
+    }
     const ifGeneration = body.kind === 'register' ? body.ifGeneration : ANY_GENERATION;
     return registerItems(body).reduce((all, item) => {
       // Fast path: most instances are new and have nothing to renew.
@@ -299,6 +304,8 @@ export function registerItems(body: CommandBody): readonly RegisterItem[] {
       return body.items;
     case 'deregister':
     case 'setStatus':
+    case 'reportCheck':
+    case 'setAgentMaintenance':
     case 'expire':
     case 'recordChecks':
     case 'markMissedTtl':

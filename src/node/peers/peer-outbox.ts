@@ -171,6 +171,9 @@ function bodyBytes(body: CommandBody): number {
     case 'deregister':
     case 'setStatus':
       return 256 + body.reason.length;
+    case 'reportCheck':
+    case 'setAgentMaintenance':
+      return 1024;
     case 'allocateVirtualAddresses':
     case 'revokeGrant':
     case 'deleteDefinition':

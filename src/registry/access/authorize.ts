@@ -33,6 +33,18 @@ export function checkAccess(
       return denyDeregister(state, grant, body);
     case 'setStatus':
       return denyStatus(state, grant, body);
+    case 'reportCheck':
+      return denyReport(
+        state,
+        grant,
+        findRecord(state, body.namespace, body.instanceId),
+        body.namespace,
+      );
+    case 'setAgentMaintenance':
+      // An agent may own instances of any service, now or later.
+      return allowsAllOf(grant, 'register', { namespace: body.namespace, service: '*' })
+        ? undefined
+        : deniedResult(state, 'register', `${body.namespace}/*`);
     case 'putDefinition':
       return denyDefinition(state, grant, body.definition, body.definition);
     case 'deleteDefinition': {
@@ -70,6 +82,8 @@ function needsNoGrant(body: CommandBody): boolean {
     case 'registerBatch':
     case 'deregister':
     case 'setStatus':
+    case 'reportCheck':
+    case 'setAgentMaintenance':
     case 'changeGrant':
     case 'revokeGrant':
     case 'putDefinition':
@@ -154,6 +168,18 @@ function denyStatus(
   return isOutOfScope || isHidden(grant, record)
     ? { kind: 'notFound', revision: state.revision }
     : undefined;
+}
+
+function denyReport(
+  state: RegistryState,
+  grant: Grant,
+  record: InstanceRecord | undefined,
+  namespace: string,
+): ApplyResult | undefined {
+  return (
+    denyChange(state, grant, 'register', namespace, record) ??
+    (isHidden(grant, record) ? { kind: 'notFound', revision: state.revision } : undefined)
+  );
 }
 
 /** Whether `checkAccess` would permit a put of the definition. */

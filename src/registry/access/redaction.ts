@@ -1,5 +1,5 @@
-// The header values and the query string of a check often carry credentials. They are visible only
-// to principals that may register the service, and could therefore replace them anyway.
+// The header values, query string and body of a check often carry credentials. They are visible
+// only to principals that may register the service, and could therefore replace them anyway.
 import { decodeInstance, encodeBody } from '../codec/instance-codec.ts';
 import type { Selector } from '../selector.ts';
 import type { HealthCheck, InstanceRecord } from '../types.ts';
@@ -8,8 +8,8 @@ import type { Grant } from './grant.ts';
 import { canSee, type View, viewOf } from './view.ts';
 
 /**
- * The placeholder for a header value or a query string in responses. Registrations that contain it
- * are rejected.
+ * The placeholder for a header value, query string or body in responses. Registrations that contain
+ * it are rejected.
  */
 export const REDACTED = '[redacted]';
 
@@ -55,11 +55,13 @@ export function redactPath(path: string): string {
 }
 
 const hasCredentials = ({ target }: HealthCheck): boolean =>
-  target.kind === 'http' && (target.headers.size > 0 || target.path.includes('?'));
+  target.kind === 'http' &&
+  (target.headers.size > 0 || target.path.includes('?') || target.body !== '');
 
 function redactCheck(check: HealthCheck): HealthCheck {
   const { target } = check;
   if (target.kind !== 'http') return check;
   const headers = new Map(Array.from(target.headers.keys(), (name) => [name, REDACTED]));
-  return { ...check, target: { ...target, headers, path: redactPath(target.path) } };
+  const body = target.body && REDACTED;
+  return { ...check, target: { ...target, headers, body, path: redactPath(target.path) } };
 }

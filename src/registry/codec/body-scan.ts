@@ -12,7 +12,10 @@ import type { InstanceRecord } from '../types.ts';
 type Visit = (field: number, start: number, end: number) => boolean;
 
 /** Scans the client-supplied fields, which are all varints or length-delimited. */
-export function scanBody(record: InstanceRecord, visit: Visit): void {
+export function scanBody(
+  record: Pick<InstanceRecord, 'encoded' | 'bodyLength'>,
+  visit: Visit,
+): void {
   const bytes = record.encoded;
   let at = 0;
   const varint = (): number => {

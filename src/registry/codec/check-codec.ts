@@ -1,8 +1,9 @@
-// Canonical encoding of the active checks in rollcall.v1.Instance: equal checks give equal bytes.
+// Canonical encoding of the checks in rollcall.v1.Instance: equal checks give equal bytes.
 import type protobuf from 'protobufjs/minimal.js';
 import type { ByteWriter } from './byte-writer.ts';
 import {
   LENGTH_DELIMITED,
+  readFields,
   readMapEntry,
   tag,
   writeMap,
@@ -11,10 +12,11 @@ import {
   writeTextValue,
 } from './protobuf-fields.ts';
 import type {
-  CheckTarget,
+  CheckStatus,
   GrpcTarget,
   HealthCheck,
   HttpTarget,
+  ReportedTarget,
   TcpTarget,
   TlsSettings,
 } from '../types.ts';
@@ -22,7 +24,15 @@ import type {
 type Reader = protobuf.Reader;
 
 /** Field numbers of the oneof in rollcall.v1.HealthCheck. */
-const TARGET = { http: 2, tcp: 3, grpc: 4 } as const satisfies Record<CheckTarget['kind'], number>;
+const TARGET = { http: 2, tcp: 3, grpc: 4, reported: 9 } as const;
+
+/** Indexed by the values of rollcall.v1.CheckStatus. */
+export const CHECK_STATUS_BY_NUMBER: readonly (CheckStatus | undefined)[] = [
+  undefined,
+  'healthy',
+  'warning',
+  'unhealthy',
+];
 
 const NO_TLS: TlsSettings = { tls: false, tlsVerify: false, tlsCa: '', tlsServerName: '' };
 
@@ -36,6 +46,9 @@ export const EMPTY_HTTP_TARGET: HttpTarget = {
   host: '',
   expectedStatuses: '',
   bodyContains: '',
+  body: '',
+  maxRedirects: 0,
+  warningStatuses: '',
   ...NO_TLS,
 };
 export const EMPTY_GRPC_TARGET: GrpcTarget = { kind: 'grpc', port: 0, service: '', ...NO_TLS };
@@ -46,7 +59,7 @@ export function writeCheck(writer: ByteWriter, check: HealthCheck): void {
   const { target } = check;
   const content = writer.uint32(tag(TARGET[target.kind], LENGTH_DELIMITED)).fork();
   if (target.kind === 'http') writeHttp(content, target);
-  else writeNumber(content, 1, target.port);
+  else writeNumber(content, 1, target.kind === 'reported' ? target.ttlMs : target.port);
   if (target.kind === 'grpc') {
     writeText(content, 2, target.service);
     writeNumber(content, 3, Number(target.tls));
@@ -59,6 +72,9 @@ export function writeCheck(writer: ByteWriter, check: HealthCheck): void {
   writeNumber(writer, 6, check.timeoutMs);
   writeNumber(writer, 7, check.failuresToUnhealthy);
   writeNumber(writer, 8, check.successesToHealthy);
+  writeNumber(writer, 10, CHECK_STATUS_BY_NUMBER.indexOf(check.initialStatus));
+  writeText(writer, 11, check.address ?? '');
+  writeNumber(writer, 12, check.deregisterAfterMs ?? 0);
 }
 
 function writeHttp(writer: ByteWriter, target: HttpTarget): void {
@@ -73,6 +89,9 @@ function writeHttp(writer: ByteWriter, target: HttpTarget): void {
   writeNumber(writer, 9, Number(target.tlsVerify));
   writeText(writer, 10, target.tlsCa);
   writeText(writer, 11, target.tlsServerName);
+  writeText(writer, 12, target.body);
+  writeNumber(writer, 13, target.maxRedirects);
+  writeText(writer, 14, target.warningStatuses);
 }
 
 /**
@@ -93,10 +112,15 @@ export function readCheck(reader: Reader): HealthCheck {
     else if (field === TARGET.http) check.target = readHttp(reader);
     else if (field === TARGET.tcp) check.target = readTcp(reader);
     else if (field === TARGET.grpc) check.target = readGrpc(reader);
+    else if (field === TARGET.reported) check.target = readReported(reader);
     else if (field === 5) check.intervalMs = reader.uint32();
     else if (field === 6) check.timeoutMs = reader.uint32();
     else if (field === 7) check.failuresToUnhealthy = reader.uint32();
     else if (field === 8) check.successesToHealthy = reader.uint32();
+    else if (field === 10)
+      check.initialStatus = CHECK_STATUS_BY_NUMBER[reader.uint32()] ?? 'unhealthy';
+    else if (field === 11) check.address = reader.string();
+    else if (field === 12) check.deregisterAfterMs = reader.uint32();
     else return false;
     return true;
   });
@@ -118,6 +142,9 @@ function readHttp(reader: Reader): HttpTarget {
     else if (field === 9) target.tlsVerify = reader.bool();
     else if (field === 10) target.tlsCa = reader.string();
     else if (field === 11) target.tlsServerName = reader.string();
+    else if (field === 12) target.body = reader.string();
+    else if (field === 13) target.maxRedirects = reader.uint32();
+    else if (field === 14) target.warningStatuses = reader.string();
     else return false;
     return true;
   });
@@ -129,6 +156,16 @@ function readTcp(reader: Reader): TcpTarget {
   readFields(reader, (field) => {
     if (field !== 1) return false;
     target.port = reader.uint32();
+    return true;
+  });
+  return target;
+}
+
+function readReported(reader: Reader): ReportedTarget {
+  const target = { kind: 'reported' as const, ttlMs: 0 };
+  readFields(reader, (field) => {
+    if (field !== 1) return false;
+    target.ttlMs = reader.uint32();
     return true;
   });
   return target;
@@ -147,13 +184,4 @@ function readGrpc(reader: Reader): GrpcTarget {
     return true;
   });
   return target;
-}
-
-/** Reads a length-delimited message. `read` returns whether it consumed the field. */
-function readFields(reader: Reader, read: (field: number) => boolean): void {
-  const end = reader.uint32() + reader.pos;
-  while (reader.pos < end) {
-    const key = reader.uint32();
-    if (!read(key >>> 3)) reader.skipType(key & 7);
-  }
 }

@@ -29,6 +29,8 @@ import {
   missedTtlToArray,
   checkResultFromArray,
   checkResultToArray,
+  checkStatusAt,
+  checkStatusToNumber,
 } from './health-codec.ts';
 import { LIFECYCLE_NUMBER, lifecycleFromNumber } from './lifecycle.ts';
 import { hashRecord, hashText } from '../state-hash.ts';
@@ -48,6 +50,8 @@ const KIND = {
   revokeGrant: 11,
   putDefinition: 12,
   deleteDefinition: 13,
+  reportCheck: 14,
+  setAgentMaintenance: 15,
 } as const;
 /** Encodings for setStatus. UNCHANGED applies to both fields, ON and OFF to maintenance. */
 const UNCHANGED = 0;
@@ -142,6 +146,16 @@ export function commandBodyToArray(body: CommandBody): readonly unknown[] {
         maintenanceToNumber(body.maintenance),
         body.reason,
       ];
+    case 'reportCheck':
+      return [
+        KIND.reportCheck,
+        ...refToArray(body),
+        body.check,
+        checkStatusToNumber(body.status),
+        body.output,
+      ];
+    case 'setAgentMaintenance':
+      return [KIND.setAgentMaintenance, body.namespace, body.agent, body.reason ?? null];
     case 'expire':
       return [
         KIND.expire,
@@ -171,7 +185,7 @@ export function commandBodyToArray(body: CommandBody): readonly unknown[] {
 }
 
 function itemToArray(item: RegisterItem): readonly unknown[] {
-  const { namespace, serviceName, instanceId, ttlMs, body, checks } = item;
+  const { namespace, serviceName, instanceId, ttlMs, body, checks, level } = item;
   const fields = [
     namespace,
     serviceName,
@@ -180,8 +194,9 @@ function itemToArray(item: RegisterItem): readonly unknown[] {
     ttlMs,
     body,
   ];
-  if (checks === undefined) return fields;
-  return item.extendedChecks === true ? [...fields, checks, true] : [...fields, checks];
+  // Level 9 is encoded as `true`.
+  if (level !== undefined) return [...fields, checks ?? [], level === 9 || level];
+  return checks === undefined ? fields : [...fields, checks];
 }
 
 function maintenanceToNumber(maintenance: boolean | undefined): number {
@@ -206,6 +221,10 @@ export function commandBodyFromArray(array: unknown, bodyAt: typeof copyAt = cop
       return deregisterFromFields(asFields(fields, 5, 'deregister'));
     case KIND.setStatus:
       return setStatusFromFields(asFields(fields, 7, 'setStatus'));
+    case KIND.reportCheck:
+      return reportFromFields(asFields(fields, 7, 'reportCheck'));
+    case KIND.setAgentMaintenance:
+      return agentMaintenanceFromFields(asFields(fields, 4, 'setAgentMaintenance'));
     case KIND.expire:
       return expireFromFields(asFields(fields, fields.length === 3 ? 3 : 2, 'expire'));
     case KIND.recordChecks: {
@@ -270,6 +289,25 @@ function setStatusFromFields(fields: Fields): CommandBody {
   };
 }
 
+function reportFromFields(fields: Fields): CommandBody {
+  return {
+    kind: 'reportCheck',
+    ...refFromFields(fields.slice(1)),
+    check: textAt(fields, 4, 'check name'),
+    status: checkStatusAt(fields, 5),
+    output: textAt(fields, 6, 'output'),
+  };
+}
+
+function agentMaintenanceFromFields(fields: Fields): CommandBody {
+  return {
+    kind: 'setAgentMaintenance',
+    namespace: textAt(fields, 1, 'namespace'),
+    agent: textAt(fields, 2, 'agent'),
+    reason: fields[3] === null ? undefined : textAt(fields, 3, 'reason'),
+  };
+}
+
 function itemFromArray(array: unknown, bodyAt: typeof copyAt): RegisterItem {
   const all = asList(array, 'register item');
   const fields = asFields(all, Math.min(Math.max(all.length, 6), 8), 'register item');
@@ -283,11 +321,13 @@ function itemFromArray(array: unknown, bodyAt: typeof copyAt): RegisterItem {
   };
   if (fields.length === 6) return item;
   const checks = asList(fields[6], 'check names');
+  const level = fields[7];
+  if (checks.length === 0 && level === 12) return { ...item, level };
   if (checks.length === 0) throw new MalformedArrayError('check names: must not be empty');
   const checked = { ...item, checks: checks.map((_, at) => textAt(checks, at, 'check name')) };
   if (fields.length === 7) return checked;
-  if (flagAt(fields, 7, 'extended checks')) return { ...checked, extendedChecks: true };
-  throw new MalformedArrayError('extended checks: must be omitted if false');
+  if (level === true || level === 12) return { ...checked, level: level === true ? 9 : level };
+  throw new MalformedArrayError('register item: unknown level');
 }
 
 function expireFromFields(fields: Fields): Expire {

@@ -10,12 +10,17 @@ import {
   textAt,
 } from '../../lib/positional.ts';
 import type { RegistrationRef, MissedTtlItem, CheckResultItem } from '../command.ts';
-import type { CheckState, RecordedResult, Health } from '../types.ts';
+import type { CheckState, CheckStatus, RecordedResult, Health } from '../types.ts';
 
 /** Stands for an undefined `removeAtMs`: the instance has not missed its TTL. */
 const NO_REMOVAL = 0;
-const HEALTHY = 1;
-const UNHEALTHY = 2;
+/** Indexed by the stored number. `warning` requires command level 12. */
+const STATUSES: readonly (CheckStatus | undefined)[] = [
+  undefined,
+  'healthy',
+  'unhealthy',
+  'warning',
+];
 const RESULT_FIELDS = 5;
 
 export function refToArray(ref: RegistrationRef): readonly unknown[] {
@@ -53,9 +58,7 @@ export function missedTtlFromArray(array: unknown): MissedTtlItem {
 /** Encodes [removeAtMs, checks, failingSinceMs]. The last is omitted if no check fails. */
 export function healthToArray(health: Health): readonly unknown[] {
   const { removeAtMs = NO_REMOVAL, checks, failingSinceMs } = health;
-  const states = checks.map(({ name, result }) =>
-    result === undefined ? [name] : [name, ...resultToFields(result)],
-  );
+  const states = checks.map(checkToArray);
   return failingSinceMs === undefined ? [removeAtMs, states] : [removeAtMs, states, failingSinceMs];
 }
 
@@ -75,25 +78,53 @@ function removalTimeAt(fields: Fields, at: number): number | undefined {
   return removeAtMs === NO_REMOVAL ? undefined : removeAtMs;
 }
 
+/**
+ * Encodes [name, ...result, options]. The result is omitted if there is none. The options, [TTL,
+ * removal timeout, failing since] with nil for undefined, are omitted if all are undefined; they
+ * require command level 12.
+ */
+function checkToArray({ name, result, ttlMs, removal }: CheckState): readonly unknown[] {
+  const fields = result === undefined ? [name] : [name, ...resultToFields(result)];
+  if (ttlMs === undefined && removal === undefined) return fields;
+  return [...fields, [ttlMs ?? null, removal?.afterMs ?? null, removal?.failingSinceMs ?? null]];
+}
+
 function checkFromArray(array: unknown): CheckState {
   const all = asList(array, 'check');
-  const fields = asFields(all, all.length === 1 ? 1 : 1 + RESULT_FIELDS, 'check');
+  const hasOptions = Array.isArray(all.at(-1));
+  const hasResult = all.length > 2;
+  const fields = asFields(all, (hasResult ? 1 + RESULT_FIELDS : 1) + Number(hasOptions), 'check');
   const name = textAt(fields, 0, 'check name');
-  return { name, result: fields.length === 1 ? undefined : resultFromFields(fields, 1) };
+  const check = { name, result: hasResult ? resultFromFields(fields, 1) : undefined };
+  if (!hasOptions) return check;
+  const options = asFields(all.at(-1), 3, 'check options');
+  const [ttlMs, afterMs, failingSinceMs] = options.map((value, at) =>
+    value === null ? undefined : uintAt(options, at, 'check option'),
+  );
+  return {
+    ...check,
+    ...(ttlMs === undefined ? {} : { ttlMs }),
+    ...(afterMs === undefined ? {} : { removal: { afterMs, failingSinceMs } }),
+  };
+}
+
+export const checkStatusToNumber = (status: CheckStatus): number => STATUSES.indexOf(status);
+
+export function checkStatusAt(fields: Fields, at: number): CheckStatus {
+  const number = uintAt(fields, at, 'status');
+  const status = STATUSES[number];
+  if (status === undefined) throw new MalformedArrayError(`check status: unknown value ${number}`);
+  return status;
 }
 
 function resultToFields(result: RecordedResult): readonly unknown[] {
   const { status, output, sinceMs, checkedAtMs, nodeId } = result;
-  return [status === 'healthy' ? HEALTHY : UNHEALTHY, output, sinceMs, checkedAtMs, nodeId];
+  return [checkStatusToNumber(status), output, sinceMs, checkedAtMs, nodeId];
 }
 
 function resultFromFields(fields: Fields, at: number): RecordedResult {
-  const status = uintAt(fields, at, 'status');
-  if (status !== HEALTHY && status !== UNHEALTHY) {
-    throw new MalformedArrayError(`check status: unknown value ${status}`);
-  }
   return {
-    status: status === HEALTHY ? 'healthy' : 'unhealthy',
+    status: checkStatusAt(fields, at),
     output: textAt(fields, at + 1, 'output'),
     sinceMs: uintAt(fields, at + 2, 'since'),
     checkedAtMs: uintAt(fields, at + 3, 'checked at'),

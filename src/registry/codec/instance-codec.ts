@@ -7,6 +7,7 @@ import { ByteWriter } from './byte-writer.ts';
 import { readCheck, writeCheck } from './check-codec.ts';
 import { encodeInstance, type RegistryFields } from './instance-writer.ts';
 import { lifecycleFromNumber } from './lifecycle.ts';
+import { ORIGIN, readOrigin, writeOrigin } from './origin-codec.ts';
 import {
   LENGTH_DELIMITED,
   readMapEntry,
@@ -64,6 +65,8 @@ export function encodeBody(body: InstanceBody): Uint8Array {
   }
   writeNumber(writer, 15, body.ttlMs);
   writeNumber(writer, 20, body.deregisterAfterMs);
+  writeNumber(writer, 25, body.permanent === true ? 1 : 0);
+  if (body.origin !== undefined) writeOrigin(writer, body.origin);
   return writer.finish(allocateTransient);
 }
 
@@ -150,6 +153,31 @@ export function decodeEndpoint(encoded: Uint8Array): EndpointFields {
   return fields;
 }
 
+/** A check with its canonical bytes, for comparison. */
+export interface EncodedCheck {
+  readonly check: HealthCheck;
+  readonly bytes: Uint8Array;
+}
+
+/** Decodes only what determines the checks of a body. */
+export function decodeChecks(body: Uint8Array): {
+  readonly host: string;
+  readonly port: number;
+  readonly checks: readonly EncodedCheck[];
+} {
+  const reader = new protobuf.Reader(body);
+  const fields = { host: '', port: 0, checks: [] as EncodedCheck[] };
+  while (reader.pos < reader.len) {
+    const start = reader.pos;
+    const key = reader.uint32();
+    if (key >>> 3 === 4) fields.host = reader.string();
+    else if (key >>> 3 === 5) fields.port = reader.uint32();
+    else if (key >>> 3 !== CHECKS) reader.skipType(key & 7);
+    else fields.checks.push({ check: readCheck(reader), bytes: body.subarray(start, reader.pos) });
+  }
+  return fields;
+}
+
 /** Returns whether `field` is a client-supplied field and was read. */
 function readBodyField(draft: Draft, reader: Reader, field: number): boolean {
   if (field === 1) draft.namespace = reader.string();
@@ -167,6 +195,8 @@ function readBodyField(draft: Draft, reader: Reader, field: number): boolean {
   else if (field === CHECKS) draft.checks.push(readCheck(reader));
   else if (field === 15) draft.ttlMs = reader.uint32();
   else if (field === 20) draft.deregisterAfterMs = reader.uint32();
+  else if (field === 25) draft.permanent = reader.bool();
+  else if (field === ORIGIN) draft.origin = readOrigin(reader);
   else return false;
   return true;
 }

@@ -64,3 +64,12 @@ export function readMapEntry<V>(
   }
   map.set(key, value);
 }
+
+/** Reads a length-delimited message. `read` returns whether it consumed the field. */
+export function readFields(reader: Reader, read: (field: number) => boolean): void {
+  const end = reader.uint32() + reader.pos;
+  while (reader.pos < end) {
+    const key = reader.uint32();
+    if (!read(key >>> 3)) reader.skipType(key & 7);
+  }
+}

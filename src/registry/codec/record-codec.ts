@@ -3,6 +3,7 @@
 // - `d/<kind>/<request id>`: deduplication entry
 // - `s/<namespace>/<service>`: revision of the service's last removal
 // - `o/<namespace>/<instance id>`: maintenance override
+// - `m/<namespace>/<agent>`: maintenance flag of an agent
 // - `v/<namespace>/<service>`: virtual address
 // - `r/virtual/range`: virtual address range
 // Grants are in grant-codec.ts, service definitions in definition-codec.ts and the journal in
@@ -76,6 +77,15 @@ export const fingerprintKey = (kind: CommandKind, fingerprint: string, requestId
 export function overrideKey(namespace: string, instanceId: string): string {
   return `o/${namespace}/${instanceId}`;
 }
+
+export function agentKey(namespace: string, agent: string): string {
+  return `m/${namespace}/${agent}`;
+}
+
+export const storeAgentMaintenance = (reason: string): Uint8Array => pack([FORMAT_VERSION, reason]);
+
+export const loadAgentMaintenance = (value: Uint8Array): string =>
+  textAt(unpackVersioned(value, 'agent maintenance', 2), 1, 'reason');
 
 /** Key of a service's virtual address. */
 export function addressKey(namespace: string, serviceName: string): string {

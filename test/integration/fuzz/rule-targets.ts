@@ -38,7 +38,8 @@ export const ruleTargets: readonly Target[] = [
       const text = input.toString();
       normalizePem(text);
       for (const fields of fieldsWith(text)) {
-        const check = checkOf('http', { target: { ...EMPTY_HTTP_TARGET, tls: true, ...fields } });
+        const target = { ...EMPTY_HTTP_TARGET, tls: true, ...fields };
+        const check = { ...checkOf('http', { target }), initialStatus: 0 };
         await unlessRejected(() => parseChecks('checks', [check], defaultLimits), RegistryError);
       }
     },

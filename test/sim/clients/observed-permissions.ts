@@ -29,6 +29,9 @@ function rightsFor(body: CommandBody): readonly string[] {
       return ofService('deregister', body.instanceId);
     case 'setStatus':
       return ofService(body.maintenance === undefined ? 'register' : 'operate', body.instanceId);
+    case 'reportCheck':
+      return ofService('register', body.instanceId);
+    case 'setAgentMaintenance':
     case 'expire':
     case 'recordChecks':
     case 'markMissedTtl':

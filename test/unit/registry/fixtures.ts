@@ -4,7 +4,7 @@ import { logIndex, type Revision, revision } from '../../../src/lib/ids.ts';
 import {
   type ApplyOutcome,
   type RevisionChanges,
-  summarizeChecks,
+  summarizeBody,
   type Command,
   type CommandBody,
   createRegistry,
@@ -57,7 +57,7 @@ export function itemOf(fields: ItemFields = {}): RegisterItem {
   const body = bodyOf(rest);
   const { namespace, serviceName, instanceId, ttlMs } = body;
   const item = { namespace, serviceName, instanceId, lifecycle, ttlMs, body: encodeBody(body) };
-  return { ...item, ...summarizeChecks(body.checks) };
+  return { ...item, ...summarizeBody(body) };
 }
 
 /** A TCP check with this name. */

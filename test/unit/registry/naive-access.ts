@@ -47,6 +47,9 @@ export class NaiveAccess {
       case 'markMissedTtl':
       case 'allocateVirtualAddresses':
         return undefined;
+      case 'reportCheck':
+      case 'setAgentMaintenance':
+        throw new Error(`the model has no rules for ${body.kind}`);
       case 'putDefinition':
       case 'deleteDefinition':
         if (grant === undefined) return unknown;

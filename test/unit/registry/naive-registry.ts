@@ -209,6 +209,9 @@ export class NaiveRegistry {
       }
       return { kind: 'updated', revision: count > 0 ? next : now, count };
     }
+    if (body.kind === 'reportCheck' || body.kind === 'setAgentMaintenance') {
+      throw new Error(`the model has no rules for ${body.kind}`);
+    }
     const key = `${body.namespace}/${body.instanceId}`;
     const instance = this.instances.get(key);
     if (instance === undefined) {

@@ -46,7 +46,7 @@ describe('a check', () => {
 
   test('is unchanged when read and registered again', () => {
     const first = parse(input({ target: http({ method: 'head' }) }), input(), input());
-    expect(parse(...first)).toEqual(first);
+    expect(parse(...first.map((check) => ({ ...check, initialStatus: 0 })))).toEqual(first);
   });
 
   test('without a name gets a unique one based on its kind', () => {
@@ -139,8 +139,7 @@ describe('a check', () => {
   });
 });
 
-const targetOf = (target: CheckTarget): CheckTarget | undefined =>
-  parse(input({ target }))[0]?.target;
+const targetOf = (target: CheckTarget): unknown => parse(input({ target }))[0]?.target;
 
 describe('response matching and certificate verification', () => {
   test('status codes are normalized', () => {

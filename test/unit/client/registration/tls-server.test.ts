@@ -3,6 +3,7 @@ import { createServer } from 'node:https';
 import { expect, onTestFinished, test } from 'vitest';
 import { rollcall } from '../../../../src/client/sdk.ts';
 import { defined } from '../../../../src/lib/assert.ts';
+import { isActive } from '../../../../src/node/checks/check-task.ts';
 import { decodeInstance } from '../../../../src/registry/index.ts';
 import { startFixture } from '../../api/grpc/server-fixture.ts';
 import { cert, key } from '../../probes/certificate.ts';
@@ -17,6 +18,6 @@ test('the check that is registered for an HTTPS server passes', async () => {
   const { id } = await client.register('shop', server.listen(0, '127.0.0.1'), options);
   const record = defined(env.node.registry.get('default', id), 'it is registered');
   const { port, checks } = decodeInstance(record.encoded);
-  const { target } = defined(checks[0], 'it has a check');
+  const { target } = defined(checks.find(isActive), 'it has a check');
   expect(await probe(port, target)).toMatchObject({ result: 'passed' });
 });

@@ -13,7 +13,7 @@ function verdicts(task: CheckTask, probes: string): string {
   return probes
     .split('')
     .map((probe) => {
-      countResult(task, probe === 'p');
+      countResult(task, probe === 'p' ? 'passed' : 'failed');
       const verdict = nextStatus(task);
       if (verdict !== undefined) task.instance.record = taskOf(verdict).instance.record;
       return verdict === undefined ? '.' : verdict === 'healthy' ? 'H' : 'U';
@@ -39,7 +39,7 @@ test('a check runs every second while the log has no verdict or an outdated one'
   expect(probeInterval(taskOf(undefined))).toBe(1000);
   const task = taskOf('healthy');
   expect(probeInterval(task)).toBe(10_000);
-  for (let time = 0; time < 3; time++) countResult(task, false);
+  for (let time = 0; time < 3; time++) countResult(task, 'failed');
   expect(probeInterval(task)).toBe(1000);
   task.instance.record = taskOf('unhealthy').instance.record;
   expect(probeInterval(task)).toBe(10_000);

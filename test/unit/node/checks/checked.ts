@@ -1,6 +1,6 @@
 // Builds a check task that has not been probed yet, for threshold tests.
-import { defined } from '../../../../src/lib/assert.ts';
-import { type CheckTask, emptyReason } from '../../../../src/node/checks/check-task.ts';
+import { assert, defined } from '../../../../src/lib/assert.ts';
+import { type CheckTask, emptyReason, isActive } from '../../../../src/node/checks/check-task.ts';
 import type { HealthCheck, CheckResultItem } from '../../../../src/registry/index.ts';
 import { checkOf, register, sessionOf, verdict, verdicts } from '../../registry/fixtures.ts';
 
@@ -10,6 +10,7 @@ export function taskOf(
   fields: Partial<HealthCheck> = {},
 ): CheckTask {
   const check = checkOf('tcp', fields);
+  assert(isActive(check), 'only an active check has a task');
   const session = sessionOf({}, undefined, 3);
   session.apply(register({ instanceId: 'a', checks: [check] }));
   if (recorded !== undefined) session.apply(verdicts(verdict('a', 1, recorded)));
@@ -30,6 +31,7 @@ export function taskOf(
     inFlight: false,
     successes: 0,
     failures: 0,
+    isWarning: false,
     reason: emptyReason(),
   };
 }
