@@ -153,13 +153,15 @@ async function memoryOf(nodes: readonly ProcessNode[]): Promise<readonly number[
   });
 }
 
-/** The backlog: the messages after the first gap. Earlier messages were already in flight. */
+/**
+ * The backlog: the messages from the largest revision gap on. Earlier messages were already in
+ * flight, and have small gaps where they cover several revisions.
+ */
 function backlogOf(messages: readonly Message[]): readonly Message[] {
-  const gap = messages.findIndex(
-    ({ revision }, position) =>
-      position > 0 && Number(revision) > Number(messages[position - 1]?.revision) + 1,
+  const gaps = messages.map(
+    ({ revision }, at) => Number(revision) - Number(messages[at - 1]?.revision ?? revision),
   );
-  return gap === -1 ? [] : messages.slice(gap);
+  return messages.slice(gaps.indexOf(Math.max(...gaps)));
 }
 
 function isLatestOnce(reader: StallingReader, weights: ReadonlyMap<string, number>): boolean {

@@ -15,6 +15,8 @@ const compactTimeoutMs = 60_000;
 const installTimeoutMs = 30_000;
 /** The most entries that a node can gain between the status call and its death. */
 const marginEntries = 200;
+/** The socket of a paused node buffers up to 256 AppendEntries messages, with several entries each. */
+const pausedMarginEntries = 1500;
 
 async function untilCompactedPast(
   leader: () => Promise<TestbedNode>,
@@ -83,7 +85,7 @@ export const overtake: Fault = {
       atMs,
       heal: async () => {
         try {
-          await untilCompactedPast(ctx.leader, Number(last) + marginEntries);
+          await untilCompactedPast(ctx.leader, Number(last) + pausedMarginEntries);
         } finally {
           node.signal('SIGCONT');
         }

@@ -43,10 +43,12 @@ export const changeMembers: Fault = {
 };
 
 /** Matches a node's report of an incarnation mismatch (see src/node/peers/admission.ts). */
-const mismatch = /incarnation|another data.dir/;
+const MISMATCH = /incarnation|another data.dir/;
+/** A replaced node starts with --join, and learns of the mismatch only once there is a quorum. */
+const MISMATCH_OR_JOINING = new RegExp(`${MISMATCH.source}|requesting to join.*rejected`);
 
 /** G14: the node reports the problem and does not participate. */
-async function expectFenced(node: TestbedNode): Promise<string> {
+async function expectFenced(node: TestbedNode, mismatch = MISMATCH): Promise<string> {
   await restartNode(node);
   let problem = '';
   let violation = '';
@@ -116,7 +118,7 @@ export const amnesia: Fault = {
       nodes,
       atMs,
       heal: async () => {
-        const seen = expectFenced(node).then(async (problem) => {
+        const seen = expectFenced(node, MISMATCH_OR_JOINING).then(async (problem) => {
           await Promise.all(up.map(restartNode));
           const rejections = [node, ...up].map((one) => expectNoQuorum(one, 'G14'));
           return `it reported "${problem}", ${(await Promise.all(rejections)).join(', ')}`;
