@@ -20,7 +20,7 @@ const thorough = [
   'test/unit/conformance/{log,state}-store.test.ts',
   'test/e2e/faults/damage/respool.test.ts',
   'test/unit/node/{lifecycle,members/readmission,members/membership}.test.ts',
-  'test/unit/node/checks/{checks,removals}.test.ts',
+  'test/unit/node/checks/{checks,check-options,removals}.test.ts',
   'test/unit/node/loop/{idle-sleep,quiescence,writes}.test.ts',
   'test/unit/node/leases/{expiry-brake,lease-audit}.test.ts',
   'test/unit/node/snapshots/snapshot-{crash,install}.test.ts',

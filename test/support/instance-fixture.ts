@@ -66,6 +66,9 @@ export class InstanceFixture {
         clock.after(probe.timeoutMs, () => resolve({ result: 'failed', output, reached }));
       });
     }
+    const warns =
+      probe.target.kind === 'http' && probe.target.warningStatuses === String(condition);
+    if (warns) return outcomeOf('warning', String(condition));
     const isHealthy = condition >= 200 && condition <= 299;
     return outcomeOf(isHealthy ? 'passed' : 'failed', String(condition));
   }

@@ -141,8 +141,11 @@ export class CheckTimers {
   #confirm(): void {
     if (this.#isStopped) return;
     const beganMs = this.#time.now();
-    this.#node.rounds.confirmLeadership((isConfirmed) => {
-      const timers = isConfirmed && !this.#isStopped ? this.#takeExpired(beganMs) : [];
+    const { core, rounds } = this.#node;
+    // An entry that is in the log but not yet applied may restart a timer.
+    rounds.joinAfterLog(({ kind }) => {
+      const isConfirmed = kind === 'confirmed' && core.isReadyLeader && !this.#isStopped;
+      const timers = isConfirmed ? this.#takeExpired(beganMs) : [];
       if (timers.length === 0) this.#isInFlight = false;
       else this.#propose(timers);
     });

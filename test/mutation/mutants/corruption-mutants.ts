@@ -190,8 +190,8 @@ export const corruptionMutants: readonly Mutant[] = [
     'a full disk lets registrations through',
     simulation,
     'node/disk/disk-space-reports.ts',
-    "case 'setStatus':\n      return true;",
-    "case 'setStatus':\n      return false;",
+    "case 'setAgentMaintenance':\n      return true;",
+    "case 'setAgentMaintenance':\n      return false;",
   ),
   fullDisk(
     'a full disk rejects heartbeats',

@@ -5,6 +5,7 @@ import {
   type ApplyOutcome,
   type RevisionChanges,
   summarizeBody,
+  type CheckStatus,
   type Command,
   type CommandBody,
   createRegistry,
@@ -18,6 +19,7 @@ import {
   type StoredRegistry,
   type RegistryLimits,
   type RegisterItem,
+  type ReportCheck,
   registryDefaults,
   type Selector,
   type StoredRecord,
@@ -71,6 +73,31 @@ export function checkOf(name: string, fields: Partial<HealthCheck> = {}): Health
     successesToHealthy: 2,
     ...fields,
   };
+}
+
+/** A reported check with this TTL. */
+export function reportedCheck(
+  name: string,
+  ttlMs = 0,
+  fields: Partial<HealthCheck> = {},
+): HealthCheck {
+  const noProbes = { intervalMs: 0, timeoutMs: 0, failuresToUnhealthy: 0, successesToHealthy: 0 };
+  return { name, target: { kind: 'reported', ttlMs }, ...noProbes, ...fields };
+}
+
+export function report(
+  instanceId: string,
+  check: string,
+  status: CheckStatus,
+  output = '',
+): ReportCheck {
+  const ref = { namespace: 'default', instanceId, generation: NONE };
+  return { kind: 'reportCheck', ...ref, check, status, output };
+}
+
+/** An undefined reason ends maintenance mode. */
+export function agentMaintenance(agent: string, reason: string | undefined): CommandBody {
+  return { kind: 'setAgentMaintenance', namespace: 'default', agent, reason };
 }
 
 export function register(fields: ItemFields = {}, ifGeneration = 0): CommandBody {

@@ -49,7 +49,7 @@ export class NaiveAccess {
         return undefined;
       case 'reportCheck':
       case 'setAgentMaintenance':
-        throw new Error(`the model has no rules for ${body.kind}`);
+        throw new Error(`${body.kind} is modelled in reported-checks.test.ts`);
       case 'putDefinition':
       case 'deleteDefinition':
         if (grant === undefined) return unknown;

@@ -210,7 +210,7 @@ export class NaiveRegistry {
       return { kind: 'updated', revision: count > 0 ? next : now, count };
     }
     if (body.kind === 'reportCheck' || body.kind === 'setAgentMaintenance') {
-      throw new Error(`the model has no rules for ${body.kind}`);
+      throw new Error(`${body.kind} is modelled in reported-checks.test.ts`);
     }
     const key = `${body.namespace}/${body.instanceId}`;
     const instance = this.instances.get(key);

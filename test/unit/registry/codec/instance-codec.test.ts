@@ -23,47 +23,70 @@ const Instance = root.lookupType('rollcall.v1.Instance');
 const text = fc.string({ unit: 'grapheme', maxLength: 12 });
 const uint32 = fc.nat({ max: 0xffffffff });
 const tls = { tls: fc.boolean(), tlsVerify: fc.boolean(), tlsCa: text, tlsServerName: text };
-const check: fc.Arbitrary<HealthCheck> = fc.record({
-  name: text,
-  target: fc.oneof(
-    tagged('http', {
-      path: text,
-      port: uint32,
-      method: text,
-      headers: fc.array(fc.tuple(text, text), { maxLength: 3 }).map((pairs) => new Map(pairs)),
-      host: text,
-      expectedStatuses: text,
-      bodyContains: text,
-      body: text,
-      maxRedirects: uint32,
-      warningStatuses: text,
-      ...tls,
-    }),
-    tagged('tcp', { port: uint32 }),
-    tagged('grpc', { port: uint32, service: text, ...tls }),
-  ),
-  intervalMs: uint32,
-  timeoutMs: uint32,
-  failuresToUnhealthy: uint32,
-  successesToHealthy: uint32,
-});
-const body: fc.Arbitrary<InstanceBody> = fc.record({
-  namespace: text,
-  serviceName: text,
-  instanceId: text,
-  host: text,
-  port: uint32,
-  metadata: fc.array(fc.tuple(text, text), { maxLength: 6 }).map((pairs) => new Map(pairs)),
-  tags: fc.uniqueArray(text, { maxLength: 6 }),
-  version: text,
-  region: text,
-  zone: text,
-  weight: uint32,
-  ports: fc.array(fc.tuple(text, uint32), { maxLength: 4 }).map((pairs) => new Map(pairs)),
-  checks: fc.array(check, { maxLength: 3 }),
-  ttlMs: uint32,
-  deregisterAfterMs: uint32,
-});
+const check: fc.Arbitrary<HealthCheck> = fc.record(
+  {
+    name: text,
+    target: fc.oneof(
+      tagged('http', {
+        path: text,
+        port: uint32,
+        method: text,
+        headers: fc.array(fc.tuple(text, text), { maxLength: 3 }).map((pairs) => new Map(pairs)),
+        host: text,
+        expectedStatuses: text,
+        bodyContains: text,
+        body: text,
+        maxRedirects: uint32,
+        warningStatuses: text,
+        ...tls,
+      }),
+      tagged('tcp', { port: uint32 }),
+      tagged('reported', { ttlMs: uint32 }),
+      tagged('grpc', { port: uint32, service: text, ...tls }),
+    ),
+    intervalMs: uint32,
+    timeoutMs: uint32,
+    failuresToUnhealthy: uint32,
+    successesToHealthy: uint32,
+    initialStatus: fc.constantFrom('healthy', 'warning', 'unhealthy'),
+    address: text.filter((value) => value !== ''),
+    deregisterAfterMs: fc.integer({ min: 1, max: 2 ** 31 - 1 }),
+  },
+  {
+    requiredKeys: [
+      'name',
+      'target',
+      'intervalMs',
+      'timeoutMs',
+      'failuresToUnhealthy',
+      'successesToHealthy',
+    ],
+  },
+);
+const body: fc.Arbitrary<InstanceBody> = fc
+  .record({
+    namespace: text,
+    serviceName: text,
+    instanceId: text,
+    host: text,
+    port: uint32,
+    metadata: fc.array(fc.tuple(text, text), { maxLength: 6 }).map((pairs) => new Map(pairs)),
+    tags: fc.uniqueArray(text, { maxLength: 6 }),
+    version: text,
+    region: text,
+    zone: text,
+    weight: uint32,
+    ports: fc.array(fc.tuple(text, uint32), { maxLength: 4 }).map((pairs) => new Map(pairs)),
+    checks: fc.array(check, { maxLength: 3 }),
+    ttlMs: uint32,
+    deregisterAfterMs: uint32,
+    permanent: fc.constant(true),
+    origin: fc.option(
+      fc.record({ source: text, agent: text, details: text }, { noNullPrototype: true }),
+      { nil: undefined },
+    ),
+  })
+  .chain(({ permanent, ...rest }) => fc.constantFrom(rest, { ...rest, permanent }));
 const counter = fc.maxSafeNat();
 const fields: fc.Arbitrary<RegistryFields> = fc.record({
   status: fc.constantFrom('starting', 'healthy', 'unhealthy', 'draining'),
@@ -86,10 +109,19 @@ function decodeByProto(encoded: Uint8Array): Record<string, unknown> {
   });
 }
 
-function checkAsProto({ target, ...rest }: HealthCheck): Record<string, unknown> {
+const STATUS_NAMES = { healthy: 'PASSING', warning: 'WARNING', unhealthy: 'CRITICAL' } as const;
+
+function checkAsProto({ target, initialStatus, ...rest }: HealthCheck): Record<string, unknown> {
   const { kind, ...options } = target;
   const headers = target.kind === 'http' ? { headers: Object.fromEntries(target.headers) } : {};
-  return { ...rest, [kind]: { ...options, ...headers } };
+  const status = initialStatus ? STATUS_NAMES[initialStatus] : 'CHECK_STATUS_UNSPECIFIED';
+  return {
+    address: '',
+    deregisterAfterMs: 0,
+    ...rest,
+    initialStatus: status,
+    [kind]: { ...options, ...headers },
+  };
 }
 
 function asProto(client: InstanceBody, server: RegistryFields): Record<string, unknown> {
@@ -109,6 +141,8 @@ function asProto(client: InstanceBody, server: RegistryFields): Record<string, u
     checks: client.checks.map(checkAsProto),
     ttlMs: client.ttlMs,
     deregisterAfterMs: client.deregisterAfterMs,
+    permanent: client.permanent ?? false,
+    origin: client.origin ?? null,
     status: server.status.toUpperCase(),
     generation: String(server.generation),
     revision: String(server.revision),
