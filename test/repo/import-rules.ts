@@ -24,7 +24,9 @@ export const FOLDERS: Readonly<Record<string, readonly string[]>> = {
   // Runs in browsers, so its type check rejects the modules of lib that need Node.
   console: ['lib'],
   explain: ['registry', 'lib'],
+  consul: ['input', 'schema', 'registry', 'lib'],
   api: [
+    'consul',
     'ports',
     'explain',
     'raft',
@@ -42,7 +44,7 @@ export const FOLDERS: Readonly<Record<string, readonly string[]>> = {
   // The SDK's in-memory test registry reuses the real state machine.
   'client/testing': ['client', 'explain', 'registry', 'schema', 'lib'],
   proxy: ['client', 'schema', 'lib'],
-  mirror: ['client', 'schema', 'lib'],
+  mirror: ['consul', 'client', 'schema', 'lib'],
   server: [
     'api',
     'transport',
@@ -59,6 +61,7 @@ export const FOLDERS: Readonly<Record<string, readonly string[]>> = {
     'lib',
   ],
   cli: [
+    'consul',
     'server',
     'proxy',
     'mirror',

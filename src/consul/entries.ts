@@ -1,0 +1,158 @@
+// Presents an instance, whether native, mirrored or registered through the Consul-compatible API,
+// as Consul's node, service and checks.
+import { isIP } from 'node:net';
+import { decodeInstance, type InstanceRecord } from '../registry/index.ts';
+import { type ConsulIdentity, identityOf, type TaggedAddresses, type TextMap } from './details.ts';
+import { checksOf } from './entry-checks.ts';
+import type {
+  AgentService,
+  CatalogEntry,
+  ConsulNode,
+  ConsulService,
+  ConsulStatus,
+  EntryInstance,
+  EntryResult,
+  HealthEntry,
+  Weights,
+} from './entry-types.ts';
+import { nodeName, nodeUuid } from './names.ts';
+
+/** Without `results`, each check is passing if the instance is healthy, and otherwise critical. */
+export function healthEntry(
+  instance: EntryInstance,
+  results: readonly EntryResult[] | undefined,
+  datacenter: string,
+): HealthEntry {
+  const identity = identityOf(instance);
+  const node = nodeOf(instance, datacenter, identity);
+  const service = serviceOf(instance, identity);
+  const checks = checksOf({ instance, identity, node, service }, results);
+  return { Node: node, Service: service, Checks: checks };
+}
+
+export const recordEntry = (record: InstanceRecord, datacenter: string): HealthEntry =>
+  healthEntry(decodeInstance(record.encoded), record.health?.checks ?? [], datacenter);
+
+/** The worst status among the entry's checks. Decodes the record only if it has a warning. */
+export function aggregatedStatus({ status, health, encoded }: InstanceRecord): ConsulStatus {
+  if (status !== 'healthy') return 'critical';
+  const hasWarning = health?.checks.some(({ result }) => result?.status === 'warning') ?? false;
+  return hasWarning && identityOf(decodeInstance(encoded)) !== undefined ? 'warning' : 'passing';
+}
+
+const NONE: TextMap = {};
+
+/** `identity` is `identityOf(instance)`. */
+export function nodeOf(
+  instance: EntryInstance,
+  datacenter: string,
+  identity: ConsulIdentity | undefined,
+): ConsulNode {
+  const agent = identity?.agent ?? instance.host;
+  const node = identity?.details.node;
+  const name = node?.name ?? nodeName(agent);
+  const address = node?.address ?? impliedNodeAddress(agent, instance.host);
+  return {
+    ID: node?.id ?? nodeUuid(name),
+    Node: name,
+    Address: address,
+    Datacenter: datacenter,
+    TaggedAddresses:
+      node === undefined ? { lan: address, wan: address } : (node.taggedAddresses ?? NONE),
+    Meta: node?.meta ?? NONE,
+    CreateIndex: instance.generation + 1,
+    ModifyIndex: instance.generation + 1,
+  };
+}
+
+export const impliedNodeAddress = (agent: string, host: string): string =>
+  isIP(agent) === 0 ? host : agent;
+
+/** Consul's weight 1 is Rollcall's default weight. */
+export const WEIGHT_SCALE = 100;
+
+export const impliedWeights = (weight: number): Weights => ({
+  Passing: Math.max(1, Math.round(weight / WEIGHT_SCALE)),
+  Warning: 1,
+});
+
+/** `identity` is `identityOf(instance)`. */
+export function serviceOf(
+  instance: EntryInstance,
+  identity: ConsulIdentity | undefined,
+): ConsulService {
+  const { host, port, tags, region, zone } = instance;
+  const details = identity?.details ?? {};
+  const address = details.address ?? host;
+  const implied = impliedWeights(instance.weight);
+  const [passing = implied.Passing, warning = implied.Warning] = details.weights ?? [];
+  const tagged =
+    identity === undefined || details.node !== undefined
+      ? details.taggedAddresses
+      : withOwnAddress(details.taggedAddresses, address, port);
+  const hasLocality = identity !== undefined && (region !== '' || zone !== '');
+  return {
+    ID: identity?.id ?? instance.instanceId,
+    Service: identity?.name ?? instance.serviceName,
+    Tags: details.tags?.map((position) => tags[position] ?? '') ?? tags,
+    Address: address,
+    ...(tagged === undefined ? {} : { TaggedAddresses: tagged }),
+    Meta: identity === undefined ? nativeMeta(instance) : Object.fromEntries(instance.metadata),
+    Port: port,
+    Weights: { Passing: instance.registeredWeight ? implied.Passing : passing, Warning: warning },
+    EnableTagOverride: details.tagOverride ?? false,
+    ...(hasLocality ? { Locality: { Region: region, Zone: zone } } : {}),
+    CreateIndex: instance.generation + 1,
+    ModifyIndex: instance.revision + 1,
+  };
+}
+
+/** A Consul agent adds a service's IP address to its tagged addresses. */
+function withOwnAddress(
+  tagged: TaggedAddresses | undefined,
+  address: string,
+  port: number,
+): TaggedAddresses | undefined {
+  const version = isIP(address);
+  if (version === 0) return tagged;
+  const own = { Address: address, Port: port };
+  const implied =
+    version === 4 ? { lan_ipv4: own, wan_ipv4: own } : { lan_ipv6: own, wan_ipv6: own };
+  return { ...implied, ...tagged };
+}
+
+function nativeMeta({ metadata, version, region, zone }: EntryInstance): TextMap {
+  const fields = Object.entries({ version, region, zone }).filter(([, value]) => value !== '');
+  return Object.fromEntries([...metadata, ...fields]);
+}
+
+export function agentService(service: ConsulService): AgentService {
+  const { CreateIndex: _created, ModifyIndex: _modified, ...fields } = service;
+  return fields;
+}
+
+export function catalogEntry(entry: Pick<HealthEntry, 'Node' | 'Service'>): CatalogEntry {
+  const { Node: node, Service: service } = entry;
+  const { TaggedAddresses: tagged, Locality: locality } = service;
+  return {
+    ID: node.ID,
+    Node: node.Node,
+    Address: node.Address,
+    Datacenter: node.Datacenter,
+    TaggedAddresses: node.TaggedAddresses,
+    NodeMeta: node.Meta,
+    ServiceKind: '',
+    ServiceID: service.ID,
+    ServiceName: service.Service,
+    ServiceTags: service.Tags,
+    ServiceAddress: service.Address,
+    ...(tagged === undefined ? {} : { ServiceTaggedAddresses: tagged }),
+    ServiceWeights: service.Weights,
+    ServiceMeta: service.Meta,
+    ServicePort: service.Port,
+    ServiceEnableTagOverride: service.EnableTagOverride,
+    ...(locality === undefined ? {} : { ServiceLocality: locality }),
+    CreateIndex: service.CreateIndex,
+    ModifyIndex: service.ModifyIndex,
+  };
+}
