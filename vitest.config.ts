@@ -1,5 +1,5 @@
-// Defines the quick tests, which `npm test` runs, and the thorough ones, which `npm run check`
-// adds.
+// Defines the quick tests, which `npm test` runs, and the thorough and long ones, which
+// `npm run check` adds.
 import { availableParallelism } from 'node:os';
 import { defineConfig } from 'vitest/config';
 
@@ -31,6 +31,13 @@ const thorough = [
   'test/unit/storage/wal/{*-model,power-cut,recycling,corruption,torn-tail}.test.ts',
   'test/unit/net/tls/certificate-matrix.test.ts',
   'test/unit/transport/{garbage,link-streams}.test.ts',
+];
+
+/** The slowest of those files: runbooks on server processes, and further seeds. */
+const long = [
+  'test/integration/{access-manual,ca-rotation,chaos-clients,damaged-log,history}.test.ts',
+  'test/integration/{interrupted-start,operations,traffic-process}.test.ts',
+  'test/sim/more-seeds.test.ts',
 ];
 
 /** The API tests that reach a gRPC listener run a second time, with `--grpc-server grpc-js`. */
@@ -65,6 +72,7 @@ export default defineConfig({
         test: {
           name: 'thorough',
           include: thorough,
+          exclude: long,
           maxWorkers: availableParallelism(),
           // Run after the quick tests.
           sequence: { groupOrder: 1 },
@@ -80,6 +88,15 @@ export default defineConfig({
           // These tests mostly wait.
           maxWorkers: availableParallelism() + 1,
           sequence: { groupOrder: 2 },
+          ...timeouts(HANGS_MS),
+        },
+      },
+      {
+        test: {
+          name: 'long',
+          include: long,
+          maxWorkers: availableParallelism(),
+          sequence: { groupOrder: 3 },
           ...timeouts(HANGS_MS),
         },
       },

@@ -18,7 +18,7 @@ const MARKER = 'marker-of-a-check-secret';
 /** From this and a request id, a token can be derived. */
 const GRANT_SECRET = 'secret-of-a-grant-'.repeat(2);
 /** Stored as given: credentials for the checked service, and the owner's own data. */
-const OPAQUE = /\.(?:headers|metadata)\.value$/;
+const OPAQUE = /\.(?:(?:headers|metadata)\.value|http\.body)$/;
 
 interface Target {
   readonly client: Client;
