@@ -13,7 +13,16 @@ import {
 } from './check-text.ts';
 import { InputError } from './input-error.ts';
 import { readMilliseconds } from './duration.ts';
-import { listOf, mapOf, integerReader, oneOf, readName, readBoolean, readText } from './fields.ts';
+import {
+  listOf,
+  mapOf,
+  readHost,
+  integerReader,
+  oneOf,
+  readName,
+  readBoolean,
+  readText,
+} from './fields.ts';
 import { protoName, type MappingSpec, matchFields, readFields } from './named-fields.ts';
 import { isRawMap, type RawValue } from './raw-value.ts';
 
@@ -24,6 +33,10 @@ const asIs = (_path: string, value: RawValue): RawValue => value;
 /** Accepts a string such as `200-299,401`, or a list of codes and ranges. */
 const readStatuses = (path: string, value: RawValue): string =>
   Array.isArray(value) ? listOf(readName)(path, value).join(',') : readName(path, value);
+
+/** Responses contain an empty address for a check that probes the instance's host. */
+const readAddress = (path: string, value: RawValue): string =>
+  value === '' ? '' : readHost(path, value);
 
 const TLS_READERS = {
   tls: readBoolean,
@@ -46,16 +59,20 @@ const CHECK: MappingSpec = {
     name: readName,
     ...Object.fromEntries([...CHECK_KEYWORDS.keys()].map((keyword) => [keyword, asIs])),
     // The oneof discriminator, which appears in the API's own responses.
-    kind: oneOf(['HTTP', 'TCP', 'GRPC']),
+    kind: oneOf(['HTTP', 'TCP', 'GRPC', 'REPORTED']),
     interval_ms: readMilliseconds,
     timeout_ms: readMilliseconds,
     failures_to_unhealthy: readCount,
     successes_to_healthy: readCount,
+    initial_status: oneOf(['CHECK_STATUS_UNSPECIFIED', 'PASSING', 'WARNING', 'CRITICAL']),
+    address: readAddress,
+    deregister_after_ms: readMilliseconds,
   },
   suggestions: {
     id: 'name',
     url: 'http',
-    type: 'http, tcp or grpc',
+    type: 'http, tcp, grpc or reported',
+    status: 'initial_status',
     path: 'http: {path: …}',
     method: 'http: {path: …, method: …}',
     header: 'http: {path: …, headers: …}',
@@ -63,6 +80,9 @@ const CHECK: MappingSpec = {
     tls: 'http: {path: …, tls: true}',
     expected_statuses: 'http: {path: …, expected_statuses: …}',
     body_contains: 'http: {path: …, body_contains: …}',
+    body: 'http: {path: …, body: …}',
+    max_redirects: 'http: {path: …, max_redirects: …}',
+    warning_statuses: 'http: {path: …, warning_statuses: …}',
     tls_verify: 'http: {path: …, tls: true, tls_verify: true}',
     tls_ca: 'http: {path: …, tls: true, tls_ca: …}',
     tls_server_name: 'http: {path: …, tls: true, tls_server_name: …}',
@@ -73,12 +93,11 @@ const CHECK: MappingSpec = {
     failures_before_critical: 'failures_to_unhealthy',
     successes: 'successes_to_healthy',
     success_before_passing: 'successes_to_healthy',
-    ttl: 'ttl_ms on the instance',
-    deregister_after: 'deregister_after_ms on the instance',
-    deregister_after_ms: 'deregister_after_ms on the instance',
-    deregister_critical_service_after: 'deregister_after_ms on the instance',
+    ttl: 'reported: {ttl: …}, or ttl_ms on the instance',
+    ttl_ms: 'reported: {ttl_ms: …}, or ttl_ms on the instance',
+    deregister_critical_service_after: 'deregister_after',
   },
-  unknownHint: 'a check has http, tcp or grpc, name, interval, timeout and thresholds',
+  unknownHint: 'a check has http, tcp, grpc or reported, name, interval, timeout and thresholds',
 };
 const HTTP: MappingSpec = {
   readers: {
@@ -89,6 +108,9 @@ const HTTP: MappingSpec = {
     host: readName,
     expected_statuses: readStatuses,
     body_contains: readText,
+    body: readText,
+    max_redirects: readCount,
+    warning_statuses: readStatuses,
     ...TLS_READERS,
   },
   suggestions: {
@@ -98,12 +120,13 @@ const HTTP: MappingSpec = {
     status: 'expected_statuses',
     statuses: 'expected_statuses',
     status_codes: 'expected_statuses',
-    body: 'body_contains',
+    redirects: 'max_redirects',
+    follow_redirects: 'max_redirects',
     expected_body: 'body_contains',
     ...TLS_SUGGESTIONS,
   },
   unknownHint:
-    'an HTTP check has path, port, method, headers, host, expected_statuses, body_contains, tls, tls_verify, tls_ca and tls_server_name',
+    'an HTTP check has path, port, method, headers, host, body, max_redirects, expected_statuses, warning_statuses, body_contains, tls, tls_verify, tls_ca and tls_server_name',
 };
 const TCP: MappingSpec = {
   readers: { port: readPort },
@@ -115,8 +138,18 @@ const GRPC: MappingSpec = {
   suggestions: { name: 'service', ...TLS_SUGGESTIONS },
   unknownHint: 'a gRPC check has port, service, tls, tls_verify, tls_ca and tls_server_name',
 };
+const REPORTED: MappingSpec = {
+  readers: { ttl_ms: readMilliseconds },
+  suggestions: {},
+  unknownHint: 'a reported check has a ttl',
+};
 
-const SPECS: Readonly<Record<CheckKind, MappingSpec>> = { http: HTTP, tcp: TCP, grpc: GRPC };
+const SPECS: Readonly<Record<CheckKind, MappingSpec>> = {
+  http: HTTP,
+  tcp: TCP,
+  grpc: GRPC,
+  reported: REPORTED,
+};
 
 /** Throws InputError. */
 export function readCheck(path: string, value: RawValue, address: CheckedAddress): HealthCheck {
@@ -127,7 +160,8 @@ export function readCheck(path: string, value: RawValue, address: CheckedAddress
   const common = Object.entries(read).filter(([name]) => !isKeyword(name) && name !== 'kind');
   const keyword = keywordOf(path, value, [...fields.keys()]);
   const field = fields.get(keyword);
-  const target = readTarget(pathTo(field?.key ?? keyword), keyword, field?.value ?? '', address);
+  const probed = { ...address, host: read.address || address.host };
+  const target = readTarget(pathTo(field?.key ?? keyword), keyword, field?.value ?? '', probed);
   return { ...Object.fromEntries(common), ...target };
 }
 

@@ -1,11 +1,13 @@
 // Parses the health check shorthand: `http:/healthz`, `https:8443/up`, `tcp:9000`,
-// `grpc:my.Service`, or a URL or host:port with the instance's own host, as other registries write
-// checks.
+// `grpc:my.Service`, `reported:30s`, or a URL or host:port with the instance's own host, as other
+// registries write checks.
 import { isIP } from 'node:net';
 import type { HealthCheck } from '../schema/gen/rollcall/v1/HealthCheck.ts';
+import { readMilliseconds } from './duration.ts';
 import { InputError } from './input-error.ts';
 import { integerReader, quoted } from './fields.ts';
 import { cleanHost } from './host.ts';
+import { checkUnit } from './named-fields.ts';
 
 /** The address of the instance being checked. */
 export interface CheckedAddress {
@@ -13,7 +15,7 @@ export interface CheckedAddress {
   readonly port: number;
 }
 
-export type CheckKind = 'http' | 'tcp' | 'grpc';
+export type CheckKind = 'http' | 'tcp' | 'grpc' | 'reported';
 export type Target = Pick<HealthCheck, CheckKind>;
 
 interface CheckKeyword {
@@ -28,6 +30,7 @@ export const CHECK_KEYWORDS: ReadonlyMap<string, CheckKeyword> = new Map([
   ['tcp', { kind: 'tcp', tls: false }],
   ['grpc', { kind: 'grpc', tls: false }],
   ['grpcs', { kind: 'grpc', tls: true }],
+  ['reported', { kind: 'reported', tls: false }],
 ]);
 export const CHECK_EXAMPLES = 'http:/healthz, tcp or grpc:my.Service';
 
@@ -63,6 +66,7 @@ export function parseTarget(
   if (/^(?:false|no|off)$/i.test(spec.text)) {
     throw new InputError(path, 'is disabled: remove the check instead');
   }
+  if (kind === 'reported') return parseReported(spec);
   const address = parseAddress(spec);
   const secure = tls ? { tls } : {};
   switch (kind) {
@@ -95,6 +99,16 @@ interface Address {
   readonly tail: string;
 }
 
+/** Matches a check type that is only switched on, as in the YAML `tcp: true`. */
+const NO_ARGUMENT = /^(?:true|yes|on)?$/i;
+
+/** The text is the TTL, if any. */
+function parseReported({ path, text }: CheckSpec): Target {
+  if (NO_ARGUMENT.test(text)) return { reported: {} };
+  checkUnit(path, text);
+  return { reported: { ttl_ms: readMilliseconds(path, text) } };
+}
+
 const multipleChecksError = (path: string): InputError =>
   new InputError(path, 'contains several checks: specify each one separately');
 
@@ -102,7 +116,7 @@ const multipleChecksError = (path: string): InputError =>
 function parseAddress(spec: CheckSpec): Address {
   const { path, text, prefix, kind, tls } = spec;
   const noAddress = { word: '', port: undefined };
-  if (/^(?:true|yes|on)?$/i.test(text)) return { ...noAddress, tail: '' };
+  if (NO_ARGUMENT.test(text)) return { ...noAddress, tail: '' };
   const separator = /[\s,]+(\w*)/.exec(text);
   if (separator !== null && CHECK_KEYWORDS.has((separator[1] ?? '').toLowerCase()))
     throw multipleChecksError(path);
@@ -148,7 +162,7 @@ const portOf = ({ instance }: CheckSpec, { port }: Address): { readonly port?: n
   port === undefined || port === instance.port ? {} : { port };
 
 /**
- * Checks always probe the registered host. Loopback is accepted as an alias, because other
+ * Only the `address` field selects another host. Loopback is accepted as an alias, because other
  * registries run checks on the instance's host.
  */
 function checkSameHost({ path, instance, prefix }: CheckSpec, host: string, rest: Address): void {
@@ -161,6 +175,6 @@ function checkSameHost({ path, instance, prefix }: CheckSpec, host: string, rest
   const fix = `${port === instance.port ? '' : port}${tail}`;
   throw new InputError(
     path,
-    `targets ${name}, but checks always probe the instance's own host, ${instance.host}: use ${prefix}${fix || instance.port}`,
+    `targets ${name}, but the check probes ${instance.host} unless it sets address: use ${prefix}${fix || instance.port}`,
   );
 }

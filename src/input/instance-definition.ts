@@ -49,7 +49,13 @@ const ORIGIN: MappingSpec = {
   unknownHint: 'an origin has source, agent and details',
 };
 
-const readOrigin = reader({ type: 'object' }, (path, value) => {
+const TEXT = { type: 'string' } as const;
+const ORIGIN_SCHEMA = {
+  type: 'object',
+  properties: { source: TEXT, agent: TEXT, details: TEXT },
+} as const;
+
+const readOrigin = reader(ORIGIN_SCHEMA, (path, value) => {
   if (!isRawMap(value)) throw new InputError(path, 'is not an origin: specify at least source');
   const pathTo = (key: string): string => `${path}.${key}`;
   return readFields<object>(ORIGIN, matchFields(ORIGIN, value, pathTo), pathTo);
@@ -67,7 +73,7 @@ export const INSTANCE_FIELDS = {
   service_name: readName,
   instance_id: readName,
   host: readHost,
-  port: readPort,
+  port: integerReader(0, 65_535),
   status: oneOf(['STATUS_UNSPECIFIED', 'STARTING', 'HEALTHY', 'UNHEALTHY', 'DRAINING']),
   metadata: mapOf(readText),
   tags: listOf(readText),
@@ -113,6 +119,11 @@ const INSTANCE: MappingSpec = {
     service_version: 'version',
   },
   unknownHint: 'put custom fields in metadata',
+};
+
+const WITHOUT_ORIGIN: MappingSpec = {
+  ...INSTANCE,
+  readers: { ...INSTANCE_FIELDS, port: readPort },
 };
 
 /**
@@ -194,7 +205,9 @@ export function readInstance(path: string, raw: RawValue): InstanceDefinition {
   }
   const pathTo = (key: string): string => (path === '' ? key : `${path}.${key}`);
   const fields = matchFields(INSTANCE, raw, pathTo);
-  const instance = readFields<InstanceDefinition>(INSTANCE, fields, pathTo);
+  // Only an instance with an origin may have port 0.
+  const spec = fields.has('origin') ? INSTANCE : WITHOUT_ORIGIN;
+  const instance = readFields<InstanceDefinition>(spec, fields, pathTo);
   for (const [name, what] of Object.entries(REQUIRED_FIELDS)) {
     if (instance[name] === undefined) {
       throw new InputError(pathTo(name), `is missing: specify ${what}`);

@@ -56,7 +56,7 @@ export function resolveField(
 }
 
 /** Requires a unit in the value of a duration whose key has no `_ms` suffix. */
-function checkUnit(path: string, value: RawValue): void {
+export function checkUnit(path: string, value: RawValue): void {
   const number = typeof value === 'string' ? parseWholeNumber(value) : undefined;
   if (number === undefined) return;
   throw new InputError(path, `${number} has no unit: use ${number}s or ${number}ms`);

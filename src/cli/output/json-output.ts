@@ -2,7 +2,7 @@
 // lower-case enums, no omitted fields. Decoded gRPC messages already follow them, except for enums.
 import { jsonText } from '../../lib/json-text.ts';
 
-const ENUM_FIELDS = new Set(['status', 'lifecycle', 'role', 'kind']);
+const ENUM_FIELDS = new Set(['status', 'initial_status', 'lifecycle', 'role', 'kind']);
 /** Maps with client-defined keys, which must not be treated as message fields. */
 const MAPS = new Set(['metadata', 'ports', 'headers']);
 

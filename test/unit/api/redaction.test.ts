@@ -34,6 +34,7 @@ async function register(service: string, id = service): Promise<string> {
     {
       http: { path: `/up?key=${service}-secret`, headers: { Authorization: `${service}-secret` } },
     },
+    { http: { method: 'POST', body: `${service}-secret` } },
   ];
   const address = { host: '127.0.0.1', port: 1, version: String(++version) };
   const instance = { service_name: service, instance_id: id, ...address, checks };

@@ -1,4 +1,4 @@
-// Every field of a health check can be set by flags and by files.
+// Every field of a health check can be set by a file, and most by flags.
 import { expect, test } from 'vitest';
 import { disposeAfterAll } from '../../support/hooks.ts';
 import { newestLevel, startFixture } from '../api/grpc/server-fixture.ts';
@@ -24,16 +24,22 @@ async function storedChecks(): Promise<unknown> {
   return (JSON.parse(out) as { instance: { checks: unknown } }).instance.checks;
 }
 
-const EVERY_FIELD = {
+const FLAG_FIELDS = {
   name: 'ready',
   interval_ms: 5000,
   timeout_ms: 700,
   failures_to_unhealthy: 4,
   successes_to_healthy: 1,
+  initial_status: 'check_status_unspecified',
+  address: '',
+  deregister_after_ms: 0,
   kind: 'http',
   http: {
     path: '/up',
     port: 2,
+    body: '',
+    max_redirects: 0,
+    warning_statuses: '',
     method: 'POST',
     headers: { Authorization: 'Basic YTpi==', 'X-Probe': 'a: b' },
     host: 'shop.example',
@@ -46,7 +52,15 @@ const EVERY_FIELD = {
   },
 };
 
-test('flags set every field', async () => {
+const EVERY_FIELD = {
+  ...FLAG_FIELDS,
+  initial_status: 'warning',
+  address: 'localhost',
+  deregister_after_ms: 60_000,
+  http: { ...FLAG_FIELDS.http, body: '{"deep": true}', max_redirects: 3, warning_statuses: '429' },
+};
+
+test('each flag sets its field', async () => {
   const { err } = await register(
     '--check https:2/up --check-name ready --check-interval-ms 5s --check-timeout-ms 700 ' +
       '--check-failures 4 --check-successes 1 --check-method post --check-host shop.example ' +
@@ -57,7 +71,7 @@ test('flags set every field', async () => {
     '--check-body="ok": true',
   );
   expect(err).toBe('');
-  expect(await storedChecks()).toEqual([EVERY_FIELD]);
+  expect(await storedChecks()).toEqual([FLAG_FIELDS]);
 });
 
 test('a file sets every field, and so does a mapping in --check', async () => {

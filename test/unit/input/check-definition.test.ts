@@ -77,7 +77,7 @@ describe('a check', () => {
     ['["tcp:9000x"]', 'checks[0]: "9000x" is not a whole number, 1 to 65535'],
     [
       '["tcp:db"]',
-      "checks[0]: targets db, but checks always probe the instance's own host, 10.0.0.5: use tcp:8080",
+      'checks[0]: targets db, but the check probes 10.0.0.5 unless it sets address: use tcp:8080',
     ],
     ['{tcp: false}', 'checks.tcp: is disabled: remove the check instead'],
     [
@@ -98,7 +98,7 @@ describe('a check', () => {
     ['[{tcp: 70000}]', 'checks[0].tcp: "70000" is not a whole number, 1 to 65535'],
     [
       '["http://10.0.0.9:80/health"]',
-      "checks[0]: targets 10.0.0.9, but checks always probe the instance's own host, 10.0.0.5: use http:80/health",
+      'checks[0]: targets 10.0.0.9, but the check probes 10.0.0.5 unless it sets address: use http:80/health',
     ],
     [
       '["http://me:secret@10.0.0.5/"]',

@@ -12,7 +12,7 @@ test('each name in the sample list is normalized, or rejected with a reason and 
   const names = readFileSync(new URL('files/host-names.txt', import.meta.url), 'utf8').trim();
   expect(names.split('\n').map(read)).toEqual([
     'desktop-7k2l',
-    'invalid: "payment_web_1" has an underscore; a host is an IP address or a name of lower-case letters, digits, hyphens and dots',
+    'payment_web_1',
     'payment.internal',
     '2001:db8::1',
     'invalid: "http://10.0.0.1" has a scheme: use 10.0.0.1',
@@ -41,7 +41,7 @@ describe('a host with extra parts is rejected, with the bare host suggested if t
     ['müller.example', 'has the character U+00FC: use xn--mller-kva.example'],
     ['１0.0.0.1', 'has the character U+FF11: use 10.0.0.1'],
     ['deploy@web', 'has the character @: use web'],
-    ['http://my_web', 'has a scheme; a host is'],
+    ['http://my!web', 'has a scheme; a host is'],
     ['tcp://0.0.0.0:80', 'has a scheme; a host is'],
     ['fe80::1%eth0', 'has an IPv6 zone, which is not valid on other machines; a host is'],
     ['a..b', 'has an empty label; a host is'],

@@ -36,6 +36,7 @@ describe('the proto folder', () => {
       'Heartbeat',
       'stream HeartbeatStream stream',
       'SetStatus',
+      'ReportCheck',
       'GetInstance',
       'ListInstances',
       'ListServices',
@@ -72,6 +73,8 @@ describe('the proto folder', () => {
       lifecycle: 22,
       copy_of: 23,
       registered_weight: 24,
+      permanent: 25,
+      origin: 26,
     });
     expect(numbersOf('WatchResponse')).toEqual({
       revision: 1,

@@ -28,11 +28,15 @@ const target = fc.oneof(
       host: text,
       expected_statuses: text,
       body_contains: text,
+      body: text,
+      max_redirects: uint32,
+      warning_statuses: text,
       ...tls,
     }),
   }),
   fc.record({ tcp: fc.record({ port: uint32 }) }),
   fc.record({ grpc: fc.record({ port: uint32, service: text, ...tls }) }),
+  fc.record({ reported: fc.record({ ttl_ms: uint32 }) }),
   fc.record({}),
 );
 const check = fc
@@ -43,6 +47,9 @@ const check = fc
       timeout_ms: uint32,
       failures_to_unhealthy: uint32,
       successes_to_healthy: uint32,
+      initial_status: enumNumber,
+      address: text,
+      deregister_after_ms: uint32,
     }),
     target,
   )
@@ -50,7 +57,7 @@ const check = fc
 
 /** The check in decoded form, with plain objects for maps. */
 function decodedCheck({ name, ...fields }: Record<string, unknown>): object {
-  const kind = ['http', 'tcp', 'grpc'].find((one) => one in fields);
+  const kind = ['http', 'tcp', 'grpc', 'reported'].find((one) => one in fields);
   const inCamelCase = Object.entries(kind === undefined ? {} : (fields[kind] as object)).map(
     ([key, value]) => [key.replaceAll(/_(.)/g, (_, letter: string) => letter.toUpperCase()), value],
   );
@@ -61,6 +68,9 @@ function decodedCheck({ name, ...fields }: Record<string, unknown>): object {
     timeoutMs: fields['timeout_ms'],
     failuresToUnhealthy: fields['failures_to_unhealthy'],
     successesToHealthy: fields['successes_to_healthy'],
+    initialStatus: fields['initial_status'],
+    address: fields['address'],
+    deregisterAfterMs: fields['deregister_after_ms'],
   };
 }
 
@@ -85,6 +95,8 @@ const instance = fc.record({
   deregister_after_ms: uint32,
   maintenance: fc.boolean(),
   lifecycle: enumNumber,
+  permanent: fc.boolean(),
+  origin: fc.record({ source: text, agent: text, details: text }),
 });
 
 const registerOf = (fields: object) => service.Register.requestSerialize({ instance: fields });
@@ -133,6 +145,8 @@ describe('a decoder', () => {
         port: fields.port,
         status: fields.status,
         registeredWeight: 0,
+        permanent: fields.permanent,
+        origin: fields.origin,
         metadata: fields.metadata,
         tags: fields.tags,
         version: fields.version,

@@ -64,7 +64,7 @@ const rejected: readonly (readonly [Record<string, unknown>, string])[] = [
   [{ tags: names(65) }, 'instance.tags: 65 tags, limit 64'],
   [{ tags: names(5000) }, 'instance.tags: 5000 tags, limit 64'],
   [{ tags: ['a', ''] }, 'instance.tags[1]: is empty'],
-  [{ tags: ['t'.repeat(129)] }, 'instance.tags[0]: 129 bytes, limit 128'],
+  [{ tags: ['t'.repeat(1025)] }, 'instance.tags[0]: 1025 bytes, limit 1024'],
   [{ version: 'v'.repeat(129) }, 'instance.version: 129 bytes, limit 128'],
   [{ region: 'r'.repeat(129) }, 'instance.region: 129 bytes, limit 128'],
   [{ zone: 'z'.repeat(129) }, 'instance.zone: 129 bytes, limit 128'],

@@ -74,15 +74,12 @@ describe('a check', () => {
   const headers = (name: string, value = ''): HealthCheckInput =>
     input({ target: http({ headers: new Map([[name, value]]) }) });
   test.for<readonly [HealthCheckInput, string]>([
-    [input({ target: undefined }), ': must set one of http, tcp and grpc'],
+    [input({ target: undefined }), ': must set one of http, tcp, grpc and reported'],
     [input({ name: 'A' }), '.name: has a capital letter; a DNS label'],
     [input({ intervalMs: 499 }), '.interval_ms: 499 ms is too short, limit 500'],
     [input({ intervalMs: 3_600_001 }), '.interval_ms: 3600001 ms is too long, limit 3600000'],
     [input({ timeoutMs: 99 }), '.timeout_ms: 99 ms is too short, limit 100'],
-    [
-      input({ timeoutMs: 10_001 }),
-      '.timeout_ms: 10001 ms is longer than the interval, limit 10000',
-    ],
+    [input({ timeoutMs: 60_001 }), '.timeout_ms: 60001 ms is too long, limit 60000'],
     [input({ failuresToUnhealthy: 101 }), '.failures_to_unhealthy: is 101, limit 100'],
     [input({ successesToHealthy: 101 }), '.successes_to_healthy: is 101, limit 100'],
     [input({ target: { kind: 'tcp', port: 65_536 } }), '.tcp.port: is 65536, limit 65535'],

@@ -22,7 +22,7 @@ function problem(check: () => unknown): string {
 }
 
 const notAnAddress =
-  'host: ends in a numeric label but is not an IPv4 address (four numbers, 0 to 255, without leading zeros); a host is an IP address or a name of lower-case letters, digits, hyphens and dots';
+  'host: ends in a numeric label but is not an IPv4 address (four numbers, 0 to 255, without leading zeros); a host is an IP address or a name of lower-case letters, digits, hyphens, underscores and dots';
 const label63 = 'a'.repeat(63);
 const host253 = [label63, label63, label63, 'a'.repeat(61)].join('.');
 
@@ -38,6 +38,7 @@ describe('a host', () => {
     'a',
     'db-1.prod.example.com',
     '1password.com',
+    'shop_web_1',
     'node1.2nd',
     '10.example',
     label63,
@@ -51,7 +52,7 @@ describe('a host', () => {
     [`${host253}a`, 'host: 254 bytes, limit 253'],
     [
       'fe80::1%eth0',
-      'host: has an IPv6 zone, which is not valid on other machines; a host is an IP address or a name of lower-case letters, digits, hyphens and dots',
+      'host: has an IPv6 zone, which is not valid on other machines; a host is an IP address or a name of lower-case letters, digits, hyphens, underscores and dots',
     ],
     ['10.0.0', notAnAddress],
     ['10.0.0.256', notAnAddress],
@@ -67,7 +68,6 @@ describe('a host', () => {
     ['http://web', 'has a scheme'],
     ['web:80', 'has a port'],
     ['10.0.0.1:80', 'has a port'],
-    ['my_host', 'has an underscore'],
     ['web.', 'ends in a dot'],
     ['.web', 'has an empty label'],
     ['a..b', 'has an empty label'],
@@ -80,7 +80,7 @@ describe('a host', () => {
     [`${'a'.repeat(64)}.example`, 'has a label of 64 bytes, limit 63'],
   ] as const)('%j %s', ([host, reason]) => {
     expect(problem(() => checkHost('host', host, 253))).toBe(
-      `host: ${reason}; a host is an IP address or a name of lower-case letters, digits, hyphens and dots`,
+      `host: ${reason}; a host is an IP address or a name of lower-case letters, digits, hyphens, underscores and dots`,
     );
   });
 });

@@ -48,6 +48,7 @@ test('/openapi.json lists every path with its inputs and has no dangling referen
     'post /tokens',
     'put /definitions/{name}',
     'put /heartbeat/{instance_id}',
+    'put /instances/{instance_id}/checks/{check}',
     'put /instances/{instance_id}/status',
     'put /tokens/{name}',
   ]);
@@ -66,7 +67,7 @@ test('/openapi.json lists every path with its inputs and has no dangling referen
       'application/json': {
         schema: {
           required: ['instance_id', 'service_name', 'host', 'port'],
-          properties: { port: { type: 'integer', minimum: 1, maximum: 65_535 } },
+          properties: { port: { type: 'integer', minimum: 0, maximum: 65_535 } },
         },
       },
     },
