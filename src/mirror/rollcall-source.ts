@@ -109,7 +109,8 @@ export class RollcallSource implements MirrorSource {
     for (const { kind, instance } of changes) {
       if (instance === null) continue;
       const { namespace, instance_id: id } = instance;
-      if (kind === 'REMOVE' || !this.#isExported(instance)) {
+      // An instance without a port cannot be called, and its record would be rejected.
+      if (kind === 'REMOVE' || !this.#isExported(instance) || instance.port === 0) {
         sink.remove(namespace, id);
         continue;
       }

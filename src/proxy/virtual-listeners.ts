@@ -80,6 +80,8 @@ function listenAddresses(
   for (const [name, port] of Object.entries(service.virtual_ports)) {
     if (!ports.has(port)) ports.set(port, name);
   }
+  // Port 0 means that no instance has a main port. Listening on it would open a random port.
+  ports.delete(0);
   return [...ports].map(([number, port]) => {
     const name = { namespace, service: service_name, port };
     return [`${host}:${number}`, { name, at: { host, port: number } }];

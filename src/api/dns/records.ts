@@ -112,7 +112,7 @@ export const ANY_RECORDS: Answer = {
 
 /**
  * Builds SRV records. `start` is the offset of the answer section. An undefined `portName` selects
- * the main port.
+ * the main port. Endpoints without that port are skipped.
  */
 export function srvRecords(
   start: number,
@@ -127,7 +127,7 @@ export function srvRecords(
   for (const { target, address, weight, port: mainPort, ports } of endpoints) {
     if (records.full) break;
     const port = portName === undefined ? mainPort : ports.get(portName);
-    if (port === undefined) continue;
+    if (port === undefined || port === 0) continue;
     if (address === '') {
       const known = seen.get(target) ?? new Set();
       if (known.has((weight << 16) | port)) continue;

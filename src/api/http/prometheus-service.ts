@@ -87,7 +87,8 @@ async function* targetChunks(
     // scrape the same instance twice.
     const isNamed = selector.services.length > 0;
     const records = page.items.filter(({ instanceId }) => isNamed || !isCopyId(instanceId));
-    if (records.length > 0) yield (await slicer.run(mapInSteps(records, targetOf))).join(',');
+    const targets = (await slicer.run(mapInSteps(records, targetOf))).filter((one) => one !== '');
+    if (targets.length > 0) yield targets.join(',');
     pageToken = page.nextPageToken;
   } while (pageToken !== '');
 }
@@ -98,8 +99,10 @@ async function* jsonArray(first: string, others: AsyncIterable<string>): AsyncGe
   yield ']\n';
 }
 
+/** Returns '' for an instance without a port, which cannot be scraped. */
 function targetOf({ encoded }: InstanceRecord): string {
   const { host, port, ...instance } = decodeInstance(encoded);
+  if (port === 0) return '';
   const labels: Record<string, string> = {
     namespace: instance.namespace,
     service: instance.serviceName,

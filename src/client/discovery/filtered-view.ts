@@ -86,8 +86,8 @@ export class FilteredView implements ServiceView {
       ...this.#instances.map(({ probation }) => (probation ? 'on probation' : undefined)),
     ]);
     const allRemarks = [...remarks];
-    const filteredOut = all.length - matching.length;
-    if (filteredOut > 0) allRemarks.push(`${filteredOut} without ${this.#requirementText}`);
+    const unmet = countEach(all.map(({ instance }) => this.#unmetRequirement(instance)));
+    for (const [requirement, count] of unmet) allRemarks.push(`${count} without ${requirement}`);
     const { live, ageMs } = this.freshness;
     if (!live)
       allRemarks.push(
@@ -104,8 +104,9 @@ export class FilteredView implements ServiceView {
 
   get leftOut(): readonly Exclusion[] {
     return [...this.#service.records].flatMap(({ instance }) => {
-      if (instance.status !== 'healthy' || this.#matches(instance)) return [];
-      return [{ instance, why: `it lacks ${this.#requirementText}, which this client requires` }];
+      const requirement = this.#unmetRequirement(instance);
+      if (instance.status !== 'healthy' || requirement === undefined) return [];
+      return [{ instance, why: `it lacks ${requirement}, which this client requires` }];
     });
   }
 
@@ -132,10 +133,18 @@ export class FilteredView implements ServiceView {
     return this.#service.watchStatus !== undefined && this.#instances.length >= min;
   }
 
-  #matches({ tags, ports }: Instance): boolean {
+  #matches({ tags, ports, port: mainPort }: Instance): boolean {
     const { tags: all, port } = this.#filter;
-    const hasPort = port === undefined || Object.hasOwn(ports, port);
+    const hasPort = port === undefined ? mainPort !== 0 : Object.hasOwn(ports, port);
     return hasPort && all.every((wanted) => tags.includes(wanted));
+  }
+
+  /** What the instance lacks, for messages; undefined if it matches the filter. */
+  #unmetRequirement(instance: Instance): string | undefined {
+    if (this.#matches(instance)) return undefined;
+    return this.#filter.port === undefined && instance.port === 0
+      ? 'a port'
+      : this.#requirementText;
   }
 
   /** Describes the filter for messages. */

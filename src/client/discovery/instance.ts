@@ -16,6 +16,7 @@ export interface Instance {
   readonly id: string;
   /** An IP address, without brackets, or a host name. */
   readonly host: string;
+  /** 0 if an instance from another system has no port. `Service.instances` omits those. */
   readonly port: number;
   readonly status: Status;
   readonly metadata: Readonly<Record<string, string>>;

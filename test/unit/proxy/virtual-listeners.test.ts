@@ -66,3 +66,9 @@ test('a listener outlives a brief absence of its service but yields to another a
   listeners.update([]);
   expect([...open.values()]).toEqual(['c']);
 });
+
+test('a service without a main port gets listeners only for its named ports', () => {
+  const { listeners, open } = setup();
+  listeners.update([{ ...summary('batch', '127.77.0.1', { admin: 9000 }), virtual_port: 0 }]);
+  expect([...open]).toEqual([['127.77.0.1:9000', 'batch:admin']]);
+});

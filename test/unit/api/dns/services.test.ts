@@ -4,6 +4,7 @@ import type { CommandBody, Deregister } from '../../../../src/registry/index.ts'
 import { disposeAfterAll } from '../../../support/hooks.ts';
 import { pollUntil } from '../../../support/poll.ts';
 import { deregister, setStatus } from '../../registry/fixtures.ts';
+import { newestLevel } from '../grpc/server-fixture.ts';
 import { startDnsFixture } from './dns-fixture.ts';
 
 const dns = disposeAfterAll(await startDnsFixture());
@@ -37,6 +38,18 @@ test('a service resolves to the addresses of its instances, and SRV adds their p
   ]);
   const target = await dns.query(targets[0] ?? '', 'A');
   expect(target.answers).toMatchObject([{ data: '10.0.0.1' }]);
+});
+
+test('an instance without a port has address records, but no SRV record', async () => {
+  await newestLevel(dns.env.node);
+  const origin = { source: 'consul', agent: '', details: '' };
+  await dns.register('w1', { serviceName: 'worker', host: '10.0.0.1', port: 0, origin });
+  await dns.register('w2', { serviceName: 'worker', host: 'shop_worker_2', port: 80 });
+  const name = 'worker.default.svc.cluster.local';
+  expect((await dns.query(name, 'A')).answers).toMatchObject([{ data: '10.0.0.1' }]);
+  expect((await dns.query(name, 'SRV')).answers).toMatchObject([
+    { data: { port: 80, target: 'shop_worker_2' } },
+  ]);
 });
 
 test('named ports have their own SRV names, and the main port has an underscore name', async () => {
