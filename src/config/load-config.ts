@@ -7,6 +7,7 @@ import { messageOf } from '../lib/errors.ts';
 import type { Ipv4Range } from '../lib/ipv4.ts';
 import { parseAddress } from './address.ts';
 import { ConfigError } from './config-error.ts';
+import type { ConsulSettings } from './consul-settings.ts';
 import { limitNames, type Limits } from './limits.ts';
 import type { InitialMember } from './address-lists.ts';
 import type { TlsPaths } from '../net/tls/tls-files.ts';
@@ -34,6 +35,9 @@ export interface NodeConfig {
   readonly listenDns: Address | undefined;
   /** DNS domain suffix, such as cluster.local. */
   readonly dnsZone: string;
+  /** Undefined if the Consul-compatible API is disabled. */
+  readonly listenConsul: Address | undefined;
+  readonly consul: ConsulSettings;
   /** Allowed CORS origins, in addition to the members' own. */
   readonly httpOrigins: readonly string[];
   /** The Host allow-list of the HTTP API, and which requests it applies to. */
@@ -316,6 +320,8 @@ function buildConfig(
     advertiseHttp: canonical(parsed.advertise_http),
     listenDns: parsed.listen_dns === OFF ? undefined : listenAddress(parsed.listen_dns),
     dnsZone: parsed.dns_zone,
+    listenConsul: parsed.listen_consul === OFF ? undefined : listenAddress(parsed.listen_consul),
+    consul: consulSettingsOf(parsed),
     httpOrigins: parsed.http_origins,
     httpHosts: parsed.http_hosts,
     httpHostCheck: parsed.http_host_check ?? (parsed.http_hosts.length > 0 ? 'all' : 'off'),
@@ -339,14 +345,24 @@ function buildConfig(
   };
 }
 
+const consulSettingsOf = (parsed: ParsedConfig): ConsulSettings => ({
+  datacenter: parsed.consul_datacenter,
+  proxies: parsed.consul_proxies ?? [],
+  agents: parsed.consul_agents,
+  defaultCheck: parsed.consul_default_check,
+  reapAfterMs: parsed.consul_reap_after,
+  upstream: parsed.consul_upstream,
+  advertisedHost: listenAddress(parsed.advertise_client ?? parsed.listen_client).host,
+});
+
 const limitsOf = ({ limits }: ParsedConfig): Limits =>
   Object.fromEntries(limitNames.map((name) => [name, limits[snakeCase(name)]])) as Limits;
 
 /** The hosts of this node and of the other nodes in its configuration. */
 function hostsOf(parsed: ParsedConfig): readonly string[] {
-  const { listen_client, listen_peer, listen_http, listen_dns } = parsed;
+  const { listen_client, listen_peer, listen_http, listen_dns, listen_consul } = parsed;
   const { advertise_client, advertise_peer, advertise_http, initial_members, join } = parsed;
-  const local = [listen_client, listen_peer, listen_http, listen_dns];
+  const local = [listen_client, listen_peer, listen_http, listen_dns, listen_consul];
   const others = [advertise_client, advertise_peer, advertise_http, ...(join ?? [])];
   const members = (initial_members ?? []).map(({ peerAddress }) => peerAddress);
   return [...local, ...others, ...members].flatMap((text) => parseAddress(text ?? '')?.host ?? []);

@@ -5,6 +5,8 @@ import { parseDuration } from '../input/duration.ts';
 import { invalidCharacter } from '../input/invalid-character.ts';
 import { parseWholeNumber } from '../input/whole-number.ts';
 import { addressProblem, parseAddress } from './address.ts';
+import { consulFields } from './consul-settings.ts';
+import { type FieldHelp, oneOf, withHelp } from './field-help.ts';
 import { limitNames, limitSpecs } from './limits.ts';
 import {
   addressRanges,
@@ -22,16 +24,6 @@ import {
   origins,
 } from './address-lists.ts';
 import { DEFAULT_VIRTUAL_CIDR, virtualRange } from './virtual-range.ts';
-
-/** Field metadata for --help and the documentation. */
-interface FieldHelp {
-  /** Placeholder for the value in --help. */
-  readonly placeholder: string;
-  readonly unit: string;
-  readonly range: string;
-  /** The field's description. */
-  readonly help: string;
-}
 
 const path = () => z.string({ error: 'must be a path' }).min(1, { error: 'must be a path' });
 
@@ -86,14 +78,6 @@ const advertisedAddr = () =>
     error: 'must be an address that other hosts can connect to',
   });
 
-function oneOf<const Words extends readonly [string, ...string[]]>(words: Words) {
-  const error = `must be one of ${words.join(', ')}`;
-  return z
-    .string({ error })
-    .transform((text) => text.toLowerCase())
-    .pipe(z.enum(words, { error }));
-}
-
 /** A boolean. On the command line, the flag without a value means true. */
 function flag() {
   const error = 'must be true or false';
@@ -111,16 +95,6 @@ function onOrOff() {
     .transform((value) => String(value).toLowerCase())
     .refine((word) => ['on', 'off', 'true', 'false'].includes(word), { error })
     .transform((word) => word === 'on' || word === 'true');
-}
-
-function withHelp<T extends z.ZodType>(
-  schema: T,
-  placeholder: string,
-  unit: string,
-  range: string,
-  help: string,
-): T {
-  return schema.meta({ placeholder, unit, range, help } satisfies FieldHelp);
 }
 
 const limitFields = Object.fromEntries(
@@ -182,6 +156,13 @@ export const configSchema = z.strictObject({
     'host:port',
     'off, or port 0 to 65535',
     'listen address for DNS (UDP and TCP), such as 127.0.0.1:7453, or off; port 0 picks a free port',
+  ),
+  listen_consul: withHelp(
+    addressOrOff().prefault(OFF),
+    'ADDR',
+    'host:port',
+    'off, or port 0 to 65535',
+    'listen address for the Consul-compatible HTTP API, such as 127.0.0.1:8500, or off; port 0 picks a free port',
   ),
   advertise_client: withHelp(
     advertisedAddr().optional(),
@@ -328,6 +309,7 @@ export const configSchema = z.strictObject({
     `at most ${MAX_ZONE_LENGTH} characters`,
     'DNS domain of service names, as in payment.default.svc.cluster.local; use the same value on all nodes',
   ),
+  ...consulFields,
   virtual_cidr: withHelp(
     virtualRange().prefault(DEFAULT_VIRTUAL_CIDR),
     'RANGE',

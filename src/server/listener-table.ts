@@ -68,6 +68,20 @@ export const LISTENERS = {
         });
     },
   },
+  consul: {
+    listen: (config) => config.listenConsul,
+    async load(config) {
+      const { createConsulServer } = await import('../api/consul/server.ts');
+      return (context) =>
+        createConsulServer({
+          ...context,
+          log: componentLogger(context.log, 'consul'),
+          settings: config.consul,
+          origins: config.httpOrigins,
+          hosts: { check: config.httpHostCheck, allowed: config.httpHosts },
+        });
+    },
+  },
   dns: {
     listen: (config) => config.listenDns,
     udp: true,

@@ -42,7 +42,7 @@ export interface Call<Query, Body> {
 
 export interface RouteResponse {
   /** Default: 200. */
-  readonly statusCode?: 304;
+  readonly statusCode?: number;
   readonly body: string | Buffer | Readable;
   /** content-type defaults to JSON. */
   readonly headers?: Readonly<Record<string, string>>;
@@ -80,7 +80,7 @@ export interface HttpApiOptions {
   /** Parses a body; undefined means that there is none. It runs in time slices. */
   readonly parseBody: (bytes: Buffer, request: IncomingMessage) => Steps<RawValue | undefined>;
   /** Builds the response to an error. content-type defaults to JSON. */
-  readonly errorResponse: (error: unknown) => HttpFailure;
+  readonly errorResponse: (error: unknown, request: IncomingMessage) => HttpFailure;
   /** Returns the access token, with or without the Bearer scheme; '' if absent. */
   readonly tokenOf: (request: IncomingMessage) => string;
   /** The default timeout from the last byte of a request to its response. */
@@ -141,7 +141,7 @@ export function sendError(
     const method = request.routeOptions.url ?? '';
     options.context.log.error({ event: 'call_failed', method, err: error });
   }
-  const { statusCode, headers, body } = options.errorResponse(error);
+  const { statusCode, headers, body } = options.errorResponse(error, request.raw);
   reply
     .code(statusCode)
     .headers({ ...COMMON_HEADERS, ...headers, ...closeHeader(request.raw) })

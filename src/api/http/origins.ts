@@ -5,6 +5,7 @@ import type { IncomingMessage } from 'node:http';
 import { TLSSocket } from 'node:tls';
 import { parseAddress } from '../../config/address.ts';
 import { isLoopback } from '../../lib/address-range.ts';
+import type { RegistryNode } from '../../ports/registry-node.ts';
 import { HttpError } from './status.ts';
 
 export interface OriginRules {
@@ -13,6 +14,12 @@ export interface OriginRules {
   /** The members' HTTP addresses, as host:port. */
   readonly members: () => readonly string[];
 }
+
+/** The rules for a node with these configured origins. */
+export const originRules = (node: RegistryNode, allowed: readonly string[]): OriginRules => ({
+  allowed,
+  members: () => node.status().members.flatMap(({ httpAddress }) => httpAddress ?? []),
+});
 
 /** CORS response headers for an allowed origin. */
 export const CROSS_ORIGIN_HEADERS = {

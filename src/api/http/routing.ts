@@ -33,10 +33,15 @@ export interface RoutingOptions extends HttpApiOptions {
   readonly routes: readonly Route[];
   /** Mounted only at the root. Their handlers do any authentication themselves. */
   readonly rootRoutes: readonly Route[];
+  /**
+   * Serves requests that match no route, after the Host and Origin checks and before the body is
+   * read. It may throw an error to be sent instead. Default: 404.
+   */
+  readonly fallback?: RequestListener;
 }
 
 export async function createRouting(options: RoutingOptions): Promise<RequestListener> {
-  const { origins, hosts, ignoreContentType, errorResponse } = options;
+  const { origins, hosts, ignoreContentType, errorResponse, fallback } = options;
   // No logger: Fastify would then track every response to completion. sendError() logs failures.
   const app = fastify({
     bodyLimit: BODY_BYTES,
@@ -68,14 +73,16 @@ export async function createRouting(options: RoutingOptions): Promise<RequestLis
       for (const [name, value] of Object.entries(cors)) reply.raw.setHeader(name, value);
       if (request.method === 'OPTIONS') return void reply.code(204).send();
     }
-    done();
+    if (fallback === undefined || !request.is404) return done();
+    fallback(request.raw, reply.raw);
+    reply.hijack();
   });
   mount(app, options);
   await app.ready();
   return (request, response) => {
     const error = hosts && hostError(request.headers, hosts, origins);
     if (error === undefined) return app.routing(request, response);
-    const { statusCode, headers, body } = errorResponse(error);
+    const { statusCode, headers, body } = errorResponse(error, request);
     response.writeHead(statusCode, { 'content-type': 'application/json', ...headers }).end(body);
   };
 }

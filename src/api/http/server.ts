@@ -14,6 +14,7 @@ import type { HostRules } from './hosts.ts';
 import { hourStatsRoute } from './hour-stats.ts';
 import { listRoutes } from './list-service.ts';
 import { openApiRoute } from './openapi.ts';
+import { originRules } from './origins.ts';
 import { metricsRoute, prometheusRoutes } from './prometheus-service.ts';
 import { readBody } from './read-body.ts';
 import { createRouting } from './routing.ts';
@@ -40,7 +41,7 @@ export async function createHttpServer(options: HttpListenerOptions): Promise<Li
   ];
   const onRequest = await createRouting({
     context: options,
-    origins: { allowed: options.origins, members: () => httpAddresses(options) },
+    origins: originRules(options.node, options.origins),
     hosts: options.hosts,
     prefixes: [
       { path: '/v1', bareLists: false },
@@ -72,6 +73,3 @@ export async function createHttpServer(options: HttpListenerOptions): Promise<Li
     }),
   );
 }
-
-const httpAddresses = ({ node }: HandlerContext): readonly string[] =>
-  node.status().members.flatMap(({ httpAddress }) => httpAddress ?? []);

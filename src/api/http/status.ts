@@ -5,7 +5,7 @@ import { maskTokens } from '../../lib/token-text.ts';
 import { InputError } from '../../input/input-error.ts';
 import { type Failure, type FailureStatus, toFailure } from '../handlers/failure.ts';
 
-const STATUSES = {
+export const STATUSES = {
   invalid_argument: 400,
   unauthenticated: 401,
   permission_denied: 403,
@@ -102,13 +102,15 @@ function withHttpField(text: string): string {
  * Returns the raw HTTP response to an unparsable request, given the error code of Node's parser.
  */
 export const malformedRequestResponse = (errorCode: string | undefined): string =>
-  rawResponse(
-    PARSER_ERRORS[errorCode ?? ''] ?? [
-      '400 Bad Request',
-      'invalid_argument',
-      'request: is not HTTP/1.1; this port accepts neither TLS nor gRPC',
-    ],
-  );
+  rawResponse(parserError(errorCode));
+
+/** Describes an error code of Node's parser. */
+export const parserError = (errorCode: string | undefined): RawError =>
+  PARSER_ERRORS[errorCode ?? ''] ?? [
+    '400 Bad Request',
+    'invalid_argument',
+    'request: is not HTTP/1.1; this port accepts neither TLS nor gRPC',
+  ];
 
 /** Returns the raw response for an HTTP/1 client that connects to the gRPC port. */
 export const wrongPortResponse = (): string =>

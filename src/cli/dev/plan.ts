@@ -7,6 +7,8 @@ export interface PlannedNode {
   readonly peerAddress: string;
   readonly httpAddress: string;
   readonly dnsAddress: string;
+  /** Absent from n6 on, whose port would be n1's DNS port. */
+  readonly consulAddress?: string;
   readonly dataDir: string;
   /** Arguments for `rollcall`, including the subcommand. */
   readonly arguments: readonly string[];
@@ -17,15 +19,17 @@ const HOST = '127.0.0.1';
 const PORTS_PER_NODE = 10;
 const PEER_OFFSET = 1;
 const HTTP_OFFSET = 2;
+const CONSUL_OFFSET = 3;
 const DNS_OFFSET = 53;
+const MAX_CONSUL_NODES = (DNS_OFFSET - CONSUL_OFFSET) / PORTS_PER_NODE;
 
 /** The highest port that the cluster uses. */
 export const highestPort = (nodes: number, basePort: number): number =>
   basePort + PORTS_PER_NODE * (nodes - 1) + DNS_OFFSET;
 
 /**
- * Node k uses port base + 10 (k - 1) for clients, the next two ports for peers and HTTP, and base +
- * 53 + 10 (k - 1) for DNS.
+ * Node k uses port base + 10 (k - 1) for clients, the next three ports for peers, HTTP and the
+ * Consul-compatible API, and base + 53 + 10 (k - 1) for DNS.
  */
 export function planNodes(
   nodes: number,
@@ -41,6 +45,7 @@ export function planNodes(
       peerAddress: `${HOST}:${port + PEER_OFFSET}`,
       httpAddress: `${HOST}:${port + HTTP_OFFSET}`,
       dnsAddress: `${HOST}:${port + DNS_OFFSET}`,
+      ...(position < MAX_CONSUL_NODES && { consulAddress: `${HOST}:${port + CONSUL_OFFSET}` }),
       dataDir: join(directory, name),
     };
   });
@@ -55,6 +60,7 @@ export function planNodes(
       `--listen-peer=${node.peerAddress}`,
       `--listen-http=${node.httpAddress}`,
       `--listen-dns=${node.dnsAddress}`,
+      `--listen-consul=${node.consulAddress ?? 'off'}`,
       `--initial-members=${members}`,
       '--log-format=json',
     ],

@@ -127,8 +127,8 @@ function makeDirectory(path: string): void {
 }
 
 async function checkPorts(plan: PlannedNode): Promise<void> {
-  const { clientAddress, peerAddress, httpAddress, dnsAddress } = plan;
-  for (const text of [clientAddress, peerAddress, httpAddress, dnsAddress]) {
+  const { clientAddress, peerAddress, httpAddress, dnsAddress, consulAddress = '' } = plan;
+  for (const text of [clientAddress, peerAddress, httpAddress, dnsAddress, consulAddress]) {
     const address = parseAddress(text);
     const udp = text === dnsAddress || undefined;
     if (address === undefined) continue;

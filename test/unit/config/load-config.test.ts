@@ -52,6 +52,8 @@ describe('a configuration', () => {
       listenHttp: undefined,
       listenDns: undefined,
       dnsZone: 'cluster.local',
+      listenConsul: undefined,
+      consul: expect.objectContaining({ datacenter: 'dc1', agents: 'per-address' }),
       httpOrigins: [],
       httpHosts: [],
       httpHostCheck: 'off',

@@ -1,6 +1,6 @@
 // Test fixture: a real node with HTTP and gRPC servers, so that their responses can be compared.
 import type { HostRules } from '../../../../src/api/http/hosts.ts';
-import { createHttpServer } from '../../../../src/api/http/server.ts';
+import { createHttpServer, type HttpListenerOptions } from '../../../../src/api/http/server.ts';
 import type { Listener } from '../../../../src/net/listener/listener.ts';
 import { listenAtHost } from '../../../../src/transport/host-listener.ts';
 import { defaultLimits } from '../../../support/default-limits.ts';
@@ -36,10 +36,13 @@ export interface HttpFixture extends AsyncDisposable {
   ): Promise<HttpReply>;
 }
 
-export async function startHttpFixture(options: HttpFixtureOptions = {}): Promise<HttpFixture> {
+export async function startHttpFixture(
+  options: HttpFixtureOptions = {},
+  createServer: (options: HttpListenerOptions) => Promise<Listener> = createHttpServer,
+): Promise<HttpFixture> {
   const env = await startFixture(options);
   const logged: Record<string, unknown>[] = [];
-  const listener = await createHttpServer({
+  const listener = await createServer({
     ...listenerContext(env.node, (line) => logged.push(JSON.parse(line))),
     limits: { ...defaultLimits, ...options.limits },
     connections: env.connections,

@@ -1,0 +1,55 @@
+// Identifies the client of a Consul request: its token, and the address that is its agent.
+import type { IncomingMessage } from 'node:http';
+import { isIP, SocketAddress } from 'node:net';
+import type { ConsulSettings } from '../../config/consul-settings.ts';
+import { rangeMatcher } from '../../lib/address-range.ts';
+import { headerOf } from '../http/call.ts';
+import { badRequest } from './errors.ts';
+
+/** The token in `?token=`, X-Consul-Token or Authorization, in Consul's order; '' if absent. */
+export function tokenOf(request: IncomingMessage): string {
+  const { url = '' } = request;
+  const start = url.indexOf('?');
+  const hasParameter = start >= 0 && url.includes('token=', start);
+  const inQuery = hasParameter ? new URLSearchParams(url.slice(start)).get('token')?.trim() : '';
+  return inQuery || headerOf(request, 'x-consul-token') || bearerToken(request);
+}
+
+/** Other schemes, such as Basic for a reverse proxy, carry no token. */
+const bearerToken = (request: IncomingMessage): string =>
+  /^bearer\s+(\S.*)$/i.exec(headerOf(request, 'authorization'))?.[1] ?? '';
+
+/**
+ * Returns a function that finds a request's agent address: the client's IP address in canonical
+ * form, or this node's advertised host for 127.0.0.1 and ::1. It throws 400 if a trusted proxy
+ * forwards something other than an IP address.
+ */
+export function agentAddressReader({
+  proxies,
+  advertisedHost,
+}: ConsulSettings): (request: IncomingMessage) => string {
+  const isProxy = proxies.length === 0 ? () => false : rangeMatcher(proxies);
+  return (request) => {
+    let address = canonicalIp(request.socket.remoteAddress ?? '');
+    if (address === undefined) throw badRequest('The connection is closed');
+    // Each proxy appends its client's address. Entries before the first untrusted one, counting
+    // from the end, may be forged.
+    const hops = headerOf(request, 'x-forwarded-for').split(',');
+    for (let hop = hops.pop(); hop && isProxy(address); hop = hops.pop()) {
+      address = canonicalIp(withoutPort(hop.trim()));
+      if (address === undefined) throw badRequest('X-Forwarded-For: must list IP addresses');
+    }
+    return address === '127.0.0.1' || address === '::1' ? advertisedHost.toLowerCase() : address;
+  };
+}
+
+const withoutPort = (hop: string): string =>
+  hop.replace(/^(?:\[(.*)\]|([\d.]+))(?::\d+)?$/, '$1$2');
+
+/** Drops an IPv6 zone, and converts an IPv4-mapped address to IPv4. */
+function canonicalIp(text: string): string | undefined {
+  const family = isIP(text);
+  if (family !== 6) return family === 4 ? text : undefined;
+  const { address } = new SocketAddress({ family: 'ipv6', address: text.replace(/%.*/, '') });
+  return address.replace(/^::ffff:(?=\d+\.)/, '');
+}

@@ -1,0 +1,42 @@
+// The node's Consul-compatible HTTP API: its routes, router options and listener.
+import { singleStep } from '../../lib/time-slicing.ts';
+import { httpProtocol } from '../../net/listener/http-protocol.ts';
+import { createListener, type Listener } from '../../net/listener/listener.ts';
+import { OpenStreams } from '../handlers/open-streams.ts';
+import { originRules } from '../http/origins.ts';
+import { createRouting } from '../http/routing.ts';
+import type { HttpListenerOptions } from '../http/server.ts';
+import { tokenOf } from './client.ts';
+import { malformedResponse, toConsulFailure } from './errors.ts';
+import { type ConsulContext, decodeBody, toHttpRoutes } from './route.ts';
+import { statusRoutes } from './status.ts';
+import { unsupportedHandler } from './unsupported.ts';
+
+export interface ConsulListenerOptions extends ConsulContext, HttpListenerOptions {}
+
+export async function createConsulServer(options: ConsulListenerOptions): Promise<Listener> {
+  const streams = new OpenStreams();
+  const routes = [
+    // One row for each group of routes.
+    ...statusRoutes(options),
+  ];
+  const onRequest = await createRouting({
+    context: options,
+    origins: originRules(options.node, options.origins),
+    hosts: options.hosts,
+    prefixes: [{ path: '/v1', bareLists: false }],
+    // Clients label JSON as text/plain, or not at all.
+    ignoreContentType: true,
+    parseBody: (bytes) => singleStep(() => decodeBody(bytes)),
+    errorResponse: (error, request) => toConsulFailure(error, tokenOf(request) !== ''),
+    tokenOf,
+    timeoutMs: 10_000,
+    routes: toHttpRoutes(options, routes),
+    rootRoutes: [],
+    fallback: unsupportedHandler(),
+  });
+  return createListener(
+    options,
+    httpProtocol({ onRequest, malformedResponse, endStreams: () => streams.endAll() }),
+  );
+}

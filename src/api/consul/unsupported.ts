@@ -1,0 +1,24 @@
+// Requests for the parts of Consul's API that Rollcall does not implement.
+import type { RequestListener } from 'node:http';
+import { consulError } from './errors.ts';
+
+/** The first path segments of Consul's API. Any other path is unknown to Consul as well. */
+const FAMILIES = new Set(
+  `acl agent catalog config connect coordinate discovery-chain event exported-services health
+  imported-services internal kv namespace namespaces operator partition partitions peering peerings
+  query session snapshot status txn`.split(/\s+/),
+);
+
+export const notImplemented = (family: string): Error =>
+  consulError(
+    501,
+    `Rollcall implements only Consul's service discovery, not this /v1/${family} request: ` +
+      'start the node with --consul-upstream to forward it to Consul',
+  );
+
+/** Serves the requests that match no route. */
+export const unsupportedHandler = (): RequestListener => (request) => {
+  const family = /^\/v1\/([^/?]+)/.exec(request.url ?? '')?.[1] ?? '';
+  if (!FAMILIES.has(family)) throw consulError(404, 'No such path in the Consul-compatible API');
+  throw notImplemented(family);
+};

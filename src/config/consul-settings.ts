@@ -1,0 +1,99 @@
+// Settings of the Consul-compatible API, and the schemas of their values.
+import { z } from 'zod';
+import { parseDuration } from '../input/duration.ts';
+import type { AddressRange } from '../lib/address-range.ts';
+import { addressRanges } from './address-lists.ts';
+import { oneOf, withHelp } from './field-help.ts';
+
+export interface ConsulSettings {
+  readonly datacenter: string;
+  /** Reverse proxies whose X-Forwarded-For header is trusted. */
+  readonly proxies: readonly AddressRange[];
+  /** Whether each client address is an agent of its own, or all clients share one agent. */
+  readonly agents: 'per-address' | 'one';
+  /** The check to add to an instance that is registered without one. */
+  readonly defaultCheck: 'off' | 'tcp';
+  /** The deregistration timeout of checks that do not set one; 0 means never. */
+  readonly reapAfterMs: number;
+  /** The origin of a Consul agent that serves the unsupported routes. */
+  readonly upstream: string | undefined;
+  /** This node's advertised host. It is the agent address of clients that connect over loopback. */
+  readonly advertisedHost: string;
+}
+
+/** Consul treats datacenter names as case-insensitive. */
+function datacenter() {
+  const error = 'must be 1 to 63 characters of a-z, 0-9, - and _';
+  return z
+    .string({ error })
+    .transform((text) => text.toLowerCase())
+    .refine((text) => /^[\w-]{1,63}$/.test(text), { error });
+}
+
+const MIN_REAP_MS = 60_000;
+const MAX_REAP_MS = 30 * 86_400_000;
+
+/** Parses to milliseconds, and `never` to 0. */
+function reapTimeout() {
+  const error = 'must be never or a duration from 1m to 30d, such as 72h';
+  return z
+    .string({ error })
+    .transform((text) => (text.toLowerCase() === 'never' ? 0 : parseDuration(text) || Number.NaN))
+    .refine((ms) => ms === 0 || (ms >= MIN_REAP_MS && ms <= MAX_REAP_MS), { error });
+}
+
+/** Parses to an origin. The scheme defaults to http, as in CONSUL_HTTP_ADDR. */
+function upstreamUrl() {
+  const error = 'must be a URL without credentials or a path, such as http://10.0.0.5:8500';
+  return z
+    .string({ error })
+    .transform((text) => (text.includes('://') ? text : `http://${text}`))
+    .refine((text) => /^https?:\/\/[^/?#@]+\/?$/i.test(text) && URL.canParse(text), { error })
+    .transform((text) => new URL(text).origin);
+}
+
+export const consulFields = {
+  consul_datacenter: withHelp(
+    datacenter().prefault('dc1'),
+    'NAME',
+    'text',
+    '1 to 63 of a-z, 0-9, - and _',
+    'datacenter name in the Consul-compatible API; use the same value on all nodes',
+  ),
+  consul_proxies: withHelp(
+    addressRanges().optional(),
+    'RANGES',
+    'CIDR,…',
+    'ranges of IP addresses',
+    'reverse proxies whose X-Forwarded-For header the Consul-compatible API trusts',
+  ),
+  consul_agents: withHelp(
+    oneOf(['per-address', 'one']).prefault('per-address'),
+    'MODE',
+    'word',
+    'per-address, one',
+    'per-address: each client IP address is a Consul agent with its own service ids; one: all ' +
+      'clients share one agent. Use the same value on all nodes',
+  ),
+  consul_default_check: withHelp(
+    oneOf(['off', 'tcp']).prefault('off'),
+    'KIND',
+    'word',
+    'off, tcp',
+    'health check to add to instances registered through the Consul-compatible API without one',
+  ),
+  consul_reap_after: withHelp(
+    reapTimeout().prefault('never'),
+    'TIME',
+    'duration',
+    'never, or 1m to 30d',
+    'DeregisterCriticalServiceAfter for Consul checks that do not set it',
+  ),
+  consul_upstream: withHelp(
+    upstreamUrl().optional(),
+    'URL',
+    'URL',
+    'http:// or https://',
+    'Consul agent to which requests for KV, sessions and other unsupported features are forwarded',
+  ),
+};

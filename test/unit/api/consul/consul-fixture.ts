@@ -1,0 +1,34 @@
+// Test fixture: a real node with the Consul-compatible API, and gRPC (`env`) for the native view.
+import { createConsulServer } from '../../../../src/api/consul/server.ts';
+import type { ConsulSettings } from '../../../../src/config/consul-settings.ts';
+import { parseCidrs } from '../../../../src/lib/address-range.ts';
+import {
+  type HttpFixture,
+  type HttpFixtureOptions,
+  startHttpFixture,
+} from '../http/http-fixture.ts';
+
+/** Loopback is a trusted proxy, so that a test can act as any agent with `fromAgent`. */
+export const consulSettings: ConsulSettings = {
+  datacenter: 'dc1',
+  proxies: parseCidrs(['127.0.0.1']),
+  agents: 'per-address',
+  defaultCheck: 'off',
+  reapAfterMs: 0,
+  upstream: undefined,
+  advertisedHost: '127.0.0.1',
+};
+
+export interface ConsulFixtureOptions extends HttpFixtureOptions {
+  readonly settings?: Partial<ConsulSettings>;
+}
+
+export const startConsulFixture = (options: ConsulFixtureOptions = {}): Promise<HttpFixture> =>
+  startHttpFixture(options, (listener) =>
+    createConsulServer({ ...listener, settings: { ...consulSettings, ...options.settings } }),
+  );
+
+/** The headers of a request from the agent at this address. */
+export const fromAgent = (address: string): Record<string, string> => ({
+  'x-forwarded-for': address,
+});
