@@ -5,7 +5,7 @@ import { isSelfConnection } from '../lib/self-connection.ts';
 import type { Clock } from '../ports/ports.ts';
 import type { ProbeOutcome } from '../ports/prober.ts';
 import { classifyError } from './failure-messages.ts';
-import type { Exchange } from './exchange.ts';
+import type { Exchange, Redirect } from './exchange.ts';
 
 /**
  * If the timeout fires more than this late, this process stalled and may have missed the response,
@@ -13,12 +13,17 @@ import type { Exchange } from './exchange.ts';
  */
 const LATE_MS = 100;
 
+/** With a redirect, the outcome is a failure that applies if the redirect is not followed. */
+export interface AttemptOutcome extends ProbeOutcome {
+  readonly redirect?: Redirect;
+}
+
 export class Attempt {
   readonly #clock: Clock;
   readonly #timeoutMs: number;
   readonly #dueMs: number;
   readonly #cancelTimer: () => void;
-  readonly #outcome: Deferred<ProbeOutcome> = deferred();
+  readonly #outcome: Deferred<AttemptOutcome> = deferred();
   #exchange: Exchange | undefined;
   /** The TCP connection was established. */
   #isReached = false;
@@ -32,7 +37,7 @@ export class Attempt {
     this.#cancelTimer = clock.after(leftMs, () => this.#timeOut());
   }
 
-  get outcome(): Promise<ProbeOutcome> {
+  get outcome(): Promise<AttemptOutcome> {
     return this.#outcome.promise;
   }
 
@@ -57,6 +62,9 @@ export class Attempt {
       exchange.start({
         responded: (passed, output) =>
           this.#end({ result: passed ? 'passed' : 'failed', output, reached: true }),
+        warned: (output) => this.#end({ result: 'warning', output, reached: true }),
+        redirected: (redirect) =>
+          this.#end({ result: 'failed', output: String(redirect.status), reached: true, redirect }),
         failed: (error) => this.fail(error),
       });
     } catch (error) {
@@ -79,7 +87,7 @@ export class Attempt {
     );
   }
 
-  #end(outcome: ProbeOutcome): void {
+  #end(outcome: AttemptOutcome): void {
     if (this.#isDone) return;
     this.#isDone = true;
     this.#cancelTimer();

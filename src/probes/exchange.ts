@@ -10,10 +10,19 @@ export const HTTP2_LIMITS = {
   settings: { maxHeaderListSize: MAX_HEADER_BYTES },
 } as const;
 
+/** A redirect response to an HTTP check that follows redirects. */
+export interface Redirect {
+  readonly status: number;
+  readonly location: string;
+}
+
 /** Receives the result of an exchange. Only the first call counts. */
 export interface ResultSink {
   /** The instance responded. `output` is a short description, such as the status code. */
   readonly responded: (passed: boolean, output: string) => void;
+  /** The instance responded with a status that passes with a warning. */
+  readonly warned: (output: string) => void;
+  readonly redirected: (redirect: Redirect) => void;
   readonly failed: (error: unknown) => void;
 }
 

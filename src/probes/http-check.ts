@@ -11,6 +11,7 @@ import type { Connection, Connector, Destination } from './connection.ts';
 import { type Exchange, HTTP2_LIMITS, MAX_HEADER_BYTES, type ResultSink } from './exchange.ts';
 
 const MAX_BODY_BYTES = 64 * 1024;
+const REDIRECT_STATUSES = new Set([301, 302, 303, 307, 308]);
 
 export function httpExchange(
   connector: Connector,
@@ -37,14 +38,17 @@ export function httpExchange(
         'user-agent': userAgent,
         accept: '*/*',
         ...Object.fromEntries(headers),
+        ...contentLength(target),
         connection: 'close',
       },
     });
     outgoing.on('error', sink.failed);
     outgoing.on('response', (response) => {
-      readResponse(response.statusCode ?? 0, response, target, sink);
+      const head = { status: response.statusCode ?? 0, location: response.headers.location };
+      readResponse(head, response, target, sink);
     });
-    outgoing.end();
+    // A Buffer, because Node would encode the headers and a string body together.
+    outgoing.end(target.body === '' ? undefined : Buffer.from(target.body));
     isRequested = true;
   };
   return {
@@ -81,12 +85,16 @@ export function http2Exchange(
         'user-agent': userAgent,
         accept: '*/*',
         ...Object.fromEntries([...headers].map(([name, value]) => [name.toLowerCase(), value])),
+        ...contentLength(target),
       },
-      { endStream: true },
+      { endStream: target.body === '' },
     );
+    if (target.body !== '') stream.end(target.body);
     call = stream;
     stream.on('error', sink.failed);
-    stream.on('response', (head) => readResponse(head[':status'] ?? 0, stream, target, sink));
+    stream.on('response', ({ ':status': status = 0, location }) =>
+      readResponse({ status, location }, stream, target, sink),
+    );
     stream.once('close', () => {
       sink.responded(false, 'no HTTP/2 answer');
       // Sends GOAWAY and a FIN, and reads until the peer closes.
@@ -130,15 +138,39 @@ function streamOver(connection: Connection): Duplex {
   return stream;
 }
 
+const contentLength = ({ body }: HttpTarget): Readonly<Record<string, string>> =>
+  body === '' ? {} : { 'content-length': String(Buffer.byteLength(body)) };
+
+interface ResponseHead {
+  readonly status: number;
+  readonly location: string | undefined;
+}
+
+/** Reports the result, unless it depends on the body. */
+function evaluateHead(
+  { status, location }: ResponseHead,
+  target: HttpTarget,
+  sink: ResultSink,
+): void {
+  const { maxRedirects, warningStatuses, expectedStatuses, bodyContains } = target;
+  if (maxRedirects > 0 && location && REDIRECT_STATUSES.has(status)) {
+    sink.redirected({ status, location });
+  } else if (warningStatuses !== '' && isExpectedStatus(warningStatuses, status)) {
+    sink.warned(String(status));
+  } else if (!isExpectedStatus(expectedStatuses, status)) {
+    sink.responded(false, maxRedirects > 0 ? String(status) : describe(status));
+  } else if (bodyContains === '') sink.responded(true, String(status));
+}
+
 function readResponse(
-  status: number,
+  head: ResponseHead,
   response: Readable,
   target: HttpTarget,
   sink: ResultSink,
 ): void {
   const expected = Buffer.from(target.bodyContains);
-  if (!isExpectedStatus(target.expectedStatuses, status)) sink.responded(false, describe(status));
-  else if (expected.length === 0) sink.responded(true, String(status));
+  const { status } = head;
+  evaluateHead(head, target, sink);
   let remainingBytes = MAX_BODY_BYTES;
   // The end of the previous chunks, in case the substring spans several of them.
   let tail = Buffer.alloc(0);

@@ -3,13 +3,14 @@ import { isIP } from 'node:net';
 import type { AddressRange } from '../lib/address-range.ts';
 import type { Clock } from '../ports/ports.ts';
 import type { Probe, ProbeOutcome, Prober } from '../ports/prober.ts';
-import { Attempt } from './attempt.ts';
+import { Attempt, type AttemptOutcome } from './attempt.ts';
 import { Connector, type Destination } from './connection.ts';
 import type { Exchange } from './exchange.ts';
 import { ALPN_MISMATCH } from './failure-messages.ts';
 import { grpcExchange } from './grpc-check.ts';
 import { HostAddresses, type Lookup } from './host-addresses.ts';
 import { http2Exchange, httpExchange } from './http-check.ts';
+import { nextHop } from './redirects.ts';
 import { createTargetRules } from './target-rules.ts';
 
 export interface ProberOptions {
@@ -37,17 +38,22 @@ export function createProber(options: ProberOptions): Prober {
   const connector = new Connector(clock);
   const denyReason = createTargetRules(options.checkTargets);
   return {
-    async probe(probe) {
+    probe(probe) {
       const startMs = clock.now();
-      const outcome = await run(probe, startMs, httpExchange);
-      // HTTP/2 is only a fallback: if ALPN offered both protocols, every server that supports both
-      // would be checked over HTTP/2.
-      const needsHttp2 = probe.target.kind === 'http' && outcome.output === ALPN_MISMATCH;
-      return needsHttp2 ? run(probe, startMs, http2Exchange) : outcome;
+      return followRedirects(probe, (hop) => send(hop, startMs));
     },
   };
 
-  async function run(probe: Probe, startMs: number, http: HttpExchange): Promise<ProbeOutcome> {
+  /** All requests of a probe share `startMs`, and therefore one timeout. */
+  async function send(probe: Probe, startMs: number): Promise<AttemptOutcome> {
+    const outcome = await run(probe, startMs, httpExchange);
+    // HTTP/2 is only a fallback: if ALPN offered both protocols, every server that supports both
+    // would be checked over HTTP/2.
+    const needsHttp2 = probe.target.kind === 'http' && outcome.output === ALPN_MISMATCH;
+    return needsHttp2 ? run(probe, startMs, http2Exchange) : outcome;
+  }
+
+  async function run(probe: Probe, startMs: number, http: HttpExchange): Promise<AttemptOutcome> {
     const { host, timeoutMs } = probe;
     const loopback = probe.loopback && options.isLocal;
     const attempt = new Attempt(clock, timeoutMs, startMs);
@@ -80,6 +86,35 @@ export function createProber(options: ProberOptions): Prober {
       case 'grpc':
         return grpcExchange(connector, destination, target, userAgent);
     }
+  }
+}
+
+/** `send` applies the target rules, so they cover every hop. */
+async function followRedirects(
+  first: Probe,
+  send: (probe: Probe) => Promise<AttemptOutcome>,
+): Promise<ProbeOutcome> {
+  let probe = first;
+  let origin: string | undefined;
+  for (let followed = 0; ; followed++) {
+    const { redirect, ...outcome } = await send(probe);
+    const { target } = probe;
+    if (redirect === undefined || target.kind !== 'http') {
+      if (origin === undefined) return outcome;
+      // The instance itself has responded, even if the last hop is unreachable.
+      return {
+        ...outcome,
+        output: `${outcome.output}, after a redirect to ${origin}`,
+        reached: true,
+      };
+    }
+    if (followed === target.maxRedirects) {
+      return { ...outcome, output: `${outcome.output}, too many redirects (limit ${followed})` };
+    }
+    const next = nextHop(probe, target, redirect);
+    if (next.kind === 'invalid')
+      return { ...outcome, output: `${outcome.output}, but ${next.problem}` };
+    ({ probe, origin } = next);
   }
 }
 
