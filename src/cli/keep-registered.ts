@@ -56,8 +56,9 @@ export async function keepRegistered(
     // failure, a supervisor would restart this process, which would take the ids over again.
     await registrar.renewThenDeregister(stop);
   } catch (error) {
+    const except = instances.some(({ permanent }) => permanent) ? ', except permanent ones' : '';
     if (error instanceof ClientError)
-      context.warn('not deregistered: the remaining instances expire by TTL');
+      context.warn(`not deregistered: the remaining instances expire by TTL${except}`);
     throw error;
   }
 }

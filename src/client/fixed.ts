@@ -7,6 +7,7 @@ import type { Instance__Output } from '../schema/gen/rollcall/v1/Instance.ts';
 import type { ReadOptions } from '../schema/gen/rollcall/v1/ReadOptions.ts';
 import type { Selector } from '../schema/gen/rollcall/v1/Selector.ts';
 import type { ServiceSummary__Output } from '../schema/gen/rollcall/v1/ServiceSummary.ts';
+import { ALL_FIELDS_LEVEL } from './core/check-support.ts';
 import { trafficSummary } from '../lib/no-traffic-reason.ts';
 import { futureRevisionError } from './discovery/queries.ts';
 import { parseEndpoints } from './core/names.ts';
@@ -110,13 +111,14 @@ function staticRegistry(records: ReadonlyMap<string, readonly Instance__Output[]
     timeoutMs: 1000,
     runtime: processRuntime,
     staticState: changesOf,
-    status: () => Promise.resolve({ node_id: '', command_level: 0, members: [] }),
+    status: () => Promise.resolve({ node_id: '', command_level: ALL_FIELDS_LEVEL, members: [] }),
     register: () => Promise.resolve({ ...registered, generation: '1', replaced: null }),
     registerBatch: () =>
       Promise.resolve({ ...registered, generations: [], replaced: [], replaced_count: 0 }),
     deregister: () => Promise.resolve({ revision: '1', existed: true, watchers_pending: 0 }),
     heartbeat: () => Promise.resolve({ ...registered, failures: [] }),
     setStatus: () => Promise.resolve({ revision: '1', watchers_pending: 0 }),
+    reportCheck: () => Promise.resolve({ revision: '1' }),
     getInstance: ({ instance_id: id, read }) =>
       respond(read, () => {
         const instance = all.find((one) => one.instance_id === id) ?? null;

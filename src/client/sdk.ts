@@ -27,6 +27,8 @@ export type { PickOptions, Service, ServiceOptions } from './discovery/service.t
 export type { Freshness, ReadyOptions } from './discovery/service-view.ts';
 export type { ClientEvent, Logger } from './core/events.ts';
 export { fixed, type FixedInstance } from './fixed.ts';
+export type { CheckStatus } from './registration/check.ts';
+export type { ReportOptions } from './registration/check-reports.ts';
 export type { Check } from './registration/definition.ts';
 export type { Left, LeaveOptions, OwnInstance } from './registration/own-instance.ts';
 export type { ShutdownOptions } from './registration/shutdown.ts';

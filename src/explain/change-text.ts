@@ -4,7 +4,7 @@ import { isCopyId } from '../lib/copy-id.ts';
 import { printable } from '../lib/printable.ts';
 import type { InstanceRecord, PastChange } from '../registry/index.ts';
 import { durationText, timeAgo } from '../lib/time-text.ts';
-import { checkLabels } from './check-labels.ts';
+import { checkLabels, outputText } from './check-labels.ts';
 
 /** Returns, for example, "by ann from 10.0.0.7 12 min ago (19:20:01 UTC)". */
 function actorText({ actor, from, atMs }: PastChange, nowMs: number): string {
@@ -78,8 +78,10 @@ function copyRemovalCause(change: PastChange, { serviceName }: InstanceRecord): 
 }
 
 function failureText(record: InstanceRecord): string {
-  const failing = record.health?.checks.find(({ result }) => result?.status === 'unhealthy');
+  const all = record.health?.checks.filter(({ result }) => result?.status === 'unhealthy') ?? [];
+  // If checks have their own removal timeouts, only those can have caused the removal.
+  const failing = all.find(({ removal }) => removal !== undefined) ?? all[0];
   if (failing?.result === undefined) return 'its checks failed';
   const { name, result } = failing;
-  return `its check ${checkLabels(record).get(name) ?? name} failed (${result.output})`;
+  return `its check ${checkLabels(record).get(name) ?? name} failed${outputText(result)}`;
 }

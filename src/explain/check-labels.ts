@@ -1,8 +1,10 @@
 // Display labels for health checks.
+import { printable } from '../lib/printable.ts';
 import {
   decodeInstance,
   type HealthCheck,
   type InstanceRecord,
+  type RecordedResult,
   redactPath,
 } from '../registry/index.ts';
 
@@ -12,6 +14,14 @@ import {
  */
 export const checkLabel = ({ name, target }: HealthCheck): string =>
   target.kind === 'http' ? redactPath(target.path) : name;
+
+/** The label, with the probed host if that is not the instance's. */
+export const checkSubject = (check: HealthCheck): string =>
+  check.address === undefined ? checkLabel(check) : `${checkLabel(check)} at ${check.address}`;
+
+/** The output in parentheses. An initial status has none, and a report may have none. */
+export const outputText = ({ output }: RecordedResult): string =>
+  output === '' ? '' : ` (${printable(output)})`;
 
 /**
  * Returns the labels keyed by check name, which is how the record's `health` identifies a check.

@@ -2,13 +2,15 @@
 import { formatAddress } from '../lib/address.ts';
 import { isCopyId } from '../lib/copy-id.ts';
 import {
+  AGENT_MAINTENANCE,
   decodeInstance,
   type DecodedInstance,
   type HealthCheck,
   type InstanceRecord,
   hasMissedTtl,
+  type RecordedResult,
 } from '../registry/index.ts';
-import { checkLabel, checkLabels } from './check-labels.ts';
+import { checkLabel, checkLabels, outputText } from './check-labels.ts';
 
 const MAX_VALUE_LENGTH = 60;
 const MAX_DIFF_LENGTH = 500;
@@ -41,7 +43,10 @@ const additionText = (record: InstanceRecord): string =>
     ? `copied by the definition of ${record.serviceName}, at ${addressOf(record)}`
     : `registered at ${addressOf(record)}`;
 
-const addressOf = (record: InstanceRecord): string => formatAddress(decodeInstance(record.encoded));
+function addressOf(record: InstanceRecord): string {
+  const instance = decodeInstance(record.encoded);
+  return instance.port === 0 ? instance.host : formatAddress(instance);
+}
 
 /** Describes changes of service, maintenance, lifecycle and heartbeat state. */
 function stateChanges(before: InstanceRecord, after: InstanceRecord): readonly string[] {
@@ -78,6 +83,11 @@ function fieldChanges(before: DecodedInstance, after: DecodedInstance): readonly
   for (const field of SCALAR_FIELDS) {
     compare(API_FIELD_NAMES[field] ?? field, String(before[field]), String(after[field]));
   }
+  if (Boolean(before.permanent) !== Boolean(after.permanent)) {
+    parts.push(after.permanent === true ? 'made permanent' : 'no longer permanent');
+  }
+  compare('origin', before.origin?.source ?? '', after.origin?.source ?? '');
+  compare('agent', before.origin?.agent ?? '', after.origin?.agent ?? '');
   const added = after.tags.filter((one) => !before.tags.includes(one));
   const removed = before.tags.filter((one) => !after.tags.includes(one));
   if (added.length > 0) parts.push(`tag ${display(added.join(', '))} added`);
@@ -117,7 +127,8 @@ const checksText = (checks: readonly HealthCheck[]): string =>
 function checkChanges(before: InstanceRecord, after: InstanceRecord): readonly string[] {
   const oldResults = new Map(before.health?.checks.map(({ name, result }) => [name, result]));
   const labels = checkLabels(after);
-  return (after.health?.checks ?? []).flatMap(({ name, result }) => {
+  const checks = after.health?.checks ?? [];
+  const changes = checks.flatMap(({ name, result, ttlMs }) => {
     const oldValue = oldResults.get(name);
     if (
       result === undefined ||
@@ -125,9 +136,19 @@ function checkChanges(before: InstanceRecord, after: InstanceRecord): readonly s
     ) {
       return [];
     }
-    const label = labels.get(name) ?? name;
-    return `check ${label} ${result.status === 'healthy' ? 'passes' : `fails (${result.output})`}, checked by ${result.nodeId}`;
+    if (name === AGENT_MAINTENANCE) return `agent in maintenance${outputText(result)}`;
+    return `check ${labels.get(name) ?? name} ${resultText(result, ttlMs !== undefined)}`;
   });
+  const hasEnded = oldResults.has(AGENT_MAINTENANCE) && checks.at(-1)?.name !== AGENT_MAINTENANCE;
+  return hasEnded ? [...changes, 'agent maintenance ended'] : changes;
+}
+
+function resultText(result: RecordedResult, isReported: boolean): string {
+  const { status, nodeId } = result;
+  const verb = status === 'warning' ? 'warns' : 'fails';
+  const state = status === 'healthy' ? 'passes' : verb + outputText(result);
+  if (isReported) return state;
+  return nodeId === '' ? `${state} by its initial status` : `${state}, checked by ${nodeId}`;
 }
 
 const display = (text: string): string => (text === '' ? 'none' : truncate(text, MAX_VALUE_LENGTH));

@@ -2,14 +2,17 @@
 // to restore traffic.
 import { noTrafficReason, type TrafficState } from '../lib/no-traffic-reason.ts';
 import { DEFAULT_NAMESPACE } from '../lib/label.ts';
+import { printable } from '../lib/printable.ts';
 import {
+  AGENT_MAINTENANCE,
+  type HealthCheck,
   type RecordedResult,
   decodeInstance,
   type InstanceRecord,
   hasMissedTtl,
   type PastChange,
 } from '../registry/index.ts';
-import { checkLabel } from './check-labels.ts';
+import { checkLabel, checkSubject, outputText } from './check-labels.ts';
 import { hasZeroShare } from './definition-text.ts';
 import { attributionText } from './change-text.ts';
 import { durationText, timeAgo } from '../lib/time-text.ts';
@@ -23,7 +26,8 @@ export function shortReason(record: InstanceRecord, original = record): string |
 }
 
 function trafficStateOf(record: InstanceRecord): TrafficState {
-  const { status, maintenance, health } = record;
+  const { status, health } = record;
+  const maintenance = record.maintenance || resultOf(record, AGENT_MAINTENANCE) !== undefined;
   const results = new Map(health?.checks.map(({ name, result }) => [name, result]));
   const checks = decodeInstance(record.encoded).checks.map((check) => ({
     label: checkLabel(check),
@@ -67,9 +71,10 @@ export function describeInstance(
     return `${instanceId} ${effect}: its original is ${record.maintenance ? 'in maintenance' : status}.`;
   }
   const [first, ...others] = causesOf(record, context);
-  if (first === undefined) return `${instanceId} gets traffic: ${healthyText(record, context)}`;
+  if (first === undefined)
+    return `${instanceId} gets traffic: ${healthyText(record, context)}${originText(record)}`;
   const more = others.map(({ why, remedy }) => ` Also, ${why}. ${remedy}`);
-  return `${instanceId} gets no traffic: ${first.why}. ${first.remedy}${more.join('')}`;
+  return `${instanceId} gets no traffic: ${first.why}. ${first.remedy}${more.join('')}${originText(record)}`;
 }
 
 /**
@@ -104,34 +109,63 @@ function causesOf(record: InstanceRecord, context: ExplainContext): readonly Cau
       remedy: `It gets traffic once it reports healthy, or after ${setHealthy}.`,
     });
   }
-  return [...causes, ...checkCauses(record, nowMs)];
+  return [...causes, ...agentCauses(record, nowMs), ...checkCauses(record, nowMs)];
+}
+
+const resultOf = ({ health }: InstanceRecord, check: string): RecordedResult | undefined =>
+  health?.checks.find(({ name }) => name === check)?.result;
+
+function agentCauses(record: InstanceRecord, nowMs: number): readonly Cause[] {
+  const result = resultOf(record, AGENT_MAINTENANCE);
+  if (result === undefined) return [];
+  const agent = decodeInstance(record.encoded).origin?.agent ?? '';
+  const duration = durationText(nowMs - result.sinceMs);
+  const why = `its agent ${agent} has been in maintenance for ${duration}${outputText(result)}`;
+  return [{ why, remedy: "Traffic resumes when the agent's maintenance mode ends." }];
 }
 
 function checkCauses(record: InstanceRecord, nowMs: number): readonly Cause[] {
   const { checks, deregisterAfterMs } = decodeInstance(record.encoded);
   return checks.flatMap((check): readonly Cause[] => {
-    const result = record.health?.checks.find(({ name }) => name === check.name)?.result;
-    const { successesToHealthy: passes } = check;
-    const threshold =
-      passes === 1 ? 'one successful check' : `${passes} consecutive successful checks`;
+    const result = resultOf(record, check.name);
+    const recovery = recoveryText(record, check);
     if (result === undefined) {
-      const why = `its check ${checkLabel(check)} has no result yet`;
-      return [{ why, remedy: `It gets traffic after ${threshold}.` }];
+      const why = `its check ${checkSubject(check)} has no result yet`;
+      return [{ why, remedy: `It gets traffic after ${recovery}.` }];
     }
-    if (result.status === 'healthy') return [];
-    const checkedBy = `checked by ${result.nodeId} ${timeAgo(result.checkedAtMs, nowMs)}`;
-    // True if the check was already failing, with a different output, before this result.
-    const failedBefore = result.sinceMs < result.checkedAtMs;
-    const duration = failedBefore
-      ? `, and has failed for ${durationText(nowMs - result.sinceMs)}`
-      : '';
-    const why = `its check ${checkLabel(check)} fails (${result.output}), ${checkedBy}${duration}`;
+    if (result.status !== 'unhealthy') return [];
+    const why = `its check ${checkSubject(check)} ${failureText(check, result, nowMs)}`;
+    const afterMs = check.deregisterAfterMs ?? deregisterAfterMs;
+    const which = check.deregisterAfterMs === undefined ? 'a' : 'this';
     const removal =
-      deregisterAfterMs === 0
+      afterMs === 0
         ? ''
-        : ` It is removed once a check has failed for ${durationText(deregisterAfterMs)}.`;
-    return [{ why, remedy: `Traffic resumes after ${threshold}.${removal}` }];
+        : ` It is removed once ${which} check has failed for ${durationText(afterMs)}.`;
+    return [{ why, remedy: `Traffic resumes after ${recovery}.${removal}` }];
   });
+}
+
+/** What makes the check pass, as a noun phrase. */
+function recoveryText(record: InstanceRecord, check: HealthCheck): string {
+  const { name, target, successesToHealthy: passes } = check;
+  if (target.kind === 'reported') {
+    return `a report such as ${commandFor(record, 'report-check', `passing --check-name ${name}`)}`;
+  }
+  return passes === 1 ? 'one successful check' : `${passes} consecutive successful checks`;
+}
+
+function failureText({ target }: HealthCheck, result: RecordedResult, nowMs: number): string {
+  const duration = durationText(nowMs - result.sinceMs);
+  if (target.kind === 'reported') {
+    const ttl =
+      target.ttlMs === 0 ? '' : `, and needs a report every ${durationText(target.ttlMs)}`;
+    return `has been critical for ${duration}${outputText(result)}${ttl}`;
+  }
+  if (result.nodeId === '') return 'still has its initial status, critical';
+  const checkedBy = `checked by ${result.nodeId} ${timeAgo(result.checkedAtMs, nowMs)}`;
+  // True if the check was already failing, with a different output, before this result.
+  const failedBefore = result.sinceMs < result.checkedAtMs;
+  return `fails${outputText(result)}, ${checkedBy}${failedBefore ? `, and has failed for ${duration}` : ''}`;
 }
 
 /** Returns a CLI command that the user can copy. */
@@ -145,15 +179,44 @@ function commandFor(record: InstanceRecord, verb: string, argument?: string): st
 }
 
 function healthyText(record: InstanceRecord, { nowMs, heartbeatMs }: ExplainContext): string {
-  const { ttlMs, health } = record;
-  const results = new Map(health?.checks.map(({ name, result }) => [name, result]));
-  const checks = decodeInstance(record.encoded).checks.flatMap((check) => {
-    const sinceMs = results.get(check.name)?.sinceMs;
-    if (sinceMs === undefined) return [];
-    return `Its check ${checkLabel(check)} has passed for ${durationText(nowMs - sinceMs)}.`;
+  const { ttlMs } = record;
+  const { checks, permanent } = decodeInstance(record.encoded);
+  const results = checks.flatMap((check) => {
+    const result = resultOf(record, check.name);
+    return result === undefined
+      ? []
+      : `Its check ${checkSubject(check)} ${passText(check, result, nowMs)}.`;
   });
   const last =
     heartbeatMs === undefined ? '' : `sent its last heartbeat ${timeAgo(heartbeatMs, nowMs)}, and `;
   const ttlText = `It ${last}is removed after ${durationText(ttlMs)} without a heartbeat.`;
-  return ['it is healthy.', ...(ttlMs === 0 ? [] : [ttlText]), ...checks].join(' ');
+  return [
+    'it is healthy.',
+    ...(ttlMs === 0 ? [] : [ttlText]),
+    ...(permanent === true ? ['It is permanent, and needs no heartbeats.'] : []),
+    ...results,
+  ].join(' ');
+}
+
+function passText({ target }: HealthCheck, result: RecordedResult, nowMs: number): string {
+  const isWarning = result.status === 'warning';
+  if (target.kind !== 'reported' && result.nodeId === '') {
+    return `has the initial status ${isWarning ? 'warning' : 'passing'}`;
+  }
+  const duration = durationText(nowMs - result.sinceMs);
+  const state = isWarning
+    ? `has had a warning for ${duration}${outputText(result)}`
+    : `has passed for ${duration}`;
+  const ttlMs = target.kind === 'reported' ? target.ttlMs : 0;
+  return ttlMs === 0 ? state : `${state}, and fails after ${durationText(ttlMs)} without a report`;
+}
+
+/** Sentences about an instance from another system, each with a leading space. */
+function originText(record: InstanceRecord): string {
+  const { origin, port } = decodeInstance(record.encoded);
+  if (origin === undefined) return '';
+  const agent = origin.agent === '' ? '' : `, agent ${origin.agent}`;
+  const portless =
+    port === 0 ? ' It has no port, so the SDK, the proxy and SRV records skip it.' : '';
+  return ` Its origin is ${printable(origin.source)}${agent}.${portless}`;
 }

@@ -28,7 +28,7 @@ export function noTrafficReason({
   if (missedTtl || checks.length === 0) return 'without heartbeats';
   const failing = checks.filter(({ failure }) => failure !== undefined);
   if (failing.length === 0) return `failing ${checks.map(({ label }) => label).join(' or ')}`;
-  return `failing ${failing.map(({ label, failure }) => `${label} (${failure})`).join(' and ')}`;
+  return `failing ${failing.map(({ label, failure }) => (failure === '' ? label : `${label} (${failure})`)).join(' and ')}`;
 }
 
 interface ServiceCounts {

@@ -18,7 +18,7 @@ import { addRegister } from './register.ts';
 import { addRun } from './run.ts';
 import { addServer } from './server.ts';
 import { addSnapshot } from './snapshot.ts';
-import { addMaintenance, addSetStatus } from './set-status.ts';
+import { addMaintenance, addReportCheck, addSetStatus } from './set-status.ts';
 import { addStatus } from './status.ts';
 import { addTop } from './top.ts';
 import { addToken } from './token.ts';
@@ -44,6 +44,7 @@ export function addAllCommands(program: Command, context: CliContext): void {
   addDeregister(program, context);
   addHeartbeat(program, context);
   addSetStatus(program, context);
+  addReportCheck(program, context);
   addMaintenance(program, context);
   addRun(program, context);
   program.commandsGroup('Traffic:');

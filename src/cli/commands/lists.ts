@@ -81,8 +81,10 @@ export function addServices(program: Command, context: CliContext): void {
   });
 }
 
-const virtualAddress = (service: ServiceSummary__Output): string =>
-  service.virtual_address === '' ? '' : `${service.virtual_address}:${service.virtual_port}`;
+const virtualAddress = ({
+  virtual_address: host,
+  virtual_port: port,
+}: ServiceSummary__Output): string => (host === '' || port === 0 ? host : `${host}:${port}`);
 
 export function addInstances(program: Command, context: CliContext): void {
   const command = program
@@ -187,7 +189,29 @@ export function statusText(instance: Instance__Output): string {
 const weightText = ({ weight, registered_weight: registered }: Instance__Output): string =>
   registered === 0 ? String(weight) : `${weight} (registered ${registered})`;
 
-const ttlText = (ms: number): string => (ms === 0 ? 'none (health checks only)' : `${ms} ms`);
+function ttlText({ ttl_ms: ms, permanent }: Instance__Output): string {
+  if (ms > 0) return `${ms} ms`;
+  return permanent ? 'none (permanent)' : 'none (health checks only)';
+}
+
+const originText = ({ origin }: Instance__Output): string =>
+  origin?.agent ? `${origin.source}, agent ${origin.agent}` : (origin?.source ?? '');
+
+/** The settings that explain a check's result, in parentheses; '' if it has none. */
+function settingsText({ checks }: Instance__Output, { name }: CheckResult__Output): string {
+  const {
+    reported,
+    address,
+    deregister_after_ms: afterMs,
+  } = checks.find((check) => check.name === name) ?? {};
+  const parts = [
+    reported && 'reported',
+    reported?.ttl_ms && `ttl ${reported.ttl_ms} ms`,
+    address && `probes ${address}`,
+    afterMs && `removed after ${afterMs} ms of failure`,
+  ].filter(Boolean);
+  return parts.length === 0 ? '' : ` (${parts.join(', ')})`;
+}
 
 const isoTime = (milliseconds: string): string => new Date(Number(milliseconds)).toISOString();
 
@@ -206,6 +230,7 @@ function instanceDetails(
   const lines: readonly (readonly [string, string])[] = [
     ['id', instance.instance_id],
     ['copy of', instance.copy_of],
+    ['origin', originText(instance)],
     ['service', instance.service_name],
     ['namespace', instance.namespace],
     ['address', instanceAddress(instance)],
@@ -218,13 +243,15 @@ function instanceDetails(
     ['weight', weightText(instance)],
     ['tags', instance.tags.join(',')],
     ['metadata', formatPairs(instance.metadata)],
-    ...checks.map((result) => ['check', checkText(result)] as const),
-    ['ttl', isCopy ? '' : ttlText(instance.ttl_ms)],
+    ...checks.map(
+      (result) => ['check', checkText(result) + settingsText(instance, result)] as const,
+    ),
+    ['ttl', isCopy ? '' : ttlText(instance)],
     ['removed after', removalText(instance.deregister_after_ms)],
     ['generation', instance.generation],
     ['revision', instance.revision],
     ['registered', isoTime(instance.registered_at_ms)],
-    ['last heartbeat', isCopy ? '' : isoTime(instance.last_heartbeat_ms)],
+    ['last heartbeat', isCopy || instance.permanent ? '' : isoTime(instance.last_heartbeat_ms)],
   ];
   return lines
     .filter(([, value]) => value !== '')

@@ -1,6 +1,6 @@
 // `rollcall register`: registers one instance or a file of instances. With --keep, it sends
 // heartbeats until stopped.
-import type { Command } from 'commander';
+import { type Command, Option } from 'commander';
 import { ConfigError } from '../../config/config-error.ts';
 import {
   register as registerOnce,
@@ -42,6 +42,9 @@ export function addRegister(program: Command, context: CliContext): void {
         'With --check, health checks replace heartbeats, unless --ttl-ms is also set.',
     );
   addInstanceOptions(command, 'IP address or host name')
+    .addOption(
+      new Option('--permanent', 'no TTL: stay registered until deregistered').conflicts('ttlMs'),
+    )
     .option('--keep', 'keep running and send heartbeats; deregister on SIGINT or SIGTERM')
     .option('--if-absent', 'fail if the id is already in use, instead of taking it over');
   addClientOptions(command, { namespace: true }).action((flags: RegisterFlags) =>
@@ -124,6 +127,8 @@ function heartbeatHint(
   intervalMs: number,
 ): string {
   if (flags.keep === true) return `heartbeating every ${intervalMs} ms until stopped`;
+  if (instances.every(({ permanent }) => permanent))
+    return 'permanent, so no heartbeats are needed';
   return instances.every(needsNoHeartbeat)
     ? 'health checks determine its status, so no heartbeats are needed'
     : `send a heartbeat every ${intervalMs} ms, or use --keep`;

@@ -1,7 +1,8 @@
-// `rollcall set-status` and `rollcall maintenance`: set an instance's self-reported status, and the
-// operator's override of that status.
+// `rollcall set-status`, `report-check` and `maintenance`: set an instance's self-reported status,
+// the status of one of its reported checks, and the operator's override of both.
 import { Argument, type Command } from 'commander';
 import type { SetStatusRequest } from '../../schema/gen/rollcall/v1/SetStatusRequest.ts';
+import { ClientError } from '../../client/index.ts';
 import { ConfigError } from '../../config/config-error.ts';
 import {
   addClientOptions,
@@ -27,6 +28,13 @@ interface StatusFlags extends ClientFlags, DrainFlags {
   readonly reason?: string;
 }
 
+interface ReportFlags extends ClientFlags {
+  readonly checkName?: string;
+  readonly output?: string;
+  readonly generation?: string;
+}
+
+const CHECK_STATUSES = { passing: 'PASSING', warning: 'WARNING', critical: 'CRITICAL' } as const;
 const STATUSES = { starting: 'STARTING', healthy: 'HEALTHY', draining: 'DRAINING' } as const;
 const SWITCHES = { on: 'ON', off: 'OFF' } as const;
 
@@ -71,6 +79,46 @@ export function addSetStatus(program: Command, context: CliContext): void {
       return setStatus({ status: STATUSES[status] }, id, `${id} is ${status}`, flags, context);
     },
   );
+}
+
+export function addReportCheck(program: Command, context: CliContext): void {
+  const command = program
+    .command('report-check')
+    .summary('report the status of a check as passing, warning or critical')
+    .description(
+      'Report the status of a check that was registered with --check reported, and restart its TTL.',
+    )
+    .argument('<id>', 'instance id', normalizeName)
+    .addArgument(choice('<status>', 'status of the check', CHECK_STATUSES))
+    .option('--check-name <name>', 'name of the check (default: reported)', normalizeName)
+    .option('--output <text>', 'short reason, stored if the status changes')
+    .addOption(generationOption());
+  addClientOptions(command, { namespace: true }).action(
+    (first: string, second: string, flags: ReportFlags) => {
+      const [status, id] = keywordAndId('status', CHECK_STATUSES, second, first);
+      return reportCheck(id, status, flags, context);
+    },
+  );
+}
+
+async function reportCheck(
+  id: string,
+  status: keyof typeof CHECK_STATUSES,
+  flags: ReportFlags,
+  context: CliContext,
+): Promise<void> {
+  const { namespace = '', checkName: check = 'reported', output = '', generation = '0' } = flags;
+  await withClient(flags, context, 'write', async (client) => {
+    const target = { namespace, instance_id: id };
+    const request = { ...target, check, status: CHECK_STATUSES[status], output, generation };
+    const response = await client.reportCheck(request).catch((error: unknown) => {
+      // The hints for NOT_FOUND assume that the instance is missing.
+      if (error instanceof ClientError && error.message.includes('no such check')) throw error;
+      return explainNotFound(client, target, Promise.reject(error));
+    });
+    const summary = `check ${check} of ${id} is ${status}, revision ${response.revision}`;
+    context.print(flags.json === true ? jsonLine(response) : printable(summary));
+  });
 }
 
 export function addMaintenance(program: Command, context: CliContext): void {

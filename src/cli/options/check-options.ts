@@ -33,7 +33,7 @@ export function addCheckOptions(command: Command): Command {
   return command
     .option(
       '--check <check>',
-      'health check: http:/healthz, https:8443/up, tcp, grpc[:service], or {…} as in a file; may be repeated',
+      'health check: http:/healthz, https:8443/up, tcp, grpc[:service], reported[:ttl], or {…} as in a file; may be repeated',
       collect,
     )
     .option('--check-name <name>', 'name of the check (default: its kind)')
@@ -59,8 +59,8 @@ export function checksFromFlags(
 ): HealthCheck[] {
   const checks = (flags.check ?? []).map((text) => parseCheck(text, address));
   rejectUnusedFlags(flags, checks);
-  const common = withoutUndefined({
-    name: flags.checkName,
+  const named = withoutUndefined({ name: flags.checkName });
+  const probing = withoutUndefined({
     interval_ms: flags.checkIntervalMs,
     timeout_ms: flags.checkTimeoutMs,
     failures_to_unhealthy: flags.checkFailures,
@@ -83,7 +83,8 @@ export function checksFromFlags(
     const { http, grpc } = check;
     const tls = usesTls(check) ? verification : {};
     return {
-      ...common,
+      ...named,
+      ...(check.reported ? {} : probing),
       ...check,
       ...(http ? { http: { ...request, ...tls, ...http } } : {}),
       ...(grpc ? { grpc: { ...tls, ...grpc } } : {}),
@@ -104,6 +105,11 @@ function rejectUnusedFlags(flags: CheckFlags, checks: readonly HealthCheck[]): v
       /^check(?:Method|Header|Host|Status|Body)/,
       checks.some(({ http }) => http),
       'an http or https --check',
+    ],
+    [
+      /^check(?:Interval|Timeout|Failures|Successes)/,
+      checks.some(({ reported }) => !reported),
+      'an http, tcp or grpc --check',
     ],
     [/^checkTls/, checks.some(usesTls), 'an https or grpcs --check'],
   ];

@@ -34,6 +34,7 @@ export interface InstanceFlags extends CheckFlags {
   readonly serviceVersion?: string;
   readonly weight?: number;
   readonly ttlMs?: number;
+  readonly permanent?: true;
   readonly deregisterAfterMs?: number;
 }
 
@@ -53,20 +54,23 @@ export function defaultInstanceId(
 /** Generates the id for an instance that has none. */
 export type IdSource = (instance: Instance) => string;
 
-const randomIds =
-  (context: Pick<CliContext, 'randomHex'>): IdSource =>
-  (instance) =>
-    defaultInstanceId(instance, (bytes) => context.randomHex(bytes));
+/** Generates random ids, except for permanent instances, which a crash would leave behind. */
+const randomIds = (context: Pick<CliContext, 'randomHex'>): IdSource =>
+  stableIds(context, ({ permanent }) => permanent === true);
 
 /**
  * Generates ids for `register` without --keep, where no process stays to send heartbeats. An
- * instance with checks and no TTL never expires, so its id is derived from its address: registering
- * it again updates it instead of adding a duplicate.
+ * instance without a TTL never expires, so its id is derived from its address: registering it again
+ * updates it instead of adding a duplicate.
  */
-export function stableIds(context: Pick<CliContext, 'randomHex'>): IdSource {
+export function stableIds(
+  context: Pick<CliContext, 'randomHex'>,
+  isStable = needsNoHeartbeat,
+): IdSource {
   const occurrences = new Map<string, number>();
   return (instance) => {
-    if (!needsNoHeartbeat(instance)) return randomIds(context)(instance);
+    if (!isStable(instance))
+      return defaultInstanceId(instance, (bytes) => context.randomHex(bytes));
     const { namespace, service_name: service, host, port } = instance;
     const address = JSON.stringify([namespace || DEFAULT_NAMESPACE, service, host, port]);
     const occurrence = occurrences.get(address) ?? 0;
@@ -109,6 +113,7 @@ export function instanceFromFlags(
     ...(flags.serviceVersion === undefined ? {} : { version: flags.serviceVersion }),
     ...(flags.weight === undefined ? {} : { weight: flags.weight }),
     ...(flags.ttlMs === undefined ? {} : { ttl_ms: flags.ttlMs }),
+    ...(flags.permanent === undefined ? {} : { permanent: true }),
     ...(checks.length === 0 ? {} : { checks }),
     ...(flags.deregisterAfterMs === undefined
       ? {}
@@ -206,16 +211,21 @@ function inNamespace(
   );
 }
 
-/** True if the instance has checks and no TTL. */
-export const needsNoHeartbeat = ({ checks = [], ttl_ms: ttlMs = 0 }: Instance): boolean =>
-  checks.length > 0 && ttlMs === 0;
+/** True if the instance is permanent, or has checks and no TTL. */
+export const needsNoHeartbeat = ({
+  checks = [],
+  ttl_ms: ttlMs = 0,
+  permanent,
+}: Instance): boolean => permanent === true || (checks.length > 0 && ttlMs === 0);
 
 /**
  * Adds the default TTL to an instance that has checks and no TTL, so that it expires if the process
- * that sends its heartbeats dies.
+ * that sends its heartbeats dies. A permanent instance, or one with an agent, cannot have a TTL.
  */
 export const withDefaultTtl = (instance: InstanceSpec): InstanceSpec =>
-  needsNoHeartbeat(instance) ? { ...instance, ttl_ms: DEFAULT_TTL_MS } : instance;
+  needsNoHeartbeat(instance) && !instance.permanent && !instance.origin?.agent
+    ? { ...instance, ttl_ms: DEFAULT_TTL_MS }
+    : instance;
 
 const DEFAULT_TTL_MS = 30_000;
 
@@ -224,6 +234,7 @@ export function instanceAddress(instance: {
   readonly host: string;
   readonly port: number;
 }): string {
+  if (instance.port === 0) return instance.host;
   const text = formatAddress(instance);
   return parseAddress(text) === undefined ? `${instance.host}:${instance.port}` : text;
 }

@@ -88,6 +88,7 @@ export function readInstances(
     'serviceVersion',
     'weight',
     'ttlMs',
+    'permanent',
     ...Object.keys(flags).filter((name) => name.startsWith('check')),
     'deregisterAfterMs',
   ].find((name) => name in flags);

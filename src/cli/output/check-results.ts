@@ -9,7 +9,10 @@ export function checkText(result: CheckResult__Output): string {
   if (status === 'STARTING') return `${name}: no result yet`;
   const why = output === '' ? '' : `: ${output}`;
   const time = new Date(Number(since)).toISOString();
-  return `${name}: ${status.toLowerCase()} since ${time}, checked by ${nodeId}${why}`;
+  const state = result.warning ? 'warning' : status.toLowerCase();
+  // No node has checked an initial or reported status.
+  const checkedBy = nodeId === '' ? '' : `, checked by ${nodeId}`;
+  return `${name}: ${state} since ${time}${checkedBy}${why}`;
 }
 
 /**
@@ -19,15 +22,19 @@ export function checkText(result: CheckResult__Output): string {
 const MAX_LOOKUPS = 100;
 const CONCURRENCY = 10;
 
+/** An instance without checks has a result while its agent is in maintenance mode. */
+const hasResults = ({ checks, origin, status, maintenance }: Instance__Output): boolean =>
+  checks.length > 0 || (Boolean(origin?.agent) && status === 'UNHEALTHY' && !maintenance);
+
 /** Returns the cells of the checks column, or undefined if no instance has checks. */
 export async function checkCells(
   client: Pick<RegistryClient, 'getInstance'>,
   instances: readonly Instance__Output[],
   revision: string,
 ): Promise<readonly string[] | undefined> {
-  if (instances.every(({ checks }) => checks.length === 0)) return undefined;
+  if (!instances.some(hasResults)) return undefined;
   const cells = new Map<Instance__Output, string>();
-  const down = instances.filter(({ checks, status }) => checks.length > 0 && status !== 'HEALTHY');
+  const down = instances.filter((one) => hasResults(one) && one.status !== 'HEALTHY');
   for (let from = 0; from < Math.min(down.length, MAX_LOOKUPS); from += CONCURRENCY) {
     const batch = down.slice(from, from + CONCURRENCY);
     const responses = await Promise.all(
@@ -47,7 +54,7 @@ export async function checkCells(
     }
   }
   return instances.map((instance) => {
-    if (instance.checks.length === 0) return '';
+    if (!hasResults(instance)) return '';
     if (instance.status === 'HEALTHY') return 'pass';
     return cells.get(instance) ?? `see rollcall get ${instance.instance_id}`;
   });

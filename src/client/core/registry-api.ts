@@ -21,6 +21,7 @@ type CallName =
   | 'deregister'
   | 'heartbeat'
   | 'setStatus'
+  | 'reportCheck'
   | 'getInstance'
   | 'listInstances'
   | 'listServices'
@@ -39,7 +40,7 @@ export interface RegistryApi extends RegistryCalls {
 
 export function createRegistryApi(client: RegistryClient): RegistryApi {
   const { endpoints, timeoutMs, runtime } = client;
-  const { register, registerBatch, deregister, heartbeat, setStatus } = client;
+  const { register, registerBatch, deregister, heartbeat, setStatus, reportCheck } = client;
   const { getInstance, listInstances, listServices, explain, history } = client;
   return {
     endpoints,
@@ -50,6 +51,7 @@ export function createRegistryApi(client: RegistryClient): RegistryApi {
     deregister,
     heartbeat,
     setStatus,
+    reportCheck,
     getInstance,
     listInstances,
     listServices,

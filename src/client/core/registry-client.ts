@@ -96,6 +96,7 @@ export class RegistryClient {
   readonly deregister = this.#withFailover((service) => service.Deregister);
   readonly heartbeat = this.#withFailover((service) => service.Heartbeat);
   readonly setStatus = this.#withFailover((service) => service.SetStatus);
+  readonly reportCheck = this.#withFailover((service) => service.ReportCheck);
   readonly getInstance = this.#withFailover((service) => service.GetInstance);
   readonly explain = this.#withFailover((service) => service.Explain);
   readonly history = this.#withFailover((service) => service.History);

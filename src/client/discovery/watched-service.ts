@@ -48,6 +48,8 @@ const NO_REASON = '';
  */
 const GONE = 'gone';
 const FORGOTTEN = 'forgotten';
+/** The failing check that an instance has while its agent is in maintenance mode. */
+const AGENT_MAINTENANCE = '_agent_maintenance';
 /** The maximum number of concurrent check result lookups per service. */
 const MAX_CHECK_LOOKUPS = 3;
 
@@ -271,9 +273,13 @@ function exclusionText(
   if (isCopy && status === 'UNHEALTHY' && !maintenance && !details.missedHeartbeats)
     return 'unhealthy';
   const failures = (details.checkResults ?? []).filter((one) => one.status === 'UNHEALTHY');
+  // Without a TTL or checks, only its agent's maintenance mode makes an instance unhealthy.
+  const isAgentDown =
+    failures.some(({ name }) => name === AGENT_MAINTENANCE) ||
+    (Boolean(record.origin?.agent) && checks.length === 0);
   return noTrafficReason({
     status: STATUSES[status] ?? 'unhealthy',
-    maintenance,
+    maintenance: maintenance || isAgentDown,
     missedTtl: details.missedHeartbeats === true,
     checks: checks.map(({ name, http }) => ({
       label: http == null ? name : http.path,

@@ -4,6 +4,8 @@ import { ClientError } from '../core/client-error.ts';
 import type { EmitEvent } from '../core/events.ts';
 import type { RegistryApi } from '../core/registry-api.ts';
 import type { Outage } from '../core/outage.ts';
+import type { CheckStatus } from './check.ts';
+import type { CheckReports, GenerationSource, ReportOptions } from './check-reports.ts';
 import { Registrar, type RegistrarEvent } from './registrar.ts';
 import { keyOf, type InstanceSpec } from './registration.ts';
 import type { WorkerGroup } from './worker-group.ts';
@@ -15,6 +17,7 @@ export interface ActiveInstance {
   readonly takenOver: AbortController;
   /** Set in a worker of node:cluster, whose siblings may have registered the same id. */
   readonly group: WorkerGroup | undefined;
+  readonly reports: CheckReports;
 }
 
 interface HeartbeatLoop {
@@ -84,6 +87,19 @@ export class ActiveInstances {
     stop: AbortSignal,
   ): Promise<void> {
     return this.#registrar.setLifecycle(instance, lifecycle, stop);
+  }
+
+  reportCheck(active: ActiveInstance, status: CheckStatus, options: ReportOptions): Promise<void> {
+    return active.reports.send(status, options, this.#generationSource(active));
+  }
+
+  #generationSource(active: ActiveInstance): GenerationSource {
+    return () => {
+      const generation = this.generationOf(active);
+      // A report with generation 0 would also apply to another process's registration.
+      const isManaged = this.#active.get(keyOf(active.instance)) === active && generation !== '0';
+      return isManaged ? generation : undefined;
+    };
   }
 
   /**
@@ -181,6 +197,8 @@ export class ActiveInstances {
         return this.#onRecovered();
       case 'registeredAgain': {
         const { instance, generation } = event;
+        const active = this.#active.get(keyOf(instance));
+        active?.reports.resend(this.#generationSource(active));
         return this.#emit({ kind: 'registered-again', id: instance.instance_id, generation });
       }
       case 'takenOver': {

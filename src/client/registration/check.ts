@@ -5,7 +5,10 @@ import type { HttpCheck } from '../../schema/gen/rollcall/v1/HttpCheck.ts';
 import { parseInteger } from '../core/number-field.ts';
 import { warnIgnoredOption, warnUnknownOptions } from '../core/option-names.ts';
 
-/** A health check that the registry's nodes run. Set one of `http`, `tcp` and `grpc`. */
+/** `warning` keeps the instance in rotation, and `critical` takes it out. */
+export type CheckStatus = 'passing' | 'warning' | 'critical';
+
+/** A health check. Set one of `http`, `tcp` and `grpc`, which the nodes run, or `reported`. */
 export interface Check {
   /** The path to request, such as `/healthz`. */
   readonly http?: string;
@@ -13,6 +16,16 @@ export interface Check {
   readonly tcp?: true;
   /** A service of grpc.health.v1; '' is the whole server. */
   readonly grpc?: string;
+  /** The application reports the status with `OwnInstance.report`. */
+  readonly reported?: true;
+  /** Reported only: milliseconds without a report until the check fails. Default: never. */
+  readonly ttlMs?: number;
+  /** The status until the first probe or report. Default: none, so the instance is starting. */
+  readonly initialStatus?: CheckStatus;
+  /** Milliseconds that the check may fail before the instance is removed. Default: no limit. */
+  readonly deregisterAfterMs?: number;
+  /** The host to probe. Default: the instance's host. */
+  readonly address?: string;
   /** Names the check in its results. Default: its kind. */
   readonly name?: string;
   /** Default: the instance's port. */
@@ -33,6 +46,12 @@ export interface Check {
   readonly host?: string;
   /** HTTP only: the status codes that pass, as in `[200, 401]` or `'200-399'`. Default: 2xx. */
   readonly expectedStatuses?: number | string | readonly (number | string)[];
+  /** HTTP only: the status codes that pass with a warning. Default: none. */
+  readonly warningStatuses?: number | string | readonly (number | string)[];
+  /** HTTP only: the request body. */
+  readonly body?: string;
+  /** HTTP only: the number of redirects to follow, at most 10. Default: 0. */
+  readonly maxRedirects?: number;
   /** HTTP only: text that the first 64 KiB of the body must contain. */
   readonly bodyContains?: string;
   /**
@@ -57,14 +76,42 @@ interface Target {
 }
 
 /** If a check sets several kinds, the first of these is used. */
-const KINDS = ['http', 'grpc', 'tcp'] as const;
-const HTTP_ONLY = ['method', 'headers', 'host', 'expectedStatuses', 'bodyContains'] as const;
+const KINDS = ['http', 'grpc', 'tcp', 'reported'] as const;
+const HTTP_ONLY = [
+  'method',
+  'headers',
+  'host',
+  'expectedStatuses',
+  'warningStatuses',
+  'body',
+  'maxRedirects',
+  'bodyContains',
+] as const;
 const TLS_ONLY = ['tls', 'tlsVerify', 'tlsCa', 'tlsServerName'] as const;
-const NOT_APPLICABLE = { http: [], grpc: HTTP_ONLY, tcp: [...HTTP_ONLY, ...TLS_ONLY] } as const;
+const PROBE_ONLY = [
+  'address',
+  'port',
+  'intervalMs',
+  'timeoutMs',
+  'failuresToUnhealthy',
+  'successesToHealthy',
+] as const;
+const NOT_APPLICABLE = {
+  http: ['ttlMs'],
+  grpc: ['ttlMs', ...HTTP_ONLY],
+  tcp: ['ttlMs', ...HTTP_ONLY, ...TLS_ONLY],
+  reported: [...PROBE_ONLY, ...HTTP_ONLY, ...TLS_ONLY],
+} as const;
+const STATUSES = { passing: 'PASSING', warning: 'WARNING', critical: 'CRITICAL' } as const;
 const CHECK_OPTIONS = {
   http: true,
   tcp: true,
   grpc: true,
+  reported: true,
+  ttlMs: true,
+  initialStatus: true,
+  deregisterAfterMs: true,
+  address: true,
   name: true,
   port: true,
   intervalMs: true,
@@ -75,6 +122,9 @@ const CHECK_OPTIONS = {
   headers: true,
   host: true,
   expectedStatuses: true,
+  warningStatuses: true,
+  body: true,
+  maxRedirects: true,
   bodyContains: true,
   tls: true,
   tlsVerify: true,
@@ -90,9 +140,19 @@ export function toCheckProto(given: string | Check, target: Target): HealthCheck
   const kind = kindOf(check);
   const numberOf = (field: keyof Check, max = MAX_UINT32): number =>
     parseInteger(`check.${field}`, check[field] ?? 0, 0, max);
+  const { initialStatus } = check;
+  const general = {
+    name: stringField(check, 'name'),
+    deregister_after_ms: numberOf('deregisterAfterMs'),
+    ...(initialStatus === undefined
+      ? {}
+      : { initial_status: toStatusProto('check.initialStatus', initialStatus) }),
+  };
+  if (kind === 'reported') return { ...general, reported: { ttl_ms: numberOf('ttlMs') } };
   const port = numberOf('port', 65_535);
   const common = {
-    name: stringField(check, 'name'),
+    ...general,
+    address: stringField(check, 'address'),
     interval_ms: numberOf('intervalMs'),
     timeout_ms: numberOf('timeoutMs'),
     failures_to_unhealthy: numberOf('failuresToUnhealthy'),
@@ -105,11 +165,30 @@ export function toCheckProto(given: string | Check, target: Target): HealthCheck
     : { ...common, grpc: { port, service: stringField(check, 'grpc'), ...tls } };
 }
 
+/** Throws a TypeError that names `field`. */
+export function toStatusProto(field: string, status: CheckStatus): (typeof STATUSES)[CheckStatus] {
+  if (Object.hasOwn(STATUSES, status)) return STATUSES[status];
+  throw new TypeError(`${field}: invalid value "${status}": use passing, warning or critical`);
+}
+
+/** The names that the registry gives to these checks: by default http, http-2 and so on. */
+export function checkNames(checks: readonly HealthCheck[]): readonly string[] {
+  const taken = new Set(checks.map(({ name }) => name));
+  return checks.map((check) => {
+    if (check.name) return check.name;
+    const kind = KINDS.find((one) => check[one]) ?? 'tcp';
+    let name: string = kind;
+    for (let number = 2; taken.has(name); number++) name = `${kind}-${number}`;
+    taken.add(name);
+    return name;
+  });
+}
+
 function kindOf(check: Check): (typeof KINDS)[number] {
   const isSet = (field: keyof Check): boolean =>
     check[field] !== undefined && check[field] !== false;
   const [kind, other] = KINDS.filter(isSet);
-  if (kind === undefined) throw new TypeError('check: must set http, tcp or grpc');
+  if (kind === undefined) throw new TypeError('check: must set http, tcp, grpc or reported');
   if (other !== undefined) {
     warnIgnoredOption(`check.${other} is ignored if check.${kind} is set: pass an array of checks`);
   }
@@ -138,6 +217,9 @@ function httpFields(check: Check): HttpCheck {
     host: stringField(check, 'host'),
     expected_statuses: [check.expectedStatuses ?? []].flat().join(','),
     body_contains: stringField(check, 'bodyContains'),
+    warning_statuses: [check.warningStatuses ?? []].flat().join(','),
+    body: stringField(check, 'body'),
+    max_redirects: parseInteger('check.maxRedirects', check.maxRedirects ?? 0, 0, MAX_UINT32),
   };
 }
 
@@ -175,6 +257,7 @@ const LOOPBACK = ['localhost', '127.0.0.1', '[::1]'];
 function parseCheck(text: string, target: Target): Check {
   const plain = text.trim();
   if (plain.startsWith('/')) return { http: plain };
+  if (plain === 'reported') return { reported: true };
   const [, scheme = '', host, digits, rest = ''] =
     /^(https?|tcp|grpcs?)(?:$|:(?:\/\/(\[.*?\]|[^:/]+):?)?(\d+(?=\/|$))?(.*)$)/i.exec(plain) ?? [];
   if (host !== undefined && ![...LOOPBACK, target.host, `[${target.host}]`].includes(host)) {

@@ -21,8 +21,8 @@ export interface Definition {
   /** The advertised port. Default: the port that the server listens on. */
   readonly port?: number;
   /**
-   * Health checks that the registry runs: `/healthz`, `https:8443/healthz`, `tcp`, `grpc`,
-   * `grpc:my.Service`, or a Check. Default: none, so heartbeats alone decide.
+   * Health checks: `/healthz`, `https:8443/healthz`, `tcp`, `grpc`, `grpc:my.Service`, `reported`,
+   * or a Check. Default: none, so heartbeats alone decide.
    */
   readonly check?: string | Check | readonly (string | Check)[];
   readonly metadata?: Readonly<Record<string, string>>;
@@ -38,6 +38,11 @@ export interface Definition {
   readonly status?: 'starting' | 'healthy';
   /** Milliseconds without a heartbeat until the instance expires. Default: 30000. */
   readonly ttlMs?: number;
+  /**
+   * The instance has no TTL, so it stays registered if the process crashes or cannot reach the
+   * registry. A graceful shutdown still deregisters it. Requires `id`. Default: false.
+   */
+  readonly permanent?: boolean;
 }
 
 export interface DefinitionInput {
@@ -55,6 +60,18 @@ const MAX_ID_BYTES = 128;
 /** The uint32 maximum; the registry's own limits are lower. */
 const MAX_UINT32 = 2 ** 32 - 1;
 
+function leaseFields({
+  permanent = false,
+  ttlMs,
+  id,
+}: Definition): Pick<InstanceSpec, 'ttl_ms' | 'permanent'> {
+  if (typeof permanent !== 'boolean') throw new TypeError('permanent: must be true or false');
+  if (!permanent) return { ttl_ms: parseInteger('ttlMs', ttlMs ?? DEFAULT_TTL_MS, 0, MAX_UINT32) };
+  if (ttlMs) throw new TypeError('ttlMs: cannot be combined with permanent');
+  if (id !== undefined) return { ttl_ms: 0, permanent };
+  throw new TypeError('permanent: requires an id, or each crash would leave an instance behind');
+}
+
 /** `random` ends the default id. Throws a TypeError for an invalid field or check. */
 export function buildInstance(input: DefinitionInput, random: string): InstanceSpec {
   const { namespace, service, definition, bound } = input;
@@ -63,7 +80,7 @@ export function buildInstance(input: DefinitionInput, random: string): InstanceS
   const idSuffix = `-${port}-${random}`;
   const idPrefix = `${validService(service)}-${host}`.slice(0, MAX_ID_BYTES - idSuffix.length);
   const { check = [], status, metadata = {}, tags = [], version = '' } = definition;
-  const { region = '', zone = '', weight = 0, ports = {}, ttlMs = DEFAULT_TTL_MS } = definition;
+  const { region = '', zone = '', weight = 0, ports = {} } = definition;
   if (definition.weight === 0) {
     process.emitWarning(`rollcall: weight: ${ZERO_WEIGHT_WARNING}`, {
       code: 'ROLLCALL_ZERO_WEIGHT',
@@ -86,7 +103,7 @@ export function buildInstance(input: DefinitionInput, random: string): InstanceS
     tags: [...tags],
     ports: Object.fromEntries(named),
     checks: checks.map((one) => toCheckProto(one, target)),
-    ttl_ms: parseInteger('ttlMs', ttlMs, 0, MAX_UINT32),
+    ...leaseFields(definition),
     lifecycle: status === 'starting' ? 'STARTING' : 'SERVING',
   };
 }

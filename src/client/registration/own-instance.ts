@@ -1,6 +1,9 @@
 // The application's handle on one of its registrations.
+import { checkOptions } from '../core/option-names.ts';
 import type { ClientRuntime } from '../core/runtime.ts';
 import type { ActiveInstance, ActiveInstances } from './active-instances.ts';
+import type { CheckStatus } from './check.ts';
+import type { ReportOptions } from './check-reports.ts';
 import type { LeaveOptions, Left, Shutdown } from './shutdown.ts';
 
 export type { LeaveOptions, Left } from './shutdown.ts';
@@ -13,6 +16,7 @@ export interface OwnInstanceParts {
 }
 
 const LIFECYCLES = { starting: 'STARTING', healthy: 'SERVING', draining: 'DRAINING' } as const;
+const REPORT_OPTIONS = { check: true, output: true, signal: true } as const;
 
 /** An instance that this process has registered. Returned by `Rollcall.register`. */
 export class OwnInstance {
@@ -67,6 +71,24 @@ export class OwnInstance {
       release?.();
     }
     stop.throwIfAborted();
+  }
+
+  /**
+   * Reports the status of a reported check and restarts its TTL. Retries through outages, and
+   * resolves once the registry has applied the report, a later report has replaced it, or the
+   * instance has left. Re-registration preserves the status. Rejects like `status`.
+   */
+  async report(status: CheckStatus, options: ReportOptions = {}): Promise<void> {
+    checkOptions(options, REPORT_OPTIONS);
+    const { instances, active, runtime } = this.#parts;
+    const release = runtime.keepAlive?.();
+    try {
+      await instances.reportCheck(active, status, options);
+    } finally {
+      release?.();
+    }
+    this.signal.throwIfAborted();
+    options.signal?.throwIfAborted();
   }
 
   /**

@@ -8,6 +8,7 @@ import { checkOptions } from '../core/option-names.ts';
 import type { Outage } from '../core/outage.ts';
 import { randomHex } from '../core/process.ts';
 import { advertisedHost } from './advertised-host.ts';
+import { CheckReports } from './check-reports.ts';
 import { type Definition, buildInstance } from './definition.ts';
 import { OwnInstance } from './own-instance.ts';
 import { type ActiveInstance, ActiveInstances } from './active-instances.ts';
@@ -56,6 +57,7 @@ const REGISTER_OPTIONS = {
   ports: true,
   status: true,
   ttlMs: true,
+  permanent: true,
   namespace: true,
   signals: true,
   close: true,
@@ -102,17 +104,12 @@ export class Provider {
     try {
       const bound = await untilListening(server);
       const random = randomHex(4);
+      const input = { namespace, service, definition, server };
       const instanceAt = (host: string): ActiveInstance => {
-        const input = {
-          namespace,
-          service,
-          definition,
-          server,
-          bound: { host, port: bound.port },
-        };
-        const instance = buildInstance(input, random);
+        const instance = buildInstance({ ...input, bound: { host, port: bound.port } }, random);
         const group = definition.id === undefined ? undefined : workerGroup(instance, emit);
-        return { instance, takenOver: new AbortController(), group };
+        const reports = new CheckReports(this.#api, instance);
+        return { instance, takenOver: new AbortController(), group, reports };
       };
       let active = instanceAt(bound.host);
       // A shutdown may begin while the registration is still waiting for the registry.

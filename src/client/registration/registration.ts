@@ -8,7 +8,7 @@ import type { Holder__Output as ReplacedInstance } from '../../schema/gen/rollca
 import type { ReadOptions } from '../../schema/gen/rollcall/v1/ReadOptions.ts';
 import type { RegisterBatchResponse__Output } from '../../schema/gen/rollcall/v1/RegisterBatchResponse.ts';
 import type { RegisterResponse__Output } from '../../schema/gen/rollcall/v1/RegisterResponse.ts';
-import { requireCheckSupport } from '../core/check-support.ts';
+import { requireFieldSupport } from '../core/check-support.ts';
 import { ClientError } from '../core/client-error.ts';
 import { runBounded } from '../core/bounded-concurrency.ts';
 import type { RegistryCalls } from '../core/registry-api.ts';
@@ -84,7 +84,7 @@ export async function register(
   requestId: string,
   { ifAbsent = false, ...context }: RegisterOptions = {},
 ): Promise<RegisterResult> {
-  await requireCheckSupport(client, instances, context.signal);
+  await requireFieldSupport(client, instances, context.signal);
   const [instance] = instances;
   if (instance !== undefined && instances.length === 1) {
     if (ifAbsent) await requireIfAbsentSupport(client);

@@ -2,13 +2,14 @@
 import { type CommandBody, sharedInterval } from '../../registry/index.ts';
 import type { BeatFailure__Output } from '../../schema/gen/rollcall/v1/BeatFailure.ts';
 import type { HeartbeatRequest } from '../../schema/gen/rollcall/v1/HeartbeatRequest.ts';
+import type { ReportCheckRequest } from '../../schema/gen/rollcall/v1/ReportCheckRequest.ts';
 import { ClientError } from '../core/client-error.ts';
 import type { RegistryApi } from '../core/registry-api.ts';
 import type { InstanceSpec } from '../registration/registration.ts';
 import { expectResult, generationFrom, type MemoryRegistry } from './memory-registry.ts';
 import { getInstance, listInstances, listServices } from './memory-lists.ts';
 import { explain, history } from './memory-history.ts';
-import { toRegisterItem } from './record-conversion.ts';
+import { toCheckStatus, toRegisterItem } from './record-conversion.ts';
 
 export function memoryApi(memory: MemoryRegistry): RegistryApi {
   /** Responds asynchronously, like a network call. Rejects during a simulated outage. */
@@ -54,6 +55,7 @@ export function memoryApi(memory: MemoryRegistry): RegistryApi {
       const body = { kind: 'setStatus', ...identity, lifecycle, maintenance: undefined } as const;
       return writeAndDrain(memory, body, request_id, request.drain?.timeout_ms);
     }),
+    reportCheck: call((request) => reportCheck(memory, request)),
     getInstance: call((request) => getInstance(memory, request)),
     listInstances: call((request) => listInstances(memory, request)),
     listServices: call((request) => listServices(memory, request)),
@@ -70,12 +72,31 @@ function register(memory: MemoryRegistry, instances: readonly InstanceSpec[], re
     memory.write({ kind: 'registerBatch', items }, requestId),
     'registered',
   );
-  for (const { namespace, instanceId } of items) memory.passChecks(namespace, instanceId);
+  for (const { namespace, instanceId } of items) memory.startChecks(namespace, instanceId);
   return {
     revision: String(result.revision),
     generations: result.generations.map(String),
     heartbeat_interval_ms: sharedInterval(items.map(({ ttlMs }) => ttlMs)),
   };
+}
+
+function reportCheck(memory: MemoryRegistry, request: ReportCheckRequest) {
+  const { instance_id: instanceId = '', check = '', output = '' } = request;
+  const namespace = request.namespace || 'default';
+  const generation = generationFrom(request.generation);
+  const status = toCheckStatus(request.status) ?? 'unhealthy';
+  const body = {
+    kind: 'reportCheck',
+    namespace,
+    instanceId,
+    generation,
+    check,
+    status,
+    output,
+  } as const;
+  const { revision } = expectResult(memory.write(body), 'statusSet');
+  memory.recordReport(namespace, instanceId, check);
+  return { revision: String(revision) };
 }
 
 /** Deregister and SetStatus. With a drain, the response waits for the watchers. */

@@ -20,6 +20,8 @@ import { MemoryJournal } from './memory-history.ts';
 import { toProto, toSelector } from './record-conversion.ts';
 import type { ManualClock } from './manual-clock.ts';
 
+type CheckState = NonNullable<InstanceRecord['health']>['checks'][number];
+
 interface Watcher {
   readonly acknowledges: boolean;
   /** The highest acknowledged revision. */
@@ -39,7 +41,7 @@ export class MemoryRegistry {
   readonly journal = new MemoryJournal();
   readonly #groups: RevisionChanges[] = [];
   readonly #watchers = new Set<Watcher>();
-  /** The time of each instance's last heartbeat. */
+  /** The time of each instance's last heartbeat, and of each check's last report. */
   readonly #heartbeatMs = new Map<string, number>();
   readonly #waiting = new Set<() => void>();
   #isDown = false;
@@ -85,28 +87,50 @@ export class MemoryRegistry {
     return this.#groups.filter((group) => group.revision > at);
   }
 
+  /** After a registration: passes the active checks, and starts the TTL of the reported ones. */
+  startChecks(namespace: string, instanceId: string): void {
+    const record = this.registry.get(namespace, instanceId);
+    this.#recordResults(record, ({ ttlMs }) => ttlMs === undefined, undefined);
+    for (const { name } of record?.health?.checks ?? [])
+      this.recordReport(namespace, instanceId, name);
+  }
+
   /** Marks all checks of the instance as passing. No real probes run. */
   passChecks(namespace: string, instanceId: string): void {
     this.setCheckResult(namespace, instanceId, undefined);
+    this.startChecks(namespace, instanceId);
   }
 
   /** Fails all checks of the instance with the output `failure`, or passes them if undefined. */
   setCheckResult(namespace: string, instanceId: string, failure: string | undefined): void {
-    const record = this.registry.get(namespace, instanceId);
+    this.#recordResults(this.registry.get(namespace, instanceId), () => true, failure);
+  }
+
+  #recordResults(
+    record: InstanceRecord | undefined,
+    isAffected: (check: CheckState) => boolean,
+    failure: string | undefined,
+  ): void {
+    const checks = record?.health?.checks.filter(isAffected) ?? [];
+    if (record === undefined || checks.length === 0) return;
+    const { namespace, instanceId, generation } = record;
     const nowMs = this.clock.unixNow();
     const result = {
       status: failure === undefined ? 'healthy' : 'unhealthy',
       output: failure ?? 'ok',
       sinceMs: nowMs,
       checkedAtMs: nowMs,
-      nodeId: 'test',
     } as const;
-    const checks = record?.health?.checks ?? [];
-    if (record === undefined || checks.length === 0) return;
-    const { generation } = record;
-    const identity = { namespace, instanceId, generation };
-    const items = checks.map(({ name }) => ({ ...identity, check: name, ...result }));
+    const items = checks.map(({ name: check, ttlMs }) => {
+      const nodeId = ttlMs === undefined ? 'test' : '';
+      return { namespace, instanceId, generation, check, ...result, nodeId };
+    });
     this.write({ kind: 'recordChecks', items });
+  }
+
+  /** Restarts the TTL of a reported check. */
+  recordReport(namespace: string, instanceId: string, check: string): void {
+    this.#heartbeatMs.set(`${namespace}/${instanceId}/${check}`, this.clock.now());
   }
 
   recordHeartbeat(namespace: string, instanceId: string): void {
@@ -194,7 +218,20 @@ export class MemoryRegistry {
       if (this.#isDown) continue;
       const items = [...this.registry.records()].filter((record) => this.#isExpired(record));
       if (items.length > 0) this.write({ kind: 'expire', items });
+      for (const record of Array.from(this.registry.records())) {
+        this.#recordResults(record, (check) => this.#isOverdue(record, check), 'TTL expired');
+      }
     }
+  }
+
+  #isOverdue(
+    { namespace, instanceId }: InstanceRecord,
+    { name, ttlMs = 0, result }: CheckState,
+  ): boolean {
+    if (ttlMs === 0 || result?.status === 'unhealthy') return false;
+    const reportMs =
+      this.#heartbeatMs.get(`${namespace}/${instanceId}/${name}`) ?? this.clock.now();
+    return this.clock.now() - reportMs > ttlMs;
   }
 
   #isExpired({ namespace, instanceId, ttlMs }: InstanceRecord): boolean {

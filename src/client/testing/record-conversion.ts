@@ -2,6 +2,7 @@
 import protobuf from 'protobufjs/minimal.js';
 import {
   summarizeBody,
+  type CheckStatus,
   type CheckTarget,
   encodeBody,
   type HealthCheck,
@@ -16,6 +17,7 @@ import type { HealthCheck as ProtoCheck } from '../../schema/gen/rollcall/v1/Hea
 import type { Instance__Output } from '../../schema/gen/rollcall/v1/Instance.ts';
 import type { Selector as ProtoSelector } from '../../schema/gen/rollcall/v1/Selector.ts';
 import { ClientError } from '../core/client-error.ts';
+import { checkNames } from '../registration/check.ts';
 import type { InstanceSpec } from '../registration/registration.ts';
 
 /** The protobuf tag of GetInstanceResponse.instance. */
@@ -58,7 +60,10 @@ export function toRegisterItem(input: InstanceSpec): RegisterItem {
     throw new ClientError('instance: needs service_name, host and port', parts);
   }
   const namespace = input.namespace || 'default';
-  const checks = (input.checks ?? []).map(toCheck);
+  const names = checkNames(input.checks ?? []);
+  const checks = (input.checks ?? []).map((check, position) =>
+    toCheck(check, names[position] ?? ''),
+  );
   const ttlMs = input.ttl_ms ?? 0;
   const body = {
     namespace,
@@ -76,6 +81,7 @@ export function toRegisterItem(input: InstanceSpec): RegisterItem {
     weight: input.registered_weight || input.weight || 100,
     ports: new Map(Object.entries(input.ports ?? {})),
     deregisterAfterMs: input.deregister_after_ms ?? 0,
+    permanent: input.permanent ?? false,
   };
   const lifecycle: Lifecycle =
     LIFECYCLES[(input.lifecycle ?? 'SERVING') as keyof typeof LIFECYCLES] ?? 'serving';
@@ -90,12 +96,38 @@ export function toRegisterItem(input: InstanceSpec): RegisterItem {
   };
 }
 
-function toCheck(check: ProtoCheck, position: number): HealthCheck {
-  const target = targetOf(check);
-  const { kind } = target;
+const CHECK_STATUSES: Readonly<Record<string, CheckStatus>> = {
+  PASSING: 'healthy',
+  WARNING: 'warning',
+  CRITICAL: 'unhealthy',
+};
+
+export const toCheckStatus = (status: ProtoCheck['initial_status'] = 0): CheckStatus | undefined =>
+  CHECK_STATUSES[status];
+
+function toCheck(check: ProtoCheck, name: string): HealthCheck {
+  const { address, deregister_after_ms: deregisterAfterMs, reported } = check;
+  const initialStatus = toCheckStatus(check.initial_status);
+  const general = {
+    name,
+    ...(initialStatus ? { initialStatus } : {}),
+    ...(address ? { address } : {}),
+    ...(deregisterAfterMs ? { deregisterAfterMs } : {}),
+  };
+  if (reported) {
+    const target = { kind: 'reported', ttlMs: reported.ttl_ms ?? 0 } as const;
+    return {
+      ...general,
+      target,
+      intervalMs: 0,
+      timeoutMs: 0,
+      failuresToUnhealthy: 0,
+      successesToHealthy: 0,
+    };
+  }
   return {
-    name: check.name || (position === 0 ? kind : `${kind}-${position + 1}`),
-    target,
+    ...general,
+    target: targetOf(check),
     intervalMs: check.interval_ms || 10_000,
     timeoutMs: check.timeout_ms || 2000,
     failuresToUnhealthy: check.failures_to_unhealthy || 3,

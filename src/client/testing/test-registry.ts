@@ -30,8 +30,8 @@ export interface TestRegistry {
   /** Deregisters an instance, as its owner would. */
   remove(id: string, how?: { readonly namespace?: string; readonly reason?: string }): void;
   /**
-   * Makes the instance's health checks fail with `output` (default `503`). Checks pass until this
-   * is called.
+   * Makes the instance's health checks fail with `output` (default `503`). Checks that the cluster
+   * would run pass until this is called.
    */
   fail(id: string, output?: string, namespace?: string): void;
   /** Makes the instance's health checks pass again. */
@@ -67,7 +67,7 @@ export function testRegistry(): TestRegistry {
         memory.write({ kind: 'registerBatch', items: [toRegisterItem(spec)] }),
         'registered',
       );
-      memory.passChecks(namespace, spec.instance_id);
+      memory.startChecks(namespace, spec.instance_id);
       return spec.instance_id;
     },
     remove(instanceId, { namespace = 'default', reason = '' } = {}) {

@@ -53,7 +53,7 @@ const zeroCounts = (): Counts => ({
 });
 const keyOf = (namespace: string, name: string): string => `${namespace}/${name}`;
 export const addressOf = ({ host, port }: Instance): string =>
-  `${host.includes(':') ? `[${host}]` : host}:${port}`;
+  port === 0 ? host : `${host.includes(':') ? `[${host}]` : host}:${port}`;
 export const totalOf = (counts: Counts): number =>
   Object.values(counts).reduce((sum, count) => sum + count, 0);
 

@@ -28,6 +28,17 @@ export interface Instance {
   readonly copy_of?: string;
   /** Not 0 while a traffic split sets `weight`. */
   readonly registered_weight?: number;
+  readonly permanent?: boolean;
+  readonly origin?: { readonly source: string; readonly agent: string } | null;
+  readonly checks?: readonly HealthCheck[];
+}
+
+export interface HealthCheck {
+  readonly name: string;
+  /** Set if the client reports the status. */
+  readonly reported?: { readonly ttl_ms: number };
+  readonly address?: string;
+  readonly deregister_after_ms?: number;
 }
 
 export interface Definition {
@@ -64,12 +75,13 @@ export interface WatchMessage {
   readonly changes: readonly Change[];
 }
 
-interface CheckResult {
+export interface CheckResult {
   readonly name: string;
   readonly status: Status;
   readonly output: string;
   readonly since_ms: string;
   readonly node_id: string;
+  readonly warning?: boolean;
 }
 
 export interface InstanceResponse {

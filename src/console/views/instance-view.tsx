@@ -2,6 +2,7 @@
 import type { ComponentChildren, VNode } from 'preact';
 import type { Session } from '../api-client/session.ts';
 import { addressOf, type Entry } from '../model/catalogue.ts';
+import { checkSource } from '../model/check-source.ts';
 import { LABELS } from '../model/display-status.ts';
 import type { Explanation, InstanceResponse, Instance } from '../model/messages.ts';
 import type { Route } from '../model/route.ts';
@@ -99,7 +100,10 @@ const Facts = ({ entry: { instance }, fetched }: FactsProps): VNode => (
           {port}
         </Fact>
       ))}
-      {instance.copy_of ? undefined : (
+      {instance.origin ? <Fact name="Origin">{instance.origin.source}</Fact> : undefined}
+      {instance.origin?.agent ? <Fact name="Agent">{instance.origin.agent}</Fact> : undefined}
+      {instance.permanent ? <Fact name="Heartbeat TTL">none (permanent)</Fact> : undefined}
+      {instance.copy_of || instance.permanent ? undefined : (
         <>
           <Fact name="Last heartbeat">
             <Ago ms={(fetched ?? instance).last_heartbeat_ms} />
@@ -155,16 +159,24 @@ function Checks({
         </tr>
       </thead>
       <tbody>
-        {fetched.checks.map(({ name, status, output, since_ms, node_id }) => (
-          <tr key={name}>
-            <td>{name}</td>
+        {fetched.checks.map((result) => (
+          <tr key={result.name}>
+            <td>{result.name}</td>
             <td>
-              <Badge variant={status}>{LABELS[status]}</Badge> {output}
+              <Badge variant={result.status}>
+                {result.warning ? 'Warning' : LABELS[result.status]}
+              </Badge>{' '}
+              {result.output}
             </td>
             <td>
-              <Timestamp ms={since_ms} />
+              <Timestamp ms={result.since_ms} />
             </td>
-            <td>{node_id}</td>
+            <td>
+              {checkSource(
+                result,
+                fetched.instance.checks?.find(({ name }) => name === result.name),
+              )}
+            </td>
           </tr>
         ))}
       </tbody>

@@ -1,4 +1,4 @@
-// Check fields of command level 9 are never sent to a node that would skip them.
+// Fields of command levels 9 and 12 are never sent to a node that would skip them.
 import { expect, test } from 'vitest';
 import { runScripted } from '../../support/cli-run.ts';
 
@@ -24,4 +24,26 @@ test.for(['--check-status 401', '--check-body ok', '--check-tls-verify'])(
 
 test('other checks cost no further call', async () => {
   expect(await register('--check-method HEAD', 8)).toEqual({ err: '', methods: ['Register'] });
+});
+
+test.for([
+  '--permanent',
+  '--check reported',
+  '--check {"tcp":true,"initial_status":"passing"}',
+  '--check {"tcp":true,"address":"db"}',
+  '--check {"tcp":true,"deregister_after":"1m"}',
+  '--check {"http":{"body":"a"}}',
+  '--check {"http":{"max_redirects":1}}',
+  '--check-status 401 --check {"http":{"warning_statuses":429}}',
+])('%s is sent only to a cluster of level 12', async (flags) => {
+  expect(await register(flags, 11)).toEqual({
+    err: expect.stringContaining('needs command level 12, and the cluster is at level 11'),
+    methods: ['Status'],
+  });
+  expect(await register(flags, 12)).toEqual({ err: '', methods: ['Status', 'Register'] });
+});
+
+test('default values, as a read returns them, need no level', async () => {
+  const check = '{"tcp":true,"initial_status":"check_status_unspecified","address":""}';
+  expect(await register(`--check ${check}`, 8)).toEqual({ err: '', methods: ['Register'] });
 });

@@ -13,7 +13,13 @@ function checkOf(check: string | Check, server: object = createHttpServer()) {
 }
 
 test('every field reaches the registration', () => {
-  const check: Required<Omit<Check, 'tcp' | 'grpc'>> = {
+  const check: Required<Omit<Check, 'tcp' | 'grpc' | 'reported' | 'ttlMs'>> = {
+    initialStatus: 'warning',
+    deregisterAfterMs: 60_000,
+    address: 'db',
+    warningStatuses: 429,
+    body: 'ping',
+    maxRedirects: 2,
     http: '/up',
     name: 'ready',
     port: 9000,
@@ -37,7 +43,13 @@ test('every field reaches the registration', () => {
     timeout_ms: 700,
     failures_to_unhealthy: 4,
     successes_to_healthy: 1,
+    initial_status: 'WARNING',
+    deregister_after_ms: 60_000,
+    address: 'db',
     http: {
+      warning_statuses: '429',
+      body: 'ping',
+      max_redirects: 2,
       path: '/up',
       port: 9000,
       method: 'POST',
