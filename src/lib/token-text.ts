@@ -7,6 +7,14 @@
 export const tokensIn = (text: string): readonly string[] =>
   text.match(/rct_[\w-]{43}(?![\w-])/g) ?? [];
 
+const ADOPTED_TOKEN = /^\W*(?:bearer\W+)?([\da-f]{8}(?:-[\da-f]{4}){3}-[\da-f]{12})\W*$/i;
+
+/**
+ * Returns the UUID that the text consists of, apart from quotes, "Bearer" or a byte order mark.
+ * Tokens adopted from Consul have this form. Their case is significant, as it is in Consul.
+ */
+export const adoptedTokenIn = (text: string): string | undefined => ADOPTED_TOKEN.exec(text)?.[1];
+
 const TOKEN_LIKE = /rct_[\w-]{8,}/g;
 const TOKEN_LENGTH = 47;
 /**

@@ -1,7 +1,7 @@
 // Access tokens and the `authorization` header. The header is parsed lazily and cached, because
 // streams are re-authorized on every grant change.
 import { createHash, createHmac } from 'node:crypto';
-import { tokensIn } from '../../lib/token-text.ts';
+import { adoptedTokenIn, tokensIn } from '../../lib/token-text.ts';
 
 export type PresentedToken =
   | { readonly kind: 'none' }
@@ -52,7 +52,7 @@ export class Credentials {
 function readToken(authorization: string): PresentedToken {
   const text = authorization.trim();
   if (text === '') return { kind: 'none' };
-  const [complete] = tokensIn(text);
+  const complete = tokensIn(text)[0] ?? adoptedTokenIn(text);
   if (complete !== undefined) return { kind: 'token', digest: digestOfToken(complete) };
   const [, scheme = 'bearer', token = ''] = /^(?:(\S+)\s+)?(\S+)$/.exec(text) ?? [];
   if (scheme.toLowerCase() !== 'bearer' || !token.startsWith(TOKEN_PREFIX)) {

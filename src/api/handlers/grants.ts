@@ -20,7 +20,12 @@ import { AccessError, accessDenied } from '../auth/access-error.ts';
 import { isAdminHost } from '../auth/cluster-access.ts';
 import type { CallContext, Caller } from './caller.ts';
 import { digestOfToken, TOKEN_BYTES, deriveToken, formatToken } from '../auth/credentials.ts';
-import { submitAsClient, type Principal, resolvePrincipal } from '../auth/principal.ts';
+import {
+  authorizeRead,
+  submitAsClient,
+  type Principal,
+  resolvePrincipal,
+} from '../auth/principal.ts';
 import type { ChangeGrantInput, CreateGrantInput, InputOf } from '../validation/request-types.ts';
 import {
   checkDnsRules,
@@ -80,7 +85,41 @@ export async function createGrant(
 ): Promise<GrantResponse> {
   const { credential, ...fields } = parseGrant(input, context.limits, context.clock.unixNow());
   requireAdminHost(context, caller);
+  if (credential?.kind === 'token')
+    await checkAdoption(context, fields.name, credential.digest, caller);
   return create(context, { ...fields, purpose: 'create' }, { ...input, credential }, caller);
+}
+
+/** Nodes below this command level reject a token that is a UUID. */
+const ADOPTION_LEVEL = 12;
+
+/** A grant of the same name is left to the state machine, which recognizes a retry. */
+async function checkAdoption(
+  context: CallContext,
+  name: string,
+  digest: string,
+  caller: Caller,
+): Promise<void> {
+  const read = { ...staleRead(), consistency: 'linearizable', ...caller.shortWaitOptions } as const;
+  const { grant } = (await authorizeRead(context, read, caller)).principal;
+  // Only a principal that may create grants may learn whether a secret is in use.
+  if (grant !== undefined && !allowsAllOf(grant, 'operate', ADMIN_RULE)) {
+    throw new AccessError(
+      'permission_denied',
+      `${grant.name} may not create grants: that requires operate:*`,
+    );
+  }
+  const { node } = context;
+  if (node.status().commandLevel < ADOPTION_LEVEL) {
+    const problem = `adopted_secret needs command level ${ADOPTION_LEVEL}: upgrade all nodes (rollcall status)`;
+    throw new RegistryError('unimplemented', problem);
+  }
+  const holder = node.registry.grants.byDigest(digest)?.name ?? name;
+  if (holder === name) return;
+  throw new RegistryError(
+    'alreadyExists',
+    `adopted_secret: is already the token of the grant ${holder}: change or revoke that grant`,
+  );
 }
 
 export async function changeGrant(
@@ -131,7 +170,7 @@ export async function revokeGrant(
   return result;
 }
 
-/** Request fields for a new grant. An undefined `credential` means a token grant. */
+/** Request fields for a new grant. An undefined `credential` means a new token. */
 interface GrantRequest extends Omit<CreateGrantInput, 'name' | 'allow' | 'networks' | 'proof'> {
   readonly credential: Credential | undefined;
 }

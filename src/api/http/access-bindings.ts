@@ -34,7 +34,7 @@ const expiryFields = (expiry: Expiry | undefined) => ({
 });
 
 /** The authentication methods of a grant, which the API calls its `proof`. */
-const PROOFS = ['TOKEN', 'CERTIFICATE', 'NETWORK'] as const;
+const PROOFS = ['TOKEN', 'CERTIFICATE', 'NETWORK', 'ADOPTED_TOKEN'] as const;
 
 const permissionFields = (context: HandlerContext) => ({
   allow: [readRules, 'Access rules, such as register,deregister:payments/*.'] as const,
@@ -73,6 +73,10 @@ export const accessBindings: Bindings = {
         ...permissionFields(context),
         proof: [oneOf(PROOFS), 'How the principal authenticates. Default: token.'],
         networks: [readRules, 'Address ranges, such as 10.0.0.0/8, if proof is "network".'],
+        adopted_secret: [
+          readText,
+          'The SecretID of a Consul token, to use instead of a new token.',
+        ],
         secret: [
           readText,
           'Random text of 32 to 128 bytes from which the token is derived, so that a retry with the same Idempotency-Key returns the same token.',
@@ -81,7 +85,7 @@ export const accessBindings: Bindings = {
       async handle(call) {
         const { body } = call;
         const response = await invoke(call, {
-          proof: 'TOKEN',
+          proof: body.adopted_secret === undefined ? 'TOKEN' : 'ADOPTED_TOKEN',
           ...body,
           ...expiryFields(body.expires),
         });

@@ -2,11 +2,12 @@
 import { parseAddressRange } from '../../lib/address-range.ts';
 import { utcMinute } from '../../lib/grant-expiry.ts';
 import { invalidArgument } from '../../lib/registry-error.ts';
-import { hasToken, TOKEN_AS_NAME_ERROR } from '../../lib/token-text.ts';
+import { adoptedTokenIn, hasToken, TOKEN_AS_NAME_ERROR } from '../../lib/token-text.ts';
 import { isDnsRule, type MakeGrant, type Credential, type Rule } from '../../registry/index.ts';
 import { parseRules } from '../../input/access-rules.ts';
 import { InputError } from '../../input/input-error.ts';
 import { invalidCharacter } from '../../input/invalid-character.ts';
+import { digestOfToken } from '../auth/credentials.ts';
 import type { ApiLimits } from './limits.ts';
 import type { ChangeGrantInput, CreateGrantInput } from './request-types.ts';
 import { checkCount, checkSize, checkText, rejectToken } from './text.ts';
@@ -22,7 +23,7 @@ const MAX_LIFETIME_MS = 100 * 365 * 24 * 60 * 60 * 1000;
 
 type ParsedGrant = Pick<MakeGrant, 'name' | 'rules' | 'expiresAtMs'>;
 
-/** An undefined `credential` means a token grant. */
+/** An undefined `credential` means a grant for a new token. */
 export function parseGrant(
   input: CreateGrantInput,
   limits: ApiLimits,
@@ -141,17 +142,23 @@ function parseExpiryMs(
 const TOKEN = 1;
 const CERTIFICATE = 2;
 const NETWORK = 3;
+const ADOPTED_TOKEN = 4;
 /** A certificate grant's name must match this, like every name read from a client certificate. */
 const CERTIFICATE_NAME = /^[a-z0-9-]+$/;
 
 function parseCredential(
-  { proof, networks }: CreateGrantInput,
+  { proof, networks, adoptedSecret = '' }: CreateGrantInput,
   name: string,
 ): Credential | undefined {
   if (networks.length > 0 && proof !== NETWORK) {
     throw invalidArgument('networks', 'apply only to grants with proof NETWORK');
   }
+  if (adoptedSecret !== '' && proof !== ADOPTED_TOKEN) {
+    throw invalidArgument('adopted_secret', 'applies only to grants with proof ADOPTED_TOKEN');
+  }
   switch (proof) {
+    case ADOPTED_TOKEN:
+      return adoptedCredential(adoptedSecret, name);
     case 0:
     case TOKEN:
       return undefined;
@@ -163,6 +170,19 @@ function parseCredential(
     default:
       throw invalidArgument('proof', `${proof} is not TOKEN, CERTIFICATE or NETWORK`);
   }
+}
+
+/** Errors do not repeat the secret. */
+function adoptedCredential(secret: string, name: string): Credential {
+  checkSize('adopted_secret', secret, SECRET_BYTES.max);
+  const token = adoptedTokenIn(secret);
+  if (token === undefined) {
+    throw invalidArgument('adopted_secret', "is not a UUID: use the Consul token's SecretID");
+  }
+  if (name.toLowerCase().includes(token.toLowerCase())) {
+    throw invalidArgument('name', 'contains the secret, and names are public: choose another name');
+  }
+  return { kind: 'token', digest: digestOfToken(token) };
 }
 
 const EVERY_NETWORK: readonly string[] = ['0.0.0.0/0', '::/0'];

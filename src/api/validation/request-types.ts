@@ -81,7 +81,10 @@ export type BeatInput = InputOf<'Beat'>;
 export type ReadInput = InputOf<'ReadOptions'>;
 export type SelectorInput = InputOf<'Selector'>;
 export type WatchInput = Optional<InputOf<'WatchRequest'>, 'partial'>;
-export type CreateGrantInput = Optional<InputOf<'CreateGrantRequest'>, 'expiresAtMs'>;
+export type CreateGrantInput = Optional<
+  InputOf<'CreateGrantRequest'>,
+  'expiresAtMs' | 'adoptedSecret'
+>;
 export type ChangeGrantInput = Optional<InputOf<'ChangeGrantRequest'>, 'expiresAtMs'>;
 
 /** Default read options: linearizable, with no minimum revision. */

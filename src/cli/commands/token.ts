@@ -1,7 +1,7 @@
 // `rollcall token …`: manages access tokens and other grants.
 import type { Command } from 'commander';
 import { ConfigError } from '../../config/config-error.ts';
-import { allGrants, ClientError, type RegistryClient } from '../../client/index.ts';
+import { allGrants, ClientError, type RegistryClient, requireLevel } from '../../client/index.ts';
 import type { Grant__Output } from '../../schema/gen/rollcall/v1/Grant.ts';
 import type { GrantResponse__Output } from '../../schema/gen/rollcall/v1/GrantResponse.ts';
 import { withSecretFile } from '../../storage/data-dir/access-proof.ts';
@@ -22,6 +22,7 @@ import {
 } from '../options/client-options.ts';
 import { type CliContext, CommandFailed } from '../context.ts';
 import { EXIT } from '../../lib/exit-codes.ts';
+import { adoptionFields, adoptOption } from '../options/adopted-secret.ts';
 import { shellGlobError } from '../options/shell-glob.ts';
 import { jsonLine } from '../output/json-output.ts';
 import { formatTable } from '../output/table.ts';
@@ -46,6 +47,7 @@ interface PermissionFlags extends SecretFlags {
 interface CreateFlags extends PermissionFlags {
   readonly name: string;
   readonly like?: string;
+  readonly adopt?: string;
   readonly certificate?: true;
   readonly network?: readonly string[];
 }
@@ -92,6 +94,7 @@ export function addToken(program: Command, context: CliContext): void {
     .option('--allow <rules>', ALLOW_HELP, collect)
     .option('--like <name>', 'copy the permissions of this grant', normalizeName)
     .option('--expires <time>', EXPIRES_HELP)
+    .addOption(adoptOption())
     .option(
       '--certificate',
       'grant access to the client certificate with this name instead of creating a token',
@@ -238,13 +241,15 @@ async function createGrant(flags: CreateFlags, context: CliContext): Promise<voi
     throw new ConfigError(`--allow: ${problem}`);
   }
   const expiry = expiryFields(flags, context);
+  const adopted = adoptionFields(flags.adopt, context);
   await createAndPrint(flags, context, async (client) => {
+    if (adopted !== undefined) await requireLevel(client, { feature: '--adopt', level: 12 });
     const allow = like === undefined ? [...(flags.allow ?? [])] : await fetchRules(client, like);
     const networks = network
       .flatMap((text) => unquote(text).split(','))
       .filter((text) => text !== '');
     const request = { name, allow, proof: credential, networks, ...expiry } as const;
-    const result = await client.access.create({ ...request, ...retryFields(context) });
+    const result = await client.access.create({ ...request, ...adopted, ...retryFields(context) });
     return { result, message: describeGrant(result.grant) };
   });
 }

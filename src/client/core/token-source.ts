@@ -2,7 +2,7 @@
 import { readFileSync } from 'node:fs';
 import { cleanPath, unquote, fileErrorText } from '../../lib/unquote.ts';
 import { messageOf } from '../../lib/errors.ts';
-import { tokensIn } from '../../lib/token-text.ts';
+import { adoptedTokenIn, tokensIn } from '../../lib/token-text.ts';
 
 /** A token source, with the name of the flag, variable or option that set it. */
 export interface TokenLocation {
@@ -24,7 +24,8 @@ const MAYBE_SECRET = /rct_[\w-]{12,}|^(?=\D*\d)[^\s/\\]{20,}$/g;
 const REREAD_MS = 2000;
 
 /** True if the text is a token rather than a file path. */
-export const isLiteralToken = (text: string): boolean => TOKEN_PATTERN.test(text);
+export const isLiteralToken = (text: string): boolean =>
+  TOKEN_PATTERN.test(text) || (adoptedTokenIn(text) !== undefined && !/[/\\]/.test(text));
 
 export class TokenSource {
   readonly #location: TokenLocation;
@@ -82,7 +83,7 @@ function readToken({ sourceName, from }: TokenLocation): string {
   const isToken = isLiteralToken(from);
   const label = isToken ? sourceName : `${sourceName}: ${redactedPath(from)}`;
   const text = isToken ? from : readText(label, from);
-  const [token, ...others] = new Set(tokensIn(text));
+  const [token = adoptedTokenIn(text), ...others] = new Set(tokensIn(text));
   if (text.trim() === '') throw new Error(`${label} is empty: it must contain the token`);
   if (token === undefined) {
     throw new Error(

@@ -1,6 +1,7 @@
 // The sign-in form for clusters with access control.
 import type { VNode } from 'preact';
 import { useRef, useState } from 'preact/hooks';
+import { adoptedTokenIn, tokensIn } from '../../lib/token-text.ts';
 import type { Session } from '../api-client/session.ts';
 
 interface SignInProps {
@@ -12,7 +13,8 @@ interface SignInProps {
 }
 
 /** Extracts the token from pasted text, which may include quotes or a whole header. */
-const extractToken = (text: string): string | undefined => /rct_[\w-]{43}(?![\w-])/.exec(text)?.[0];
+const extractToken = (text: string): string | undefined =>
+  tokensIn(text)[0] ?? adoptedTokenIn(text);
 
 export function SignIn({ session, problem, onSubmitted }: SignInProps): VNode {
   const input = useRef<HTMLInputElement>(null);
