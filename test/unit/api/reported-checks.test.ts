@@ -131,6 +131,16 @@ const tokenFor = (name: string, allow: string) => rollcall(`token create ${name}
 const report = (path: string, token: string) =>
   send('PUT', `/instances/${path}`, { status: 'passing' }, token);
 
+test('a check with a body and no other credentials is redacted for a reader', async () => {
+  await register('body', { check: { http: { method: 'POST', body: 'top-secret' } } });
+  const token = await tokenFor('viewer', 'read:*');
+  for (const line of ['get body', 'instances job', 'history body', 'explain body']) {
+    expect(await rollcall(`${line} --json`, { token })).not.toContain('top-secret');
+  }
+  expect(await rollcall('get body --json', { token })).toContain('"body":"[redacted]"');
+  expect(await rollcall('get body --json')).toContain('"body":"top-secret"');
+});
+
 describe('a report', async () => {
   await register('r', { checks: ['reported', 'tcp'] });
 

@@ -331,7 +331,8 @@ describe('a token file', () => {
     ['as a header', (text) => `Authorization: Bearer ${text}`, 0],
     ['truncated, with one quote', (text) => `'${text.slice(0, -1)}`, 2],
     ['truncated, with a prefix', (text) => `token=${text.slice(0, -1)}`, 2],
-    ['in a foreign format', () => 'c0ffee00-1234-5678-9abc-def012345678', 2],
+    ['in a foreign format', () => 'hvs.c0ffee00123456789abcdef012345678', 2],
+    ['as an unknown UUID', () => 'c0ffee00-1234-5678-9abc-def012345678', 1],
   ])('in ROLLCALL_TOKEN, %s, is never printed', async ([, write, exitCode]) => {
     const given = write(secret());
     const result = await run(['token', 'list'], { ROLLCALL_TOKEN: given });
