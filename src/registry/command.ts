@@ -326,7 +326,7 @@ export type ApplyResult =
   | { readonly kind: 'revoked'; readonly revision: Revision; readonly existed: boolean }
   /**
    * The grant was not created. `alreadyBootstrapped`: access control is already enabled. `taken`:
-   * the name is in use. `full`: the grant limit is reached.
+   * the name or the token is in use. `full`: the grant limit is reached.
    */
   | {
       readonly kind: 'notGranted';

@@ -100,7 +100,7 @@ export interface CheckState {
   /** Set if the check has its own removal timeout. */
   readonly removal?: CheckRemoval;
 }
-export interface CheckRemoval {
+interface CheckRemoval {
   readonly afterMs: number;
   /** Registry time from which the failure counts towards removal; undefined unless it fails. */
   readonly failingSinceMs: number | undefined;

@@ -10,7 +10,7 @@ import type {
   MakeGrant,
   RevokeGrant,
 } from '../command.ts';
-import { GRANT_CHANGES_LEVEL } from '../command-level.ts';
+import { GRANT_CHANGES_LEVEL, REPORTED_CHECKS_LEVEL } from '../command-level.ts';
 import type { ApplyOutcome } from '../contract.ts';
 import { apiViewOf, type Grant } from './grant.ts';
 import { appendGrantChange } from './grant-changes.ts';
@@ -47,6 +47,7 @@ function noopResult(
       if (existing !== undefined && !isExpired(existing, unixTimeMs)) {
         return { kind: 'notGranted', revision, why: 'taken' };
       }
+      if (isTokenInUse(state, body)) return { kind: 'notGranted', revision, why: 'taken' };
       const isFull = existing === undefined && grants.byName.size >= MAX_GRANTS;
       return isFull ? { kind: 'notGranted', revision, why: 'full' } : undefined;
     }
@@ -55,6 +56,13 @@ function noopResult(
     case 'revokeGrant':
       return existing === undefined ? { kind: 'revoked', revision, existed: false } : undefined;
   }
+}
+
+/** An adopted secret is chosen by the client, so another grant may already have it. */
+function isTokenInUse({ level, grants }: RegistryState, { name, credential }: MakeGrant): boolean {
+  if (level < REPORTED_CHECKS_LEVEL || credential.kind !== 'token') return false;
+  const owner = grants.byDigest.get(credential.digest);
+  return owner !== undefined && owner.name !== name;
 }
 
 const isExpired = ({ expiresAtMs }: Grant, unixTimeMs: number): boolean =>

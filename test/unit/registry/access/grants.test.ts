@@ -52,6 +52,15 @@ describe('access control', () => {
     expect(send('bootstrap', at('a', 'web')).kind).toBe('registered');
   });
 
+  test('two grants cannot have the same token from level 12 on', () => {
+    const { send, registry } = fixtureOf({ first: 'read:*' });
+    registry.raiseLevel(12);
+    const credential = { kind: 'token', digest: 'digest of first' } as const;
+    const result = send('bootstrap', { ...makeGrant('second', 'read:*'), credential });
+    expect(result).toMatchObject({ kind: 'notGranted', why: 'taken' });
+    expect(registry.grants.byDigest(credential.digest)?.name).toBe('first');
+  });
+
   test('a retry replaces the credential that the client never received', () => {
     const { send, registry } = fixtureOf({});
     const made = makeGrant('ci', 'read:*', { requestId: 'r' });
