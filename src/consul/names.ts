@@ -50,6 +50,10 @@ export function instanceIdOf(serviceId: string, agent: string): string {
   return withHash(idCharacters(id), `${agent}\n${serviceId}`, MAX_ID_BYTES);
 }
 
+/** A prefix of the instance_id of this ID on every agent other than SHARED_AGENT. */
+export const instanceIdPrefix = (serviceId: string): string =>
+  `${idCharacters(serviceId)}:`.slice(0, MAX_ID_BYTES - HASH_DIGITS - 1).replace(/-+$/, '');
+
 /** The inverse of `instanceIdOf`, for an ID that needed no sanitizing. */
 export const plainServiceId = (instanceId: string, agent: string): string =>
   agent === SHARED_AGENT ? instanceId : instanceId.slice(0, -agent.length - 1);

@@ -11,6 +11,7 @@ import { malformedResponse, toConsulFailure } from './errors.ts';
 import { type ConsulContext, decodeBody, toHttpRoutes } from './route.ts';
 import { statusRoutes } from './status.ts';
 import { unsupportedHandler } from './unsupported.ts';
+import { writeRoutes } from './writes/routes.ts';
 
 export interface ConsulListenerOptions extends ConsulContext, HttpListenerOptions {}
 
@@ -19,6 +20,7 @@ export async function createConsulServer(options: ConsulListenerOptions): Promis
   const routes = [
     // One row for each group of routes.
     ...statusRoutes(options),
+    ...writeRoutes(options),
   ];
   const onRequest = await createRouting({
     context: options,

@@ -1,0 +1,212 @@
+// The writes under /v1/agent. They change only the services of the client's own agent.
+import type { CheckDefinition } from '../../../consul/check-definition.ts';
+import { shown } from '../../../consul/json-fields.ts';
+import { keepingStatuses, mergeChecks } from '../../../consul/merge.ts';
+import {
+  CONSUL_SOURCE,
+  NODE_MAINTENANCE_ID,
+  SERVICE_MAINTENANCE_PREFIX,
+} from '../../../consul/names.ts';
+import {
+  type RegisteredCheck,
+  type Registration,
+  registeredCheck,
+  registrationOf,
+  shortText,
+} from '../../../consul/registration.ts';
+import {
+  type CheckUpdate,
+  readCheckRegistration,
+  readCheckUpdate,
+} from '../../../consul/requests.ts';
+import { readAgentService } from '../../../consul/service-definition.ts';
+import type { CheckStatus } from '../../../registry/index.ts';
+import { setAgentMaintenance } from '../../handlers/registrations.ts';
+import { badRequest, consulError } from '../errors.ts';
+import { type ConsulCall, type ConsulContext, type ConsulRoute, EMPTY_RESPONSE } from '../route.ts';
+import type { CheckLocator } from './check-locator.ts';
+import { putInstance, removeInstance, reportStatus } from './instance-writes.ts';
+import { clientOwner, findService, type Owner } from './lookup.ts';
+import { putService } from './put-service.ts';
+import { transact } from './transaction.ts';
+
+export interface WriteContext extends ConsulContext {
+  readonly checks: CheckLocator;
+}
+
+type Handler = (context: WriteContext, call: ConsulCall) => Promise<void>;
+
+export function agentWriteRoutes(context: WriteContext): readonly ConsulRoute[] {
+  const put = (path: string, handler: Handler, options: Partial<ConsulRoute>): ConsulRoute => ({
+    method: 'PUT',
+    path: `/agent/${path}`,
+    ...options,
+    handle: (call) => handler(context, call).then(() => EMPTY_RESPONSE),
+  });
+  const [service, check] = [{ id: 'service id' }, { id: 'check id' }];
+  return [
+    put('service/register', registerService, { hasBody: true }),
+    put('service/deregister', deregisterService, service),
+    put('service/maintenance', serviceMaintenance, service),
+    put('maintenance', agentMaintenance, {}),
+    put('check/register', registerCheck, { hasBody: true }),
+    put('check/deregister', deregisterCheck, check),
+    put('check/pass', reporter('healthy'), check),
+    put('check/warn', reporter('warning'), check),
+    put('check/fail', reporter('unhealthy'), check),
+    put('check/update', updateCheck, { ...check, hasBody: true }),
+  ];
+}
+
+function agentCheck(
+  { settings, limits }: ConsulContext,
+  call: ConsulCall,
+  definition: CheckDefinition,
+  service: Registration,
+): RegisteredCheck {
+  const deregisterAfterMs = definition.deregisterAfterMs || settings.reapAfterMs;
+  return registeredCheck(
+    { ...definition, deregisterAfterMs },
+    service,
+    call.agentAddress(),
+    limits,
+  );
+}
+
+async function registerService(context: WriteContext, call: ConsulCall): Promise<void> {
+  const definition = readAgentService('', call.body);
+  const replacesChecks = call.query.flag('replace-existing-checks');
+  const owner = clientOwner(context, call, definition.namespace);
+  const placement = { ...owner, source: CONSUL_SOURCE, address: call.agentAddress() };
+  const service = registrationOf(definition, placement, context.limits);
+  const checks = definition.checks.map((check) => agentCheck(context, call, check, service));
+  const registration = { ...service, checks };
+  const merge = (earlier: Registration): Registration => {
+    const kept = keepingStatuses(checks, earlier.checks);
+    // In Consul, maintenance is one of the existing checks.
+    if (replacesChecks) return { ...service, checks: kept };
+    const { maintenance } = earlier;
+    return { ...service, checks: mergeChecks(earlier.checks, kept), maintenance };
+  };
+  await putService(context, call, { registration, merge, inheritsStatuses: true });
+  context.checks.remember(registration);
+}
+
+function deregisterService(context: WriteContext, call: ConsulCall): Promise<void> {
+  const owner = clientOwner(context, call);
+  return transact(context, call, ({ principal }) => {
+    const stored = findService(context, principal, owner, call.id);
+    return stored && removeInstance(context, call, stored.record);
+  });
+}
+
+export const unknownService = (id: string): Error =>
+  consulError(404, `Unknown service ID "${shown(id)}": register the service first`);
+
+/** The reason if the request enables maintenance, otherwise undefined. */
+function requestedMaintenance(
+  { limits }: ConsulContext,
+  { query }: ConsulCall,
+): string | undefined {
+  if (query.get('enable') === '') throw badRequest('Missing value for enable: use true or false');
+  return query.flag('enable') ? shortText(query.get('reason'), limits.reasonBytes) : undefined;
+}
+
+function serviceMaintenance(context: WriteContext, call: ConsulCall): Promise<void> {
+  const reason = requestedMaintenance(context, call);
+  const owner = clientOwner(context, call);
+  return transact(context, call, ({ principal }) => {
+    const stored = findService(context, principal, owner, call.id);
+    if (stored === undefined) throw unknownService(call.id);
+    const { record, registration } = stored;
+    // As in Consul, the first reason stays.
+    const maintenance = reason === undefined ? undefined : (registration.maintenance ?? reason);
+    return putInstance(context, call, { ...registration, maintenance }, record);
+  });
+}
+
+function agentMaintenance(context: WriteContext, call: ConsulCall): Promise<void> {
+  const reason = requestedMaintenance(context, call);
+  return setNodeMaintenance(context, call, clientOwner(context, call), reason);
+}
+
+const setNodeMaintenance = (
+  context: WriteContext,
+  call: ConsulCall,
+  owner: Owner,
+  reason: string | undefined,
+): Promise<void> =>
+  transact(context, call, () => ({
+    submit: () => setAgentMaintenance(context, { ...owner, reason }, call.caller),
+  }));
+
+function registerCheck(context: WriteContext, call: ConsulCall): Promise<void> {
+  const { check, namespace } = readCheckRegistration(call.body);
+  const owner = clientOwner(context, call, namespace);
+  return transact(context, call, ({ principal }) => {
+    const stored = findService(context, principal, owner, check.serviceId);
+    if (stored === undefined) throw unknownService(check.serviceId);
+    const { record, registration } = stored;
+    const { checks: earlier } = registration;
+    const added = keepingStatuses([agentCheck(context, call, check, registration)], earlier);
+    const merged = { ...registration, checks: mergeChecks(earlier, added) };
+    context.checks.remember(merged);
+    return putInstance(context, call, merged, record);
+  });
+}
+
+const deregisterCheck: Handler = (context, call) =>
+  removeCheck(context, call, clientOwner(context, call), call.id);
+
+/** Removing a maintenance check ends that maintenance. */
+export function removeCheck(
+  context: WriteContext,
+  call: ConsulCall,
+  owner: Owner,
+  checkId: string,
+): Promise<void> {
+  if (checkId === NODE_MAINTENANCE_ID) return setNodeMaintenance(context, call, owner, undefined);
+  return transact(context, call, async (snapshot) => {
+    if (checkId.startsWith(SERVICE_MAINTENANCE_PREFIX)) {
+      const serviceId = checkId.slice(SERVICE_MAINTENANCE_PREFIX.length);
+      const stored = findService(context, snapshot.principal, owner, serviceId);
+      if (stored === undefined) return undefined;
+      const resumed = { ...stored.registration, maintenance: undefined };
+      return putInstance(context, call, resumed, stored.record);
+    }
+    const found = await context.checks.find(snapshot, owner, checkId);
+    if (found === undefined) return undefined;
+    const { record, registration, check } = found;
+    const checks = registration.checks.filter((one) => one !== check);
+    return putInstance(context, call, { ...registration, checks }, record);
+  });
+}
+
+const reporter =
+  (status: CheckStatus): Handler =>
+  (context, call) =>
+    report(context, call, { status, output: call.query.get('note') });
+
+const updateCheck: Handler = (context, call) => report(context, call, readCheckUpdate(call.body));
+
+function report(context: WriteContext, call: ConsulCall, update: CheckUpdate): Promise<void> {
+  const owner = clientOwner(context, call);
+  const output = shortText(update.output, context.limits.reasonBytes);
+  return transact(context, call, async (snapshot) => {
+    const found = await context.checks.find(snapshot, owner, call.id);
+    if (found === undefined) {
+      throw consulError(404, `Unknown check ID "${shown(call.id)}": register the check first`);
+    }
+    const { name, target } = found.check.check;
+    if (target.kind !== 'reported' || target.ttlMs === 0) {
+      throw badRequest(
+        `CheckID "${shown(call.id)}" does not have associated TTL: only a TTL check accepts a status`,
+      );
+    }
+    return reportStatus(context, call, found.record, {
+      check: name,
+      status: update.status,
+      output,
+    });
+  });
+}

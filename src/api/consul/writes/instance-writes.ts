@@ -1,0 +1,94 @@
+// The conditional writes that Consul's routes consist of, each a call of a shared handler.
+import { consulFieldError } from '../../../consul/field-errors.ts';
+import { withDefaultCheck } from '../../../consul/merge.ts';
+import { instanceOf, type Registration } from '../../../consul/registration.ts';
+import { revision } from '../../../lib/ids.ts';
+import { RegistryError } from '../../../lib/registry-error.ts';
+import {
+  CHECK_STATUS_BY_NUMBER,
+  type CheckStatus,
+  findReportedCheck,
+  type InstanceRecord,
+} from '../../../registry/index.ts';
+import { deregister, register, reportCheck } from '../../handlers/registrations.ts';
+import { parseInstance } from '../../validation/instance.ts';
+import type { InstanceInput } from '../../validation/request-types.ts';
+import { badRequest } from '../errors.ts';
+import type { ConsulCall, ConsulContext } from '../route.ts';
+import type { Write } from './transaction.ts';
+
+/** The values of rollcall.v1.Instance.Lifecycle. */
+const LIFECYCLES = { serving: 1, starting: 2, draining: 3 } as const;
+
+export function instanceInput(registration: Registration): InstanceInput {
+  const instance = instanceOf(registration);
+  return {
+    ...instance,
+    status: 0,
+    lifecycle: LIFECYCLES[instance.lifecycle],
+    checks: instance.checks.map((check) => ({
+      ...check,
+      initialStatus: CHECK_STATUS_BY_NUMBER.indexOf(check.initialStatus),
+    })),
+  };
+}
+
+/** Registers the instance if `before` is still the current record, or if there still is none. */
+export function putInstance(
+  context: ConsulContext,
+  { caller }: ConsulCall,
+  requested: Registration,
+  before: InstanceRecord | undefined,
+): Write {
+  const { settings, limits } = context;
+  const registration = withDefaultCheck(requested, settings, limits);
+  const instance = instanceInput(registration);
+  const ifGeneration = before?.generation ?? revision(0);
+  const input = { instance, requestId: '', ifGeneration, ifAbsent: before === undefined };
+  const holdsFor = (record: InstanceRecord | undefined): boolean => {
+    const { body, lifecycle } = parseInstance('instance', instance, limits);
+    if (record?.lifecycle !== lifecycle) return false;
+    return Buffer.compare(record.encoded.subarray(0, record.bodyLength), body) === 0;
+  };
+  return {
+    effect: { namespace: instance.namespace, instanceId: instance.instanceId, holdsFor },
+    submit: () =>
+      register(context, input, caller).catch((error: unknown) => {
+        if (!(error instanceof RegistryError) || error.code !== 'invalidArgument') throw error;
+        const message = consulFieldError(error, registration);
+        // A merged registration may be invalid only because `before` is stale.
+        throw before === undefined ? new RegistryError(error.code, message) : badRequest(message);
+      }),
+  };
+}
+
+export function removeInstance(
+  context: ConsulContext,
+  { caller }: ConsulCall,
+  { namespace, instanceId, generation }: InstanceRecord,
+  reason = '',
+): Write {
+  const input = { namespace, instanceId, generation, requestId: '', reason, drain: undefined };
+  return {
+    effect: { namespace, instanceId, holdsFor: (record) => record === undefined },
+    submit: () => deregister(context, input, caller),
+  };
+}
+
+/** `check` is the HealthCheck.name. */
+export function reportStatus(
+  context: ConsulContext,
+  { caller }: ConsulCall,
+  { namespace, instanceId, generation }: InstanceRecord,
+  report: { readonly check: string; readonly status: CheckStatus; readonly output: string },
+): Write {
+  const { check, output } = report;
+  const status = CHECK_STATUS_BY_NUMBER.indexOf(report.status);
+  const input = { namespace, instanceId, generation, check, status, output };
+  const holdsFor = (record: InstanceRecord | undefined): boolean =>
+    record !== undefined && findReportedCheck(record, check)?.result?.status === report.status;
+  return {
+    effect: { namespace, instanceId, holdsFor },
+    submit: () => reportCheck(context, input, caller),
+  };
+}
