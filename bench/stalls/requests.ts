@@ -227,6 +227,29 @@ export async function httpRequests(
   return requests;
 }
 
+const CONSUL_LISTS =
+  `health/service/large health/checks/large catalog/service/large catalog/services
+  catalog/nodes catalog/node/absent catalog/node-services/absent health/node/absent health/state/any
+  agent/services agent/checks`.split(/\s+/);
+const CONSUL_LOOKUPS = `status/leader status/peers agent/self agent/service/absent kv/absent
+  agent/health/service/id/absent agent/health/service/name/large catalog/datacenters`.split(/\s+/);
+
+/** The reads of the Consul-compatible API, which has no OpenAPI document. */
+export function consulRequests(address: string): readonly Request[] {
+  const pattern = Array.from({ length: 4 }, (_, at) => `Service.ID matches "(.?){100}x${at}"`);
+  const variants = [
+    ...[...CONSUL_LISTS, ...CONSUL_LOOKUPS].map((path) => [path, 'empty', '']),
+    ['health/service/large', 'patterns', `filter=${encodeURIComponent(pattern.join(' or '))}`],
+    ['catalog/services', 'filter', 'filter=ServicePort==1'],
+    ['health/service/absent', 'old index', 'index=1&wait=100ms'],
+  ];
+  return variants.map(([path, variant = '', query]) => ({
+    operation: `Consul GET /v1/${path}`,
+    variant,
+    send: (token) => fetchAll(`http://${address}/v1/${path}?${query}`, 'GET', token),
+  }));
+}
+
 export function dnsRequests(address: string): readonly Request[] {
   const { host, port } = splitAddress(address);
   const queries = [

@@ -7,7 +7,13 @@ import { RegistryClient, TokenSource } from '../../src/client/index.ts';
 import { defined } from '../../src/lib/assert.ts';
 import { clientToken } from '../../test/support/client-credentials.ts';
 import { fill, instanceAt, profiles, RING_CHANGES } from '../stalls/catalogue.ts';
-import { dnsRequests, grpcRequests, httpRequests, type Request } from '../stalls/requests.ts';
+import {
+  consulRequests,
+  dnsRequests,
+  grpcRequests,
+  httpRequests,
+  type Request,
+} from '../stalls/requests.ts';
 import { createGrant } from '../targets/grants.ts';
 import type { Target } from '../targets/target.ts';
 import { figure, type Workload } from './workload.ts';
@@ -94,6 +100,7 @@ export const stalls: Workload = {
   flags: [
     '--listen-dns=127.0.0.1:0',
     '--listen-http=127.0.0.1:0',
+    '--listen-consul=127.0.0.1:0',
     `--limit-ring-changes=${RING_CHANGES}`,
   ],
   nodeFlags: probeFlags,
@@ -111,7 +118,11 @@ export const stalls: Workload = {
     const address = defined(target.addresses[leader], 'its address');
     const logFile = defined(target.logFile?.(leader), 'its log');
     const ready = /^.*"event":"ready".*$/m.exec(readFileSync(logFile, 'utf8'))?.[0] ?? '{}';
-    const { http = '', dns = '' } = JSON.parse(ready) as Record<string, string | undefined>;
+    const {
+      http = '',
+      dns = '',
+      consul = '',
+    } = JSON.parse(ready) as Record<string, string | undefined>;
     const allow = ['read:default/l*', 'read:default/s*'];
     const reader = await createGrant(address, { name: `reader-${round}`, allow });
     const network = { proof: 'NETWORK', networks: ['127.0.0.1'], allow };
@@ -123,7 +134,7 @@ export const stalls: Workload = {
       void client.register({ instance }).catch(() => undefined);
     }, WRITE_EVERY_MS);
     const longestStall = followStalls(logFile);
-    const requests = [...(await httpRequests(http, fields))];
+    const requests = [...(await httpRequests(http, fields)), ...consulRequests(consul)];
     const tokens = { admin, reader };
     const results = [
       await measure(requests, tokens, longestStall),

@@ -132,7 +132,8 @@ export const limitSpecs = {
     help: 'maximum grpc.health.v1 watches per node; more get RESOURCE_EXHAUSTED',
   },
   connections: {
-    default: 10_000,
+    // Above maxWatches: each blocked Consul query takes a connection, and writes must still get one.
+    default: 12_000,
     min: 10,
     max: 1_000_000,
     unit: 'count',

@@ -142,6 +142,11 @@ export interface WatchHub {
    * for a token that is malformed or belongs to another selector.
    */
   open(options: WatchOpenOptions): WatchCursor;
+  /**
+   * Counts a request that waits on a subscription, such as a blocking query, as a watch. Call the
+   * result once, when the wait ends. Throws resourceExhausted at the watch limit.
+   */
+  reserve(): () => void;
   readonly count: number;
   /**
    * Returns the changes after `revision`, oldest first, as an undo list for reading the state at

@@ -83,6 +83,8 @@ export interface Registry extends StateMachine {
   readonly registryTimeMs: number;
   /** Number of instances of the service, in any status. */
   countOf(namespace: string, serviceName: string): number;
+  /** Revision of the last change to the service; undefined if it has no instances. */
+  revisionOf(namespace: string, serviceName: string): Revision | undefined;
   get(namespace: string, instanceId: string): InstanceRecord | undefined;
   /** The names visible in `view`, or all names without one. */
   names(view: View | undefined): Names;
@@ -179,6 +181,7 @@ export function createRegistry(limits: RegistryLimits, contents?: StoredRegistry
       return state.registryTimeMs;
     },
     countOf: (namespace, name) => findService(state.catalog, namespace, name)?.total ?? 0,
+    revisionOf: (namespace, name) => findService(state.catalog, namespace, name)?.revision,
     get: (namespace, instanceId) => findInstance(state.catalog, namespace, instanceId)?.record,
     names: (view) =>
       view === undefined ? namesIn(state.catalog) : visibleNames(state.catalog, view),

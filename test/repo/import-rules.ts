@@ -109,6 +109,7 @@ const PACKAGES: Readonly<Record<string, readonly string[]>> = {
   pino: ['telemetry', 'ports', 'storage', 'transport', 'api'],
   'pino-pretty': ['telemetry'],
   protobufjs: ['registry', 'schema', 'api', 'client/testing'],
+  re2js: ['consul'],
   'string-width': ['cli'],
   yaml: ['input'],
   zod: ['config', 'api'],

@@ -10,7 +10,7 @@ export type PresentedToken =
   | { readonly kind: 'token'; readonly digest: string };
 
 /** Makes a leaked token recognizable. */
-const TOKEN_PREFIX = 'rct_';
+export const TOKEN_PREFIX = 'rct_';
 export const TOKEN_BYTES = 32;
 
 export const formatToken = (secret: Uint8Array): string =>

@@ -6,21 +6,32 @@ import { OpenStreams } from '../handlers/open-streams.ts';
 import { originRules } from '../http/origins.ts';
 import { createRouting } from '../http/routing.ts';
 import type { HttpListenerOptions } from '../http/server.ts';
+import { agentReadRoutes } from './agent-reads.ts';
+import { BlockingQueries } from './blocking-queries.ts';
+import { catalogReadRoutes } from './catalog-reads.ts';
 import { tokenOf } from './client.ts';
 import { malformedResponse, toConsulFailure } from './errors.ts';
+import { kvRoutes } from './kv.ts';
 import { type ConsulContext, decodeBody, toHttpRoutes } from './route.ts';
 import { statusRoutes } from './status.ts';
 import { unsupportedHandler } from './unsupported.ts';
+import { upstreamForwarder } from './upstream.ts';
 import { writeRoutes } from './writes/routes.ts';
 
 export interface ConsulListenerOptions extends ConsulContext, HttpListenerOptions {}
 
 export async function createConsulServer(options: ConsulListenerOptions): Promise<Listener> {
   const streams = new OpenStreams();
+  const { upstream } = options.settings;
+  const queries = new BlockingQueries(options);
+  streams.add(() => queries.close());
   const routes = [
     // One row for each group of routes.
     ...statusRoutes(options),
     ...writeRoutes(options),
+    ...agentReadRoutes(options, queries),
+    ...catalogReadRoutes(options, queries),
+    ...(upstream === undefined ? kvRoutes(options, queries) : []),
   ];
   const onRequest = await createRouting({
     context: options,
@@ -35,7 +46,9 @@ export async function createConsulServer(options: ConsulListenerOptions): Promis
     timeoutMs: 10_000,
     routes: toHttpRoutes(options, routes),
     rootRoutes: [],
-    fallback: unsupportedHandler(),
+    fallback: unsupportedHandler(
+      upstream === undefined ? undefined : upstreamForwarder(upstream, streams),
+    ),
   });
   return createListener(
     options,

@@ -16,9 +16,12 @@ export const notImplemented = (family: string): Error =>
       'start the node with --consul-upstream to forward it to Consul',
   );
 
-/** Serves the requests that match no route. */
-export const unsupportedHandler = (): RequestListener => (request) => {
-  const family = /^\/v1\/([^/?]+)/.exec(request.url ?? '')?.[1] ?? '';
-  if (!FAMILIES.has(family)) throw consulError(404, 'No such path in the Consul-compatible API');
-  throw notImplemented(family);
-};
+/** Serves the requests that match no route, with `forward` if there is an upstream. */
+export const unsupportedHandler =
+  (forward: RequestListener | undefined): RequestListener =>
+  (request, response) => {
+    const family = /^\/v1\/([^/?]+)/.exec(request.url ?? '')?.[1] ?? '';
+    if (!FAMILIES.has(family)) throw consulError(404, 'No such path in the Consul-compatible API');
+    if (forward === undefined) throw notImplemented(family);
+    forward(request, response);
+  };

@@ -6,8 +6,8 @@ import type { ServiceScope, Subscription, WatchHub } from '../../ports/watch-hub
 
 /** A complete list that fits in one page. */
 interface CachedPage {
-  /** The encoded items. */
-  readonly items: Buffer;
+  /** The encoded items. Only their length in bytes matters to the cache. */
+  readonly items: { readonly length: number };
 }
 
 interface Entry<Page> {

@@ -85,6 +85,7 @@ export class NodeWatchHub implements WatchHub, WatchPublisher {
   /** Watchers that have something to send. */
   #ready = new Set<Watcher>();
   #endError: RegistryError | undefined;
+  #reserved = 0;
 
   /** Starts at the registry's current revision. */
   constructor(node: Context, limits: WatchLimits) {
@@ -110,7 +111,7 @@ export class NodeWatchHub implements WatchHub, WatchPublisher {
   }
 
   get count(): number {
-    return this.#watchers.size;
+    return this.#watchers.size + this.#reserved;
   }
 
   get lag(): NodeMetrics['watches'] {
@@ -132,11 +133,7 @@ export class NodeWatchHub implements WatchHub, WatchPublisher {
     if (this.#endError !== undefined) throw this.#endError;
     const watcherGroup = this.#watcherGroups.groupFor(selector);
     const resumeAt = this.#resumeAt(resumeToken, watcherGroup);
-    const { maxWatches } = this.#limits;
-    if (this.#watchers.size >= maxWatches) {
-      const message = `too many watches on this node, limit ${maxWatches}`;
-      throw new RegistryError('resourceExhausted', message, { retryAfterMs: 1000 });
-    }
+    this.#checkCapacity();
     const watcher = new Watcher({
       source: this.#source,
       watcherGroup,
@@ -151,6 +148,21 @@ export class NodeWatchHub implements WatchHub, WatchPublisher {
     if (watcher.waiting) this.#waiting.add(watcher);
     else this.schedule(watcher);
     return watcher;
+  }
+
+  reserve(): () => void {
+    this.#checkCapacity();
+    this.#reserved++;
+    return this.#release;
+  }
+
+  readonly #release = (): void => void this.#reserved--;
+
+  #checkCapacity(): void {
+    const { maxWatches } = this.#limits;
+    if (this.count < maxWatches) return;
+    const message = `too many watches on this node, limit ${maxWatches}`;
+    throw new RegistryError('resourceExhausted', message, { retryAfterMs: 1000 });
   }
 
   subscribe(scope: ServiceScope, subscriber: Subscriber): Subscription {

@@ -1,7 +1,10 @@
-// The text parsers of the HTTP API: bodies (JSON and forms), durations and dates.
+// The text parsers of the HTTP API: bodies (JSON and forms), durations, dates and Consul filters.
 import type { IncomingMessage } from 'node:http';
 import { readBatchItem, batchBody } from '../../../src/api/http/instance-body.ts';
 import { readBody } from '../../../src/api/http/read-body.ts';
+import { compileFilter } from '../../../src/consul/filter/filter.ts';
+import { HEALTH_ENTRY_SHAPE } from '../../../src/consul/filter/shapes.ts';
+import { FilterError } from '../../../src/consul/filter/syntax.ts';
 import { runSteps } from '../../../src/lib/time-slicing.ts';
 import { InputError } from '../../../src/input/input-error.ts';
 import { readMilliseconds } from '../../../src/input/duration.ts';
@@ -63,6 +66,18 @@ function parseDate(bytes: Buffer): Promise<unknown> {
   return unlessRejected(() => readTimestamp('since', bytes.toString()), InputError);
 }
 
+const FILTERS = [
+  'Service.Meta["a-b"] == `x` and not (Service.Port != 80 or "v\\x31" in Service.Tags)',
+  'Checks.Status matches `^(?i)(pass|warn){1,2}[a-z]+$` or Node.Meta is not empty',
+];
+const FILTERED = { Service: { Port: 80, Tags: ['v1'] }, Checks: [{ Status: 'passing' }] };
+
+const evaluateFilter = (bytes: Buffer): Promise<unknown> =>
+  unlessRejected(async () => {
+    const filter = await compileFilter(bytes.toString(), HEALTH_ENTRY_SHAPE);
+    return runSteps(filter()(FILTERED));
+  }, FilterError);
+
 /** Two targets for one parser: mutated inputs for crashes, and repeated pieces for its cost. */
 const both = (
   name: string,
@@ -98,6 +113,10 @@ export const textTargets: readonly Target[] = [
   ...both('durations', 'durations and whole numbers', parseDuration, {
     seeds: DURATIONS,
     pieces: ['1', '1s', '1.', ' '],
+  }),
+  ...both('filters', 'Consul filter expressions', evaluateFilter, {
+    seeds: FILTERS,
+    pieces: ['(', 'not ', '"', '[', '\\', '.a', '{9}'],
   }),
   ...both('dates', 'dates and times', parseDate, { seeds: DATES, pieces: ['1', ':', ' ', '"'] }),
 ];

@@ -2,12 +2,15 @@
 // much is hidden. Work is measured by V8's function call counts.
 import { Session } from 'node:inspector/promises';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { healthEntries } from '../../../src/api/consul/catalog-lists.ts';
+import { CatalogReader, type CatalogSource } from '../../../src/api/consul/catalog-reader.ts';
+import { accessOf } from '../../../src/api/consul/read-barrier.ts';
 import type { CallContext, Caller } from '../../../src/api/handlers/caller.ts';
 import { explain } from '../../../src/api/handlers/explain.ts';
 import { bootstrap, createGrant } from '../../../src/api/handlers/grants.ts';
 import { history } from '../../../src/api/handlers/history.ts';
 import { getInstance } from '../../../src/api/handlers/instance.ts';
-import { runSteps } from '../../../src/lib/time-slicing.ts';
+import { runSteps, singleStep } from '../../../src/lib/time-slicing.ts';
 import { openInstanceList, openServiceList } from '../../../src/api/handlers/lists.ts';
 import { deregister } from '../../../src/api/handlers/registrations.ts';
 import { defaultRead, defaultSelector } from '../../../src/api/validation/request-types.ts';
@@ -20,7 +23,8 @@ import type { View } from '../../../src/registry/index.ts';
 import { itemOf } from '../registry/fixtures.ts';
 import { callerWith } from '../../support/caller-with.ts';
 import { MemoryCluster } from '../../support/memory-cluster.ts';
-import { adminContext } from './contexts.ts';
+import { consulSettings } from './consul/consul-fixture.ts';
+import { adminContext, listenerContext } from './contexts.ts';
 
 let cluster: MemoryCluster;
 let context: CallContext;
@@ -140,6 +144,16 @@ const requests: Readonly<Record<string, (name: Name) => Promise<unknown>>> = {
     const input = { namespace, read: defaultRead, pageSize: 0, pageToken: '' };
     const list = await openServiceList(context, input, caller, () => 1);
     return runSteps(list.read());
+  },
+  'its Consul health entries': async ({ namespace, serviceName: service }) => {
+    const reader = new CatalogReader({
+      ...listenerContext(context.node, () => undefined),
+      limits: { ...context.limits, listCacheBytes: 0 },
+      settings: consulSettings,
+    });
+    const criteria = { accepts: () => true, test: () => singleStep(() => true) };
+    const build = (source: CatalogSource) => healthEntries(source, criteria);
+    return reader.read({ key: '', namespace, service, build }, accessOf(context, caller).view);
   },
   'Explain for an instance': ({ namespace, instanceId }) =>
     explain(context, { namespace, instanceId, serviceName: '', read: defaultRead }, caller),

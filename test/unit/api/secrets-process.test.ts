@@ -35,8 +35,12 @@ test('secrets appear in no read-only response, error, log, metric, data file or 
   });
   await once(checked.listen(0, '127.0.0.1'), 'listening');
   onTestFinished(() => void checked.close());
-  const [httpPort] = await freePorts(1);
-  const flags = [`--listen-http=127.0.0.1:${httpPort}`, '--log-level=trace'];
+  const [httpPort, consulPort] = await freePorts(2);
+  const flags = [
+    `--listen-http=127.0.0.1:${httpPort}`,
+    `--listen-consul=127.0.0.1:${consulPort}`,
+    '--log-level=trace',
+  ];
   await using cluster = await ProcessCluster.start({ nodes: 1, flags });
   const node = await cluster.waitForLeader();
   const client = new Client(node.clientAddress, credentials.createInsecure());
@@ -85,6 +89,7 @@ test('secrets appear in no read-only response, error, log, metric, data file or 
   const misplaced = [
     ...(await misplaceOverGrpc(target, admin, leaked)),
     ...(await misplaceOverHttp(target, admin, leaked)),
+    ...(await readOverConsul(`http://127.0.0.1:${consulPort}`, leaked)),
   ];
   expect(misplaced.length).toBeGreaterThan(200);
 
@@ -189,6 +194,17 @@ async function misplaceOverGrpc(target: Target, admin: string, token: string): P
   const derived = { name: 'derived', allow: ['read:*'], request_id: 'r', secret: GRANT_SECRET };
   expect(await create?.call(client, admin, derived)).toContain('rct_');
   return responses;
+}
+
+/** Sends the token in the query string, and also where an id or a filter belongs. */
+function readOverConsul(url: string, token: string): Promise<Responses> {
+  const paths = ['health/service/pay?', 'health/state/any?', 'session/list?', `kv/${token}?`];
+  paths.push(`agent/service/${token}?`, `catalog/nodes?filter=Meta.a.${token}==1&`);
+  return Promise.all(
+    paths.map(async (path, at): Promise<Responses[number]> => {
+      return [`Consul ${at}`, await fetchText(`${url}/v1/${path}token=${token}`, {})];
+    }),
+  );
 }
 
 async function misplaceOverHttp(target: Target, admin: string, token: string): Promise<Responses> {

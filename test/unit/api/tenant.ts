@@ -115,6 +115,23 @@ export class Tenant {
       : this.#callHttp(instance, requestId);
   }
 
+  /** Makes one random read through the Consul-compatible API. */
+  async readConsul(consul: HttpFixture): Promise<Exchange> {
+    const { one } = this.#rng;
+    const route = one([
+      `health/service/${one(SERVICES)}`,
+      `catalog/service/${one(SERVICES)}`,
+      'catalog/services',
+      'catalog/nodes',
+      'catalog/node/ip-10-0-0-1',
+      'health/state/any',
+      'agent/checks',
+    ]);
+    const path = `/v1/${route}?ns=${one(this.#namespaces)}`;
+    const { status, text } = await consul.send('GET', path, undefined, this.#headers);
+    return { what: path, result: { status, body: text.replaceAll(/Index":\d+/g, '') } };
+  }
+
   /** Registers an instance with this id, and resolves once the tenant's watch has reported it. */
   async sync(instance_id: string): Promise<void> {
     const instance = { namespace: this.#own, service_name: 'web', instance_id, host: 'h', port: 1 };

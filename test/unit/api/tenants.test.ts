@@ -2,6 +2,7 @@
 // API, a tenant's responses are the same with or without the other tenant, except for revisions,
 // generations and tokens.
 import { expect, test } from 'vitest';
+import { startConsulFixture } from './consul/consul-fixture.ts';
 import { newestLevel } from './grpc/server-fixture.ts';
 import { startHttpFixture } from './http/http-fixture.ts';
 import { type Exchange, Tenant } from './tenant.ts';
@@ -15,6 +16,7 @@ interface Transcript {
 
 async function runTenant(hasOther: boolean): Promise<Transcript> {
   await using http = await startHttpFixture();
+  await using consul = await startConsulFixture({ env: http.env });
   const { node } = http.env;
   await newestLevel(node);
   // Created from this host, before access control is enabled.
@@ -46,6 +48,7 @@ async function runTenant(hasOther: boolean): Promise<Transcript> {
   const calls: Exchange[] = [];
   for (let at = 0; at < CALLS; at++) {
     calls.push(await tenant.step());
+    if (at % 5 === 0) calls.push(await tenant.readConsul(consul));
     await other?.step();
   }
   await tenant.sync('goodbye');

@@ -10,6 +10,8 @@ import { type ServerFixture, startFixture, type FixtureOptions } from '../grpc/s
 export interface HttpFixtureOptions extends FixtureOptions {
   readonly origins?: readonly string[];
   readonly hosts?: HostRules;
+  /** Adds the listener to this running node, which the caller stops. */
+  readonly env?: ServerFixture;
 }
 
 interface HttpReply {
@@ -40,7 +42,7 @@ export async function startHttpFixture(
   options: HttpFixtureOptions = {},
   createServer: (options: HttpListenerOptions) => Promise<Listener> = createHttpServer,
 ): Promise<HttpFixture> {
-  const env = await startFixture(options);
+  const env = options.env ?? (await startFixture(options));
   const logged: Record<string, unknown>[] = [];
   const listener = await createServer({
     ...listenerContext(env.node, (line) => logged.push(JSON.parse(line))),
@@ -76,7 +78,7 @@ export async function startHttpFixture(
       }),
     async [Symbol.asyncDispose]() {
       await listener.stop({ graceMs: 200 });
-      await env[Symbol.asyncDispose]();
+      if (options.env === undefined) await env[Symbol.asyncDispose]();
     },
   };
 }

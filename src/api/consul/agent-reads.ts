@@ -1,0 +1,249 @@
+// The GET routes of Consul's Agent API. They show only the instances of the client's own agent.
+import { Readable } from 'node:stream';
+import { agentService } from '../../consul/entries.ts';
+import { consulCheck, nodeMaintenanceCheck } from '../../consul/entry-checks.ts';
+import type { ConsulStatus, HealthEntry } from '../../consul/entry-types.ts';
+import { CHECK_SHAPE, SERVICE_SHAPE } from '../../consul/filter/shapes.ts';
+import {
+  instanceIdOf,
+  nodeName,
+  nodeUuid,
+  SERF_CHECK_ID,
+  serviceLabel,
+  SHARED_AGENT,
+} from '../../consul/names.ts';
+import { singleStep, type Steps } from '../../lib/time-slicing.ts';
+import { canSee, canSeeAnyIn, type InstanceRecord, type View } from '../../registry/index.ts';
+import type { RouteResponse } from '../http/call.ts';
+import type { BlockingQueries } from './blocking-queries.ts';
+import { forEachRecord } from './catalog-reader.ts';
+import { consulError, PLAIN_TEXT } from './errors.ts';
+import { type JsonBody, joinRows, memberRow, type Row, textBody } from './json-body.ts';
+import { Filters } from './list-filters.ts';
+import { accessOf, viewKey } from './read-barrier.ts';
+import {
+  type ConsulCall,
+  type ConsulContext,
+  type ConsulRoute,
+  JSON_TYPE,
+  jsonResponse,
+} from './route.ts';
+
+/** The version of Consul whose behaviour the API follows. */
+const CONSUL_VERSION = '1.7.3';
+const MEMBER_ALIVE = 1;
+const SERF_PORT = 8301;
+const RECORDS_PER_STEP = 256;
+
+/** The client's agent, restricted to what the client may see. */
+interface Agent {
+  readonly name: string;
+  /** The reason, if the agent is in maintenance mode. */
+  readonly maintenance: string | undefined;
+  get(serviceId: string): HealthEntry | undefined;
+  forEach(visit: (entry: HealthEntry) => Steps<void>, service?: string): Steps<void>;
+}
+
+type AgentRead = (agent: Agent) => Steps<RouteResponse>;
+
+const agentNameOf = ({ settings }: ConsulContext, call: ConsulCall): string =>
+  settings.agents === 'one' ? SHARED_AGENT : call.agentAddress();
+
+export function agentReadRoutes(
+  context: ConsulContext,
+  queries: BlockingQueries,
+): readonly ConsulRoute[] {
+  const serviceFilters = new Filters(SERVICE_SHAPE);
+  const checkFilters = new Filters(CHECK_SHAPE);
+  const route = (
+    path: string,
+    id: string | undefined,
+    prepare: (call: ConsulCall) => AgentRead | Promise<AgentRead>,
+  ): ConsulRoute => ({
+    method: 'GET',
+    path: `/agent/${path}`,
+    ...(id !== undefined && { id }),
+    async handle(call) {
+      const read = await prepare(call);
+      await queries.barrier.pass(call.caller, 'leader');
+      for (;;) {
+        const { view } = accessOf(context, call.caller);
+        const response = await context.node.slicer.run(read(agentOf(context, queries, call, view)));
+        // The client's permissions may have changed between slices.
+        if (viewKey(accessOf(context, call.caller).view) === viewKey(view)) return response;
+      }
+    },
+  });
+  return [
+    { method: 'GET', path: '/agent/self', handle: async (call) => describeSelf(context, call) },
+    route('services', undefined, (call) => listServices(call, serviceFilters)),
+    route('checks', undefined, (call) => listChecks(call, checkFilters)),
+    route('service', 'service ID', getService),
+    route('health/service/id', 'service ID', healthById),
+    route('health/service/name', 'service name', healthByName),
+  ];
+}
+
+function agentOf(
+  context: ConsulContext,
+  { reader }: BlockingQueries,
+  call: ConsulCall,
+  view: View | undefined,
+): Agent {
+  const { registry } = context.node;
+  const { namespace } = call;
+  const name = agentNameOf(context, call);
+  const isVisible = (record: InstanceRecord): boolean =>
+    canSee(view, namespace, record.serviceName);
+  /** The registry's iterator is valid only until the next yield, so this copies a part of it. */
+  const recordsAfter = (afterId: string | undefined): readonly InstanceRecord[] => {
+    const records: InstanceRecord[] = [];
+    for (const record of registry.agents.instances(namespace, name, afterId)) {
+      if (records.push(record) === RECORDS_PER_STEP) break;
+    }
+    return records;
+  };
+  const isOwn = (record: InstanceRecord, entry: HealthEntry): boolean =>
+    instanceIdOf(entry.Service.ID, name) === record.instanceId &&
+    (name !== SHARED_AGENT || entry.Node.Node === SHARED_AGENT);
+  return {
+    name,
+    maintenance: canSeeAnyIn(view, namespace)
+      ? registry.agents.maintenanceOf(namespace, name)
+      : undefined,
+    get(serviceId) {
+      const record = registry.get(namespace, instanceIdOf(serviceId, name));
+      if (record === undefined || !isVisible(record)) return undefined;
+      const { entry } = reader.entries.get(record);
+      return isOwn(record, entry) ? entry : undefined;
+    },
+    *forEach(visit, service) {
+      for (let records = recordsAfter(undefined); records.length > 0; ) {
+        const wanted = records.filter(
+          (record) => isVisible(record) && (service ?? record.serviceName) === record.serviceName,
+        );
+        yield* forEachRecord(wanted, function* (record) {
+          const { entry } = reader.entries.get(record);
+          if (isOwn(record, entry)) yield* visit(entry);
+        });
+        yield records.length;
+        records = recordsAfter(records.at(-1)?.instanceId);
+      }
+    },
+  };
+}
+
+function describeSelf(context: ConsulContext, call: ConsulCall): RouteResponse {
+  const name = nodeName(agentNameOf(context, call));
+  return jsonResponse({
+    Config: {
+      Datacenter: context.settings.datacenter,
+      NodeName: name,
+      NodeID: nodeUuid(name),
+      Server: false,
+      Version: CONSUL_VERSION,
+    },
+    Member: { Name: name, Addr: call.agentAddress(), Port: SERF_PORT, Status: MEMBER_ALIVE },
+  });
+}
+
+function toResponse({ chunks }: JsonBody): RouteResponse {
+  const [first] = chunks;
+  const body = chunks.length === 1 && first !== undefined ? first : Readable.from(chunks);
+  return { body, headers: JSON_TYPE };
+}
+
+async function listServices({ query }: ConsulCall, filters: Filters): Promise<AgentRead> {
+  const filter = await filters.of(query);
+  return function* (agent) {
+    const test = filter();
+    const rows: Row[] = [];
+    yield* agent.forEach(function* ({ Service: service }) {
+      if (yield* test(service)) rows.push(memberRow(service.ID, agentService(service)));
+    });
+    return toResponse(yield* joinRows('{', rows, '}'));
+  };
+}
+
+async function listChecks({ query }: ConsulCall, filters: Filters): Promise<AgentRead> {
+  const filter = await filters.of(query);
+  return function* (agent) {
+    const test = filter();
+    const rows = new Map<string, Row>();
+    const add = function* ({ Checks: checks }: Pick<HealthEntry, 'Checks'>): Steps<void> {
+      for (const check of checks) {
+        const { CheckID: id } = check;
+        if (id !== SERF_CHECK_ID && (yield* test(check))) rows.set(id, memberRow(id, check));
+      }
+    };
+    yield* agent.forEach(add);
+    if (agent.maintenance !== undefined) {
+      // The agent may have no instance that carries this check.
+      const node = { Node: nodeName(agent.name), CreateIndex: 0, ModifyIndex: 0 };
+      yield* add({ Checks: [consulCheck(nodeMaintenanceCheck(agent.maintenance), node)] });
+    }
+    return toResponse(yield* joinRows('{', [...rows.values()], '}'));
+  };
+}
+
+const getService =
+  ({ id }: ConsulCall): AgentRead =>
+  (agent) =>
+    singleStep(() => {
+      const entry = agent.get(id);
+      if (entry === undefined) throw consulError(404, `unknown service ID: ${id}`);
+      return jsonResponse(agentService(entry.Service));
+    });
+
+const STATUS_CODES = { passing: 200, warning: 429, critical: 503 } as const;
+
+const worse = (a: ConsulStatus, b: ConsulStatus): ConsulStatus =>
+  STATUS_CODES[a] > STATUS_CODES[b] ? a : b;
+
+const serviceHealth = ({ Service: service, Checks: checks }: HealthEntry) => ({
+  AggregatedStatus: checks.map(({ Status: status }) => status).reduce(worse, 'passing'),
+  Service: agentService(service),
+  Checks: checks.filter(({ CheckID: id }) => id !== SERF_CHECK_ID),
+});
+
+/** An undefined status means that the agent has no such service. */
+function healthResponse(
+  { query, request }: ConsulCall,
+  status: ConsulStatus | undefined,
+  body: JsonBody,
+): RouteResponse {
+  const statusCode = status === undefined ? 404 : STATUS_CODES[status];
+  const reason = status ?? 'Service not found';
+  const { accept = '' } = request.headers;
+  const isText = query.has('format')
+    ? query.get('format') === 'text'
+    : accept.startsWith('text/plain');
+  const { body: content, headers } = isText
+    ? { body: Buffer.from(reason), headers: { 'content-type': PLAIN_TEXT } }
+    : toResponse(body);
+  return { statusCode, body: content, headers: { ...headers, 'x-consul-reason': reason } };
+}
+
+const healthById =
+  (call: ConsulCall): AgentRead =>
+  (agent) =>
+    singleStep(() => {
+      const entry = agent.get(call.id);
+      const health = entry && serviceHealth(entry);
+      const value = health ?? { AggregatedStatus: 'critical', Service: null, Checks: null };
+      return healthResponse(call, health?.AggregatedStatus, textBody(JSON.stringify(value)));
+    });
+
+const healthByName = (call: ConsulCall): AgentRead =>
+  function* (agent) {
+    const rows: Row[] = [];
+    let worst: ConsulStatus = 'passing';
+    const add = (entry: HealthEntry): void => {
+      const health = serviceHealth(entry);
+      worst = worse(worst, health.AggregatedStatus);
+      rows.push({ key: entry.Service.ID, json: JSON.stringify(health) });
+    };
+    yield* agent.forEach((entry) => singleStep(() => add(entry)), serviceLabel(call.id));
+    const body = yield* joinRows('[', rows, ']');
+    return healthResponse(call, rows.length === 0 ? undefined : worst, body);
+  };

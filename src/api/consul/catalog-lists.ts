@@ -1,0 +1,133 @@
+// The bodies of the Catalog and Health routes, as functions of the entries that they cover.
+import { catalogEntry } from '../../consul/entries.ts';
+import type { ConsulCheck, ConsulNode, HealthEntry } from '../../consul/entry-types.ts';
+import type { ItemTest } from '../../consul/filter/filter.ts';
+import { serviceLabel } from '../../consul/names.ts';
+import type { Steps } from '../../lib/time-slicing.ts';
+import type { CatalogSource } from './catalog-reader.ts';
+import { type JsonBody, joinRows, memberRow, type Row, textBody } from './json-body.ts';
+
+/** What narrows a list. */
+export interface Criteria {
+  /** Applies the path and the parameters other than `filter`. */
+  readonly accepts: (entry: HealthEntry) => boolean;
+  readonly test: ItemTest;
+}
+
+export type ListBuilder = (source: CatalogSource, criteria: Criteria) => Steps<JsonBody>;
+
+/** Consul orders by node, then by id. */
+const sortKey = (node: string, id: string): string => `${node.toLowerCase()}\0${id}`;
+
+export const healthEntries: ListBuilder = function* (source, { accepts, test }) {
+  const rows: Row[] = [];
+  yield* source.forEach(function* (item) {
+    const { entry } = item;
+    if (!accepts(entry) || !(yield* test(entry))) return;
+    item.json ??= JSON.stringify(entry);
+    rows.push({ key: sortKey(entry.Node.Node, entry.Service.ID), json: item.json });
+  });
+  return yield* joinRows('[', rows, ']');
+};
+
+export const catalogEntries: ListBuilder = function* (source, { accepts, test }) {
+  const rows: Row[] = [];
+  yield* source.forEach(function* ({ entry }) {
+    const flat = catalogEntry(entry);
+    if (!accepts(entry) || !(yield* test(flat))) return;
+    rows.push({ key: sortKey(flat.Node, flat.ServiceID), json: JSON.stringify(flat) });
+  });
+  return yield* joinRows('[', rows, ']');
+};
+
+/** Lists the checks that `isWanted` selects. A node's check appears once, not once per instance. */
+export const checkList = (isWanted: (check: ConsulCheck) => boolean): ListBuilder =>
+  function* (source, { accepts, test }) {
+    const rows: Row[] = [];
+    const nodeChecks = new Set<string>();
+    yield* source.forEach(function* ({ entry }) {
+      if (!accepts(entry)) return;
+      for (const check of entry.Checks) {
+        const key = sortKey(check.Node, check.CheckID);
+        if (!isWanted(check) || (check.ServiceID === '' && nodeChecks.has(key))) continue;
+        if (check.ServiceID === '') nodeChecks.add(key);
+        if (yield* test(check)) rows.push({ key, json: JSON.stringify(check) });
+      }
+    });
+    return yield* joinRows('[', rows, ']');
+  };
+
+export const nodeList: ListBuilder = function* (source, { accepts, test }) {
+  const rows: Row[] = [];
+  const listed = new Set<string>();
+  yield* source.forEach(function* ({ entry }) {
+    const key = entry.Node.Node.toLowerCase();
+    if (listed.has(key) || !accepts(entry) || !(yield* test(entry.Node))) return;
+    listed.add(key);
+    rows.push({ key, json: JSON.stringify(entry.Node) });
+  });
+  return yield* joinRows('[', rows, ']');
+};
+
+/** A node with its services, which are a map by ID in catalog/node and a list in node-services. */
+export const nodeServices = (form: 'map' | 'list'): ListBuilder =>
+  function* (source, { accepts, test }) {
+    const rows: Row[] = [];
+    const found: { node?: ConsulNode } = {};
+    yield* source.forEach(function* ({ entry }) {
+      if (!accepts(entry)) return;
+      found.node ??= entry.Node;
+      const { Service: service } = entry;
+      if (!(yield* test(service))) return;
+      const key = service.ID;
+      rows.push(form === 'map' ? memberRow(key, service) : { key, json: JSON.stringify(service) });
+    });
+    if (found.node === undefined) {
+      return textBody(form === 'map' ? 'null' : '{"Node":null,"Services":null}');
+    }
+    const start = `{"Node":${JSON.stringify(found.node)},"Services":`;
+    return yield* form === 'map'
+      ? joinRows(`${start}{`, rows, '}}')
+      : joinRows(`${start}[`, rows, ']}');
+  };
+
+/** The services and their tags, by label, under the first spelling of each name. */
+class ServiceTags {
+  readonly #services = new Map<string, { readonly name: string; readonly tags: Set<string> }>();
+
+  add(name: string, tags: readonly string[]): void {
+    const label = serviceLabel(name);
+    const service = this.#services.get(label) ?? { name, tags: new Set() };
+    for (const tag of tags) if (tag !== '') service.tags.add(tag);
+    this.#services.set(label, service);
+  }
+
+  *encode(): Steps<JsonBody> {
+    const rows: Row[] = [];
+    for (const { name, tags } of this.#services.values()) {
+      rows.push(memberRow(name, [...tags]));
+      yield 1 + tags.size;
+    }
+    return yield* joinRows('{', rows, '}');
+  }
+}
+
+/** Uses the registry's tag counts, so the cost does not grow with the number of instances. */
+export const allServices: ListBuilder = function* (source) {
+  const services = new ServiceTags();
+  for (const { entry, tags } of yield* source.services()) {
+    services.add(entry.Service.Service, tags);
+    yield 1 + tags.length;
+  }
+  return yield* services.encode();
+};
+
+export const filteredServices: ListBuilder = function* (source, { accepts, test }) {
+  const services = new ServiceTags();
+  yield* source.forEach(function* ({ entry }) {
+    if (accepts(entry) && (yield* test(catalogEntry(entry)))) {
+      services.add(entry.Service.Service, entry.Service.Tags);
+    }
+  });
+  return yield* services.encode();
+};

@@ -1,0 +1,38 @@
+// Consul's KV store, which is always empty. Reads succeed, because clients that keep optional
+// configuration there would otherwise fail to start or retry in a tight loop.
+import type { BlockingQueries } from './blocking-queries.ts';
+import { textBody } from './json-body.ts';
+import type { ConsulContext, ConsulRoute } from './route.ts';
+import { notImplemented } from './unsupported.ts';
+
+const WARNING_INTERVAL_MS = 600_000;
+/** Consul's limit for a value, so that a valid write gets 501 rather than 413. */
+const VALUE_BYTES = 512 * 1024;
+const NO_BODY = textBody('');
+const NO_KEYS = textBody('[]');
+
+const write = (): Promise<never> => Promise.reject(notImplemented('kv'));
+
+export function kvRoutes(
+  { clock, log }: ConsulContext,
+  queries: BlockingQueries,
+): readonly ConsulRoute[] {
+  let nextWarningMs = Number.NEGATIVE_INFINITY;
+  const read: ConsulRoute['handle'] = (call) => {
+    if (clock.now() >= nextWarningMs) {
+      nextWarningMs = clock.now() + WARNING_INTERVAL_MS;
+      log.warn(
+        { event: 'consul_kv_read', from: call.caller.origin().from },
+        'a client read the Consul KV store, which Rollcall does not have, and may be missing its ' +
+          'configuration: set --consul-upstream to forward such requests to Consul',
+      );
+    }
+    const listsRoot = call.id === '' && call.query.has('keys');
+    return queries.serveConstant(call, listsRoot ? 200 : 404, listsRoot ? NO_KEYS : NO_BODY);
+  };
+  return [
+    { method: 'GET', path: '/kv', id: '', handle: read },
+    { method: 'PUT', path: '/kv', id: '', bodyBytes: VALUE_BYTES, handle: write },
+    { method: 'DELETE', path: '/kv', id: '', handle: write },
+  ];
+}

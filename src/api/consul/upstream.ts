@@ -1,0 +1,75 @@
+// Forwards requests to a real Consul agent (--consul-upstream), streaming in both directions.
+// Consul authorizes them with the client's own token. A Rollcall token is never forwarded.
+import {
+  type IncomingHttpHeaders,
+  type OutgoingHttpHeaders,
+  request as httpRequest,
+  type RequestListener,
+} from 'node:http';
+import { request as httpsRequest } from 'node:https';
+import { unescape } from 'node:querystring';
+import { pipeline } from 'node:stream';
+import { TOKEN_PREFIX } from '../auth/credentials.ts';
+import type { OpenStreams } from '../handlers/open-streams.ts';
+import { PLAIN_TEXT } from './errors.ts';
+
+/** Longer than Consul's longest blocking query. */
+const IDLE_TIMEOUT_MS = 660_000;
+
+/** Hop-by-hop headers (RFC 9110, section 7.6.1), and those that this node has already handled. */
+const NOT_FORWARDED = `connection keep-alive proxy-authorization proxy-connection te trailer upgrade
+  http2-settings expect host origin`.split(/\s+/);
+
+function forwardedHeaders(headers: IncomingHttpHeaders): OutgoingHttpHeaders {
+  const entries = Object.entries(headers).filter(
+    ([name, value]) =>
+      value !== undefined && !NOT_FORWARDED.includes(name) && !String(value).includes(TOKEN_PREFIX),
+  );
+  return Object.fromEntries(entries);
+}
+
+function forwardedPath(url: string): string {
+  const start = url.indexOf('?') + 1;
+  if (start === 0) return url;
+  const parameters = url.slice(start).split('&');
+  const kept = parameters.filter((parameter) => !unescape(parameter).includes(TOKEN_PREFIX));
+  return url.slice(0, start) + kept.join('&');
+}
+
+export function upstreamForwarder(origin: string, streams: OpenStreams): RequestListener {
+  const send = origin.startsWith('https:') ? httpsRequest : httpRequest;
+  return (request, response) => {
+    const [type] = request.headersDistinct['content-type'] ?? [];
+    const upstream = send(origin, {
+      method: request.method,
+      path: forwardedPath(request.url ?? ''),
+      headers: forwardedHeaders({ ...request.headers, 'content-type': type }),
+      timeout: IDLE_TIMEOUT_MS,
+      // A pooled connection that Consul has closed would fail a write, which cannot be retried.
+      agent: false,
+    });
+    const fail = (problem: string): void => {
+      upstream.destroy();
+      if (response.writableEnded) return;
+      if (response.headersSent) return void response.destroy();
+      response.writeHead(500, { 'content-type': PLAIN_TEXT, connection: 'close' }).end(problem);
+    };
+    const onShutdown = ({ message }: Error): void => fail(message);
+    upstream.on('timeout', () => fail('The upstream Consul agent did not respond in time'));
+    upstream.on('error', ({ code = 'error' }: NodeJS.ErrnoException) =>
+      fail(`The upstream Consul agent is unavailable: ${code}`),
+    );
+    upstream.on('response', (reply) => {
+      response.writeHead(reply.statusCode ?? 500, forwardedHeaders(reply.headers));
+      // After an error, pipeline has destroyed both streams, which is all that can be done.
+      pipeline(reply, response, () => undefined);
+    });
+    response.on('close', () => {
+      streams.remove(onShutdown);
+      upstream.destroy();
+    });
+    if (request.headers.expect !== undefined) response.writeContinue();
+    request.pipe(upstream);
+    streams.add(onShutdown);
+  };
+}

@@ -1,0 +1,63 @@
+// Forwarding of unsupported requests to a Consul agent, for which a local server stands in.
+import { once } from 'node:events';
+import { createServer, type ServerResponse } from 'node:http';
+import type { AddressInfo } from 'node:net';
+import { text } from 'node:stream/consumers';
+import { afterAll, beforeAll, expect, test } from 'vitest';
+import { until } from '../../../support/poll.ts';
+import type { HttpFixture } from '../http/http-fixture.ts';
+import { startConsulFixture } from './consul-fixture.ts';
+
+const held: ServerResponse[] = [];
+const consul = createServer((request, response) => {
+  const { method, url = '', headers } = request;
+  if (url.includes('index=')) return void held.push(response);
+  void text(request).then((body) => {
+    response.writeHead(409, { 'content-type': 'application/json', 'x-consul-index': '7' });
+    return response.end(JSON.stringify({ method, url, headers, body }));
+  });
+});
+
+let api: HttpFixture;
+beforeAll(async () => {
+  await once(consul.listen(0, '127.0.0.1'), 'listening');
+  const upstream = `http://127.0.0.1:${(consul.address() as AddressInfo).port}`;
+  api = await startConsulFixture({ settings: { upstream } });
+});
+afterAll(async () => {
+  await api[Symbol.asyncDispose]();
+  consul.close();
+});
+
+test("a request and its response pass through unchanged, with the client's Consul token", async () => {
+  const headers = { 'x-consul-token': 'secret' };
+  const [url, body] = ['/v1/kv/a%20b?acquire=1&dc=dc2', 'x'.repeat(100_000)];
+  const reply = await api.send('PUT', url, body, headers);
+  expect([reply.status, reply.headers.get('x-consul-index')]).toEqual([409, '7']);
+  expect(reply.json).toMatchObject({ method: 'PUT', url, headers, body });
+});
+
+test('a Rollcall token is not forwarded', async () => {
+  const token = `rct_${'a'.repeat(43)}`;
+  const headers = { 'x-consul-token': token, authorization: `Bearer ${token}` };
+  const reply = await api.fetch(`/v1/kv/a?token=%72${token.slice(1)}&raw`, { headers });
+  expect(reply.json).toMatchObject({ url: '/v1/kv/a?raw' });
+  expect(reply.text).not.toContain('aaaa');
+});
+
+test('a client that disconnects ends its upstream request', async () => {
+  const abort = new AbortController();
+  const waiting = api.fetch('/v1/kv/a?index=7', abort).catch(() => undefined);
+  await until('the upstream request', () => held.length === 1);
+  abort.abort();
+  await waiting;
+  await until('its end', () => held[0]?.destroyed === true);
+  expect(held).toHaveLength(1);
+});
+
+test('an unreachable upstream is reported, and discovery is still served locally', async () => {
+  await once(consul.close(), 'close');
+  const reply = await api.send('PUT', '/v1/session/create');
+  expect([reply.status, reply.text]).toEqual([500, expect.stringContaining('ECONNREFUSED')]);
+  expect((await api.fetch('/v1/catalog/services')).status).toBe(200);
+});
