@@ -242,3 +242,7 @@ export type LimitName = keyof typeof limitSpecs;
 export type Limits = { readonly [Name in LimitName]: number };
 
 export const limitNames = Object.keys(limitSpecs) as readonly LimitName[];
+
+export const defaultLimits = Object.fromEntries(
+  limitNames.map((name) => [name, limitSpecs[name].default]),
+) as Limits;

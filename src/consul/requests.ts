@@ -24,16 +24,19 @@ import {
 
 type Body = RawValue | undefined;
 
-/** agent/check/register. */
-export function readCheckRegistration(body: Body): {
+/** agent/check/register, or a check at `path` in a configuration file. */
+export function readCheckRegistration(
+  body: Body,
+  path = '',
+): {
   readonly check: CheckDefinition;
   readonly namespace: string;
 } {
-  const fields = checkFields('', body);
+  const fields = checkFields(path, body);
   const name = fields.requiredText('Name', 'name the check');
   const check = readAgentCheck(fields);
   fields.requiredText('ServiceID', NODE_CHECKS);
-  const id = check.id || unreservedId('Name', name);
+  const id = check.id || unreservedId(fields.pathTo('Name'), name);
   return { check: { ...check, id }, namespace: readNamespace(fields) };
 }
 

@@ -20,7 +20,7 @@ import {
   readBoolean,
   readText,
 } from './fields.ts';
-import { foreignFormatError } from './foreign-format.ts';
+import { foreignFormatError, isConsulFile } from './foreign-format.ts';
 import {
   protoName,
   suggestedField,
@@ -30,7 +30,7 @@ import {
   matchFields,
   readFields,
 } from './named-fields.ts';
-import { isRawMap, parseRawDocuments, type RawValue } from './raw-value.ts';
+import { isRawMap, parseRawDocuments, type RawMap, type RawValue } from './raw-value.ts';
 
 /** An instance with all required fields. The id is optional. */
 export type InstanceDefinition = Instance & {
@@ -136,14 +136,21 @@ type OnIgnored = (key: string) => void;
 export function readInstanceDefinitions(
   text: string,
   onIgnored?: OnIgnored,
+  readConsulFile?: (file: RawMap) => readonly InstanceDefinition[],
 ): readonly InstanceDefinition[] {
-  const items = parseRawDocuments(text).flatMap((document) =>
-    extractInstances(document, onIgnored),
-  );
+  const documents = parseRawDocuments(text);
+  const consulFiles = documents.filter(isConsulFile).filter((one) => !isWrapper(one));
+  if (readConsulFile !== undefined && consulFiles.length === documents.length) {
+    return consulFiles.flatMap((file) => readConsulFile(file));
+  }
+  const items = documents.flatMap((document) => extractInstances(document, onIgnored));
   return items.map((item, position) =>
     readInstance(items.length === 1 ? '' : `instances[${position}]`, item),
   );
 }
+
+const isWrapper = (document: RawValue): boolean =>
+  isRawMap(document) && (document['instances'] ?? document['instance']) !== undefined;
 
 /** Keys that appear next to `instances` or `instance` in --json output. */
 const RESPONSE_KEYS = new Set(['revision', 'age_ms', 'next_page_token', 'all_unhealthy']);
@@ -151,9 +158,7 @@ const RESPONSE_KEYS = new Set(['revision', 'age_ms', 'next_page_token', 'all_unh
 /** Returns the raw instances in a document, for readInstance. Throws InputError. */
 export function extractInstances(document: RawValue, onIgnored?: OnIgnored): readonly RawValue[] {
   if (document === null) return [];
-  const isWrapper =
-    isRawMap(document) && (document['instances'] ?? document['instance']) !== undefined;
-  const foreign = isWrapper ? undefined : foreignFormatError(document);
+  const foreign = isWrapper(document) ? undefined : foreignFormatError(document);
   if (foreign !== undefined) throw new InputError('', foreign);
   if (!isRawMap(document)) return Array.isArray(document) ? document : [document];
   const { instances, instance, ...others } = document;

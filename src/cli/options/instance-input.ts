@@ -3,6 +3,8 @@ import { createHash } from 'node:crypto';
 import type { InstanceSpec } from '../../client/index.ts';
 import { parseAddress } from '../../config/address.ts';
 import { ConfigError } from '../../config/config-error.ts';
+import { defaultLimits } from '../../config/limits.ts';
+import { readConsulFile } from '../../consul/definition-file.ts';
 import { formatAddress } from '../../lib/address.ts';
 import { messageOf } from '../../lib/errors.ts';
 import { DEFAULT_NAMESPACE } from '../../lib/label.ts';
@@ -143,7 +145,10 @@ function namedPort(text: string): readonly [string, number] {
   return [name, port];
 }
 
-/** The file holds one instance, a list, or the --json output of `get` or `instances`. */
+/**
+ * The file holds one instance, a list, the --json output of `get` or `instances`, or Consul's
+ * service definitions.
+ */
 export function instancesFromFile(
   path: string,
   namespace: string | undefined,
@@ -179,10 +184,13 @@ function readFile(path: string, context: CliContext): readonly InstanceDefinitio
   try {
     // An instance field at the top level, next to `instances`, causes a warning instead of an
     // error, because release 0.1.0 ignored all such keys.
-    return readInstanceDefinitions(context.readText(path), (key) => {
+    const onIgnored = (key: string): void => {
       const problem = 'is ignored here: set it inside an instance';
       context.warn(printable(`rollcall: warning: ${path}: ${key}: ${problem}`));
-    });
+    };
+    return readInstanceDefinitions(context.readText(path), onIgnored, (file) =>
+      readConsulFile(file, defaultLimits),
+    );
   } catch (error) {
     const problem = messageOf(error).split('\n')[0] ?? '';
     if (!(error instanceof InputError)) {

@@ -1,5 +1,6 @@
 // All fuzz targets, for the tests and for `npm run suite -- fuzz`.
 import { configTargets } from './config-targets.ts';
+import { consulTargets } from './consul-target.ts';
 import { dnsTargets } from './dns-target.ts';
 import { fileTargets } from './file-targets.ts';
 import { http2Targets } from './http2-targets.ts';
@@ -18,4 +19,5 @@ export const targets: readonly Target[] = [
   ...ruleTargets,
   ...textTargets,
   ...configTargets,
+  ...consulTargets,
 ];

@@ -49,27 +49,6 @@ describe('a file', () => {
   test('in Latin-1 is rejected with the line number, so that no name is stored garbled', () => {
     expect(() => fromFile('latin-1.yaml')).toThrow('line 5 is not UTF-8: save the file as UTF-8');
   });
-
-  test('in Consul format is rejected with a valid translation', () => {
-    let message = '';
-    try {
-      fromFile('consul-definition.json');
-    } catch (error) {
-      message = String(error);
-    }
-    expect(message).toContain('is a Consul service definition: use {');
-    expect(readInstanceDefinitions(/\{.*\}/.exec(message)?.[0] ?? '')).toEqual([
-      {
-        service_name: 'web',
-        instance_id: 'web-1',
-        host: '10.0.0.5',
-        port: 8080,
-        tags: ['primary'],
-        metadata: { team: 'shop' },
-        checks: [{ http: { path: '/health' }, interval_ms: 10_000, timeout_ms: 1000 }],
-      },
-    ]);
-  });
 });
 
 const one = 'service_name: s\nhost: h\nport: 1\n';
