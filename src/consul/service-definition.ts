@@ -59,6 +59,7 @@ const WEIGHTS = objectSpec(['Passing', 'Warning']);
 const LOCALITY = objectSpec(['Region', 'Zone']);
 const TAGGED_ADDRESS = objectSpec(['Address', 'Port']);
 const MAX_UINT16 = 65_535;
+const MAX_NAME_LENGTH = 1024;
 const DEFAULT_WEIGHTS: Weights = { Passing: 1, Warning: 1 };
 
 type ServiceFields = Pick<
@@ -133,6 +134,9 @@ function readService(fields: ServiceFields, name: string, weights: Weights): Ser
     return { Address: one.text('Address'), Port: one.integer('Port', MAX_UINT16) };
   });
   const locality = fields.object('Locality', LOCALITY);
+  if (Math.max(name.length, fields.text('ID').length) > MAX_NAME_LENGTH) {
+    throw fields.error('ID', `the ID and the name may have at most ${MAX_NAME_LENGTH} characters`);
+  }
   return {
     id: fields.text('ID') || name,
     name,

@@ -131,6 +131,7 @@ describe('a registration', () => {
 
   test.each([
     [{ Name: '' }, 'Name: is missing'],
+    [{ Name: 'n'.repeat(1025) }, 'at most 1024 characters'],
     [{ Prot: 1 }, 'Prot: unknown field: use Port'],
     [{ Port: 65_536 }, 'Port: must be a whole number'],
     [{ Address: '[::]' }, 'Address: is a wildcard'],
