@@ -53,8 +53,8 @@ export function agentReadRoutes(
   context: ConsulContext,
   queries: BlockingQueries,
 ): readonly ConsulRoute[] {
-  const serviceFilters = new Filters(SERVICE_SHAPE);
-  const checkFilters = new Filters(CHECK_SHAPE);
+  const serviceFilters = new Filters(SERVICE_SHAPE, context.node.slicer);
+  const checkFilters = new Filters(CHECK_SHAPE, context.node.slicer);
   const route = (
     path: string,
     id: string | undefined,

@@ -94,7 +94,7 @@ const LISTS: readonly ListRoute[] = [
 ];
 
 export const catalogReadRoutes = (
-  { settings }: ConsulContext,
+  { settings, node }: ConsulContext,
   queries: BlockingQueries,
 ): readonly ConsulRoute[] => [
   {
@@ -102,12 +102,11 @@ export const catalogReadRoutes = (
     path: '/catalog/datacenters',
     handle: async () => jsonResponse([settings.datacenter]),
   },
-  ...LISTS.map((list) => listRoute(list, queries)),
+  ...LISTS.map((list) => listRoute(list, queries, new Filters(list.shape, node.slicer))),
 ];
 
-function listRoute(list: ListRoute, queries: BlockingQueries): ConsulRoute {
+function listRoute(list: ListRoute, queries: BlockingQueries, filters: Filters): ConsulRoute {
   const { path, parameters } = list;
-  const filters = new Filters(list.shape);
   return {
     method: 'GET',
     path,

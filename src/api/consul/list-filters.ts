@@ -3,7 +3,7 @@ import type { ConsulNode, ConsulService } from '../../consul/entry-types.ts';
 import { compileFilter, type Filter, type ItemTest } from '../../consul/filter/filter.ts';
 import type { Shape } from '../../consul/filter/shapes.ts';
 import { FilterError } from '../../consul/filter/syntax.ts';
-import { singleStep } from '../../lib/time-slicing.ts';
+import { singleStep, type Slicer } from '../../lib/time-slicing.ts';
 import { badRequest } from './errors.ts';
 import type { Query } from './query.ts';
 
@@ -18,9 +18,11 @@ const toHttpError = (error: unknown): unknown =>
 /** Compiles `?filter=`, and keeps the recent filters because clients repeat their queries. */
 export class Filters {
   readonly #shape: Shape;
+  readonly #slicer: Slicer;
   readonly #recent = new Map<string, Filter>();
 
-  constructor(shape: Shape) {
+  constructor(shape: Shape, slicer: Slicer) {
+    this.#slicer = slicer;
     this.#shape = shape;
   }
 
@@ -31,9 +33,11 @@ export class Filters {
   }
 
   async #compile(source: string): Promise<Filter> {
-    const compiled = await compileFilter(source, this.#shape).catch((error: unknown) => {
-      throw toHttpError(error);
-    });
+    const compiled = await compileFilter(source, this.#shape, this.#slicer).catch(
+      (error: unknown) => {
+        throw toHttpError(error);
+      },
+    );
     const filter: Filter = () => withHttpErrors(compiled());
     if (this.#recent.size >= MAX_CACHED_FILTERS) this.#recent.clear();
     this.#recent.set(source, filter);

@@ -1,5 +1,5 @@
 // Type-checks a filter against the shape of a response's items, and evaluates it in time slices.
-import type { Steps } from '../../lib/time-slicing.ts';
+import type { Slicer, Steps } from '../../lib/time-slicing.ts';
 import { compilePattern, MAX_PATTERNS, type Pattern } from './pattern.ts';
 import type { Shape } from './shapes.ts';
 import { type Comparison, type Expression, FilterError, parseFilter } from './syntax.ts';
@@ -25,15 +25,19 @@ interface Meter {
 
 type Evaluator = (item: unknown, meter: Meter) => Steps<boolean>;
 
-/** Rejects with FilterError. */
-export async function compileFilter(source: string, shape: Shape): Promise<Filter> {
+/** Rejects with FilterError. With a slicer, each pattern is compiled as a step of its own. */
+export async function compileFilter(
+  source: string,
+  shape: Shape,
+  slicer?: Slicer,
+): Promise<Filter> {
   const expression = parseFilter(source);
   const sources = new Set(patternSources(expression));
   if (sources.size > MAX_PATTERNS) {
     throw new FilterError(`has too many patterns, limit ${MAX_PATTERNS}`);
   }
   const patterns = new Map<string, Pattern>();
-  for (const text of sources) patterns.set(text, await compilePattern(text));
+  for (const text of sources) patterns.set(text, await compilePattern(text, slicer));
   const evaluate = evaluator(expression, shape, patterns);
   return () => {
     const meter = { total: 0, sinceYield: 0 };

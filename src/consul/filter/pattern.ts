@@ -1,6 +1,7 @@
 // The regular expressions of `matches`. RE2 matches in time proportional to the size of the pattern
 // times the length of the text. Neither compiling nor matching can be suspended, so both are bounded.
 import { messageOf } from '../../lib/errors.ts';
+import type { Slicer } from '../../lib/time-slicing.ts';
 import { FilterError } from './syntax.ts';
 
 export const MAX_PATTERNS = 4;
@@ -15,11 +16,12 @@ export interface Pattern {
 }
 
 /** Throws FilterError. */
-export async function compilePattern(source: string): Promise<Pattern> {
+export async function compilePattern(source: string, slicer?: Slicer): Promise<Pattern> {
   checkCompileCost(source);
   const { RE2JS } = await import('re2js');
   try {
-    const compiled = RE2JS.compile(source);
+    const compile = () => RE2JS.compile(source);
+    const compiled = slicer === undefined ? compile() : await slicer.call(compile);
     return { size: compiled.programSize(), test: (text) => compiled.matcher(text).find() };
   } catch (cause) {
     throw new FilterError(`matches: ${messageOf(cause)}`, { cause });

@@ -42,6 +42,7 @@ test.each([
   ['web?tag=blue&tag=v2', []],
   ['web?node-meta=rack:1', []],
   ['web?filter=v2 in Service.Tags', ['w2']],
+  ['web?filter=Service.ID matches `1$`', ['w1']],
   ['web?ns=other', []],
   ['pay?consistent', ['p1']],
   ['consul', ['consul']],
