@@ -7,6 +7,7 @@ import { Command, Option } from 'commander';
 import { warmUp } from './load/warm-up.ts';
 import { report, type WorkloadReport } from './report.ts';
 import { buildBaseline } from './targets/baseline.ts';
+import { startConsulTarget } from './targets/consul.ts';
 import { startCoreDns } from './targets/coredns.ts';
 import { startEtcd } from './targets/etcd.ts';
 import { startRollcall } from './targets/rollcall.ts';
@@ -16,6 +17,7 @@ import { busy } from './workloads/busy.ts';
 import { checks, grpcChecks, tcpChecks } from './workloads/checks.ts';
 import { client } from './workloads/client.ts';
 import { cold } from './workloads/cold.ts';
+import { consul, consulWaiting } from './workloads/consul.ts';
 import { definitions, definitionStalls } from './workloads/definitions.ts';
 import { dns, flood } from './workloads/dns.ts';
 import { failover, handover, pausing } from './workloads/failover.ts';
@@ -57,6 +59,8 @@ const workloads: readonly Workload[] = [
   client,
   proxy,
   http,
+  consul,
+  consulWaiting,
   hidden,
   stalls,
   definitions,
@@ -116,11 +120,12 @@ async function startTargets(
     flags = [],
     nodeFlags = [],
     peers = ['etcd'],
+    defaultPeer,
     name,
     secure: canBeSecure,
     tokens,
   }: Workload,
-  { peer, against, secure, grpcJs }: BenchOptions,
+  { against, peer = against === undefined ? defaultPeer : undefined, secure, grpcJs }: BenchOptions,
   targets: Target[],
 ): Promise<void> {
   if (peer !== undefined && !peers.includes(peer)) {
@@ -161,6 +166,7 @@ async function startTargets(
   }
   if (peer === 'etcd') targets.push(await startEtcd());
   if (peer === 'coredns') targets.push(await startCoreDns());
+  if (peer === 'consul') targets.push(await startConsulTarget());
 }
 
 /**
@@ -229,6 +235,7 @@ await new Command('npm run bench --')
     new Option('--peer <system>', 'also run the workload on this system').choices([
       'etcd',
       'coredns',
+      'consul',
     ]),
   )
   .option('--against <commit>', 'also run the workload on a build of this commit')

@@ -94,6 +94,17 @@ async function sendBatches(
   connection.close();
 }
 
+/** The address that a listener was bound to, from the node's `ready` event. */
+async function listenerAddress(logFile: string, name: string): Promise<string> {
+  const pattern = new RegExp(`"event":"ready".*?"${name}":"([^"]+)"`);
+  const addressOf = (): string | undefined => pattern.exec(readFileSync(logFile, 'utf8'))?.[1];
+  await pollUntil(() => addressOf() !== undefined, {
+    what: `the ${name} listener`,
+    timeoutMs: 10_000,
+  });
+  return defined(addressOf(), `the ${name} address`);
+}
+
 /** Waits until `count` of the instances registered by `registerChecked` are healthy. */
 async function allHealthy(address: string, count: number): Promise<void> {
   const connection = openConnection(address);
@@ -296,12 +307,9 @@ export async function startRollcall(options: RollcallOptions = {}): Promise<Targ
         };
         await registerMany(clientAddress, 1, fields, `${dnsService.service}-${at}`);
       }
-      const addressOf = (): string | undefined =>
-        /"event":"ready".*?"dns":"([^"]+)"/.exec(readFileSync(logFile, 'utf8'))?.[1];
-      const isOpen = (): boolean => addressOf() !== undefined;
-      await pollUntil(isOpen, { what: 'the DNS listener', timeoutMs: 10_000 });
-      return { address: defined(addressOf(), 'the DNS address'), pid };
+      return { address: await listenerAddress(logFile, 'dns'), pid };
     },
+    consulAddress: (position) => listenerAddress(node(position).logFile, 'consul'),
     startAnother: () => startRollcall(options),
     signal: (position, signal) => node(position).signal(signal),
     kill: (position, signal = 'SIGKILL') => node(position).kill(signal),

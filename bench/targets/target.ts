@@ -22,7 +22,7 @@ export interface JoiningNode {
 }
 
 /** The systems that `--peer` accepts. */
-export type Peer = 'etcd' | 'coredns';
+export type Peer = 'etcd' | 'coredns' | 'consul';
 
 /** A DNS server for the service in payload.ts. */
 export interface DnsServer {
@@ -83,6 +83,8 @@ export interface Target {
   ): Promise<void>;
   /** Publishes the service in DNS. Only for systems that serve DNS. */
   dnsServer?(): Promise<DnsServer>;
+  /** The address of a node's Consul HTTP API. Only for systems that serve it. */
+  consulAddress?(position: number): Promise<string>;
   /** Starts a second cluster of the same build. */
   startAnother?(): Promise<Target>;
   signal?(position: number, signal: NodeJS.Signals): void;

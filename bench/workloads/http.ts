@@ -7,8 +7,9 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
 import { defined } from '../../src/lib/assert.ts';
 import { fetchStatus } from '../../test/support/grpc-client.ts';
-import { closedLoop, type LoopResult, percentile } from '../load/closed-loop.ts';
+import { percentile } from '../load/closed-loop.ts';
 import { type HttpConnection, openEvents, openHttp } from '../load/http-connection.ts';
+import { type Load, measure, type Operation } from '../load/http-load.ts';
 import { cpuSeconds } from '../load/process-cpu.ts';
 import type { Target } from '../targets/target.ts';
 import { type Figure, figure, generatorLoadName, type Workload } from './workload.ts';
@@ -19,38 +20,6 @@ const serviceSize = 10;
 const timeoutMs = 5000;
 const repetitions = 3;
 const warmUpSeconds = 6;
-
-interface Measured extends LoopResult {
-  /** CPU time of the server process. */
-  readonly cpuMicros: number;
-}
-
-interface Load {
-  readonly pid: number;
-  readonly address: string;
-  readonly inFlight: number;
-  readonly seconds: number;
-}
-
-type Operation = (connection: HttpConnection, sequence: number) => Promise<void>;
-
-async function measure({ pid, address, ...load }: Load, operation: Operation): Promise<Measured> {
-  const connections = Array.from({ length: load.inFlight }, () => openHttp(address));
-  const run = (seconds: number): Promise<LoopResult> =>
-    closedLoop({
-      ...load,
-      seconds,
-      maxOperations: 500_000,
-      operation: (caller, sequence) =>
-        operation(defined(connections[caller], 'a connection for each caller'), sequence),
-    });
-  await run(1);
-  const before = cpuSeconds([pid]);
-  const result = await run(load.seconds);
-  const cpuMicros = ((cpuSeconds([pid]) - before) / result.operations) * 1e6;
-  for (const connection of connections) connection.close();
-  return { ...result, cpuMicros };
-}
 
 const heartbeat: Operation = (connection) => connection.call('PUT', '/v1/heartbeat/beating');
 

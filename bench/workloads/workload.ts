@@ -36,6 +36,8 @@ export interface Workload {
   readonly nodeFlags?: readonly string[];
   /** The peer systems that support this workload. Default: etcd. */
   readonly peers?: readonly Peer[];
+  /** The peer that runs unless `--peer` or `--against` is given. */
+  readonly defaultPeer?: Peer;
   /** The workload supports TLS, because it uses only gRPC. */
   readonly secure?: true;
   /** The workload needs access control enabled. */
