@@ -93,6 +93,7 @@ export const LISTENERS = {
         clock: context.clock,
         log: componentLogger(context.log, 'dns'),
         zone: config.dnsZone,
+        consulDatacenter: config.listenConsul && config.consul.datacenter,
         connections: context.dnsConnections,
         counters: context.dnsCounters,
         startThread: (data) => startThread('dns-thread.js', data),

@@ -17,7 +17,12 @@ import { ProcessCluster } from '../support/process-cluster.ts';
 let cluster: ProcessCluster;
 let dnsAddress: string;
 beforeAll(async () => {
-  cluster = await ProcessCluster.start({ nodes: 1, flags: ['--listen-dns=127.0.0.1:0'] });
+  const flags = [
+    '--listen-dns=127.0.0.1:0',
+    '--listen-consul=127.0.0.1:0',
+    '--consul-datacenter=eu',
+  ];
+  cluster = await ProcessCluster.start({ nodes: 1, flags });
   const [node] = cluster.nodes;
   const readLog = (): string => readFileSync(defined(node, 'a node').logFile, 'utf8');
   await pollUntil(() => /"dns":"[^"]+"/.test(readLog()), { what: 'ready', timeoutMs: 30_000 });
@@ -49,6 +54,18 @@ test("Node's resolver finds instances and ports", async () => {
   expect(await resolver.resolve4(ports[0]?.name ?? '')).toHaveLength(1);
   await expect(resolver.resolve4(`x${PAYMENT}`)).rejects.toMatchObject({ code: 'ENOTFOUND' });
   await expect(resolver.resolve6(PAYMENT)).rejects.toMatchObject({ code: 'ENODATA' });
+});
+
+test('the consul zone lists the members, in the configured datacenter', async () => {
+  const resolver = new Resolver({ timeout: 5000 });
+  resolver.setServers([dnsAddress]);
+  const { peerAddress } = defined(cluster.nodes[0], 'a node');
+  const port = Number(peerAddress.split(':')[1]);
+  const name = '7f000001.addr.eu.consul';
+  const members = await resolver.resolveSrv('consul.service.eu.consul');
+  expect(members).toMatchObject([{ name, port, priority: 1, weight: 1 }]);
+  expect(await resolver.resolve4(name)).toEqual(['127.0.0.1']);
+  expect(await resolver.resolve4('n1.node.consul')).toEqual(['127.0.0.1']);
 });
 
 const hasDig = spawnSync('dig', ['-v']).status === 0;

@@ -6,6 +6,8 @@ export class EndpointSet {
   readonly #byLabel = new Map<string, Endpoint>();
   /** How many endpoints have each named port. */
   readonly #portCounts = new Map<string, number>();
+  /** How many healthy endpoints have each tag. Created for the first endpoint with tags. */
+  #tagCounts: Map<string, number> | undefined;
   readonly #healthy: Endpoint[] = [];
 
   /** Sorted by instance id, so that every node gives the same order. */
@@ -22,6 +24,14 @@ export class EndpointSet {
     return this.#portCounts.has(name);
   }
 
+  hasHealthyTag(tag: string): boolean {
+    return this.#tagCounts?.has(tag) ?? false;
+  }
+
+  healthyTags(): Iterable<string> {
+    return this.#tagCounts?.keys() ?? [];
+  }
+
   withLabel(label: string): Endpoint | undefined {
     return this.#byLabel.get(label);
   }
@@ -30,7 +40,7 @@ export class EndpointSet {
     this.remove(endpoint.id);
     this.#byId.set(endpoint.id, endpoint);
     this.#byLabel.set(endpoint.label, endpoint);
-    this.#countPorts(endpoint, 1);
+    this.#count(endpoint, 1);
     if (endpoint.healthy) this.#healthy.splice(this.#indexOf(endpoint.id), 0, endpoint);
   }
 
@@ -39,16 +49,13 @@ export class EndpointSet {
     if (endpoint === undefined) return;
     this.#byId.delete(id);
     this.#byLabel.delete(endpoint.label);
-    this.#countPorts(endpoint, -1);
+    this.#count(endpoint, -1);
     if (endpoint.healthy) this.#healthy.splice(this.#indexOf(id), 1);
   }
 
-  #countPorts({ ports }: Endpoint, difference: 1 | -1): void {
-    for (const name of ports.keys()) {
-      const count = (this.#portCounts.get(name) ?? 0) + difference;
-      if (count === 0) this.#portCounts.delete(name);
-      else this.#portCounts.set(name, count);
-    }
+  #count({ ports, tags, healthy }: Endpoint, difference: 1 | -1): void {
+    addCounts(this.#portCounts, ports.keys(), difference);
+    if (healthy && tags !== undefined) addCounts((this.#tagCounts ??= new Map()), tags, difference);
   }
 
   /** Binary search for the first healthy endpoint whose id is at least `id`. */
@@ -61,5 +68,13 @@ export class EndpointSet {
       else high = middle;
     }
     return low;
+  }
+}
+
+function addCounts(counts: Map<string, number>, names: Iterable<string>, difference: 1 | -1): void {
+  for (const name of names) {
+    const count = (counts.get(name) ?? 0) + difference;
+    if (count === 0) counts.delete(name);
+    else counts.set(name, count);
   }
 }

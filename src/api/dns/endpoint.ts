@@ -18,6 +18,8 @@ export interface Endpoint {
   readonly port: number;
   readonly ports: ReadonlyMap<string, number>;
   readonly weight: number;
+  /** In lower case. Only endpoints of the `consul.` zone have tags. */
+  readonly tags?: readonly string[];
 }
 
 export const wireAddress = (host: string): string => addressBytes(host)?.toString('latin1') ?? '';

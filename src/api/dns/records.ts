@@ -22,11 +22,11 @@ export const MAX_MESSAGE_BYTES = 65_535;
 /** TYPE, CLASS, TTL and RDLENGTH. */
 const FIXED_BYTES = 10;
 /** Priority, weight and port. */
-const FIXED_SRV_BYTES = 6;
+export const FIXED_SRV_BYTES = 6;
 const MAX_RECORD_BYTES = 600;
 
 /** A scratch buffer that is reused for every answer. `finish` returns a copy of its content. */
-class SectionWriter {
+export class SectionWriter {
   readonly #bytes = Buffer.allocUnsafe(MAX_MESSAGE_BYTES + MAX_RECORD_BYTES);
   #ends: number[] = [];
   length = 0;
@@ -40,15 +40,15 @@ class SectionWriter {
   }
 
   /** Starts a record. `owner`: a name in wire format, or the offset of one in the message. */
-  begin(owner: string | number, type: number, rdLength: number): this {
+  begin(owner: string | number, type: number, rdLength: number, ttlSeconds = TTL_SECONDS): this {
     if (typeof owner === 'number') this.uint16(compressionPointer(owner));
     else this.text(owner);
     this.#ends.push(this.length + FIXED_BYTES + rdLength);
-    return this.uint16(type).uint16(CLASS_IN).uint16(0).uint16(TTL_SECONDS).uint16(rdLength);
+    return this.uint16(type).uint16(CLASS_IN).uint16(0).uint16(ttlSeconds).uint16(rdLength);
   }
 
-  add(owner: string | number, type: number, data: string): this {
-    return this.begin(owner, type, data.length).text(data);
+  add(owner: string | number, type: number, data: string, ttlSeconds = TTL_SECONDS): this {
+    return this.begin(owner, type, data.length, ttlSeconds).text(data);
   }
 
   uint16(value: number): this {
@@ -80,27 +80,34 @@ const finish = (): Answer => ({ records: records.finish(), additional: additiona
 const QNAME = HEADER_BYTES;
 export const NO_RECORDS: Answer = finish();
 
-const typeOf = (address: string): number => (address.length === 4 ? RR_TYPE.a : RR_TYPE.aaaa);
+export const typeOf = (address: string): number =>
+  address.length === 4 ? RR_TYPE.a : RR_TYPE.aaaa;
 
 /** A or AAAA records, each address once. */
 export function addressRecords(
   type: number,
   endpoints: readonly Pick<Endpoint, 'address'>[],
+  ttlSeconds = TTL_SECONDS,
 ): Answer {
   const seen = new Set<string>();
   for (const { address } of endpoints) {
     if (records.full) break;
     if (address === '' || typeOf(address) !== type || seen.has(address)) continue;
     seen.add(address);
-    records.add(QNAME, type, address);
+    records.add(QNAME, type, address, ttlSeconds);
   }
   return { ...finish(), rotates: true };
 }
 
-/** A PTR or NS record, with the address of its target unless that is ''. */
-export function nameRecord(type: number, target: string, address = ''): Answer {
-  records.add(QNAME, type, target);
-  if (address !== '') additional.add(target, typeOf(address), address);
+/** A PTR, CNAME or NS record, with the address of its target unless that is ''. */
+export function nameRecord(
+  type: number,
+  target: string,
+  address = '',
+  ttlSeconds = TTL_SECONDS,
+): Answer {
+  records.add(QNAME, type, target, ttlSeconds);
+  if (address !== '') additional.add(target, typeOf(address), address, ttlSeconds);
   return finish();
 }
 

@@ -54,6 +54,15 @@ interface Response {
   readonly isPartial: boolean;
 }
 
+/** How the responses of a zone differ. */
+interface ZonePolicy {
+  readonly negativeTtlSeconds: number;
+  /** Whether a TCP response that omits records has TC set. */
+  readonly truncatesTcp: boolean;
+}
+
+const NATIVE_POLICY: ZonePolicy = { negativeTtlSeconds: NEGATIVE_TTL_SECONDS, truncatesTcp: false };
+
 const POINTER_BYTES = 2;
 const SOA_TIMES_BYTES = 20;
 
@@ -66,17 +75,19 @@ export class ReplyWriter {
   readonly #soa: Buffer;
   /** Offset in `#soa` of the zone name, which is the suffix of MNAME. */
   readonly #zoneOffset: number;
+  readonly #truncatesTcp: boolean;
 
-  constructor(zone: Zone) {
+  constructor(zone: Zone, { negativeTtlSeconds, truncatesTcp } = NATIVE_POLICY) {
+    this.#truncatesTcp = truncatesTcp;
     this.#zoneBytes = zone.name.length;
     const pointer = Buffer.alloc(POINTER_BYTES);
     const server = Buffer.from(zone.serverName, 'latin1');
     const times = Buffer.alloc(SOA_TIMES_BYTES);
-    [0, REFRESH_SECONDS, RETRY_SECONDS, EXPIRE_SECONDS, NEGATIVE_TTL_SECONDS].forEach(
+    [0, REFRESH_SECONDS, RETRY_SECONDS, EXPIRE_SECONDS, negativeTtlSeconds].forEach(
       (value, index) => times.writeUInt32BE(value, 4 * index),
     );
     const data = Buffer.concat([server, labelBytes(['hostmaster']), pointer, times]);
-    const head = recordHeader(RR_TYPE.soa, NEGATIVE_TTL_SECONDS, data.length);
+    const head = recordHeader(RR_TYPE.soa, negativeTtlSeconds, data.length);
     this.#soa = Buffer.concat([pointer, head, data]);
     this.#zoneOffset = pointer.length + head.length + server.length - this.#zoneBytes;
   }
@@ -100,7 +111,7 @@ export class ReplyWriter {
     const additional = isPartial ? 0 : countFitting(answer.additional, usable - recordBytes);
     const additionalBytes = lengthOf(answer.additional, additional);
     // TC means "retry over TCP". Omitted additional records do not set it (RFC 2181, section 9).
-    const isTruncated = isPartial && transport === 'udp';
+    const isTruncated = isPartial && (transport === 'udp' || this.#truncatesTcp);
 
     const bytes = Buffer.allocUnsafe(end + recordBytes + soaBytes + additionalBytes + optBytes);
     message.copy(bytes, 0, 0, end);

@@ -49,9 +49,9 @@ const MAX_CACHED_NAMES = 50_000;
 const TYPE_AND_CLASS_BYTES = 4;
 const CACHED_TYPES: ReadonlySet<number> = new Set([RR_TYPE.a, RR_TYPE.aaaa, RR_TYPE.srv]);
 
-const NODATA: Reply = { code: RCODE.noError, answer: NO_RECORDS, soa: 'authority' };
-const NXDOMAIN: Reply = { code: RCODE.nameError, answer: NO_RECORDS, soa: 'authority' };
-const SOA: Reply = { code: RCODE.noError, answer: NO_RECORDS, soa: 'answer' };
+export const NODATA: Reply = { code: RCODE.noError, answer: NO_RECORDS, soa: 'authority' };
+export const NXDOMAIN: Reply = { code: RCODE.nameError, answer: NO_RECORDS, soa: 'authority' };
+export const SOA: Reply = { code: RCODE.noError, answer: NO_RECORDS, soa: 'answer' };
 
 export class Resolver {
   readonly #zone: Zone;
@@ -113,7 +113,7 @@ export class Resolver {
       cached.updateId = entry.updateId;
       cached.byType.clear();
     }
-    const start = HEADER_BYTES + name.length + TYPE_AND_CLASS_BYTES;
+    const start = answerOffset(name);
     const reply = cached.byType.get(type) ?? toReply(type, answerOf(qname, entry, type, start));
     if (reply === NXDOMAIN) {
       this.#names.delete(name);
@@ -155,8 +155,12 @@ export class Resolver {
   }
 }
 
+/** The offset of the answer section in the response to a query for this name. */
+export const answerOffset = (name: string): number =>
+  HEADER_BYTES + name.length + TYPE_AND_CLASS_BYTES;
+
 /** A dual-stack socket reports IPv4 addresses in IPv6 form, and link-local ones with a zone. */
-const localAddressOf = ({ localAddress }: Query): string =>
+export const localAddressOf = ({ localAddress }: Query): string =>
   wireAddress(localAddress.replace(/^::ffff:(?=\d+\.)/i, '').split('%')[0] ?? '');
 
 /**

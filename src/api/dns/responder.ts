@@ -1,6 +1,8 @@
 // Turns one query into at most one response, for UDP and TCP alike.
 import type { Clock } from '../../ports/ports.ts';
 import type { DnsClients } from './client-access.ts';
+import { CONSUL_TTL_SECONDS } from './consul-records.ts';
+import { ConsulResolver } from './consul-resolver.ts';
 import { Resolver, type Pending } from './resolver.ts';
 import { type EdnsOptions, type ParsedQuery, parseQuery, type Question } from './query.ts';
 import { emptyReply, ReplyWriter, truncatedReply } from './reply.ts';
@@ -27,6 +29,8 @@ export interface QueryClient {
 interface Context {
   readonly clock: Clock;
   readonly zone: Zone;
+  /** Enables the `consul.` zone. */
+  readonly consulDatacenter?: string | undefined;
   readonly services: ServiceCache;
   readonly clients: DnsClients;
   readonly counters: DnsCounters;
@@ -42,6 +46,7 @@ export class Responder {
   readonly #context: Context;
   readonly #resolver: Resolver;
   readonly #writer: ReplyWriter;
+  readonly #consul: { readonly resolver: ConsulResolver; readonly writer: ReplyWriter } | undefined;
   /** Whether the node is ready. Until it is, queries get SERVFAIL. */
   serving = false;
   /** The last registry revision received from the main thread. It is the SOA serial. */
@@ -51,6 +56,10 @@ export class Responder {
     this.#context = context;
     this.#resolver = new Resolver(context.zone, context.services);
     this.#writer = new ReplyWriter(context.zone);
+    if (context.consulDatacenter === undefined) return;
+    const resolver = new ConsulResolver(context.consulDatacenter, context.services);
+    const policy = { negativeTtlSeconds: CONSUL_TTL_SECONDS, truncatesTcp: true };
+    this.#consul = { resolver, writer: new ReplyWriter(resolver.zone, policy) };
   }
 
   /** Returns undefined if the message gets no response. */
@@ -69,11 +78,19 @@ export class Responder {
     const { name, type } = question;
     const { transport, rotationOffset, address, localAddress } = client;
     const scope = clients.scopeOf(address);
-    const reply = this.#resolver.find({ name, type, localAddress }, clock.now(), scope);
+    const request = { name, type, localAddress };
+    const native = this.#resolver.find(request, clock.now(), scope);
+    const consul = native === 'refused' ? this.#consul : undefined;
+    const reply =
+      consul === undefined || scope === 'denied'
+        ? native
+        : consul.resolver.find(request, clock.now(), scope);
+    if (reply === 'failed') return this.#reject(message, RCODE.serverFailure, query);
     if (reply === 'refused') return this.#reject(message, RCODE.refused, query);
     if ('lookup' in reply) return reply;
     const options = { transport, rotationOffset, serial: this.revision % SERIAL_MODULUS };
-    const { bytes, isPartial } = this.#writer.write(message, question, edns, reply, options);
+    const writer = consul?.writer ?? this.#writer;
+    const { bytes, isPartial } = writer.write(message, question, edns, reply, options);
     counters.countResponse(type, reply.code);
     if (isPartial) counters.countTruncated();
     if (isPartial && transport === 'tcp') onPartial(labelsOf(name).join('.'));

@@ -24,6 +24,8 @@ export interface DnsListenerOptions {
   readonly clock: Clock;
   readonly log: Logger;
   readonly zone: string;
+  /** The datacenter of the `consul.` zone. Undefined disables that zone. */
+  readonly consulDatacenter?: string | undefined;
   /** The maximum number of concurrent TCP connections per listening address. */
   readonly connections: number;
   readonly counters: DnsCounters;
@@ -100,8 +102,9 @@ class DnsServer implements DnsListener {
 
   /** `onBound` receives the bound port, or the reason why binding failed. */
   #start(address: Address, onBound: (outcome: number | string) => void): void {
-    const { node, clock, zone, connections, counters, startThread } = this.#options;
-    const thread = startThread({ zone, connections, counters: counters.memory });
+    const { node, clock, zone, consulDatacenter, connections, counters, startThread } =
+      this.#options;
+    const thread = startThread({ zone, consulDatacenter, connections, counters: counters.memory });
     this.#thread = thread;
     const feed = new ServiceFeed({
       node,

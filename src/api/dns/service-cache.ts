@@ -2,6 +2,7 @@
 // round robin, so that a large service does not delay the queries for other names.
 import type { Clock } from '../../ports/ports.ts';
 import { decodeEndpoint, type VirtualAddress } from '../../registry/index.ts';
+import { consulEndpoint, hostEndpoint } from './consul-records.ts';
 import { endpointOf, virtualEndpoint } from './endpoint.ts';
 import { EndpointSet } from './endpoint-set.ts';
 import { TTL_SECONDS } from './records.ts';
@@ -188,7 +189,7 @@ export class ServiceCache {
   }
 
   *#applyDelta(delta: ServiceDelta): Generator<void> {
-    const { key, namespace, service, instances, removedIds, version } = delta;
+    const { key, namespace, service, instances, removedIds, version, consul } = delta;
     const entry = this.#entries.get(key) ?? this.#add(key, { exists: true }, new EndpointSet());
     entry.updateId = undefined;
     for (const id of removedIds) yield entry.endpoints.remove(id);
@@ -197,7 +198,12 @@ export class ServiceCache {
     for (let offset = 0; offset < bytes.length; ) {
       const start = offset + LENGTH_BYTES;
       offset = start + bytes.readUInt32BE(offset);
-      yield entry.endpoints.put(endpointOf(decodeEndpoint(bytes.subarray(start, offset)), domain));
+      const encoded = bytes.subarray(start, offset);
+      yield entry.endpoints.put(
+        consul === undefined
+          ? endpointOf(decodeEndpoint(encoded), domain)
+          : consulEndpoint(encoded, consul.warningIds),
+      );
     }
     if (version === undefined) return;
     this.#release(entry);
@@ -213,8 +219,11 @@ export class ServiceCache {
       if (nowMs < expiresMs) break;
       this.#expire(key);
     }
-    const endpoints = result.virtual === undefined ? NO_ENDPOINTS : new EndpointSet();
-    if (result.virtual !== undefined) endpoints.put(virtualEndpoint(result.virtual, zone));
+    const { virtual, hosts = [] } = result;
+    const found =
+      virtual === undefined ? hosts.map(hostEndpoint) : [virtualEndpoint(virtual, zone)];
+    const endpoints = found.length === 0 ? NO_ENDPOINTS : new EndpointSet();
+    for (const endpoint of found) endpoints.put(endpoint);
     this.#add(result.key, result, endpoints).updateId = ++this.#lastUpdateId;
     this.#expiries.set(result.key, nowMs + RESULT_TTL_MS);
   }

@@ -5,11 +5,12 @@ import type { Clock } from '../../ports/ports.ts';
 import type { RegistryNode } from '../../ports/registry-node.ts';
 import type { DrainHold, Subscription } from '../../ports/watch-hub.ts';
 import { selectAll, type InstanceRecord, type ListPosition } from '../../registry/index.ts';
+import { ConsulNodes } from './consul-nodes.ts';
 import type { Lookup, LookupResult, Release, ToThread, Update } from './thread-messages.ts';
 import { VIRTUAL_LABEL } from './zone.ts';
 
 interface Context {
-  readonly node: Pick<RegistryNode, 'registry' | 'watches' | 'slicer'>;
+  readonly node: Pick<RegistryNode, 'registry' | 'watches' | 'slicer' | 'status'>;
   readonly clock: Clock;
   readonly send: (message: ToThread) => void;
 }
@@ -19,6 +20,8 @@ interface Feed {
   readonly key: string;
   readonly namespace: string;
   readonly service: string;
+  /** The service is cached for the `consul.` zone, separately from the native zone. */
+  readonly isConsul: boolean;
   readonly subscription: Subscription;
   /** Progress of the initial load; undefined once it is complete. */
   load: { readonly after: ListPosition | undefined } | undefined;
@@ -52,7 +55,8 @@ const OCTETS = 4;
 
 export class ServiceFeed {
   readonly #context: Context;
-  /** By `serviceKey`. */
+  readonly #nodes: ConsulNodes;
+  /** By lookup key. */
   readonly #feeds = new Map<string, Feed>();
   /** Feeds with changes that wait for the next batch. */
   readonly #changed = new Set<Feed>();
@@ -69,6 +73,11 @@ export class ServiceFeed {
 
   constructor(context: Context) {
     this.#context = context;
+    const onResult = (result: LookupResult): void => {
+      this.#updates.push(result);
+      this.#schedule();
+    };
+    this.#nodes = new ConsulNodes({ node: context.node, clock: context.clock, onResult });
   }
 
   lookUp(lookups: readonly Lookup[]): void {
@@ -91,7 +100,8 @@ export class ServiceFeed {
   stop(usedForMs: number): void {
     this.#cancelBatch?.();
     for (const { subscription } of this.#feeds.values()) subscription.close();
-    for (const { hold } of this.#holds.values()) hold.release(usedForMs);
+    this.#nodes.stop();
+    for (const { hold, feed } of this.#holds.values()) hold.release(feed.isConsul ? 0 : usedForMs);
     for (const all of [this.#holds, this.#feeds, this.#changed, this.#sending]) all.clear();
     this.#lookups = [];
     this.#updates = [];
@@ -113,9 +123,9 @@ export class ServiceFeed {
 
   /** Removes a service from the DNS thread's cache. The next query for the service reloads it. */
   #drop(feed: Feed): void {
-    const { key, namespace, service } = feed;
-    if (this.#feeds.get(serviceKey(namespace, service)) !== feed) return;
-    this.#feeds.delete(serviceKey(namespace, service));
+    const { key } = feed;
+    if (this.#feeds.get(key) !== feed) return;
+    this.#feeds.delete(key);
     feed.subscription.close();
     this.#changed.delete(feed);
     this.#sending.delete(feed);
@@ -145,7 +155,14 @@ export class ServiceFeed {
 
   #resolve(lookup: Lookup): void {
     const { registry } = this.#context.node;
-    if (lookup.kind !== 'service' || registry.countOf(lookup.namespace, lookup.service) === 0) {
+    if (lookup.kind === 'node') return this.#nodes.find(lookup);
+    if (lookup.kind === 'members') {
+      const hosts = this.#nodes.members();
+      this.#updates.push({ kind: 'result', key: lookup.key, exists: true, hosts });
+      return;
+    }
+    const isService = lookup.kind === 'service' || lookup.kind === 'consulService';
+    if (!isService || registry.countOf(lookup.namespace, lookup.service) === 0) {
       this.#updates.push({ kind: 'result', key: lookup.key, ...lookupResult(registry, lookup) });
       return;
     }
@@ -167,13 +184,14 @@ export class ServiceFeed {
       key,
       namespace,
       service,
+      isConsul: lookup.kind === 'consulService',
       subscription,
       load,
       changedIds,
       unreleasedVersions: 0,
     };
-    this.#feeds.get(serviceKey(namespace, service))?.subscription.close();
-    this.#feeds.set(serviceKey(namespace, service), feed);
+    this.#feeds.get(key)?.subscription.close();
+    this.#feeds.set(key, feed);
     this.#sending.add(feed);
   }
 
@@ -207,7 +225,9 @@ export class ServiceFeed {
     else this.#sending.add(feed);
     const version = isComplete ? this.#holdNewVersion(feed) : undefined;
     const instances = concatRecords(records);
-    this.#updates.push({ kind: 'delta', key, namespace, service, instances, removedIds, version });
+    const consul = feed.isConsul ? { warningIds: warningIdsOf(records) } : undefined;
+    const delta = { key, namespace, service, instances, removedIds, version, consul };
+    this.#updates.push({ kind: 'delta', ...delta });
   }
 
   #nextPage(feed: Feed, budget: Budget): InstanceRecord[] {
@@ -228,8 +248,13 @@ export class ServiceFeed {
   }
 }
 
-/** Both parts are DNS labels, which contain no slash. */
-const serviceKey = (namespace: string, service: string): string => `${namespace}/${service}`;
+/** Check results are not part of an encoded instance. */
+function warningIdsOf(records: readonly InstanceRecord[]): ReadonlySet<string> {
+  const warning = records.filter(({ health }) =>
+    health?.checks.some(({ result }) => result?.status === 'warning'),
+  );
+  return new Set(warning.map(({ instanceId }) => instanceId));
+}
 
 const isSpent = ({ count, bytes }: Budget): boolean => count <= 0 || bytes <= 0;
 
@@ -241,8 +266,13 @@ function spend(budget: Budget, record: InstanceRecord | undefined): void {
 type Registry = RegistryNode['registry'];
 type Result = Omit<LookupResult, 'kind' | 'key'>;
 
-function lookupResult(registry: Registry, lookup: Lookup): Result {
+function lookupResult(
+  registry: Registry,
+  lookup: Exclude<Lookup, { readonly kind: 'node' | 'members' }>,
+): Result {
   switch (lookup.kind) {
+    case 'consulService':
+      return { exists: false };
     case 'namespace':
       return { exists: hasNames(registry, lookup.namespace) };
     case 'service':

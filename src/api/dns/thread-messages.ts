@@ -1,11 +1,16 @@
 // Messages between the DNS thread and the main thread. The DNS thread looks up a service once and
 // then receives the instances that change.
-import type { VirtualAddress } from '../../registry/index.ts';
+import type { View, VirtualAddress } from '../../registry/index.ts';
 import type { DnsAccess } from './client-access.ts';
 
 /** A request from the DNS thread for registry data. `key` is its opaque cache key. */
 export type Lookup = { readonly key: string } & (
   | { readonly kind: 'service' | 'virtual'; readonly namespace: string; readonly service: string }
+  /** A service with the tags and weights that the `consul.` zone needs. */
+  | { readonly kind: 'consulService'; readonly namespace: string; readonly service: string }
+  /** A Consul node, by its name in lower case, among the instances that are visible in `view`. */
+  | { readonly kind: 'node'; readonly node: string; readonly view: View | undefined }
+  | { readonly kind: 'members' }
   | { readonly kind: 'namespace'; readonly namespace: string }
   /** An IPv4 address, or its first octets. */
   | { readonly kind: 'address'; readonly octets: readonly number[] }
@@ -51,6 +56,8 @@ export interface ServiceDelta {
   /** New and changed instances, each encoded and prefixed with its 4-byte length. */
   readonly instances: Uint8Array<ArrayBuffer>;
   readonly removedIds: readonly string[];
+  /** Set for a `consulService` lookup. `warningIds`: the instances with a check that warns. */
+  readonly consul?: { readonly warningIds: ReadonlySet<string> } | undefined;
   /**
    * Set on the last delta of a batch, after which the DNS thread's cache equals the service at
    * one revision. Version numbers are unique across services.
@@ -70,4 +77,12 @@ export interface LookupResult {
   readonly virtual?: VirtualAddress | undefined;
   /** For an address: how many of its octets name the reverse zone. */
   readonly zoneOctets?: number;
+  /** The members, or the address of a node. */
+  readonly hosts?: readonly HostPort[];
+}
+
+export interface HostPort {
+  readonly id: string;
+  readonly host: string;
+  readonly port: number;
 }

@@ -24,6 +24,8 @@ type Listen = (
 export interface ThreadData {
   /** For example, cluster.local. */
   readonly zone: string;
+  /** The datacenter of the `consul.` zone. Undefined disables that zone. */
+  readonly consulDatacenter?: string | undefined;
   /** The maximum number of concurrent TCP connections per listening address. */
   readonly connections: number;
   readonly counters: SharedArrayBuffer;
@@ -52,7 +54,16 @@ export function serveDns(data: ThreadData, { port, clock, listen }: ThreadEnviro
   const services = new ServiceCache({ clock, zone, send });
   const clients = new DnsClients();
   const onPartial = (name: string): void => warn('dns_answer_cut', name);
-  const responder = new Responder({ clock, zone, services, clients, counters, onPartial });
+  const { consulDatacenter } = data;
+  const responder = new Responder({
+    clock,
+    zone,
+    consulDatacenter,
+    services,
+    clients,
+    counters,
+    onPartial,
+  });
   const rateLimit = new ResponseRateLimiter();
   const listeners = new Listeners(
     { clock, responder, services, counters, rateLimit, warn, maxConnections: data.connections },

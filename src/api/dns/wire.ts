@@ -3,6 +3,7 @@
 export const RR_TYPE = {
   a: 1,
   ns: 2,
+  cname: 5,
   soa: 6,
   ptr: 12,
   hinfo: 13,

@@ -9,7 +9,7 @@ export const VIRTUAL_LABEL = 'virtual';
 /** Service names are under `svc.<zone>`, instance names under `addr.<zone>`. */
 const SERVICES = 'svc';
 const INSTANCES = 'addr';
-const SERVER = 'ns';
+export const SERVER = 'ns';
 const REVERSE_DOMAIN = ['in-addr', 'arpa'];
 const OCTET = /^(?:0|[1-9]\d{0,2})$/;
 
@@ -93,7 +93,10 @@ export class Zone {
 }
 
 /** The labels below a domain, from the top down; undefined for a name outside it. */
-function labelsBelow(labels: readonly string[], domain: readonly string[]): string[] | undefined {
+export function labelsBelow(
+  labels: readonly string[],
+  domain: readonly string[],
+): string[] | undefined {
   const start = labels.length - domain.length;
   const isInside = domain.every((label, index) => labels[start + index] === label);
   return isInside ? labels.slice(0, start).toReversed() : undefined;

@@ -21,6 +21,13 @@ const names = [
   'ns.cluster.local',
   '1.0.64.127.in-addr.arpa',
   'example.org',
+  'v1.2.Payment.service.dc1.consul',
+  '_payment._tcp.dc1.dc.consul',
+  'payment.service.dc2.consul',
+  'consul.service.consul',
+  'h2.example.node.consul',
+  '0a000003.addr.dc1.consul',
+  'consul',
 ];
 const seedQueries = names.flatMap((name) =>
   (['A', 'SRV', 'SOA', 'NS'] as const).flatMap((type) =>
@@ -42,10 +49,10 @@ interface Fixture {
 let fixture: Promise<Fixture> | undefined;
 
 async function begin(): Promise<Fixture> {
-  const server = await startDnsFixture();
+  const server = await startDnsFixture({ consulDatacenter: 'dc1' });
   for (let at = 0; at < 60; at++) {
     const host = [`10.0.0.${at}`, `2001:db8::${at}`, `h${at}.example`][at % 3] ?? '';
-    await server.register(`i${at}`, { host, ports: new Map([['admin', 9000]]) });
+    await server.register(`i${at}`, { host, tags: ['v1.2'], ports: new Map([['admin', 9000]]) });
   }
   return { server, socket: createSocket('udp4') };
 }
@@ -144,12 +151,20 @@ const headerOf = (questionCount: number, additionalCount: number): Buffer => {
   return header;
 };
 
-const WORDS = ['payment', 'default', 'virtual', '_tcp', '_admin', '1', '127'];
+const WORDS = ['payment', '_payment', 'default', 'virtual', '_tcp', '_admin', '1', '127'];
 const SEPARATORS = ['/', '.', '*', ' ', '\0', '\x07', '\xff'];
 const label = fc
   .array(fc.constantFrom(...WORDS, ...WORDS, ...SEPARATORS), { minLength: 1, maxLength: 3 })
   .map((parts) => parts.join(''));
-const domain = fc.constantFrom('svc.cluster.local', 'addr.cluster.local', '64.127.in-addr.arpa');
+const domain = fc.constantFrom(
+  'svc.cluster.local',
+  'addr.cluster.local',
+  '64.127.in-addr.arpa',
+  'consul',
+  'service.consul',
+  'node.dc1.consul',
+  'addr.dc1.dc.consul',
+);
 
 /** A question and a record, each with a pointer as its name. */
 const SMALLEST_PARTS = [
@@ -173,7 +188,10 @@ export const dnsTargets: readonly Target[] = [
       const name = labelBytes([...labels, ...suffix.split('.')]);
       const query = Buffer.concat([headerOf(1, 0), name, Buffer.from([0, 0, RR_TYPE.srv, 0, 1])]);
       const records = (await checkUdp(query))?.readUInt16BE(6);
-      const isValid = labels.every((one) => WORDS.includes(one));
+      // Consul's service names may contain underscores, so joined words can be a valid name.
+      const isWord = (one: string): boolean =>
+        suffix.endsWith('consul') ? /^\w+$/.test(one) : WORDS.includes(one);
+      const isValid = labels.every(isWord);
       if (records !== 0 && !isValid) throw new Error('an invalid name has records');
     },
     end,

@@ -55,4 +55,11 @@ export const dnsMutants: readonly Mutant[] = [
     'FLAG_AA | (isTruncated ? FLAG_TC : 0)',
     'FLAG_AA',
   ),
+  dns(
+    'the consul zone returns a hidden service',
+    [tests('unit/api/dns/consul-zone.test.ts'), tests('unit/api/tenants.test.ts')],
+    'api/dns/consul-resolver.ts',
+    'if (!canSee(view, DEFAULT_NAMESPACE, qname.service)) return NXDOMAIN;',
+    '',
+  ),
 ];

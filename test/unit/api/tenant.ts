@@ -255,6 +255,8 @@ export class Tenant {
       `${namespace}.${above}`,
       `_x._tcp.${service}.${namespace}.${above}`,
       `${service}.virtual.${namespace}.${above}`,
+      one([`${service}.service.consul`, `_${service}._tcp.consul`, 'consul.service.consul']),
+      one(['ip-10-0-0-1.node.consul', 'ip-10-0-0-2.node.dc1.consul', 'service.consul']),
     ]);
     const type = one(['A', 'SRV', 'TXT'] as const);
     const { answers, rcode, authorities } = resolveDns(this.#http.env.node, name, type);
@@ -277,7 +279,8 @@ function resolveDns(node: RegistryNode, name: string, type: 'A' | 'SRV' | 'TXT')
   const fromThread = (message: FromThread): void => {
     if (message.kind === 'lookup') feed.lookUp(message.lookups);
   };
-  const source = { registry: node.registry, watches: node.watches, slicer: new Slicer(clock) };
+  const { registry, watches } = node;
+  const source = { registry, watches, slicer: new Slicer(clock), status: () => node.status() };
   const feed = new ServiceFeed({ node: source, clock, send: toThread });
   const zone = new Zone('cluster.local');
   const services = new ServiceCache({ clock, zone, send: fromThread });
@@ -287,6 +290,7 @@ function resolveDns(node: RegistryNode, name: string, type: 'A' | 'SRV' | 'TXT')
   const responder = new Responder({
     clock,
     zone,
+    consulDatacenter: 'dc1',
     services,
     clients,
     counters: new DnsCounters(),

@@ -25,9 +25,10 @@ async function runTenant(hasOther: boolean): Promise<Transcript> {
     expect(json, text).toHaveProperty('grant');
     return json['token'];
   };
-  const one = { own: 'one', other: 'two', token: await make('one', 'all:one/*'), seed: 1 };
+  const one = { own: 'one', other: 'default', token: await make('one', 'all:one/*'), seed: 1 };
   await make('dns', 'read:one/*', { proof: 'network', networks: '127.0.0.1' });
-  const two = hasOther ? await make('two', 'all:two/*') : undefined;
+  // The other tenant owns the default namespace, which the `consul.` DNS zone serves.
+  const two = hasOther ? await make('two', 'all:default/*') : undefined;
   await node.writes.execute(
     {
       kind: 'makeGrant',
@@ -44,7 +45,7 @@ async function runTenant(hasOther: boolean): Promise<Transcript> {
   const other =
     two === undefined
       ? undefined
-      : new Tenant(http, { own: 'two', other: 'one', token: two, seed: 2 });
+      : new Tenant(http, { own: 'default', other: 'one', token: two, seed: 2 });
   const calls: Exchange[] = [];
   for (let at = 0; at < CALLS; at++) {
     calls.push(await tenant.step());

@@ -50,6 +50,8 @@ function startThread(data: ThreadData, clock: Clock, stops: (() => void)[]): Dns
 
 interface DnsOptions extends FixtureOptions {
   readonly dnsConnections?: number;
+  /** Enables the `consul.` zone. */
+  readonly consulDatacenter?: string;
   /** The listen address. Default: 127.0.0.1. */
   readonly host?: string;
   /** The DNS server's clock. The node uses the system clock. */
@@ -68,6 +70,7 @@ export async function startDnsFixture(options: DnsOptions = {}): Promise<DnsFixt
     clock,
     log: pino({ level: 'info' }, { write: (line) => logged.push(JSON.parse(line)) }),
     zone: 'cluster.local',
+    consulDatacenter: options.consulDatacenter,
     connections: options.dnsConnections ?? 100,
     counters,
     startThread: (data) => startThread(data, clock, stops),

@@ -56,7 +56,7 @@ function connect(now = (): number => 0) {
   const sent: (readonly Update[])[] = [];
   const { registry, watches } = fixture.node;
   const feed = new ServiceFeed({
-    node: { registry, watches, slicer: new Slicer(clock) },
+    node: { registry, watches, slicer: new Slicer(clock), status: () => fixture.node.status() },
     clock,
     send(message) {
       if (message.kind !== 'updates') return;

@@ -1,0 +1,109 @@
+// The endpoints and the resource records of the `consul.` zone.
+import { identityOf } from '../../consul/details.ts';
+import { serviceOf } from '../../consul/entries.ts';
+import { MAX_LABEL_BYTES } from '../../lib/label.ts';
+import { decodeInstance } from '../../registry/index.ts';
+import { addressName } from './consul-names.ts';
+import { type Endpoint, wireAddress } from './endpoint.ts';
+import {
+  addressRecords,
+  type Answer,
+  FIXED_SRV_BYTES,
+  MAX_MESSAGE_BYTES,
+  nameRecord,
+  NO_RECORDS,
+  SectionWriter,
+  typeOf,
+} from './records.ts';
+import type { HostPort } from './thread-messages.ts';
+import { HEADER_BYTES, MAX_NAME_BYTES, MAX_POINTER_OFFSET, RR_TYPE, wireLabels } from './wire.ts';
+
+/** Clients do not cache these answers, so drains do not wait for them to expire. */
+export const CONSUL_TTL_SECONDS = 0;
+const SRV_PRIORITY = 1;
+const MAX_WEIGHT = 0xffff;
+const NO_PORTS: ReadonlyMap<string, number> = new Map();
+
+/** `target` is set only for a host name. A host that DNS cannot represent is never returned. */
+export function hostEndpoint({ id, host, port }: HostPort): Endpoint {
+  const address = wireAddress(host);
+  const target = address === '' ? wireHostName(host) : '';
+  const healthy = address !== '' || target !== '';
+  return { id, healthy, label: id, target, address, port, ports: NO_PORTS, weight: 1 };
+}
+
+/** Returns '' for an invalid name. The address of a node can be any text. */
+function wireHostName(host: string): string {
+  const labels = host.replace(/\.$/, '').split('.');
+  const name = `${wireLabels(labels)}\0`;
+  const isValid = labels.every(
+    (label) => label.length <= MAX_LABEL_BYTES && /^[\w-]+$/.test(label),
+  );
+  return isValid && name.length <= MAX_NAME_BYTES ? name : '';
+}
+
+/** `warningIds`: the instances that have a check with the status `warning`. */
+export function consulEndpoint(encoded: Uint8Array, warningIds: ReadonlySet<string>): Endpoint {
+  const instance = decodeInstance(encoded);
+  const { instanceId: id, host, port, status } = instance;
+  const identity = identityOf(instance);
+  const { Weights: weights } = serviceOf(instance, identity);
+  const weight = identity !== undefined && warningIds.has(id) ? weights.Warning : weights.Passing;
+  const endpoint = hostEndpoint({ id, host, port });
+  const tags = instance.tags.filter(({ length }) => length < MAX_NAME_BYTES);
+  return {
+    ...endpoint,
+    healthy: endpoint.healthy && status === 'healthy',
+    weight: Math.min(Math.max(weight, 0), MAX_WEIGHT),
+    tags: tags.map((tag) => tag.toLowerCase()),
+  };
+}
+
+const records = new SectionWriter();
+const additional = new SectionWriter();
+
+/** The answer to any type other than SRV: addresses, or a CNAME if no endpoint has an address. */
+export function hostRecords(type: number, endpoints: readonly Endpoint[]): Answer {
+  const [first] = endpoints;
+  if (first !== undefined && endpoints.every(({ address }) => address === '')) {
+    return nameRecord(RR_TYPE.cname, first.target, '', CONSUL_TTL_SECONDS);
+  }
+  if (type === RR_TYPE.a || type === RR_TYPE.aaaa) {
+    return addressRecords(type, endpoints, CONSUL_TTL_SECONDS);
+  }
+  if (type !== RR_TYPE.any) return NO_RECORDS;
+  for (const address of new Set(endpoints.map((endpoint) => endpoint.address))) {
+    if (records.full) break;
+    if (address !== '') records.add(HEADER_BYTES, typeOf(address), address, CONSUL_TTL_SECONDS);
+  }
+  return { records: records.finish(), additional: NO_RECORDS.additional };
+}
+
+/**
+ * Unlike in the native zone, instances on one host share a target, and port 0 is included. `start`
+ * is the offset of the answer section.
+ */
+export function consulSrvRecords(
+  start: number,
+  endpoints: readonly Endpoint[],
+  datacenter: string,
+): Answer {
+  /** The (weight, port) pairs already written for each target, to skip duplicate records. */
+  const seen = new Map<string, Set<number>>();
+  for (const { address, weight, port, target: hostName } of endpoints) {
+    if (records.full) break;
+    const target = address === '' ? hostName : addressName(address, datacenter);
+    const known = seen.get(target) ?? new Set();
+    if (known.has((weight << 16) | port)) continue;
+    seen.set(target, known.add((weight << 16) | port));
+    records.begin(HEADER_BYTES, RR_TYPE.srv, FIXED_SRV_BYTES + target.length, CONSUL_TTL_SECONDS);
+    records.uint16(SRV_PRIORITY).uint16(weight).uint16(port);
+    const offset = start + records.length;
+    records.text(target);
+    const isFull = records.length + additional.length > MAX_MESSAGE_BYTES;
+    if (address === '' || known.size > 1 || isFull) continue;
+    const owner = offset > MAX_POINTER_OFFSET ? target : offset;
+    additional.add(owner, typeOf(address), address, CONSUL_TTL_SECONDS);
+  }
+  return { records: records.finish(), additional: additional.finish() };
+}
