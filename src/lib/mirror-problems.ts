@@ -34,6 +34,8 @@ interface MirrorEvidence {
   /** The definitions of all namespaces. */
   definitions(): Promise<readonly DefinitionReferences[]>;
   hasRecords(name: string): Promise<boolean>;
+  /** Whether a service has an instance, of any origin. */
+  hasInstances(namespace: string, service: string): Promise<boolean>;
 }
 
 /** How long a mirror whose lease expired is reported even if nothing refers to it any more. */
@@ -52,13 +54,17 @@ export async function findMirrorProblems(
       return { name: status.name, status, sentence: `${problem}. To fix this, ${remedy}` };
     });
   const seen = new Set(active.map(({ name }) => name));
+  const stopped = new Map<string, LeaseChange>();
   // A stopped mirror has no lease, so only the history has its name.
   for (const entry of leaseChanges) {
     const { instance_id: id = '', metadata = {} } = entry.change?.instance ?? {};
     const name = id.slice(LEASE_PREFIX.length);
     if (!id.startsWith(LEASE_PREFIX) || !('state' in metadata) || seen.has(name)) continue;
     seen.add(name);
-    const sentence = await stoppedProblem(evidence, name, entry);
+    stopped.set(name, entry);
+  }
+  for (const [name, entry] of stopped) {
+    const sentence = await stoppedProblem(evidence, name, entry, [...seen]);
     if (sentence !== undefined) problems.push({ name, status: undefined, sentence });
   }
   return problems;
@@ -69,21 +75,34 @@ async function stoppedProblem(
   evidence: MirrorEvidence,
   name: string,
   last: LeaseChange,
+  allNames: readonly string[],
 ): Promise<string | undefined> {
   const [atMs, { nowMs }] = [Number(last.at_ms), evidence];
   const hasExpired = last.reason === 'ttl_expired';
   const event = `${hasExpired ? 'its lease expired' : 'it stopped'} ${timeAgo(atMs, nowMs)}`;
-  const problem = `mirror ${name} is not running: ${event}. Restart rollcall mirror with --name ${name}`;
-  for (const { namespace, name: defined, failover, selector } of await evidence.definitions()) {
-    const service = [...failover, ...(selector?.services ?? [])].find((one) =>
-      one.endsWith(`-${name}`),
-    );
-    if (service === undefined) continue;
-    const prefix = namespace === 'default' ? '' : `${namespace}/`;
-    return `${problem}, or remove ${service} from the definition of ${prefix}${defined}`;
+  const metadata = last.change?.instance?.metadata ?? {};
+  const isConsul = 'source' in metadata && String(metadata.source).startsWith('consul ');
+  const command = isConsul ? 'rollcall mirror consul' : `rollcall mirror with --name ${name}`;
+  const problem = `mirror ${name} is not running: ${event}. Restart ${command}`;
+  const hasRecords = await evidence.hasRecords(name);
+  // The Consul mirror adds no suffix to service names.
+  for (const definition of isConsul ? [] : await evidence.definitions()) {
+    const { namespace, name: defined, failover, selector } = definition;
+    for (const service of [...failover, ...(selector?.services ?? [])]) {
+      if (mirrorBySuffix(service, allNames) !== name) continue;
+      // Its instances have another origin, so the suffix is a coincidence.
+      if (!hasRecords && (await evidence.hasInstances(namespace, service))) continue;
+      const prefix = namespace === 'default' ? '' : `${namespace}/`;
+      return `${problem}, or remove ${service} from the definition of ${prefix}${defined}`;
+    }
   }
-  if (await evidence.hasRecords(name)) {
-    return `${problem}, or remove its records with rollcall mirror purge ${name}`;
+  if (hasRecords) {
+    const removal = isConsul ? '--remove' : `rollcall mirror purge ${name}`;
+    return `${problem}, or remove its records with ${removal}`;
   }
   return hasExpired && nowMs - atMs < REPORT_CRASH_MS ? problem : undefined;
 }
+
+/** The longest name wins: `payment-us-west` comes from `us-west` rather than from `west`. */
+const mirrorBySuffix = (service: string, names: readonly string[]): string | undefined =>
+  names.filter((name) => service.endsWith(`-${name}`)).toSorted((a, b) => b.length - a.length)[0];

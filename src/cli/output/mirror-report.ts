@@ -72,6 +72,10 @@ export async function mirrorProblems(client: RegistryClient): Promise<readonly M
       const selector = { namespace: '*', metadata: { [MIRROR_KEY]: name } };
       return (await client.listInstances({ selector, page_size: 1, read })).instances.length > 0;
     },
+    async hasInstances(namespace, service) {
+      const selector = { namespace, services: [service] };
+      return (await client.listInstances({ selector, page_size: 1, read })).instances.length > 0;
+    },
   });
   return problems.map(({ name, status, sentence }) => ({ ...summaryOf(name, status), sentence }));
 }

@@ -61,6 +61,17 @@ async function hasRecords(session: Session, name: string): Promise<boolean> {
   return page.instances.length > 0;
 }
 
+async function hasInstances(
+  session: Session,
+  namespace: string,
+  service: string,
+): Promise<boolean> {
+  const page = await session.get<{ readonly instances: readonly unknown[] }>(
+    `services/${service}/instances?namespace=${namespace}&page_size=1&consistency=stale`,
+  );
+  return page.instances.length > 0;
+}
+
 /** The problems that `rollcall status` reports, or undefined until they are known. */
 export function useMirrorProblems(session: Session): readonly MirrorProblem[] | undefined {
   const [problems, setProblems] = useState<readonly MirrorProblem[]>();
@@ -80,6 +91,8 @@ export function useMirrorProblems(session: Session): readonly MirrorProblem[] | 
       nowMs: Date.now(),
       definitions: () => listDefinitions(session).catch(() => []),
       hasRecords: (name) => hasRecords(session, name).catch(() => false),
+      hasInstances: (namespace, service) =>
+        hasInstances(session, namespace, service).catch(() => false),
     }).then((found) => isActive && setProblems(found));
     return () => {
       isActive = false;
