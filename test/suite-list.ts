@@ -27,6 +27,11 @@ export const suites: Readonly<Record<string, Suite>> = {
   },
   compose: { file: './e2e/operations/compose/run.js', about: 'the Docker Compose cluster' },
   console: { file: './e2e/interop/browser/run.js', about: 'the web console in a real browser' },
+  'consul-migration': {
+    file: './e2e/interop/consul/migration.js',
+    about: 'applications move from Consul and back under continuous lookups',
+    noOptions: true,
+  },
   damage: {
     file: './e2e/faults/damage/run.js',
     about: 'corrupts each file of a node in several ways',

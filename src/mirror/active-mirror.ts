@@ -7,7 +7,8 @@ import { FreshnessCheckedWatch } from './freshness-checked-watch.ts';
 import { Drains } from './drains.ts';
 import type { Lease } from './lease.ts';
 import type { MirrorOptions } from './options.ts';
-import { type Entry, isWithdrawal, RecordTable, type Write } from './record-table.ts';
+import { type Entry, isMissing, isWithdrawal, RecordTable, type Write } from './record-table.ts';
+import { RemovalGuard } from './removal-guard.ts';
 import type { SourceSink } from './source.ts';
 import { StatusReporter } from './status-reporter.ts';
 import { runTogether } from './tasks.ts';
@@ -30,6 +31,8 @@ export class ActiveMirror {
   readonly #writer: Writer;
   readonly #reporter: StatusReporter;
   readonly #localWatch: FreshnessCheckedWatch;
+  readonly #guard = new RemovalGuard('the source');
+  readonly #isPermanent: boolean;
   readonly #startedMs: number;
   readonly #maxProofAgeMs: number;
   #wakeWriter = deferred<void>();
@@ -53,6 +56,7 @@ export class ActiveMirror {
     this.#options = options;
     this.#runtime = client.runtime;
     this.#lease = lease;
+    this.#isPermanent = Boolean(options.origin);
     this.#startedMs = client.runtime.now();
     this.#maxProofAgeMs = Math.min(MAX_PROOF_AGE_MS, (2 * staleAfterMs) / 3);
     this.#reporter = new StatusReporter(options);
@@ -62,7 +66,10 @@ export class ActiveMirror {
         this.#markedMs = this.#runtime.now();
         this.#wakeWriter.resolve();
       },
-      onWithdrawn: (entry) => drains.hold(entry, table.sourceIdOf(entry)),
+      onWithdrawn: (entry) => {
+        // The source of permanent records has no drains that could wait for local clients.
+        if (!this.#isPermanent) drains.hold(entry, table.sourceIdOf(entry));
+      },
       onSkipped: (problem) => this.#reporter.logSkipped(problem),
     });
     const drains = new Drains(client, staleAfterMs, (entry) => table.mark(entry));
@@ -74,6 +81,7 @@ export class ActiveMirror {
       selector: { namespace: '*' },
       onMessage: (message) => {
         lease.observe(message);
+        options.source.observeLocal?.(message);
         table.applyLocal(message);
       },
       onError: (error) => this.#noteLocalError(error),
@@ -82,6 +90,7 @@ export class ActiveMirror {
 
   /** Runs until the signal is aborted or the lease is lost. */
   run(stop: AbortSignal): Promise<void> {
+    this.#options.source.forgetLocal?.();
     return runTogether(stop, [
       (signal) => this.#localWatch.run(signal),
       (signal) => this.#followSource(signal),
@@ -193,11 +202,13 @@ export class ActiveMirror {
     const isFresh = this.#isFresh;
     const writes: Write[] = [];
     let updates = 0;
+    this.#updateGuard();
     for (const entry of table.hasLocal ? table.dirty : []) {
       const write = this.#plan(entry);
       const withdraws = write !== undefined && isWithdrawal(write);
       // A withdrawal needs freshness too, or it would overtake the registration of a replacement.
-      const isAllowed = isFresh && (!withdraws || table.isComplete);
+      const isHeld = this.#guard.isEngaged && isMissing(entry);
+      const isAllowed = isFresh && !isHeld && (!withdraws || table.isComplete);
       if (withdraws && isAllowed && ++updates > UPDATES_PER_ROUND) continue;
       table.dirty.delete(entry);
       if (!withdraws) this.#drains.settle(entry);
@@ -205,6 +216,16 @@ export class ActiveMirror {
     }
     if (!table.hasLocal) table.dirty.clear();
     return writes;
+  }
+
+  #updateGuard(): void {
+    const [table, guard] = [this.#table, this.#guard];
+    if (this.#options.guardsRemovals !== true || !table.isComplete) return;
+    const wasEngaged = guard.isEngaged;
+    if (!wasEngaged && ![...table.dirty].some(isMissing)) return;
+    guard.update(table.countMissing(), table.records);
+    if (wasEngaged && !guard.isEngaged) table.markAll();
+    if (!wasEngaged && guard.isEngaged) this.#options.log('warn', 'removals-held', guard.problem);
   }
 
   /** Drains a withdrawn instance before a successor with the same id replaces its record. */
@@ -215,9 +236,12 @@ export class ActiveMirror {
     return { kind: 'status', entry, lifecycle: 'DRAINING', actual: write.actual };
   }
 
-  /** Renews the records once for each proof of freshness, at most RENEWALS_PER_TTL times a TTL. */
+  /**
+   * Renews the records once for each proof of freshness, at most RENEWALS_PER_TTL times a TTL. For
+   * permanent records, this only detects a removal that the local watch has omitted.
+   */
   async #renewRecords(signal: AbortSignal): Promise<void> {
-    const intervalMs = this.#options.staleAfterMs / RENEWALS_PER_TTL;
+    const intervalMs = this.#options.staleAfterMs / (this.#isPermanent ? 1 : RENEWALS_PER_TTL);
     let renewedMs = Number.NEGATIVE_INFINITY;
     while (!signal.aborted) {
       const proofMs = this.#confirmedMs;
@@ -273,13 +297,16 @@ export class ActiveMirror {
     let state: MirrorState = isRestoring || behindMs > this.#maxProofAgeMs ? 'lagging' : 'synced';
     if (!this.#wasSynced) state = 'syncing';
     if (this.#sourceProblem !== '') state = 'disconnected';
-    if (proofAgeMs > staleAfterMs && state !== 'syncing') state = 'stale';
+    if (proofAgeMs > staleAfterMs && state !== 'syncing' && !this.#isPermanent) state = 'stale';
     if (state === 'synced' && backlogMs === 0) this.#localProblem = '';
     const isFailing = state !== 'synced';
     const error = isFailing ? this.#sourceProblem || this.#localProblem : '';
     const lagMs = isFailing ? behindMs : this.#roundTripMs / 2 + this.#writeDelayMs;
-    const { records, skipped } = table;
-    const problem = error || (table.problems().next().value ?? '');
+    const { records } = table;
+    const skipped = table.skipped + (source.skipped?.size ?? 0);
+    const [firstSkipped = ''] =
+      table.skipped > 0 ? table.problems() : (source.skipped?.values() ?? []);
+    const problem = error || this.#guard.problem || firstSkipped;
     return { name, state, source: source.description, process, records, skipped, lagMs, problem };
   }
 }

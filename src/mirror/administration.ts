@@ -1,5 +1,6 @@
 // Lists the active mirrors, and removes the records of a stopped one.
 import { ClientError, fetchAllPages, type RegistryClient, runBounded } from '../client/index.ts';
+import { MIRROR_SOURCE } from '../consul/names.ts';
 import { MIRROR_KEY, MIRROR_SERVICE, type MirrorStatus } from '../lib/mirror-status.ts';
 import type { Instance__Output } from '../schema/gen/rollcall/v1/Instance.ts';
 import type { ListInstancesRequest } from '../schema/gen/rollcall/v1/ListInstancesRequest.ts';
@@ -27,6 +28,15 @@ export async function listMirrors(
   return leases.flatMap((lease) => activeStatus(lease, client.runtime.unixNow()) ?? []);
 }
 
+export async function recordsOf(
+  client: RegistryClient,
+  name: string,
+): Promise<readonly Instance__Output[]> {
+  const selector = { namespace: '*', metadata: { [MIRROR_KEY]: name } };
+  const marked = await listAll(client, { selector });
+  return marked.filter((one) => isOwnedBy(name, one) || isOwnedBy(name, one, MIRROR_SOURCE));
+}
+
 /** Returns the number of records removed. Rejects while the mirror is active. */
 export async function purgeMirror(
   client: RegistryClient,
@@ -43,8 +53,7 @@ export async function purgeMirror(
       status: 'FAILED_PRECONDITION',
     });
   }
-  const selector = { namespace: '*', metadata: { [MIRROR_KEY]: name } };
-  const records = (await listAll(client, { selector })).filter((one) => isOwnedBy(name, one));
+  const records = await recordsOf(client, name);
   let removed = 0;
   const failure = await runBounded(records, CONCURRENT_REMOVALS, async (record) => {
     const { namespace, instance_id: id, generation } = record;

@@ -2,7 +2,8 @@
 import { FreshnessCheckedWatch } from './freshness-checked-watch.ts';
 import type { MirrorOptions } from './options.ts';
 import { serviceOf } from './record-body.ts';
-import { RecordTable, type Write } from './record-table.ts';
+import { isMissing, RecordTable, type Write } from './record-table.ts';
+import { RemovalGuard } from './removal-guard.ts';
 import { SourceError, type SourceSink } from './source.ts';
 import { runTogether } from './tasks.ts';
 
@@ -52,6 +53,7 @@ export async function planSync(options: MirrorOptions): Promise<Plan> {
   const local = new FreshnessCheckedWatch(options.client, {
     selector: { namespace: '*' },
     onMessage(message) {
+      options.source.observeLocal?.(message);
       table.applyLocal(message);
       endIfComplete();
     },
@@ -62,8 +64,13 @@ export async function planSync(options: MirrorOptions): Promise<Plan> {
     (signal) => options.source.follow(sink, signal),
   ]);
   if (failure !== undefined) throw failure;
-  const writes = [...table.entries()].flatMap((entry) => table.plan(entry) ?? []);
-  return { changes: writes.map(describe), skipped: [...table.problems()] };
+  const guard = new RemovalGuard('the source');
+  if (options.guardsRemovals === true) guard.update(table.countMissing(), table.records);
+  const entries = [...table.entries()].filter((entry) => !guard.isEngaged || !isMissing(entry));
+  const writes = entries.flatMap((entry) => table.plan(entry) ?? []);
+  const skipped = [...table.problems(), ...(options.source.skipped?.values() ?? [])];
+  if (guard.isEngaged) skipped.push(guard.problem);
+  return { changes: writes.map(describe), skipped };
 }
 
 function describe(write: Write): PlannedChange {

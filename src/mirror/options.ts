@@ -7,6 +7,8 @@ export interface MirrorOptions extends TableOptions {
   /** The client of the local cluster. */
   readonly client: RegistryClient;
   readonly source: MirrorSource;
+  /** Holds back a mass removal; see RemovalGuard. Default: false. */
+  readonly guardsRemovals?: boolean;
   /** Identifies this process among all mirror processes, in printable ASCII. */
   readonly process: string;
   readonly requestId: () => string;

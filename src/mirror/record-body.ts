@@ -20,9 +20,15 @@ const FIELD = {
   zone: 11,
   weight: 12,
   ports: 13,
+  checks: 14,
   ttlMs: 15,
   lifecycle: 22,
+  permanent: 25,
+  origin: 26,
 } as const;
+/** The field numbers of HealthCheck. */
+const CHECK = { name: 1, reported: 9, initialStatus: 10 } as const;
+const CHECK_STATUSES = ['CHECK_STATUS_UNSPECIFIED', 'PASSING', 'WARNING', 'CRITICAL'];
 const LIFECYCLES = { SERVING: 1, STARTING: 2, DRAINING: 3 } as const;
 const NON_ASCII = /[\u0080-\uffff]/;
 
@@ -38,7 +44,7 @@ const text = (field: number, value: string): string =>
 const pair = (key: string, value: string): string =>
   bytes(FIELD.metadata, text(1, key) + text(2, value));
 
-/** Omits the ownership key, which `encodeBatch` adds. */
+/** Omits the ownership key, which `encodeBatch` adds. A TTL of 0 makes the record permanent. */
 export function encodeBody(fields: RecordFields, ttlMs: number): string {
   const { metadata, ports } = fields;
   const parts = [
@@ -59,9 +65,21 @@ export function encodeBody(fields: RecordFields, ttlMs: number): string {
     text(FIELD.region, fields.region),
     text(FIELD.zone, fields.zone),
     uint(FIELD.weight, fields.weight),
-    uint(FIELD.ttlMs, ttlMs),
+    ttlMs === 0 ? permanentFields(fields) : uint(FIELD.ttlMs, ttlMs),
   );
   return parts.join('');
+}
+
+function permanentFields({ checks = [], origin }: RecordFields): string {
+  const parts = checks.map(({ name, initial_status: status }) => {
+    const initial = uint(CHECK.initialStatus, CHECK_STATUSES.indexOf(status));
+    return bytes(FIELD.checks, text(CHECK.name, name) + bytes(CHECK.reported, '') + initial);
+  });
+  if (origin) {
+    const { source, agent, details } = origin;
+    parts.push(bytes(FIELD.origin, text(1, source) + text(2, agent) + text(3, details)));
+  }
+  return parts.join('') + uint(FIELD.permanent, 1);
 }
 
 /** The body of a local record as it was registered, even if a local split has set its weight. */

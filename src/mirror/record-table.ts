@@ -11,6 +11,7 @@ const MAX_SERVICE_LENGTH = 63;
 interface Desired {
   readonly body: string;
   readonly lifecycle: Lifecycle;
+  readonly isReplaced: boolean;
   /** The number of the snapshot during or after which the source last sent the record. */
   snapshot: number;
 }
@@ -47,8 +48,13 @@ export const isWithdrawal = (write: Write): boolean =>
 
 export interface TableOptions {
   readonly name: string;
-  /** The TTL of the records, in milliseconds. */
+  /** The TTL of the records in milliseconds, unless they are permanent. */
   readonly staleAfterMs: number;
+  /**
+   * Makes the records permanent, with this `origin.source` and the ids that the source chose. Local
+   * clients may register the same ids, so every write is conditional. Default: '' for none of this.
+   */
+  readonly origin?: string;
   /** Default: MAX_RECORDS. */
   readonly maxRecords?: number;
 }
@@ -82,7 +88,7 @@ export class RecordTable {
   #hasLocal = false;
 
   constructor(options: TableOptions, listener: TableListener) {
-    this.#options = { maxRecords: MAX_RECORDS, ...options };
+    this.#options = { maxRecords: MAX_RECORDS, origin: '', ...options };
     this.#listener = listener;
   }
 
@@ -104,6 +110,13 @@ export class RecordTable {
   /** The number of records received from the source. */
   get received(): number {
     return this.#desiredCount + this.#overflow.size;
+  }
+
+  /** The number of those local records that the source no longer has. Visits every entry. */
+  countMissing(): number {
+    let count = 0;
+    for (const entry of this.#entries.values()) count += Number(isMissing(entry));
+    return count;
   }
 
   get skipped(): number {
@@ -134,9 +147,9 @@ export class RecordTable {
     this.#overflow.clear();
   }
 
-  put({ namespace, id: sourceId, lifecycle, fields }: SourceRecord): void {
-    const { name, staleAfterMs, maxRecords } = this.#options;
-    const id = localId(name, sourceId);
+  put({ namespace, id: sourceId, lifecycle, fields, isReplaced = false }: SourceRecord): void {
+    const { name, staleAfterMs, maxRecords, origin } = this.#options;
+    const id = this.#localId(sourceId);
     const key = keyOf(namespace, id);
     const before = this.#entries.get(key)?.desired;
     if (before === undefined && this.#desiredCount >= maxRecords) {
@@ -146,25 +159,30 @@ export class RecordTable {
     }
     this.#overflow.delete(key);
     const entry = this.#entryOf(namespace, id);
-    const body = encodeBody(fields, staleAfterMs);
-    if (before?.body === body && before.lifecycle === lifecycle) {
+    const body = encodeBody(fields, origin === '' ? staleAfterMs : 0);
+    if (
+      before?.body === body &&
+      before.lifecycle === lifecycle &&
+      before.isReplaced === isReplaced
+    ) {
       before.snapshot = this.#snapshot;
       return;
     }
     if (id !== `${name}:${sourceId}`) entry.sourceId = sourceId;
     if (before === undefined) this.#desiredCount++;
-    entry.desired = { body: shared(body, ownRecord(entry)), lifecycle, snapshot: this.#snapshot };
+    const snapshot = this.#snapshot;
+    entry.desired = { body: shared(body, ownRecord(entry)), lifecycle, isReplaced, snapshot };
     if (lifecycle !== 'SERVING' && before?.lifecycle === 'SERVING') {
       this.#listener.onWithdrawn(entry);
     }
-    if (isInSync(entry)) this.#unskip(entry);
+    if (isReplaced || isInSync(entry)) this.#unskip(entry);
     else if (this.#skipped.has(entry)) this.#retries.add(entry);
     this.#checkConflicts(entry);
     this.mark(entry);
   }
 
   remove(namespace: string, sourceId: string): void {
-    const key = keyOf(namespace, localId(this.#options.name, sourceId));
+    const key = keyOf(namespace, this.#localId(sourceId));
     this.#overflow.delete(key);
     const entry = this.#entries.get(key);
     if (entry?.desired !== undefined) this.#withdraw(entry);
@@ -182,16 +200,18 @@ export class RecordTable {
   /** Applies a message of the watch of all local instances. */
   applyLocal({ revision: text, reset, more, changes }: WatchResponse__Output): void {
     const { name } = this.#options;
+    const origin = this.#options.origin || undefined;
     const revision = Number(text);
     if (reset) this.#hasLocal = false;
     for (const { kind, instance } of changes) {
-      if (instance === null || !isLocalId(name, instance.instance_id)) continue;
+      if (instance === null) continue;
+      if (origin === undefined && !isLocalId(name, instance.instance_id)) continue;
       const entry = this.#entryOf(instance.namespace, instance.instance_id);
       // Skips the mirror's own writes. A move has two changes in one revision, so it is not skipped.
       const isKnown = kind === 'PUT' && entry.actual !== undefined && entry.revision === revision;
       if (isKnown) continue;
       if (kind === 'REMOVE') this.observe(entry, revision, undefined);
-      else if (!isOwnedBy(name, instance)) this.observe(entry, revision, 'foreign');
+      else if (!isOwnedBy(name, instance, origin)) this.observe(entry, revision, 'foreign');
       else {
         const body = shared(registeredBody(instance), entry.desired);
         const lifecycle = instance.lifecycle === 'UNSPECIFIED' ? 'SERVING' : instance.lifecycle;
@@ -256,11 +276,12 @@ export class RecordTable {
     if (entry.actual === 'foreign') return undefined;
     const { actual } = entry;
     const isSkipped = this.#skipped.has(entry) && !this.#retries.has(entry);
-    const desired = isSkipped ? undefined : entry.desired;
+    const isUnwanted = isSkipped || entry.desired?.isReplaced === true;
+    const desired = isUnwanted ? undefined : entry.desired;
     if (desired === undefined) {
       if (actual !== undefined) return { kind: 'remove', entry, actual };
       const key = keyOf(entry.namespace, entry.id);
-      if (!isSkipped && this.#entries.get(key) === entry) this.#entries.delete(key);
+      if (!isUnwanted && this.#entries.get(key) === entry) this.#entries.delete(key);
       return undefined;
     }
     const { lifecycle } = desired;
@@ -270,6 +291,11 @@ export class RecordTable {
       if (isEnough) return { kind: 'status', entry, lifecycle, actual };
     }
     return isInSync(entry) ? undefined : { kind: 'register', entry, desired, actual };
+  }
+
+  #localId(sourceId: string): string {
+    const { name, origin } = this.#options;
+    return origin === '' ? localId(name, sourceId) : sourceId;
   }
 
   #withdraw(entry: Entry): void {
@@ -287,10 +313,11 @@ export class RecordTable {
 
   /** Skips a record for the reasons that are known without a write. */
   #checkConflicts(entry: Entry): void {
-    if (entry.desired === undefined) return;
+    if (entry.desired === undefined || entry.desired.isReplaced) return;
     const service = serviceOf(entry.desired.body);
     if (entry.actual === 'foreign') {
-      this.skip(entry, 'the id belongs to a local instance: deregister it, or rename the mirror');
+      const rename = this.#options.origin === '' ? ', or rename the mirror' : '';
+      this.skip(entry, `the id belongs to a local instance: deregister it${rename}`);
     } else if (service.length > MAX_SERVICE_LENGTH) {
       const size = `${service.length} characters, limit ${MAX_SERVICE_LENGTH}`;
       this.skip(entry, `the service name ${service} has ${size}: use a shorter mirror name`);
@@ -298,7 +325,9 @@ export class RecordTable {
   }
 
   #overflowProblem(key: string): string {
-    return `${key}: too many records in one mirror, limit ${this.#options.maxRecords}: use --only`;
+    const { maxRecords, origin } = this.#options;
+    const remedy = origin === '' ? 'use --only' : "restrict the source's token to fewer services";
+    return `${key}: too many records in one mirror, limit ${maxRecords}: ${remedy}`;
   }
 
   #entryOf(namespace: string, id: string): Entry {
@@ -322,11 +351,15 @@ export class RecordTable {
 export const ownRecord = ({ actual }: Entry): Actual | undefined =>
   actual === 'foreign' ? undefined : actual;
 
+/** True if the mirror owns a local record that the source no longer has. */
+export const isMissing = (entry: Entry): boolean =>
+  entry.desired === undefined && ownRecord(entry) !== undefined;
+
 /** True if the record exists on both sides and is equal. */
 export function isInSync(entry: Entry): boolean {
   const { desired } = entry;
   const actual = ownRecord(entry);
-  if (desired === undefined || actual === undefined) return false;
+  if (desired === undefined || desired.isReplaced || actual === undefined) return false;
   return desired.body === actual.body && desired.lifecycle === actual.lifecycle;
 }
 

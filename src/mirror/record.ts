@@ -23,5 +23,9 @@ export function localId(name: string, sourceId: string): string {
 export const isLocalId = (name: string, id: string): boolean =>
   id.startsWith(`${name}:`) && !isCopyId(id);
 
-export const isOwnedBy = (name: string, { instance_id: id, metadata }: Instance__Output): boolean =>
-  isLocalId(name, id) && metadata[MIRROR_KEY] === name;
+/** `source` is the `origin.source` of a mirror whose records keep the ids that its source chose. */
+export function isOwnedBy(name: string, instance: Instance__Output, source?: string): boolean {
+  const { instance_id: id, metadata, origin } = instance;
+  if (metadata[MIRROR_KEY] !== name) return false;
+  return source === undefined ? isLocalId(name, id) : origin?.source === source && !isCopyId(id);
+}

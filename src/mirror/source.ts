@@ -1,6 +1,7 @@
 // The interface between the mirror engine and a source of instances. A source delivers a full
 // snapshot, incremental changes and proof of freshness.
-import type { InstancesInUse } from '../client/index.ts';
+import { ClientError, type InstancesInUse } from '../client/index.ts';
+import type { WatchResponse__Output } from '../schema/gen/rollcall/v1/WatchResponse.ts';
 
 export type Lifecycle = 'SERVING' | 'STARTING' | 'DRAINING';
 
@@ -17,6 +18,16 @@ export interface RecordFields {
   readonly zone: string;
   readonly weight: number;
   readonly ports: Readonly<Record<string, number>>;
+  /** Only permanent records keep this field and `checks`. */
+  readonly origin?: RecordOrigin | null;
+  /** Registered as reported checks without a TTL. */
+  readonly checks?: readonly { readonly name: string; readonly initial_status: string }[];
+}
+
+interface RecordOrigin {
+  readonly source: string;
+  readonly agent: string;
+  readonly details: string;
 }
 
 export interface SourceRecord {
@@ -25,6 +36,8 @@ export interface SourceRecord {
   readonly id: string;
   readonly lifecycle: Lifecycle;
   readonly fields: RecordFields;
+  /** A local registration has taken the place of this record, which therefore must not exist. */
+  readonly isReplaced?: boolean;
 }
 
 /** Calls made in one event loop iteration are applied together, additions before removals. */
@@ -56,9 +69,20 @@ export interface MirrorSource {
    * is aborted.
    */
   follow(sink: SourceSink, signal: AbortSignal): Promise<void>;
+  /** Receives the watch of all local instances, before the mirror acts on the message. */
+  observeLocal?(message: WatchResponse__Output): void;
+  /** A new local watch is about to start, so its earlier messages are outdated. */
+  forgetLocal?(): void;
+  /** Why the source itself leaves out instances, by any key. */
+  readonly skipped?: ReadonlyMap<string, string>;
 }
 
 /** A failure of the source, as opposed to one of the local cluster. */
 export class SourceError extends Error {
   override readonly name = 'SourceError';
+}
+
+/** Rethrows the error of a request to the source. */
+export function asSourceError(error: unknown): never {
+  throw error instanceof ClientError ? new SourceError(error.message) : error;
 }

@@ -10,6 +10,8 @@ import { forEachConcurrently } from './tasks.ts';
 export interface WriterOptions {
   readonly client: RegistryClient;
   readonly name: string;
+  /** See TableOptions. */
+  readonly origin?: string;
   readonly lease: Lease;
   readonly table: RecordTable;
   readonly drains: Drains;
@@ -56,10 +58,14 @@ export class Writer {
     this.#fullMessage = undefined;
     this.#failure = undefined;
     this.#hasTransientFailure = false;
-    const batches = batchesOf(writes.filter((write) => write.kind === 'register'));
+    const registrations = writes.filter((write) => write.kind === 'register');
+    // A batch cannot be conditional.
+    const [batches, concurrency] = this.#options.origin
+      ? [registrations.map((write) => [write]), CONCURRENT_UPDATES]
+      : [batchesOf(registrations), CONCURRENT_BATCHES];
     const updates = writes.filter((write) => write.kind !== 'register');
     const update = (write: Update) => this.#attempt([write], () => this.#update(write));
-    await forEachConcurrently(batches, CONCURRENT_BATCHES, (batch) => this.#register(batch));
+    await forEachConcurrently(batches, concurrency, (batch) => this.#register(batch));
     const restorations = updates.filter((write) => !isWithdrawal(write));
     await forEachConcurrently(restorations, CONCURRENT_UPDATES, update);
     const withdrawals = updates.filter(isWithdrawal);

@@ -41,7 +41,7 @@ export interface ConsulOptions {
   readonly config?: Readonly<Record<string, unknown>>;
 }
 
-export class ConsulAgent {
+class ConsulAgent {
   readonly node: string;
   /** The address of the HTTP API, as `127.0.0.1:PORT`. */
   readonly address: string;

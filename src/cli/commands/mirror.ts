@@ -1,5 +1,4 @@
 // `rollcall mirror` and `rollcall mirrors`: run a mirror of another cluster, and list the mirrors.
-import { hostname } from 'node:os';
 import { type Command, Option } from 'commander';
 import { watchGrantExpiry } from '../../client/index.ts';
 import { ConfigError } from '../../config/config-error.ts';
@@ -8,12 +7,14 @@ import { lagText, type MirrorStatus } from '../../lib/mirror-status.ts';
 import { plural } from '../../lib/plural.ts';
 import { printable } from '../../lib/printable.ts';
 import { listMirrors, purgeMirror } from '../../mirror/administration.ts';
-import { type Plan, planSync } from '../../mirror/dry-run.ts';
+import { planSync } from '../../mirror/dry-run.ts';
 import { runMirror } from '../../mirror/mirror.ts';
 import type { MirrorOptions } from '../../mirror/options.ts';
 import { RollcallSource, type ServicePattern } from '../../mirror/rollcall-source.ts';
 import { SourceError } from '../../mirror/source.ts';
 import type { CliContext } from '../context.ts';
+import { addMirrorConsul } from '../mirror/consul-command.ts';
+import { printPlan, processName } from '../mirror/shared-steps.ts';
 import {
   addSourceOptions,
   mirrorNameArg,
@@ -51,7 +52,9 @@ const MIN_STALE_AFTER_S = 10;
 const MAX_STALE_AFTER_S = 86_400;
 
 export function addMirror(program: Command, context: CliContext): void {
-  const mirror = program.command('mirror').summary('copy instances from another data centre');
+  const mirror = program
+    .command('mirror')
+    .summary('copy instances from another data centre or from Consul');
   const run = mirror
     .command('rollcall')
     .summary('mirror another Rollcall cluster')
@@ -71,6 +74,8 @@ export function addMirror(program: Command, context: CliContext): void {
   addClientOptions(run, { namespace: false }).action((flags: MirrorFlags) =>
     mirrorRollcall(flags, context),
   );
+
+  addMirrorConsul(mirror, context);
 
   const purge = mirror
     .command('purge')
@@ -138,7 +143,7 @@ async function mirrorRollcall(flags: MirrorFlags, context: CliContext): Promise<
           client,
           source: new RollcallSource(remote, { name, only, onUnmatched }),
           staleAfterMs: Math.round(flags.staleAfter * 1000),
-          process: `${encodeURIComponent(hostname())}/${process.pid}/${context.randomHex(4)}`,
+          process: processName(context),
           requestId: () => newRequestId(context),
           log: (level, event, text) => log.write(level, event, text, { mirror: name }),
         };
@@ -163,13 +168,4 @@ async function mirrorRollcall(flags: MirrorFlags, context: CliContext): Promise<
   } finally {
     remote.close();
   }
-}
-
-function printPlan(plan: Plan, json: boolean, context: CliContext): void {
-  if (json) return context.print(jsonText(plan));
-  const { changes, skipped } = plan;
-  const rows = changes.map((one) => [one.action, one.namespace, one.service_name, one.instance_id]);
-  if (rows.length > 0) context.print(formatTable(['action', 'namespace', 'service', 'id'], rows));
-  for (const problem of skipped) context.warn(printable(`skipped ${problem}`));
-  context.warn(`dry run: ${plural(changes.length, 'change')}, ${skipped.length} skipped`);
 }

@@ -1,0 +1,119 @@
+// Maps an instance in Consul's catalog to its copy in Rollcall.
+import { plainHost } from '../../consul/check-probe.ts';
+import type { TextMap } from '../../consul/details.ts';
+import type { ConsulStatus } from '../../consul/entry-types.ts';
+import { replacementKey } from '../../consul/merge.ts';
+import { agentOfNode, checkLabel, MIRROR_SOURCE, serviceLabel } from '../../consul/names.ts';
+import {
+  instanceOf,
+  type RegisteredCheck,
+  registrationOf,
+  shortText,
+} from '../../consul/registration.ts';
+import { DEFAULT_NAMESPACE } from '../../lib/label.ts';
+import type { SourceRecord } from '../source.ts';
+import type { CatalogCheck, CatalogInstance, CatalogNode } from './responses.ts';
+
+/** The mirror's name, as `rollcall mirrors` shows it. */
+export const CONSUL_MIRROR = 'consul';
+/** The name prefix and the metadata of the nodes that the mirror creates in Consul. */
+export const EXPORT_PREFIX = 'rollcall-';
+export const EXPORT_META = { 'external-source': 'rollcall' } as const;
+/** Rollcall's highest limits. */
+export const MAX_CHECKS = 8;
+const MAX_WEIGHT = 65_535;
+const MAX_NOTES_BYTES = 512;
+
+export const SEVERITY: Readonly<Record<ConsulStatus, number>> = {
+  passing: 0,
+  warning: 1,
+  critical: 2,
+};
+const CHECK_STATUS = { passing: 'healthy', warning: 'warning', critical: 'unhealthy' } as const;
+
+/** True if the node's instances came from Rollcall. They are never copied back. */
+export const isFromRollcall = ({ meta }: CatalogNode): boolean =>
+  meta['external-source'] === EXPORT_META['external-source'];
+
+export const isExportNode = (node: CatalogNode): boolean =>
+  isFromRollcall(node) && node.name.startsWith(EXPORT_PREFIX);
+
+const worstFirst = (checks: readonly CatalogCheck[]): readonly CatalogCheck[] =>
+  checks.toSorted((a, b) => SEVERITY[b.status] - SEVERITY[a.status] || byId(a, b));
+const byId = (a: CatalogCheck, b: CatalogCheck): number => (a.id < b.id ? -1 : 1);
+
+export const statusOf = ({ checks }: CatalogInstance): ConsulStatus =>
+  worstFirst(checks)[0]?.status ?? 'passing';
+
+/** The key under which a registration through the Consul-compatible API replaces the copy. */
+export const keyOf = ({ node, service }: CatalogInstance): string =>
+  replacementKey(service.id, {
+    serviceName: serviceLabel(service.name),
+    host: plainHost(service.address || node.address),
+    port: service.port,
+  });
+
+const unlessEmpty = (map: TextMap): TextMap | undefined =>
+  Object.keys(map).length === 0 ? undefined : map;
+
+/** Of more than MAX_CHECKS checks the worst are kept, so that the copy has the same status. */
+export function copyOf(instance: CatalogInstance): SourceRecord {
+  const { node, service } = instance;
+  const placement = {
+    source: MIRROR_SOURCE,
+    namespace: DEFAULT_NAMESPACE,
+    agent: agentOfNode(node.name),
+    address: node.address,
+    node: {
+      ...node,
+      meta: unlessEmpty(node.meta),
+      taggedAddresses: unlessEmpty(node.taggedAddresses),
+    },
+  };
+  const kept = worstFirst(instance.checks).slice(0, MAX_CHECKS).toSorted(byId);
+  const mapped = instanceOf({
+    ...registrationOf(service, placement, { weight: MAX_WEIGHT }),
+    checks: kept.map((check) => reportedCheck(check, service.id)),
+  });
+  const { host, port, tags, version, region, zone, weight } = mapped;
+  const fields = {
+    service_name: mapped.serviceName,
+    host,
+    port,
+    metadata: Object.fromEntries(mapped.metadata),
+    tags,
+    version,
+    region,
+    zone,
+    weight,
+    ports: {},
+    origin: mapped.origin ?? null,
+    checks: kept.map(({ id, status }) => ({
+      name: checkLabel(id, service.id),
+      initial_status: status.toUpperCase(),
+    })),
+  };
+  return { namespace: DEFAULT_NAMESPACE, id: mapped.instanceId, lifecycle: 'SERVING', fields };
+}
+
+function reportedCheck(check: CatalogCheck, serviceId: string): RegisteredCheck {
+  const { id, name, status, notes, type } = check;
+  return {
+    id,
+    name,
+    check: {
+      name: checkLabel(id, serviceId),
+      initialStatus: CHECK_STATUS[status],
+      target: { kind: 'reported', ttlMs: 0 },
+      intervalMs: 0,
+      timeoutMs: 0,
+      failuresToUnhealthy: 0,
+      successesToHealthy: 0,
+    },
+    details: {
+      notes: shortText(notes, MAX_NOTES_BYTES) || undefined,
+      type: type || undefined,
+      ofNode: check.serviceId === '' || undefined,
+    },
+  };
+}

@@ -1,0 +1,152 @@
+// Finds what a Consul datacenter uses that cannot be migrated to Rollcall, for `--dry-run`.
+import { ClientError } from '../../client/index.ts';
+import { NODE_MAINTENANCE_ID, SERF_CHECK_ID, serviceLabel } from '../../consul/names.ts';
+import { plural } from '../../lib/plural.ts';
+import type { Catalog } from './catalog.ts';
+import { isFromRollcall, MAX_CHECKS } from './copy.ts';
+import type { ConsulClient } from './http-client.ts';
+import { type CatalogCheck, type CatalogInstance, list, parseTexts } from './responses.ts';
+
+export interface Finding {
+  readonly kind:
+    | 'unsupported-check'
+    | 'unknown-check'
+    | 'no-checks'
+    | 'name-collision'
+    | 'mesh'
+    | 'kv'
+    | 'sessions'
+    | 'prepared-queries'
+    | 'datacenters'
+    | 'unreadable';
+  readonly subject: string;
+  /** The problem and its remedy. */
+  readonly problem: string;
+}
+
+export const FINDINGS_SCOPE =
+  "Checks are judged by their Type only, because Consul's catalog does not show their " +
+  'definitions: make sure that every Rollcall member can reach the checked ports. Only what the ' +
+  'token may read is listed.';
+
+const SUPPORTED_CHECKS = new Set(['http', 'tcp', 'grpc', 'ttl']);
+const MAX_NAMES_SHOWN = 10;
+const UPSTREAM = 'keep Consul for them, with --consul-upstream';
+
+function namesText(names: readonly string[]): string {
+  const rest = names.length - MAX_NAMES_SHOWN;
+  return names.slice(0, MAX_NAMES_SHOWN).join(', ') + (rest > 0 ? ` and ${rest} more` : '');
+}
+
+/** Rejects with a ClientError if Consul is unavailable. */
+export async function findObstacles(
+  consul: ConsulClient,
+  catalog: Catalog,
+  signal: AbortSignal,
+): Promise<readonly Finding[]> {
+  const instances = [...catalog.services.values()]
+    .flat()
+    .filter(({ node }) => !isFromRollcall(node));
+  const findings = [
+    ...instances.flatMap(instanceFindings),
+    ...collisions(instances),
+    ...(await featureFindings(consul, signal)),
+  ];
+  // Each instance on a node repeats the node's checks.
+  const distinct = new Map(findings.map((one) => [`${one.kind} ${one.subject}`, one]));
+  return [...distinct].toSorted(([a], [b]) => (a < b ? -1 : 1)).map(([, finding]) => finding);
+}
+
+const isBuiltIn = ({ id }: CatalogCheck): boolean =>
+  id === SERF_CHECK_ID || id === NODE_MAINTENANCE_ID || id.startsWith('_service_maintenance:');
+
+function instanceFindings(instance: CatalogInstance): readonly Finding[] {
+  const { node, service, kind, isMeshNative } = instance;
+  const subject = `${service.id} on ${node.name}`;
+  const mesh = (role: string): Finding => ({
+    kind: 'mesh',
+    subject,
+    problem: `${role}; the service mesh is not supported: keep it in Consul`,
+  });
+  if (kind !== '') return [mesh(`a ${kind}, which is not copied`)];
+  const checks = instance.checks.filter((check) => !isBuiltIn(check));
+  const findings = checks.flatMap(checkFindings);
+  if (isMeshNative) findings.push(mesh('a Connect-native service'));
+  const own = checks.filter(({ serviceId }) => serviceId !== '').length;
+  if (own === 0) {
+    const remedy = 'add a check, or use --consul-default-check tcp';
+    findings.push({
+      kind: 'no-checks',
+      subject,
+      problem: `it stays passing if its host fails: ${remedy}`,
+    });
+  } else if (own > MAX_CHECKS) {
+    const problem = `${own} checks, limit ${MAX_CHECKS}: remove some`;
+    findings.push({ kind: 'unsupported-check', subject, problem });
+  }
+  return findings;
+}
+
+function checkFindings({ id, node, type, serviceId }: CatalogCheck): Finding[] {
+  const subject = `${id} on ${node}`;
+  if (serviceId === '') {
+    const problem = 'node checks are not supported: attach it to a service';
+    return [{ kind: 'unsupported-check', subject, problem }];
+  }
+  if (type === '') {
+    const problem = 'no Type, as from catalog/register or an old agent: review its definition';
+    return [{ kind: 'unknown-check', subject, problem }];
+  }
+  const problem = `${type} checks are not supported: use an HTTP, TCP, GRPC or TTL check`;
+  return SUPPORTED_CHECKS.has(type) ? [] : [{ kind: 'unsupported-check', subject, problem }];
+}
+
+function collisions(instances: readonly CatalogInstance[]): readonly Finding[] {
+  const spellings = new Map<string, string[]>();
+  for (const name of new Set(instances.map(({ service }) => service.name.toLowerCase()))) {
+    const label = serviceLabel(name);
+    spellings.set(label, [...(spellings.get(label) ?? []), name]);
+  }
+  return [...spellings]
+    .filter(([, names]) => names.length > 1)
+    .map(([label, names]) => ({
+      kind: 'name-collision',
+      subject: namesText(names.toSorted()),
+      problem: `these names map to ${label}, and only one is copied: rename the others`,
+    }));
+}
+
+async function featureFindings(consul: ConsulClient, signal: AbortSignal): Promise<Finding[]> {
+  const findings: Finding[] = [];
+  const read = async <T>(path: string, parse: (json: unknown) => readonly T[]) => {
+    try {
+      return (await consul.get(path, parse, signal)).items;
+    } catch (error) {
+      if (!(error instanceof ClientError)) throw error;
+      // An empty KV store responds with 404.
+      if (error.status === 'NOT_FOUND') return [];
+      if (error.fate !== 'final') throw error;
+      findings.push({ kind: 'unreadable', subject: `/v1/${path}`, problem: error.message });
+      return [];
+    }
+  };
+  const keys = await read('kv/?keys', parseTexts);
+  if (keys.length > 0) {
+    const problem = `${plural(keys.length, 'key')}; Rollcall has no KV store: ${UPSTREAM}`;
+    findings.push({ kind: 'kv', subject: namesText(keys), problem });
+  }
+  for (const [kind, path] of [
+    ['sessions', 'session/list'],
+    ['prepared-queries', 'query'],
+  ] as const) {
+    const { length } = await read(path, list);
+    const problem = `they are not supported: ${UPSTREAM}`;
+    if (length > 0) findings.push({ kind, subject: `${length} in /v1/${path}`, problem });
+  }
+  const datacenters = await read('catalog/datacenters', parseTexts);
+  if (datacenters.length > 1) {
+    const problem = "only the agent's own is copied, and lookups in the others will fail";
+    findings.push({ kind: 'datacenters', subject: namesText(datacenters), problem });
+  }
+  return findings;
+}

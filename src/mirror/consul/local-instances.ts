@@ -1,0 +1,100 @@
+// The local instances that matter to the Consul mirror: those in the default namespace, from the
+// mirror's watch.
+import { type ConsulIdentity, identityOf } from '../../consul/details.ts';
+import type { EntryInstance } from '../../consul/entry-types.ts';
+import { replacementKey, replacementKeyOf } from '../../consul/merge.ts';
+import { CONSUL_SOURCE, MIRROR_SOURCE } from '../../consul/names.ts';
+import { DEFAULT_NAMESPACE } from '../../lib/label.ts';
+import { MIRROR_KEY, MIRROR_SERVICE } from '../../lib/mirror-status.ts';
+import type { Instance__Output } from '../../schema/gen/rollcall/v1/Instance.ts';
+import type { WatchResponse__Output } from '../../schema/gen/rollcall/v1/WatchResponse.ts';
+import { CONSUL_MIRROR } from './copy.ts';
+
+export interface LocalInstance {
+  /** Without its checks. */
+  readonly instance: EntryInstance;
+  readonly identity: ConsulIdentity | undefined;
+  /** Its `replacementKey`. */
+  readonly key: string;
+  readonly hasChecks: boolean;
+  /** The mirror's copy of an instance in Consul, or a service definition's copy of that. */
+  readonly isCopy: boolean;
+  /** Unix time. */
+  readonly registeredAtMs: number;
+}
+
+export class LocalInstances {
+  /** By instance_id. */
+  readonly instances = new Map<string, LocalInstance>();
+  /** False until a snapshot has arrived in full. */
+  isComplete = false;
+  readonly #registrations = new Map<string, readonly LocalInstance[]>();
+
+  /** The registrations through the Consul-compatible API that have this `replacementKey`. */
+  registrations(key: string): readonly LocalInstance[] {
+    return this.#registrations.get(key) ?? [];
+  }
+
+  /** Returns the registrations through the Consul-compatible API that changed or ended. */
+  apply({ reset, more, changes }: WatchResponse__Output): readonly LocalInstance[] {
+    const affected: LocalInstance[] = [];
+    const index = (local: LocalInstance | undefined, exists: boolean): void => {
+      if (local?.identity?.source !== CONSUL_SOURCE) return;
+      const all = this.registrations(local.key).filter((other) => other !== local);
+      if (exists) all.push(local);
+      if (all.length === 0) this.#registrations.delete(local.key);
+      else this.#registrations.set(local.key, all);
+      affected.push(local);
+    };
+    if (reset) {
+      for (const local of this.instances.values()) index(local, false);
+      this.instances.clear();
+      this.isComplete = false;
+    }
+    for (const { kind, instance } of changes) {
+      if (instance?.namespace !== DEFAULT_NAMESPACE) continue;
+      const { instance_id: id, service_name: service } = instance;
+      index(this.instances.get(id), false);
+      if (kind === 'REMOVE' || service === MIRROR_SERVICE) this.instances.delete(id);
+      else this.instances.set(id, localOf(instance));
+      index(this.instances.get(id), true);
+    }
+    this.isComplete ||= !more;
+    return affected;
+  }
+}
+
+function localOf(message: Instance__Output): LocalInstance {
+  const { host, port, tags, version, region, zone, weight, maintenance, origin, metadata } =
+    message;
+  const instance: EntryInstance = {
+    serviceName: message.service_name,
+    instanceId: message.instance_id,
+    host,
+    port,
+    metadata: new Map(Object.entries(metadata)),
+    tags,
+    version,
+    region,
+    zone,
+    weight,
+    maintenance,
+    registeredWeight: message.registered_weight,
+    ...(origin && { origin }),
+    // Only the effective status is exported.
+    status: message.status === 'HEALTHY' ? 'healthy' : 'unhealthy',
+    lifecycle: 'serving',
+    generation: Number(message.generation),
+    revision: Number(message.revision),
+    checks: [],
+  };
+  const identity = identityOf(instance);
+  return {
+    instance,
+    identity,
+    key: replacementKeyOf(instance, CONSUL_SOURCE) ?? replacementKey(instance.instanceId, instance),
+    hasChecks: message.checks.length > 0,
+    isCopy: origin?.source === MIRROR_SOURCE || metadata[MIRROR_KEY] === CONSUL_MIRROR,
+    registeredAtMs: Number(message.registered_at_ms),
+  };
+}
