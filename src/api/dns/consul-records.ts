@@ -16,7 +16,7 @@ import {
   typeOf,
 } from './records.ts';
 import type { HostPort } from './thread-messages.ts';
-import { HEADER_BYTES, MAX_NAME_BYTES, MAX_POINTER_OFFSET, RR_TYPE, wireLabels } from './wire.ts';
+import { HEADER_BYTES, MAX_NAME_BYTES, RR_TYPE, wireLabels } from './wire.ts';
 
 /** Clients do not cache these answers, so drains do not wait for them to expire. */
 export const CONSUL_TTL_SECONDS = 0;
@@ -76,18 +76,14 @@ export function hostRecords(type: number, endpoints: readonly Endpoint[]): Answe
     if (records.full) break;
     if (address !== '') records.add(HEADER_BYTES, typeOf(address), address, CONSUL_TTL_SECONDS);
   }
-  return { records: records.finish(), additional: NO_RECORDS.additional };
+  return { records: records.finish(), additional: NO_RECORDS.additional, rotates: true };
 }
 
 /**
- * Unlike in the native zone, instances on one host share a target, and port 0 is included. `start`
- * is the offset of the answer section.
+ * Unlike in the native zone, instances on one host share a target, and port 0 is included. The
+ * additional records repeat the targets' names, because rotation would invalidate pointers.
  */
-export function consulSrvRecords(
-  start: number,
-  endpoints: readonly Endpoint[],
-  datacenter: string,
-): Answer {
+export function consulSrvRecords(endpoints: readonly Endpoint[], datacenter: string): Answer {
   /** The (weight, port) pairs already written for each target, to skip duplicate records. */
   const seen = new Map<string, Set<number>>();
   for (const { address, weight, port, target: hostName } of endpoints) {
@@ -98,12 +94,10 @@ export function consulSrvRecords(
     seen.set(target, known.add((weight << 16) | port));
     records.begin(HEADER_BYTES, RR_TYPE.srv, FIXED_SRV_BYTES + target.length, CONSUL_TTL_SECONDS);
     records.uint16(SRV_PRIORITY).uint16(weight).uint16(port);
-    const offset = start + records.length;
     records.text(target);
     const isFull = records.length + additional.length > MAX_MESSAGE_BYTES;
     if (address === '' || known.size > 1 || isFull) continue;
-    const owner = offset > MAX_POINTER_OFFSET ? target : offset;
-    additional.add(owner, typeOf(address), address, CONSUL_TTL_SECONDS);
+    additional.add(target, typeOf(address), address, CONSUL_TTL_SECONDS);
   }
-  return { records: records.finish(), additional: additional.finish() };
+  return { records: records.finish(), additional: additional.finish(), rotates: true };
 }

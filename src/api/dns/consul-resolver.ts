@@ -7,15 +7,7 @@ import { CONSUL_TTL_SECONDS, consulSrvRecords, hostRecords } from './consul-reco
 import type { EndpointSet } from './endpoint-set.ts';
 import { addressRecords, type Answer, nameRecord, NO_RECORDS, typeOf } from './records.ts';
 import type { Reply } from './reply.ts';
-import {
-  answerOffset,
-  localAddressOf,
-  NODATA,
-  NXDOMAIN,
-  type Pending,
-  type Query,
-  SOA,
-} from './resolver.ts';
+import { localAddressOf, NODATA, NXDOMAIN, type Pending, type Query, SOA } from './resolver.ts';
 import type { CacheEntry, ServiceCache } from './service-cache.ts';
 import type { Lookup } from './thread-messages.ts';
 import { RCODE, RR_TYPE } from './wire.ts';
@@ -92,17 +84,15 @@ export class ConsulResolver {
       cached = { updateId, replies: new Map() };
       this.#cached.set(entry, cached);
     }
-    const { type, name } = query;
-    // SRV answers contain compression pointers, which depend on the length of the name.
-    const start = type === RR_TYPE.srv ? answerOffset(name) : 0;
-    const key = `${type} ${start} ${tag ?? ''}`;
+    const { type } = query;
+    const key = `${type} ${tag ?? ''}`;
     const known = cached.replies.get(key);
     if (known !== undefined) return known;
     const { healthy } = endpoints;
     const matches = tag === undefined ? healthy : healthy.filter(({ tags }) => tags?.includes(tag));
     const reply = toReply(
       type === RR_TYPE.srv
-        ? consulSrvRecords(start, matches, this.#datacenter)
+        ? consulSrvRecords(matches, this.#datacenter)
         : hostRecords(type, matches),
     );
     if (cached.replies.size >= MAX_REPLIES_PER_SERVICE) cached.replies.clear();

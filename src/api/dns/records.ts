@@ -13,7 +13,7 @@ export interface Answer {
   readonly records: Section;
   /** Address records of the targets, for the additional section. */
   readonly additional: Section;
-  /** Set if the records may be rotated for load balancing, which needs records of equal length. */
+  /** Set if the records may be rotated for load balancing. No name may point into them. */
   readonly rotates?: true;
 }
 

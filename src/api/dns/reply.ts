@@ -44,7 +44,7 @@ export interface ReplyOptions {
   readonly transport: 'udp' | 'tcp';
   /** The SOA serial, which increases when the zone changes. */
   readonly serial: number;
-  /** The index of the first record for this client, modulo the number of records. */
+  /** The index of the first record in this response, modulo the number of records. */
   readonly rotationOffset: number;
 }
 
@@ -106,8 +106,9 @@ export class ReplyWriter {
     const capacity = limit - end - optBytes - soaBytes;
     const isPartial = answer.records.bytes.length > capacity;
     const usable = transport === 'tcp' ? capacity - FORWARDING_BYTES : capacity;
-    const records = countFitting(answer.records, isPartial ? usable : capacity);
-    const recordBytes = lengthOf(answer.records, records);
+    const first = answer.rotates === undefined ? 0 : rotationOffset % answer.records.ends.length;
+    const records = countFitting(answer.records, isPartial ? usable : capacity, first);
+    const recordBytes = lengthOf(answer.records, records, first);
     const additional = isPartial ? 0 : countFitting(answer.additional, usable - recordBytes);
     const additionalBytes = lengthOf(answer.additional, additional);
     // TC means "retry over TCP". Omitted additional records do not set it (RFC 2181, section 9).
@@ -120,7 +121,7 @@ export class ReplyWriter {
     bytes.writeUInt16BE(soa === 'authority' ? 1 : 0, 8);
     bytes.writeUInt16BE(additional + (edns === undefined ? 0 : 1), 10);
     let at = end;
-    at += copyRecords(answer, recordBytes, rotationOffset, bytes, at);
+    at += copyRecords(answer.records, recordBytes, first, bytes, at);
     // The owner is a pointer to the zone's name, which is a suffix of QNAME.
     if (soa !== 'none') at += this.#writeSoa(bytes, at, end - 4 - zoneBytes, serial);
     at += answer.additional.bytes.copy(bytes, at, 0, additionalBytes);
@@ -137,15 +138,15 @@ export class ReplyWriter {
   }
 }
 
-/** Copies the records. If the answer rotates, starts at `rotationOffset` and wraps around. */
+/** Copies the records. Starts at the record with the index `first` and wraps around. */
 function copyRecords(
-  { records: { bytes, ends }, rotates }: Answer,
+  { bytes, ends }: Section,
   length: number,
-  rotationOffset: number,
+  first: number,
   target: Buffer,
   at: number,
 ): number {
-  const start = rotates === undefined ? 0 : (ends[(rotationOffset % ends.length) - 1] ?? 0);
+  const start = ends[first - 1] ?? 0;
   const copied = bytes.copy(target, at, start, Math.min(start + length, bytes.length));
   if (copied < length) bytes.copy(target, at + copied, 0, length - copied);
   return length;
@@ -176,15 +177,23 @@ function udpLimit(edns: EdnsOptions | undefined): number {
   return Math.min(Math.max(edns.payloadBytes, PLAIN_UDP_BYTES), EDNS_UDP_BYTES);
 }
 
-/** Returns how many records fit in `capacity` bytes. */
-function countFitting({ bytes, ends }: Section, capacity: number): number {
+/** Returns how many records fit in `capacity` bytes, starting at the index `first`. */
+function countFitting(section: Section, capacity: number, first = 0): number {
+  const { bytes, ends } = section;
   if (bytes.length <= capacity) return ends.length;
   let count = 0;
-  while ((ends[count] ?? Number.POSITIVE_INFINITY) <= capacity) count++;
+  while (count < ends.length && lengthOf(section, count + 1, first) <= capacity) count++;
   return count;
 }
 
-const lengthOf = ({ ends }: Section, count: number): number => ends[count - 1] ?? 0;
+/** The length of `count` records, starting at the index `first` and wrapping around. */
+function lengthOf({ bytes, ends }: Section, count: number, first = 0): number {
+  if (count === 0) return 0;
+  const last = first + count - 1;
+  const end =
+    last < ends.length ? (ends[last] ?? 0) : bytes.length + (ends[last - ends.length] ?? 0);
+  return end - (ends[first - 1] ?? 0);
+}
 
 function writeHeader(reply: Buffer, message: Buffer, code: number, flags: number): void {
   reply[2] = FLAG_QR | ((message[2] ?? 0) & OPCODE_AND_RD) | flags;

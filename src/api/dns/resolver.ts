@@ -156,8 +156,7 @@ export class Resolver {
 }
 
 /** The offset of the answer section in the response to a query for this name. */
-export const answerOffset = (name: string): number =>
-  HEADER_BYTES + name.length + TYPE_AND_CLASS_BYTES;
+const answerOffset = (name: string): number => HEADER_BYTES + name.length + TYPE_AND_CLASS_BYTES;
 
 /** A dual-stack socket reports IPv4 addresses in IPv6 form, and link-local ones with a zone. */
 export const localAddressOf = ({ localAddress }: Query): string =>

@@ -1,4 +1,5 @@
 // Turns one query into at most one response, for UDP and TCP alike.
+import { seededRandom } from '../../lib/random.ts';
 import type { Clock } from '../../ports/ports.ts';
 import type { DnsClients } from './client-access.ts';
 import { CONSUL_TTL_SECONDS } from './consul-records.ts';
@@ -16,7 +17,7 @@ export interface QueryClient {
   readonly transport: 'udp' | 'tcp';
   /**
    * The offset by which address records are rotated for load balancing; constant per client
-   * address.
+   * address. The `consul.` zone does not use it.
    */
   readonly rotationOffset: number;
   /** The client exceeded the rate limit and must retry over TCP. */
@@ -39,6 +40,7 @@ interface Context {
 }
 
 const SERIAL_MODULUS = 2 ** 32;
+const MAX_ROTATION = 2 ** 30;
 const FLAG_QR = 0x80;
 const OPCODE_MASK = 0x78;
 
@@ -47,6 +49,8 @@ export class Responder {
   readonly #resolver: Resolver;
   readonly #writer: ReplyWriter;
   readonly #consul: { readonly resolver: ConsulResolver; readonly writer: ReplyWriter } | undefined;
+  /** A counter would give a client that alternates between two queries only half of the orders. */
+  readonly #rotations = seededRandom(1);
   /** Whether the node is ready. Until it is, queries get SERVFAIL. */
   serving = false;
   /** The last registry revision received from the main thread. It is the SOA serial. */
@@ -76,7 +80,7 @@ export class Responder {
 
     const { clock, clients, counters, onPartial } = this.#context;
     const { name, type } = question;
-    const { transport, rotationOffset, address, localAddress } = client;
+    const { transport, address, localAddress } = client;
     const scope = clients.scopeOf(address);
     const request = { name, type, localAddress };
     const native = this.#resolver.find(request, clock.now(), scope);
@@ -88,6 +92,9 @@ export class Responder {
     if (reply === 'failed') return this.#reject(message, RCODE.serverFailure, query);
     if (reply === 'refused') return this.#reject(message, RCODE.refused, query);
     if ('lookup' in reply) return reply;
+    // Consul's clients rely on a different order in each response for load balancing.
+    const rotationOffset =
+      consul === undefined ? client.rotationOffset : this.#rotations.integer(0, MAX_ROTATION);
     const options = { transport, rotationOffset, serial: this.revision % SERIAL_MODULUS };
     const writer = consul?.writer ?? this.#writer;
     const { bytes, isPartial } = writer.write(message, question, edns, reply, options);

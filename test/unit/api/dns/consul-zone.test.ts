@@ -72,7 +72,7 @@ function summaryOf(response: DnsResponse): string {
   for (const record of [...answers, ...authorities, ...additionals]) {
     expect(record).toMatchObject({ ttl: 0 });
   }
-  if (answers.length > 0) return answers.map(textOf).join(', ');
+  if (answers.length > 0) return answers.map(textOf).toSorted().join(', ');
   if (rcode === 'NOERROR' || rcode === 'NXDOMAIN') {
     expect(authorities).toMatchObject([{ type: 'SOA', name: 'consul', data: { minimum: 0 } }]);
   }
@@ -90,7 +90,7 @@ const becomes = (name: string, type: string, expected: string): Promise<unknown>
 
 const V6_NAME = `${'1'.padStart(32, '0')}.addr.dc1.consul`;
 const BLUE = 'SRV 1 7 80 7f000007.addr.dc1.consul';
-const BOTH = `${BLUE}, SRV 1 2 81 ${V6_NAME}`;
+const BOTH = `SRV 1 2 81 ${V6_NAME}, ${BLUE}`;
 
 test.for([
   ['Order_Api.service.consul', 'A', 'A 127.0.0.7'],
@@ -154,6 +154,39 @@ test('instances on one host share a target, whose address is listed once', async
   }
   const { answers } = await dns.query('payment.default.svc.cluster.local', 'A');
   expect(answers).toMatchObject([{ ttl: 5, data: '127.0.0.30' }]);
+});
+
+test.for(['A', 'SRV', 'ANY'])('one client gets each %s record first', async (name) => {
+  const type = name as Question['type'];
+  const hosts = ['127.0.0.61', '127.0.0.62', 'localhost', '127.0.0.63'];
+  for (const [at, host] of hosts.entries()) {
+    await dns.register(`spread${at}`, { serviceName: 'spread', host });
+  }
+  const count = type === 'SRV' ? 4 : 3;
+  const firsts = new Set<string>();
+  const complete = await dns.query('spread.service.consul', type);
+  for (let query = 0; query < 100 && firsts.size < count; query++) {
+    const response = await dns.query('spread.service.consul', type);
+    expect(summaryOf(response)).toBe(summaryOf(complete));
+    expect(response.additionals).toEqual(complete.additionals);
+    firsts.add(response.answers?.map(textOf)[0] ?? '');
+  }
+  expect(firsts.size).toBe(count);
+});
+
+test('a truncated response has whole records, wherever it starts', async () => {
+  for (const length of [10, 30, 45, 60]) {
+    const host = `${'b'.repeat(length)}.`.repeat(4).concat('test');
+    await dns.register(`uneven${length}`, { serviceName: 'uneven', host, port: length });
+  }
+  const query = encode(queryOf('uneven.service.consul', 'SRV'));
+  const orders = new Set<string>();
+  for (let attempt = 0; attempt < 100 && orders.size < 4; attempt++) {
+    const { answers = [], flag_tc: isTruncated } = await dns.send(query);
+    expect(isTruncated).toBe(true);
+    orders.add(answers.map((one) => (one.type === 'SRV' ? one.data.port : 0)).join());
+  }
+  expect([...orders].toSorted()).toEqual(['10,30,45', '30,45', '45', '60,10']);
 });
 
 test('answers follow the status of a check, and new native hosts', async () => {
