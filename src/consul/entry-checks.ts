@@ -76,7 +76,8 @@ export function checksOf(
 }
 
 const inConsulOrder = (a: CheckFields, b: CheckFields): number =>
-  Number(b.ofNode ?? false) - Number(a.ofNode ?? false) || (a.id < b.id ? -1 : 1);
+  Number(b.ofNode ?? false) - Number(a.ofNode ?? false) ||
+  (a.id.toLowerCase() < b.id.toLowerCase() ? -1 : 1);
 
 /** `service` is not needed for a check of the node. */
 export function consulCheck(

@@ -2,13 +2,15 @@
 import { Readable } from 'node:stream';
 import { agentService } from '../../consul/entries.ts';
 import { consulCheck, nodeMaintenanceCheck } from '../../consul/entry-checks.ts';
-import type { ConsulStatus, HealthEntry } from '../../consul/entry-types.ts';
+import type { ConsulCheck, ConsulStatus, HealthEntry } from '../../consul/entry-types.ts';
 import { CHECK_SHAPE, SERVICE_SHAPE } from '../../consul/filter/shapes.ts';
 import {
   instanceIdOf,
+  NODE_MAINTENANCE_ID,
   nodeName,
   nodeUuid,
   SERF_CHECK_ID,
+  SERVICE_MAINTENANCE_PREFIX,
   serviceLabel,
   SHARED_AGENT,
 } from '../../consul/names.ts';
@@ -195,13 +197,18 @@ const getService =
       return jsonResponse(agentService(entry.Service));
     });
 
-const STATUS_CODES = { passing: 200, warning: 429, critical: 503 } as const;
+type AggregatedStatus = ConsulStatus | 'maintenance';
 
-const worse = (a: ConsulStatus, b: ConsulStatus): ConsulStatus =>
-  STATUS_CODES[a] > STATUS_CODES[b] ? a : b;
+const STATUS_CODES = { passing: 200, warning: 429, critical: 503, maintenance: 503 } as const;
+
+const worse = (a: AggregatedStatus, b: AggregatedStatus): AggregatedStatus =>
+  a === 'maintenance' || STATUS_CODES[a] > STATUS_CODES[b] ? a : b;
+
+const statusOf = ({ CheckID: id, Status: status }: ConsulCheck): AggregatedStatus =>
+  id === NODE_MAINTENANCE_ID || id.startsWith(SERVICE_MAINTENANCE_PREFIX) ? 'maintenance' : status;
 
 const serviceHealth = ({ Service: service, Checks: checks }: HealthEntry) => ({
-  AggregatedStatus: checks.map(({ Status: status }) => status).reduce(worse, 'passing'),
+  AggregatedStatus: checks.map(statusOf).reduce(worse, 'passing'),
   Service: agentService(service),
   Checks: checks.filter(({ CheckID: id }) => id !== SERF_CHECK_ID),
 });
@@ -209,7 +216,7 @@ const serviceHealth = ({ Service: service, Checks: checks }: HealthEntry) => ({
 /** An undefined status means that the agent has no such service. */
 function healthResponse(
   { query, request }: ConsulCall,
-  status: ConsulStatus | undefined,
+  status: AggregatedStatus | undefined,
   body: JsonBody,
 ): RouteResponse {
   const statusCode = status === undefined ? 404 : STATUS_CODES[status];
@@ -237,7 +244,7 @@ const healthById =
 const healthByName = (call: ConsulCall): AgentRead =>
   function* (agent) {
     const rows: Row[] = [];
-    let worst: ConsulStatus = 'passing';
+    let worst: AggregatedStatus = 'passing';
     const add = (entry: HealthEntry): void => {
       const health = serviceHealth(entry);
       worst = worse(worst, health.AggregatedStatus);

@@ -16,8 +16,8 @@ export interface Criteria {
 
 export type ListBuilder = (source: CatalogSource, criteria: Criteria) => Steps<JsonBody>;
 
-/** Consul orders by node, then by id. */
-const sortKey = (node: string, id: string): string => `${node.toLowerCase()}\0${id}`;
+/** Consul orders by node, then by id, ignoring case. Ids that differ only in case stay distinct. */
+const sortKey = (node: string, id: string): string => `${`${node}\0${id}`.toLowerCase()}\0${id}`;
 
 export const healthEntries: ListBuilder = function* (source, { accepts, test }) {
   const rows: Row[] = [];
@@ -79,8 +79,10 @@ export const nodeServices = (form: 'map' | 'list'): ListBuilder =>
       found.node ??= entry.Node;
       const { Service: service } = entry;
       if (!(yield* test(service))) return;
-      const key = service.ID;
-      rows.push(form === 'map' ? memberRow(key, service) : { key, json: JSON.stringify(service) });
+      const key = sortKey('', service.ID);
+      rows.push(
+        form === 'map' ? memberRow(service.ID, service) : { key, json: JSON.stringify(service) },
+      );
     });
     if (found.node === undefined) {
       return textBody(form === 'map' ? 'null' : '{"Node":null,"Services":null}');

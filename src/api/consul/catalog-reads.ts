@@ -20,7 +20,7 @@ import {
   nodeList,
   nodeServices,
 } from './catalog-lists.ts';
-import { Filters, hasNodeMeta, hasTags, valuesOf } from './list-filters.ts';
+import { Filters, hasNodeMeta, hasTags, nodeMetaOf, valuesOf } from './list-filters.ts';
 import { type ConsulContext, type ConsulRoute, jsonResponse } from './route.ts';
 
 interface ListRoute {
@@ -116,7 +116,7 @@ function listRoute(list: ListRoute, queries: BlockingQueries, filters: Filters):
       const service = list.id === 'service name' ? serviceLabel(id) : undefined;
       const node = list.id === 'node name' ? id.toLowerCase() : undefined;
       const tags = parameters.includes('tag') ? valuesOf(query, 'tag') : [];
-      const nodeMeta = parameters.includes('node-meta') ? valuesOf(query, 'node-meta') : [];
+      const nodeMeta = parameters.includes('node-meta') ? nodeMetaOf(query) : [];
       const onlyPassing = parameters.includes('passing') && query.flag('passing');
       const filterText = query.get('filter');
       const filter = await filters.of(query);

@@ -67,6 +67,11 @@ export function hasTags({ Tags: tags }: ConsulService, wanted: readonly string[]
   return wanted.every((tag) => present.has(tag.toLowerCase()));
 }
 
+/** The `node-meta` pairs. As in Consul, the last value of a repeated key applies. */
+export const nodeMetaOf = (query: Query): readonly string[] => [
+  ...new Map(valuesOf(query, 'node-meta').map((pair) => [pair.split(':')[0], pair])).values(),
+];
+
 /** The node must have every `key:value` pair. */
 export const hasNodeMeta = ({ Meta: meta }: ConsulNode, pairs: readonly string[]): boolean =>
   pairs.every((pair) => {

@@ -136,9 +136,12 @@ const setNodeMaintenance = (
   owner: Owner,
   reason: string | undefined,
 ): Promise<void> =>
-  transact(context, call, () => ({
-    submit: () => setAgentMaintenance(context, { ...owner, reason }, call.caller),
-  }));
+  transact(context, call, () => {
+    // As in Consul, the first reason stays.
+    const first = context.node.registry.agents.maintenanceOf(owner.namespace, owner.agent);
+    const request = { ...owner, reason: reason === undefined ? undefined : (first ?? reason) };
+    return { submit: () => setAgentMaintenance(context, request, call.caller) };
+  });
 
 function registerCheck(context: WriteContext, call: ConsulCall): Promise<void> {
   const { check, namespace } = readCheckRegistration(call.body);

@@ -157,6 +157,45 @@ describe('an agent', () => {
   });
 });
 
+describe('as in Consul,', () => {
+  const agent = fromAgent('127.0.0.77');
+  const read = (path: string): ReturnType<WriteFixture['fetch']> =>
+    api.fetch(`/v1/${path}`, { headers: agent });
+  const put = (path: string, body?: object): Promise<string> => api.put(path, body, agent);
+
+  test('lists are sorted by id, ignoring case', async () => {
+    const Checks = ['Y', 'x'].map((CheckID) => ({ ...TTL, CheckID }));
+    await put('agent/service/register', { Name: 'sorted', ID: 'B' });
+    await put('agent/service/register', { Name: 'sorted', ID: 'a', Checks });
+    expect((await read('health/service/sorted')).json).toMatchObject([
+      { Service: { ID: 'a' }, Checks: ['serfHealth', 'x', 'Y'].map((CheckID) => ({ CheckID })) },
+      { Service: { ID: 'B' } },
+    ]);
+  });
+
+  test('the last value of a repeated node-meta key applies', async () => {
+    const node = { Node: 'racked', Address: '127.0.0.78', NodeMeta: { rack: 'b' } };
+    await put('catalog/register', { ...node, Service: { Service: 'racked' } });
+    const { json } = await read('catalog/nodes?node-meta=rack:a&node-meta=rack:b');
+    expect(json).toMatchObject([{ Node: 'racked' }]);
+  });
+
+  test.for(['service/maintenance/paused', 'maintenance'])(
+    'agent/%s keeps its first reason, and agent/health reports it',
+    async (path) => {
+      await put('agent/service/register', { Name: 'paused', Check: TTL });
+      await put(`agent/${path}?enable=true&reason=first`);
+      await put(`agent/${path}?enable=true&reason=second`);
+      const byId = await read('agent/health/service/id/paused');
+      const byName = await read('agent/health/service/name/paused?format=text');
+      await put(`agent/${path}?enable=false`);
+      expect(byId.text).toContain('"Notes":"first"');
+      expect(byId).toMatchObject({ status: 503, json: { AggregatedStatus: 'maintenance' } });
+      expect(byName).toMatchObject({ status: 503, text: 'maintenance' });
+    },
+  );
+});
+
 describe('checks', () => {
   test('registered concurrently are all kept, and maintenance needs no free slot', async () => {
     await api.register({ Name: 'many' });
