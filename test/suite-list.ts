@@ -27,6 +27,10 @@ export const suites: Readonly<Record<string, Suite>> = {
   },
   compose: { file: './e2e/operations/compose/run.js', about: 'the Docker Compose cluster' },
   console: { file: './e2e/interop/browser/run.js', about: 'the web console in a real browser' },
+  'consul-clients': {
+    file: './e2e/interop/consul/run.js',
+    about: "Consul's clients against the Consul-compatible API, and leader kills",
+  },
   'consul-migration': {
     file: './e2e/interop/consul/migration.js',
     about: 'applications move from Consul and back under continuous lookups',
@@ -127,7 +131,7 @@ export const suites: Readonly<Record<string, Suite>> = {
 };
 
 const usage = (): string => {
-  const list = Object.entries(suites).map(([name, { about }]) => `  ${name.padEnd(14)} ${about}`);
+  const list = Object.entries(suites).map(([name, { about }]) => `  ${name.padEnd(16)} ${about}`);
   return `usage: npm run suite -- NAME [options of the suite, or --help]\n\n${list.join('\n')}`;
 };
 

@@ -1,0 +1,80 @@
+// Installs Consul's clients in .tmp/consul-clients, once for each version.
+import { execFile } from 'node:child_process';
+import { createHash } from 'node:crypto';
+import { existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { promisify } from 'node:util';
+import { messageOf } from '../../../../src/lib/errors.ts';
+import { repositoryRoot } from '../../../support/repository-root.ts';
+import { print } from '../../../support/trials.ts';
+import { NotInstalled } from './scenario.ts';
+
+export const CACHE = join(repositoryRoot(), '.tmp', 'consul-clients');
+export const PROGRAMS = join(repositoryRoot(), 'test/e2e/interop/consul/programs');
+
+const INSTALL_MS = 20 * 60_000;
+const installations = new Map<string, Promise<string>>();
+
+/** Returns the directory `name` in the cache, which `install` fills unless it has done so before. */
+export function cached(
+  name: string,
+  install: (directory: string) => Promise<void>,
+): Promise<string> {
+  const directory = join(CACHE, name);
+  const marker = join(directory, '.installed');
+  const fill = async (): Promise<string> => {
+    if (existsSync(marker)) return directory;
+    print(`installing ${name}`);
+    rmSync(directory, { recursive: true, force: true });
+    mkdirSync(directory, { recursive: true });
+    await install(directory);
+    writeFileSync(marker, '');
+    return directory;
+  };
+  const installation = installations.get(name) ?? fill();
+  installations.set(name, installation);
+  return installation;
+}
+
+/** For the name of a build, so that a change to its sources causes a new one. */
+export function digestOf(...paths: readonly string[]): string {
+  const hash = createHash('sha256');
+  for (const path of paths) hash.update(readFileSync(join(PROGRAMS, path)));
+  return hash.digest('hex').slice(0, 8);
+}
+
+/** Runs a build step. Its failure is a defect of the suite. */
+export async function build(
+  cwd: string,
+  [file = '', ...args]: readonly string[],
+  variables: NodeJS.ProcessEnv = {},
+): Promise<void> {
+  const options = { cwd, env: { ...process.env, ...variables }, timeout: INSTALL_MS };
+  try {
+    await promisify(execFile)(file, args, options);
+  } catch (cause) {
+    // Maven reports errors on standard output.
+    const { stdout = '' } = cause as { readonly stdout?: string };
+    throw new Error(`${messageOf(cause)}${stdout}`.trim().slice(0, 2000), { cause });
+  }
+}
+
+/** Runs a package manager. Its absence or failure skips the scenario. */
+export const download: typeof build = (...args) =>
+  build(...args).catch((cause: unknown) => {
+    throw new NotInstalled(messageOf(cause), { cause });
+  });
+
+/** Returns the path of the program that has the package's name. */
+export async function condaProgram(name: string, version: string): Promise<string> {
+  const directory = await cached(`${name}-${version}`, (cwd) => {
+    const create = 'micromamba create --quiet --yes --override-channels --channel conda-forge';
+    return download(cwd, [
+      ...create.split(' '),
+      '--prefix',
+      join(cwd, 'env'),
+      `${name}=${version}`,
+    ]);
+  });
+  return join(directory, 'env', 'bin', name);
+}

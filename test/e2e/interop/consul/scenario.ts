@@ -1,0 +1,18 @@
+// A scenario of the consul-clients suite.
+import type { Cluster } from './cluster.ts';
+
+/** Resolves with a summary. */
+export type Test = (cluster: Cluster) => Promise<string>;
+
+export interface Scenario {
+  readonly name: string;
+  /** If the test passes, the next one reuses its cluster. */
+  readonly leavesClusterEmpty?: true;
+  /**
+   * Installs the client, without contacting Rollcall, and returns the test. NotInstalled skips the
+   * scenario; any other error fails it.
+   */
+  prepare(this: void, options: { readonly quick: boolean }): Promise<Test>;
+}
+
+export class NotInstalled extends Error {}
