@@ -8,6 +8,7 @@ import { Certificates } from '../support/certificates.ts';
 import { FakeContext } from '../support/cli-context.ts';
 import { run } from '../support/cli-run.ts';
 import { until } from '../support/poll.ts';
+import { startWriteFixture } from '../unit/api/consul/write-fixture.ts';
 import { runAt } from '../unit/cli/live-cli.ts';
 import { agentEntry, ConsulStandIn } from '../unit/mirror/consul-stand-in.ts';
 import { record, startSite } from '../unit/mirror/mirror-fixture.ts';
@@ -102,4 +103,14 @@ test('--remove deletes only the records of the stopped mirror, on both sides', a
   expect((await runAt(site.address, `${line} --remove`)).out).toBe(`removed ${counts}`);
   expect(consul.summary).toBe('db-1@rollcall-1 passing, web-1@node-a passing');
   expect((await site.client.listInstances({})).instances).toMatchObject([{ instance_id: 'p' }]);
+});
+
+test("Rollcall's own Consul listener is rejected as the source", async () => {
+  await using api = await startWriteFixture();
+  for (const flag of [' --dry-run', ' --remove', '']) {
+    expect(await runAt(api.env.address, `mirror consul ${api.url}${flag}`)).toMatchObject({
+      exitCode: 1,
+      err: expect.stringContaining('is a Rollcall node, not Consul'),
+    });
+  }
 });

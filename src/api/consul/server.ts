@@ -1,4 +1,6 @@
 // The node's Consul-compatible HTTP API: its routes, router options and listener.
+import type { RequestListener } from 'node:http';
+import { LISTENER_HEADER, MIRROR_HEADER } from '../../consul/mirror-headers.ts';
 import { singleStep } from '../../lib/time-slicing.ts';
 import { httpProtocol } from '../../net/listener/http-protocol.ts';
 import { createListener, type Listener } from '../../net/listener/listener.ts';
@@ -10,7 +12,7 @@ import { agentReadRoutes } from './agent-reads.ts';
 import { BlockingQueries } from './blocking-queries.ts';
 import { catalogReadRoutes } from './catalog-reads.ts';
 import { tokenOf } from './client.ts';
-import { malformedResponse, toConsulFailure } from './errors.ts';
+import { malformedResponse, PLAIN_TEXT, toConsulFailure } from './errors.ts';
 import { kvRoutes } from './kv.ts';
 import { type ConsulContext, decodeBody, toHttpRoutes } from './route.ts';
 import { statusRoutes } from './status.ts';
@@ -19,6 +21,8 @@ import { upstreamForwarder } from './upstream.ts';
 import { writeRoutes } from './writes/routes.ts';
 
 export interface ConsulListenerOptions extends ConsulContext, HttpListenerOptions {}
+
+const MISDIRECTED_REQUEST = 421;
 
 export async function createConsulServer(options: ConsulListenerOptions): Promise<Listener> {
   const streams = new OpenStreams();
@@ -33,7 +37,7 @@ export async function createConsulServer(options: ConsulListenerOptions): Promis
     ...catalogReadRoutes(options, queries),
     ...(upstream === undefined ? kvRoutes(options, queries) : []),
   ];
-  const onRequest = await createRouting({
+  const route = await createRouting({
     context: options,
     origins: originRules(options.node, options.origins),
     hosts: options.hosts,
@@ -50,6 +54,12 @@ export async function createConsulServer(options: ConsulListenerOptions): Promis
       upstream === undefined ? undefined : upstreamForwarder(upstream, streams),
     ),
   });
+  const onRequest: RequestListener = (request, response) => {
+    response.setHeader(LISTENER_HEADER, 'consul');
+    if (request.headers[MIRROR_HEADER] === undefined) return route(request, response);
+    response.writeHead(MISDIRECTED_REQUEST, { 'content-type': PLAIN_TEXT, connection: 'close' });
+    response.end('A Rollcall node cannot be the source of rollcall mirror consul');
+  };
   return createListener(
     options,
     httpProtocol({ onRequest, malformedResponse, endStreams: () => streams.endAll() }),

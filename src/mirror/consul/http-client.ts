@@ -2,6 +2,7 @@
 import { Agent, type IncomingMessage, request } from 'node:http';
 import { Agent as TlsAgent } from 'node:https';
 import { ClientError } from '../../client/index.ts';
+import { LISTENER_HEADER, MIRROR_HEADER } from '../../consul/mirror-headers.ts';
 import { errorCode, messageOf } from '../../lib/errors.ts';
 
 export interface ConsulAccess {
@@ -76,6 +77,11 @@ export class ConsulClient {
       throw connectionError(error);
     });
     const { statusCode = 0, headers } = response;
+    if (headers[LISTENER_HEADER] !== undefined) {
+      const problem =
+        'the server is a Rollcall node, not Consul: use the address of a Consul agent';
+      throw new ClientError(problem, { fate: 'final', status: 'FAILED_PRECONDITION' });
+    }
     if (statusCode === 200) return { items: text, index: Number(headers['x-consul-index']) || 0 };
     const redacted = token === '' ? text : text.replaceAll(token, '<token>');
     const detail = redacted.slice(0, MAX_ERROR_LENGTH).replaceAll(/\s+/g, ' ').trim();
@@ -103,7 +109,7 @@ export class ConsulClient {
         method,
         // Not part of the URL, which would resolve the dots in a service named `..`.
         path: `${base.pathname.replace(/\/$/, '')}/v1/${path}`,
-        headers: token === '' ? {} : { 'x-consul-token': token },
+        headers: { [MIRROR_HEADER]: 'consul', ...(token !== '' && { 'x-consul-token': token }) },
       });
       const fail = (error: Error): void => {
         release();

@@ -245,3 +245,22 @@ test('an export yields to a forgotten registration, and never uses a foreign nod
   consul.put(agentEntry('web-1', 'critical'));
   await sides.consulShows(`${others}, web-1@node-a critical, web-1@rollcall-ip-127-0-0-7 passing`);
 });
+
+test('a source that becomes a Rollcall listener is unavailable, and receives no export', async () => {
+  await using sides = await startSides(agentEntry('web-1'));
+  const consul = new ConsulClient({ url: sides.consul.url });
+  await using mirror = sides.mirror({ consul });
+  await mirror.logs('synced');
+  const before = await sides.list();
+  // Plays a DNS name that the operator repoints.
+  Object.assign(consul, { url: sides.api.url });
+  const problem = 'the server is a Rollcall node, not Consul';
+  const write = consul.put(
+    'catalog/register',
+    { ...agentEntry('db-1'), Address: '127.0.0.9', Check: undefined },
+    new AbortController().signal,
+  );
+  await expect(write).rejects.toThrow(problem);
+  await mirror.logs(`disconnected, retrying: ${problem}`);
+  expect(await sides.list()).toEqual(before);
+});
