@@ -73,6 +73,8 @@ function comparisonEvaluator(comparison: Comparison, root: Shape, patterns: Patt
   const { shape, select } = resolve(comparison.selector, root);
   const pattern = comparison.operator === 'matches' ? patterns.get(comparison.value) : undefined;
   const holds = predicate(comparison, shape, pattern);
+  // A missing map key is empty, and equals, contains and matches nothing.
+  const holdsIfMissing = comparison.operator === 'is empty';
   return function* (item, meter) {
     // A selector that passes through a list matches if any item of the list does.
     for (const value of select(item)) {
@@ -87,7 +89,8 @@ function comparisonEvaluator(comparison: Comparison, root: Shape, patterns: Patt
         yield Math.ceil(meter.sinceYield / WORK_PER_RECORD);
         meter.sinceYield = 0;
       }
-      if ((value !== undefined && holds(value)) !== comparison.isNegated) return true;
+      if ((value === undefined ? holdsIfMissing : holds(value)) !== comparison.isNegated)
+        return true;
     }
     return false;
   };

@@ -50,6 +50,15 @@ test.each([
   expect(await matching(source)).toBe(ids);
 });
 
+// Consul 1.7.3 rejects `is empty` on strings. Later versions treat a missing key as empty.
+test.each([
+  ['Service.Meta.k is empty', 'w2'],
+  ['Service.Meta.k is not empty', 'w1'],
+  ['Service.TaggedAddresses.wan.Address is empty', 'w1 w2'],
+])('with a missing key, %s matches "%s"', async (source, ids) => {
+  expect(await matching(source)).toBe(ids);
+});
+
 test.each([
   ['service.ID == w1', 'Selector "service" is not valid'],
   ['Service.Meta.k.x == x', 'is not valid'],
