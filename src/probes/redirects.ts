@@ -1,6 +1,7 @@
 // Derives the next request of an HTTP check from a redirect (RFC 9110, section 15.4). Headers and
 // the body may contain credentials, so they are sent only to the origin that they were meant for.
-import { formatAddress } from '../lib/address.ts';
+import { isLoopback } from '../lib/address-range.ts';
+import { formatAddress, isWildcard } from '../lib/address.ts';
 import type { Probe } from '../ports/prober.ts';
 import type { HttpTarget } from '../registry/index.ts';
 import type { Redirect } from './exchange.ts';
@@ -38,12 +39,24 @@ export function nextHop(probe: Probe, target: HttpTarget, { status, location }: 
     return invalid(`the request body is not sent to another origin, ${origin}`);
   const tls = url.protocol === 'https:';
   const port = Number(url.port || (tls ? 443 : 80));
-  const host = url.hostname.replace(/^\[|\]$/g, '');
+  const name = url.hostname.replace(/^\[|\]$/g, '');
+  // In the Host header, such a name stands for the probed address, not for this node.
+  const isAlias = url.hostname === named?.hostname && isLocalName(name.replace(/\.$/, ''));
+  const host = isAlias ? probe.host : name;
   // A server that upgrades to HTTPS presents the certificate that the check was defined for.
   const tlsServerName = host === probe.host ? target.tlsServerName : '';
-  const anonymous = { ...request, tls, port, host: '', headers: new Map(), tlsServerName };
+  const anonymous = {
+    ...request,
+    tls,
+    port,
+    host: isAlias ? url.host : '',
+    headers: new Map(),
+    tlsServerName,
+  };
   return { kind: 'follow', origin, probe: { ...probe, host, target: anonymous } };
 }
+
+const isLocalName = (host: string): boolean => isLoopback(host) || isWildcard(host);
 
 const isHttpUrl = ({ protocol, port, hostname }: URL): boolean =>
   /^https?:$/.test(protocol) && port !== '0' && hostname.length <= MAX_HOST_BYTES;

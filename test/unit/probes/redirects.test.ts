@@ -79,14 +79,18 @@ test('a host name with an underscore is sent as the TLS server name', async () =
   expect(name).toBe('shop_web_1');
 });
 
-const probeWith = (options: Partial<ProberOptions>, port: number) =>
+const probeWith = (
+  options: Partial<ProberOptions>,
+  port: number,
+  fields: Partial<HttpTarget> = {},
+) =>
   createProber({
     clock: systemClock,
     userAgent: '',
     isLocal: true,
     lookup: async () => [],
     ...options,
-  }).probe({ host: '127.0.0.1', port, target: targetOf({}), timeoutMs: 1000, loopback: true });
+  }).probe({ host: '127.0.0.1', port, target: targetOf(fields), timeoutMs: 1000, loopback: true });
 
 describe('a redirect', () => {
   test.for([
@@ -117,6 +121,31 @@ describe('a redirect', () => {
     expect(other.requests.map(({ headers }) => headers)).toEqual([
       { host: address, accept: '*/*', connection: 'close', 'user-agent': 'rollcall/test' },
     ]);
+  });
+
+  test.for(['localhost', 'localhost.', '127.0.0.2', '[::1]', '0.0.0.0'])(
+    'to the name %s of the Host header stays on the probed address, without credentials',
+    async (name) => {
+      const last = await server();
+      const second = await server(`http://${name}:${last.port}/up`, 302, httpsInstance);
+      const { port } = await server(`https://${name}:${second.port}/`);
+      // No name resolves and only the probed address is allowed, so no other hop can connect.
+      const options = { checkTargets: parseCidrs(['127.0.0.1']) };
+      const fields = { ...CREDENTIALS, host: `${name}:${port}` };
+      const { output } = await probeWith(options, port, fields);
+      expect(output).toBe(`200, after a redirect to http://${name}:${last.port}`);
+      expect(second.requests[0]?.headers.host).toBe(`${name}:${second.port}`);
+      expect(second.requests[0]?.headers).not.toHaveProperty('x-key');
+    },
+  );
+
+  test.for([
+    ['localhost', '127.0.0.2', '127.0.0.2 is not in check_targets'],
+    ['shop.example', 'shop.example', 'is not in check_targets'],
+  ] as const)('from the Host %s to %s leaves the probed address', async ([host, name, problem]) => {
+    const { port } = await server(`http://${name}:${(await server()).port}/`);
+    const { output } = await probeWith({ checkTargets: parseCidrs(['127.0.0.1']) }, port, { host });
+    expect(output).toContain(problem);
   });
 
   test('does not send the body to another origin', async () => {
