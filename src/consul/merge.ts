@@ -3,7 +3,12 @@
 import type { Origin } from '../registry/index.ts';
 import { identityOf } from './details.ts';
 import type { EntryResult } from './entry-types.ts';
-import { type CONSUL_SOURCE, type MIRROR_SOURCE, SERVICE_MAINTENANCE_PREFIX } from './names.ts';
+import {
+  type CONSUL_SOURCE,
+  type MIRROR_SOURCE,
+  NODE_MAINTENANCE_ID,
+  SERVICE_MAINTENANCE_PREFIX,
+} from './names.ts';
 import {
   type MappingLimits,
   type RegisteredCheck,
@@ -32,18 +37,30 @@ export const keepingStatuses = (
     withInitialStatus(one, registered.find(({ id }) => id === one.id)?.check.initialStatus),
   );
 
-/** Takes over the passing and warning statuses and the maintenance mode of the mirror's copy. */
-export function succeeding(
+/**
+ * Takes over the passing and warning statuses and the maintenance mode of the mirror's copy.
+ * Maintenance of the copy's node becomes maintenance of the service.
+ */
+export function inheritFromCopy(
   registration: Registration,
   copy: Registration,
   results: readonly EntryResult[],
 ): Registration {
+  const statusOf = ({ check }: RegisteredCheck) =>
+    results.find(({ name }) => name === check.name)?.result?.status;
   const checks = registration.checks.map((one) => {
-    const status = results.find(({ name }) => name === one.check.name)?.result?.status;
+    const status = statusOf(one);
     return status === 'unhealthy' ? one : withInitialStatus(one, status);
   });
-  const flag = copy.checks.find(({ id }) => id === `${SERVICE_MAINTENANCE_PREFIX}${copy.id}`);
-  const maintenance = flag === undefined ? copy.maintenance : (flag.details.notes ?? '');
+  const reasonOf = (checkId: string): string | undefined => {
+    const flag = copy.checks.find(({ id }) => id === checkId);
+    const isCritical = flag !== undefined && (statusOf(flag) ?? 'unhealthy') === 'unhealthy';
+    return isCritical ? (flag.details.notes ?? '') : undefined;
+  };
+  const maintenance =
+    reasonOf(`${SERVICE_MAINTENANCE_PREFIX}${copy.id}`) ??
+    copy.maintenance ??
+    reasonOf(NODE_MAINTENANCE_ID);
   return { ...registration, checks, maintenance };
 }
 

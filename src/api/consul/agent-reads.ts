@@ -1,4 +1,5 @@
-// The GET routes of Consul's Agent API. They show only the instances of the client's own agent.
+// The GET routes of Consul's Agent API. They show only the instances that the client's own agent
+// registered through this API, which are those that the agent's writes can change.
 import { Readable } from 'node:stream';
 import { agentService } from '../../consul/entries.ts';
 import { consulCheck, nodeMaintenanceCheck } from '../../consul/entry-checks.ts';
@@ -30,6 +31,7 @@ import {
   JSON_TYPE,
   jsonResponse,
 } from './route.ts';
+import { isRegisteredThroughApi } from './writes/lookup.ts';
 
 /** The version of Consul whose behaviour the API follows. */
 const CONSUL_VERSION = '1.7.3';
@@ -106,6 +108,7 @@ function agentOf(
     return records;
   };
   const isOwn = (record: InstanceRecord, entry: HealthEntry): boolean =>
+    isRegisteredThroughApi(record) &&
     instanceIdOf(entry.Service.ID, name) === record.instanceId &&
     (name !== SHARED_AGENT || entry.Node.Node === SHARED_AGENT);
   return {

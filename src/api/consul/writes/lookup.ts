@@ -118,6 +118,10 @@ function summaryOf(record: InstanceRecord): Summary | undefined {
   return summary ?? undefined;
 }
 
+/** False for a native instance and for the mirror's copy. */
+export const isRegisteredThroughApi = (record: InstanceRecord): boolean =>
+  summaryOf(record)?.source === CONSUL_SOURCE;
+
 /** The service's instances in id order, after `afterId`. */
 function pageOf(
   registry: Registry,

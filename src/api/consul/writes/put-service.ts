@@ -1,7 +1,7 @@
 // Registers a service for the agent and catalog routes: the conflicts with other instances, and the
 // replacement of the mirror's copy.
 import { shown } from '../../../consul/json-fields.ts';
-import { succeeding } from '../../../consul/merge.ts';
+import { inheritFromCopy } from '../../../consul/merge.ts';
 import type { Registration } from '../../../consul/registration.ts';
 import { messageOf } from '../../../lib/errors.ts';
 import { canSee, decodeEndpoint, type InstanceRecord } from '../../../registry/index.ts';
@@ -42,7 +42,7 @@ export async function putService(
     copy = isVisible ? await slicer.run(findCopy(registry, request.registration)) : undefined;
     const registration =
       copy !== undefined && request.inheritsStatuses
-        ? succeeding(request.registration, copy.registration, copy.record.health?.checks ?? [])
+        ? inheritFromCopy(request.registration, copy.registration, copy.record.health?.checks ?? [])
         : request.registration;
     return putInstance(context, call, registration, before);
   });

@@ -1,5 +1,6 @@
 // The agent and catalog writes of the Consul-compatible API, on a single node.
 import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest';
+import { checkLabel } from '../../../../src/consul/names.ts';
 import { call } from '../grpc/server-fixture.ts';
 import { fromAgent } from './consul-fixture.ts';
 import { AGENT, startWriteFixture, type WriteFixture } from './write-fixture.ts';
@@ -133,9 +134,50 @@ describe('agent/service/register', () => {
     expect(api.instance(id)?.origin?.source).toBe('consul');
     expect(api.instance(`${id}:0-other`)).toBeDefined();
   });
+
+  test.each([
+    ['CRITICAL', ['_service_maintenance:held-CRITICAL critical kernel']],
+    ['PASSING', []],
+  ])("inherits the copy's node maintenance if that is %s", async (status, expected) => {
+    const [id, name] = [`held-${status}`, checkLabel('_node_maintenance', 'held')];
+    const flag = { id: '_node_maintenance', notes: 'kernel', ofNode: true };
+    const details = JSON.stringify({ node: {}, checks: { [name]: flag } });
+    await registerNative({
+      service_name: 'held',
+      instance_id: `${id}:vm-1`,
+      host: AGENT,
+      port: 80,
+      checks: [{ name, reported: {}, initial_status: status }],
+      origin: { source: 'consul-mirror', agent: 'vm-1', details },
+    });
+    await api.register({ ID: id, Name: 'held', Port: 80 });
+    await api.register({ ID: id, Name: 'held', Port: 80 });
+    expect(api.checks(id)).toEqual(expected);
+    await api.put(`agent/service/maintenance/${id}?enable=false`);
+    expect(api.instance(id)?.status).toBe('healthy');
+  });
 });
 
 describe('an agent', () => {
+  test("does not list the mirror's copies from its address as its own", async () => {
+    const agent = '127.0.0.11';
+    await registerNative({
+      service_name: 'copied',
+      instance_id: `copied:${agent}`,
+      host: agent,
+      port: 80,
+      checks: [{ name: 'service', reported: {}, initial_status: 'PASSING' }],
+      origin: { source: 'consul-mirror', agent, details: '{"node":{}}' },
+    });
+    const read = (path: string) => api.fetch(`/v1/agent/${path}`, { headers: fromAgent(agent) });
+    const paths = ['service/copied', 'health/service/id/copied', 'health/service/name/copied'];
+    const statuses = () => Promise.all(paths.map(async (path) => (await read(path)).status));
+    expect([(await read('services')).json, (await read('checks')).json]).toEqual([{}, {}]);
+    expect(await statuses()).toEqual([404, 404, 404]);
+    await api.put('agent/service/register', { Name: 'copied', Port: 80 }, fromAgent(agent));
+    expect(await statuses()).toEqual([200, 200, 200]);
+  });
+
   test("cannot change another agent's service", async () => {
     await api.register({ Name: 'mine', Check: { ...TTL, CheckID: 'alive' } });
     const other = fromAgent('127.0.0.8');
