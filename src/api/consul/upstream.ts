@@ -1,5 +1,6 @@
 // Forwards requests to a real Consul agent (--consul-upstream), streaming in both directions.
-// Consul authorizes them with the client's own token. A Rollcall token is never forwarded.
+// Consul authorizes them with the client's own token. Tokens that Rollcall generated are removed.
+// An adopted token is forwarded, because it is also a Consul token.
 import {
   type IncomingHttpHeaders,
   type OutgoingHttpHeaders,
@@ -60,7 +61,9 @@ export function upstreamForwarder(origin: string, streams: OpenStreams): Request
       fail(`The upstream Consul agent is unavailable: ${code}`),
     );
     upstream.on('response', (reply) => {
-      response.writeHead(reply.statusCode ?? 500, forwardedHeaders(reply.headers));
+      // Node chooses the framing for the client's HTTP version: HTTP/1.0 has no chunked encoding.
+      const headers = forwardedHeaders({ ...reply.headers, 'transfer-encoding': undefined });
+      response.writeHead(reply.statusCode ?? 500, headers);
       // After an error, pipeline has destroyed both streams, which is all that can be done.
       pipeline(reply, response, () => undefined);
     });

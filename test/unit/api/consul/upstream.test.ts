@@ -1,7 +1,7 @@
 // Forwarding of unsupported requests to a Consul agent, for which a local server stands in.
 import { once } from 'node:events';
 import { createServer, type ServerResponse } from 'node:http';
-import type { AddressInfo } from 'node:net';
+import { type AddressInfo, connect } from 'node:net';
 import { text } from 'node:stream/consumers';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { until } from '../../../support/poll.ts';
@@ -37,7 +37,15 @@ test("a request and its response pass through unchanged, with the client's Consu
   expect(reply.json).toMatchObject({ method: 'PUT', url, headers, body });
 });
 
-test('a Rollcall token is not forwarded', async () => {
+test('a chunked response reaches an HTTP/1.0 client without chunks', async () => {
+  const socket = connect(api.port, '127.0.0.1');
+  socket.write('GET /v1/kv/a HTTP/1.0\r\nHost: localhost\r\n\r\n');
+  const [head, body = ''] = (await text(socket)).split('\r\n\r\n');
+  expect(head).not.toMatch(/transfer-encoding/i);
+  expect(JSON.parse(body)).toMatchObject({ url: '/v1/kv/a' });
+});
+
+test('a token that Rollcall generated is not forwarded', async () => {
   const token = `rct_${'a'.repeat(43)}`;
   const headers = { 'x-consul-token': token, authorization: `Bearer ${token}` };
   const reply = await api.fetch(`/v1/kv/a?token=%72${token.slice(1)}&raw`, { headers });
