@@ -21,6 +21,13 @@ export interface ConsulSettings {
   readonly advertisedHost: string;
 }
 
+/** The native DNS zone takes precedence over `consul.`, so it must not contain that zone's names. */
+export function hidesConsulZone(dnsZone: string, datacenterName: string): boolean {
+  const [top, second] = dnsZone.split('.').toReversed();
+  const reserved = [undefined, 'service', 'node', 'addr', 'dc', datacenterName];
+  return top === 'consul' && reserved.includes(second);
+}
+
 /** Consul treats datacenter names as case-insensitive. */
 function datacenter() {
   const error = 'must be 1 to 63 characters of a-z, 0-9, - and _';

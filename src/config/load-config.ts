@@ -7,7 +7,7 @@ import { messageOf } from '../lib/errors.ts';
 import type { Ipv4Range } from '../lib/ipv4.ts';
 import { parseAddress } from './address.ts';
 import { ConfigError } from './config-error.ts';
-import type { ConsulSettings } from './consul-settings.ts';
+import { type ConsulSettings, hidesConsulZone } from './consul-settings.ts';
 import { limitNames, type Limits } from './limits.ts';
 import type { InitialMember } from './address-lists.ts';
 import type { TlsPaths } from '../net/tls/tls-files.ts';
@@ -279,11 +279,7 @@ function buildConfig(
 ): NodeConfig {
   const nameOf = (key: string): string =>
     settings.get(key)?.sourceName ?? `--${key.replaceAll('_', '-')}`;
-  if (parsed.election_ms < 3 * parsed.heartbeat_ms) {
-    throw new ConfigError(
-      `${nameOf('election_ms')}: ${parsed.election_ms} is less than three heartbeats of ${parsed.heartbeat_ms} ms`,
-    );
-  }
+  checkElectionTimeout(parsed, nameOf);
   if (parsed.join !== undefined && parsed.initial_members !== undefined) {
     throw new ConfigError(
       `${nameOf('join')}: cannot be combined with ${nameOf('initial_members')}: a node either forms a new cluster or joins an existing one`,
@@ -308,6 +304,7 @@ function buildConfig(
       `${nameOf('virtual_cidr')}: contains ${conflict}, the address of a node: use a range that no machine uses`,
     );
   }
+  checkDnsZone(parsed, nameOf);
   return {
     nodeId: parsed.node_id,
     clusterId: parsed.cluster_id,
@@ -343,6 +340,22 @@ function buildConfig(
     logFormat: parsed.log_format,
     limits: limitsOf(parsed),
   };
+}
+
+function checkElectionTimeout(parsed: ParsedConfig, nameOf: (key: string) => string): void {
+  if (parsed.election_ms < 3 * parsed.heartbeat_ms) {
+    throw new ConfigError(
+      `${nameOf('election_ms')}: ${parsed.election_ms} is less than three heartbeats of ${parsed.heartbeat_ms} ms`,
+    );
+  }
+}
+
+function checkDnsZone(parsed: ParsedConfig, nameOf: (key: string) => string): void {
+  if (parsed.listen_dns === OFF || parsed.listen_consul === OFF) return;
+  if (!hidesConsulZone(parsed.dns_zone, parsed.consul_datacenter)) return;
+  throw new ConfigError(
+    `${nameOf('dns_zone')}: ${parsed.dns_zone} would hide names of the Consul zone, which ${nameOf('listen_consul')} enables: use another zone, such as cluster.local`,
+  );
 }
 
 const consulSettingsOf = (parsed: ParsedConfig): ConsulSettings => ({

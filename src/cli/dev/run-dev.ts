@@ -4,6 +4,7 @@ import { join } from 'node:path';
 import { RegistryClient } from '../../client/index.ts';
 import { parseAddress } from '../../config/address.ts';
 import { ConfigError } from '../../config/config-error.ts';
+import { hidesConsulZone } from '../../config/consul-settings.ts';
 import { deferred } from '../../lib/deferred.ts';
 import { messageOf } from '../../lib/errors.ts';
 import type { CliContext } from '../context.ts';
@@ -51,8 +52,8 @@ export async function runDev(options: DevOptions, context: CliContext): Promise<
       `--base-port: ${basePort} is too high: the ports of ${nodes} nodes must be below 65536`,
     );
   }
-  checkSharedSettings(options.settings, context);
-  const planned = planNodes(nodes, basePort, dataDir);
+  const { dnsZone, consul } = checkSharedSettings(options.settings, context);
+  const planned = planNodes(nodes, basePort, dataDir, !hidesConsulZone(dnsZone, consul.datacenter));
   checkClusterSize(dataDir, nodes);
   for (const plan of planned) await checkPorts(plan);
   for (const plan of planned) makeDirectory(plan.dataDir);

@@ -1,6 +1,6 @@
 // Server settings shared by all development nodes: everything except a node's identity and
 // addresses.
-import { loadConfig } from '../../config/load-config.ts';
+import { loadConfig, type NodeConfig } from '../../config/load-config.ts';
 import { fields } from '../../config/schema.ts';
 import type { CliContext } from '../context.ts';
 
@@ -39,15 +39,17 @@ export const nodeVariables = (environment: CliContext['environment']): NodeJS.Pr
 
 /**
  * Throws ConfigError for settings that every node would reject, and warns about unknown variables.
+ * Returns the configuration that these settings alone produce.
  */
 export function checkSharedSettings(
   settings: ReadonlyMap<string, string | boolean>,
   context: CliContext,
-): void {
-  const { warnings } = loadConfig({
+): NodeConfig {
+  const { config, warnings } = loadConfig({
     flags: new Map([['node-id', 'n1'], ...settings]),
     environment: nodeVariables(context.environment),
     readFile: (path) => context.readText(path),
   });
   for (const warning of warnings) context.warn(warning);
+  return config;
 }

@@ -36,8 +36,24 @@ test.each([
   expect(() => load({ [flag]: value })).toThrow(`--${flag}: must be`);
 });
 
+test.each(['consul', 'Consul.', 'service.consul', 'a.dc1.consul'])(
+  '--dns-zone %s is rejected only if the Consul zone is served',
+  (zone) => {
+    const flags = {
+      'dns-zone': zone,
+      'listen-dns': '127.0.0.1:9053',
+      'listen-consul': '127.0.0.1:9003',
+    };
+    expect(() => load(flags)).toThrow(/^--dns-zone: .* would hide .* --listen-consul/);
+    expect(() => load({ ...flags, 'listen-consul': 'off' })).not.toThrow();
+    expect(() => load({ ...flags, 'listen-dns': 'off' })).not.toThrow();
+    expect(() => load({ ...flags, 'dns-zone': 'rollcall.consul' })).not.toThrow();
+  },
+);
+
 test("dev enables the listener up to n5, because n6's port is n1's DNS port", () => {
   const nodes = planNodes(7, 9000, 'data');
   const ports = nodes.map(({ consulAddress }) => consulAddress?.split(':')[1]);
   expect(ports).toEqual(['9003', '9013', '9023', '9033', '9043', undefined, undefined]);
+  expect(planNodes(1, 9000, 'data', false)[0]?.arguments).toContain('--listen-consul=off');
 });
