@@ -114,11 +114,11 @@ async function checkAdoption(
     const problem = `adopted_secret needs command level ${ADOPTION_LEVEL}: upgrade all nodes (rollcall status)`;
     throw new RegistryError('unimplemented', problem);
   }
-  const holder = node.registry.grants.byDigest(digest)?.name ?? name;
-  if (holder === name) return;
+  const ownerName = node.registry.grants.byDigest(digest)?.name ?? name;
+  if (ownerName === name) return;
   throw new RegistryError(
     'alreadyExists',
-    `adopted_secret: is already the token of the grant ${holder}: change or revoke that grant`,
+    `adopted_secret: is already the token of the grant ${ownerName}: change or revoke that grant`,
   );
 }
 

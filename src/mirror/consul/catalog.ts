@@ -181,9 +181,9 @@ export class Catalog {
       }
       [listing, index] = [next.items, next.index];
       if (this.hasWork) this.#onChange();
-      const restMs = isUnchanged ? sentMs + UNCHANGED_INTERVAL_MS - this.#runtime.now() : 0;
+      const remainingMs = isUnchanged ? sentMs + UNCHANGED_INTERVAL_MS - this.#runtime.now() : 0;
       const pauseMs = WATCH_PAUSE_MS + Math.floor(listing.size / ITEMS_PER_MS);
-      await this.#runtime.sleep(Math.max(pauseMs, restMs), signal);
+      await this.#runtime.sleep(Math.max(pauseMs, remainingMs), signal);
     }
   }
 

@@ -37,23 +37,25 @@ export interface CatalogInstance {
 type Json = Readonly<Record<string, unknown>>;
 
 function object(value: unknown): Json {
-  if (typeof (value ?? {}) !== 'object' || Array.isArray(value)) throw new TypeError('no object');
+  if (typeof (value ?? {}) !== 'object' || Array.isArray(value))
+    throw new TypeError('expected an object');
   return (value ?? {}) as Json;
 }
 
 export function list(value: unknown): readonly unknown[] {
   const items = value ?? [];
-  if (!Array.isArray(items)) throw new TypeError('no list');
+  if (!Array.isArray(items)) throw new TypeError('expected a list');
   return items;
 }
 
 function text(value: unknown = ''): string {
-  if (typeof value !== 'string') throw new TypeError('no string');
+  if (typeof value !== 'string') throw new TypeError('expected a string');
   return value;
 }
 
 function integer(value: unknown = 0): number {
-  if (typeof value !== 'number' || !Number.isSafeInteger(value)) throw new TypeError('no integer');
+  if (typeof value !== 'number' || !Number.isSafeInteger(value))
+    throw new TypeError('expected an integer');
   return value;
 }
 
