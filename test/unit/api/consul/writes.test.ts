@@ -345,7 +345,7 @@ test('the settings share one agent, add a default check and set a removal timeou
     instanceId: 'web',
     checks: [{ target: { kind: 'tcp' }, initialStatus: 'healthy', deregisterAfterMs: 120_000 }],
   });
-  const check = { Name: 'beat', ServiceID: 'web', ...TTL };
-  await one.put('agent/check/register', check, fromAgent('127.0.0.8'));
+  const beat = { Name: 'beat', ServiceID: 'web', ...TTL };
+  await one.put('agent/check/register', beat, fromAgent('127.0.0.8'));
   expect(one.instance('web')?.checks).toMatchObject([{ name: 'beat', deregisterAfterMs: 120_000 }]);
 });
