@@ -49,6 +49,10 @@ export const suites: Readonly<Record<string, Suite>> = {
     file: './e2e/deploy/deploy/run.js',
     about: 'rolling deploy of an SDK service under load',
   },
+  'consul-differential': {
+    file: './e2e/interop/consul/differential.js',
+    about: 'the same seeded requests to Consul and to the Consul-compatible API',
+  },
   differential: {
     file: './e2e/interop/differential/run.js',
     about: 'the same requests directly, through HAProxy and through the proxy',
