@@ -9,7 +9,6 @@ import type {
   CatalogEntry,
   ConsulNode,
   ConsulService,
-  ConsulStatus,
   EntryInstance,
   EntryResult,
   HealthEntry,
@@ -32,13 +31,6 @@ export function healthEntry(
 
 export const recordEntry = (record: InstanceRecord, datacenter: string): HealthEntry =>
   healthEntry(decodeInstance(record.encoded), record.health?.checks ?? [], datacenter);
-
-/** The worst status among the entry's checks. Decodes the record only if it has a warning. */
-export function aggregatedStatus({ status, health, encoded }: InstanceRecord): ConsulStatus {
-  if (status !== 'healthy') return 'critical';
-  const hasWarning = health?.checks.some(({ result }) => result?.status === 'warning') ?? false;
-  return hasWarning && identityOf(decodeInstance(encoded)) !== undefined ? 'warning' : 'passing';
-}
 
 const NONE: TextMap = {};
 

@@ -19,7 +19,7 @@ import {
   SERVICE_MAINTENANCE_PREFIX,
 } from './names.ts';
 
-export const CONSUL_STATUS: Readonly<Record<CheckStatus, ConsulStatus>> = {
+const CONSUL_STATUS: Readonly<Record<CheckStatus, ConsulStatus>> = {
   healthy: 'passing',
   warning: 'warning',
   unhealthy: 'critical',

@@ -35,7 +35,7 @@ const MAX_EMPTY_DEPTH = 8;
 const SIDECAR = 'sidecarservice';
 
 /** Whether this is the JSON of a Go zero value, such as `{"Native": false}`. */
-export function isEmpty(value: RawValue, depth = 0): boolean {
+function isEmpty(value: RawValue, depth = 0): boolean {
   if (value === null) return true;
   if (typeof value === 'string') return value === '' || value === '0' || value === 'false';
   if (!isRawMap(value)) return value.length === 0;

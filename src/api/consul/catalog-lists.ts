@@ -8,7 +8,7 @@ import type { CatalogSource } from './catalog-reader.ts';
 import { type JsonBody, joinRows, memberRow, type Row, textBody } from './json-body.ts';
 
 /** What narrows a list. */
-export interface Criteria {
+interface Criteria {
   /** Applies the path and the parameters other than `filter`. */
   readonly accepts: (entry: HealthEntry) => boolean;
   readonly test: ItemTest;

@@ -39,7 +39,7 @@ const MAX_BODY_TEXT_BYTES = 1024;
 const MAX_REQUEST_BODY_BYTES = 4096;
 const MAX_REDIRECTS = 10;
 /** A timeout may exceed the interval up to this value. */
-export const LONG_TIMEOUT_MS = 60_000;
+const LONG_TIMEOUT_MS = 60_000;
 const MAX_CA_BYTES = 8 * 1024;
 
 /** `field` is the path of the list. Throws invalidArgument with a path below it. */

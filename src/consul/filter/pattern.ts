@@ -6,7 +6,7 @@ import { FilterError } from './syntax.ts';
 
 export const MAX_PATTERNS = 4;
 /** The limit on a pattern's length, with each counted repetition written out. */
-export const MAX_PATTERN_SIZE = 256;
+const MAX_PATTERN_SIZE = 256;
 const MAX_UNICODE_CLASSES = 2;
 
 export interface Pattern {

@@ -1,9 +1,9 @@
 // Parses Consul's filter expressions, such as `"v2" in Service.Tags and Node.Meta["a-b"] != x`.
 // The parser reads each token once, and limits the size and nesting of its input.
 
-export const MAX_FILTER_CHARACTERS = 4096;
-export const MAX_FILTER_DEPTH = 32;
-export const MAX_COMPARISONS = 64;
+const MAX_FILTER_CHARACTERS = 4096;
+const MAX_FILTER_DEPTH = 32;
+const MAX_COMPARISONS = 64;
 
 /** An invalid filter, or one that exceeds a limit. */
 export class FilterError extends Error {
