@@ -8,7 +8,7 @@ import { Workload } from './workload.ts';
 
 const NODES = [0, 1, 2];
 const BEATING = ['beating-1', 'beating-2', 'beating-3'];
-const TTL_CHECK = { Check: { TTL: '4s', Status: 'passing' } };
+const TTL_CHECK = { Check: { TTL: '5s', Status: 'passing' } };
 
 interface Check {
   readonly ServiceID: string;
@@ -79,8 +79,12 @@ async function killLeader(cluster: Cluster, workload: Workload): Promise<void> {
   const leader = await processes.waitForLeader(TIMEOUT_MS);
   const position = processes.nodes.indexOf(leader);
   await workload.without(position, async () => {
-    await leader.kill('SIGKILL');
-    await processes.waitForLeader(TIMEOUT_MS);
+    // Passes that wait for the election renew their checks at once. This check instead depends on
+    // the new leader's grace period.
+    await workload.withoutPasses(`service:${BEATING[0]}`, async () => {
+      await leader.kill('SIGKILL');
+      await processes.waitForLeader(TIMEOUT_MS);
+    });
     leader.start();
     await cluster.ready(addresses[position] ?? '');
   });

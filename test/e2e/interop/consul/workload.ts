@@ -42,6 +42,7 @@ export class Workload {
   readonly #tasks: Promise<unknown>[] = [];
   /** For each node, the number of kills and recoveries: odd while the node is unavailable. */
   readonly #transitions: number[];
+  #paused: string | undefined;
 
   constructor(addresses: readonly string[]) {
     this.#addresses = addresses;
@@ -74,9 +75,18 @@ export class Workload {
     );
   }
 
+  /** Sends no pass for the check during `pause`, nor for one more interval. */
+  async withoutPasses(checkId: string, pause: () => Promise<void>): Promise<void> {
+    this.#paused = checkId;
+    await pause();
+    await delay(PASS_EVERY_MS);
+    this.#paused = undefined;
+  }
+
   /** Passes the check through each node in turn, without waiting for the previous response. */
   pass(checkId: string, firstNode: number): void {
     this.#repeat(PASS_EVERY_MS, async (round) => {
+      if (checkId === this.#paused) return;
       this.#tasks.push(this.#send(firstNode + round, 'PUT', `agent/check/pass/${checkId}`));
     });
   }
