@@ -4,6 +4,7 @@ import { join } from 'node:path';
 import protobuf from 'protobufjs';
 import { defined } from '../../src/lib/assert.ts';
 import { Certificates } from '../../test/support/certificates.ts';
+import { listenerAddress } from '../../test/support/listener-address.ts';
 import { pollUntil } from '../../test/support/poll.ts';
 import {
   allocateAddresses,
@@ -92,17 +93,6 @@ async function sendBatches(
   };
   await Promise.all([caller(), caller()]);
   connection.close();
-}
-
-/** The address that a listener was bound to, from the node's `ready` event. */
-async function listenerAddress(logFile: string, name: string): Promise<string> {
-  const pattern = new RegExp(`"event":"ready".*?"${name}":"([^"]+)"`);
-  const addressOf = (): string | undefined => pattern.exec(readFileSync(logFile, 'utf8'))?.[1];
-  await pollUntil(() => addressOf() !== undefined, {
-    what: `the ${name} listener`,
-    timeoutMs: 10_000,
-  });
-  return defined(addressOf(), `the ${name} address`);
 }
 
 /** Waits until `count` of the instances registered by `registerChecked` are healthy. */

@@ -5,6 +5,7 @@ import { mkdtempSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { brotliDecompressSync } from 'node:zlib';
 import { describe, expect, test } from 'vitest';
+import { recordEntry } from '../../../src/consul/entries.ts';
 import { defined } from '../../../src/lib/assert.ts';
 import { logIndex, revision } from '../../../src/lib/ids.ts';
 import { decodeClusterRecord } from '../../../src/ports/cluster-record.ts';
@@ -76,6 +77,7 @@ test('golden files exist for the first version, the first release and the curren
       'v10',
       'v11',
       'v12',
+      'v13',
     ]),
   );
   expect(dataDirs.length).toBeGreaterThanOrEqual(14);
@@ -213,6 +215,26 @@ test.for(['stopped', 'restored', 'recovered'])(
     registry.apply(commandOf(deregister('shop-v2'), { grant }));
     expect(weightsOf(registry, 'standby')).toEqual({ 'shop-v1@standby': 7 });
     expect(instancesOf(registry, 'canary')).toEqual([]);
+  },
+);
+
+test.for(['stopped', 'restored', 'recovered'])(
+  'the data-dir "%s" keeps its agents and reported checks',
+  async (which) => {
+    const { rebuilt } = await checkData(unpacked('v13', which));
+    const { agents } = defined(rebuilt, 'the state').registry;
+    expect(agents.maintenanceOf('default', '127.0.0.1')).toBe('golden');
+    const [record, ...others] = agents.instances('default', '127.0.0.1');
+    expect(others).toHaveLength(1);
+    const entry = recordEntry(defined(record, 'an instance'), 'dc1');
+    expect(entry.Service).toMatchObject({ Service: 'Order_Api', Weights: { Passing: 3 } });
+    expect(Object.fromEntries(entry.Checks.map((one) => [one.CheckID, one.Status]))).toEqual({
+      serfHealth: 'passing',
+      _node_maintenance: 'critical',
+      up: 'passing',
+      db: 'warning',
+      disk: 'critical',
+    });
   },
 );
 

@@ -17,6 +17,7 @@ import { Command } from 'commander';
 import { defined } from '../../../src/lib/assert.ts';
 import { setTokenFor } from '../../support/client-credentials.ts';
 import { definitionsClient, registryClient, rpc } from '../../support/grpc-client.ts';
+import { listenerAddress } from '../../support/listener-address.ts';
 import { ProcessCluster } from '../../support/process-cluster.ts';
 import { repositoryRoot } from '../../support/repository-root.ts';
 import { readIdentity } from '../../../src/storage/data-dir/identity.ts';
@@ -108,12 +109,14 @@ async function runCluster(workspace: Workspace, name: string, count: number): Pr
     main,
     directory,
     environment,
+    flags: workspace.hasGrants ? ['--listen-consul=127.0.0.1:0'] : [],
     startWithinMs: 60_000,
   });
   try {
     await write(cluster, count);
     if (workspace.hasGrants) inheritMaintenance(workspace, cluster);
     if (workspace.hasGrants) await defineServices(cluster);
+    if (workspace.hasGrants) await registerThroughConsul(cluster);
     if (workspace.hasGrants) await retryWithTokens(cluster, enableAccess(workspace, cluster));
     const hash = await cluster.waitForEqualHashes();
     if (count >= 100) {
@@ -170,6 +173,26 @@ async function defineServices({ endpoints }: ProcessCluster): Promise<void> {
     await rpc(client, 'putDefinition', request, TIMEOUT_MS);
   }
   await rpc(client, 'deleteDefinition', { name: 'deleted', request_id: 'golden' }, TIMEOUT_MS);
+}
+
+/** Level 12: origins, reported checks in each status, and an agent in maintenance mode. */
+async function registerThroughConsul({ nodes }: ProcessCluster): Promise<void> {
+  const address = await listenerAddress(defined(nodes[0], 'a node').logFile, 'consul');
+  const put = async (path: string, body?: object): Promise<void> => {
+    const init = { method: 'PUT', body: JSON.stringify(body) };
+    const response = await fetch(`http://${address}/v1/agent/${path}`, init);
+    if (!response.ok) throw new Error(`${path}: ${await response.text()}`);
+  };
+  const Checks = ['up', 'db', 'disk'].map((CheckID) => ({
+    CheckID,
+    TTL: '1h',
+    DeregisterCriticalServiceAfter: '2h',
+  }));
+  await put('service/register', { Name: 'Order_Api', Port: 8080, Weights: { Passing: 3 }, Checks });
+  await put('service/register', { Name: 'worker' });
+  await put('check/pass/up');
+  await put('check/warn/db?note=slow');
+  await put('maintenance?enable=true&reason=golden');
 }
 
 /** Enables access control with one grant of each kind. Returns the directory of the tokens. */

@@ -29,7 +29,7 @@ import {
 import { decodeMeta, encodeMeta, type StateMeta } from '../../../src/storage/state/keys.ts';
 import { decodeMessage, encodeHello, encodeRejection } from '../../../src/transport/wire.ts';
 import { tempDir } from '../../support/disposable.ts';
-import { checkOf, commandOf, register } from '../../unit/registry/fixtures.ts';
+import { agentMaintenance, checkOf, commandOf, register, report, reportedCheck } from '../../unit/registry/fixtures.ts';
 import { fullPut } from '../../unit/registry/definitions/definition-fixture.ts';
 import { sampleHello } from '../../support/peer-frames.ts';
 
@@ -108,6 +108,22 @@ const levelTenCommand = commandOf({
   expiresAtMs: undefined,
 });
 const levelElevenCommand = commandOf(fullPut);
+const levelTwelveCommands = {
+  registration: register({
+    ttlMs: 0,
+    permanent: true,
+    origin: { source: 'consul', agent: '10.0.0.7', details: '{}' },
+    checks: [
+      reportedCheck('up', 5000, { initialStatus: 'warning', deregisterAfterMs: 60_000 }),
+      checkOf('http', {
+        target: { ...EMPTY_HTTP_TARGET, body: '{}', maxRedirects: 10, warningStatuses: '429' },
+        address: '10.0.0.8',
+      }),
+    ],
+  }),
+  report: report('pay-1', 'up', 'warning', 'slow'),
+  'agent maintenance': agentMaintenance('10.0.0.7', 'disk'),
+};
 const chunk = {
   header: {
     clusterId: 'golden',
@@ -237,6 +253,12 @@ export const samples: readonly Sample[] = [
     decode: (bytes) => decodeCommand(bytes),
     value: levelElevenCommand,
   },
+  ...Object.entries(levelTwelveCommands).map(([name, body]) => ({
+    name: `${name} of level 12`,
+    encode: () => encodeCommand(commandOf(body)),
+    decode: (bytes: Buffer) => withOwnBytes(decodeCommand(bytes)),
+    value: commandOf(body),
+  })),
   {
     name: 'snapshot of one chunk',
     encode: () => encodeChunk(chunk),
