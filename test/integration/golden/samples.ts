@@ -29,7 +29,14 @@ import {
 import { decodeMeta, encodeMeta, type StateMeta } from '../../../src/storage/state/keys.ts';
 import { decodeMessage, encodeHello, encodeRejection } from '../../../src/transport/wire.ts';
 import { tempDir } from '../../support/disposable.ts';
-import { agentMaintenance, checkOf, commandOf, register, report, reportedCheck } from '../../unit/registry/fixtures.ts';
+import {
+  agentMaintenance,
+  checkOf,
+  commandOf,
+  register,
+  report,
+  reportedCheck,
+} from '../../unit/registry/fixtures.ts';
 import { fullPut } from '../../unit/registry/definitions/definition-fixture.ts';
 import { sampleHello } from '../../support/peer-frames.ts';
 
