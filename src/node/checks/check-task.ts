@@ -149,9 +149,10 @@ export function hasNewReason(task: CheckTask, nowMs: number): boolean {
 
 /** Computes `recoveryMs` for an instance with these checks. */
 export function recoveryTimeMs(checks: readonly HealthCheck[]): number {
-  const timesMs = checks.map(
-    ({ intervalMs, timeoutMs, successesToHealthy }) =>
-      Math.max(intervalMs, timeoutMs) * successesToHealthy + timeoutMs,
+  const timesMs = checks.map(({ target, intervalMs, timeoutMs, successesToHealthy }) =>
+    target.kind === 'reported'
+      ? target.ttlMs
+      : Math.max(intervalMs, timeoutMs) * successesToHealthy + timeoutMs,
   );
   return Math.max(0, ...timesMs) + REPORT_DELAY_MS;
 }
@@ -159,7 +160,7 @@ export function recoveryTimeMs(checks: readonly HealthCheck[]): number {
 export function probeInterval(task: CheckTask): number {
   const { intervalMs } = task.check;
   const recorded = recordedResult(task);
-  // An initial status that keeps the instance out of rotation is no reason to wait.
+  // Use the fast interval until a probe has replaced a failing initial status.
   const isProbed =
     recorded !== undefined && (recorded.nodeId !== '' || recorded.status !== 'unhealthy');
   const isSettled = isProbed && nextStatus(task) === undefined;

@@ -194,8 +194,7 @@ export class Checks implements Component {
     this.#runner.tick(nowMs);
     this.#results.tick(nowMs);
     // Pause removals if no member reaches any instance, because the instances may be healthy.
-    const isAssigned = this.#dispatcher.lease.at(nowMs)?.spec.allPartitioned === false;
-    this.#removals.tick(nowMs, isAssigned, this.#entries.size);
+    this.#removals.tick(nowMs, this.#dispatcher.lease.at(nowMs)?.spec.allPartitioned === false);
   }
 
   onReport(from: NodeId, report: CheckerStatus, reply: (frame: PeerFrame) => void): void {

@@ -36,11 +36,15 @@ interface FailurePeriod {
   readonly afterMs: number;
   /** When the countdown started, on the `#activeMs` clock. */
   readonly fromMs: number;
+  /** When an unchanged registration last restarted the countdowns, on the same clock. */
+  readonly renewedMs: number;
 }
 
 export class Removals {
   readonly #node: Context;
   readonly #failing = new Map<CheckedInstance, FailurePeriod>();
+  /** The instances that have a removal timeout, failing or not. */
+  readonly #timed = new Set<CheckedInstance>();
   /** The total time for which this node was running and instances were being probed. */
   #activeMs = 0;
   #lastTickMs: number | undefined;
@@ -61,13 +65,17 @@ export class Removals {
   /** Called when the instance's record changes. */
   track(instance: CheckedInstance): void {
     const timeout = earliestTimeout(instance);
-    if (timeout === undefined) return this.forget(instance);
+    if (hasTimeout(instance)) this.#timed.add(instance);
+    else this.#timed.delete(instance);
+    if (timeout === undefined) return void this.#failing.delete(instance);
     const { sinceMs, afterMs } = timeout;
     const known = this.#failing.get(instance);
     if (known?.sinceMs === sinceMs) return void this.#failing.set(instance, { ...known, afterMs });
     // This node may not have seen the failure begin, so count the registry time since then.
     const failingForMs = this.#node.registry.registryTimeMs - sinceMs;
-    this.#failing.set(instance, { sinceMs, afterMs, fromMs: this.#activeMs - failingForMs });
+    const renewedMs = known?.renewedMs ?? Number.NEGATIVE_INFINITY;
+    const fromMs = Math.max(this.#activeMs - failingForMs, renewedMs);
+    this.#failing.set(instance, { sinceMs, afterMs, fromMs, renewedMs });
   }
 
   /**
@@ -76,21 +84,20 @@ export class Removals {
    */
   renew(instance: CheckedInstance): boolean {
     const failing = this.#failing.get(instance);
-    if (failing !== undefined) this.#failing.set(instance, { ...failing, fromMs: this.#activeMs });
+    const restarted = { fromMs: this.#activeMs, renewedMs: this.#activeMs };
+    if (failing !== undefined) this.#failing.set(instance, { ...failing, ...restarted });
     const inFlight =
       this.#proposedTerm !== undefined && this.#proposedTerm === this.#node.core.raftStatus?.term;
     return !inFlight || this.#removing.get(instance) !== instance.record.generation;
   }
 
   forget(instance: CheckedInstance): void {
+    this.#timed.delete(instance);
     this.#failing.delete(instance);
   }
 
-  /**
-   * `isAssigned` is whether every instance is currently assigned to a node that could reach it.
-   * `total` is the number of instances with checks.
-   */
-  tick(nowMs: number, isAssigned: boolean, total: number): void {
+  /** `isAssigned` is whether every instance is currently assigned to a node that could reach it. */
+  tick(nowMs: number, isAssigned: boolean): void {
     this.#advanceClock(nowMs, isAssigned);
     const { core } = this.#node;
     if (nowMs < this.#nextPollMs || this.#failing.size === 0 || !core.isReadyLeader || !isAssigned)
@@ -98,7 +105,8 @@ export class Removals {
     this.#nextPollMs = nowMs + INTERVAL_MS;
     if (this.#proposedTerm === core.raftStatus?.term) return;
     const { size } = this.#failing;
-    const delayMs = size >= MASS_FAILURE_MIN && 2 * size > total ? MASS_FAILURE_DELAY_MS : 0;
+    const delayMs =
+      size >= MASS_FAILURE_MIN && 2 * size > this.#timed.size ? MASS_FAILURE_DELAY_MS : 0;
     const due = [...this.#failing]
       .filter((one) => this.#isDue(...one, delayMs))
       .slice(0, MAX_ITEMS);
@@ -144,7 +152,11 @@ export class Removals {
   }
 }
 
-type Timeout = Omit<FailurePeriod, 'fromMs'>;
+const hasTimeout = ({ record, deregisterAfterMs }: CheckedInstance): boolean =>
+  deregisterAfterMs > 0 ||
+  record.health?.checks.some(({ removal }) => removal !== undefined) === true;
+
+type Timeout = Pick<FailurePeriod, 'sinceMs' | 'afterMs'>;
 
 /** The running removal timeout that ends first: the instance's own, or that of one of its checks. */
 function earliestTimeout({ record, deregisterAfterMs }: CheckedInstance): Timeout | undefined {
