@@ -5,7 +5,7 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { assert, defined } from '../../src/lib/assert.ts';
 import { percentile } from '../load/closed-loop.ts';
 import { type HttpConnection, openHttp } from '../load/http-connection.ts';
-import { measure, type Measured } from '../load/http-load.ts';
+import { type Load, measure, type Measured } from '../load/http-load.ts';
 import { cpuSeconds } from '../load/process-cpu.ts';
 import { residentMegabytes } from '../load/process-memory.ts';
 import type { Target } from '../targets/target.ts';
@@ -13,7 +13,9 @@ import { type Figure, figure, generatorLoadName, type Workload } from './workloa
 
 const WATCHERS = 1000;
 const WAITING = 10_000;
-const CHANGES = 10;
+const CHANGES = 15;
+/** The JIT compiler needs this long to reach a steady state. Both systems get the same load. */
+const WARM_UP_SECONDS = 10;
 /** The server is taken to have parked all queries once it uses no CPU for this long. */
 const QUIET_MS = 200;
 
@@ -112,6 +114,21 @@ async function measureFanOut(server: Server, service: string): Promise<readonly 
   return [figure(`change to the last of ${WATCHERS} blocking queries, p50`, median, 'ms', 'lower')];
 }
 
+const warmedUp = new WeakSet<Target>();
+
+/** Registers, lists and removes instances before a system's first round. */
+async function warmUp(target: Target, load: Load): Promise<void> {
+  if (warmedUp.has(target)) return;
+  warmedUp.add(target);
+  await measure({ ...load, seconds: WARM_UP_SECONDS }, async (connection, sequence) => {
+    const service = `warm-${sequence % 97}`;
+    await register(connection, service, sequence);
+    await connection.call('GET', `${healthPath(service)}&consistent`);
+    const removal = { Node: `host-${sequence % 100}`, ServiceID: `${service}-${sequence}` };
+    await connection.call('PUT', '/v1/catalog/deregister', JSON.stringify(removal));
+  });
+}
+
 const common = {
   inFlight: [64],
   flags: ['--listen-consul=127.0.0.1:0'],
@@ -126,6 +143,7 @@ export const consul: Workload = {
   async run(target, { seconds, inFlight, round }) {
     const server = await leaderOf(target);
     const load = { ...server, inFlight, seconds };
+    await warmUp(target, load);
     const runs: Record<string, Measured> = {};
     for (const size of [10, 100]) {
       const service = `listed-${size}-${round}`;

@@ -160,8 +160,8 @@ export class Checks implements Component {
   applied({ before, after }: Change): void {
     // The scan has not started yet, and will see this change.
     if (this.#scan === undefined) return;
-    if (after !== undefined && hasChecks(after)) this.#track(after);
-    else if (before !== undefined && hasChecks(before)) this.#untrack(keyOf(before));
+    if (after !== undefined && needsTracking(after)) this.#track(after);
+    else if (before !== undefined && needsTracking(before)) this.#untrack(keyOf(before));
   }
 
   /**
@@ -219,7 +219,7 @@ export class Checks implements Component {
         this.#isScanned = true;
         return;
       }
-      if (!hasChecks(value)) continue;
+      if (!needsTracking(value)) continue;
       this.#track(value);
       decoded++;
     }
@@ -307,7 +307,11 @@ const PARTITIONED =
 const ALL_PARTITIONED =
   'no node can reach any instance: the instances count as unhealthy, but none is removed for failed checks until one responds';
 
-const hasChecks = ({ health }: InstanceRecord): boolean => (health?.checks.length ?? 0) > 0;
+/** Reported checks need no probes, so they matter here only if they may cause a removal. */
+const needsTracking = ({ health }: InstanceRecord): boolean =>
+  health !== undefined &&
+  (health.failingSinceMs !== undefined ||
+    health.checks.some(({ ttlMs, removal }) => ttlMs === undefined || removal !== undefined));
 
 const keyOf = ({
   namespace,

@@ -84,11 +84,12 @@ async function register(context: WriteContext, call: ConsulCall): Promise<void> 
     const node = skipNodeUpdate ? await existingNode(context, call, owner, request) : request.node;
     const placement = { ...owner, source: CONSUL_SOURCE, address: node.address, node };
     const base = registrationOf(service, placement, context.limits);
-    await putService(context, call, {
+    const isNew = await putService(context, call, {
       registration: { ...base, checks: checksOf(base) },
       merge: (earlier) => merged(base, earlier),
       inheritsStatuses: false,
     });
+    if (isNew) return;
   }
   await restoreStatuses(context, call, owner, request);
 }

@@ -142,9 +142,13 @@ export function otherSpelling(
   registry: Registry,
   { name, body }: Registration,
 ): string | undefined {
-  for (const record of pageOf(registry, body, '', SPELLING_SAMPLE)) {
-    const other = record.instanceId === body.instanceId ? undefined : summaryOf(record)?.name;
-    if (other !== undefined) return other.toLowerCase() === name.toLowerCase() ? undefined : other;
+  // Hot path: usually the first instance has a spelling.
+  for (const count of [1, SPELLING_SAMPLE]) {
+    for (const record of pageOf(registry, body, '', count)) {
+      const other = record.instanceId === body.instanceId ? undefined : summaryOf(record)?.name;
+      if (other !== undefined)
+        return other.toLowerCase() === name.toLowerCase() ? undefined : other;
+    }
   }
   return undefined;
 }

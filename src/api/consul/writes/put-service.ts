@@ -21,11 +21,12 @@ export interface ServiceRequest {
   readonly inheritsStatuses: boolean;
 }
 
+/** Resolves with whether the instance is new. */
 export async function putService(
   context: ConsulContext,
   call: ConsulCall,
   request: ServiceRequest,
-): Promise<void> {
+): Promise<boolean> {
   // Kept across attempts: a retry may find the new instance already in place.
   let copy: Stored | undefined;
   let before: InstanceRecord | undefined;
@@ -50,6 +51,7 @@ export async function putService(
   if (copy !== undefined && copy.record.instanceId !== body.instanceId) {
     await removeCopy(context, call, copy.record);
   }
+  return before === undefined;
 }
 
 function checkSpelling({ node }: ConsulContext, registration: Registration): void {
