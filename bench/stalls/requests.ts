@@ -234,6 +234,36 @@ const CONSUL_LISTS =
 const CONSUL_LOOKUPS = `status/leader status/peers agent/self agent/service/absent kv/absent
   agent/health/service/id/absent agent/health/service/name/large catalog/datacenters`.split(/\s+/);
 
+/** The writes that touch the most: those on an agent with 10,000 services. */
+export function consulWrites(address: string): readonly Request[] {
+  const put = (path: string, token: string, body?: object): Promise<string> =>
+    fetchAll(`http://${address}/v1/${path}`, 'PUT', token, body && JSON.stringify(body));
+  const Meta = Object.fromEntries(Array.from({ length: 64 }, (_, at) => [`key${at}`, 'value']));
+  const Checks = Array.from({ length: 8 }, () => ({ TTL: '1h', Status: 'passing' }));
+  async function registerAll(token: string): Promise<string> {
+    let outcomes: readonly string[] = [];
+    for (let from = 0; from < 10_000; from += 10) {
+      const service = (at: number): object => ({ ID: `c-${from + at}`, Name: 'c', Meta, Checks });
+      outcomes = await Promise.all(
+        Array.from({ length: 10 }, (_, at) => put('agent/service/register', token, service(at))),
+      );
+    }
+    return outcomes[0] ?? '';
+  }
+  const sends: Readonly<Record<string, Request['send']>> = {
+    'agent/service/register': registerAll,
+    'agent/check/pass/absent': (token) => put('agent/check/pass/absent', token),
+    'agent/maintenance': (token) => put('agent/maintenance?enable=true', token),
+    'agent/maintenance (end)': (token) => put('agent/maintenance?enable=false', token),
+    'catalog/deregister': (token) => put('catalog/deregister', token, { Node: 'ip-127-0-0-1' }),
+  };
+  return Object.entries(sends).map(([path, send]) => ({
+    operation: `Consul PUT /v1/${path}`,
+    variant: '10,000 services',
+    send,
+  }));
+}
+
 /** The reads of the Consul-compatible API, which has no OpenAPI document. */
 export function consulRequests(address: string): readonly Request[] {
   const pattern = Array.from({ length: 4 }, (_, at) => `Service.ID matches "(.?){100}x${at}"`);
@@ -243,11 +273,13 @@ export function consulRequests(address: string): readonly Request[] {
     ['catalog/services', 'filter', 'filter=ServicePort==1'],
     ['health/service/absent', 'old index', 'index=1&wait=100ms'],
   ];
-  return variants.map(([path, variant = '', query]) => ({
-    operation: `Consul GET /v1/${path}`,
-    variant,
-    send: (token) => fetchAll(`http://${address}/v1/${path}?${query}`, 'GET', token),
-  }));
+  const reads = variants.map(
+    ([path, variant = '', query]): Request => ({
+      operation: `Consul GET /v1/${path}`,
+      variant,
+      send: (token) => fetchAll(`http://${address}/v1/${path}?${query}`, 'GET', token),
+    }),
+  );
 }
 
 export function dnsRequests(address: string): readonly Request[] {

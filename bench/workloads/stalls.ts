@@ -9,6 +9,7 @@ import { clientToken } from '../../test/support/client-credentials.ts';
 import { fill, instanceAt, profiles, RING_CHANGES } from '../stalls/catalogue.ts';
 import {
   consulRequests,
+  consulWrites,
   dnsRequests,
   grpcRequests,
   httpRequests,
@@ -143,6 +144,8 @@ export const stalls: Workload = {
     // The grant already exists in later rounds.
     await createGrant(address, { ...network, name: 'dns' }).catch(() => '');
     results.push(await measure(dnsRequests(dns), { network: '' }, longestStall));
+    // Last, because they change the catalogue and fill the journal.
+    results.push(await measure(consulWrites(consul), { admin }, longestStall));
     const elections = (await highestTerm(target)) - term;
     results.push(new Map([['leadership transfer', await measureTransfer(target, client)]]));
     clearInterval(writer);

@@ -12,7 +12,7 @@ import type { CheckState, Health, InstanceRecord } from './types.ts';
 /** Not a DNS label, so no registered check can have this name. */
 export const AGENT_MAINTENANCE = '_agent_maintenance';
 /** The number of instances that one command changes. Changing it requires a new command level. */
-export const AGENT_BATCH = 1000;
+export const AGENT_BATCH = 100;
 /** The number of agents in maintenance mode. Changing it requires a new command level. */
 const MAX_FLAGS = 10_000;
 

@@ -21,7 +21,7 @@ import type { RouteResponse } from '../http/call.ts';
 import type { BlockingQueries } from './blocking-queries.ts';
 import { forEachRecord } from './catalog-reader.ts';
 import { consulError, PLAIN_TEXT } from './errors.ts';
-import { type JsonBody, joinRows, memberRow, type Row, textBody } from './json-body.ts';
+import { type JsonBody, memberRow, Rows, textBody } from './json-body.ts';
 import { Filters } from './list-filters.ts';
 import { accessOf, viewKey } from './read-barrier.ts';
 import {
@@ -162,11 +162,11 @@ async function listServices({ query }: ConsulCall, filters: Filters): Promise<Ag
   const filter = await filters.of(query);
   return function* (agent) {
     const test = filter();
-    const rows: Row[] = [];
+    const rows = new Rows();
     yield* agent.forEach(function* ({ Service: service }) {
       if (yield* test(service)) rows.push(memberRow(service.ID, agentService(service)));
     });
-    return toResponse(yield* joinRows('{', rows, '}'));
+    return toResponse(yield* rows.join('{', '}'));
   };
 }
 
@@ -174,11 +174,14 @@ async function listChecks({ query }: ConsulCall, filters: Filters): Promise<Agen
   const filter = await filters.of(query);
   return function* (agent) {
     const test = filter();
-    const rows = new Map<string, Row>();
+    const rows = new Rows();
+    const listed = new Set<string>();
     const add = function* ({ Checks: checks }: Pick<HealthEntry, 'Checks'>): Steps<void> {
       for (const check of checks) {
         const { CheckID: id } = check;
-        if (id !== SERF_CHECK_ID && (yield* test(check))) rows.set(id, memberRow(id, check));
+        if (id === SERF_CHECK_ID || listed.has(id) || !(yield* test(check))) continue;
+        listed.add(id);
+        rows.push(memberRow(id, check));
       }
     };
     yield* agent.forEach(add);
@@ -187,7 +190,7 @@ async function listChecks({ query }: ConsulCall, filters: Filters): Promise<Agen
       const node = { Node: nodeName(agent.name), CreateIndex: 0, ModifyIndex: 0 };
       yield* add({ Checks: [consulCheck(nodeMaintenanceCheck(agent.maintenance), node)] });
     }
-    return toResponse(yield* joinRows('{', [...rows.values()], '}'));
+    return toResponse(yield* rows.join('{', '}'));
   };
 }
 
@@ -246,7 +249,7 @@ const healthById =
 
 const healthByName = (call: ConsulCall): AgentRead =>
   function* (agent) {
-    const rows: Row[] = [];
+    const rows = new Rows();
     let worst: AggregatedStatus = 'passing';
     const add = (entry: HealthEntry): void => {
       const health = serviceHealth(entry);
@@ -254,6 +257,6 @@ const healthByName = (call: ConsulCall): AgentRead =>
       rows.push({ key: entry.Service.ID, json: JSON.stringify(health) });
     };
     yield* agent.forEach((entry) => singleStep(() => add(entry)), serviceLabel(call.id));
-    const body = yield* joinRows('[', rows, ']');
+    const body = yield* rows.join('[', ']');
     return healthResponse(call, rows.length === 0 ? undefined : worst, body);
   };

@@ -5,7 +5,7 @@ import type { ItemTest } from '../../consul/filter/filter.ts';
 import { serviceLabel } from '../../consul/names.ts';
 import type { Steps } from '../../lib/time-slicing.ts';
 import type { CatalogSource } from './catalog-reader.ts';
-import { type JsonBody, joinRows, memberRow, type Row, textBody } from './json-body.ts';
+import { type JsonBody, memberRow, Rows, textBody } from './json-body.ts';
 
 /** What narrows a list. */
 interface Criteria {
@@ -20,30 +20,30 @@ export type ListBuilder = (source: CatalogSource, criteria: Criteria) => Steps<J
 const sortKey = (node: string, id: string): string => `${`${node}\0${id}`.toLowerCase()}\0${id}`;
 
 export const healthEntries: ListBuilder = function* (source, { accepts, test }) {
-  const rows: Row[] = [];
+  const rows = new Rows();
   yield* source.forEach(function* (item) {
     const { entry } = item;
     if (!accepts(entry) || !(yield* test(entry))) return;
     item.json ??= JSON.stringify(entry);
     rows.push({ key: sortKey(entry.Node.Node, entry.Service.ID), json: item.json });
   });
-  return yield* joinRows('[', rows, ']');
+  return yield* rows.join('[', ']');
 };
 
 export const catalogEntries: ListBuilder = function* (source, { accepts, test }) {
-  const rows: Row[] = [];
+  const rows = new Rows();
   yield* source.forEach(function* ({ entry }) {
     const flat = catalogEntry(entry);
     if (!accepts(entry) || !(yield* test(flat))) return;
     rows.push({ key: sortKey(flat.Node, flat.ServiceID), json: JSON.stringify(flat) });
   });
-  return yield* joinRows('[', rows, ']');
+  return yield* rows.join('[', ']');
 };
 
 /** Lists the checks that `isWanted` selects. A node's check appears once, not once per instance. */
 export const checkList = (isWanted: (check: ConsulCheck) => boolean): ListBuilder =>
   function* (source, { accepts, test }) {
-    const rows: Row[] = [];
+    const rows = new Rows();
     const nodeChecks = new Set<string>();
     yield* source.forEach(function* ({ entry }) {
       if (!accepts(entry)) return;
@@ -54,11 +54,11 @@ export const checkList = (isWanted: (check: ConsulCheck) => boolean): ListBuilde
         if (yield* test(check)) rows.push({ key, json: JSON.stringify(check) });
       }
     });
-    return yield* joinRows('[', rows, ']');
+    return yield* rows.join('[', ']');
   };
 
 export const nodeList: ListBuilder = function* (source, { accepts, test }) {
-  const rows: Row[] = [];
+  const rows = new Rows();
   const listed = new Set<string>();
   yield* source.forEach(function* ({ entry }) {
     const key = entry.Node.Node.toLowerCase();
@@ -66,13 +66,13 @@ export const nodeList: ListBuilder = function* (source, { accepts, test }) {
     listed.add(key);
     rows.push({ key, json: JSON.stringify(entry.Node) });
   });
-  return yield* joinRows('[', rows, ']');
+  return yield* rows.join('[', ']');
 };
 
 /** A node with its services, which are a map by ID in catalog/node and a list in node-services. */
 export const nodeServices = (form: 'map' | 'list'): ListBuilder =>
   function* (source, { accepts, test }) {
-    const rows: Row[] = [];
+    const rows = new Rows();
     const found: { node?: ConsulNode } = {};
     yield* source.forEach(function* ({ entry }) {
       if (!accepts(entry)) return;
@@ -88,9 +88,7 @@ export const nodeServices = (form: 'map' | 'list'): ListBuilder =>
       return textBody(form === 'map' ? 'null' : '{"Node":null,"Services":null}');
     }
     const start = `{"Node":${JSON.stringify(found.node)},"Services":`;
-    return yield* form === 'map'
-      ? joinRows(`${start}{`, rows, '}}')
-      : joinRows(`${start}[`, rows, ']}');
+    return yield* form === 'map' ? rows.join(`${start}{`, '}}') : rows.join(`${start}[`, ']}');
   };
 
 /** The services and their tags, by label, under the first spelling of each name. */
@@ -105,12 +103,12 @@ class ServiceTags {
   }
 
   *encode(): Steps<JsonBody> {
-    const rows: Row[] = [];
+    const rows = new Rows();
     for (const { name, tags } of this.#services.values()) {
       rows.push(memberRow(name, [...tags]));
       yield 1 + tags.size;
     }
-    return yield* joinRows('{', rows, '}');
+    return yield* rows.join('{', '}');
   }
 }
 

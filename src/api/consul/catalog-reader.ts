@@ -46,6 +46,7 @@ const FIRST = { count: 1, bytes: Number.POSITIVE_INFINITY };
 /** The record bytes that one step presents. A small record counts as `MIN_RECORD_BYTES`. */
 const STEP_BYTES = 16 * 1024;
 const MIN_RECORD_BYTES = 512;
+const MAX_CACHED_RECORDS = 5000;
 const STEP_COST = 128;
 
 export const scopeOf = ({ namespace, service }: CatalogQuery, view?: View): ServiceScope => ({
@@ -126,7 +127,11 @@ export class CatalogReader {
       *forEach(visit) {
         for (const entry of memberEntries) yield* visit({ entry, json: undefined });
         const { records } = yield* queries.list(selector, undefined, NO_LIMIT);
-        yield* forEachRecord(records, (record) => visit(entries.get(record)));
+        // A long list would only evict the other entries, and slow down garbage collection.
+        const isCached = records.length <= MAX_CACHED_RECORDS;
+        yield* forEachRecord(records, (record) =>
+          visit(isCached ? entries.get(record) : entries.uncached(record)),
+        );
       },
       *services() {
         const { namespace, view } = scope;

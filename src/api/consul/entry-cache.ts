@@ -27,13 +27,14 @@ export class EntryCache {
     this.#maxBytes = maxBytes;
   }
 
+  uncached(record: InstanceRecord): CachedEntry {
+    return { entry: recordEntry(record, this.#datacenter), json: undefined };
+  }
+
   get(record: InstanceRecord): CachedEntry {
     const known = this.#newer.get(record);
     if (known !== undefined) return known;
-    const cached = this.#older.get(record) ?? {
-      entry: recordEntry(record, this.#datacenter),
-      json: undefined,
-    };
+    const cached = this.#older.get(record) ?? this.uncached(record);
     this.#bytes += ENTRY_BYTES + BYTES_PER_RECORD_BYTE * record.encoded.length;
     this.#newer.set(record, cached);
     if (this.#bytes > this.#maxBytes / 2) {

@@ -30,22 +30,50 @@ export const memberRow = (key: string, value: unknown): Row => ({
   json: `${JSON.stringify(key)}:${JSON.stringify(value)}`,
 });
 
-/** Sorts the rows in place, and joins them with commas between `open` and `close`. */
-export function* joinRows(open: string, rows: Row[], close: string): Steps<JsonBody> {
-  if (rows.length <= MAX_SORTED_ROWS) rows.sort((a, b) => (a.key < b.key ? -1 : 1));
-  const chunks: Buffer[] = [];
-  let text = open;
-  let separator = '';
-  for (const { json } of rows) {
-    text += separator + json;
-    separator = ',';
-    if (text.length < CHUNK_CHARACTERS) continue;
-    chunks.push(Buffer.from(text));
-    text = '';
-    yield CHUNK_CHARACTERS / CHARACTERS_PER_RECORD;
+/**
+ * Collects the rows of a list. Those of a long list are encoded as they arrive, because holding
+ * them all as strings would cause long garbage collection pauses.
+ */
+export class Rows {
+  readonly #pending: Row[] = [];
+  readonly #chunks: Buffer[] = [];
+  #text = '';
+  #count = 0;
+  #appended = 0;
+
+  get length(): number {
+    return this.#count;
   }
-  chunks.push(Buffer.from(text + close));
-  return { chunks, sizeBytes: chunks.reduce((sum, { length }) => sum + length, 0) };
+
+  push(row: Row): void {
+    this.#count++;
+    this.#pending.push(row);
+    if (this.#count <= MAX_SORTED_ROWS) return;
+    // Two per call, so that the backlog shrinks without a long step.
+    for (const { json } of this.#pending.splice(0, 2)) this.#append(json);
+  }
+
+  /** Joins the rows with commas between `open` and `close`. Call once. */
+  *join(open: string, close: string): Steps<JsonBody> {
+    const rows = this.#pending;
+    if (this.#count <= MAX_SORTED_ROWS) rows.sort((a, b) => (a.key < b.key ? -1 : 1));
+    const head = this.#appended === 0 ? [] : [Buffer.from(open)];
+    if (this.#appended === 0) this.#text = open;
+    for (const { json } of rows) {
+      if (this.#append(json)) yield CHUNK_CHARACTERS / CHARACTERS_PER_RECORD;
+    }
+    const chunks = [...head, ...this.#chunks, Buffer.from(this.#text + close)];
+    return { chunks, sizeBytes: chunks.reduce((sum, { length }) => sum + length, 0) };
+  }
+
+  /** Returns whether a chunk was completed. */
+  #append(json: string): boolean {
+    this.#text += this.#appended++ === 0 ? json : `,${json}`;
+    if (this.#text.length < CHUNK_CHARACTERS) return false;
+    this.#chunks.push(Buffer.from(this.#text));
+    this.#text = '';
+    return true;
+  }
 }
 
 /** Writes one chunk per event loop iteration, as fast as the client reads. */

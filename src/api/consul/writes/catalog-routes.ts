@@ -180,7 +180,7 @@ function rejectNative(
   throw badRequest('ServiceID: was registered through the native API: use rollcall deregister');
 }
 
-const REMOVALS_IN_FLIGHT = 256;
+const REMOVALS_IN_FLIGHT = 32;
 
 /** Not atomic: after a failure, the node may have lost only some of its instances. */
 async function removeNode(context: ConsulContext, call: ConsulCall, owner: Owner): Promise<void> {
