@@ -273,7 +273,7 @@ export function consulRequests(address: string): readonly Request[] {
     ['catalog/services', 'filter', 'filter=ServicePort==1'],
     ['health/service/absent', 'old index', 'index=1&wait=100ms'],
   ];
-  const reads = variants.map(
+  return variants.map(
     ([path, variant = '', query]): Request => ({
       operation: `Consul GET /v1/${path}`,
       variant,
