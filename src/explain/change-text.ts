@@ -4,7 +4,7 @@ import { isCopyId } from '../lib/copy-id.ts';
 import { printable } from '../lib/printable.ts';
 import type { InstanceRecord, PastChange } from '../registry/index.ts';
 import { durationText, timeAgo } from '../lib/time-text.ts';
-import { checkLabels, outputText } from './check-labels.ts';
+import { checkLabels, outputText, quotedLabel } from './check-labels.ts';
 
 /** Returns, for example, "by ann from 10.0.0.7 12 min ago (19:20:01 UTC)". */
 function actorText({ actor, from, atMs }: PastChange, nowMs: number): string {
@@ -83,5 +83,5 @@ function failureText(record: InstanceRecord): string {
   const failing = all.find(({ removal }) => removal !== undefined) ?? all[0];
   if (failing?.result === undefined) return 'its checks failed';
   const { name, result } = failing;
-  return `its check ${checkLabels(record).get(name) ?? name} failed${outputText(result)}`;
+  return `its check ${quotedLabel(checkLabels(record).get(name) ?? name)} failed${outputText(result)}`;
 }

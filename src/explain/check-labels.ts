@@ -15,9 +15,13 @@ import {
 export const checkLabel = ({ name, target }: HealthCheck): string =>
   target.kind === 'http' ? redactPath(target.path) : name;
 
+/** Quotes a name, which could be read as a word of the sentence. A path needs no quotes. */
+export const quotedLabel = (label: string): string =>
+  label.startsWith('/') ? label : `"${label}"`;
+
 /** The label, with the probed host if that is not the instance's. */
 export const checkSubject = (check: HealthCheck): string =>
-  check.address === undefined ? checkLabel(check) : `${checkLabel(check)} at ${check.address}`;
+  quotedLabel(checkLabel(check)) + (check.address === undefined ? '' : ` at ${check.address}`);
 
 /** The output in parentheses. An initial status has none, and a report may have none. */
 export const outputText = ({ output }: RecordedResult): string =>

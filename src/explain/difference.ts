@@ -10,7 +10,7 @@ import {
   hasMissedTtl,
   type RecordedResult,
 } from '../registry/index.ts';
-import { checkLabel, checkLabels, outputText } from './check-labels.ts';
+import { checkLabel, checkLabels, outputText, quotedLabel } from './check-labels.ts';
 
 const MAX_VALUE_LENGTH = 60;
 const MAX_DIFF_LENGTH = 500;
@@ -111,7 +111,7 @@ function fieldChanges(before: DecodedInstance, after: DecodedInstance): readonly
     const isSameCheck = former !== undefined && checkLabel(former) === checkLabel(check);
     // The settings are not listed, because header values may be secrets.
     if (isSameCheck && settingsText(former) !== settingsText(check)) {
-      parts.push(`check ${display(checkLabel(check))} reconfigured`);
+      parts.push(`check ${quotedLabel(display(checkLabel(check)))} reconfigured`);
     }
   }
   return parts;
@@ -137,7 +137,7 @@ function checkChanges(before: InstanceRecord, after: InstanceRecord): readonly s
       return [];
     }
     if (name === AGENT_MAINTENANCE) return `agent in maintenance${outputText(result)}`;
-    return `check ${labels.get(name) ?? name} ${resultText(result, ttlMs !== undefined)}`;
+    return `check ${quotedLabel(labels.get(name) ?? name)} ${resultText(result, ttlMs !== undefined)}`;
   });
   const hasEnded = oldResults.has(AGENT_MAINTENANCE) && checks.at(-1)?.name !== AGENT_MAINTENANCE;
   return hasEnded ? [...changes, 'agent maintenance ended'] : changes;

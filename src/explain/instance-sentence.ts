@@ -13,6 +13,7 @@ import {
   type PastChange,
 } from '../registry/index.ts';
 import { checkLabel, checkSubject, outputText } from './check-labels.ts';
+import { consulMaintenanceOf } from './consul-maintenance.ts';
 import { hasZeroShare } from './definition-text.ts';
 import { attributionText } from './change-text.ts';
 import { durationText, timeAgo } from '../lib/time-text.ts';
@@ -87,8 +88,12 @@ function causesOf(record: InstanceRecord, context: ExplainContext): readonly Cau
   const causes: Cause[] = [];
   const setHealthy = commandFor(record, 'set-status', 'healthy');
   if (lifecycle === 'draining') {
-    const why = `it is draining${attributionText(changes, 'lifecycle', nowMs)}`;
-    causes.push({ why, remedy: `To restore traffic, run ${setHealthy}.` });
+    const consul = consulMaintenanceOf(record);
+    const reason = consul?.reason ? ` ("${consul.reason}")` : '';
+    const state = consul === undefined ? 'draining' : `in Consul maintenance mode${reason}`;
+    const command = consul === undefined ? setHealthy : `${consul.command} on its agent`;
+    const why = `it is ${state}${attributionText(changes, 'lifecycle', nowMs)}`;
+    causes.push({ why, remedy: `To restore traffic, run ${command}.` });
   }
   if (maintenance) {
     const remedy = `To end maintenance, run ${commandFor(record, 'maintenance off')}.`;

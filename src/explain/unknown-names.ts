@@ -18,7 +18,9 @@ export function* unknownIdHint(
     return scope.get(other, instanceId) !== undefined;
   });
   if (elsewhere !== undefined) return `${prefix}, but in namespace ${elsewhere}.`;
-  const match = yield* nearestWordInSteps(instanceId, names.instances(namespace));
+  const match =
+    (yield* firstWithPrefix(`${instanceId}:`, names.instances(namespace))) ??
+    (yield* nearestWordInSteps(instanceId, names.instances(namespace)));
   if (match !== undefined) return `${prefix}: did you mean ${match}?`;
   const service = suggestLabel(instanceId);
   return service === undefined || scope.countOf(namespace, service) === 0
@@ -43,6 +45,20 @@ export function* unknownServiceHint(
   }
   const match = yield* nearestWordInSteps(serviceName, names.services(namespace));
   return match === undefined ? '' : `: did you mean ${match}?`;
+}
+
+const IDS_PER_STEP = 512;
+const MAX_SCANNED = 200_000;
+
+/** Finds an id such as `ID:AGENT`, which the Consul-compatible API gives to the service ID. */
+function* firstWithPrefix(prefix: string, ids: Iterable<string>): Steps<string | undefined> {
+  let scanned = 0;
+  for (const id of ids) {
+    if (id.startsWith(prefix)) return id;
+    if (++scanned === MAX_SCANNED) break;
+    if (scanned % IDS_PER_STEP === 0) yield IDS_PER_STEP;
+  }
+  return undefined;
 }
 
 function* otherNamespace(

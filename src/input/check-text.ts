@@ -32,7 +32,7 @@ export const CHECK_KEYWORDS: ReadonlyMap<string, CheckKeyword> = new Map([
   ['grpcs', { kind: 'grpc', tls: true }],
   ['reported', { kind: 'reported', tls: false }],
 ]);
-export const CHECK_EXAMPLES = 'http:/healthz, tcp or grpc:my.Service';
+export const CHECK_EXAMPLES = 'http:/healthz, tcp, grpc:my.Service or reported:10s';
 
 const readPort = integerReader(1, 65_535);
 

@@ -11,7 +11,10 @@ export function foreignFormatError(document: RawValue): string | undefined {
   if (typeof document === 'string' && /^services?\s*\{/.test(document)) {
     return "is Consul HCL: use Consul's JSON format, or YAML with service_name, host and port";
   }
-  if (!isConsulFile(document) && !isConsulRequest(document)) return undefined;
+  if (isConsulRequest(document)) {
+    return 'is a Consul service definition: wrap it in {"service": …} for --file, or use service_name, host and port';
+  }
+  if (!isConsulFile(document)) return undefined;
   return 'is a Consul service definition: use service_name, host and port, or pass it to rollcall register --file as {"service": {…}}';
 }
 

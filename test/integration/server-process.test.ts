@@ -170,6 +170,7 @@ describe('rollcall dev', () => {
     const dev = run(...args);
     await dev.prints('The cluster accepts writes.');
     await dev.prints(' pid ');
+    await dev.prints('Consul API: http://127.0.0.1:');
     const pid = Number(/^n1 {2}.* pid (\d+) /m.exec(dev.output)?.[1]);
     if (process.platform === 'linux') {
       const given = readFileSync(`/proc/${pid}/environ`, 'utf8').split('\0');

@@ -17,7 +17,14 @@ export const badRequest = (message: string): HttpError => consulError(400, messa
 
 /** `hasToken` distinguishes an unknown token from a request without one. */
 export function toConsulFailure(error: unknown, hasToken: boolean): HttpFailure {
-  if (error instanceof HttpError) return plainText(error.statusCode, error.message, error.headers);
+  if (error instanceof HttpError) {
+    // The shared router begins a 405 with the native API's reason.
+    return plainText(
+      error.statusCode,
+      error.message.replace(/^unimplemented: /, ''),
+      error.headers,
+    );
+  }
   if (error instanceof InputError) {
     return plainText(400, error.field === '' ? `body: ${error.message}` : error.message);
   }

@@ -11,7 +11,7 @@ const VALUE_BYTES = 512 * 1024;
 const NO_BODY = textBody('');
 const NO_KEYS = textBody('[]');
 
-const write = (): Promise<never> => Promise.reject(notImplemented('kv'));
+const write = (): Promise<never> => Promise.reject(notImplemented('writes to /v1/kv'));
 
 export function kvRoutes(
   { clock, log }: ConsulContext,

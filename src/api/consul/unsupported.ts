@@ -9,10 +9,16 @@ const FAMILIES = new Set(
   query session snapshot status txn`.split(/\s+/),
 );
 
-export const notImplemented = (family: string): Error =>
+/** Second segments that an error may repeat. Any other one could be an id or a token. */
+const SUBFAMILIES = new Set(
+  `check connect force-leave gateway-services host ingress join leave members metrics monitor reload
+  service token version`.split(/\s+/),
+);
+
+export const notImplemented = (route: string): Error =>
   consulError(
     501,
-    `Rollcall implements only Consul's service discovery, not this /v1/${family} request: ` +
+    `Rollcall implements only Consul's service discovery, not ${route}: ` +
       'start the node with --consul-upstream to forward it to Consul',
   );
 
@@ -20,8 +26,11 @@ export const notImplemented = (family: string): Error =>
 export const unsupportedHandler =
   (forward: RequestListener | undefined): RequestListener =>
   (request, response) => {
-    const family = /^\/v1\/([^/?]+)/.exec(request.url ?? '')?.[1] ?? '';
+    const [, family = '', second = ''] = /^\/v1\/([^/?]+)\/?([^/?]*)/.exec(request.url ?? '') ?? [];
     if (!FAMILIES.has(family)) throw consulError(404, 'No such path in the Consul-compatible API');
-    if (forward === undefined) throw notImplemented(family);
+    if (forward === undefined) {
+      const isNamed = ['agent', 'catalog', 'health'].includes(family) && SUBFAMILIES.has(second);
+      throw notImplemented(`${request.method ?? ''} /v1/${family}${isNamed ? `/${second}` : ''}`);
+    }
     forward(request, response);
   };

@@ -133,9 +133,15 @@ function noSuchCheck({ node }: CallContext, command: ReportCheck, principal: Pri
   if (record === undefined) return noSuchInstance();
   const isActive =
     record.health?.checks.some(({ name }) => name === check) && !findReportedCheck(record, check);
+  const reported = record.health?.checks.filter(({ ttlMs }) => ttlMs !== undefined) ?? [];
+  const names = reported.map(({ name }) => name).join(', ');
+  const hint = names === '' ? '' : `; use one of its reported checks: ${names}`;
   return isActive === true
     ? new RegistryError('failedPrecondition', `check: ${check} is run by the cluster, not reported`)
-    : new RegistryError('notFound', `no such check: the instance has no check named ${check}`);
+    : new RegistryError(
+        'notFound',
+        `no such check: the instance has no check named ${check}${hint}`,
+      );
 }
 
 /**

@@ -54,18 +54,23 @@ async function deregister(id: string, flags: DeregisterFlags, context: CliContex
       ? `deregistered ${printable(id)}, revision ${response.revision}`
       : `${printable(id)} was not registered`;
     context.print(withDrainResult(summary, flags, response));
-    if (response.existed) context.warn(reregisterWarning(id, flags, context));
+    context.warn(hint(id, response.existed, flags, context));
   });
 }
 
-/** Returns the warning that an instance re-registers if its process still sends heartbeats. */
-function reregisterWarning(id: string, flags: ClientFlags, context: CliContext): string {
+/** The response does not include the TTL, so the hint must also hold for an instance without one. */
+function hint(id: string, existed: boolean, flags: ClientFlags, context: CliContext): string {
   const { endpoints, namespace = '' } = flags;
   const cluster =
     endpoints === undefined ? '' : ` --endpoints ${endpointsOf(flags, context).join(',')}`;
   const where = namespace === '' ? '' : ` --namespace ${namespace}`;
+  if (!existed) {
+    return printable(
+      `To find a similar id or an earlier removal, run: ${context.command} explain ${id}${where}${cluster}`,
+    );
+  }
   const alternative = `${context.command} maintenance on ${id}${where}${cluster}`;
   return printable(
-    `If the instance is still running, it re-registers ${id} within seconds. To keep it out of rotation, run: ${alternative}`,
+    `If the instance has a TTL and its process still sends heartbeats, it re-registers ${id} within seconds. In that case, keep it out of rotation with: ${alternative}`,
   );
 }

@@ -164,7 +164,9 @@ function nextSteps(
     basePort === DEFAULT_BASE_PORT && nodes === 3
       ? ''
       : ` --endpoints ${plans.map(({ clientAddress }) => clientAddress).join(',')}`;
-  const http = plans[0]?.httpAddress ?? '';
+  const { httpAddress: http = '', dnsAddress = '', consulAddress } = plans[0] ?? {};
+  const scheme = certificates === undefined ? 'http' : 'https';
+  const consul = consulAddress === undefined ? '' : `Consul API: ${scheme}://${consulAddress}  `;
   return [
     'The cluster accepts writes. Next, in another terminal:',
     ...(certificates === undefined ? [] : [`  ${tlsExports(certificates)}`]),
@@ -172,6 +174,7 @@ function nextSteps(
     certificates === undefined
       ? `Web console: http://${http}`
       : `HTTP API: curl ${curlOptions(certificates)} https://${http}/v1/services`,
+    `${consul}DNS: ${dnsAddress}`,
   ];
 }
 

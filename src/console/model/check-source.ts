@@ -1,5 +1,5 @@
 // Describes what determined the result of a health check, and when a failure removes the instance.
-import { formatDuration } from './format.ts';
+import { formatExactDuration } from './format.ts';
 import type { CheckResult, HealthCheck } from './messages.ts';
 
 /** `check` is undefined for `_agent_maintenance`, which has a result but no definition. */
@@ -12,9 +12,9 @@ export function checkSource(
   const unprobed = status === 'starting' ? '' : 'initial status';
   return [
     reported ? 'reported by the client' : nodeId || unprobed,
-    reported?.ttl_ms && `TTL ${formatDuration(reported.ttl_ms)}`,
+    reported?.ttl_ms && `TTL ${formatExactDuration(reported.ttl_ms)}`,
     address && `probes ${address}`,
-    afterMs && `removes the instance after ${formatDuration(afterMs)} of failure`,
+    afterMs && `removes the instance after ${formatExactDuration(afterMs)} of failure`,
   ]
     .filter(Boolean)
     .join(', ');

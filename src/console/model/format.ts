@@ -13,6 +13,17 @@ export function formatDuration(ms: number): string {
   return `${Math.max(0, Math.floor(ms / size))} ${unit}`;
 }
 
+/** Formats a configured duration without rounding, such as 1 h 30 min. */
+export function formatExactDuration(ms: number): string {
+  const parts: string[] = [];
+  let rest = ms;
+  for (const [unit, size] of [...UNITS, ['ms', 1] as const]) {
+    if (rest >= size) parts.push(`${Math.floor(rest / size)} ${unit}`);
+    rest %= size;
+  }
+  return parts.join(' ') || '0 s';
+}
+
 const pad2 = (value: number): string => String(value).padStart(2, '0');
 
 const timeOfDay = (at: Date): string =>

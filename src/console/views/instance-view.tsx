@@ -6,7 +6,7 @@ import { checkSource } from '../model/check-source.ts';
 import { LABELS } from '../model/display-status.ts';
 import type { Explanation, InstanceResponse, Instance } from '../model/messages.ts';
 import type { Route } from '../model/route.ts';
-import { formatDuration } from '../model/format.ts';
+import { formatExactDuration } from '../model/format.ts';
 import { Actions } from './actions.tsx';
 import { HistoryList } from './history.tsx';
 import { CopyOf, HOME, Link, Namespace, toService } from './link.tsx';
@@ -109,7 +109,9 @@ const Facts = ({ entry: { instance }, fetched }: FactsProps): VNode => (
             <Ago ms={(fetched ?? instance).last_heartbeat_ms} />
           </Fact>
           <Fact name="Heartbeat TTL">
-            {instance.ttl_ms === 0 ? 'none (health checks only)' : formatDuration(instance.ttl_ms)}
+            {instance.ttl_ms === 0
+              ? 'none (health checks only)'
+              : formatExactDuration(instance.ttl_ms)}
           </Fact>
         </>
       )}

@@ -44,11 +44,16 @@ test('the CLI registers, reports and explains a reported check', async () => {
     200,
   );
   expect(await rollcall('explain a')).toMatch(
-    /no traffic: its check reported has been critical for [^(]+, and needs a report every 60 min/,
+    /no traffic: its check "reported" has been critical for [^(]+, and needs a report every 60 min/,
   );
   const history = await rollcall('history a');
-  expect(history).toContain('check reported fails, now unhealthy');
-  expect(history).toContain('check reported warns (slow), now healthy');
+  expect(history).toContain('check "reported" fails, now unhealthy');
+  expect(history).toContain('check "reported" warns (slow), now healthy');
+});
+
+test('a report for an unknown check lists the reported checks', async () => {
+  await rollcall(`${FLAGS} --id named --check reported --check-name disk`);
+  expect(await rollcall('report-check named passing')).toContain('its reported checks: disk');
 });
 
 test('a permanent instance gets a stable id and no TTL', async () => {

@@ -67,7 +67,9 @@ describe('flags', () => {
     });
     expect(() =>
       instanceFromFlags({ ...flags, check: ['ping'] }, undefined, new FakeContext()),
-    ).toThrow('--check: "ping" is not a valid check: use http:/healthz, tcp or grpc:my.Service');
+    ).toThrow(
+      '--check: "ping" is not a valid check: use http:/healthz, tcp, grpc:my.Service or reported:10s',
+    );
   });
 
   test('are rejected by name if the host is missing or metadata is not a pair', () => {

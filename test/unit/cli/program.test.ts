@@ -52,7 +52,7 @@ describe('a usage error prints one line and exits with code 2', () => {
     ['register --file gone', '--file: gone cannot be read: ENOENT: no such file'],
     [
       'register --service s --host h --port 1 --check ping',
-      '--check: "ping" is not a valid check: use http:/healthz, tcp or grpc:my.Service',
+      '--check: "ping" is not a valid check: use http:/healthz, tcp, grpc:my.Service or reported:10s',
     ],
     [
       'register --file f --check tcp',

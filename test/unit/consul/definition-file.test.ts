@@ -47,7 +47,7 @@ test.each([
   [{ services: [web, { ...web, check: { args: ['x'] } }] }, 'services[1].Check.args: script'],
   [{ service: web, check: { name: 'disk', ttl: '5s' } }, 'node checks are not supported'],
   [{ service: web, checks: [{ name: 'a', ttl: '5s', service_id: 'x' }] }, 'not in this file'],
-  [web, 'is a Consul service definition: use'],
+  [web, 'is a Consul service definition: wrap it in {"service": …}'],
   ['service {\n  name = "web"\n}', 'is Consul HCL: use'],
 ])('%j is rejected', (file, message) => {
   expect(() => read(file)).toThrow(message);

@@ -52,12 +52,12 @@ test.for<readonly [string, ...CommandBody[]]>([
   ['reported draining, now draining', register(), setStatus('a', { lifecycle: 'draining' })],
   ['missed heartbeats, now unhealthy', register(), silence(['a', 1, true])],
   [
-    'check tcp fails (connection refused), checked by n2, now unhealthy',
+    'check "tcp" fails (connection refused), checked by n2, now unhealthy',
     register({ checks }),
     verdicts(verdict('a', 1, 'unhealthy')),
   ],
   [
-    'check tcp passes, checked by n2, now healthy',
+    'check "tcp" passes, checked by n2, now healthy',
     register({ checks }),
     verdicts(verdict('a', 1, 'unhealthy')),
     verdicts(verdict('a', 1, 'healthy')),

@@ -80,7 +80,7 @@ describe('an instance without traffic', () => {
   test('has checks without a result yet', () => {
     const one = checkOf('tcp', { successesToHealthy: 1 });
     expect(explain({ checks: [one], ttlMs: 0 })).toEqual([
-      'a gets no traffic: its check tcp has no result yet. It gets traffic after one successful check.',
+      'a gets no traffic: its check "tcp" has no result yet. It gets traffic after one successful check.',
       'starting',
     ]);
   });

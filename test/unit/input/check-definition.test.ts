@@ -62,8 +62,11 @@ describe('a check', () => {
   });
 
   test.for([
-    ['[udp]', 'checks[0]: "udp" is not a valid check: use http:/healthz, tcp or grpc:my.Service'],
-    ['""', 'checks: is empty: use http:/healthz, tcp or grpc:my.Service'],
+    [
+      '[udp]',
+      'checks[0]: "udp" is not a valid check: use http:/healthz, tcp, grpc:my.Service or reported:10s',
+    ],
+    ['""', 'checks: is empty: use http:/healthz, tcp, grpc:my.Service or reported:10s'],
     ['["http:healthz"]', 'checks[0]: "healthz" is not a path starting with /: use http:/healthz'],
     [
       '["http:localhost/up"]',
@@ -86,7 +89,10 @@ describe('a check', () => {
     ],
     ['{https: {path: /}}', 'checks.https: has nested fields: use http with tls: true instead'],
     ['{http: /, method: HEAD}', 'checks.method: no such field: use http: {path: …, method: …}'],
-    ['[{}]', 'checks[0]: has no check type: use http:/healthz, tcp or grpc:my.Service'],
+    [
+      '[{}]',
+      'checks[0]: has no check type: use http:/healthz, tcp, grpc:my.Service or reported:10s',
+    ],
     ['[{http: /, tcp: 1}]', 'checks[0]: has both http and tcp: use a separate check for each'],
     ['[{tcp: 1, interval: 10}]', 'checks[0].interval: 10 has no unit: use 10s or 10ms'],
     [

@@ -20,13 +20,14 @@ import {
   readCheckUpdate,
 } from '../../../consul/requests.ts';
 import { readAgentService } from '../../../consul/service-definition.ts';
+import { isRawMap } from '../../../input/raw-value.ts';
 import type { CheckStatus } from '../../../registry/index.ts';
 import { setAgentMaintenance } from '../../handlers/registrations.ts';
 import { badRequest, consulError } from '../errors.ts';
 import { type ConsulCall, type ConsulContext, type ConsulRoute, EMPTY_RESPONSE } from '../route.ts';
 import type { CheckLocator } from './check-locator.ts';
 import { putInstance, removeInstance, reportStatus } from './instance-writes.ts';
-import { clientOwner, findService, type Owner } from './lookup.ts';
+import { clientOwner, findService, type Owner, rejectNative } from './lookup.ts';
 import { putService } from './put-service.ts';
 import { transact } from './transaction.ts';
 
@@ -74,6 +75,9 @@ function agentCheck(
 }
 
 async function registerService(context: WriteContext, call: ConsulCall): Promise<void> {
+  if (isRawMap(call.body) && isRawMap(call.body['service'])) {
+    throw badRequest('service: is the wrapper of a configuration file: send the object inside it');
+  }
   const definition = readAgentService('', call.body);
   const replacesChecks = call.query.flag('replace-existing-checks');
   const owner = clientOwner(context, call, definition.namespace);
@@ -96,7 +100,9 @@ function deregisterService(context: WriteContext, call: ConsulCall): Promise<voi
   const owner = clientOwner(context, call);
   return transact(context, call, ({ principal }) => {
     const stored = findService(context, principal, owner, call.id);
-    return stored && removeInstance(context, call, stored.record);
+    if (stored !== undefined) return removeInstance(context, call, stored.record);
+    rejectNative(context, principal, owner, call.id);
+    return undefined;
   });
 }
 

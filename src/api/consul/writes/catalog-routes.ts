@@ -1,6 +1,6 @@
 // The writes under /v1/catalog, which name their node. Their checks are not run.
 import { mergeChecks } from '../../../consul/merge.ts';
-import { agentOfNode, CONSUL_SOURCE, nodeName } from '../../../consul/names.ts';
+import { agentOfNode, CONSUL_SOURCE } from '../../../consul/names.ts';
 import { nodeOf } from '../../../consul/entries.ts';
 import { identityOf } from '../../../consul/details.ts';
 import {
@@ -16,12 +16,7 @@ import {
   readCatalogDeregistration,
   readCatalogRegistration,
 } from '../../../consul/requests.ts';
-import {
-  decodeEndpoint,
-  decodeInstance,
-  findReportedCheck,
-  type InstanceRecord,
-} from '../../../registry/index.ts';
+import { decodeInstance, findReportedCheck, type InstanceRecord } from '../../../registry/index.ts';
 import type { Principal } from '../../auth/principal.ts';
 import { badRequest, consulError } from '../errors.ts';
 import { type ConsulCall, type ConsulContext, type ConsulRoute, jsonResponse } from '../route.ts';
@@ -33,6 +28,7 @@ import {
   isVisible,
   namespaceOf,
   type Owner,
+  rejectNative,
   scanAgent,
   storedOf,
 } from './lookup.ts';
@@ -165,19 +161,6 @@ async function deregister(context: WriteContext, call: ConsulCall): Promise<void
     rejectNative(context, principal, owner, serviceId);
     return undefined;
   });
-}
-
-/** A native instance is listed with its instance_id, on the node of its host. */
-function rejectNative(
-  { node }: ConsulContext,
-  principal: Principal,
-  { namespace, agent }: Owner,
-  serviceId: string,
-): void {
-  const record = node.registry.get(namespace, serviceId);
-  if (record === undefined || !isVisible(principal, record) || storedOf(record)) return;
-  if (agentOfNode(nodeName(decodeEndpoint(record.encoded).host)) !== agent) return;
-  throw badRequest('ServiceID: was registered through the native API: use rollcall deregister');
 }
 
 const REMOVALS_IN_FLIGHT = 32;

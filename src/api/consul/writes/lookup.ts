@@ -2,10 +2,12 @@
 // visible scope.
 import { type ConsulIdentity, identityOf } from '../../../consul/details.ts';
 import {
+  agentOfNode,
   CONSUL_SOURCE,
   instanceIdOf,
   instanceIdPrefix,
   MIRROR_SOURCE,
+  nodeName,
   SHARED_AGENT,
 } from '../../../consul/names.ts';
 import { type Registration, storedRegistration } from '../../../consul/registration.ts';
@@ -20,6 +22,7 @@ import {
 } from '../../../registry/index.ts';
 import { type Principal, viewOf } from '../../auth/principal.ts';
 import { parseNamespace } from '../../validation/text.ts';
+import { badRequest } from '../errors.ts';
 import type { ConsulCall, ConsulContext } from '../route.ts';
 
 /** The agent whose services a request changes. */
@@ -79,6 +82,19 @@ export function findService(
 ): Stored | undefined {
   const stored = ownedBy(owner, storedOf(findRecord(context, principal, owner, serviceId)));
   return stored?.registration.id === serviceId ? stored : undefined;
+}
+
+/** A native instance is listed with its instance_id, on the node of its host. */
+export function rejectNative(
+  { node }: ConsulContext,
+  principal: Principal,
+  { namespace, agent }: Owner,
+  serviceId: string,
+): void {
+  const record = node.registry.get(namespace, serviceId);
+  if (record === undefined || !isVisible(principal, record) || storedOf(record)) return;
+  if (agentOfNode(nodeName(decodeEndpoint(record.encoded).host)) !== agent) return;
+  throw badRequest('ServiceID: was registered through the native API: use rollcall deregister');
 }
 
 const RECORDS_PER_STEP = 512;

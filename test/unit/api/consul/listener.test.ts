@@ -18,14 +18,16 @@ test('status/leader is one of status/peers', async () => {
 test.each([
   ['GET', '/v1/status/leader?dc=dc2', 500, 'No path to datacenter'],
   ['GET', '/v1/status/leader?ns=No_Such', 400, 'ns: '],
-  ['PUT', '/v1/status/leader', 405, 'allows only GET'],
+  ['PUT', '/v1/status/leader', 405, /^this path allows only GET/],
   ['PUT', '/v1/session/create', 501, '--consul-upstream'],
-  ['GET', '/v1/agent/members', 501, '--consul-upstream'],
+  ['GET', '/v1/agent/members', 501, 'not GET /v1/agent/members: '],
+  ['PUT', '/v1/agent/token/secret', 501, 'not PUT /v1/agent/token: '],
+  ['GET', '/v1/acl/secret', 501, 'not GET /v1/acl: '],
   ['GET', '/v1/instances', 404, 'No such path'],
   ['GET', '/v1/status/%zz', 400, 'percent-encoding'],
 ])('%s %s returns %i in plain text', async (method, path, status, text) => {
   const reply = await api.send(method, path);
-  expect([reply.status, reply.text]).toEqual([status, expect.stringContaining(text)]);
+  expect([reply.status, reply.text]).toEqual([status, expect.stringMatching(text)]);
   expect(reply.headers.get('content-type')).toBe('text/plain; charset=utf-8');
 });
 

@@ -2,6 +2,7 @@
 import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest';
 import { checkLabel } from '../../../../src/consul/names.ts';
 import { call } from '../grpc/server-fixture.ts';
+import { runAt } from '../../cli/live-cli.ts';
 import { fromAgent } from './consul-fixture.ts';
 import { AGENT, startWriteFixture, type WriteFixture } from './write-fixture.ts';
 
@@ -322,6 +323,10 @@ describe('the catalog', () => {
     await registerNative({ service_name: 'own', instance_id: 'own-1', host: AGENT, port: 1 });
     const reply = await api.put('catalog/deregister', { Node: 'ip-127-0-0-7', ServiceID: 'own-1' });
     expect(reply).toMatch(/^400 .*native API/);
+    expect(await api.put('agent/service/deregister/own-1')).toBe(reply);
+    expect(await api.put('agent/service/deregister/own-1', undefined, fromAgent('127.0.0.8'))).toBe(
+      '200',
+    );
   });
 
   const Service = { Service: 'db' };
@@ -348,4 +353,35 @@ test('the settings share one agent, add a default check and set a removal timeou
   const beat = { Name: 'beat', ServiceID: 'web', ...TTL };
   await one.put('agent/check/register', beat, fromAgent('127.0.0.8'));
   expect(one.instance('web')?.checks).toMatchObject([{ name: 'beat', deregisterAfterMs: 120_000 }]);
+});
+
+test('a service in the format of a configuration file is rejected with the remedy', async () => {
+  expect(await api.register({ service: { name: 'a' } })).toMatch(
+    /^400 service: .*send the object inside/,
+  );
+});
+
+test('the CLI leads from a Consul ID to its instance', async () => {
+  await api.register({ ID: 'pay-1', Name: 'pay' });
+  await api.register({ ID: 'pay-2', Name: 'pay' });
+  expect((await runAt(api.env.address, 'deregister pay-1')).err).toContain(' explain pay-1');
+  expect((await runAt(api.env.address, 'explain pay-1')).out).toContain(
+    `did you mean pay-1:${AGENT}?`,
+  );
+  expect((await runAt(api.env.address, `deregister pay-1:${AGENT}`)).err).toContain(
+    'sends heartbeats',
+  );
+});
+
+test.each([
+  ['paused', 'paused'],
+  ["it's $x", String.raw`'it'\''s $x'`],
+])("explain names Consul's maintenance mode of %s", async (id, argument) => {
+  await api.register({ ID: id, Name: 'paused' });
+  await api.put(
+    `agent/service/maintenance/${encodeURIComponent(id)}?enable=true&reason=new%0Adisk`,
+  );
+  const { out } = await runAt(api.env.address, 'explain --service paused');
+  expect(out).toContain('it is in Consul maintenance mode ("new\u{fffd}disk")');
+  expect(out).toContain(`consul maint -disable -service ${argument} on its agent`);
 });
