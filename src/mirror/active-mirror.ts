@@ -10,7 +10,7 @@ import type { MirrorOptions } from './options.ts';
 import { type Entry, isMissing, isWithdrawal, RecordTable, type Write } from './record-table.ts';
 import { RemovalGuard } from './removal-guard.ts';
 import type { SourceSink } from './source.ts';
-import { StatusReporter } from './status-reporter.ts';
+import { StatusReporter, summarize } from './status-reporter.ts';
 import { runTogether } from './tasks.ts';
 import { Writer } from './writer.ts';
 
@@ -295,18 +295,22 @@ export class ActiveMirror {
     const behindMs = Math.max(proofAgeMs, backlogMs);
     const isRestoring = this.#writtenRecoveries < this.#recoveries;
     let state: MirrorState = isRestoring || behindMs > this.#maxProofAgeMs ? 'lagging' : 'synced';
-    if (!this.#wasSynced) state = 'syncing';
+    if (!this.#wasSynced || source.isStarting === true) state = 'syncing';
     if (this.#sourceProblem !== '') state = 'disconnected';
     if (proofAgeMs > staleAfterMs && state !== 'syncing' && !this.#isPermanent) state = 'stale';
     if (state === 'synced' && backlogMs === 0) this.#localProblem = '';
     const isFailing = state !== 'synced';
     const error = isFailing ? this.#sourceProblem || this.#localProblem : '';
+    if (!isFailing && source.denial) state = 'lagging';
     const lagMs = isFailing ? behindMs : this.#roundTripMs / 2 + this.#writeDelayMs;
     const { records } = table;
     const skipped = table.skipped + (source.skipped?.size ?? 0);
     const [firstSkipped = ''] =
       table.skipped > 0 ? table.problems() : (source.skipped?.values() ?? []);
-    const problem = error || this.#guard.problem || firstSkipped;
+    const held = this.#guard.problem;
+    const actionable = [source.denial ?? '', ...(source.actionable ?? []), held].filter(Boolean);
+    const total = skipped + (held === '' ? 0 : 1);
+    const problem = error || summarize(actionable.length > 0 ? actionable : [firstSkipped], total);
     return { name, state, source: source.description, process, records, skipped, lagMs, problem };
   }
 }

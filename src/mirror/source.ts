@@ -75,6 +75,12 @@ export interface MirrorSource {
   forgetLocal?(): void;
   /** Why the source itself leaves out instances, by any key. */
   readonly skipped?: ReadonlyMap<string, string>;
+  /** Those of `skipped` that need an operator's action now. The status shows them first. */
+  readonly actionable?: ReadonlySet<string>;
+  /** The first writes to the source are still in flight, so the mirror is `syncing`. */
+  readonly isStarting?: boolean;
+  /** One of `skipped`: a write that the source denies, so the mirror is `lagging`. Else ''. */
+  readonly denial?: string;
 }
 
 /** A failure of the source, as opposed to one of the local cluster. */

@@ -13,6 +13,22 @@ const PROGRESS_MS = 1000;
 /** Each kind of warning is logged at most this often in each window. */
 const WARNINGS = { count: 10, windowMs: 60_000 };
 
+/** With the count of the other problems, this fits in the 480 characters of a published status. */
+const MAX_SUMMARY_LENGTH = 450;
+
+/** Joins as many of `problems` as fit, at least one, and counts the rest of the `total`. */
+export function summarize(problems: readonly string[], total: number): string {
+  let [text = ''] = problems;
+  let shown = 1;
+  for (const problem of problems.slice(1)) {
+    const longer = `${text}; ${problem}`;
+    if (longer.length > MAX_SUMMARY_LENGTH) break;
+    text = longer;
+    shown++;
+  }
+  return total > shown ? `${text} (and ${plural(total - shown, 'more problem')})` : text;
+}
+
 export class StatusReporter {
   readonly #options: MirrorOptions;
   #published: { readonly status: MirrorStatus; readonly atMs: number } | undefined;
@@ -90,10 +106,12 @@ export const initialStatus = ({ name, source, process }: MirrorOptions): MirrorS
   problem: '',
 });
 
-/** The text of an error varies between attempts, so only its presence counts. */
+/** The text of a source's error varies between attempts, so only its presence counts. */
 function differs(before: MirrorStatus, now: MirrorStatus, ageMs: number): boolean {
   if (before.records !== now.records || before.skipped !== now.skipped) return true;
   if ((before.problem === '') !== (now.problem === '')) return true;
+  const isSourceAvailable = now.state === 'synced' || now.state === 'lagging';
+  if (isSourceAvailable && before.problem !== now.problem) return true;
   const shownMs = before.lagMs + (before.state === 'synced' ? 0 : ageMs);
   return Math.abs(now.lagMs - shownMs) > Math.max(LAG_STEP_MS, shownMs / 2);
 }

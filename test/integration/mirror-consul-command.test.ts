@@ -42,6 +42,7 @@ test('a dry run over mTLS writes nothing, and errors name the setting but not th
   using consul = await ConsulStandIn.start({ ca, cert, key, requestCert: true });
   await using site = await startSite();
   consul.token = randomUUID();
+  consul.keys = ['a'];
   consul.put({ ...agentEntry('web-1'), Check: { Status: 'passing', Type: 'docker' } });
   await site.put(record('p'));
   writeFileSync(path('token'), `${consul.token}\n`);
@@ -68,7 +69,10 @@ test('a dry run over mTLS writes nothing, and errors name the setting but not th
   expect(out).toMatch(/^add +rollcall-ip-127-0-0-1 +payment +p$/m);
   expect(out).toMatch(/^datacenters: dc1, dc2: /m);
   expect(out).toMatch(/^unsupported-check: service:web-1 on node-a: docker checks/m);
-  expect(err).toContain('2 findings. Checks are judged by their Type only');
+  expect(out).toMatch(/^Migration blockers:$/m);
+  expect(out).toMatch(/^kv: a: 1 key; .*: keep Consul running and/m);
+  expect(err).toContain('3 findings. Only check types were inspected');
+  expect(err).toMatch(/read on key_prefix "", session_prefix "" and query_prefix ""/);
   expect(consul.requests.filter((one) => !one.startsWith('GET'))).toEqual([]);
   expect((await site.client.listInstances({})).instances).toHaveLength(1);
 });
@@ -92,10 +96,22 @@ test('--remove deletes only the records of the stopped mirror, on both sides', a
   } finally {
     context.interrupt();
   }
-  expect(await running).toMatchObject({ exitCode: 0, err: '' });
+  expect(await running).toMatchObject({
+    exitCode: 0,
+    out: expect.stringContaining('stopped; mirrored instances remain until you run --remove'),
+    err: '',
+  });
   expect((await runAt(site.address, 'status')).err).toMatch(
     /Restart rollcall mirror consul, or .* --remove$/m,
   );
+  consul.access = 'none';
+  for (const flag of [' --remove', ' --dry-run', '']) {
+    expect(await runAt(site.address, line + flag)).toMatchObject({
+      exitCode: 1,
+      err: expect.stringContaining('Consul returned no nodes: set CONSUL_HTTP_TOKEN'),
+    });
+  }
+  consul.access = 'write';
   const counts = '2 records from Rollcall and 1 node from Consul';
   expect((await runAt(site.address, `${line} --remove --dry-run`)).out).toBe(
     `would remove ${counts}`,

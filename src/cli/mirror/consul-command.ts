@@ -108,7 +108,7 @@ async function follow(run: Run): Promise<void> {
     void client.reloadCredentials();
   });
   await runMirror(mirrorOptions(run, log), context.interruption());
-  log('info', 'ended', 'ended; the records stay as they are until --remove deletes them');
+  log('info', 'ended', 'stopped; mirrored instances remain until you run --remove');
 }
 
 /** For the requests of a command that a signal simply terminates. */
@@ -133,7 +133,7 @@ async function dryRun(run: Run): Promise<void> {
     const rows = exports.map(({ action, node, service, id }) => [action, node, service, id]);
     context.print(`\n${formatTable(['in consul', 'node', 'service', 'id'], rows)}`);
   }
-  if (findings.length > 0) context.print('\nCannot be migrated as it is:');
+  if (findings.length > 0) context.print('\nMigration blockers:');
   for (const { kind, subject, problem } of findings) {
     context.print(printable(`${kind}: ${subject}: ${problem}`));
   }

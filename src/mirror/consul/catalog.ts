@@ -35,6 +35,19 @@ interface WatchedList {
   readonly parse: (json: unknown) => Listing;
 }
 
+/** Consul always lists its servers, but returns 200 and an empty list if ACLs hide every node. */
+export function requireNodes(json: unknown): readonly CatalogNode[] {
+  const nodes = parseNodes(json);
+  if (nodes.length > 0) return nodes;
+  const remedy =
+    'set CONSUL_HTTP_TOKEN or --from-token-file to a token with read on node_prefix "" and ' +
+    'service_prefix ""';
+  throw new ClientError(`Consul returned no nodes: ${remedy}`, {
+    fate: 'final',
+    status: 'PERMISSION_DENIED',
+  });
+}
+
 export class Catalog {
   /** By name in lower case, because Consul's lookups ignore case. Omits the service `consul`. */
   readonly services = new Map<string, readonly CatalogInstance[]>();
@@ -201,7 +214,7 @@ export class Catalog {
   }
 
   #setNodes(json: unknown): readonly CatalogNode[] {
-    const nodes = parseNodes(json);
+    const nodes = requireNodes(json);
     this.nodes = new Map(nodes.map((node) => [node.name.toLowerCase(), node]));
     return nodes;
   }

@@ -5,7 +5,7 @@ import type { WatchResponse__Output } from '../../schema/gen/rollcall/v1/WatchRe
 import type { MirrorOptions } from '../options.ts';
 import type { MirrorSource, SourceSink } from '../source.ts';
 import { runTogether } from '../tasks.ts';
-import { Catalog } from './catalog.ts';
+import { Catalog, requireNodes } from './catalog.ts';
 import { Exporter } from './exporter.ts';
 import type { ConsulClient } from './http-client.ts';
 import { Importer } from './importer.ts';
@@ -68,9 +68,23 @@ export class ConsulSource implements MirrorSource {
     return this.#skipped.problems;
   }
 
-  /** A cheap read that needs a quorum and a known token, but no permission. */
+  get actionable(): ReadonlySet<string> {
+    return this.#skipped.actionable;
+  }
+
+  get isStarting(): boolean {
+    return this.#options.exports && this.exporter.denial === undefined;
+  }
+
+  get denial(): string {
+    return this.exporter.denial ?? '';
+  }
+
+  /** A cheap read that needs a quorum. The node list is read only if ACLs hide the servers. */
   async probe(signal: AbortSignal): Promise<void> {
-    await this.#options.consul.get('catalog/service/consul?consistent', list, signal);
+    const { consul } = this.#options;
+    const { items } = await consul.get('catalog/service/consul?consistent', list, signal);
+    if (items.length === 0) await consul.get('catalog/nodes?consistent', requireNodes, signal);
   }
 
   observeLocal(message: WatchResponse__Output): void {

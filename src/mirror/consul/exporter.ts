@@ -38,6 +38,7 @@ const REWRITE_MS = 10_000;
 const LOCAL_READ_TIMEOUT_MS = 1000;
 /** Bounds how long exports delay imports. */
 const WRITES_PER_ROUND = 256;
+const NEEDS_WRITE = ' (it needs write on service_prefix "" and node_prefix "rollcall-")';
 
 /** What the exporter needs from the catalog's instances of one service. */
 interface ServiceView {
@@ -48,7 +49,16 @@ interface ServiceView {
 
 const addressOf = ({ node, id }: EntryName): string => `${node.toLowerCase()}\n${id}`;
 
+interface Attempt {
+  readonly content: string;
+  readonly atMs: number;
+  readonly problem?: string;
+  readonly isDenied?: boolean;
+}
+
 export class Exporter {
+  /** One of the writes that Consul denies, or ''. Undefined until the first round has ended. */
+  denial: string | undefined;
   readonly #options: ExporterOptions;
   readonly #guard = new RemovalGuard('Rollcall');
   readonly #entries = new WeakMap<LocalInstance, ExportEntry>();
@@ -56,7 +66,7 @@ export class Exporter {
   /** The keys that were seen without a registration in Consul. One that appears is a rollback. */
   #handedOver = new Set<string>();
   /** The last write to each entry that still differs. */
-  #attempts = new Map<string, { content: string; atMs: number; problem?: string }>();
+  #attempts = new Map<string, Attempt>();
 
   constructor(options: ExporterOptions) {
     this.#options = options;
@@ -85,8 +95,9 @@ export class Exporter {
         this.#attempts.set(addressOf(write), attempt);
       } catch (error) {
         if (!(error instanceof ClientError)) throw error;
-        const problem = `export of ${id} on ${node}: ${error.message}`;
-        this.#attempts.set(addressOf(write), { ...attempt, problem });
+        const isDenied = error.status === 'PERMISSION_DENIED';
+        const problem = `export of ${id} on ${node}: ${error.message}${isDenied ? NEEDS_WRITE : ''}`;
+        this.#attempts.set(addressOf(write), { ...attempt, problem, isDenied });
       }
       catalog.markChanged(service);
     };
@@ -97,7 +108,9 @@ export class Exporter {
       await forEachConcurrently(part, CONCURRENT_REQUESTS, send);
     }
     if (signal.aborted) return;
-    const problems = [...this.#attempts.values()].flatMap(({ problem }) => problem ?? []);
+    const attempts = [...this.#attempts.values()];
+    this.denial = attempts.find(({ isDenied }) => isDenied)?.problem ?? '';
+    const problems = attempts.flatMap(({ problem }) => problem ?? []);
     skipped.replace('export writes', problems);
   }
 
@@ -128,7 +141,8 @@ export class Exporter {
     });
     const isGone = (entry: EntryName): boolean => !known.has(addressOf(entry));
     if (guardsRemovals) this.#guard.update(exported.filter(isGone).length, exported.length);
-    if (this.#guard.isEngaged) problems.push(`export: ${this.#guard.problem}`);
+    const held = this.#guard.isEngaged ? [`export: ${this.#guard.problem}`] : [];
+    skipped.replace('export removals', held, { isActionable: true });
     skipped.replace('export plan', problems);
     const isKept = (entry: EntryName): boolean =>
       wanted.has(addressOf(entry)) || (this.#guard.isEngaged && isGone(entry));

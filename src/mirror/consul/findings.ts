@@ -25,13 +25,14 @@ export interface Finding {
 }
 
 export const FINDINGS_SCOPE =
-  "Checks are judged by their Type only, because Consul's catalog does not show their " +
-  'definitions: make sure that every Rollcall member can reach the checked ports. Only what the ' +
-  'token may read is listed.';
+  "Only check types were inspected, because Consul's catalog does not show check definitions: " +
+  'make sure that every Rollcall member can reach the checked ports. Consul omits what the token ' +
+  'may not read: listing KV keys, sessions and prepared queries needs read on key_prefix "", ' +
+  'session_prefix "" and query_prefix "".';
 
 const SUPPORTED_CHECKS = new Set(['http', 'tcp', 'grpc', 'ttl']);
 const MAX_NAMES_SHOWN = 10;
-const UPSTREAM = 'keep Consul for them, with --consul-upstream';
+const UPSTREAM = 'keep Consul running and set --consul-upstream';
 
 function namesText(names: readonly string[]): string {
   const rest = names.length - MAX_NAMES_SHOWN;
@@ -140,7 +141,7 @@ async function featureFindings(consul: ConsulClient, signal: AbortSignal): Promi
     ['prepared-queries', 'query'],
   ] as const) {
     const { length } = await read(path, list);
-    const problem = `they are not supported: ${UPSTREAM}`;
+    const problem = `this feature is not supported: ${UPSTREAM}`;
     if (length > 0) findings.push({ kind, subject: `${length} in /v1/${path}`, problem });
   }
   const datacenters = await read('catalog/datacenters', parseTexts);

@@ -57,7 +57,8 @@ export class ConsulClient {
     const { items: text, index } = await this.#call({ method: 'GET', path, signal, timeoutMs });
     try {
       return { items: parse(JSON.parse(text)), index };
-    } catch {
+    } catch (error) {
+      if (error instanceof ClientError) throw error;
       const problem = `the response to ${routeOf(path)} is not in Consul's format: check the URL`;
       throw new ClientError(problem, { fate: 'final', status: 'DATA_LOSS' });
     }

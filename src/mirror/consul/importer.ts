@@ -16,7 +16,6 @@ interface Copy {
 }
 
 const MAX_PORT = 65_535;
-const NO_NODES = 'the catalog: Consul lists no node: use a token with node:read and service:read';
 
 export class Importer {
   readonly #catalog: Catalog;
@@ -66,8 +65,6 @@ export class Importer {
       labels.add(label);
     }
     for (const label of labels) this.#deliverLabel(label);
-    // Consul always has its servers as nodes.
-    this.#skipped.replace('catalog', this.#catalog.nodes.size === 0 ? [NO_NODES] : []);
   }
 
   /** Withdraws or restores the copies that these registrations replace. */
@@ -124,10 +121,10 @@ export class Importer {
     // An application that returns to Consul without deregistering leaves a failing registration.
     const isHidden = isPassing && registrations.every(({ status }) => status !== 'healthy');
     const problems = (isHidden ? registrations : []).map(({ instanceId }) => {
-      const problem = `it passes in Consul, but is replaced by the failing ${instanceId}`;
-      return `${record.id}: ${problem}: deregister that if the application has moved back`;
+      const problem = `a failing registration hides the passing copy ${record.id}`;
+      return `${problem}: if it has moved back to Consul, run \`rollcall deregister ${instanceId}\``;
     });
-    this.#skipped.replace(`copy ${record.id}`, problems);
+    this.#skipped.replace(`copy ${record.id}`, problems, { isActionable: true });
   }
 }
 

@@ -1,9 +1,9 @@
 // `--remove`: deletes the records of a stopped Consul mirror on both sides.
 import { type RegistryClient, runBounded } from '../../client/index.ts';
 import { purgeMirror, recordsOf } from '../administration.ts';
+import { requireNodes } from './catalog.ts';
 import { CONSUL_MIRROR, isExportNode } from './copy.ts';
 import { CONCURRENT_REQUESTS, type ConsulClient } from './http-client.ts';
-import { parseNodes } from './responses.ts';
 import { asSourceError } from '../source.ts';
 
 export interface RemovalOptions {
@@ -22,7 +22,7 @@ export async function removeMirrored(
   signal: AbortSignal,
 ): Promise<{ readonly copies: number; readonly nodes: number }> {
   const listed = await consul
-    .get('catalog/nodes?consistent', parseNodes, signal)
+    .get('catalog/nodes?consistent', requireNodes, signal)
     .catch(asSourceError);
   const nodes = listed.items.filter(isExportNode);
   if (isDryRun) {

@@ -6,6 +6,8 @@ const MAX_LOGGED = { count: 10, windowMs: 60_000 };
 export class SkippedItems {
   /** Each problem, by itself. */
   readonly problems = new Map<string, string>();
+  /** The problems that need an operator's action now. */
+  readonly actionable = new Set<string>();
   readonly #groups = new Map<string, ReadonlySet<string>>();
   readonly #now: () => number;
   readonly #log: (problem: string) => void;
@@ -17,15 +19,19 @@ export class SkippedItems {
   }
 
   /** Replaces the problems of one group, and logs the new ones. */
-  replace(group: string, problems: readonly string[]): void {
+  replace(group: string, problems: readonly string[], { isActionable = false } = {}): void {
     const current = new Set(problems);
-    for (const old of this.#groups.get(group) ?? [])
-      if (!current.has(old)) this.problems.delete(old);
+    for (const old of this.#groups.get(group) ?? []) {
+      if (current.has(old)) continue;
+      this.problems.delete(old);
+      this.actionable.delete(old);
+    }
     if (current.size > 0) this.#groups.set(group, current);
     else this.#groups.delete(group);
     for (const problem of current) {
       if (this.problems.has(problem)) continue;
       this.problems.set(problem, problem);
+      if (isActionable) this.actionable.add(problem);
       const nowMs = this.#now();
       if (this.#window.untilMs <= nowMs) {
         this.#window = { count: 0, untilMs: nowMs + MAX_LOGGED.windowMs };
@@ -36,6 +42,7 @@ export class SkippedItems {
 
   clear(): void {
     this.problems.clear();
+    this.actionable.clear();
     this.#groups.clear();
   }
 }

@@ -163,6 +163,45 @@ test('a token that loses its permissions removes nothing without --force', async
   await sides.rollcallShows('s0-1:node-a UNHEALTHY, s1-1:127.0.0.7 HEALTHY');
 });
 
+test('an empty node list disconnects the mirror, and the copies stay', async () => {
+  await using sides = await startSides(agentEntry('web-1'), agentEntry('db-1'));
+  await using mirror = sides.mirror();
+  await mirror.logs('synced');
+  const before = await sides.list();
+  sides.consul.access = 'none';
+  sides.consul.put(agentEntry('web-1', 'critical'));
+  await mirror.logs('disconnected, retrying: Consul returned no nodes');
+  expect(await sides.list()).toEqual(before);
+  sides.consul.access = 'read';
+  await sides.rollcallShows('db-1:node-a HEALTHY, web-1:node-a UNHEALTHY');
+});
+
+test('the mirror is not synced while Consul denies an export', async () => {
+  await using sides = await startSides(agentEntry('db-1'));
+  sides.consul.access = 'read';
+  await sides.api.register(WEB);
+  await using mirror = sides.mirror({ exports: true });
+  await until('the state', async () => (await sides.status())?.state === 'lagging');
+  expect((await sides.status())?.problem).toMatch(/^export of web-1 .* 403 .* needs write on/);
+  expect(mirror.logged.join()).not.toContain('synced');
+  sides.consul.access = 'write';
+  await sides.api.put('agent/check/fail/service:web-1');
+  await mirror.logs('synced');
+});
+
+test('the status names a hidden copy before a skipped proxy, and counts the rest', async () => {
+  const proxy = agentEntry('proxy-1', 'passing', { Kind: 'connect-proxy' });
+  await using sides = await startSides(proxy, agentEntry('web-1'));
+  // Names in use locally are imported first, so this makes the proxy the first problem found.
+  await sides.api.register({ ...WEB, ID: 'proxy-2', Name: 'proxy' });
+  await sides.api.register({ ...WEB, Check: { TTL: '1m', Status: 'critical' } });
+  await using _ = sides.mirror();
+  await until('the state', async () => (await sides.status())?.state === 'synced');
+  expect((await sides.status())?.problem).toMatch(
+    /`rollcall deregister web-1:127.0.0.7` \(and 1 more problem\)$/,
+  );
+});
+
 test.for(['node-a', 'ip-127-0-0-7'])(
   'a copy from %s stays replaced while the registration exists, and returns after it',
   async (node) => {
@@ -223,7 +262,7 @@ test('both ways, an instance moves here and back, and nothing is copied twice', 
   consul.put(agentEntry('web-1'));
   await sides.consulShows('web-1@node-a passing');
   await api.put('agent/check/fail/service:web-1');
-  await until('the warning', () => warnings.join().includes('by the failing web-1:127.0.0.7'));
+  await until('the warning', () => warnings.join().includes('deregister web-1:127.0.0.7'));
   await api.put('agent/service/deregister/web-1');
   await sides.rollcallShows('web-1:node-a HEALTHY');
 });

@@ -16,6 +16,8 @@ export interface Registration {
   readonly Check?: { readonly Status: string; readonly [key: string]: unknown };
 }
 
+const SERVER = { Node: 'server', Address: '127.0.0.8', Meta: null };
+
 const nodeOf = ({ Node, Address = '127.0.0.9', NodeMeta }: Registration) => ({
   Node,
   Address,
@@ -44,6 +46,9 @@ export class ConsulStandIn {
   token: string | undefined;
   /** Hides entries without waking a blocking query, as a change of an ACL policy does. */
   isVisible: (entry: Registration) => boolean = () => true;
+  /** Plays default-deny ACLs: `none` empties every list, and only `write` allows a PUT. */
+  access: 'none' | 'read' | 'write' = 'write';
+  keys: readonly string[] = [];
   /** False plays a proxy that drops the query string. */
   blocks = true;
   maxConcurrentReads = 0;
@@ -139,6 +144,7 @@ export class ConsulStandIn {
     }
     if (this.#isDown) return void response.writeHead(500).end('No cluster leader');
     if (request.method === 'PUT') {
+      if (this.access !== 'write') return void response.writeHead(403).end('Permission denied');
       const body = JSON.parse(await text(request)) as Registration & { ServiceID?: string };
       if (path === 'catalog/register') this.put(body);
       else this.remove(body.Node, body.ServiceID);
@@ -155,11 +161,14 @@ export class ConsulStandIn {
   }
 
   #read(path: string): unknown {
+    if (this.access === 'none') return path === 'catalog/services' ? {} : [];
     const entries = this.entries.filter(this.isVisible);
     if (path === 'catalog/services') {
       return Object.fromEntries(entries.map(({ Service }) => [Service.Service, []]));
     }
-    if (path === 'catalog/nodes') return entries.map(nodeOf);
+    if (path === 'catalog/nodes') return [SERVER, ...entries.map(nodeOf)];
+    if (path === 'catalog/service/consul') return [SERVER];
+    if (path === 'kv/') return this.keys;
     if (path === 'health/state/any') return entries.flatMap(checksOf);
     if (path === 'catalog/datacenters') return ['dc1', 'dc2'];
     return entries
