@@ -18,7 +18,7 @@ export const leaseId = (name: string): string => LEASE_PREFIX + name;
 /**
  * - `syncing`: the first snapshot is being copied.
  * - `synced`: the local records were recently confirmed to be up to date with the source.
- * - `lagging`: the source responds, but the local records are behind it.
+ * - `lagging`: the source responds, but the local records are behind it or it denies exports.
  * - `disconnected`: the source is unreachable, has no quorum or rejects the credentials.
  * - `stale`: the records have not been confirmed for a whole TTL, so they expire.
  */

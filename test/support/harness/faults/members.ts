@@ -65,6 +65,8 @@ async function expectFenced(node: TestbedNode, mismatch = MISMATCH): Promise<str
 }
 
 async function replace(ctx: FaultContext, node: TestbedNode): Promise<string> {
+  // A node that runs with --join would take its name again as soon as the member is removed.
+  await node.kill('SIGKILL');
   await commandUntil(ctx, `member remove ${node.id}`, node.id, 'absent');
   await addVoter(ctx, await ctx.testbed.replaceNode(node));
   return 'and is a voter again with a new disk';
