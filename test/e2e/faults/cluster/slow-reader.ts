@@ -1,6 +1,6 @@
 // npm run suite -- slow-reader: measures the cost to a node of watchers that stop reading for a
 // minute at 500 changes/s. One follower serves the watchers and the other is the control; a second
-// run swaps them. When the watchers resume, they must get each instance's latest state once.
+// run swaps them. When the watchers resume, they must reach the latest state by merged messages.
 import { readFileSync } from 'node:fs';
 import { type ClientHttp2Session, type ClientHttp2Stream, connect } from 'node:http2';
 import { setTimeout as delay } from 'node:timers/promises';
@@ -154,23 +154,18 @@ async function memoryOf(nodes: readonly ProcessNode[]): Promise<readonly number[
 }
 
 /**
- * The backlog: the messages from the largest revision gap on. Earlier messages were already in
- * flight, and have small gaps where they cover several revisions.
+ * Whether the watcher has the latest state and was spared most of the `writes`. A merged message
+ * covers a bounded number of changes (ADR 0009), so an instance appears once in each of a few.
  */
-function backlogOf(messages: readonly Message[]): readonly Message[] {
-  const gaps = messages.map(
-    ({ revision }, at) => Number(revision) - Number(messages[at - 1]?.revision ?? revision),
-  );
-  return messages.slice(gaps.indexOf(Math.max(...gaps)));
-}
-
-function isLatestOnce(reader: StallingReader, weights: ReadonlyMap<string, number>): boolean {
-  const backlog = backlogOf(reader.messages).flatMap(({ changes }) => changes);
-  const ids = new Set(backlog.map(({ instance }) => instance?.instance_id));
-  const areLatest = backlog.every(
-    ({ instance }) => weights.get(instance?.instance_id ?? '') === instance?.weight,
-  );
-  return areLatest && ids.size === backlog.length && ids.size === weights.size;
+function hasMergedBacklog(
+  { messages }: StallingReader,
+  weights: ReadonlyMap<string, number>,
+  writes: number,
+): boolean {
+  const changes = messages.flatMap((message) => message.changes);
+  const seen = new Map(changes.map(({ instance }) => [instance?.instance_id, instance?.weight]));
+  const isLatest = [...weights].every(([id, weight]) => seen.get(id) === weight);
+  return isLatest && changes.length < writes / 5;
 }
 
 /** Runs for one minute with stalled watchers on `loaded` and none on `control`. */
@@ -206,13 +201,15 @@ async function run(writer: Writer, loaded: ProcessNode, control: ProcessNode): P
   const caughtUp = (): boolean => readers.every(({ revision }) => revision === last);
   await until('the backlog', caughtUp, 20_000);
   const tookMs = performance.now() - resumedMs;
-  const exact = readers.filter((reader) => isLatestOnce(reader, writer.weights)).length;
+  const writes = writer.acknowledged - acknowledged;
+  const exact = readers.filter((reader) => hasMergedBacklog(reader, writer.weights, writes)).length;
+  const received = readers[0]?.messages.flatMap(({ changes }) => changes).length;
   const alive = readers.filter((reader) => !reader.failed).length;
   check('streams still open', alive === readerCount, `${alive} of ${readerCount}`);
   check(
-    'got each latest state once',
+    'reached the latest state by merged messages',
     exact === readerCount,
-    `${exact} of ${readerCount} in ${tookMs.toFixed(0)} ms`,
+    `${exact} of ${readerCount} in ${tookMs.toFixed(0)} ms, with ${received} changes for ${writes} writes`,
   );
   for (const reader of readers) reader.close();
 }
