@@ -58,6 +58,9 @@ function forContainer(config: NodeConfig): NodeConfig {
     listenPeer: { ...listenPeer, host: '0.0.0.0' },
     listenHttp: listenHttp && { ...listenHttp, host: '0.0.0.0' },
     listenDns: listenDns && { ...listenDns, host: '0.0.0.0' },
+    // The containers leave the Consul-compatible API off, which is the server's default.
+    listenConsul: undefined,
+    consul: { ...config.consul, advertisedHost: nodeId },
     advertiseClient: `${nodeId}:${listenClient.port}`,
     advertisePeer: `${nodeId}:${listenPeer.port}`,
     advertiseHttp: listenHttp && `${nodeId}:${listenHttp.port}`,
