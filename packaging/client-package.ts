@@ -1,7 +1,7 @@
 // npm run pack:client: assembles the package rollcall-client in build/client-package from the SDK
 // part of dist.
 import { cpSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
-import { join } from 'node:path';
+import { dirname, join } from 'node:path';
 
 const root = join(import.meta.dirname, '../..');
 const target = join(root, 'build/client-package');
@@ -13,8 +13,8 @@ interface Manifest {
 }
 
 const PATHS = ['dist/client', 'dist/commonjs', 'proto/grpc', 'proto/rollcall/v1', 'LICENSE'];
-/** Declarations of the in-memory registry's internals, which no public type refers to. */
-const INTERNAL = /\/commonjs\/(?:registry|explain)$/;
+const ENTRY_TYPES = ['dist/client/sdk.d.ts', 'dist/client/testing/test-registry.d.ts'];
+const RELATIVE_IMPORT = /(?:from |import\(?\s*)['"](\.[^'"]*)\.[jt]s['"]/g;
 const DEPENDENCIES = ['@grpc/proto-loader', 'protobufjs'];
 /** Fields that are the same as in the package rollcall. */
 const SHARED_FIELDS = [
@@ -46,7 +46,14 @@ const manifest = {
 };
 
 rmSync(target, { recursive: true, force: true });
-const filter = (path: string): boolean => !INTERNAL.test(path);
+// Only the declarations that the public types refer to are shipped.
+const declarations = new Set(ENTRY_TYPES.map((path) => join(root, path)));
+for (const file of declarations) {
+  for (const [, path] of readFileSync(file, 'utf8').matchAll(RELATIVE_IMPORT)) {
+    declarations.add(join(dirname(file), `${path}.d.ts`));
+  }
+}
+const filter = (path: string): boolean => !path.endsWith('.d.ts') || declarations.has(path);
 for (const path of PATHS) cpSync(join(root, path), join(target, path), { recursive: true, filter });
 // Relative links would be broken in the package.
 const readme = read('docs/guides/client.md').replaceAll(
