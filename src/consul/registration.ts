@@ -118,6 +118,7 @@ export function registrationOf(
     weights: hasImpliedWeights ? undefined : [weights.Passing, weights.Warning],
     taggedAddresses: service.taggedAddresses,
     tagOverride: unless(service.tagOverride, false),
+    node: undefined,
   };
   const state = { checks: [], lifecycle: 'serving', maintenance: undefined } as const;
   const registration = { source, agent, id, name, body, details, ...state };
@@ -235,15 +236,15 @@ export function instanceOf(registration: Registration): MappedInstance {
     return isImplied ? [] : [[one.check.name, details]];
   });
   const details = encodeDetails({
-    ...registration.details,
     checks: stored.length === 0 ? undefined : Object.fromEntries(stored),
     maintenance,
+    ...registration.details,
   });
   return {
-    ...registration.body,
     checks: checks.map(({ check }) => check),
     origin: { source, agent, details },
     lifecycle: maintenance === undefined ? registration.lifecycle : 'draining',
+    ...registration.body,
   };
 }
 
@@ -263,12 +264,13 @@ export function storedRegistration(
       details: rest,
     };
   });
+  const { checks: _stored, origin: _origin, lifecycle, ...body } = instance;
   return {
     ...identity,
-    body: { ...instance, weight: instance.registeredWeight || instance.weight },
+    body: { ...body, weight: instance.registeredWeight || instance.weight },
     details,
     checks,
-    lifecycle: maintenance === undefined ? instance.lifecycle : 'serving',
+    lifecycle: maintenance === undefined ? lifecycle : 'serving',
     maintenance,
   };
 }

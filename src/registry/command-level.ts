@@ -86,7 +86,7 @@ export function summarizeBody(body: InstanceBody): Pick<RegisterItem, 'checks' |
   const { checks } = body;
   const names = checks.length === 0 ? {} : { checks: checks.map(({ name }) => name) };
   if (body.permanent === true || body.origin !== undefined || checks.some(needsReportedLevel)) {
-    return { ...names, level: REPORTED_CHECKS_LEVEL };
+    return { level: REPORTED_CHECKS_LEVEL, ...names };
   }
   return checks.some(isExtended) ? { ...names, level: EXTENDED_CHECKS_LEVEL } : names;
 }

@@ -55,9 +55,12 @@ export async function createConsulServer(options: ConsulListenerOptions): Promis
     ),
   });
   const onRequest: RequestListener = (request, response) => {
-    response.setHeader(LISTENER_HEADER, 'consul');
     if (request.headers[MIRROR_HEADER] === undefined) return route(request, response);
-    response.writeHead(MISDIRECTED_REQUEST, { 'content-type': PLAIN_TEXT, connection: 'close' });
+    response.writeHead(MISDIRECTED_REQUEST, {
+      [LISTENER_HEADER]: 'consul',
+      'content-type': PLAIN_TEXT,
+      connection: 'close',
+    });
     response.end('A Rollcall node cannot be the source of rollcall mirror consul');
   };
   return createListener(

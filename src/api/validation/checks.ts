@@ -58,7 +58,7 @@ export function parseChecks(
     const common = { name: names[position] ?? target.kind, ...parseOptions(path, input, limits) };
     if (target.kind === 'reported') {
       checkReported(path, input, target.ttlMs, limits);
-      return { ...common, target, ...NO_PROBES };
+      return { target, ...common, ...NO_PROBES };
     }
     const intervalMs = parseInterval(`${path}.interval_ms`, input.intervalMs, limits);
     return {

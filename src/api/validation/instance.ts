@@ -57,10 +57,10 @@ export function parseInstance(path: string, input: InstanceInput, limits: ApiLim
     throw invalidArgument(path, `${encoded.length} bytes`, limits.recordBytes);
   }
   const { namespace, serviceName, instanceId, ttlMs } = body;
-  const item = { namespace, serviceName, instanceId, lifecycle, ttlMs, body: encoded };
   // Hot path: most instances have a TTL and nothing else to summarize.
   const isPlain = ttlMs > 0 && body.checks.length === 0 && body.origin === undefined;
-  return isPlain ? item : { ...item, ...summarizeBody(body) };
+  const summary = isPlain ? undefined : summarizeBody(body);
+  return { namespace, serviceName, instanceId, lifecycle, ttlMs, body: encoded, ...summary };
 }
 
 function parseBody(path: string, input: InstanceInput, limits: ApiLimits): InstanceBody {

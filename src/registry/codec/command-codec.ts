@@ -258,7 +258,7 @@ function registerFromFields(fields: Fields, bodyAt: typeof copyAt): CommandBody 
   const register = { kind: 'register', item, ifGeneration } as const;
   if (fields.length === 3) return register;
   if (!flagAt(fields, 3, 'if_absent')) throw new MalformedArrayError('if_absent: must be true');
-  return { ...register, ifAbsent: true };
+  return { ifAbsent: true, ...register };
 }
 
 function allocateFromFields(fields: Fields): CommandBody {
@@ -322,11 +322,11 @@ function itemFromArray(array: unknown, bodyAt: typeof copyAt): RegisterItem {
   if (fields.length === 6) return item;
   const checks = asList(fields[6], 'check names');
   const level = fields[7];
-  if (checks.length === 0 && level === 12) return { ...item, level };
+  if (checks.length === 0 && level === 12) return { level, ...item };
   if (checks.length === 0) throw new MalformedArrayError('check names: must not be empty');
-  const checked = { ...item, checks: checks.map((_, at) => textAt(checks, at, 'check name')) };
+  const checked = { checks: checks.map((_, at) => textAt(checks, at, 'check name')), ...item };
   if (fields.length === 7) return checked;
-  if (level === true || level === 12) return { ...checked, level: level === true ? 9 : level };
+  if (level === true || level === 12) return { level: level === true ? 9 : level, ...checked };
   throw new MalformedArrayError('register item: unknown level');
 }
 

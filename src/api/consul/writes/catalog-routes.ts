@@ -78,7 +78,7 @@ async function register(context: WriteContext, call: ConsulCall): Promise<void> 
     });
   } else {
     const node = skipNodeUpdate ? await existingNode(context, call, owner, request) : request.node;
-    const placement = { ...owner, source: CONSUL_SOURCE, address: node.address, node };
+    const placement = { source: CONSUL_SOURCE, address: node.address, node, ...owner };
     const base = registrationOf(service, placement, context.limits);
     const isNew = await putService(context, call, {
       registration: { ...base, checks: checksOf(base) },

@@ -23,8 +23,8 @@ const LIFECYCLES = { serving: 1, starting: 2, draining: 3 } as const;
 export function instanceInput(registration: Registration): InstanceInput {
   const instance = instanceOf(registration);
   return {
-    ...instance,
     status: 0,
+    ...instance,
     lifecycle: LIFECYCLES[instance.lifecycle],
     checks: instance.checks.map((check) => ({
       ...check,
