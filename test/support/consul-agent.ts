@@ -1,11 +1,11 @@
 // Installs HashiCorp Consul and runs it on free loopback ports, for the suites and benchmarks that
 // compare Rollcall with it or migrate from it.
 import { spawnSync } from 'node:child_process';
-import { existsSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { delimiter, join } from 'node:path';
+import { join } from 'node:path';
+import { findOrInstall } from './conda.ts';
 import { freePorts } from './free-ports.ts';
-import { repositoryRoot } from './repository-root.ts';
 import { SpawnedProgram } from './spawned-program.ts';
 
 export const CONSUL_VERSION = '1.7.3';
@@ -15,21 +15,18 @@ export type ConsulInstallation =
   | { readonly kind: 'unavailable'; readonly reason: string };
 
 const hasVersion = (binary: string): boolean =>
-  existsSync(binary) &&
   String(spawnSync(binary, ['version']).stdout).includes(`Consul v${CONSUL_VERSION}`);
 
 /** Finds Consul on the PATH or in .tmp, or else installs it there from conda-forge. */
 export function installConsul(): ConsulInstallation {
-  const prefix = join(repositoryRoot(), '.tmp', `consul-${CONSUL_VERSION}`);
-  const installed = join(prefix, 'bin', 'consul');
-  const onPath = (process.env['PATH'] ?? '').split(delimiter).map((one) => join(one, 'consul'));
-  const binary = [...onPath, installed].find(hasVersion);
-  if (binary !== undefined) return { kind: 'installed', binary };
-  const create = ['create', '--quiet', '--yes', '--prefix', prefix, '--channel', 'conda-forge'];
-  const { error, stderr } = spawnSync('micromamba', [...create, `consul=${CONSUL_VERSION}`]);
-  if (hasVersion(installed)) return { kind: 'installed', binary: installed };
-  const cause = error?.message ?? String(stderr).trim();
-  const reason = `Consul ${CONSUL_VERSION} is not on the PATH, and micromamba failed: ${cause}`;
+  const found = findOrInstall({
+    programs: ['consul'],
+    packages: [`consul=${CONSUL_VERSION}`],
+    prefix: `consul-${CONSUL_VERSION}`,
+    accepts: hasVersion,
+  });
+  if (found.kind === 'installed') return { kind: 'installed', binary: found.files.consul };
+  const reason = `Consul ${CONSUL_VERSION} is not on the PATH, and micromamba failed: ${found.cause}`;
   return { kind: 'unavailable', reason };
 }
 
