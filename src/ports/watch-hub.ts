@@ -128,9 +128,9 @@ export interface DrainHold {
 export interface Subscription {
   /**
    * Makes drains wait until the scope's current state is released. The hold remains in effect after
-   * `close`.
+   * `close`. With `unknown`, it is for a client that may have any earlier state.
    */
-  hold(): DrainHold;
+  hold(state?: 'unknown'): DrainHold;
   close(): void;
 }
 

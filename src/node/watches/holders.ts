@@ -92,11 +92,18 @@ export class StateHolders implements Component {
 
   /**
    * Implements `Subscription.hold`: a consumer in this process is using the current state of these
-   * services, so drains wait until it calls `release`.
+   * services, so drains wait until it calls `release`. `unchangedThrough` returns the last revision
+   * at which the services are known to have had that state.
    */
-  hold({ namespace, services, view }: ServiceScope): DrainHold {
-    const selector = { ...selectAll(namespace), services, view };
-    const holder: StateHolder = { selector, oldestRevisionInUse: this.#node.registry.revision };
+  hold(scope: ServiceScope, unchangedThrough: (() => number) | 'unknown' = () => 0): DrainHold {
+    const selector = { ...selectAll(scope.namespace), services: scope.services, view: scope.view };
+    const { revision } = this.#node.registry;
+    const holder: StateHolder = {
+      selector,
+      get oldestRevisionInUse() {
+        return unchangedThrough === 'unknown' ? 0 : Math.max(revision, unchangedThrough());
+      },
+    };
     this.joined(holder);
     return {
       release: (usedForMs) => {

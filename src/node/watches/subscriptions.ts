@@ -9,12 +9,24 @@ import { ServiceIndex } from './service-index.ts';
 interface Group {
   readonly scope: ServiceScope;
   readonly subscribers: Set<Subscriber>;
+  /** Set if a hold was taken since the scope last changed. */
+  unchanged?: Unchanged | undefined;
+}
+
+/**
+ * A run of revisions with the same state. A hold advances with it: otherwise a hold on a quiet
+ * service would fall behind the ring buffer, and delay the drains of unrelated instances.
+ */
+interface Unchanged {
+  /** Undefined while the run lasts. */
+  lastRevision: number | undefined;
 }
 
 export class Subscriptions {
   readonly #holders: StateHolders;
   readonly #groups = new Map<string, Group>();
   readonly #index = new ServiceIndex<Group>();
+  #publishedRevision = 0;
 
   constructor(holders: StateHolders) {
     this.#holders = holders;
@@ -22,39 +34,54 @@ export class Subscriptions {
 
   subscribe(scope: ServiceScope, subscriber: Subscriber): Subscription {
     const key = `${scope.namespace}/${scope.services.join()}/${scope.view?.key ?? '*'}`;
-    const group = this.#groups.get(key) ?? { scope, subscribers: new Set() };
+    const group: Group = this.#groups.get(key) ?? { scope, subscribers: new Set() };
     if (group.subscribers.size === 0) {
       this.#groups.set(key, group);
       this.#index.add(scope, group);
     }
     group.subscribers.add(subscriber);
     return {
-      hold: () => this.#holders.hold(scope),
+      hold: (state) => {
+        if (state === 'unknown') return this.#holders.hold(scope, state);
+        if (group.subscribers.size === 0) return this.#holders.hold(scope);
+        const run = (group.unchanged ??= { lastRevision: undefined });
+        return this.#holders.hold(scope, () => run.lastRevision ?? this.#publishedRevision);
+      },
       close: () => {
         if (!group.subscribers.delete(subscriber) || group.subscribers.size > 0) return;
+        this.#endRun(group);
         this.#groups.delete(key);
         this.#index.delete(scope, group);
       },
     };
   }
 
-  publish({ changes }: RevisionChanges): void {
-    if (this.#index.isEmpty) return;
-    for (const { before, after } of changes) {
+  publish({ changes, revision }: RevisionChanges): void {
+    for (const { before, after } of this.#index.isEmpty ? [] : changes) {
       if (after !== undefined) this.#notify(after);
       if (before !== undefined && before.serviceName !== after?.serviceName) this.#notify(before);
     }
+    this.#publishedRevision = revision;
   }
 
   reset(): void {
+    for (const group of this.#groups.values()) this.#endRun(group);
+    this.#publishedRevision = 0;
     const subscribers = [...this.#groups.values()].flatMap((group) => [...group.subscribers]);
     for (const subscriber of subscribers) subscriber.reset();
   }
 
   #notify(record: InstanceRecord): void {
-    this.#index.forEach(record, ({ scope, subscribers }) => {
-      if (!canSee(scope.view, record.namespace, record.serviceName)) return;
-      for (const subscriber of subscribers) subscriber.changed(record);
+    this.#index.forEach(record, (group) => {
+      if (!canSee(group.scope.view, record.namespace, record.serviceName)) return;
+      this.#endRun(group);
+      for (const subscriber of group.subscribers) subscriber.changed(record);
     });
+  }
+
+  #endRun(group: Group): void {
+    if (group.unchanged === undefined) return;
+    group.unchanged.lastRevision = this.#publishedRevision;
+    group.unchanged = undefined;
   }
 }

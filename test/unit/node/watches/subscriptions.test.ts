@@ -47,3 +47,15 @@ test('a hold outlives its subscription', () => {
   hold.release(0);
   expect([...fixture.holders.all()]).toEqual([]);
 });
+
+test('a hold advances with the revision until its scope changes', () => {
+  const fixture = new WatchFixture();
+  const { catalogue, holders } = fixture;
+  subscribe(fixture, web).subscription.hold();
+  const [holder] = holders.all();
+  fixture.publish(catalogue.register({ id: 'b', service: 'db' }));
+  expect(holder?.oldestRevisionInUse).toBe(1);
+  fixture.publish(catalogue.register({ id: 'a', service: 'web' }));
+  fixture.publish(catalogue.deregister('b'));
+  expect(holder?.oldestRevisionInUse).toBe(1);
+});
