@@ -11,7 +11,7 @@ const thorough = [
   'test/unit/raft/{slow-disks,upheaval,schedules/*}.test.ts',
   'test/unit/api/{at-revision,definitions,hidden-work,revoked-streams,tenants,tls-listeners}.test.ts',
   'test/unit/api/dns/drains.test.ts',
-  'test/unit/api/grpc/{access,availability,drains,expiry-brake,slow-readers,watches}.test.ts',
+  'test/unit/api/grpc/{access,availability,drains,expiry-brake,slow-readers,watches,xds}.test.ts',
   'test/support/checkers/model-history.test.ts',
   'test/support/harness/{report/report,verdict/judge}.test.ts',
   'test/unit/client/{discovery/{drains,retention,streams},registration/leaving}.test.ts',

@@ -35,6 +35,7 @@ import { register } from './workloads/register.ts';
 import { stalls } from './workloads/stalls.ts';
 import { crowded, watch } from './workloads/watch.ts';
 import type { Round, Workload } from './workloads/workload.ts';
+import { xds } from './workloads/xds.ts';
 
 const workloads: readonly Workload[] = [
   register,
@@ -61,6 +62,7 @@ const workloads: readonly Workload[] = [
   http,
   consul,
   consulWaiting,
+  xds,
   hidden,
   stalls,
   definitions,

@@ -41,7 +41,7 @@ const REFLECTION_FILES = ['v1', 'v1alpha'].map((version) =>
 const messageOf = (error: unknown): string => String(error).slice(0, 90);
 
 /** Resolves with the first outcome of `start`, or when it has seen nothing large for a while. */
-function untilQuiet(
+export function untilQuiet(
   start: (seen: (bytes: number) => void, end: (outcome: string) => void) => () => void,
 ): Promise<string> {
   return new Promise((resolve) => {

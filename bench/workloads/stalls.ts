@@ -15,6 +15,7 @@ import {
   httpRequests,
   type Request,
 } from '../stalls/requests.ts';
+import { xdsRequests } from '../stalls/xds-requests.ts';
 import { createGrant } from '../targets/grants.ts';
 import type { Target } from '../targets/target.ts';
 import { figure, type Workload } from './workload.ts';
@@ -140,6 +141,7 @@ export const stalls: Workload = {
     const results = [
       await measure(requests, tokens, longestStall),
       await measure(grpcRequests(address, fields), tokens, longestStall),
+      await measure(xdsRequests(address), tokens, longestStall),
     ];
     // The grant already exists in later rounds.
     await createGrant(address, { ...network, name: 'dns' }).catch(() => '');

@@ -25,6 +25,7 @@ import {
   serviceMirrorNotes,
 } from './mirror-note.ts';
 import { unknownIdHint, unknownServiceHint } from './unknown-names.ts';
+import { xdsInstanceNote, xdsServiceNotes } from './xds-note.ts';
 
 export interface Explanation {
   readonly revision: Revision;
@@ -88,7 +89,10 @@ export async function explainInstance(
   const isSetByClient = record.maintenance || record.lifecycle !== 'serving';
   const changes = isSetByClient ? await sources.changes(query, MAX_JOURNAL_SCAN) : [];
   const heartbeatMs = (await sources.heartbeatMs(namespace, instanceId)) ?? record.lastHeartbeatMs;
-  const sentence = describe({ nowMs, heartbeatMs, changes }) + mirrorNote(record, sources);
+  const sentence =
+    describe({ nowMs, heartbeatMs, changes }) +
+    mirrorNote(record, sources) +
+    xdsInstanceNote(record);
   const { status } = record;
   return { revision, summary: sentence, reasons: [{ instanceId, status, sentence }] };
 }
@@ -162,9 +166,12 @@ export async function explainService(
   const definition = isVisible
     ? definitionText(registry.definitions, { namespace, serviceName }, nowMs)
     : '';
-  const mirrors = serviceMirrorNotes(registry.list(selector, undefined, limit).records, sources);
+  const sample = registry.list(selector, undefined, limit).records;
+  const mirrors = serviceMirrorNotes(sample, sources);
   const standby = isVisible ? await standbyNotes(sources, namespace, serviceName) : [];
-  const notes = [definition, ...standby, ...mirrors].filter((note) => note !== '').join(' ');
+  const notes = [definition, ...standby, ...mirrors, ...xdsServiceNotes(sample, total)]
+    .filter((note) => note !== '')
+    .join(' ');
   if (total > 0) return { revision, summary: notes ? `${summary}. ${notes}` : summary, reasons };
   const [last] = await sources.changes({ namespace, serviceName, instanceId: '' }, 1);
   const removal = removalText(last, nowMs);

@@ -1,6 +1,7 @@
 // Resolves, opens and stops the listeners in listener-table.ts.
 import { randomBytes } from 'node:crypto';
 import { DnsCounters } from '../api/dns/counters.ts';
+import { XdsCounters } from '../api/xds/counters.ts';
 import { ConfigError } from '../config/config-error.ts';
 import type { NodeConfig } from '../config/load-config.ts';
 import { isLoopback } from '../lib/address-range.ts';
@@ -117,5 +118,6 @@ async function listenerContext(
     tls,
     dnsConnections: forDns,
     dnsCounters: new DnsCounters(),
+    xds: new XdsCounters(),
   };
 }

@@ -41,7 +41,8 @@ export function withAuth(context: HandlerContext, path: string, method: Method):
   };
 }
 
-function isAuthenticated(context: HandlerContext, call: Call): boolean {
+/** Checks the header and the client certificate against local state. */
+export function isAuthenticated(context: HandlerContext, call: Call): boolean {
   if (!context.node.registry.grants.enabled) return true;
   try {
     principalOf(context, callerOf(call, context.clock));

@@ -17,6 +17,8 @@ import { TLS_REQUIRED } from '../../net/tls/rejection.ts';
 import { createTlsServer } from '../../net/tls/secure-server.ts';
 import { OpenStreams } from '../handlers/open-streams.ts';
 import { wrongPortResponse } from '../http/status.ts';
+import { ADS_PATH, adsMethod } from '../xds/ads-service.ts';
+import { XdsCounters } from '../xds/counters.ts';
 import { withAuth } from './authenticate.ts';
 import { backupMethod } from './backup-service.ts';
 import type { HandlerContext } from './call.ts';
@@ -31,6 +33,8 @@ import { watchMethod } from './watch-service.ts';
 export interface GrpcListenerOptions extends HandlerContext, ListenerOptions {
   /** The result of `loadGrpcStack`. Default: the built-in one. */
   readonly stack?: GrpcStack;
+  /** Shared with the metrics endpoint. */
+  readonly xds?: XdsCounters;
 }
 
 export type GrpcStackName = 'builtin' | 'grpc-js';
@@ -123,13 +127,14 @@ const serverOptionsOf = (
 });
 
 function allMethods(
-  context: HandlerContext,
+  context: GrpcListenerOptions,
   streams: OpenStreams,
   health: HealthService,
 ): ReadonlyMap<string, Method> {
   const connections = new ConnectionWatches(context.limits.watchesPerConnection);
   return new Map([
     ...reflectionMethods(),
+    [ADS_PATH, adsMethod({ context, connections, streams }, context.xds ?? new XdsCounters())],
     ...methodsOf(context, serviceNames.registry, {
       ...tableMethods(context, serviceNames.registry),
       ...heartbeatHandlers(context, streams),

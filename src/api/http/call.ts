@@ -8,6 +8,7 @@ import type { Steps } from '../../lib/time-slicing.ts';
 import type { MessageSchema } from '../../schema/message-schemas.ts';
 import type { CallContext, Caller } from '../handlers/caller.ts';
 import type { DnsCounts } from '../handlers/dns-counts.ts';
+import type { XdsCounters } from '../xds/counters.ts';
 import { Credentials } from '../auth/credentials.ts';
 import { isExpected } from '../handlers/failure.ts';
 import { resolvePrincipal } from '../auth/principal.ts';
@@ -24,6 +25,7 @@ export interface HandlerContext extends CallContext {
   readonly version: string;
   /** The DNS server's counters; undefined if DNS is disabled. */
   readonly dns?: { read(): DnsCounts } | undefined;
+  readonly xds?: XdsCounters;
 }
 
 export interface Call<Query, Body> {

@@ -8,6 +8,7 @@ import { toFailure } from '../handlers/failure.ts';
 import { isServing } from '../handlers/health.ts';
 import type { DurationHistogram, NodeMetrics } from '../../ports/node-metrics.ts';
 import type { NodeStatus } from '../../ports/registry-node.ts';
+import { XdsCounters } from '../xds/counters.ts';
 import type { HandlerContext } from './call.ts';
 import { DurationsMetric } from './metrics-durations.ts';
 import { addMirrorMetrics } from './metrics-mirrors.ts';
@@ -16,6 +17,7 @@ interface Sample {
   readonly status: NodeStatus;
   readonly metrics: NodeMetrics;
   readonly dns: DnsCounts | undefined;
+  readonly xds: XdsCounters;
   /** The number of grants that expire soon. */
   readonly expiringGrants: number;
 }
@@ -23,6 +25,9 @@ interface Sample {
 type Labelled = readonly (readonly [Readonly<Record<string, string>>, number])[];
 type Read = (sample: Sample) => number | Labelled;
 type Row = readonly [name: string, help: string, read: Read, labels?: readonly string[]];
+
+const byType = (counts: Readonly<Record<string, number>>): Labelled =>
+  Object.entries(counts).map(([type, count]) => [{ type }, count]);
 
 const GAUGES: readonly Row[] = [
   ['ready', '1 if the node is ready to serve requests', ({ status }) => Number(isServing(status))],
@@ -141,6 +146,7 @@ const GAUGES: readonly Row[] = [
     ({ metrics }) => metrics.checks.overdue,
   ],
   ['watches', 'Open watches', ({ status }) => status.watches],
+  ['xds_streams', 'Open xDS streams, which also count as watches', ({ xds }) => xds.streams],
   ['watches_behind', 'Watches with undelivered changes', ({ metrics }) => metrics.watches.behind],
   [
     'watch_lag_revisions',
@@ -229,6 +235,18 @@ const COUNTERS: readonly Row[] = [
       (dns?.queries ?? []).map(([type, code, count]): Labelled[number] => [{ type, code }, count]),
     ['type', 'code'],
   ],
+  [
+    'xds_responses_total',
+    'xDS responses, by resource type',
+    ({ xds }) => byType(xds.responses),
+    ['type'],
+  ],
+  [
+    'xds_nacks_total',
+    'xDS responses that a client rejected, by resource type',
+    ({ xds }) => byType(xds.nacks),
+    ['type'],
+  ],
   ['dns_truncated_total', 'Truncated DNS responses', ({ dns }) => dns?.truncated ?? 0],
   [
     'dns_limited_total',
@@ -257,6 +275,7 @@ const DURATIONS: readonly (readonly [
     'Event loop delay: how late timers fire because the process is busy or starved of CPU',
     ({ metrics }) => metrics.lateTimers,
   ],
+  ['xds_ack_duration_seconds', 'Latency from an xDS response to its ACK', ({ xds }) => xds.acks],
 ];
 
 /** The maximum delay of a timer. */
@@ -270,17 +289,16 @@ const labelled = (value: number | Labelled): Labelled =>
   typeof value === 'number' ? [[{}, value]] : value;
 
 /** Returns a function that renders the current metrics in the Prometheus text format. */
-export function createMetrics({
-  node,
-  version,
-  dns,
-  clock,
-}: Pick<HandlerContext, 'node' | 'version' | 'dns' | 'clock'>): () => Promise<string> {
+export function createMetrics(
+  context: Pick<HandlerContext, 'node' | 'version' | 'dns' | 'xds' | 'clock'>,
+): () => Promise<string> {
+  const { node, version, dns, xds = new XdsCounters(), clock } = context;
   const registry = new Registry();
   const takeSample = (): Sample => ({
     status: node.status(),
     metrics: node.metrics(),
     dns: dns?.read(),
+    xds,
     expiringGrants: node.registry.grants.all().filter((one) => expiresSoon(one, clock.unixNow()))
       .length,
   });

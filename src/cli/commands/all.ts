@@ -23,6 +23,7 @@ import { addStatus } from './status.ts';
 import { addTop } from './top.ts';
 import { addToken } from './token.ts';
 import { addWatch } from './watch.ts';
+import { addXds } from './xds.ts';
 import type { CliContext } from '../context.ts';
 
 export function addAllCommands(program: Command, context: CliContext): void {
@@ -62,6 +63,7 @@ export function addAllCommands(program: Command, context: CliContext): void {
   addWatch(program, context);
   addTop(program, context);
   addProxy(program, context);
+  addXds(program, context);
   program.commandsGroup('Data centres:');
   addMirror(program, context);
   addMirrors(program, context);

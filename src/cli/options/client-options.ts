@@ -14,7 +14,7 @@ import { unquote } from '../../lib/unquote.ts';
 import { messageOf } from '../../lib/errors.ts';
 import { printable } from '../../lib/printable.ts';
 import { clientEvents } from '../../net/tls/client-events.ts';
-import type { TlsEvents, TlsFiles } from '../../net/tls/tls-files.ts';
+import type { TlsEvents, TlsFiles, TlsPaths } from '../../net/tls/tls-files.ts';
 import { tlsPaths } from '../../net/tls/tls-paths.ts';
 import { parseDuration } from '../../input/duration.ts';
 import { parseWholeNumber } from '../../input/whole-number.ts';
@@ -179,11 +179,12 @@ export function endpointsOf(flags: ClientFlags, context: CliContext): readonly s
  * Loads the command's TLS files, or returns undefined if TLS is not configured. Throws ConfigError
  * if they are invalid.
  */
-function loadTls(
-  flags: ClientFlags,
-  { environment }: CliContext,
-  events: TlsEvents,
-): TlsFiles | undefined {
+function loadTls(flags: ClientFlags, context: CliContext, events: TlsEvents): TlsFiles | undefined {
+  const paths = tlsPathsOf(flags, context);
+  return paths && openTls(paths, events);
+}
+
+export function tlsPathsOf(flags: ClientFlags, { environment }: CliContext): TlsPaths | undefined {
   const file = (word: string, flag: string | undefined) =>
     flag === undefined
       ? { sourceName: `ROLLCALL_TLS_${word}`, from: environment[`ROLLCALL_TLS_${word}`] }
@@ -194,14 +195,14 @@ function loadTls(
     key: file('KEY', flags.tlsKey),
   });
   if (parsed.kind === 'invalid') throw new ConfigError(parsed.problem);
-  return parsed.paths && openTls(parsed.paths, events);
+  return parsed.paths;
 }
 
 /**
  * Returns undefined if no token is configured. Throws ConfigError if the configured file or
  * variable contains no token.
  */
-function loadToken(
+export function loadToken(
   { tokenFile }: Pick<ClientFlags, 'tokenFile'>,
   { environment, runtime }: Pick<CliContext, 'environment' | 'runtime'>,
 ): TokenSource | undefined {

@@ -1,0 +1,231 @@
+// The gRPC method of Envoy's Aggregated Discovery Service. A stream waits for its first request and
+// for the node to catch up, is authorized like a watch, and is then served by an XdsSession.
+import { revision } from '../../lib/ids.ts';
+import { RegistryError } from '../../lib/registry-error.ts';
+import { maskTokens } from '../../lib/token-text.ts';
+import type { Call, Method } from '../../net/grpc/call.ts';
+import { createThrottledLog, type ThrottledLog } from '../../telemetry/throttled-log.ts';
+import { AccessError } from '../auth/access-error.ts';
+import { Credentials } from '../auth/credentials.ts';
+import { authorizeRead, viewOf } from '../auth/principal.ts';
+import { reauthorizeStream } from '../auth/stream-reauthorization.ts';
+import { isAuthenticated } from '../grpc/authenticate.ts';
+import { checkMessageSize, failCall, streamCaller } from '../grpc/call.ts';
+import { firstMessageTimeout } from '../grpc/status.ts';
+import type { WatchServices } from '../grpc/watch-service.ts';
+import type { Caller } from '../handlers/caller.ts';
+import { staleRead } from '../validation/request.ts';
+import { ClusterFeeds } from './cluster-feed.ts';
+import type { XdsCounters } from './counters.ts';
+import { EndpointFeeds } from './endpoint-feed.ts';
+import { decodeRequest, type DiscoveryRequest } from './request.ts';
+import type { ResourceType } from './resource-types.ts';
+import { type XdsServices, XdsSession } from './session.ts';
+import { WorkQueue } from './work-queue.ts';
+
+export const ADS_PATH =
+  '/envoy.service.discovery.v3.AggregatedDiscoveryService/StreamAggregatedResources';
+
+/** The largest first request that is searched for a token. Envoy's `node` alone has about 60 KB. */
+const MAX_ANONYMOUS_BYTES = 256 * 1024;
+const MAX_LOGGED_LENGTH = 512;
+const CATCH_UP_RETRY_MS = 1000;
+const LINEARIZABLE = {
+  consistency: 'linearizable',
+  minRevision: revision(0),
+  maxStalenessMs: 0,
+} as const;
+
+type Services = WatchServices & Omit<XdsServices, 'context'> & { readonly warn: ThrottledLog };
+
+export function adsMethod(watchServices: WatchServices, counters: XdsCounters): Method {
+  const { context } = watchServices;
+  const queue = new WorkQueue(context.node.slicer);
+  const services = {
+    ...watchServices,
+    queue,
+    counters,
+    endpoints: new EndpointFeeds(context, queue),
+    clusters: new ClusterFeeds(context, queue),
+    warn: createThrottledLog(context.log, context.clock),
+  };
+  return { requests: 'many', begin: (call) => new AdsStream(services, call).start() };
+}
+
+const forLog = (text: string): string => maskTokens(text.slice(0, MAX_LOGGED_LENGTH));
+
+class AdsStream {
+  readonly #services: Services;
+  readonly #call: Call;
+  readonly #controller = new AbortController();
+  /** Run when the stream ends. */
+  readonly #cleanups: (() => void)[] = [];
+  #session: XdsSession | undefined;
+  #nodeId = '';
+  #cancelTimer: () => void = () => {};
+  /** The highest revision that the client reported from an earlier stream. */
+  #seenRevision = 0;
+  #isCatchingUp = false;
+
+  constructor(services: Services, call: Call) {
+    this.#services = services;
+    this.#call = call;
+  }
+
+  start(): void {
+    const { context, connections, streams } = this.#services;
+    const call = this.#call;
+    call.onMessage = (bytes) => this.#onMessage(bytes);
+    call.onCancel = () => this.#close();
+    call.onHalfClosed = () => {
+      this.#close();
+      call.finish();
+    };
+    try {
+      this.#cleanups.push(connections.admit(call.connection.peer));
+    } catch (error) {
+      return this.#fail(error);
+    }
+    const { watchOpenMs } = context.limits;
+    this.#cancelTimer = context.clock.after(watchOpenMs, () => {
+      this.#close();
+      call.fail(firstMessageTimeout(watchOpenMs));
+    });
+    streams.add(this.#fail);
+  }
+
+  get #isClosed(): boolean {
+    return this.#controller.signal.aborted;
+  }
+
+  #onMessage(bytes: Buffer): void {
+    if (this.#isClosed) return;
+    const { context } = this.#services;
+    try {
+      checkMessageSize(context, bytes);
+      if (this.#session !== undefined) return this.#receive(this.#session, decodeRequest(bytes));
+      if (bytes.length > MAX_ANONYMOUS_BYTES && !isAuthenticated(context, this.#call)) {
+        const problem = `a first request over ${MAX_ANONYMOUS_BYTES} bytes needs a valid token in the authorization header`;
+        throw new AccessError('unauthenticated', problem);
+      }
+      this.#cancelTimer();
+      this.#call.pause();
+      this.#open(decodeRequest(bytes)).catch(this.#fail);
+    } catch (error) {
+      this.#fail(error);
+    }
+  }
+
+  async #open(first: DiscoveryRequest): Promise<void> {
+    const { context, counters } = this.#services;
+    this.#nodeId = forLog(first.nodeId);
+    const caller = this.#callerWith(first.token);
+    await this.#untilCaughtUp();
+    const { principal } = await authorizeRead(
+      context,
+      { ...staleRead(), ...caller.cancellable() },
+      caller,
+    ).catch((error: unknown) => Promise.reject(withTokenHint(error, caller)));
+    if (this.#isClosed) return;
+    this.#cleanups.push(context.node.watches.reserve());
+    const events = { onNack: this.#onNack, onError: this.#fail };
+    const session = new XdsSession(this.#services, this.#call, events, viewOf(principal));
+    this.#session = session;
+    counters.streams++;
+    this.#cleanups.push(() => counters.streams--);
+    this.#cleanups.push(
+      reauthorizeStream(context, caller, {
+        onChanged: (current) => session.setView(viewOf(current)),
+        onLost: this.#fail,
+      }),
+    );
+    this.#receive(session, first);
+    this.#call.resume();
+  }
+
+  /** gRPC's bootstrap file cannot set a header, so the token may be in the node's metadata. */
+  #callerWith(token: string): Caller {
+    const caller = streamCaller(this.#call, this.#services.context.clock, this.#controller.signal);
+    if (caller.credentials.token.kind !== 'none') return caller;
+    return { ...caller, credentials: new Credentials(() => token) };
+  }
+
+  /** Never resolves if the stream ends first. */
+  #untilCaughtUp(): Promise<void> {
+    const { node } = this.#services.context;
+    if (node.status().caughtUp) return Promise.resolve();
+    return new Promise((resolve) => {
+      const unsubscribe = node.onHealthChange(() => {
+        if (!node.status().caughtUp) return;
+        unsubscribe();
+        resolve();
+      });
+      this.#cleanups.push(unsubscribe);
+    });
+  }
+
+  #receive(session: XdsSession, request: DiscoveryRequest): void {
+    if (request.type === undefined) return;
+    if (request.nonce === '' && /^\d{1,15}$/.test(request.versionInfo)) {
+      this.#seenRevision = Math.max(this.#seenRevision, Number(request.versionInfo));
+      if (!this.#isCatchingUp) this.#catchUp(session);
+    }
+    session.receive(request.type, request);
+  }
+
+  /**
+   * A client that comes from another node must not be sent older endpoints. Its version may also be
+   * from another cluster, so a quorum's confirmation ends the wait too.
+   */
+  #catchUp(session: XdsSession): void {
+    const { node, clock } = this.#services.context;
+    this.#isCatchingUp = node.registry.revision < this.#seenRevision;
+    session.setPaused(this.#isCatchingUp);
+    if (!this.#isCatchingUp) return;
+    const onConfirmed = (): void => {
+      this.#seenRevision = 0;
+      this.#catchUp(session);
+    };
+    const retry = (): void => {
+      if (this.#isClosed) return;
+      this.#cancelTimer = clock.after(CATCH_UP_RETRY_MS, () => this.#catchUp(session));
+    };
+    node.read({ ...LINEARIZABLE, signal: this.#controller.signal }).then(onConfirmed, retry);
+  }
+
+  readonly #onNack = (type: ResourceType, message: string): void => {
+    const fields = { reason: type, xdsNode: this.#nodeId, detail: forLog(message) };
+    this.#services.warn('xds_nack', this.#call.connection.peer, fields);
+  };
+
+  /** Ends the stream with an error. A property because it is passed as a callback. */
+  readonly #fail = (error: unknown): void => {
+    if (this.#isClosed) return;
+    this.#close();
+    // Clients retry forever, and most do not show why.
+    if (error instanceof AccessError || (error instanceof RegistryError && isClientFault(error))) {
+      const fields = { xdsNode: this.#nodeId, detail: forLog(error.message) };
+      this.#services.warn('xds_rejected', this.#call.connection.socket.remoteAddress ?? '', fields);
+    }
+    failCall(this.#services.context, this.#call, error);
+  };
+
+  #close(): void {
+    if (this.#isClosed) return;
+    this.#controller.abort();
+    this.#cancelTimer();
+    this.#services.streams.remove(this.#fail);
+    this.#session?.close();
+    for (const cleanup of this.#cleanups) cleanup();
+  }
+}
+
+const isClientFault = ({ code }: RegistryError): boolean =>
+  code === 'invalidArgument' || code === 'resourceExhausted';
+
+function withTokenHint(error: unknown, { credentials }: Caller): unknown {
+  if (!(error instanceof AccessError) || credentials.token.kind !== 'none') return error;
+  const problem =
+    'no token was sent: run rollcall xds bootstrap with --token-file, which sets node.metadata["rollcall.token"]';
+  return new AccessError('unauthenticated', problem);
+}

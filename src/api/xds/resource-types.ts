@@ -1,0 +1,17 @@
+// The xDS resource types that the node serves.
+
+export const TYPE_PREFIX = 'type.googleapis.com/envoy.';
+
+/** In the order in which responses are sent: a cluster must precede its endpoints. */
+export const TYPE_URLS = {
+  cds: `${TYPE_PREFIX}config.cluster.v3.Cluster`,
+  eds: `${TYPE_PREFIX}config.endpoint.v3.ClusterLoadAssignment`,
+  lds: `${TYPE_PREFIX}config.listener.v3.Listener`,
+} as const;
+
+export type ResourceType = keyof typeof TYPE_URLS;
+
+export const RESOURCE_TYPES = Object.keys(TYPE_URLS) as readonly ResourceType[];
+
+/** The most names of one type that a stream may subscribe to. */
+export const MAX_NAMES = 10_000;

@@ -1,0 +1,242 @@
+// The state-of-the-world protocol of one authorized ADS stream. Each resource type has at most one
+// unacknowledged response; changes that arrive in the meantime are coalesced.
+import { RegistryError } from '../../lib/registry-error.ts';
+import type { Steps } from '../../lib/time-slicing.ts';
+import type { Call } from '../../net/grpc/call.ts';
+import type { View } from '../../registry/index.ts';
+import type { CallContext } from '../handlers/caller.ts';
+import type { ClusterFeeds, ClusterSubscription } from './cluster-feed.ts';
+import type { XdsCounters } from './counters.ts';
+import { clusterResource, encodeResponse, listenerResource, type Resource } from './encode.ts';
+import type { EndpointFeeds } from './endpoint-feed.ts';
+import { EndpointSubscriptions } from './endpoint-subscriptions.ts';
+import type { DiscoveryRequest } from './request.ts';
+import { MAX_NAMES, RESOURCE_TYPES, type ResourceType } from './resource-types.ts';
+import { ITEMS_PER_STEP, type WorkQueue } from './work-queue.ts';
+
+/** What all streams of a listener share. */
+export interface XdsServices {
+  readonly context: CallContext;
+  readonly queue: WorkQueue;
+  readonly endpoints: EndpointFeeds;
+  readonly clusters: ClusterFeeds;
+  readonly counters: XdsCounters;
+}
+
+export interface SessionEvents {
+  onNack(type: ResourceType, message: string): void;
+  /** The stream must end. */
+  onError(error: unknown): void;
+}
+
+/** A client whose stream has ended keeps its endpoints, and needs this long to reconnect. */
+const RECONNECT_MS = 5000;
+const WILDCARD = '*';
+
+interface TypeState {
+  /** As in the last request; undefined before the first. */
+  names: readonly string[] | undefined;
+  /** Whether the client has ever named a resource. Until then, no names mean all. */
+  hasNamed: boolean;
+  /** The subscription has changed since it was last processed. */
+  isChanged: boolean;
+  /** LDS and CDS: the names in the last response, and whether another is due even if they stay. */
+  sent: ReadonlySet<string>;
+  isResponseDue: boolean;
+  unacknowledged: { readonly nonce: string; readonly sentAtMs: number } | undefined;
+}
+
+const initialState = (): TypeState => ({
+  names: undefined,
+  hasNamed: false,
+  isChanged: false,
+  sent: new Set(),
+  isResponseDue: true,
+  unacknowledged: undefined,
+});
+
+const isWildcard = ({ names, hasNamed }: TypeState): boolean =>
+  names !== undefined && (!hasNamed || names.includes(WILDCARD));
+
+const isSameList = (a: readonly string[], b: readonly string[] | undefined): boolean =>
+  a.length === b?.length && a.every((name, at) => name === b[at]);
+
+export class XdsSession {
+  readonly #services: XdsServices;
+  readonly #call: Call;
+  readonly #events: SessionEvents;
+  readonly #types = { cds: initialState(), eds: initialState(), lds: initialState() };
+  readonly #endpoints: EndpointSubscriptions;
+  #view: View | undefined;
+  #allClusters: ClusterSubscription | undefined;
+  #isResumed = false;
+  #isPaused = false;
+  #isClosed = false;
+  #lastNonce = 0;
+  #work: Steps<void> | undefined;
+  #hasMoreWork = false;
+
+  constructor(services: XdsServices, call: Call, events: SessionEvents, view: View | undefined) {
+    this.#services = services;
+    this.#call = call;
+    this.#events = events;
+    this.#view = view;
+    this.#endpoints = new EndpointSubscriptions(services.endpoints, this.#wake);
+  }
+
+  receive(type: ResourceType, request: DiscoveryRequest): void {
+    const state = this.#types[type];
+    if (state.unacknowledged?.nonce === request.nonce) this.#acknowledge(type, request.error);
+    if (type === 'eds' && state.names === undefined) this.#isResumed = request.versionInfo !== '';
+    // Names count even with a stale nonce: the client may have dropped and re-added one.
+    if (!isSameList(request.names, state.names)) this.#subscribe(type, request.names);
+    this.#wake();
+  }
+
+  setView(view: View | undefined): void {
+    if (view?.key === this.#view?.key) return;
+    this.#view = view;
+    this.#allClusters?.close();
+    this.#allClusters = undefined;
+    for (const type of ['cds', 'eds'] as const) {
+      this.#types[type].isChanged = this.#types[type].names !== undefined;
+    }
+    this.#wake();
+  }
+
+  /** While paused, the session tracks subscriptions but sends nothing. */
+  setPaused(isPaused: boolean): void {
+    this.#isPaused = isPaused;
+    this.#wake();
+  }
+
+  close(): void {
+    this.#isClosed = true;
+    this.#allClusters?.close();
+    this.#work = this.#endpoints.close(RECONNECT_MS);
+    this.#wake();
+  }
+
+  #acknowledge(type: ResourceType, error: string | undefined): void {
+    const { counters, context } = this.#services;
+    const state = this.#types[type];
+    const sentAtMs = state.unacknowledged?.sentAtMs ?? 0;
+    state.unacknowledged = undefined;
+    if (error !== undefined) {
+      counters.nacks[type]++;
+      return this.#events.onNack(type, error);
+    }
+    counters.acks.add(context.clock.now() - sentAtMs);
+    if (type === 'eds') this.#endpoints.acknowledge();
+  }
+
+  #subscribe(type: ResourceType, names: readonly string[]): void {
+    const state = this.#types[type];
+    const before = new Set(state.names);
+    for (const name of names) {
+      if (before.has(name)) continue;
+      state.isResponseDue = true;
+      // The client may have dropped the name too recently for its entry to be gone.
+      if (type === 'eds') this.#endpoints.resend(name);
+    }
+    // A client without subscriptions of a type may ignore its responses.
+    if (names.length === 0) state.unacknowledged = undefined;
+    state.hasNamed ||= names.length > 0;
+    state.names = names;
+    state.isChanged = true;
+  }
+
+  readonly #wake = (): void => {
+    this.#hasMoreWork = true;
+    this.#services.queue.add(this.#step);
+  };
+
+  readonly #step = (): boolean => {
+    if (this.#work === undefined) {
+      if (this.#isClosed) return false;
+      this.#hasMoreWork = false;
+      this.#work = this.#respond();
+    }
+    const work = this.#work;
+    try {
+      if (work.next().done !== true) return true;
+    } catch (error) {
+      this.#events.onError(error);
+    }
+    if (this.#work === work) this.#work = undefined;
+    return this.#hasMoreWork || this.#work !== undefined;
+  };
+
+  *#respond(): Steps<void> {
+    const view = this.#view;
+    const isAuthorized = (): boolean => this.#view === view;
+    const { eds } = this.#types;
+    if (eds.isChanged) {
+      const isResumed = this.#isResumed;
+      eds.isChanged = this.#isResumed = false;
+      yield* this.#endpoints.update(new Set(eds.names), view, isResumed);
+    }
+    for (const type of RESOURCE_TYPES) {
+      const state = this.#types[type];
+      if (this.#isPaused || this.#isClosed || !isAuthorized()) return;
+      if (state.names === undefined || state.unacknowledged !== undefined) continue;
+      if (this.#call.pendingBytes > 0) return this.#call.whenFlushed(this.#wake);
+      const resources = yield* type === 'eds'
+        ? this.#endpoints.encode(isAuthorized)
+        : this.#encodeAll(type);
+      if (resources !== undefined) this.#send(type, resources);
+    }
+  }
+
+  /** LDS and CDS responses have every subscribed resource, because absence means deletion. */
+  *#encodeAll(type: 'lds' | 'cds'): Steps<Resource | undefined> {
+    const state = this.#types[type];
+    if (!state.isChanged) return undefined;
+    state.isChanged = false;
+    const names = new Set(state.names?.filter((name) => name !== WILDCARD));
+    if (type === 'cds') this.#addWildcardClusters(names);
+    const { sent, isResponseDue } = state;
+    state.sent = names;
+    state.isResponseDue = false;
+    const isSame = sent.size === names.size && [...names].every((name) => sent.has(name));
+    // A client that only dropped names needs no response.
+    if (!isResponseDue && (isSame || !isWildcard(state))) return undefined;
+    const parts: Uint8Array[] = [];
+    let count = 0;
+    for (const name of names) {
+      parts.push(...(type === 'lds' ? listenerResource(name) : clusterResource(name)));
+      // Envoy does not use a new cluster until it receives its endpoints.
+      if (type === 'cds' && !sent.has(name)) this.#endpoints.resend(name);
+      if (++count % ITEMS_PER_STEP === 0) yield ITEMS_PER_STEP;
+    }
+    return parts;
+  }
+
+  #addWildcardClusters(names: Set<string>): void {
+    const { cds } = this.#types;
+    if (!isWildcard(cds)) {
+      this.#allClusters?.close();
+      this.#allClusters = undefined;
+      return;
+    }
+    this.#allClusters ??= this.#services.clusters.subscribe(this.#view, () => {
+      cds.isChanged = true;
+      this.#wake();
+    });
+    for (const name of this.#allClusters.names()) names.add(name);
+    if (names.size <= MAX_NAMES) return;
+    throw new RegistryError(
+      'resourceExhausted',
+      `too many services for wildcard CDS, limit ${MAX_NAMES}: name the clusters, or use a token that reads fewer services`,
+    );
+  }
+
+  #send(type: ResourceType, resources: Resource): void {
+    const { context, counters } = this.#services;
+    const nonce = String(++this.#lastNonce);
+    const versionInfo = String(context.node.registry.revision);
+    this.#types[type].unacknowledged = { nonce, sentAtMs: context.clock.now() };
+    counters.responses[type]++;
+    this.#call.write(encodeResponse(type, { versionInfo, nonce }, resources));
+  }
+}

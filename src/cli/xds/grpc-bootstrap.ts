@@ -1,0 +1,32 @@
+// The xDS bootstrap file of gRPC clients (gRFC A27; TLS as in A65).
+
+/** How an xDS client reaches the cluster. */
+export interface XdsConnection {
+  readonly nodeId: string;
+  readonly token: string | undefined;
+  /** Absolute paths. */
+  readonly tls:
+    | {
+        readonly ca: string;
+        readonly keyPair: { readonly cert: string; readonly key: string } | undefined;
+      }
+    | undefined;
+}
+
+/** Lists one server, because gRPC clients do not fail over to a second entry while they run. */
+export function grpcBootstrap(serverUri: string, { nodeId, token, tls }: XdsConnection): object {
+  const config = {
+    ca_certificate_file: tls?.ca,
+    certificate_file: tls?.keyPair?.cert,
+    private_key_file: tls?.keyPair?.key,
+  };
+  const credentials = tls === undefined ? { type: 'insecure' } : { type: 'tls', config };
+  const metadata = token === undefined ? undefined : { 'rollcall.token': token };
+  return {
+    xds_servers: [
+      { server_uri: serverUri, channel_creds: [credentials], server_features: ['xds_v3'] },
+    ],
+    // grpc-js requires a locality.
+    node: { id: nodeId, locality: {}, metadata },
+  };
+}
