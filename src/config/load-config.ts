@@ -38,6 +38,8 @@ export interface NodeConfig {
   /** Undefined if the Consul-compatible API is disabled. */
   readonly listenConsul: Address | undefined;
   readonly consul: ConsulSettings;
+  /** Undefined if the plaintext listener for health probes is disabled. */
+  readonly listenProbes: Address | undefined;
   /** Allowed CORS origins, in addition to the members' own. */
   readonly httpOrigins: readonly string[];
   /** The Host allow-list of the HTTP API, and which requests it applies to. */
@@ -45,10 +47,7 @@ export interface NodeConfig {
   readonly httpHostCheck: NonNullable<ParsedConfig['http_host_check']>;
   /** Sorted by node id; undefined if not set. */
   readonly initialMembers: readonly InitialMember[] | undefined;
-  /**
-   * Client addresses of the cluster to join if the data directory is empty. Mutually exclusive with
-   * initialMembers.
-   */
+  /** Client addresses of the cluster to join if the data directory is empty. */
   readonly join: readonly string[] | undefined;
   /** Undefined if TLS is disabled. */
   readonly tls: TlsPaths | undefined;
@@ -122,8 +121,8 @@ export function loadConfig(sources: ConfigSources): LoadedConfig {
 }
 
 /**
- * `join` and `initial_members` are alternatives, so a flag or variable for either one overrides
- * both in the file.
+ * A flag or variable for `join` or `initial_members` overrides both in the file, so that --join
+ * alone never bootstraps a cluster.
  */
 function withoutOverriddenJoin(
   inFile: ReadonlyMap<string, Setting>,
@@ -280,11 +279,6 @@ function buildConfig(
   const nameOf = (key: string): string =>
     settings.get(key)?.sourceName ?? `--${key.replaceAll('_', '-')}`;
   checkElectionTimeout(parsed, nameOf);
-  if (parsed.join !== undefined && parsed.initial_members !== undefined) {
-    throw new ConfigError(
-      `${nameOf('join')}: cannot be combined with ${nameOf('initial_members')}: a node either forms a new cluster or joins an existing one`,
-    );
-  }
   for (const listener of ['client', 'peer', 'http'] as const) {
     const listen = parsed[`listen_${listener}`];
     if (listen === OFF || parsed[`advertise_${listener}`] !== undefined) continue;
@@ -319,6 +313,7 @@ function buildConfig(
     dnsZone: parsed.dns_zone,
     listenConsul: parsed.listen_consul === OFF ? undefined : listenAddress(parsed.listen_consul),
     consul: consulSettingsOf(parsed),
+    listenProbes: parsed.listen_probes === OFF ? undefined : listenAddress(parsed.listen_probes),
     httpOrigins: parsed.http_origins,
     httpHosts: parsed.http_hosts,
     httpHostCheck: parsed.http_host_check ?? (parsed.http_hosts.length > 0 ? 'all' : 'off'),
@@ -375,7 +370,14 @@ const limitsOf = ({ limits }: ParsedConfig): Limits =>
 function hostsOf(parsed: ParsedConfig): readonly string[] {
   const { listen_client, listen_peer, listen_http, listen_dns, listen_consul } = parsed;
   const { advertise_client, advertise_peer, advertise_http, initial_members, join } = parsed;
-  const local = [listen_client, listen_peer, listen_http, listen_dns, listen_consul];
+  const local = [
+    listen_client,
+    listen_peer,
+    listen_http,
+    listen_dns,
+    listen_consul,
+    parsed.listen_probes,
+  ];
   const others = [advertise_client, advertise_peer, advertise_http, ...(join ?? [])];
   const members = (initial_members ?? []).map(({ peerAddress }) => peerAddress);
   return [...local, ...others, ...members].flatMap((text) => parseAddress(text ?? '')?.host ?? []);

@@ -164,6 +164,13 @@ export const configSchema = z.strictObject({
     'off, or port 0 to 65535',
     'listen address for the Consul-compatible HTTP API, such as 127.0.0.1:8500, or off; port 0 picks a free port',
   ),
+  listen_probes: withHelp(
+    addressOrOff().prefault(OFF),
+    'ADDR',
+    'host:port',
+    'off, or port 0 to 65535',
+    'listen address for /healthz and /readyz only, in plaintext even with TLS, such as 0.0.0.0:7403, or off',
+  ),
   advertise_client: withHelp(
     advertisedAddr().optional(),
     'ADDR',
@@ -223,7 +230,8 @@ export const configSchema = z.strictObject({
     'host:port,…',
     `1 to ${MAX_JOIN_ADDRESSES} addresses`,
     'client addresses of an existing cluster; a node with an empty data directory asks to ' +
-      'join as a learner and retries until it is added. Alternative to --initial-members',
+      'join as a learner and retries until it is added. With --initial-members, it joins if it ' +
+      'is not listed or a listed node has a cluster, and otherwise bootstraps',
   ),
   allow_remote_admin: withHelp(
     flag().prefault(false),

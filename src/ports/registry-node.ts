@@ -43,10 +43,11 @@ export interface NodeOptions {
   readonly initialMembers: readonly { readonly nodeId: NodeId; readonly peerAddress: string }[];
   /**
    * From --join. Asks the cluster to add this node as a learner and resolves with the members.
-   * Called while the log is empty, and retried if the promise rejects. Undefined if the node
-   * bootstraps from initialMembers or already belongs to a cluster.
+   * Called while the log is empty, and retried if the promise rejects. A node that is listed in
+   * initialMembers calls it only once a listed peer has a cluster (docs/adr/0049). Undefined if the
+   * node already belongs to a cluster.
    */
-  readonly join?: (self: MemberIdentity) => Promise<readonly MemberIdentity[]>;
+  readonly join?: (self: MemberIdentity) => Promise<readonly Member[]>;
   /**
    * Set if the data directory lost its log and has a new incarnation that is not a member yet. The
    * node then asks the cluster to replace the former incarnation (docs/adr/0018) instead of calling
@@ -260,6 +261,8 @@ export interface NodeStatus {
   readonly members: readonly Member[];
   /** This node is a non-voting member. */
   readonly learner: boolean;
+  /** False for a learner, and for a node that has not joined yet or knows that it was removed. */
+  readonly voter: boolean;
   /** The first index in the log. Earlier entries were compacted into the state store. */
   readonly firstIndex: number;
   /** Last measured sizes on disk of the log and the state store. */

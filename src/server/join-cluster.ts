@@ -3,7 +3,7 @@
 import { ClientError, RegistryClient } from '../client/index.ts';
 import type { NodeConfig } from '../config/load-config.ts';
 import { nodeId } from '../lib/ids.ts';
-import type { MemberIdentity } from '../ports/peer-protocol.ts';
+import type { Member, MemberIdentity } from '../ports/peer-protocol.ts';
 import type { NodeOptions } from '../ports/registry-node.ts';
 import type { Logger } from '../telemetry/logger.ts';
 import type { NodeTls } from '../net/tls/acceptor.ts';
@@ -30,12 +30,15 @@ export function joinRequest(
     log.info({ event: 'join_ignored' }, 'this data directory already belongs to a cluster');
     return undefined;
   }
+  // Each attempt starts at the next address, because a node that is itself empty, such as this one,
+  // holds the request while it waits for a leader.
+  let first = -1;
   const request = async (
     self: MemberIdentity,
     files: TlsFiles | undefined,
-  ): Promise<readonly MemberIdentity[]> => {
+  ): Promise<readonly Member[]> => {
     const client = new RegistryClient({
-      endpoints,
+      endpoints: [...endpoints.slice(first), ...endpoints.slice(0, first)],
       timeoutMs: REQUEST_MS,
       runtime: systemRuntime,
       tls: files,
@@ -50,11 +53,12 @@ export function joinRequest(
         incarnation: self.incarnation,
       });
       return members.map(
-        (member): MemberIdentity => ({
+        (member): Member => ({
           nodeId: nodeId(member.node_id),
           incarnation: member.incarnation,
           peerAddress: member.peer_address,
           clientAddress: member.client_address,
+          learner: member.learner,
         }),
       );
     } finally {
@@ -62,6 +66,7 @@ export function joinRequest(
     }
   };
   return async (self) => {
+    first = (first + 1) % endpoints.length;
     try {
       return await request(self, tls?.files);
     } catch (error) {

@@ -99,4 +99,14 @@ export const LISTENERS = {
         startThread: (data) => startThread('dns-thread.js', data),
       }),
   },
+  // Last, so that the other listeners are open when it reports the node as ready.
+  probes: {
+    listen: (config) => config.listenProbes,
+    readOnly: true,
+    async load() {
+      const { createProbeServer } = await import('../api/http/probe-server.ts');
+      return (context) =>
+        createProbeServer({ ...context, log: componentLogger(context.log, 'http') });
+    },
+  },
 } satisfies Record<string, ListenerRow>;

@@ -126,8 +126,14 @@ export class MemoryCluster {
     return cluster;
   }
 
-  /** With `join`, a node with an empty disk asks to join the cluster, as with --join. */
-  async startNode(id: string, how: { readonly join?: boolean } = {}): Promise<RegistryNode> {
+  /**
+   * With `join`, a node with an empty disk asks to join the cluster, as with --join. With `listed`,
+   * it also has --initial-members.
+   */
+  async startNode(
+    id: string,
+    how: { readonly join?: boolean; readonly listed?: boolean } = {},
+  ): Promise<RegistryNode> {
     const disk = this.disk(id);
     const clock = new PausableClock(this.clock);
     const name = nodeId(id);
@@ -155,7 +161,7 @@ export class MemoryCluster {
       },
       clusterId: 'test',
       softwareVersion: '0.0.0',
-      initialMembers: (how.join === true ? [] : this.#ids).map((member) => ({
+      initialMembers: (how.join === true && how.listed !== true ? [] : this.#ids).map((member) => ({
         nodeId: member,
         peerAddress: `memory:${member}`,
       })),
@@ -200,7 +206,7 @@ export class MemoryCluster {
     return freeSpace === undefined ? {} : { freeSpace: async () => freeSpace(id) };
   }
 
-  async #requestJoin(self: MemberIdentity): Promise<readonly MemberIdentity[]> {
+  async #requestJoin(self: MemberIdentity): Promise<readonly Member[]> {
     let failure: unknown = new Error('no node is running');
     for (const { id, node } of this.#running.values()) {
       if (id === self.nodeId) continue;

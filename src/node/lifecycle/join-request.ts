@@ -25,7 +25,6 @@ export class JoinRequest {
   constructor(node: Context, join: NonNullable<NodeOptions['join']>) {
     this.#node = node;
     this.#join = join;
-    node.peers.joining([]);
   }
 
   /** Describes what the join is waiting for. */

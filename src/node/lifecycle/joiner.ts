@@ -2,6 +2,7 @@
 // listed nodes, by joining or by rejoining.
 import { assert } from '../../lib/assert.ts';
 import { JoinRequest } from './join-request.ts';
+import type { StoredLog } from '../../ports/ports.ts';
 import type { NodeOptions } from '../../ports/registry-node.ts';
 import { RejoinRequest } from './rejoin-request.ts';
 import type { MembershipView } from '../runtime/membership.ts';
@@ -31,11 +32,24 @@ export function findLogIdentityMismatch(
 }
 
 /**
+ * Whether the node takes part in the bootstrap. With --join it must also be an initial member and
+ * have no term, because the bootstrap would overwrite a term and vote from an interrupted join.
+ */
+export function mayBootstrap(options: NodeOptions, { lastIndex, hardState }: StoredLog): boolean {
+  const { self, initialMembers, join, replaces } = options;
+  if (lastIndex > 0 || replaces !== undefined) return false;
+  if (join === undefined) return true;
+  return hardState.term === 0 && initialMembers.some(({ nodeId }) => nodeId === self.nodeId);
+}
+
+/**
  * Creates the join or rejoin request, which is retried until the log lists this node as a member.
- * Returns undefined if the node already belongs to a cluster, or bootstraps a new one.
+ * Returns undefined if the node already belongs to a cluster.
  */
 export function createJoiner(node: Context): JoinRequest | RejoinRequest | undefined {
   const { join, replaces } = node.options;
   if (replaces !== undefined) return new RejoinRequest(node, replaces);
-  return join === undefined ? undefined : new JoinRequest(node, join);
+  if (join === undefined) return undefined;
+  node.peers.joining([]);
+  return new JoinRequest(node, join);
 }

@@ -7,7 +7,8 @@ import { buildRaftConfig } from '../loop/raft-config.ts';
 import { readFailureCode } from '../runtime/read-failure.ts';
 import { FirstBoot, formedFrame } from '../members/first-boot.ts';
 import { MARKER_WRITE_FAILED, type MembershipMarker } from '../members/membership-marker.ts';
-import { findLogIdentityMismatch, createJoiner } from './joiner.ts';
+import { BootstrapOrJoin } from './bootstrap-or-join.ts';
+import { findLogIdentityMismatch, createJoiner, mayBootstrap } from './joiner.ts';
 import { encodeClusterRecord } from '../../ports/cluster-record.ts';
 import type { ClusterRecord } from '../../ports/peer-protocol.ts';
 import type { StoredLog } from '../../ports/ports.ts';
@@ -71,11 +72,14 @@ export class Supervisor {
     const mismatch = empty ? undefined : findLogIdentityMismatch(options, membership);
     if (mismatch !== undefined) return fatal(EXIT.dataDirRefused, mismatch);
     if (empty && stateStore.atOpen.appliedIndex > 0) return fatal(EXIT.damagedData, LOST_LOG);
-    if (membership.selfStatus !== 'member') lifecycle.joiner = createJoiner(this.#node);
-    if (empty && lifecycle.joiner === undefined) {
+    if (mayBootstrap(options, atOpen)) {
+      const context = { ...this.#node, supervisor: this };
       lifecycle.phase = 'forming';
-      lifecycle.firstBoot = new FirstBoot({ ...this.#node, supervisor: this });
-    }
+      lifecycle.firstBoot =
+        options.join === undefined
+          ? new FirstBoot(context)
+          : new BootstrapOrJoin(context, new FirstBoot(context), options.join);
+    } else if (membership.selfStatus !== 'member') lifecycle.joiner = createJoiner(this.#node);
     await transport.start(streams.handlers());
     streams.connect();
     ticker.start();
@@ -88,6 +92,8 @@ export class Supervisor {
   onFormed(record: ClusterRecord, atOpen: StoredLog): void {
     const { marker, membership, log, peers, transport, lifecycle } = this.#node;
     if (lifecycle.ended) return;
+    lifecycle.joiner?.stop();
+    lifecycle.joiner = undefined;
     marker.markWritten();
     const configuration = { index: logIndex(1), payload: encodeClusterRecord(record) };
     membership.setLatest(configuration);
@@ -97,6 +103,16 @@ export class Supervisor {
       transport.send(nodeId, [formedFrame(record)]);
     }
     void this.#run(atOpen);
+  }
+
+  /** Called when an existing cluster has added this node, which then leaves the bootstrap. */
+  onAdded(): void {
+    const { lifecycle, peers, streams, logStore } = this.#node;
+    lifecycle.firstBoot = undefined;
+    peers.joining([]);
+    // The bootstrap admitted peers by name alone, and they may have joined since their handshake.
+    streams.closeAll();
+    void this.#run(logStore.atOpen);
   }
 
   /**

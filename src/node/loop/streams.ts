@@ -94,6 +94,13 @@ export class Streams implements Component {
     transport.connect(others);
   }
 
+  /** Closes the streams of a node that knows no members yet, so that every peer is checked again. */
+  closeAll(): void {
+    const { peers, transport } = this.#node;
+    for (const peer of peers.takeAdmitted()) transport.closeInbound(peer);
+    this.connect();
+  }
+
   /**
    * Closes the inbound streams of removed members, so that they redial and learn of their removal.
    */

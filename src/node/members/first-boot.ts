@@ -39,6 +39,11 @@ export class FirstBoot {
     return this.#writing === undefined ? this.#formation.problem() : 'the cluster is forming';
   }
 
+  /** Whether a record was chosen. The node then belongs to that cluster and must join no other. */
+  get hasRecord(): boolean {
+    return this.#writing !== undefined;
+  }
+
   connected(hello: Hello): void {
     this.#formation.connected(hello);
     this.#advance();

@@ -234,6 +234,23 @@ export class Peers {
     return disqualified.map(({ nodeId }) => nodeId);
   }
 
+  /** Forgets all admitted peers and returns them. */
+  takeAdmitted(): readonly NodeId[] {
+    const admitted = [...this.#admitted.keys()];
+    this.#admitted.clear();
+    return admitted;
+  }
+
+  /** Whether a peer reported a cluster in its handshake, or rejected this node as a non-member. */
+  get reportCluster(): boolean {
+    return (
+      [...this.#connected.values()].some(({ clusterUuid }) => clusterUuid !== '') ||
+      this.#recentRejections().some(
+        ([, { reason }]) => reason === 'otherIncarnation' || reason === 'notAMember',
+      )
+    );
+  }
+
   /** The nodes of --initial-members, this one included. */
   initialIds(): readonly NodeId[] {
     return this.#node.options.initialMembers.map((member) => member.nodeId);

@@ -53,6 +53,7 @@ export function nodeStatus(node: Context): NodeStatus {
     stateHashIndex: applier.index,
     members: peers.members(),
     learner: raftStatus?.membership.learners.includes(self.nodeId) ?? false,
+    voter: isVoter(node),
     firstIndex: raftStatus?.firstIndex ?? logAtOpen.compacted.index + 1,
     logBytes: disk.logBytes,
     stateBytes: disk.stateBytes,
@@ -69,4 +70,9 @@ export function nodeStatus(node: Context): NodeStatus {
     caughtUp: health.caughtUp,
     stopping: health.stopping,
   };
+}
+
+function isVoter({ self, membership, peers }: Context): boolean {
+  const member = membership.member(self.nodeId, self.incarnation);
+  return member?.learner === false && !peers.isSelfRemoved;
 }

@@ -1,8 +1,9 @@
 // Mutants of membership changes, learners and leadership transfer.
-import { inArea, patch, type Mutant, scenario, simulation } from '../mutant.ts';
+import { inArea, patch, type Mutant, scenario, simulation, tests } from '../mutant.ts';
 
 const membership = inArea('membership');
 const learners = inArea('learners');
+const bootstrapOrJoin = inArea('bootstrap or join');
 const transfer = inArea('transfer');
 
 export const memberMutants: readonly Mutant[] = [
@@ -52,6 +53,38 @@ export const memberMutants: readonly Mutant[] = [
       'return !request.transfer && hasLeaderContact(state);',
       'return false;',
     ),
+  ),
+  bootstrapOrJoin(
+    'a majority of empty nodes bootstraps without the member that it cannot reach',
+    scenario('empty nodes never form a second cluster beside a member'),
+    'node/members/formation.ts',
+    'emptyCount() === others.length ?',
+    'emptyCount() === hellos.size && hellos.size >= Math.max(1, others.length - 1) ?',
+    patch(
+      'node/members/formation.ts',
+      'const agreed = others.every(',
+      // Only after a wait, so that a first boot with all nodes up is unaffected.
+      'const agreed = (hellos.size === others.length || ++waits > 3) && [...hellos.keys()].every(',
+    ),
+    patch(
+      'node/members/formation.ts',
+      'const members = ()',
+      'let waits = 0;\n  const members = ()',
+    ),
+  ),
+  bootstrapOrJoin(
+    'an initial member joins instead of copying the bootstrap record',
+    tests('unit/node/members/bootstrap-or-join.test.ts'),
+    'node/lifecycle/bootstrap-or-join.ts',
+    'nodeId === self.nodeId && learner',
+    'nodeId === self.nodeId',
+  ),
+  bootstrapOrJoin(
+    'a node that leaves the bootstrap keeps its outdated handshakes',
+    tests('unit/node/members/bootstrap-or-join.test.ts'),
+    'node/lifecycle/supervisor.ts',
+    'streams.closeAll();',
+    'void streams;',
   ),
   learners(
     'a learner counts for the commit quorum',

@@ -318,7 +318,8 @@ export class Machine {
   #joinOptions(process: Process): Pick<NodeOptions, 'join' | 'replaces'> {
     const { replaces } = this.#identity;
     if (replaces !== undefined) return { replaces };
-    return this.#joins ? { join: (self) => this.#env.requestJoin(self, process) } : {};
+    const joins = this.#joins || (this.#env.parameters.bootstrapOrJoin === true && !this.formed);
+    return joins ? { join: (self) => this.#env.requestJoin(self, process) } : {};
   }
 
   /** The state must be durable before the log is compacted. */

@@ -38,6 +38,8 @@ export interface Parameters {
   readonly nodes: readonly string[];
   /** Machines that are not members and may join. */
   readonly spares: readonly string[];
+  /** Every node starts with both --initial-members and --join. */
+  readonly bootstrapOrJoin?: true;
   /** Simulated milliseconds of faults and client operations. */
   readonly chaosMs: number;
   readonly operationsPerSecond: number;

@@ -26,7 +26,7 @@ export const reliableNetwork: NetworkParameters = {
 };
 
 /** Parameters without message loss, delays or small limits. */
-function faultFree(chaosMs: number): Parameters {
+export function faultFree(chaosMs: number): Parameters {
   const drawn = drawParameters(1, chaosMs);
   return {
     ...drawn,

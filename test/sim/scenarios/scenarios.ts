@@ -1,4 +1,5 @@
-// The list of all scenarios. Each cites the bug of another implementation that it reproduces.
+// The list of all scenarios. Most cite the bug of another implementation that they reproduce.
+import { bootstrapScenarios } from './bootstrap-scenarios.ts';
 import { commitScenarios } from './commit-scenarios.ts';
 import { flowScenarios } from './flow-scenarios.ts';
 import { membershipScenarios } from './membership-scenarios.ts';
@@ -14,4 +15,5 @@ export const scenarios: readonly Scenario[] = [
   ...snapshotScenarios,
   ...flowScenarios,
   ...planScenarios,
+  ...bootstrapScenarios,
 ];

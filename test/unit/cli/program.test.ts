@@ -77,10 +77,6 @@ describe('a usage error prints one line and exits with code 2', () => {
       '--dns-zone: must be a domain of at most 100 characters, such as cluster.local (got "a..b")',
     ],
     [
-      'server --node-id n1 --join a:1 --initial-members n1=a:1',
-      '--join: cannot be combined with --initial-members: a node either forms a new cluster or joins an existing one',
-    ],
-    [
       'server --node-id n1 --limit-tags 65',
       '--limit-tags: must be a whole number, 0 to 64 (got "65")',
     ],

@@ -53,6 +53,7 @@ describe('a configuration', () => {
       listenDns: undefined,
       dnsZone: 'cluster.local',
       listenConsul: undefined,
+      listenProbes: undefined,
       consul: expect.objectContaining({ datacenter: 'dc1', agents: 'per-address' }),
       httpOrigins: [],
       httpHosts: [],
@@ -88,14 +89,14 @@ describe('a configuration', () => {
     });
   });
 
-  test('lets `join` override `initial_members` in the file, and vice versa', () => {
+  test('lets `join` override `initial_members` in the file, or accompany it', () => {
     const joining = load({ file: `initial_members: ${members}`, flags: { ...n1, join: 'b:7400' } });
     expect(joining.config).toMatchObject({ join: ['b:7400'], initialMembers: undefined });
     const variables = { ROLLCALL_INITIAL_MEMBERS: members };
     const forming = load({ file: 'join: b:7400', variables, flags: n1 });
     expect(forming.config).toMatchObject({ join: undefined, initialMembers: [{}, {}, {}] });
-    const both = `join: b:7400\ninitial_members: ${members}`;
-    expect(problemOf({ file: both, flags: n1 })).toMatch(/^n1.yaml: join: cannot be combined/);
+    const both = load({ file: `join: b:7400\ninitial_members: ${members}`, flags: n1 });
+    expect(both.config).toMatchObject({ join: ['b:7400'], initialMembers: [{}, {}, {}] });
   });
 
   test('is read from JSON or YAML, and from the path in ROLLCALL_CONFIG', () => {
@@ -317,10 +318,6 @@ const invalid: readonly (readonly [given: Given, problem: string])[] = [
   [
     { flags: { ...n1, join: seventeen() } },
     `--join: 17 addresses, limit 16 (got "${seventeen().slice(0, 76)}…)`,
-  ],
-  [
-    { flags: { ...n1, join: 'a:7400' }, variables: { ROLLCALL_INITIAL_MEMBERS: members } },
-    '--join: cannot be combined with ROLLCALL_INITIAL_MEMBERS: a node either forms a new cluster or joins an existing one',
   ],
   [
     { flags: { ...n1, 'allow-remote-admin': 'yes' } },

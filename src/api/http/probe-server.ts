@@ -1,0 +1,57 @@
+// The listener of --listen-probes: /healthz and /readyz in plaintext, for a prober such as the
+// kubelet that has no client certificate.
+import { ConnectionLimit } from '../../net/listener/connection-limit.ts';
+import { httpProtocol } from '../../net/listener/http-protocol.ts';
+import {
+  createListener,
+  type Listener,
+  type ListenerOptions,
+} from '../../net/listener/listener.ts';
+import type { HandlerContext } from './call.ts';
+import { healthRoutes } from './health-service.ts';
+import { originRules } from './origins.ts';
+import { readBody } from './read-body.ts';
+import { createRouting } from './routing.ts';
+import { HttpError, malformedRequestResponse, toHttpFailure } from './status.ts';
+
+/**
+ * Separate from --limit-connections, so that a node at that limit still passes its liveness probe,
+ * and unauthenticated connections to this port cannot lock out clients.
+ */
+const MAX_CONNECTIONS = 32;
+
+export async function createProbeServer(
+  options: HandlerContext & ListenerOptions,
+): Promise<Listener> {
+  const onRequest = await createRouting({
+    context: options,
+    origins: originRules(options.node, []),
+    prefixes: [],
+    ignoreContentType: true,
+    parseBody: (bytes, request) => readBody(bytes, request, 0),
+    errorResponse: toHttpFailure,
+    tokenOf: () => '',
+    timeoutMs: 10_000,
+    routes: [],
+    rootRoutes: healthRoutes(options),
+    fallback() {
+      throw new HttpError(
+        404,
+        'not_found',
+        'not_found: this port serves only /healthz and /readyz',
+      );
+    },
+  });
+  return createListener(
+    { ...options, tls: undefined, connections: new ConnectionLimit(MAX_CONNECTIONS) },
+    httpProtocol({
+      onRequest(request, response) {
+        // Idle keep-alive connections would use up the limit.
+        response.setHeader('connection', 'close');
+        onRequest(request, response);
+      },
+      malformedResponse: malformedRequestResponse,
+      endStreams: () => undefined,
+    }),
+  );
+}
