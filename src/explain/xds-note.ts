@@ -6,8 +6,8 @@ const MAX_NAMED = 5;
 
 function isOmitted({ status, encoded }: InstanceRecord): boolean {
   if (status !== 'healthy') return false;
-  const { host, port } = decodeEndpoint(encoded);
-  return port === 0 || xdsHost(host) === undefined;
+  const { host, port, ports } = decodeEndpoint(encoded);
+  return (port === 0 && ports.size === 0) || xdsHost(host) === undefined;
 }
 
 /** Starts with a space unless it is empty. */
@@ -23,6 +23,8 @@ export function xdsServiceNotes(records: readonly InstanceRecord[], total: numbe
     ids.length > 0
       ? `xDS clients do not receive ${named}: they need an IP address and a port.`
       : '',
-    total > MAX_XDS_INSTANCES ? `xDS clients receive at most ${MAX_XDS_INSTANCES} instances.` : '',
+    total > MAX_XDS_INSTANCES
+      ? `xDS clients receive at most ${MAX_XDS_INSTANCES} healthy instances.`
+      : '',
   ];
 }

@@ -17,10 +17,12 @@ import type { Caller } from '../handlers/caller.ts';
 import { staleRead } from '../validation/request.ts';
 import { ClusterFeeds } from './cluster-feed.ts';
 import type { XdsCounters } from './counters.ts';
+import { loadSchema } from './encode.ts';
 import { EndpointFeeds } from './endpoint-feed.ts';
 import { decodeRequest, type DiscoveryRequest } from './request.ts';
 import type { ResourceType } from './resource-types.ts';
 import { type XdsServices, XdsSession } from './session.ts';
+import { parseVersion } from './version.ts';
 import { WorkQueue } from './work-queue.ts';
 
 export const ADS_PATH =
@@ -127,6 +129,8 @@ class AdsStream {
       caller,
     ).catch((error: unknown) => Promise.reject(withTokenHint(error, caller)));
     if (this.#isClosed) return;
+    // A failure here ends only this stream; in a feed's step it would end the process.
+    loadSchema();
     this.#cleanups.push(context.node.watches.reserve());
     const events = { onNack: this.#onNack, onError: this.#fail };
     const session = new XdsSession(this.#services, this.#call, events, viewOf(principal));
@@ -166,8 +170,9 @@ class AdsStream {
 
   #receive(session: XdsSession, request: DiscoveryRequest): void {
     if (request.type === undefined) return;
-    if (request.nonce === '' && /^\d{1,15}$/.test(request.versionInfo)) {
-      this.#seenRevision = Math.max(this.#seenRevision, Number(request.versionInfo));
+    const version = request.nonce === '' ? parseVersion(request.versionInfo) : undefined;
+    if (version !== undefined) {
+      this.#seenRevision = Math.max(this.#seenRevision, version.newest);
       if (!this.#isCatchingUp) this.#catchUp(session);
     }
     session.receive(request.type, request);
@@ -223,8 +228,9 @@ class AdsStream {
 const isClientFault = ({ code }: RegistryError): boolean =>
   code === 'invalidArgument' || code === 'resourceExhausted';
 
-function withTokenHint(error: unknown, { credentials }: Caller): unknown {
-  if (!(error instanceof AccessError) || credentials.token.kind !== 'none') return error;
+function withTokenHint(error: unknown, caller: Caller): unknown {
+  const isAnonymous = caller.credentials.token.kind === 'none' && caller.origin().actor === '';
+  if (!(error instanceof AccessError) || !isAnonymous) return error;
   const problem =
     'no token was sent: run rollcall xds bootstrap with --token-file, which sets node.metadata["rollcall.token"]';
   return new AccessError('unauthenticated', problem);

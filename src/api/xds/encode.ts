@@ -18,12 +18,14 @@ const ANY_VALUE_TAG = bytesTag(2);
 
 let root: protobuf.Root | undefined;
 
-/** Parses the schema on first use. */
-function encode(type: string, message: object): Buffer {
+/** Reads the schema on first use. Throws if the file cannot be read. */
+export function loadSchema(): protobuf.Root {
   const path = 'rollcall/xds/resources.proto';
-  root ??= protobuf.parse(readFileSync(join(protoDirectory(), path), 'utf8')).root;
-  return root.lookupType(`.rollcall.xds.${type}`).encode(message).finish() as Buffer;
+  return (root ??= protobuf.parse(readFileSync(join(protoDirectory(), path), 'utf8')).root);
 }
+
+const encode = (type: string, message: object): Buffer =>
+  loadSchema().lookupType(`.rollcall.xds.${type}`).encode(message).finish() as Buffer;
 
 /** An element of `DiscoveryResponse.resources`, in parts. */
 export type Resource = readonly Uint8Array[];
@@ -95,8 +97,7 @@ export const encodeResponse = (
   type: ResourceType,
   { versionInfo, nonce }: { readonly versionInfo: string; readonly nonce: string },
   resources: Resource,
-): Buffer =>
-  Buffer.concat([
-    encode('DiscoveryResponse', { versionInfo, typeUrl: TYPE_URLS[type], nonce }),
-    ...resources,
-  ]);
+): Resource => [
+  encode('DiscoveryResponse', { versionInfo, typeUrl: TYPE_URLS[type], nonce }),
+  ...resources,
+];

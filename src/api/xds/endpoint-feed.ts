@@ -16,44 +16,51 @@ export interface Assignment {
 }
 
 export interface FeedListener {
-  onAssignment(): void;
+  /** The feed has become current, with the same or a new assignment. */
+  onCurrent(): void;
 }
 
-/** Node-wide limits on distinct targets, and on the subscriptions of all streams to them. */
+/** The limit on distinct targets on a node. */
 const MAX_FEEDS = 50_000;
-const MAX_SUBSCRIPTIONS = 1_000_000;
+const LISTENERS_PER_STEP = 1024;
 const PAGE = { count: ITEMS_PER_STEP, bytes: Number.POSITIVE_INFINITY };
 
 export class EndpointFeeds {
   readonly #context: CallContext;
   readonly #queue: WorkQueue;
   readonly #feeds = new Map<string, EndpointFeed>();
-  #subscriptions = 0;
+  /** Feeds that have changes to publish, or listeners to notify. */
+  readonly #behind = new Set<EndpointFeed>();
+  #publishedRevision = 0;
 
   constructor(context: CallContext, queue: WorkQueue) {
     this.#context = context;
     this.#queue = queue;
   }
 
-  /** Throws resourceExhausted at a limit. */
+  /** Listeners have been notified of every change up to this revision. */
+  get publishedRevision(): number {
+    if (this.#behind.size === 0) this.#publishedRevision = this.#context.node.registry.revision;
+    return this.#publishedRevision;
+  }
+
+  /** Throws resourceExhausted at the limit. */
   subscribe(target: XdsTarget, listener: FeedListener): EndpointFeed {
     const key = `${target.portName}.${target.service}.${target.namespace}`;
     const known = this.#feeds.get(key);
-    if (this.#subscriptions >= MAX_SUBSCRIPTIONS || (!known && this.#feeds.size >= MAX_FEEDS)) {
+    if (!known && this.#feeds.size >= MAX_FEEDS) {
       throw new RegistryError(
         'resourceExhausted',
-        `too many xDS subscriptions on this node, limit ${MAX_SUBSCRIPTIONS} to ${MAX_FEEDS} services`,
+        `too many xDS targets on this node, limit ${MAX_FEEDS}`,
       );
     }
-    const feed = known ?? new EndpointFeed(this.#context, this.#queue, key, target);
+    const feed = known ?? new EndpointFeed(this.#context, this.#queue, this.#behind, key, target);
     this.#feeds.set(key, feed);
-    this.#subscriptions++;
     feed.listeners.add(listener);
     return feed;
   }
 
   unsubscribe(feed: EndpointFeed, listener: FeedListener): void {
-    this.#subscriptions--;
     feed.listeners.delete(listener);
     if (feed.listeners.size > 0) return;
     this.#feeds.delete(feed.key);
@@ -68,16 +75,25 @@ export class EndpointFeed {
   current: Assignment | undefined;
   readonly #context: CallContext;
   readonly #queue: WorkQueue;
+  readonly #behind: Set<EndpointFeed>;
   readonly #target: XdsTarget;
   readonly #subscription: Subscription;
   readonly #changedIds = new Set<string>();
   #table: EndpointTable;
   /** Progress of the load; undefined once it is complete. */
   #load: { readonly after: ListPosition | undefined } | undefined = { after: undefined };
+  #unnotified: Iterator<FeedListener> | undefined;
   #unknownState: SharedHold | undefined;
   #isClosed = false;
 
-  constructor(context: CallContext, queue: WorkQueue, key: string, target: XdsTarget) {
+  constructor(
+    context: CallContext,
+    queue: WorkQueue,
+    behind: Set<EndpointFeed>,
+    key: string,
+    target: XdsTarget,
+  ) {
+    this.#behind = behind;
     this.key = key;
     this.#context = context;
     this.#queue = queue;
@@ -88,23 +104,35 @@ export class EndpointFeed {
       {
         changed: ({ instanceId }) => {
           this.#changedIds.add(instanceId);
-          queue.add(this.#step);
+          this.#schedule();
         },
         reset: () => this.#reload(),
       },
     );
-    queue.add(this.#step);
+    this.#schedule();
   }
 
-  /** For a client that has this service's endpoints from an earlier stream. */
-  holdUnknownState(): SharedHold {
+  /** Whether `current` reflects the registry. */
+  get isCurrent(): boolean {
+    return this.#load === undefined && this.#changedIds.size === 0;
+  }
+
+  /** For a client that has every change up to this revision from an earlier stream. */
+  holdResumed(revision: number): SharedHold {
+    const { node, clock } = this.#context;
+    const changedAt = node.registry.revisionOf(this.#target.namespace, this.#target.service);
+    if (changedAt !== undefined && changedAt <= revision && revision <= node.registry.revision) {
+      const current = this.isCurrent ? this.current : undefined;
+      return current?.hold.retain() ?? new SharedHold(clock, this.#subscription.hold());
+    }
     if (this.#unknownState?.isReleased === false) return this.#unknownState.retain();
-    this.#unknownState = new SharedHold(this.#context.clock, this.#subscription.hold('unknown'));
+    this.#unknownState = new SharedHold(clock, this.#subscription.hold('unknown'));
     return this.#unknownState;
   }
 
   close(): void {
     this.#isClosed = true;
+    this.#behind.delete(this);
     this.#subscription.close();
     this.current?.hold.release(0);
   }
@@ -112,12 +140,41 @@ export class EndpointFeed {
   #reload(): void {
     this.#table = new EndpointTable(this.#target.portName);
     this.#load = { after: undefined };
+    this.#schedule();
+  }
+
+  #schedule(): void {
+    this.#behind.add(this);
     this.#queue.add(this.#step);
   }
 
-  /** Pages and changed instances both read current records, so their order does not matter. */
   readonly #step = (): boolean => {
     if (this.#isClosed) return false;
+    if (this.#unnotified === undefined) {
+      this.#update();
+      if (!this.isCurrent) return true;
+      this.#publish();
+    }
+    this.#notify();
+    if (this.#unnotified !== undefined || !this.isCurrent) return true;
+    this.#behind.delete(this);
+    return false;
+  };
+
+  #notify(): void {
+    this.#unnotified ??= this.listeners.values();
+    for (let count = 0; count < LISTENERS_PER_STEP; count++) {
+      const next = this.#unnotified.next();
+      if (next.done === true) {
+        this.#unnotified = undefined;
+        return;
+      }
+      next.value.onCurrent();
+    }
+  }
+
+  /** Pages and changed instances both read current records, so their order does not matter. */
+  #update(): void {
     const { registry } = this.#context.node;
     const { namespace, service } = this.#target;
     if (this.#load !== undefined) {
@@ -128,15 +185,12 @@ export class EndpointFeed {
     }
     let count = 0;
     for (const id of this.#changedIds) {
-      if (count++ === ITEMS_PER_STEP) return true;
+      if (count++ === ITEMS_PER_STEP) return;
       this.#changedIds.delete(id);
       const record = registry.get(namespace, id);
       this.#table.update(id, record?.serviceName === service ? record : undefined);
     }
-    if (this.#load !== undefined) return true;
-    this.#publish();
-    return false;
-  };
+  }
 
   /** Runs only while the table equals the registry, so the hold has the table's revision. */
   #publish(): void {
@@ -146,6 +200,5 @@ export class EndpointFeed {
     if (previous?.endpoints.equals(endpoints) === true) return previous.hold.renew(hold);
     this.current = { endpoints, hold: new SharedHold(this.#context.clock, hold) };
     previous?.hold.release(0);
-    for (const listener of this.listeners) listener.onAssignment();
   }
 }

@@ -4,20 +4,20 @@ import type { Steps } from '../../lib/time-slicing.ts';
 import { parseXdsName } from '../../lib/xds-name.ts';
 import { canSee, type View } from '../../registry/index.ts';
 import { assignmentResource, type Resource, sizeOf } from './encode.ts';
-import type { EndpointFeed, EndpointFeeds, FeedListener } from './endpoint-feed.ts';
+import type { Assignment, EndpointFeed, EndpointFeeds, FeedListener } from './endpoint-feed.ts';
 import type { SharedHold } from './shared-hold.ts';
 import { ITEMS_PER_STEP } from './work-queue.ts';
 
 /** An ACK means accepted, not in effect: a client may start calls from the old state this long. */
 const SETTLE_MS = 1000;
-/** A response ends before it exceeds this size, unless it has only one resource. */
-const RESPONSE_BYTES = 3 << 20;
 const NO_ENDPOINTS = Buffer.alloc(0);
 
 interface Entry extends FeedListener {
   readonly name: string;
   /** Undefined if the name is invalid or the service is hidden. */
   feed: EndpointFeed | undefined;
+  /** What was sent last. */
+  assignment: Assignment | undefined;
   /** The oldest state that the client may use. Its hold also covers all later ones. */
   oldest: SharedHold | undefined;
   /** The state that was sent last, until it is acknowledged. */
@@ -28,16 +28,26 @@ export class EndpointSubscriptions {
   readonly #feeds: EndpointFeeds;
   readonly #onChange: () => void;
   readonly #entries = new Map<string, Entry>();
+  /** New entries that wait for their feed, because their client may have a newer state. */
+  readonly #waiting = new Set<Entry>();
   readonly #unsent = new Set<Entry>();
+  /** Entries whose last response was rejected. Each is sent alone until it is accepted. */
+  readonly #rejected = new Set<Entry>();
   #unacknowledged: Entry[] = [];
+  #completeRevision = 0;
 
   constructor(feeds: EndpointFeeds, onChange: () => void) {
     this.#feeds = feeds;
     this.#onChange = onChange;
   }
 
-  /** `isResumed`: the client has endpoints of these names from an earlier stream. */
-  *update(names: ReadonlySet<string>, view: View | undefined, isResumed: boolean): Steps<void> {
+  /** With the last encoded response, the client has every change up to this revision. */
+  get completeRevision(): number {
+    return this.#completeRevision;
+  }
+
+  /** `resumedAt` is set if the client has these endpoints, as of a revision, from an earlier stream. */
+  *update(names: ReadonlySet<string>, view: View | undefined, resumedAt?: number): Steps<void> {
     let count = 0;
     for (const entry of this.#entries.values()) {
       if (!names.has(entry.name)) this.#remove(entry, SETTLE_MS);
@@ -46,7 +56,7 @@ export class EndpointSubscriptions {
     for (const name of names) {
       const entry = this.#entries.get(name) ?? this.#add(name);
       this.#bind(entry, view);
-      if (isResumed) entry.oldest ??= entry.feed?.holdUnknownState();
+      if (resumedAt !== undefined) entry.oldest ??= entry.feed?.holdResumed(resumedAt);
       if (++count % ITEMS_PER_STEP === 0) yield ITEMS_PER_STEP;
     }
   }
@@ -54,43 +64,58 @@ export class EndpointSubscriptions {
   /** Sends the endpoints again, even if they are unchanged. */
   resend(name: string): void {
     const entry = this.#entries.get(name);
-    if (entry !== undefined && !isLoading(entry)) this.#unsent.add(entry);
+    if (entry !== undefined && !this.#waiting.has(entry)) this.#unsent.add(entry);
   }
 
   /**
    * Encodes the next response, and holds its states. Returns undefined if nothing is due. Stops
-   * early once `isAuthorized` returns false.
+   * before `maxBytes` unless it has only one resource, and once `isAuthorized` returns false.
    */
-  *encode(isAuthorized: () => boolean): Steps<Resource | undefined> {
+  *encode(maxBytes: number, isAuthorized: () => boolean): Steps<Resource | undefined> {
     const parts: Uint8Array[] = [];
     const included = new Set<Entry>();
     let size = 0;
     for (const entry of this.#unsent) {
       if (!isAuthorized()) break;
       // An entry that changed again is at the end, and waits for the next response.
-      if (included.has(entry)) continue;
+      if (included.has(entry) || this.#deferIfStale(entry)) continue;
       const assignment = entry.feed?.current;
       const resource = assignmentResource(entry.name, assignment?.endpoints ?? NO_ENDPOINTS);
       size += sizeOf(resource);
-      if (included.size > 0 && size > RESPONSE_BYTES) break;
+      const isAlone = this.#rejected.has(entry);
+      if (included.size > 0 && (size > maxBytes || isAlone)) break;
       parts.push(...resource);
       this.#unsent.delete(entry);
-      recordSent(entry, assignment?.hold.retain());
-      if (included.add(entry).size % ITEMS_PER_STEP === 0) yield ITEMS_PER_STEP;
+      recordSent(entry, assignment);
+      included.add(entry);
+      if (isAlone) break;
+      if (included.size % ITEMS_PER_STEP === 0) yield ITEMS_PER_STEP;
     }
     if (included.size === 0) return undefined;
     this.#unacknowledged = [...included];
+    const missing = this.#waiting.size + this.#unsent.size + this.#rejected.size;
+    if (missing === 0 && isAuthorized()) this.#completeRevision = this.#feeds.publishedRevision;
     return parts;
   }
 
   /** The client has accepted the last response. */
   acknowledge(): void {
-    for (const entry of this.#unacknowledged) {
+    for (const entry of this.#unacknowledged.splice(0)) {
+      this.#rejected.delete(entry);
       entry.oldest?.release(SETTLE_MS);
       entry.oldest = entry.sent;
       entry.sent = undefined;
     }
-    this.#unacknowledged = [];
+  }
+
+  /** Envoy skips the resources after an invalid one, so each is sent again on its own. */
+  reject(): void {
+    const entries = this.#unacknowledged.splice(0);
+    for (const entry of entries) {
+      if (this.#entries.get(entry.name) !== entry) continue;
+      this.#rejected.add(entry);
+      if (entries.length > 1) this.resend(entry.name);
+    }
   }
 
   /** The client may use its endpoints for another `usedForMs`. */
@@ -102,17 +127,27 @@ export class EndpointSubscriptions {
     }
   }
 
+  /** The first response for a service waits until its feed is current. */
+  #deferIfStale(entry: Entry): boolean {
+    if (entry.assignment !== undefined || entry.feed?.isCurrent !== false) return false;
+    this.#unsent.delete(entry);
+    this.#waiting.add(entry);
+    return true;
+  }
+
   #add(name: string): Entry {
-    const onAssignment = (): void => {
+    const onCurrent = (): void => {
+      if (!this.#waiting.delete(entry) && entry.assignment === entry.feed?.current) return;
       this.#unsent.add(entry);
       this.#onChange();
     };
     const entry: Entry = {
       name,
       feed: undefined,
+      assignment: undefined,
       oldest: undefined,
       sent: undefined,
-      onAssignment,
+      onCurrent,
     };
     this.#entries.set(name, entry);
     this.#unsent.add(entry);
@@ -126,13 +161,14 @@ export class EndpointSubscriptions {
     if (isVisible === (entry.feed !== undefined)) return;
     if (entry.feed !== undefined) this.#feeds.unsubscribe(entry.feed, entry);
     entry.feed = isVisible ? this.#feeds.subscribe(target, entry) : undefined;
-    if (isLoading(entry)) this.#unsent.delete(entry);
-    else this.#unsent.add(entry);
+    entry.assignment = undefined;
+    this.#waiting.delete(entry);
+    this.#unsent.add(entry);
   }
 
   #remove(entry: Entry, usedForMs: number): void {
     this.#entries.delete(entry.name);
-    this.#unsent.delete(entry);
+    for (const set of [this.#waiting, this.#unsent, this.#rejected]) set.delete(entry);
     entry.oldest?.release(usedForMs);
     entry.sent?.release(usedForMs);
     entry.oldest = entry.sent = undefined;
@@ -140,12 +176,10 @@ export class EndpointSubscriptions {
   }
 }
 
-/** The feed notifies the entry once it is loaded. */
-const isLoading = ({ feed }: Entry): boolean => feed !== undefined && feed.current === undefined;
-
 /** After a NACK the client may still use the previous response, or a part of it. */
-function recordSent(entry: Entry, hold: SharedHold | undefined): void {
+function recordSent(entry: Entry, assignment: Assignment | undefined): void {
   if (entry.oldest === undefined) entry.oldest = entry.sent;
   else entry.sent?.release(0);
-  entry.sent = hold;
+  entry.assignment = assignment;
+  entry.sent = assignment?.hold.retain();
 }

@@ -7,11 +7,18 @@ import type { View } from '../../registry/index.ts';
 import type { CallContext } from '../handlers/caller.ts';
 import type { ClusterFeeds, ClusterSubscription } from './cluster-feed.ts';
 import type { XdsCounters } from './counters.ts';
-import { clusterResource, encodeResponse, listenerResource, type Resource } from './encode.ts';
+import {
+  clusterResource,
+  encodeResponse,
+  listenerResource,
+  type Resource,
+  sizeOf,
+} from './encode.ts';
 import type { EndpointFeeds } from './endpoint-feed.ts';
 import { EndpointSubscriptions } from './endpoint-subscriptions.ts';
 import type { DiscoveryRequest } from './request.ts';
 import { MAX_NAMES, RESOURCE_TYPES, type ResourceType } from './resource-types.ts';
+import { formatVersion, parseVersion } from './version.ts';
 import { ITEMS_PER_STEP, type WorkQueue } from './work-queue.ts';
 
 /** What all streams of a listener share. */
@@ -32,6 +39,9 @@ export interface SessionEvents {
 /** A client whose stream has ended keeps its endpoints, and needs this long to reconnect. */
 const RECONNECT_MS = 5000;
 const WILDCARD = '*';
+const MAX_NAMES_PER_NODE = 1_000_000;
+/** A response that cannot be split may be this multiple of `message_out_bytes`. */
+const UNSPLIT_FACTOR = 2;
 
 interface TypeState {
   /** As in the last request; undefined before the first. */
@@ -69,7 +79,7 @@ export class XdsSession {
   readonly #endpoints: EndpointSubscriptions;
   #view: View | undefined;
   #allClusters: ClusterSubscription | undefined;
-  #isResumed = false;
+  #resumedAt: number | undefined;
   #isPaused = false;
   #isClosed = false;
   #lastNonce = 0;
@@ -87,7 +97,9 @@ export class XdsSession {
   receive(type: ResourceType, request: DiscoveryRequest): void {
     const state = this.#types[type];
     if (state.unacknowledged?.nonce === request.nonce) this.#acknowledge(type, request.error);
-    if (type === 'eds' && state.names === undefined) this.#isResumed = request.versionInfo !== '';
+    if (type === 'eds' && state.names === undefined) {
+      this.#resumedAt = parseVersion(request.versionInfo)?.complete;
+    }
     // Names count even with a stale nonce: the client may have dropped and re-added one.
     if (!isSameList(request.names, state.names)) this.#subscribe(type, request.names);
     this.#wake();
@@ -112,6 +124,9 @@ export class XdsSession {
 
   close(): void {
     this.#isClosed = true;
+    for (const { names } of Object.values(this.#types)) {
+      this.#services.counters.names -= names?.length ?? 0;
+    }
     this.#allClusters?.close();
     this.#work = this.#endpoints.close(RECONNECT_MS);
     this.#wake();
@@ -124,6 +139,7 @@ export class XdsSession {
     state.unacknowledged = undefined;
     if (error !== undefined) {
       counters.nacks[type]++;
+      if (type === 'eds') this.#endpoints.reject();
       return this.#events.onNack(type, error);
     }
     counters.acks.add(context.clock.now() - sentAtMs);
@@ -132,6 +148,13 @@ export class XdsSession {
 
   #subscribe(type: ResourceType, names: readonly string[]): void {
     const state = this.#types[type];
+    const { counters } = this.#services;
+    const total = counters.names + names.length - (state.names?.length ?? 0);
+    if (total > MAX_NAMES_PER_NODE) {
+      const problem = `too many xDS subscriptions on this node, limit ${MAX_NAMES_PER_NODE}`;
+      throw new RegistryError('resourceExhausted', problem);
+    }
+    counters.names = total;
     const before = new Set(state.names);
     for (const name of names) {
       if (before.has(name)) continue;
@@ -170,11 +193,13 @@ export class XdsSession {
   *#respond(): Steps<void> {
     const view = this.#view;
     const isAuthorized = (): boolean => this.#view === view;
+    const { messageOutBytes } = this.#services.context.limits;
     const { eds } = this.#types;
     if (eds.isChanged) {
-      const isResumed = this.#isResumed;
-      eds.isChanged = this.#isResumed = false;
-      yield* this.#endpoints.update(new Set(eds.names), view, isResumed);
+      const resumedAt = this.#resumedAt;
+      this.#resumedAt = undefined;
+      eds.isChanged = false;
+      yield* this.#endpoints.update(new Set(eds.names), view, resumedAt);
     }
     for (const type of RESOURCE_TYPES) {
       const state = this.#types[type];
@@ -182,7 +207,7 @@ export class XdsSession {
       if (state.names === undefined || state.unacknowledged !== undefined) continue;
       if (this.#call.pendingBytes > 0) return this.#call.whenFlushed(this.#wake);
       const resources = yield* type === 'eds'
-        ? this.#endpoints.encode(isAuthorized)
+        ? this.#endpoints.encode(messageOutBytes, isAuthorized)
         : this.#encodeAll(type);
       if (resources !== undefined) this.#send(type, resources);
     }
@@ -234,9 +259,17 @@ export class XdsSession {
   #send(type: ResourceType, resources: Resource): void {
     const { context, counters } = this.#services;
     const nonce = String(++this.#lastNonce);
-    const versionInfo = String(context.node.registry.revision);
+    const newest = context.node.registry.revision;
+    const complete = type === 'eds' ? this.#endpoints.completeRevision : newest;
+    const versionInfo = formatVersion({ newest, complete });
+    const response = encodeResponse(type, { versionInfo, nonce }, resources);
+    const limit = UNSPLIT_FACTOR * context.limits.messageOutBytes;
+    if (sizeOf(response) > limit) {
+      const problem = `the ${type.toUpperCase()} response has ${sizeOf(response)} bytes, limit ${limit}: subscribe to less, or raise message_out_bytes`;
+      throw new RegistryError('resourceExhausted', problem);
+    }
     this.#types[type].unacknowledged = { nonce, sentAtMs: context.clock.now() };
     counters.responses[type]++;
-    this.#call.write(encodeResponse(type, { versionInfo, nonce }, resources));
+    this.#call.writeParts(response);
   }
 }

@@ -125,12 +125,13 @@ const RETRY_POLICY = {
 };
 
 function listenerOf({ listen, service }: EnvoyRoute): object {
-  // Envoy's default timeout of 15 s would end gRPC streams.
+  // Envoy's default request and idle timeouts would end gRPC streams.
   const route = { cluster: service, timeout: '0s', retry_policy: RETRY_POLICY };
   const host = { name: service, domains: ['*'], routes: [{ match: { prefix: '' }, route }] };
   const router = typed('filters.http.router.v3.Router');
   const manager = typed('filters.network.http_connection_manager.v3.HttpConnectionManager', {
     stat_prefix: service,
+    stream_idle_timeout: '0s',
     route_config: { virtual_hosts: [host] },
     http_filters: [{ name: 'envoy.filters.http.router', typed_config: router }],
   });

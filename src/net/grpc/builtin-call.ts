@@ -29,6 +29,9 @@ import { status } from './status.ts';
 import { type BufferOwner, bufferLimitFailure, type RequestBuffers } from './unread-requests.ts';
 import type { WorkQueue } from './work-queue.ts';
 
+/** Smaller parts of a message are cheaper to copy than to queue. */
+const MIN_SHARED_BYTES = 16 * 1024;
+
 interface CallParts {
   readonly path: string;
   readonly method: Method;
@@ -109,6 +112,24 @@ export class BuiltinCall implements Call, StreamEvents, BufferOwner {
       return;
     }
     this.writeFramed(frameMessage(message));
+  }
+
+  writeParts(parts: readonly Uint8Array[]): void {
+    const prefix = Buffer.alloc(MESSAGE_PREFIX_BYTES);
+    prefix.writeUInt32BE(
+      parts.reduce((sum, { length }) => sum + length, 0),
+      1,
+    );
+    let small: Uint8Array[] = [prefix];
+    for (const part of parts) {
+      if (part.length < MIN_SHARED_BYTES) small.push(part);
+      else {
+        this.writeFramed(Buffer.concat(small));
+        this.writeFramed(part);
+        small = [];
+      }
+    }
+    this.writeFramed(Buffer.concat(small));
   }
 
   writeFramed(framed: Uint8Array): void {

@@ -60,6 +60,11 @@ export interface Call {
   respond(message: Buffer): void;
   write(message: Buffer): void;
   /**
+   * Writes the concatenation of the parts as one message, whose size the caller has checked. The
+   * built-in server does not copy large parts, so calls can share them.
+   */
+  writeParts(parts: readonly Uint8Array[]): void;
+  /**
    * Writes messages that already have their length prefixes. The same bytes may be written to
    * several calls.
    */

@@ -100,6 +100,10 @@ export class GrpcJsCall implements Call, OpenCall {
     });
   }
 
+  writeParts(parts: readonly Uint8Array[]): void {
+    this.write(Buffer.concat(parts));
+  }
+
   writeFramed(framed: Uint8Array): void {
     const bytes = Buffer.from(framed.buffer, framed.byteOffset, framed.length);
     for (let at = 0; at < bytes.length; ) {

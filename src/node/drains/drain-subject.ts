@@ -62,7 +62,8 @@ export class DrainSubject {
         (latest, history) => Math.max(latest, history.healthyUntil(selector)),
         this.#selectsDefinedService(selector) ? this.#evictedUpTo : 0,
       );
-      this.#healthyUntil.set(selector, until);
+      // There may be a selector for every service, and most cannot concern the instance.
+      if (until > 0 || selector.services.length !== 1) this.#healthyUntil.set(selector, until);
     }
     return until;
   }

@@ -114,6 +114,28 @@ describe('a stream', () => {
     expect(second.endpoints['large:79']).toHaveLength(1000);
   });
 
+  test('receives each resource of a rejected response again, alone', async () => {
+    using client = new AdsClient(env.address);
+    client.subscribe('eds', ['/a', '/b']);
+    await client.next('eds');
+    client.ack('eds', { errorDetail: {} });
+    expect((await client.next('eds')).names).toEqual(['/a']);
+    client.ack('eds', { errorDetail: {} });
+    expect((await client.accept('eds')).names).toEqual(['/b']);
+    await client.roundTrip();
+    expect(client.unread('eds')).toBe(0);
+  });
+
+  test('follows message_out_bytes, and names the limit if a response cannot be split', async () => {
+    await using small = await startFixture({ limits: { messageOutBytes: 128 * 1024 } });
+    const names = Array.from({ length: 2000 }, (_, at) => `/${at}`);
+    using client = new AdsClient(small.address);
+    client.subscribe('eds', names);
+    expect((await client.accept('eds')).sizeBytes).toBeLessThan(129 * 1024);
+    client.subscribe('lds', names);
+    expect((await client.ended).details).toContain('message_out_bytes');
+  });
+
   test.for([
     ['random bytes', (one: AdsClient) => one.write(Buffer.from([0x1a, 0x7f, 1])), 'request'],
     ['nested groups', (one: AdsClient) => one.write(Buffer.alloc(100_000, 0x7b)), 'request'],
@@ -208,6 +230,16 @@ describe.concurrent('a drain', () => {
     expect(await drain('resumed', 200)).toBe(1);
     client.ack('eds');
     expect(await drain('resumed', 20_000)).toBe(0);
+  });
+
+  test('does not wait for a reconnected client that already has the change', async () => {
+    for (const id of ['gone', 'stays']) await register('current', id);
+    const { revision } = await rpc(registry, 'deregister', { instance_id: 'gone' });
+    using client = new AdsClient(env.address);
+    client.subscribe('eds', ['current'], { versionInfo: revision });
+    await client.next('eds');
+    expect(await drain('gone', 200)).toBe(0);
+    expect(await drain('stays', 200)).toBeGreaterThan(0);
   });
 });
 
