@@ -67,8 +67,7 @@ export class ActiveMirror {
         this.#wakeWriter.resolve();
       },
       onWithdrawn: (entry) => {
-        // The source of permanent records has no drains that could wait for local clients.
-        if (!this.#isPermanent) drains.hold(entry, table.sourceIdOf(entry));
+        if (options.source.hasNoDrains !== true) drains.hold(entry, table.sourceIdOf(entry));
       },
       onSkipped: (problem) => this.#reporter.logSkipped(problem),
     });

@@ -1,6 +1,7 @@
 // A watch that is checked against linearizable reads. A node that is cut off from its cluster keeps
 // sending progress notifications, so only such a read shows that the watch is current.
 import { ClientError, type InstancesInUse, type RegistryClient, watch } from '../client/index.ts';
+import { MIRROR_SERVICE } from '../lib/mirror-status.ts';
 import type { Selector } from '../schema/gen/rollcall/v1/Selector.ts';
 import type { WatchResponse__Output } from '../schema/gen/rollcall/v1/WatchResponse.ts';
 
@@ -19,6 +20,14 @@ export interface FreshnessCheckedWatchOptions {
 const STUCK_MS = 6000;
 const RETRY_MS = 1000;
 const MAX_PENDING_READS = 64;
+/** Allows a failover past one unresponsive node. */
+const READ_TIMEOUT_MS = 5000;
+
+/** A cheap linearizable read, which any principal may make. */
+export async function readRevision(client: RegistryClient, signal: AbortSignal): Promise<string> {
+  const request = { selector: { services: [MIRROR_SERVICE] }, page_size: 1 };
+  return (await client.listInstances(request, { signal, timeoutMs: READ_TIMEOUT_MS })).revision;
+}
 
 export class FreshnessCheckedWatch {
   readonly #client: RegistryClient;

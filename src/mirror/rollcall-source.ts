@@ -3,17 +3,11 @@ import { ClientError, type InstancesInUse, type RegistryClient } from '../client
 import { DEFAULT_NAMESPACE } from '../lib/label.ts';
 import { DATACENTER_KEY, MIRROR_SERVICE } from '../lib/mirror-status.ts';
 import type { Instance__Output } from '../schema/gen/rollcall/v1/Instance.ts';
-import type { Selector } from '../schema/gen/rollcall/v1/Selector.ts';
 import type { WatchResponse__Output } from '../schema/gen/rollcall/v1/WatchResponse.ts';
-import { FreshnessCheckedWatch } from './freshness-checked-watch.ts';
+import { FreshnessCheckedWatch, readRevision } from './freshness-checked-watch.ts';
+import { isSelected, selectorFor, type ServicePattern } from './service-pattern.ts';
 import type { Lifecycle, MirrorSource, SourceSink } from './source.ts';
 import { runTogether } from './tasks.ts';
-
-/** A namespace and service name in the source cluster. A trailing `*` matches any suffix. */
-export interface ServicePattern {
-  readonly namespace: string;
-  readonly service: string;
-}
 
 export interface RollcallSourceOptions {
   /** The name of the data centre, which is appended to its service names. */
@@ -25,10 +19,6 @@ export interface RollcallSourceOptions {
   /** Called once for each pattern that matches no instance of the first snapshot. */
   readonly onUnmatched?: (pattern: ServicePattern) => void;
 }
-
-/** Allows a failover past one unresponsive node. */
-const PROBE_TIMEOUT_MS = 5000;
-const MAX_SELECTOR_SERVICES = 64;
 
 export class RollcallSource implements MirrorSource {
   readonly description: string;
@@ -44,7 +34,7 @@ export class RollcallSource implements MirrorSource {
   }
 
   async probe(signal: AbortSignal): Promise<void> {
-    await this.#readRevision(signal);
+    await readRevision(this.#client, signal);
   }
 
   follow(sink: SourceSink, stop: AbortSignal): Promise<void> {
@@ -84,7 +74,7 @@ export class RollcallSource implements MirrorSource {
       while (!signal.aborted) {
         const asOfMs = runtime.now();
         try {
-          const revision = await this.#readRevision(signal);
+          const revision = await readRevision(this.#client, signal);
           if (watchProblem === undefined) sink.reportProbe({ roundTripMs: runtime.now() - asOfMs });
           changes.check(revision, asOfMs);
         } catch (error) {
@@ -95,13 +85,6 @@ export class RollcallSource implements MirrorSource {
       }
     };
     return runTogether(stop, [probeRegularly, (signal) => changes.run(signal)]);
-  }
-
-  /** A cheap linearizable read, which any principal may make. */
-  async #readRevision(signal: AbortSignal): Promise<string> {
-    const request = { selector: { services: [MIRROR_SERVICE] }, page_size: 1 };
-    const context = { signal, timeoutMs: PROBE_TIMEOUT_MS };
-    return (await this.#client.listInstances(request, context)).revision;
   }
 
   #deliver({ changes }: WatchResponse__Output, sink: SourceSink): void {
@@ -124,32 +107,17 @@ export class RollcallSource implements MirrorSource {
     if (Object.hasOwn(metadata, DATACENTER_KEY)) return false;
     if (namespace === DEFAULT_NAMESPACE && service === MIRROR_SERVICE) return false;
     const { only } = this.#options;
-    const covers = (pattern: ServicePattern): boolean =>
-      matches(pattern.namespace, namespace) && matches(pattern.service, service);
-    for (const pattern of this.#unmatched) if (covers(pattern)) this.#unmatched.delete(pattern);
-    return only.length === 0 || only.some(covers);
+    for (const pattern of this.#unmatched) {
+      if (isSelected([pattern], namespace, service)) this.#unmatched.delete(pattern);
+    }
+    return isSelected(only, namespace, service);
   }
 }
-
-const matches = (pattern: string, name: string): boolean =>
-  pattern.endsWith('*') ? name.startsWith(pattern.slice(0, -1)) : pattern === name;
 
 /** UNHEALTHY cannot be registered, so it becomes STARTING. */
 function lifecycleOf({ status }: Instance__Output): Lifecycle {
   if (status === 'HEALTHY') return 'SERVING';
   return status === 'DRAINING' ? 'DRAINING' : 'STARTING';
-}
-
-/** The narrowest selector that covers the patterns. */
-function selectorFor(only: readonly ServicePattern[]): Selector {
-  const [namespace = '*', ...others] = new Set(only.map((pattern) => pattern.namespace));
-  const services = [...new Set(only.map((pattern) => pattern.service))];
-  const isListable =
-    services.length <= MAX_SELECTOR_SERVICES && services.every((name) => !name.endsWith('*'));
-  return {
-    namespace: others.length > 0 || namespace.endsWith('*') ? '*' : namespace,
-    services: isListable ? services : [],
-  };
 }
 
 /**

@@ -73,6 +73,8 @@ export interface MirrorSource {
   observeLocal?(message: WatchResponse__Output): void;
   /** A new local watch is about to start, so its earlier messages are outdated. */
   forgetLocal?(): void;
+  /** No removal in the source waits for `inUse`, so local drains are not awaited. */
+  readonly hasNoDrains?: boolean;
   /** Why the source itself leaves out instances, by any key. */
   readonly skipped?: ReadonlyMap<string, string>;
   /** Those of `skipped` that need an operator's action now. The status shows them first. */

@@ -1,5 +1,5 @@
 // `rollcall mirror` and `rollcall mirrors`: run a mirror of another cluster, and list the mirrors.
-import { type Command, Option } from 'commander';
+import type { Command } from 'commander';
 import { watchGrantExpiry } from '../../client/index.ts';
 import { ConfigError } from '../../config/config-error.ts';
 import { jsonText } from '../../lib/json-text.ts';
@@ -10,7 +10,8 @@ import { listMirrors, purgeMirror } from '../../mirror/administration.ts';
 import { planSync } from '../../mirror/dry-run.ts';
 import { runMirror } from '../../mirror/mirror.ts';
 import type { MirrorOptions } from '../../mirror/options.ts';
-import { RollcallSource, type ServicePattern } from '../../mirror/rollcall-source.ts';
+import { RollcallSource } from '../../mirror/rollcall-source.ts';
+import type { ServicePattern } from '../../mirror/service-pattern.ts';
 import { SourceError } from '../../mirror/source.ts';
 import type { CliContext } from '../context.ts';
 import { addMirrorConsul } from '../mirror/consul-command.ts';
@@ -21,11 +22,11 @@ import {
   sourceClient,
   sourceFailure,
   type SourceFlags,
+  staleAfterOption,
 } from '../mirror/source-options.ts';
 import {
   addClientOptions,
   type ClientFlags,
-  durationArg,
   endpointsOf,
   newRequestId,
   type Warn,
@@ -47,10 +48,6 @@ interface MirrorFlags extends SourceFlags {
   readonly dryRun?: true;
 }
 
-/** Must cover confirming that the source is current (up to 6 s) and a takeover by the standby. */
-const MIN_STALE_AFTER_S = 10;
-const MAX_STALE_AFTER_S = 86_400;
-
 export function addMirror(program: Command, context: CliContext): void {
   const mirror = program
     .command('mirror')
@@ -65,11 +62,7 @@ export function addMirror(program: Command, context: CliContext): void {
     )
     .requiredOption('--name <name>', 'name of the source, such as west', mirrorNameArg);
   addSourceOptions(run)
-    .addOption(
-      new Option('--stale-after <time>', 'how long the records outlive an outage of the source')
-        .argParser(durationArg('seconds', MIN_STALE_AFTER_S, MAX_STALE_AFTER_S))
-        .default(30, '30s'),
-    )
+    .addOption(staleAfterOption(30, '30s'))
     .option('--dry-run', 'print the changes of the first sync and exit');
   addClientOptions(run, { namespace: false }).action((flags: MirrorFlags) =>
     mirrorRollcall(flags, context),

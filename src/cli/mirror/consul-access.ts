@@ -8,6 +8,7 @@ import { cleanPath, fileErrorText, unquote } from '../../lib/unquote.ts';
 import type { ConsulAccess } from '../../mirror/consul/http-client.ts';
 import { tlsPaths } from '../../net/tls/tls-paths.ts';
 import type { CliContext } from '../context.ts';
+import { rereading } from './rereading.ts';
 
 export interface ConsulAccessFlags {
   readonly fromTokenFile?: string;
@@ -21,7 +22,6 @@ type Context = Pick<CliContext, 'environment' | 'runtime'>;
 
 const HTTP_PORT = '8500';
 const HTTPS_PORT = '8501';
-const REREAD_MS = 2000;
 
 export const addConsulAccessOptions = (command: Command): Command =>
   command
@@ -100,18 +100,7 @@ function tokenReader(name: string, path: string | undefined, context: Context): 
     const token = unquote(text).trim() === '' ? '' : checkedToken('CONSUL_HTTP_TOKEN', text);
     return () => token;
   }
-  let token = readToken(name, path);
-  let readMs = runtime.now();
-  return () => {
-    if (runtime.now() - readMs < REREAD_MS) return token;
-    readMs = runtime.now();
-    try {
-      token = readToken(name, path);
-    } catch {
-      // The file may be partly written, so the last token stays in use.
-    }
-    return token;
-  };
+  return rereading(() => readToken(name, path), runtime);
 }
 
 function readToken(name: string, path: string): string {

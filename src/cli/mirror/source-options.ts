@@ -1,5 +1,5 @@
 // The flags that name a mirror and its source cluster.
-import { type Command, InvalidArgumentError } from 'commander';
+import { type Command, InvalidArgumentError, Option } from 'commander';
 import { RegistryClient, TokenSource } from '../../client/index.ts';
 import { ConfigError } from '../../config/config-error.ts';
 import { MIB } from '../../config/limit-spec.ts';
@@ -7,12 +7,13 @@ import { openTls } from '../../config/open-tls.ts';
 import { messageOf } from '../../lib/errors.ts';
 import { EXIT } from '../../lib/exit-codes.ts';
 import { DEFAULT_NAMESPACE, LABEL, suggestLabel } from '../../lib/label.ts';
-import type { ServicePattern } from '../../mirror/rollcall-source.ts';
+import type { ServicePattern } from '../../mirror/service-pattern.ts';
 import { clientEvents } from '../../net/tls/client-events.ts';
 import { tlsPaths } from '../../net/tls/tls-paths.ts';
 import { type CliContext, CommandFailed } from '../context.ts';
 import {
   type ClientFlags,
+  durationArg,
   normalizeName,
   normalizeNames,
   parseEndpoint,
@@ -30,6 +31,9 @@ export interface SourceFlags extends ClientFlags {
 }
 
 const MAX_NAME_LENGTH = 32;
+/** Must cover confirming that the source is current (up to 6 s) and a takeover by the standby. */
+const MIN_STALE_AFTER_S = 10;
+const MAX_STALE_AFTER_S = 86_400;
 /** A DNS label, or the start of one followed by an asterisk. */
 const PATTERN = /^(?:[a-z0-9][a-z0-9-]{0,61})?\*$/;
 
@@ -40,12 +44,20 @@ export function addSourceOptions(command: Command): Command {
     .option('--from-tls-ca <file>', 'CA certificate of the source; enables TLS')
     .option('--from-tls-cert <file>', 'client certificate for the source')
     .option('--from-tls-key <file>', 'private key of that certificate')
-    .option(
-      '--only <pattern>',
-      'only NAMESPACE/SERVICE, where a trailing * matches any suffix; may be repeated',
-      patternsArg,
-    );
+    .addOption(onlyOption());
 }
+
+export const onlyOption = (): Option =>
+  new Option(
+    '--only <pattern>',
+    'only NAMESPACE/SERVICE, where a trailing * matches any suffix; may be repeated',
+  ).argParser(patternsArg);
+
+/** Its value is in seconds. `shown` is the default as the help text shows it. */
+export const staleAfterOption = (defaultSeconds: number, shown: string): Option =>
+  new Option('--stale-after <time>', 'how long the records outlive an outage of the source')
+    .argParser(durationArg('seconds', MIN_STALE_AFTER_S, MAX_STALE_AFTER_S))
+    .default(defaultSeconds, shown);
 
 /** Argument parser for the name of a mirror. */
 export function mirrorNameArg(text: string): string {

@@ -11,7 +11,7 @@ import type { ConsulClient } from './http-client.ts';
 import { Importer } from './importer.ts';
 import { LocalInstances } from './local-instances.ts';
 import { list } from './responses.ts';
-import { SkippedItems } from './skipped-items.ts';
+import { SkippedItems } from '../skipped-items.ts';
 
 export interface ConsulSourceOptions extends Pick<MirrorOptions, 'log'> {
   /** The client of the local cluster. */
@@ -40,6 +40,7 @@ const quietly = (task: (signal: AbortSignal) => Promise<void>) => (signal: Abort
 
 export class ConsulSource implements MirrorSource {
   readonly description: string;
+  readonly hasNoDrains = true;
   readonly exporter: Exporter;
   /** The catalog that was last loaded. */
   catalog: Catalog | undefined;

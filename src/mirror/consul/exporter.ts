@@ -9,7 +9,7 @@ import { contentOf, type EntryName, type ExportEntry, exportEntry } from './expo
 import { CONCURRENT_REQUESTS, type ConsulClient } from './http-client.ts';
 import type { LocalInstance, LocalInstances } from './local-instances.ts';
 import type { CatalogInstance } from './responses.ts';
-import type { SkippedItems } from './skipped-items.ts';
+import type { SkippedItems } from '../skipped-items.ts';
 
 export interface ExporterOptions {
   readonly client: RegistryClient;

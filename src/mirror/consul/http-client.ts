@@ -1,9 +1,10 @@
 // A client of Consul's HTTP API. It follows no redirects, so the token goes to one address only.
-import { Agent, type IncomingMessage, request } from 'node:http';
+import { Agent } from 'node:http';
 import { Agent as TlsAgent } from 'node:https';
 import { ClientError } from '../../client/index.ts';
 import { LISTENER_HEADER, MIRROR_HEADER } from '../../consul/mirror-headers.ts';
 import { errorCode, messageOf } from '../../lib/errors.ts';
+import { exchange, readText } from '../http-exchange.ts';
 
 export interface ConsulAccess {
   /** The API without `/v1` and without a trailing slash. */
@@ -33,7 +34,6 @@ interface Call {
 export const REQUEST_TIMEOUT_MS = 10_000;
 /** Well below Consul's default limit of 200 connections for each client address. */
 export const CONCURRENT_REQUESTS = 8;
-const MAX_RESPONSE_BYTES = 256 << 20;
 const MAX_ERROR_LENGTH = 200;
 
 export class ConsulClient {
@@ -102,49 +102,20 @@ export class ConsulClient {
   }
 
   #exchange({ method, path, body, signal, timeoutMs }: Call, token: string) {
-    return new Promise<{ response: IncomingMessage; text: string }>((resolve, reject) => {
-      const base = new URL(this.url);
-      const outgoing = request(base, {
-        ...this.#access.tls?.(),
-        agent: this.#agent,
-        method,
-        // Not part of the URL, which would resolve the dots in a service named `..`.
-        path: `${base.pathname.replace(/\/$/, '')}/v1/${path}`,
-        headers: { [MIRROR_HEADER]: 'consul', ...(token !== '' && { 'x-consul-token': token }) },
-      });
-      const fail = (error: Error): void => {
-        release();
-        reject(error);
-        outgoing.destroy();
-      };
-      const cancel = (): void => fail(new Error('cancelled'));
-      const timer = setTimeout(() => fail(new Error(`no response in ${timeoutMs} ms`)), timeoutMs);
-      const release = (): void => {
-        clearTimeout(timer);
-        signal.removeEventListener('abort', cancel);
-      };
-      signal.addEventListener('abort', cancel);
-      outgoing.on('error', fail).once('response', (response) => {
-        readText(response)
-          .finally(release)
-          .then((text) => resolve({ response, text }), fail);
-      });
-      if (signal.aborted) cancel();
-      else outgoing.end(body && JSON.stringify(body));
-    });
+    const url = new URL(this.url);
+    const options = {
+      ...this.#access.tls?.(),
+      agent: this.#agent,
+      method,
+      // Not part of the URL, which would resolve the dots in a service named `..`.
+      path: `${url.pathname.replace(/\/$/, '')}/v1/${path}`,
+      headers: { [MIRROR_HEADER]: 'consul', ...(token !== '' && { 'x-consul-token': token }) },
+    };
+    return exchange({ url, options, body, signal, timeoutMs }, async (response) => ({
+      response,
+      text: await readText(response),
+    }));
   }
-}
-
-async function readText(response: AsyncIterable<Buffer>): Promise<string> {
-  const chunks: Buffer[] = [];
-  let bytes = 0;
-  for await (const chunk of response) {
-    bytes += chunk.length;
-    if (bytes > MAX_RESPONSE_BYTES)
-      throw new Error(`a response exceeds ${MAX_RESPONSE_BYTES} bytes`);
-    chunks.push(chunk);
-  }
-  return Buffer.concat(chunks).toString();
 }
 
 const routeOf = (path: string): string => `/v1/${path.replace(/\?.*/, '')}`;

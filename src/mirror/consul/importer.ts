@@ -7,7 +7,7 @@ import type { Catalog } from './catalog.ts';
 import { copyOf, isFromRollcall, keyOf, statusOf } from './copy.ts';
 import type { LocalInstance, LocalInstances } from './local-instances.ts';
 import type { CatalogInstance } from './responses.ts';
-import type { SkippedItems } from './skipped-items.ts';
+import type { SkippedItems } from '../skipped-items.ts';
 
 interface Copy {
   readonly key: string;

@@ -1,4 +1,4 @@
-// The reasons why the Consul source leaves out instances, in either direction.
+// The reasons why a two-way source leaves out instances, in either direction.
 
 /** Bounds the warnings of one change, such as the first sync of a catalog with many proxies. */
 const MAX_LOGGED = { count: 10, windowMs: 60_000 };

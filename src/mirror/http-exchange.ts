@@ -1,0 +1,53 @@
+// One HTTP request to a mirror's source, with a deadline that covers the whole response.
+import { type IncomingMessage, request, type RequestOptions } from 'node:http';
+
+export interface Exchange {
+  readonly url: URL;
+  /** For HTTPS, they include an agent of node:https. */
+  readonly options: RequestOptions;
+  /** Sent as JSON. */
+  readonly body?: object | undefined;
+  readonly signal: AbortSignal;
+  readonly timeoutMs: number;
+}
+
+const MAX_RESPONSE_BYTES = 256 << 20;
+
+/** Resolves with the result of `read`. Any failure closes the connection. */
+export function exchange<T>(
+  { url, options, body, signal, timeoutMs }: Exchange,
+  read: (response: IncomingMessage) => Promise<T>,
+): Promise<T> {
+  return new Promise((resolve, reject) => {
+    const outgoing = request(url, options);
+    const fail = (error: Error): void => {
+      release();
+      reject(error);
+      outgoing.destroy();
+    };
+    const cancel = (): void => fail(new Error('cancelled'));
+    const timer = setTimeout(() => fail(new Error(`no response in ${timeoutMs} ms`)), timeoutMs);
+    const release = (): void => {
+      clearTimeout(timer);
+      signal.removeEventListener('abort', cancel);
+    };
+    signal.addEventListener('abort', cancel);
+    outgoing.on('error', fail).once('response', (response) => {
+      read(response).finally(release).then(resolve, fail);
+    });
+    if (signal.aborted) cancel();
+    else outgoing.end(body && JSON.stringify(body));
+  });
+}
+
+export async function readText(response: AsyncIterable<Buffer>): Promise<string> {
+  const chunks: Buffer[] = [];
+  let bytes = 0;
+  for await (const chunk of response) {
+    bytes += chunk.length;
+    if (bytes > MAX_RESPONSE_BYTES)
+      throw new Error(`a response exceeds ${MAX_RESPONSE_BYTES} bytes`);
+    chunks.push(chunk);
+  }
+  return Buffer.concat(chunks).toString();
+}
