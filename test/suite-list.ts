@@ -87,6 +87,11 @@ export const suites: Readonly<Record<string, Suite>> = {
     file: './e2e/package/install/run.js',
     about: 'installs the package in an empty project',
   },
+  'kubernetes-sync': {
+    file: './e2e/interop/kubernetes-sync/run.js',
+    about: 'the Kubernetes mirror on a real API server, with outages on both sides',
+    noOptions: true,
+  },
   mutants: {
     file: './mutation/run.js',
     about: 'mutation testing: every mutant must be detected',

@@ -111,7 +111,7 @@ const PACKAGES: Readonly<Record<string, readonly string[]>> = {
   protobufjs: ['registry', 'schema', 'api', 'client/testing'],
   re2js: ['consul'],
   'string-width': ['cli'],
-  yaml: ['input'],
+  yaml: ['input', 'cli'],
   zod: ['config', 'api'],
 };
 

@@ -16,7 +16,7 @@ const PACKAGES = ['etcd', 'kubernetes-server=1.34', 'kubernetes-client=1.34', 'k
 const START_TIMEOUT_MS = 180_000;
 const DAY_MS = 86_400_000;
 /** The only node, and its zone. */
-export const NODE = { name: 'node-a', zone: 'zone-a' } as const;
+const NODE = { name: 'node-a', zone: 'zone-a' } as const;
 
 /** The path of each program. */
 export type KubernetesTools = Readonly<Record<(typeof PROGRAMS)[number], string>>;
@@ -36,14 +36,6 @@ export function installKubernetes(): KubernetesInstallation {
   if (found.kind === 'installed') return { kind: 'installed', tools: found.files };
   const missing = `${found.missing.join(', ')} not found in KUBERNETES_TOOLS or on the PATH`;
   return { kind: 'unavailable', reason: `${missing}, and micromamba failed: ${found.cause}` };
-}
-
-/** For a test file: the tools, or undefined after printing why its tests are skipped. */
-export function kubernetesToolsOrSkip(): KubernetesTools | undefined {
-  const installation = installKubernetes();
-  if (installation.kind === 'installed') return installation.tools;
-  process.stderr.write(`Skipping the Kubernetes tests: ${installation.reason}\n`);
-  return undefined;
 }
 
 export interface ToolOptions {

@@ -15,6 +15,7 @@ import type { ServicePattern } from '../../mirror/service-pattern.ts';
 import { SourceError } from '../../mirror/source.ts';
 import type { CliContext } from '../context.ts';
 import { addMirrorConsul } from '../mirror/consul-command.ts';
+import { addMirrorKubernetes } from '../mirror/kubernetes-command.ts';
 import { printPlan, processName } from '../mirror/shared-steps.ts';
 import {
   addSourceOptions,
@@ -51,7 +52,7 @@ interface MirrorFlags extends SourceFlags {
 export function addMirror(program: Command, context: CliContext): void {
   const mirror = program
     .command('mirror')
-    .summary('copy instances from another data centre or from Consul');
+    .summary('copy instances from another data centre, Consul or Kubernetes');
   const run = mirror
     .command('rollcall')
     .summary('mirror another Rollcall cluster')
@@ -69,6 +70,7 @@ export function addMirror(program: Command, context: CliContext): void {
   );
 
   addMirrorConsul(mirror, context);
+  addMirrorKubernetes(mirror, context);
 
   const purge = mirror
     .command('purge')

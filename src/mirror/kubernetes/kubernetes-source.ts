@@ -1,0 +1,111 @@
+// A Kubernetes cluster as the source of a mirror, and as the target of its imported services.
+import { ClientError, type RegistryClient } from '../../client/index.ts';
+import type { MirrorOptions } from '../options.ts';
+import { SkippedItems } from '../skipped-items.ts';
+import type { MirrorSource, SourceSink } from '../source.ts';
+import { runTogether } from '../tasks.ts';
+import { SERVICES, type Slice, SLICES } from './objects.ts';
+import { PodExporter } from './pod-exporter.ts';
+import { Reflector, type ReflectorOptions, type Store } from './reflector.ts';
+import { exportedSlices, namespaceOf, type Scope } from './scope.ts';
+import { SliceImporter } from './slice-importer.ts';
+
+export interface KubernetesSourceOptions
+  extends Scope,
+    Omit<ReflectorOptions, 'runtime'>,
+    Pick<MirrorOptions, 'log'> {
+  /** The client of the local cluster. */
+  readonly client: RegistryClient;
+  /** See SliceImporterOptions. */
+  readonly settleMs: number;
+  /** Writes nothing to Kubernetes. Default: false. */
+  readonly isReadOnly?: boolean;
+  /** The pause between proofs of freshness. Default: 2000. */
+  readonly probeMs?: number;
+}
+
+const FLUSH_MS = 250;
+
+export class KubernetesSource implements MirrorSource {
+  readonly description: string;
+  readonly hasNoDrains = true;
+  readonly #options: KubernetesSourceOptions;
+  readonly #skipped: SkippedItems;
+  #importer: SliceImporter | undefined;
+
+  constructor(options: KubernetesSourceOptions) {
+    const { api, client, log } = options;
+    this.description = `kubernetes ${api.url}`;
+    this.#options = options;
+    this.#skipped = new SkippedItems(
+      () => client.runtime.now(),
+      (problem) => log('warn', 'skipped', `skipped ${problem}`),
+    );
+  }
+
+  get skipped(): ReadonlyMap<string, string> {
+    return this.#skipped.problems;
+  }
+
+  get isStarting(): boolean {
+    return this.#importer?.isStarting ?? false;
+  }
+
+  get denial(): string {
+    return this.#importer?.problem ?? '';
+  }
+
+  async probe(signal: AbortSignal): Promise<void> {
+    for (const resource of [SLICES, SERVICES]) {
+      await this.#options.api.probe(resource, namespaceOf(this.#options), signal);
+    }
+  }
+
+  follow(sink: SourceSink, stop: AbortSignal): Promise<void> {
+    const { runtime } = this.#options.client;
+    const options = { ...this.#options, runtime, skipped: this.#skipped };
+    this.#skipped.clear();
+    const exporter = new PodExporter({ ...options, sink });
+    const store: Store<Slice> = {
+      replace(slices) {
+        exporter.replace(slices);
+        sink.markCurrentAsOf(runtime.now());
+      },
+      put: (slice) => exporter.put(slice),
+      remove: (slice) => exporter.remove(slice),
+    };
+    const pods = new Reflector(exportedSlices(options), store, options);
+    const importer = options.isReadOnly === true ? undefined : new SliceImporter(options);
+    this.#importer = importer;
+    const reflectors = [pods, ...(importer?.reflectors ?? [])];
+    const report = (problem: string): void => sink.reportProbe({ problem });
+    // A watch that has silently lost its connection counts as current only until its deadline.
+    const probeRegularly = async (signal: AbortSignal): Promise<void> => {
+      while (!signal.aborted) {
+        const sentMs = runtime.now();
+        try {
+          await options.api.probe(SLICES, namespaceOf(options), signal);
+          if (pods.isCurrent) sink.markCurrentAsOf(sentMs);
+          const isHealthy = reflectors.every(({ problem }) => problem === '');
+          if (isHealthy) sink.reportProbe({ roundTripMs: runtime.now() - sentMs });
+        } catch (error) {
+          if (!(error instanceof ClientError)) throw error;
+          if (!signal.aborted) report(error.message);
+        }
+        await runtime.sleep(options.probeMs ?? 2000, signal);
+      }
+    };
+    const flushRegularly = async (signal: AbortSignal): Promise<void> => {
+      while (!signal.aborted) {
+        if (pods.isCurrent) exporter.flush();
+        await runtime.sleep(FLUSH_MS, signal);
+      }
+    };
+    return runTogether(stop, [
+      probeRegularly,
+      flushRegularly,
+      ...reflectors.map((one) => (signal: AbortSignal) => one.run(signal, report)),
+      ...(importer ? [(signal: AbortSignal) => importer.run(signal)] : []),
+    ]);
+  }
+}

@@ -1,0 +1,56 @@
+// The EndpointSlices that this mirror has written, from its watch and the responses to its writes.
+import { keyOf, type Slice } from './objects.ts';
+import type { Store } from './reflector.ts';
+
+const NONE: ReadonlyMap<string, Slice> = new Map();
+
+export class OwnSlices implements Store<Slice> {
+  readonly #slices = new Map<string, Slice>();
+  /** By the key of the service, and then by name. */
+  readonly #services = new Map<string, Map<string, Slice>>();
+  readonly #onChange: (service: string) => void;
+
+  constructor(onChange: (service: string) => void) {
+    this.#onChange = onChange;
+  }
+
+  /** The keys of the services that have slices. */
+  services(): Iterable<string> {
+    return this.#services.keys();
+  }
+
+  of(service: string): ReadonlyMap<string, Slice> {
+    return this.#services.get(service) ?? NONE;
+  }
+
+  replace(slices: readonly Slice[]): void {
+    for (const slice of this.#slices.values()) this.remove(slice);
+    for (const slice of slices) this.put(slice);
+  }
+
+  put(slice: Slice): void {
+    const known = this.#slices.get(keyOf(slice.namespace, slice.name));
+    if (known?.version === slice.version || this.#isOutdated(slice)) return;
+    this.remove(slice);
+    const service = keyOf(slice.namespace, slice.service);
+    this.#slices.set(keyOf(slice.namespace, slice.name), slice);
+    this.#services.set(service, (this.#services.get(service) ?? new Map()).set(slice.name, slice));
+    this.#onChange(service);
+  }
+
+  remove(slice: Slice): void {
+    const key = keyOf(slice.namespace, slice.name);
+    const known = this.#slices.get(key);
+    if (known === undefined || this.#isOutdated(slice)) return;
+    const service = keyOf(known.namespace, known.service);
+    this.#slices.delete(key);
+    this.#services.get(service)?.delete(known.name);
+    if (this.of(service).size === 0) this.#services.delete(service);
+    this.#onChange(service);
+  }
+
+  /** The watch may deliver an earlier version after the response to a write. */
+  #isOutdated({ namespace, name, version }: Slice): boolean {
+    return Number(version) < Number(this.#slices.get(keyOf(namespace, name))?.version);
+  }
+}

@@ -1,0 +1,215 @@
+// Import to Kubernetes: keeps the EndpointSlices of the labelled Services equal to their instances
+// in Rollcall. It writes nothing for a Service until it has the complete state of both sides.
+import { ClientError, type RegistryClient } from '../../client/index.ts';
+import { defined } from '../../lib/assert.ts';
+import { deferred } from '../../lib/deferred.ts';
+import { ALL_IN_USE } from '../../lib/instances-in-use.ts';
+import type { SkippedItems } from '../skipped-items.ts';
+import { forEachConcurrently, runTogether } from '../tasks.ts';
+import { BackendWatch } from './backend-watch.ts';
+import { DrainHolds } from './drain-holds.ts';
+import { keyOf, type Service, type Slice, type SliceContent, SLICES } from './objects.ts';
+import { OwnSlices } from './own-slices.ts';
+import { Reflector, type ReflectorOptions } from './reflector.ts';
+import { importedServices, isImported, ownSlices, type Scope } from './scope.ts';
+import { isSameContent, planSlices, sliceManifest, type SliceWrite } from './slice-plan.ts';
+
+export interface SliceImporterOptions extends Scope, ReflectorOptions {
+  readonly client: RegistryClient;
+  readonly skipped: SkippedItems;
+  /** How long a drain still waits after the slice was written. */
+  readonly settleMs: number;
+}
+
+interface Failure {
+  readonly problem: string;
+  readonly delayMs: number;
+  /** Infinity once the retry is due. */
+  retryAtMs: number;
+}
+
+const CONCURRENT_SERVICES = 8;
+const TICK_MS = 50;
+const FIRST_RETRY_MS = 100;
+const MAX_RETRY_MS = 10_000;
+
+export class SliceImporter {
+  /** True until every Service has had its first round of writes. */
+  isStarting = true;
+  readonly reflectors: readonly [Reflector<Service>, Reflector<Slice>];
+  readonly #options: SliceImporterOptions;
+  /** All maps and sets are by the key of the service. */
+  readonly #services = new Map<string, Service>();
+  readonly #dirty = new Set<string>();
+  readonly #failures = new Map<string, Failure>();
+  readonly #slices = new OwnSlices((key) => this.#mark(key));
+  /** What was applied to each slice that an admission webhook has stored differently. */
+  readonly #mutated = new Map<
+    string,
+    { readonly content: SliceContent; readonly version: string }
+  >();
+  readonly #holds: DrainHolds;
+  readonly #backends: BackendWatch;
+  #hasNewServices = false;
+  #watchProblem = '';
+  #wake = deferred<void>();
+
+  constructor(options: SliceImporterOptions) {
+    this.#options = options;
+    this.#holds = new DrainHolds(options.runtime, options.settleMs);
+    this.#backends = new BackendWatch({
+      ...options,
+      holds: this.#holds,
+      onChange: (key) => this.#mark(key),
+      onProblem: (problem) => {
+        this.#watchProblem = problem && `import: local cluster: ${problem}`;
+        options.skipped.replace('import', problem ? [this.#watchProblem] : []);
+      },
+    });
+    const store = {
+      replace: (services: readonly Service[]): void => {
+        const listed = new Set(services.map(({ namespace, name }) => keyOf(namespace, name)));
+        for (const [key, one] of this.#services) if (!listed.has(key)) this.#setService(one, false);
+        for (const service of services) this.#setService(service, true);
+      },
+      put: (service: Service): void => this.#setService(service, true),
+      remove: (service: Service): void => this.#setService(service, false),
+    };
+    this.reflectors = [
+      new Reflector(importedServices(options), store, options),
+      new Reflector(ownSlices(options), this.#slices, options),
+    ];
+  }
+
+  /** Why slices are behind Rollcall, or ''. */
+  get problem(): string {
+    const [failure] = this.#failures.values();
+    return this.#watchProblem || (failure?.problem ?? '');
+  }
+
+  /** Runs until the signal is aborted. The caller runs the reflectors. */
+  run(stop: AbortSignal): Promise<void> {
+    return runTogether(stop, [
+      (signal) => this.#backends.run(signal),
+      (signal) => this.#writeChanges(signal),
+      (signal) => this.#tick(signal),
+    ]);
+  }
+
+  #mark(key: string): void {
+    this.#dirty.add(key);
+    this.#wake.resolve();
+  }
+
+  #setService(service: Service, exists: boolean): void {
+    const key = keyOf(service.namespace, service.name);
+    const wasImported = this.#services.delete(key);
+    if (exists && isImported(this.#options, service)) {
+      this.#services.set(key, service);
+      // Its slices may list instances that were removed while no mirror was watching.
+      if (!wasImported) this.#holds.hold(key, ALL_IN_USE);
+    }
+    this.#hasNewServices ||= wasImported !== this.#services.has(key);
+    this.#mark(key);
+  }
+
+  async #tick(signal: AbortSignal): Promise<void> {
+    const { runtime } = this.#options;
+    while (!signal.aborted) {
+      this.#holds.release();
+      for (const [key, failure] of this.#failures) {
+        if (failure.retryAtMs > runtime.now()) continue;
+        failure.retryAtMs = Number.POSITIVE_INFINITY;
+        this.#mark(key);
+      }
+      if (this.isStarting || this.#dirty.size > 0) this.#wake.resolve();
+      await runtime.sleep(TICK_MS, signal);
+    }
+  }
+
+  async #writeChanges(signal: AbortSignal): Promise<void> {
+    signal.addEventListener('abort', () => this.#wake.resolve());
+    for (;;) {
+      await this.#wake.promise;
+      if (signal.aborted) return;
+      this.#wake = deferred();
+      if (this.#hasNewServices) {
+        this.#hasNewServices = false;
+        const services = [...this.#services.values()];
+        this.#backends.select(
+          services.map(({ namespace, name }) => ({ namespace, service: name })),
+        );
+      }
+      if (!this.reflectors.every(({ isCurrent }) => isCurrent)) continue;
+      const isLoaded = (key: string): boolean => this.#backends.backendsOf(key) !== undefined;
+      const isComplete = this.isStarting && [...this.#services.keys()].every(isLoaded);
+      await forEachConcurrently([...this.#dirty], CONCURRENT_SERVICES, (key) =>
+        this.#sync(key, signal),
+      );
+      if (isComplete) this.isStarting = false;
+    }
+  }
+
+  /** A service that must wait is marked again by its snapshot or its retry. */
+  async #sync(key: string, signal: AbortSignal): Promise<void> {
+    const { name, skipped, runtime } = this.#options;
+    this.#dirty.delete(key);
+    const service = this.#services.get(key);
+    const backends = service === undefined ? new Map() : this.#backends.backendsOf(key);
+    const earlier = this.#failures.get(key);
+    if (backends === undefined || Number.isFinite(earlier?.retryAtMs) || signal.aborted) return;
+    const { sequence } = this.#holds;
+    const { writes, problems } = planSlices(name, service, backends, this.#slices.of(key));
+    const unwritten = new Set(writes);
+    let failure: ClientError | undefined;
+    for (const write of writes) {
+      try {
+        await this.#write(key, service, write, signal);
+        unwritten.delete(write);
+      } catch (error) {
+        if (!(error instanceof ClientError)) throw error;
+        failure = error;
+        // Removals wait for an addition that may still succeed, but not for a rejected one.
+        if (error.fate !== 'final') break;
+      }
+    }
+    if (signal.aborted) return;
+    if (![...unwritten].some(({ withdraws }) => withdraws)) this.#holds.markWritten(key, sequence);
+    const group = `import of ${key}`;
+    const all = problems.map((problem) => `${group}: ${problem}`);
+    if (failure === undefined) this.#failures.delete(key);
+    else {
+      const problem = `${group}: ${failure.message}`;
+      const delayMs = earlier ? Math.min(2 * earlier.delayMs, MAX_RETRY_MS) : FIRST_RETRY_MS;
+      this.#failures.set(key, { problem, delayMs, retryAtMs: runtime.now() + delayMs });
+      all.push(problem);
+    }
+    skipped.replace(group, all);
+  }
+
+  async #write(
+    key: string,
+    service: Service | undefined,
+    write: SliceWrite,
+    signal: AbortSignal,
+  ): Promise<void> {
+    const { api, name: mirror } = this.#options;
+    const { action, name, content } = write;
+    const actual = this.#slices.of(key).get(name);
+    if (action === 'remove') {
+      if (actual === undefined) return;
+      await api.delete(SLICES, actual, signal);
+      this.#mutated.delete(keyOf(actual.namespace, name));
+      return this.#slices.remove(actual);
+    }
+    const owner = defined(service, 'only an imported Service gets slices');
+    const { namespace } = owner;
+    const last = this.#mutated.get(keyOf(namespace, name));
+    if (last && last.version === actual?.version && isSameContent(last.content, content)) return;
+    const manifest = sliceManifest(mirror, owner, write);
+    const stored = await api.apply(SLICES, { namespace, name }, manifest, signal);
+    if (isSameContent(stored, content)) this.#mutated.delete(keyOf(namespace, name));
+    else this.#mutated.set(keyOf(namespace, name), { content, version: stored.version });
+    this.#slices.put(stored);
+  }
+}

@@ -1,0 +1,142 @@
+// The Kubernetes mirror between a real node and a stand-in for the API: drains, failed writes and
+// the absence of loops.
+import { randomUUID } from 'node:crypto';
+import { expect, test } from 'vitest';
+import { KubernetesClient } from '../../../../src/mirror/kubernetes/api-client.ts';
+import { KubernetesSource } from '../../../../src/mirror/kubernetes/kubernetes-source.ts';
+import { runMirror } from '../../../../src/mirror/mirror.ts';
+import {
+  EXPORTED,
+  IMPORTED,
+  numberedAddress,
+  podEndpoint,
+  serviceObject,
+  sliceObject,
+} from '../../../support/kubernetes-objects.ts';
+import { pollUntil, until } from '../../../support/poll.ts';
+import { record, startSite } from '../mirror-fixture.ts';
+import { ApiStandIn, respond } from './api-stand-in.ts';
+
+const SETTLE_MS = 150;
+const vm = (n: number, service = 'payment') =>
+  record(`vm-${n}`, { host: numberedAddress(n), service_name: service });
+
+async function start() {
+  const [server, site] = await Promise.all([ApiStandIn.start(), startSite()]);
+  const api = new KubernetesClient({ url: server.url });
+  const common = { name: 'k8s', client: site.client, log: () => undefined };
+  const source = new KubernetesSource({
+    ...common,
+    api,
+    only: [],
+    settleMs: SETTLE_MS,
+    retryMs: 5,
+    probeMs: 10,
+  });
+  server.put(serviceObject('payment', { ...EXPORTED, ...IMPORTED }));
+  await site.put(vm(1), vm(2));
+  const stop = new AbortController();
+  const options = {
+    ...common,
+    source,
+    staleAfterMs: 30_000,
+    process: 'test',
+    requestId: randomUUID,
+  };
+  const running = runMirror(options, stop.signal);
+  const shows = (expected: string) =>
+    pollUntil(() => server.endpoints() === expected, {
+      what: expected,
+      timeoutMs: 20_000,
+      explain: () => server.endpoints(),
+    });
+  await shows('198.18.0.1:8080 ready, 198.18.0.2:8080 ready');
+  return {
+    server,
+    site,
+    source,
+    shows,
+    /** Resolves with the number of watchers that are still pending. */
+    drain: async (id: string, timeoutMs = 20_000) =>
+      (await site.client.deregister({ instance_id: id, drain: { timeout_ms: timeoutMs } }))
+        .watchers_pending,
+    /** The writes during the next probes. */
+    async idleWrites(): Promise<number> {
+      const [{ writes }, { length }] = [server, server.requests];
+      await until('ten requests', () => server.requests.length > length + 10);
+      return server.writes - writes;
+    },
+    async [Symbol.asyncDispose]() {
+      stop.abort();
+      await running;
+      api.close();
+      server[Symbol.dispose]();
+      await site[Symbol.asyncDispose]();
+    },
+  };
+}
+
+test('a drain waits for the write of its slice, and then for the settle time', async () => {
+  await using mirror = await start();
+  const { server, site, source } = mirror;
+  expect(await mirror.drain('vm-2')).toBe(0);
+  const message = 'User "robot" cannot delete resource "endpointslices"';
+  server.intercept = ({ method }, response) =>
+    method === 'DELETE' && respond(response, 403, { message });
+  expect(await mirror.drain('vm-1', 2 * SETTLE_MS)).toBe(1);
+  expect(source.denial).toMatch(/^import of default\/payment: RBAC denies robot to delete/);
+  await until('the status', async () => (await site.mirror())?.state === 'lagging');
+  let writtenMs = Number.POSITIVE_INFINITY;
+  server.intercept = ({ method }) => {
+    if (method === 'DELETE') writtenMs = performance.now();
+    return false;
+  };
+  expect(await mirror.drain('vm-1')).toBe(0);
+  expect(performance.now() - writtenMs).toBeGreaterThanOrEqual(SETTLE_MS);
+  expect([server.endpoints(), source.denial]).toEqual(['', '']);
+});
+
+test('nothing is synced back or rewritten, even if a webhook changes the slices', async () => {
+  await using mirror = await start();
+  const { server, site } = mirror;
+  server.mutate = (slice) => ({
+    ...slice,
+    metadata: { ...slice.metadata, labels: { ...slice.metadata.labels, ...EXPORTED } },
+    ports: [{ name: '', port: 15_001 }],
+  });
+  server.put(sliceObject('payment', 'pods', [podEndpoint('p', '192.0.2.1')]));
+  await site.client.deregister({ instance_id: 'vm-2' });
+  await mirror.shows('198.18.0.1:15001 ready');
+  server.endWatches({ type: 'ERROR', object: { code: 410 } });
+  expect(await mirror.idleWrites()).toBe(0);
+  await site.shows('k8s:payment:p HEALTHY, vm-1 HEALTHY', 'payment');
+  expect(server.endpoints()).toBe('198.18.0.1:15001 ready');
+});
+
+test('a removal waits for a replacement whose write has failed', async () => {
+  await using mirror = await start();
+  const { server, site } = mirror;
+  server.intercept = ({ method }, response) => method === 'PATCH' && respond(response, 503, {});
+  await site.put({ ...vm(1), port: 1 }, { ...vm(2), port: 1 });
+  await until('a retry', () => server.writes >= 3);
+  expect(server.endpoints()).toBe('198.18.0.1:8080 ready, 198.18.0.2:8080 ready');
+  server.intercept = () => false;
+  await mirror.shows('198.18.0.1:1 ready, 198.18.0.2:1 ready');
+});
+
+test('more Services than a connection may have watches are imported, and others left alone', async () => {
+  await using mirror = await start();
+  const { server, site } = mirror;
+  const names = Array.from({ length: 70 }, (_, n) => `s${n}`);
+  const labels = {
+    'endpointslice.kubernetes.io/managed-by': 'rollcall',
+    'rollcall/mirror': 'other',
+  };
+  server.put(sliceObject('s0', 'foreign', [podEndpoint('p', '192.0.2.1')], { labels }));
+  await site.put(...names.map((name, n) => vm(10 + n, name)));
+  for (const name of names) server.put(serviceObject(name, IMPORTED));
+  await until('all slices', () => server.slices().length === 72);
+  for (const name of names) server.put(serviceObject(name, IMPORTED), 'DELETED');
+  await mirror.shows('192.0.2.1:8080 ready, 198.18.0.1:8080 ready, 198.18.0.2:8080 ready');
+  expect(server.writes).toBe(1 + 2 * names.length);
+});
