@@ -27,6 +27,7 @@ import { hidden } from './workloads/hidden.ts';
 import { http } from './workloads/http.ts';
 import { idle } from './workloads/idle.ts';
 import { joining } from './workloads/joining.ts';
+import { kubernetes } from './workloads/kubernetes.ts';
 import { mirror } from './workloads/mirror.ts';
 import { mixed } from './workloads/mixed.ts';
 import { proxy } from './workloads/proxy.ts';
@@ -56,6 +57,7 @@ const workloads: readonly Workload[] = [
   cold,
   joining,
   mirror,
+  kubernetes,
   busy,
   client,
   proxy,
