@@ -1,0 +1,6 @@
+apiVersion: v2
+name: rollcall
+description: A service registry with health checks, DNS and watches, replicated with Raft
+type: application
+version: 0.1.0
+kubeVersion: ">=1.27.0-0"

@@ -1,0 +1,21 @@
+{{- $name := include "rollcall.name" . -}}
+{{- if eq .Values.dnsZone .Values.clusterDomain -}}
+{{- fail "dnsZone must differ from clusterDomain, which the DNS server of Kubernetes answers for" -}}
+{{- end -}}
+apiVersion: v1
+kind: ConfigMap
+metadata:
+  name: {{ $name }}
+  namespace: {{ .Release.Namespace | quote }}
+  labels:
+    {{- include "rollcall.labels" (list . "server") | nindent 4 }}
+data:
+  # JSON, because toYaml writes large numbers with an exponent.
+  config.json: {{ toJson .Values.config | quote }}
+  # Every replica is listed, so that no new cluster forms while any of them has data. The lists are
+  # kept out of the pod template, so that scaling restarts no pod.
+  initial-members: "
+    {{- range $i := until (int .Values.replicas) -}}
+    {{ if $i }},{{ end }}{{ $name }}-{{ $i }}={{ $name }}-{{ $i }}.{{ include "rollcall.peerDomain" $ }}:7401
+    {{- end }}"
+  join: {{ include "rollcall.endpoints" . | quote }}

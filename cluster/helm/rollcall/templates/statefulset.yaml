@@ -1,0 +1,152 @@
+{{- $name := include "rollcall.name" . -}}
+{{- $host := printf "$(POD_NAME).%s" (include "rollcall.peerDomain" .) -}}
+apiVersion: apps/v1
+kind: StatefulSet
+metadata:
+  name: {{ $name }}
+  namespace: {{ .Release.Namespace | quote }}
+  labels:
+    {{- include "rollcall.labels" (list . "server") | nindent 4 }}
+spec:
+  serviceName: {{ $name }}-peers
+  replicas: {{ .Values.replicas }}
+  # The cluster forms only once all pods run, so the first pod cannot become ready alone.
+  podManagementPolicy: Parallel
+  minReadySeconds: {{ .Values.minReadySeconds }}
+  selector:
+    matchLabels:
+      {{- include "rollcall.selector" (list . "server") | nindent 6 }}
+  template:
+    metadata:
+      labels:
+        {{- include "rollcall.selector" (list . "server") | nindent 8 }}
+      annotations:
+        checksum/config: {{ toJson .Values.config | sha256sum | quote }}
+        {{- with .Values.podAnnotations }}
+        {{- toYaml . | nindent 8 }}
+        {{- end }}
+    spec:
+      {{- include "rollcall.pod" . | nindent 6 }}
+      automountServiceAccountToken: false
+      {{- if ne .Values.antiAffinity "none" }}
+      {{- $labels := include "rollcall.selector" (list . "server") | fromYaml }}
+      {{- $term := dict "topologyKey" "kubernetes.io/hostname" "labelSelector" (dict "matchLabels" $labels) }}
+      affinity:
+        podAntiAffinity:
+          {{- if eq .Values.antiAffinity "required" }}
+          requiredDuringSchedulingIgnoredDuringExecution:
+            {{- list $term | toYaml | nindent 12 }}
+          {{- else }}
+          preferredDuringSchedulingIgnoredDuringExecution:
+            {{- list (dict "weight" 100 "podAffinityTerm" $term) | toYaml | nindent 12 }}
+          {{- end }}
+      {{- end }}
+      {{- with .Values.topologySpreadConstraints }}
+      topologySpreadConstraints:
+        {{- toYaml . | nindent 8 }}
+      {{- end }}
+      containers:
+        - name: rollcall
+          {{- include "rollcall.container" . | nindent 10 }}
+          args:
+            - server
+            - --config=/etc/rollcall/config/config.json
+            - --node-id=$(POD_NAME)
+            - --cluster-id={{ .Values.clusterId }}
+            - --data-dir=/var/lib/rollcall
+            - --listen-client=0.0.0.0:7400
+            - --listen-peer=0.0.0.0:7401
+            - --listen-http=0.0.0.0:7402
+            - --listen-probes=0.0.0.0:7403
+            - --listen-dns=0.0.0.0:7453
+            {{- if .Values.consul.enabled }}
+            - --listen-consul=0.0.0.0:8500
+            {{- end }}
+            - --advertise-client={{ $host }}:7400
+            - --advertise-peer={{ $host }}:7401
+            - --advertise-http={{ $host }}:7402
+            - --dns-zone={{ .Values.dnsZone }}
+            {{- if .Values.tls.secret }}
+            - --tls-mode={{ .Values.tls.mode }}
+            {{- end }}
+          env:
+            - name: POD_NAME
+              valueFrom:
+                fieldRef: { fieldPath: metadata.name }
+            - name: ROLLCALL_INITIAL_MEMBERS
+              valueFrom:
+                configMapKeyRef: { name: {{ $name }}, key: initial-members }
+            - name: ROLLCALL_JOIN
+              valueFrom:
+                configMapKeyRef: { name: {{ $name }}, key: join }
+            {{- /* Variables rather than flags, so that they also apply to `kubectl exec`. */}}
+            {{- if .Values.tls.secret }}
+            - { name: ROLLCALL_TLS_CA, value: /etc/rollcall/tls/ca.crt }
+            - { name: ROLLCALL_TLS_CERT, value: /etc/rollcall/tls/$(POD_NAME).crt }
+            - { name: ROLLCALL_TLS_KEY, value: /etc/rollcall/tls/$(POD_NAME).key }
+            {{- end }}
+            {{- if .Values.tokens.adminSecret }}
+            - { name: ROLLCALL_TOKEN_FILE, value: /etc/rollcall/token/token }
+            {{- end }}
+            - { name: ROLLCALL_ENDPOINTS, value: "{{ $host }}:7400" }
+          ports:
+            - { name: grpc, containerPort: 7400 }
+            - { name: peer, containerPort: 7401 }
+            - { name: http, containerPort: 7402 }
+            - { name: probes, containerPort: 7403 }
+            - { name: dns, containerPort: 7453, protocol: UDP }
+            - { name: dns-tcp, containerPort: 7453, protocol: TCP }
+            {{- if .Values.consul.enabled }}
+            - { name: consul, containerPort: 8500 }
+            {{- end }}
+          # The node verifies its data before it opens its ports. This allows ten minutes for that.
+          startupProbe:
+            httpGet: { path: /healthz, port: probes }
+            periodSeconds: 2
+            timeoutSeconds: 2
+            failureThreshold: 300
+          livenessProbe:
+            httpGet: { path: /healthz, port: probes }
+            periodSeconds: 10
+            timeoutSeconds: 5
+            failureThreshold: 6
+          # A learner is not ready, so that a rollout or an eviction never counts it as a voter.
+          readinessProbe:
+            httpGet: { path: "/readyz?voter", port: probes }
+            periodSeconds: 2
+            timeoutSeconds: 2
+            failureThreshold: 3
+          resources:
+            {{- toYaml .Values.resources | nindent 12 }}
+          volumeMounts:
+            - { name: data, mountPath: /var/lib/rollcall }
+            - { name: tmp, mountPath: /tmp }
+            - { name: config, mountPath: /etc/rollcall/config, readOnly: true }
+            {{- if .Values.tls.secret }}
+            - { name: tls, mountPath: /etc/rollcall/tls, readOnly: true }
+            {{- end }}
+            {{- if .Values.tokens.adminSecret }}
+            - { name: token, mountPath: /etc/rollcall/token, readOnly: true }
+            {{- end }}
+      volumes:
+        - { name: tmp, emptyDir: {} }
+        - { name: config, configMap: { name: {{ $name }} } }
+        {{- with .Values.tls.secret }}
+        - { name: tls, secret: { secretName: {{ quote . }}, defaultMode: 288 } } # 0440
+        {{- end }}
+        {{- with .Values.tokens.adminSecret }}
+        - { name: token, secret: { secretName: {{ quote . }}, defaultMode: 288 } } # 0440
+        {{- end }}
+  volumeClaimTemplates:
+    - apiVersion: v1
+      kind: PersistentVolumeClaim
+      metadata:
+        name: data
+      spec:
+        accessModes: [ReadWriteOnce]
+        {{- with .Values.storage.className }}
+        storageClassName: {{ quote . }}
+        {{- end }}
+        resources:
+          requests:
+            storage: {{ .Values.storage.size }}

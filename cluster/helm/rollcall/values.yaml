@@ -1,0 +1,87 @@
+# See docs/operations/kubernetes.md. values.schema.json rejects unknown keys and wrong types.
+
+# Required. No image is published: build one from cluster/Dockerfile and push it to your registry.
+image:
+  repository: ""
+  tag: ""
+  pullPolicy: IfNotPresent
+imagePullSecrets: []
+
+# 1 to 7. After the first install, a change also needs `rollcall member` commands.
+replicas: 3
+# Cannot be changed after the first install. Certificates must be issued for it.
+clusterId: rollcall
+# The DNS domain of the Kubernetes cluster.
+clusterDomain: cluster.local
+# The zone that Rollcall's DNS server answers for. It must differ from clusterDomain.
+dnsZone: rollcall.internal
+# Serves the Consul-compatible API on port 8500.
+consul:
+  enabled: false
+# Further server settings, with the keys of the configuration file, as in `log_level: debug`.
+config: {}
+
+tls:
+  # Enables mutual TLS. A Secret with ca.crt, and POD.crt and POD.key for each pod.
+  secret: ""
+  # `optional` also accepts plaintext, to enable TLS on a running cluster.
+  mode: required
+
+tokens:
+  # A Secret whose key `token` is the admin token, for commands run with `kubectl exec`.
+  adminSecret: ""
+
+# Cannot be changed after the first install.
+storage:
+  size: 4Gi
+  # Empty for the default StorageClass.
+  className: ""
+
+resources:
+  requests:
+    cpu: 500m
+    memory: 1Gi
+  limits:
+    memory: 2Gi
+
+# How long a rolling update waits after a pod is ready. The default covers the 30 s for which
+# CoreDNS may give the other nodes the pod's previous address.
+minReadySeconds: 35
+# Allows one voluntary eviction at a time.
+disruptionBudget:
+  enabled: true
+# Whether the pods must run on different hosts: required, preferred or none.
+antiAffinity: preferred
+topologySpreadConstraints: []
+nodeSelector: {}
+tolerations: []
+priorityClassName: ""
+podAnnotations: {}
+
+# Needs the Prometheus Operator.
+serviceMonitor:
+  enabled: false
+  interval: 15s
+  labels: {}
+  # With TLS: a Secret with ca.crt, tls.crt and tls.key of a client.
+  tlsSecret: ""
+  # With access control: a Secret whose key `token` has the permission read:*.
+  tokenSecret: ""
+
+# Runs `rollcall mirror kubernetes`; see docs/guides/kubernetes-sync.md.
+sync:
+  enabled: false
+  # Required. Identifies this Kubernetes cluster among those that sync with one registry.
+  name: ""
+  # Further arguments, such as --only=shop/payment.
+  extraArgs: []
+  # With TLS: a Secret with ca.crt, tls.crt and tls.key of a client.
+  tlsSecret: ""
+  # With access control: a Secret with the key `token`.
+  tokenSecret: ""
+  resources:
+    requests:
+      cpu: 100m
+      memory: 192Mi
+    limits:
+      memory: 512Mi
