@@ -83,6 +83,10 @@ export const suites: Readonly<Record<string, Suite>> = {
     about: 'HTTP/2 conformance of both gRPC servers',
     noOptions: true,
   },
+  helm: {
+    file: './e2e/operations/helm/run.js',
+    about: 'the Helm chart on a real API server, with its pods as local processes',
+  },
   install: {
     file: './e2e/package/install/run.js',
     about: 'installs the package in an empty project',

@@ -63,6 +63,7 @@ function readRunbookTests(): string {
   const folders = [
     'test/e2e/faults/cluster',
     'test/e2e/operations/compose',
+    'test/e2e/operations/helm',
     'test/integration',
     'test/e2e/operations/recovery',
   ];
@@ -136,6 +137,7 @@ const pages = [
   { name: 'operations/operations.md', blocks: 18, commands: 3 },
   { name: 'operations/recovery.md', blocks: 16, commands: 2 },
   { name: 'operations/containers.md', blocks: 14, commands: 1 },
+  { name: 'operations/kubernetes.md', blocks: 14, commands: 1 },
   { name: 'reference/configuration.md', blocks: 1, commands: 3 },
   { name: 'reference/http.md', blocks: 5, commands: 1 },
   { name: 'guides/services.md', blocks: 3, commands: 1 },

@@ -1,0 +1,37 @@
+# Turns on every optional part of the chart.
+image: { repository: registry.example.com/rollcall, tag: "1", pullPolicy: Always }
+imagePullSecrets: [{ name: registry }]
+replicas: 5
+clusterId: east
+clusterDomain: example.internal
+dnsZone: services.internal
+consul: { enabled: true }
+config: { log_level: debug, hold_command_level: true, limits: { connections: 1000000 } }
+tls: { secret: nodes, mode: optional }
+tokens: { adminSecret: admin }
+storage: { size: 10Gi, className: fast }
+resources: { requests: { cpu: 2, memory: 2Gi }, limits: { memory: 4Gi } }
+minReadySeconds: 5
+antiAffinity: required
+topologySpreadConstraints:
+  - maxSkew: 1
+    topologyKey: topology.kubernetes.io/zone
+    whenUnsatisfiable: ScheduleAnyway
+    labelSelector: { matchLabels: { app.kubernetes.io/component: server } }
+nodeSelector: { pool: registry }
+tolerations: [{ key: dedicated, operator: Exists }]
+priorityClassName: system-cluster-critical
+podAnnotations: { example.com/team: platform }
+serviceMonitor:
+  enabled: true
+  interval: 30s
+  labels: { release: prometheus }
+  tlsSecret: prometheus-tls
+  tokenSecret: prometheus-token
+sync:
+  enabled: true
+  name: east
+  extraArgs: [--only=shop/payment]
+  tlsSecret: sync-tls
+  tokenSecret: sync-token
+  resources: { limits: { memory: 1Gi } }

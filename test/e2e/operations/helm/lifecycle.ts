@@ -1,0 +1,131 @@
+// The life of a release, from installation to removal. Each step builds on the one before.
+import assert from 'node:assert/strict';
+import { defined } from '../../../../src/lib/assert.ts';
+import { commandsOf } from '../../../support/harness/runbook.ts';
+import { type Kubelet, passes } from './kubelet.ts';
+import { podNames, type Release } from './release.ts';
+
+export type Step = readonly [
+  name: string,
+  run: (release: Release, kubelet: Kubelet) => Promise<string>,
+];
+
+const uids = (kubelet: Kubelet): readonly string[] =>
+  kubelet.pods.map(({ pod }) => pod.metadata.uid);
+
+async function install(release: Release): Promise<string> {
+  await release.follow('create the namespace');
+  await release.follow('install');
+  await release.follow('wait for the pods');
+  return release.verify(3);
+}
+
+async function installSecurely(release: Release): Promise<string> {
+  await release.follow('create the namespace');
+  await release.follow('install with TLS');
+  await release.follow('wait for the pods');
+  await release.follow('issue a client certificate');
+  await release.follow('enable access control');
+  const without = (variables: string): Promise<string> =>
+    release.shell(
+      `kubectl exec rollcall-0 -- env ${variables} node dist/cli/main.js services --timeout-ms 3000`,
+    );
+  await assert.rejects(without('-u ROLLCALL_TOKEN_FILE'), /unauthenticated/i);
+  await assert.rejects(
+    without('-u ROLLCALL_TLS_CA -u ROLLCALL_TLS_CERT -u ROLLCALL_TLS_KEY'),
+    /speaks TLS/,
+  );
+  return release.verify(3);
+}
+
+async function upgrade(release: Release, kubelet: Kubelet): Promise<string> {
+  const before = uids(kubelet);
+  kubelet.fewestReady = 3;
+  await release.whileWriting(() => release.follow('upgrade'));
+  assert.ok(!uids(kubelet).some((uid) => before.includes(uid)), 'every pod was replaced');
+  assert.equal(kubelet.fewestReady, 2, 'one pod was down at a time');
+  return release.verify(3);
+}
+
+async function loseVolume(release: Release, kubelet: Kubelet): Promise<string> {
+  const before = uids(kubelet);
+  await release.whileWriting(async () => {
+    await release.follow('delete the volume');
+    await release.until('the empty pod is rejected', () =>
+      kubelet.pods.some(
+        ({ pod, program }) =>
+          !before.includes(pod.metadata.uid) && program.count('join_refused') > 0,
+      ),
+    );
+    assert.deepEqual(kubelet.readyNames, podNames(2));
+    await release.follow('replace the member');
+  });
+  return release.verify(3);
+}
+
+async function scaleUp(release: Release, kubelet: Kubelet): Promise<string> {
+  const before = uids(kubelet);
+  const commands = commandsOf('kubernetes', 'add a node');
+  const promotion = commands.lastIndexOf('\n');
+  await release.whileWriting(async () => {
+    await release.shell(commands.slice(0, promotion));
+    // The learner serves, but the chart's readiness probe must fail until its promotion.
+    await release.until('the learner has caught up', async () => {
+      const probe = { httpGet: { path: '/readyz', port: 'probes' } };
+      const learner = kubelet.pods[3];
+      return learner !== undefined && (await passes(learner, probe));
+    });
+    const learner = defined(kubelet.pods[3], 'the fourth pod');
+    assert.equal(await passes(learner, learner.pod.spec.containers[0].readinessProbe), false);
+    await release.shell(commands.slice(promotion));
+  });
+  const summary = await release.verify(4);
+  assert.deepEqual(uids(kubelet).slice(0, 3), before, 'no pod was restarted');
+  return summary;
+}
+
+async function scaleDown(release: Release): Promise<string> {
+  await release.whileWriting(() => release.follow('remove a node'));
+  return release.verify(3);
+}
+
+/** The bridge runs under the chart's service account, and copies in both directions. */
+async function sync(release: Release): Promise<string> {
+  await release.follow('start the sync bridge');
+  await release.exec(
+    'rollcall-0',
+    'register --namespace rollcall --service legacy --host 192.0.2.250 --port 80 --permanent',
+  );
+  await release.shell(`
+    kubectl label service rollcall rollcall/export=true
+    kubectl create service clusterip legacy --tcp=80 --dry-run=client -o yaml |
+      kubectl patch --local -f - --type=json -o yaml --patch '[{"op":"remove","path":"/spec/selector"}]' |
+      kubectl create -f -
+    kubectl label service legacy rollcall/import=true`);
+  await release.until('the pods are exported', async () =>
+    (await release.exec('rollcall-0', 'instances rollcall --namespace rollcall')).includes(
+      'east:rollcall:rollcall-2',
+    ),
+  );
+  await release.until('the instance is imported', async () =>
+    (await release.shell('kubectl get endpointslices')).includes('192.0.2.250'),
+  );
+  return 'pods exported and an instance imported';
+}
+
+async function uninstall(release: Release, kubelet: Kubelet): Promise<string> {
+  await release.follow('uninstall');
+  await release.until('the pods are gone', () => kubelet.pods.length === 0);
+  assert.equal(await release.shell('kubectl get persistentvolumeclaims -o name'), '');
+  return 'no pod or volume is left';
+}
+
+export const stepsOf = (secure: boolean): readonly Step[] => [
+  ['install', secure ? installSecurely : install],
+  ['rolling restart', upgrade],
+  ['lost volume', loseVolume],
+  ['scale to four', scaleUp],
+  ['scale to three', scaleDown],
+  ...(secure ? [['sync bridge', sync] as const] : []),
+  ['uninstall', uninstall],
+];
