@@ -35,7 +35,7 @@ async function start() {
   });
   server.put(serviceObject('payment', { ...EXPORTED, ...IMPORTED }));
   await site.put(vm(1), vm(2));
-  const stop = new AbortController();
+  let stop = new AbortController();
   const options = {
     ...common,
     source,
@@ -43,7 +43,7 @@ async function start() {
     process: 'test',
     requestId: randomUUID,
   };
-  const running = runMirror(options, stop.signal);
+  let running = runMirror(options, stop.signal);
   const shows = (expected: string) =>
     pollUntil(() => server.endpoints() === expected, {
       what: expected,
@@ -60,6 +60,13 @@ async function start() {
     drain: async (id: string, timeoutMs = 20_000) =>
       (await site.client.deregister({ instance_id: id, drain: { timeout_ms: timeoutMs } }))
         .watchers_pending,
+    async restart(meanwhile: () => Promise<unknown>): Promise<void> {
+      stop.abort();
+      await running;
+      await meanwhile();
+      stop = new AbortController();
+      running = runMirror(options, stop.signal);
+    },
     /** The writes during the next probes. */
     async idleWrites(): Promise<number> {
       const [{ writes }, { length }] = [server, server.requests];
@@ -94,6 +101,18 @@ test('a drain waits for the write of its slice, and then for the settle time', a
   expect(await mirror.drain('vm-1')).toBe(0);
   expect(performance.now() - writtenMs).toBeGreaterThanOrEqual(SETTLE_MS);
   expect([server.endpoints(), source.denial]).toEqual(['', '']);
+});
+
+test('after a restart, only differences are written, and an earlier removal is awaited', async () => {
+  await using mirror = await start();
+  const { server, site, source } = mirror;
+  await mirror.restart(() => site.client.deregister({ instance_id: 'vm-2' }));
+  server.intercept = ({ method }, response) => method === 'PATCH' && respond(response, 503, {});
+  await until('a failed write', () => source.denial !== '');
+  expect(await mirror.drain('vm-2', 2 * SETTLE_MS)).toBe(1);
+  server.intercept = () => false;
+  await mirror.shows('198.18.0.1:8080 ready');
+  expect(server.requests.filter((line) => line.startsWith('DELETE'))).toEqual([]);
 });
 
 test('nothing is synced back or rewritten, even if a webhook changes the slices', async () => {
