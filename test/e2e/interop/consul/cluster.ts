@@ -5,7 +5,7 @@ import { promisify } from 'node:util';
 import { cliCommand } from '../../../support/deployment/deployment.ts';
 import { freeAddress, listenLocally } from '../../../support/free-ports.ts';
 import { ProcessCluster } from '../../../support/process-cluster.ts';
-import { eventually, TIMEOUT_MS } from './eventually.ts';
+import { eventually, TIMEOUT_MS } from '../eventually.ts';
 
 type Addresses = readonly [string, string, string];
 

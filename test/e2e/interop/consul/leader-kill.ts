@@ -2,7 +2,7 @@
 // passed may turn critical, and no client's index may go backwards.
 import assert from 'node:assert/strict';
 import type { Cluster } from './cluster.ts';
-import { eventually, TIMEOUT_MS } from './eventually.ts';
+import { eventually, TIMEOUT_MS } from '../eventually.ts';
 import type { Scenario } from './scenario.ts';
 import { Workload } from './workload.ts';
 

@@ -3,6 +3,7 @@
 import { Command, Option } from 'commander';
 import { interruption, print, runTrials, summarize, type Trial } from '../../../support/trials.ts';
 import { parseUsage, usageOrExit } from '../../../support/usage.ts';
+import { NotInstalled } from '../install.ts';
 import { consulCli } from './clients/cli.ts';
 import { consulTemplate } from './clients/consul-template.ts';
 import { goApi, npmConsul, pyConsul } from './clients/libraries.ts';
@@ -11,7 +12,7 @@ import { springScenarios } from './clients/spring.ts';
 import { traefikScenarios } from './clients/traefik.ts';
 import { Cluster } from './cluster.ts';
 import { leaderKill } from './leader-kill.ts';
-import { NotInstalled, type Scenario, type Test } from './scenario.ts';
+import type { Scenario, Test } from './scenario.ts';
 
 const QUICK = [npmConsul, pyConsul, consulCli, leaderKill];
 const ALL = [...QUICK, goApi, prometheus, ...traefikScenarios, consulTemplate, ...springScenarios];

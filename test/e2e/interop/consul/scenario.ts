@@ -1,5 +1,9 @@
 // A scenario of the consul-clients suite.
+import { join } from 'node:path';
+import { repositoryRoot } from '../../../support/repository-root.ts';
 import type { Cluster } from './cluster.ts';
+
+export const PROGRAMS = join(repositoryRoot(), 'test/e2e/interop/consul/programs');
 
 /** Resolves with a summary. */
 export type Test = (cluster: Cluster) => Promise<string>;
@@ -14,5 +18,3 @@ export interface Scenario {
    */
   prepare(this: void, options: { readonly quick: boolean }): Promise<Test>;
 }
-
-export class NotInstalled extends Error {}

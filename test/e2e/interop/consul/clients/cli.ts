@@ -5,8 +5,9 @@ import { join } from 'node:path';
 import { CONSUL_VERSION, installConsul } from '../../../../support/consul-agent.ts';
 import { SpawnedProgram } from '../../../../support/spawned-program.ts';
 import type { Cluster } from '../cluster.ts';
-import { eventually } from '../eventually.ts';
-import { NotInstalled, type Scenario } from '../scenario.ts';
+import { eventually } from '../../eventually.ts';
+import { NotInstalled } from '../../install.ts';
+import type { Scenario } from '../scenario.ts';
 
 const DEFINITION = `service {
   name = "web"

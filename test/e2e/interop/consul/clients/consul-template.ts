@@ -4,8 +4,8 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { SpawnedProgram } from '../../../../support/spawned-program.ts';
 import type { Cluster } from '../cluster.ts';
-import { cached, download } from '../install.ts';
-import { eventually } from '../eventually.ts';
+import { cached, download } from '../../install.ts';
+import { eventually } from '../../eventually.ts';
 import type { Scenario } from '../scenario.ts';
 
 const VERSION = '0.41.1';

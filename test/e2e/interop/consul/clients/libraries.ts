@@ -1,12 +1,11 @@
 // The client libraries for Node.js, Python and Go. Each runs a program that makes its own assertions,
 // writing through one node and watching through another.
-import { cpSync } from 'node:fs';
 import { join } from 'node:path';
 import { SpawnedProgram } from '../../../../support/spawned-program.ts';
 import type { Cluster } from '../cluster.ts';
-import { build, cached, digestOf, download, PROGRAMS } from '../install.ts';
-import { TIMEOUT_MS } from '../eventually.ts';
-import type { Scenario } from '../scenario.ts';
+import { cached, download, goProgram, pipInstall } from '../../install.ts';
+import { TIMEOUT_MS } from '../../eventually.ts';
+import { PROGRAMS, type Scenario } from '../scenario.ts';
 
 const NPM_VERSION = '2.0.1';
 const PYTHON_VERSION = '1.8.0';
@@ -41,10 +40,9 @@ export const pyConsul: Scenario = {
   name: 'python',
   leavesClusterEmpty: true,
   async prepare() {
-    const directory = await cached(`py-consul-${PYTHON_VERSION}`, async (cwd) => {
-      await download(cwd, ['python3', '-m', 'venv', '.']);
-      await download(cwd, ['bin/pip', 'install', '--quiet', `py-consul==${PYTHON_VERSION}`]);
-    });
+    const directory = await cached(`py-consul-${PYTHON_VERSION}`, (cwd) =>
+      pipInstall(cwd, `py-consul==${PYTHON_VERSION}`),
+    );
     const command = [join(directory, 'bin', 'python'), join(PROGRAMS, 'python-client.py')];
     return (cluster) => runProgram(cluster, `py-consul ${PYTHON_VERSION}`, command);
   },
@@ -54,11 +52,7 @@ export const goApi: Scenario = {
   name: 'go',
   leavesClusterEmpty: true,
   async prepare() {
-    const directory = await cached(`go-api-${digestOf('go/go.mod', 'go/main.go')}`, async (cwd) => {
-      cpSync(join(PROGRAMS, 'go'), cwd, { recursive: true });
-      await download(cwd, ['go', 'mod', 'tidy']);
-      await build(cwd, ['go', 'build', '-buildvcs=false', '-o', 'client']);
-    });
-    return (cluster) => runProgram(cluster, 'api and api/watch', [join(directory, 'client')]);
+    const client = await goProgram('go-api', join(PROGRAMS, 'go'));
+    return (cluster) => runProgram(cluster, 'api and api/watch', [client]);
   },
 };

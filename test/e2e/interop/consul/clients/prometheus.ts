@@ -5,8 +5,8 @@ import { join } from 'node:path';
 import { freeAddress } from '../../../../support/free-ports.ts';
 import { SpawnedProgram } from '../../../../support/spawned-program.ts';
 import { Cluster, startBackend } from '../cluster.ts';
-import { condaProgram } from '../install.ts';
-import { eventually } from '../eventually.ts';
+import { condaProgram } from '../../install.ts';
+import { eventually } from '../../eventually.ts';
 import type { Scenario } from '../scenario.ts';
 
 const VERSION = '2.34.0';

@@ -7,9 +7,9 @@ import { delimiter, join } from 'node:path';
 import { freePorts } from '../../../../support/free-ports.ts';
 import { SpawnedProgram } from '../../../../support/spawned-program.ts';
 import type { Cluster } from '../cluster.ts';
-import { build, CACHE, cached, digestOf, download, PROGRAMS } from '../install.ts';
-import { eventually, TIMEOUT_MS } from '../eventually.ts';
-import type { Scenario } from '../scenario.ts';
+import { build, CACHE, cached, digestOf, download } from '../../install.ts';
+import { eventually, TIMEOUT_MS } from '../../eventually.ts';
+import { PROGRAMS, type Scenario } from '../scenario.ts';
 
 /** Each Spring Cloud release determines the version of Spring Cloud Consul. */
 const RELEASES = [
@@ -41,7 +41,11 @@ const HEARTBEATS = [
 
 /** Returns the class path. */
 async function install({ version, cloud, boot }: Release): Promise<string> {
-  const digest = digestOf('spring/pom.xml', 'spring/src/main/java/interop/Application.java');
+  const digest = digestOf(
+    PROGRAMS,
+    'spring/pom.xml',
+    'spring/src/main/java/interop/Application.java',
+  );
   const directory = await cached(`spring-${cloud}-${boot}-${digest}`, async (cwd) => {
     cpSync(join(PROGRAMS, 'spring'), cwd, { recursive: true });
     // Maven does not lock its local repository, and both releases are installed at the same time.

@@ -3,8 +3,8 @@ import assert from 'node:assert/strict';
 import { freeAddress } from '../../../../support/free-ports.ts';
 import { SpawnedProgram } from '../../../../support/spawned-program.ts';
 import { Cluster, startBackend } from '../cluster.ts';
-import { condaProgram } from '../install.ts';
-import { eventually } from '../eventually.ts';
+import { condaProgram } from '../../install.ts';
+import { eventually } from '../../eventually.ts';
 import type { Scenario } from '../scenario.ts';
 
 const VERSION = '3.7.1';

@@ -1,6 +1,6 @@
 // Waits for a result, and explains a timeout with the last result and the client's output.
 import { isDeepStrictEqual } from 'node:util';
-import { pollUntil } from '../../../support/poll.ts';
+import { pollUntil } from '../../support/poll.ts';
 
 /** Generous, because the host may be busy and a JVM starts slowly. */
 export const TIMEOUT_MS = 120_000;

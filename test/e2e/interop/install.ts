@@ -1,16 +1,16 @@
-// Installs Consul's clients in .tmp/consul-clients, once for each version.
+// Installs other projects' clients in .tmp/interop-clients, once for each version.
 import { execFile } from 'node:child_process';
 import { createHash } from 'node:crypto';
-import { existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { cpSync, existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
-import { messageOf } from '../../../../src/lib/errors.ts';
-import { repositoryRoot } from '../../../support/repository-root.ts';
-import { print } from '../../../support/trials.ts';
-import { NotInstalled } from './scenario.ts';
+import { messageOf } from '../../../src/lib/errors.ts';
+import { repositoryRoot } from '../../support/repository-root.ts';
+import { print } from '../../support/trials.ts';
 
-export const CACHE = join(repositoryRoot(), '.tmp', 'consul-clients');
-export const PROGRAMS = join(repositoryRoot(), 'test/e2e/interop/consul/programs');
+export const CACHE = join(repositoryRoot(), '.tmp', 'interop-clients');
+
+export class NotInstalled extends Error {}
 
 const INSTALL_MS = 20 * 60_000;
 const installations = new Map<string, Promise<string>>();
@@ -37,9 +37,9 @@ export function cached(
 }
 
 /** For the name of a build, so that a change to its sources causes a new one. */
-export function digestOf(...paths: readonly string[]): string {
+export function digestOf(directory: string, ...paths: readonly string[]): string {
   const hash = createHash('sha256');
-  for (const path of paths) hash.update(readFileSync(join(PROGRAMS, path)));
+  for (const path of paths) hash.update(readFileSync(join(directory, path)));
   return hash.digest('hex').slice(0, 8);
 }
 
@@ -64,6 +64,25 @@ export const download: typeof build = (...args) =>
   build(...args).catch((cause: unknown) => {
     throw new NotInstalled(messageOf(cause), { cause });
   });
+
+/** Creates a virtual environment in `cwd`, and passes the arguments to `pip install`. */
+export async function pipInstall(cwd: string, ...args: readonly string[]): Promise<void> {
+  await download(cwd, ['python3', '-m', 'venv', '.']);
+  await download(cwd, ['bin/pip', 'install', '--quiet', ...args]);
+}
+
+/** Builds the Go module in `source`, which has one file, and returns the program's path. */
+export async function goProgram(name: string, source: string): Promise<string> {
+  const directory = await cached(
+    `${name}-${digestOf(source, 'go.mod', 'main.go')}`,
+    async (cwd) => {
+      cpSync(source, cwd, { recursive: true });
+      await download(cwd, ['go', 'mod', 'tidy']);
+      await build(cwd, ['go', 'build', '-buildvcs=false', '-o', 'client']);
+    },
+  );
+  return join(directory, 'client');
+}
 
 /** Returns the path of the program that has the package's name. */
 export async function condaProgram(name: string, version: string): Promise<string> {
