@@ -45,6 +45,7 @@ interface Weight {
 interface Resource {
   readonly name?: string;
   readonly clusterName?: string;
+  readonly policy?: { dropOverloads: readonly { dropPercentage: { numerator: number } }[] } | null;
   readonly endpoints?: readonly {
     readonly loadBalancingWeight: Weight;
     readonly lbEndpoints: readonly {
@@ -59,13 +60,13 @@ export interface AdsResponse {
   readonly nonce: string;
   readonly sizeBytes: number;
   readonly names: readonly string[];
-  /** By cluster: `address port locality-weight/endpoint-weight`, sorted. */
+  /** By cluster: `address port locality-weight/endpoint-weight`, sorted, then `drop PERCENT`. */
   readonly endpoints: Readonly<Record<string, readonly string[]>>;
 }
 
 const nameOf = ({ name, clusterName }: Resource): string => name ?? clusterName ?? '';
 
-const describeEndpoints = ({ endpoints = [] }: Resource): readonly string[] =>
+const describeEndpoints = ({ endpoints = [], policy }: Resource): readonly string[] =>
   endpoints
     .flatMap((locality) =>
       locality.lbEndpoints.map(({ endpoint, loadBalancingWeight: weight }) => {
@@ -73,7 +74,8 @@ const describeEndpoints = ({ endpoints = [] }: Resource): readonly string[] =>
         return `${address} ${portValue} ${locality.loadBalancingWeight.value}/${weight.value}`;
       }),
     )
-    .toSorted();
+    .toSorted()
+    .concat(policy?.dropOverloads.map((one) => `drop ${one.dropPercentage.numerator}`) ?? []);
 
 export class AdsClient implements Disposable {
   /** The status with which the server ended the stream. */

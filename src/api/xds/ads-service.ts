@@ -133,7 +133,8 @@ class AdsStream {
     loadSchema();
     this.#cleanups.push(context.node.watches.reserve());
     const events = { onNack: this.#onNack, onError: this.#fail };
-    const session = new XdsSession(this.#services, this.#call, events, viewOf(principal));
+    const client = { view: viewOf(principal), userAgent: first.userAgent };
+    const session = new XdsSession(this.#services, this.#call, events, client);
     this.#session = session;
     counters.streams++;
     this.#cleanups.push(() => counters.streams--);

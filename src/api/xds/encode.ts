@@ -93,6 +93,18 @@ export function encodeEndpoint(address: string, portValue: number, weight: numbe
   });
 }
 
+/**
+ * What a client is sent for a service without endpoints. grpc-java acknowledges an empty list but
+ * keeps calling its old endpoints, so it gets a policy that drops every call. It ignores that too
+ * unless there is an endpoint, so the list has one with port 0, on which nothing can listen.
+ */
+export function encodeNoEndpoints(userAgent: string): Buffer {
+  if (userAgent !== 'gRPC Java') return Buffer.alloc(0);
+  const dropOverloads = [{ category: 'no healthy instance', dropPercentage: { numerator: 100 } }];
+  const policy = encode('ClusterLoadAssignment', { policy: { dropOverloads } });
+  return Buffer.concat([encodeEndpoint('127.0.0.1', 0, 1), policy]);
+}
+
 export const encodeResponse = (
   type: ResourceType,
   { versionInfo, nonce }: { readonly versionInfo: string; readonly nonce: string },

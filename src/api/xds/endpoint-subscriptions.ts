@@ -3,14 +3,13 @@
 import type { Steps } from '../../lib/time-slicing.ts';
 import { parseXdsName } from '../../lib/xds-name.ts';
 import { canSee, type View } from '../../registry/index.ts';
-import { assignmentResource, type Resource, sizeOf } from './encode.ts';
+import { assignmentResource, encodeNoEndpoints, type Resource, sizeOf } from './encode.ts';
 import type { Assignment, EndpointFeed, EndpointFeeds, FeedListener } from './endpoint-feed.ts';
 import type { SharedHold } from './shared-hold.ts';
 import { ITEMS_PER_STEP } from './work-queue.ts';
 
 /** An ACK means accepted, not in effect: a client may start calls from the old state this long. */
 const SETTLE_MS = 1000;
-const NO_ENDPOINTS = Buffer.alloc(0);
 
 interface Entry extends FeedListener {
   readonly name: string;
@@ -26,6 +25,7 @@ interface Entry extends FeedListener {
 
 export class EndpointSubscriptions {
   readonly #feeds: EndpointFeeds;
+  readonly #noEndpoints: Buffer;
   readonly #onChange: () => void;
   readonly #entries = new Map<string, Entry>();
   /** New entries that wait for their feed, because their client may have a newer state. */
@@ -36,8 +36,9 @@ export class EndpointSubscriptions {
   #unacknowledged: Entry[] = [];
   #completeRevision = 0;
 
-  constructor(feeds: EndpointFeeds, onChange: () => void) {
+  constructor(feeds: EndpointFeeds, userAgent: string, onChange: () => void) {
     this.#feeds = feeds;
+    this.#noEndpoints = encodeNoEndpoints(userAgent);
     this.#onChange = onChange;
   }
 
@@ -80,7 +81,8 @@ export class EndpointSubscriptions {
       // An entry that changed again is at the end, and waits for the next response.
       if (included.has(entry) || this.#deferIfStale(entry)) continue;
       const assignment = entry.feed?.current;
-      const resource = assignmentResource(entry.name, assignment?.endpoints ?? NO_ENDPOINTS);
+      const endpoints = assignment?.endpoints.length ? assignment.endpoints : this.#noEndpoints;
+      const resource = assignmentResource(entry.name, endpoints);
       size += sizeOf(resource);
       const isAlone = this.#rejected.has(entry);
       if (included.size > 0 && (size > maxBytes || isAlone)) break;

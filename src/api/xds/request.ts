@@ -13,6 +13,8 @@ export interface DiscoveryRequest {
   /** Set in a NACK. */
   error: string | undefined;
   nodeId: string;
+  /** `node.user_agent_name`, such as `gRPC Java`. */
+  userAgent: string;
   /** `node.metadata["rollcall.token"]`, or ''. */
   token: string;
 }
@@ -78,6 +80,7 @@ function readRequest(reader: RequestReader, length: number): DiscoveryRequest {
     nonce: '',
     error: undefined,
     nodeId: '',
+    userAgent: '',
     token: '',
   };
   reader.fields(length, {
@@ -119,5 +122,6 @@ function readNode(reader: RequestReader, request: DiscoveryRequest): void {
   reader.nested({
     1: () => (request.nodeId = reader.text('node.id')),
     3: () => reader.nested({ 1: readEntry }),
+    6: () => (request.userAgent = reader.text('node.user_agent_name')),
   });
 }

@@ -30,6 +30,11 @@ export interface XdsServices {
   readonly counters: XdsCounters;
 }
 
+interface SessionClient {
+  readonly view: View | undefined;
+  readonly userAgent: string;
+}
+
 export interface SessionEvents {
   onNack(type: ResourceType, message: string): void;
   /** The stream must end. */
@@ -86,12 +91,17 @@ export class XdsSession {
   #work: Steps<void> | undefined;
   #hasMoreWork = false;
 
-  constructor(services: XdsServices, call: Call, events: SessionEvents, view: View | undefined) {
+  constructor(
+    services: XdsServices,
+    call: Call,
+    events: SessionEvents,
+    { view, userAgent }: SessionClient,
+  ) {
     this.#services = services;
     this.#call = call;
     this.#events = events;
     this.#view = view;
-    this.#endpoints = new EndpointSubscriptions(services.endpoints, this.#wake);
+    this.#endpoints = new EndpointSubscriptions(services.endpoints, userAgent, this.#wake);
   }
 
   receive(type: ResourceType, request: DiscoveryRequest): void {

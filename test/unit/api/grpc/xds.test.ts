@@ -66,6 +66,17 @@ describe('resources', () => {
     expect((await client.accept('lds')).names).toEqual(['else:80', 'nothing']);
   });
 
+  test('for grpc-java, which ignores an empty list, drop all calls instead', async () => {
+    const dropAll = { java: ['127.0.0.1 0 1/1', 'drop 100'] };
+    using client = new AdsClient(env.address);
+    client.subscribe('eds', ['java'], { node: { userAgentName: 'gRPC Java' } });
+    expect((await client.accept('eds')).endpoints).toEqual(dropAll);
+    await register('java', 'j1');
+    expect((await client.accept('eds')).endpoints).toEqual({ java: ['10.0.0.1 8080 100/100'] });
+    await rpc(registry, 'deregister', { instance_id: 'j1' });
+    expect((await client.accept('eds')).endpoints).toEqual(dropAll);
+  });
+
   test('of wildcard CDS follow the services, with the endpoints of a new cluster', async () => {
     using client = await subscribed('a.wild');
     client.subscribe('cds', []);
