@@ -141,6 +141,10 @@ export const suites: Readonly<Record<string, Suite>> = {
     file: './e2e/operations/upgrade/run.js',
     about: 'released builds upgraded node by node under load',
   },
+  'xds-clients': {
+    file: './e2e/interop/xds/run.js',
+    about: 'gRPC clients in four languages and Envoy against the xDS server',
+  },
 };
 
 const usage = (): string => {

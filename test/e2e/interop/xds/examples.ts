@@ -1,0 +1,60 @@
+// Runs the commands of examples/xds/README.md as they are, against `rollcall dev`.
+import assert from 'node:assert/strict';
+import { cpSync, mkdirSync, mkdtempSync, readFileSync, rmSync, symlinkSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { delimiter, dirname, join } from 'node:path';
+import { defined } from '../../../../src/lib/assert.ts';
+import { cliCommand } from '../../../support/deployment/deployment.ts';
+import { repositoryRoot } from '../../../support/repository-root.ts';
+import { SpawnedProgram } from '../../../support/spawned-program.ts';
+import { cached, digestOf, download } from '../install.ts';
+
+const SOURCE = join(repositoryRoot(), 'examples/xds');
+const FILES = ['README.md', 'requirements.txt', 'server.py', 'caller.py', 'caller.go', 'go.mod'];
+
+/** The shell command that runs the first code block below a heading. */
+function commandOf(heading: string): readonly string[] {
+  const [, section = ''] = readFileSync(join(SOURCE, 'README.md'), 'utf8').split(`## ${heading}\n`);
+  return [
+    'bash',
+    '-ec',
+    defined(section.split('```\n')[1], `the README has commands for ${heading}`),
+  ];
+}
+
+export const installExamples = (): Promise<string> =>
+  cached(`xds-examples-${digestOf(SOURCE, ...FILES)}`, (cwd) => {
+    for (const file of FILES) cpSync(join(SOURCE, file), join(cwd, file));
+    return download(cwd, commandOf('Installation'));
+  });
+
+/** Needs the default ports, and so a network namespace. */
+export async function runExamples(cwd: string, envoy: string): Promise<string> {
+  const directory = mkdtempSync(join(tmpdir(), 'rollcall-xds-'));
+  const bin = join(directory, 'bin');
+  mkdirSync(bin);
+  symlinkSync(join(repositoryRoot(), 'dist/cli/main.js'), join(bin, 'rollcall'));
+  const env = { PATH: [bin, dirname(envoy), process.env['PATH']].join(delimiter) };
+  const programs = [new SpawnedProgram(cliCommand('dev --data-dir', join(directory, 'data')))];
+  const start = (heading: string): SpawnedProgram => {
+    const program = new SpawnedProgram(commandOf(heading), { cwd, env });
+    programs.unshift(program);
+    return program;
+  };
+  try {
+    await programs[0]?.prints('accepts writes');
+    const provider = start('Provider');
+    await provider.prints('registered');
+    const callers = ['Python', 'Go', 'Envoy'].map(start);
+    for (const caller of callers) await caller.prints('SERVING', 3);
+    provider.killGroup('SIGINT');
+    await provider.exited();
+    assert.match(provider.output, /all watchers have stopped using it/);
+    for (const caller of callers)
+      await caller.until('a failed call', () => /SERVING\n[^]*failed: /.test(caller.output));
+    return 'Python, Go and Envoy call the provider, which drains on Ctrl-C';
+  } finally {
+    for (const program of programs) program.killTree();
+    rmSync(directory, { recursive: true, force: true, maxRetries: 5 });
+  }
+}
