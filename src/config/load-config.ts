@@ -135,10 +135,14 @@ function withoutOverriddenJoin(
 
 /**
  * Returns the initial members for a node with an empty data directory, or an empty list with
- * --join. Throws ConfigError if neither is set, or if the members do not include this node.
+ * --join. Throws ConfigError if neither is set, if the members do not include this node, or if they
+ * could form a second cluster beside the one that --join names.
  */
 export function requireInitialMembers(config: NodeConfig): readonly InitialMember[] {
-  if (config.join !== undefined) return [];
+  if (config.join !== undefined) {
+    rejectUnlistedJoin(config, config.join);
+    return [];
+  }
   const members = config.initialMembers;
   if (members === undefined) {
     throw new ConfigError(
@@ -149,6 +153,19 @@ export function requireInitialMembers(config: NodeConfig): readonly InitialMembe
     throw new ConfigError(`--initial-members: must include this node, ${config.nodeId}`);
   }
   return members;
+}
+
+/** The bootstrap contacts only initial members, so it would miss the data of any other node. */
+function rejectUnlistedJoin(config: NodeConfig, join: readonly string[]): void {
+  const { initialMembers: members = [], advertiseClient, listenClient } = config;
+  if (!members.some((member) => member.nodeId === config.nodeId)) return;
+  const own = advertiseClient ?? formatAddress(listenClient);
+  const isListed =
+    members.length === 1 ? join.every((one) => one === own) : join.length <= members.length;
+  if (isListed) return;
+  throw new ConfigError(
+    `--join names nodes that are not in --initial-members, so this empty node could form a second cluster: remove --initial-members to join the existing cluster, or list the same nodes in both`,
+  );
 }
 
 function readVariables(environment: ConfigSources['environment']): {
