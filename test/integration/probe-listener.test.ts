@@ -50,7 +50,10 @@ test('probes need no certificate, serve nothing else, and tell a learner from a 
     // The first connection to be closed shows that the client port is at its limit.
     await Promise.race(sockets.map((socket) => once(socket, 'close').catch(() => undefined)));
     expect(await statusOf(voter, '/healthz')).toBe(200);
-    for (const socket of sockets) socket.destroy();
+    const idle = Array.from({ length: 40 }, () => connect(voter, '127.0.0.1').resume());
+    await Promise.race(idle.map((socket) => once(socket, 'close').catch(() => undefined)));
+    expect(await statusOf(voter, '/healthz')).toBe(200);
+    for (const socket of [...sockets, ...idle]) socket.destroy();
   } finally {
     await cluster.stop();
   }

@@ -1,5 +1,6 @@
 // The listener of --listen-probes: /healthz and /readyz in plaintext, for a prober such as the
 // kubelet that has no client certificate.
+import type { Server, Socket } from 'node:net';
 import { ConnectionLimit } from '../../net/listener/connection-limit.ts';
 import { httpProtocol } from '../../net/listener/http-protocol.ts';
 import {
@@ -19,6 +20,15 @@ import { HttpError, malformedRequestResponse, toHttpFailure } from './status.ts'
  * and unauthenticated connections to this port cannot lock out clients.
  */
 const MAX_CONNECTIONS = 32;
+
+/** At the limit, closes the oldest connection, so that idle ones cannot lock out the prober. */
+function evictOldest(server: Server, open: Set<Socket>): Server {
+  return server.on('connection', (socket) => {
+    open.add(socket.once('close', () => open.delete(socket)));
+    const [oldest] = open;
+    if (open.size > MAX_CONNECTIONS && oldest !== undefined) open.delete(oldest.destroy());
+  });
+}
 
 export async function createProbeServer(
   options: HandlerContext & ListenerOptions,
@@ -42,8 +52,14 @@ export async function createProbeServer(
       );
     },
   });
+  const open = new Set<Socket>();
   return createListener(
-    { ...options, tls: undefined, connections: new ConnectionLimit(MAX_CONNECTIONS) },
+    {
+      ...options,
+      tls: undefined,
+      connections: new ConnectionLimit(Number.POSITIVE_INFINITY),
+      listen: (address, create) => options.listen(address, () => evictOldest(create(), open)),
+    },
     httpProtocol({
       onRequest(request, response) {
         // Idle keep-alive connections would use up the limit.
