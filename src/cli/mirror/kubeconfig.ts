@@ -1,9 +1,11 @@
 // Reads and merges kubeconfig files as kubectl does. Errors never quote their content, which
 // includes tokens and private keys.
-import { readFileSync } from 'node:fs';
+import { existsSync, readFileSync } from 'node:fs';
 import { dirname, resolve } from 'node:path';
 import { parse, YAMLParseError } from 'yaml';
 import { ConfigError } from '../../config/config-error.ts';
+import { decodeText } from '../../input/decode-text.ts';
+import { messageOf } from '../../lib/errors.ts';
 import { fileErrorText } from '../../lib/unquote.ts';
 
 /** The fields of a cluster or a user. */
@@ -36,13 +38,18 @@ export function textField(fields: Readonly<Record<string, unknown>>, name: strin
   return typeof value === 'string' ? value : '';
 }
 
+/** Does not quote the value, which may be a token or a key that was pasted in place of a path. */
+export const missingFile = (subject: string): ConfigError =>
+  new ConfigError(`${subject}: no such file: expected the path of a file, not its content`);
+
 /** `subject` names the setting in the error. Throws ConfigError. */
 export function readSetting(subject: string, path: string): string {
   try {
-    return readFileSync(path, 'utf8');
+    return decodeText(readFileSync(path));
   } catch (error) {
+    if (!existsSync(path)) throw missingFile(subject);
     throw new ConfigError(
-      `${subject}: cannot read ${path}: ${fileErrorText(error) ?? 'check the path'}`,
+      `${subject}: cannot read ${path}: ${fileErrorText(error) ?? messageOf(error)}`,
     );
   }
 }

@@ -11,6 +11,7 @@ import type { CliContext } from '../context.ts';
 import {
   type KubeconfigContext,
   type KubeconfigEntry,
+  missingFile,
   readKubeconfig,
   readSetting,
   textField,
@@ -71,7 +72,7 @@ function kubeconfigPaths(
   if (listed.length > 0) {
     const existing = listed.map(cleanPath).filter((path) => existsSync(path));
     if (existing.length > 0) return existing;
-    throw new ConfigError(`KUBECONFIG: no such file: ${listed.join(', ')}`);
+    throw missingFile('KUBECONFIG');
   }
   const home = environment['HOME'] ?? environment['USERPROFILE'];
   return home ? [join(home, '.kube', 'config')].filter((path) => existsSync(path)) : [];

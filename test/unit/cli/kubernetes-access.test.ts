@@ -26,7 +26,7 @@ afterAll(() => files[Symbol.dispose]());
 const read = (name: string): string => readFileSync(files.path(name), 'utf8');
 const inline = (name: string): string => Buffer.from(read(name)).toString('base64');
 
-function write(name: string, text: string): string {
+function write(name: string, text: string | Buffer): string {
   mkdirSync(dirname(files.path(name)), { recursive: true });
   writeFileSync(files.path(name), text);
   return files.path(name);
@@ -91,6 +91,18 @@ test("without a kubeconfig the pod's account is used, and its token is rotated",
   );
 });
 
+test('a kubeconfig in place of its path is not echoed', () => {
+  const text = config('', 'token: secret');
+  const problem = /^kubeconfig: no such file: expected the path of a file, not its content$/i;
+  expect(() => access({}, { KUBECONFIG: text })).toThrow(problem);
+  expect(() => access({ kubeconfig: text })).toThrow(problem);
+});
+
+test('a kubeconfig may be UTF-16, as PowerShell writes it', () => {
+  const kubeconfig = write('utf16', Buffer.from(`\uFEFF${config('', 'token: one')}`, 'utf16le'));
+  expect(access({ kubeconfig }).token?.()).toBe('one');
+});
+
 test('plain HTTP gets no credentials', () => {
   const kubeconfig = write('plain', config('', 'token: secret', 'http://127.0.0.1:1'));
   for (const flags of [{ kubeconfig }, { from: '127.0.0.1:1' }]) {
@@ -103,7 +115,9 @@ test.for([
   ['impersonation is not supported', config('', 'token: secret, as: admin')],
   ['proxy-url is not supported', config('proxy-url: "http://secret@127.0.0.1:1"', '')],
   ['config view --raw', config('certificate-authority-data: DATA+OMITTED', '')],
-  ['tokenFile: cannot read', config('', 'tokenFile: absent')],
+  ['tokenFile: no such file: expected the path', config('', 'tokenFile: secret')],
+  ['client-key: no such file', config('', `client-key: ${'secret'.repeat(300)}`)],
+  ['tokenFile: cannot read .* it is a directory', config('', 'tokenFile: .')],
   ['expected one token', config('', 'token: Bearer secret')],
   ['set both', config('', 'client-certificate: user.crt')],
   [
