@@ -60,7 +60,7 @@ export async function mirrorKubernetes(flags: KubernetesFlags, context: CliConte
 function mirrorOptions(
   { flags, context, client, api }: Run,
   log: MirrorOptions['log'],
-): MirrorOptions {
+): MirrorOptions & { readonly source: KubernetesSource } {
   const { name, only = [], dryRun: isReadOnly = false } = flags;
   const settleMs = Math.round(flags.settle * 1000);
   return {
@@ -84,7 +84,8 @@ async function follow(run: Run): Promise<void> {
     log('info', 'reload', 'SIGHUP: reloading the TLS and token files');
     void client.reloadCredentials();
   });
-  await runMirror(mirrorOptions(run, log), context.interruption());
+  const options = mirrorOptions(run, log);
+  await runMirror(options, options.source.afterDrains(context.interruption()));
   log('info', 'ended', 'ended; the records stay until their TTL expires, and the slices remain');
 }
 

@@ -94,9 +94,26 @@ export class KubernetesClient {
     this.#agent = new (access.url.startsWith('https:') ? TlsAgent : Agent)({ keepAlive: true });
   }
 
-  /** A cheap read that needs the quorum of etcd. */
-  async probe(resource: Resource<unknown>, namespace: string, signal: AbortSignal): Promise<void> {
-    await this.#page({ verb: 'list', resource, namespace, query: { limit: '1' }, signal });
+  /** A cheap read that needs the quorum of etcd. Returns the current resourceVersion. */
+  async probe(
+    resource: Resource<unknown>,
+    namespace: string,
+    signal: AbortSignal,
+  ): Promise<string> {
+    const call: Call = { verb: 'list', resource, namespace, query: { limit: '1' }, signal };
+    return (await this.#page(call)).metadata.resourceVersion;
+  }
+
+  /** Like `probe`, and then opens and closes a watch, which needs its own permission. */
+  async probeWatch(
+    resource: Resource<unknown>,
+    namespace: string,
+    signal: AbortSignal,
+  ): Promise<void> {
+    const resourceVersion = await this.probe(resource, namespace, signal);
+    const query = { watch: 'true', resourceVersion, timeoutSeconds: '1' };
+    const call: Call = { verb: 'watch', resource, namespace, query, signal };
+    await this.#call(call, (response) => Promise.resolve(response.destroy()));
   }
 
   /** A consistent list, with the resourceVersion from which to watch. */

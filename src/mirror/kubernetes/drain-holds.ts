@@ -3,6 +3,9 @@
 import type { ClientRuntime, InstancesInUse } from '../../client/index.ts';
 import { ALL_IN_USE, MAX_IN_USE } from '../../lib/instances-in-use.ts';
 
+/** Leaves most of MAX_IN_USE to the other services. */
+const MAX_NARROWED = 32;
+
 export class DrainHolds implements InstancesInUse {
   readonly #runtime: Pick<ClientRuntime, 'now'>;
   readonly #settleMs: number;
@@ -51,6 +54,19 @@ export class DrainHolds implements InstancesInUse {
       this.#settling.set(id, this.#runtime.now() + this.#settleMs);
     }
     if (held?.size === 0) this.#unwritten.delete(service);
+  }
+
+  /**
+   * For a service whose slices cannot be written. Keeps only its latest ids, because ALL_IN_USE, or
+   * a list that is too long, would hold the drains of all other services too.
+   */
+  narrow(service: string): void {
+    const held = this.#unwritten.get(service);
+    if (held === undefined) return;
+    const { size } = held;
+    held.delete(ALL_IN_USE);
+    for (const id of [...held.keys()].slice(0, -MAX_NARROWED)) held.delete(id);
+    if (held.size < size) for (const listener of this.#listeners) listener();
   }
 
   /** Releases the ids that have settled. Call it regularly. */

@@ -25,6 +25,9 @@ export interface KubernetesSourceOptions
 }
 
 const FLUSH_MS = 250;
+/** How long a shutdown waits for the writes of drains, in addition to the settle time. */
+const SHUTDOWN_MS = 10_000;
+const SHUTDOWN_POLL_MS = 50;
 
 export class KubernetesSource implements MirrorSource {
   readonly description: string;
@@ -57,8 +60,27 @@ export class KubernetesSource implements MirrorSource {
 
   async probe(signal: AbortSignal): Promise<void> {
     for (const resource of [SLICES, SERVICES]) {
-      await this.#options.api.probe(resource, namespaceOf(this.#options), signal);
+      await this.#options.api.probeWatch(resource, namespaceOf(this.#options), signal);
     }
+  }
+
+  /**
+   * Returns the signal with which to run the mirror. It follows `shutdown` once no drain is held,
+   * or after a time limit, because the end of the importer's watch releases all drains at once.
+   */
+  afterDrains(shutdown: AbortSignal): AbortSignal {
+    const { client, settleMs } = this.#options;
+    const stop = new AbortController();
+    const wait = async (): Promise<void> => {
+      const untilMs = client.runtime.now() + settleMs + SHUTDOWN_MS;
+      while (this.#importer?.holdsDrains === true && client.runtime.now() < untilMs) {
+        await client.runtime.sleep(SHUTDOWN_POLL_MS, stop.signal);
+      }
+      stop.abort();
+    };
+    if (shutdown.aborted) stop.abort();
+    else shutdown.addEventListener('abort', () => void wait(), { once: true });
+    return stop.signal;
   }
 
   follow(sink: SourceSink, stop: AbortSignal): Promise<void> {
@@ -106,6 +128,6 @@ export class KubernetesSource implements MirrorSource {
       flushRegularly,
       ...reflectors.map((one) => (signal: AbortSignal) => one.run(signal, report)),
       ...(importer ? [(signal: AbortSignal) => importer.run(signal)] : []),
-    ]);
+    ]).finally(() => (this.#importer = undefined));
   }
 }

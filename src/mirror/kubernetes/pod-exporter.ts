@@ -32,6 +32,8 @@ interface ServiceSlices {
   readonly namespace: string;
   readonly name: string;
   readonly slices: Map<string, IndexedSlice>;
+  /** The default main port of the delivered records. */
+  firstPort?: string | undefined;
 }
 
 interface Listing {
@@ -41,7 +43,7 @@ interface Listing {
 
 /**
  * When the ports of a Service change, the controller redistributes its pods with one write for each
- * slice. A pod that is in no slice in between keeps its record for this long.
+ * slice. A pod that is in no slice in between, or lacks the main port, keeps its record this long.
  */
 const REDISTRIBUTION_MS = 2000;
 const DEFAULT_WEIGHT = 100;
@@ -114,20 +116,28 @@ export class PodExporter implements Store<Slice> {
         before !== undefined &&
         JSON.stringify(before.slice.ports) !== JSON.stringify(slice.ports)
       ) {
-        const pods = this.#redistributing.get(service)?.pods ?? new Set();
-        const untilMs = this.#options.runtime.now() + REDISTRIBUTION_MS;
-        this.#redistributing.set(service, { untilMs, pods });
+        this.#delayRemovals(service);
       }
       this.#deliver(service, podsOf(service.slices.get(slice.name), before));
     }
     if (earlier !== undefined && earlier !== service) this.#deliver(earlier, podsOf(before));
   }
 
+  #delayRemovals(service: ServiceSlices): void {
+    const pods = this.#redistributing.get(service)?.pods ?? new Set();
+    const untilMs = this.#options.runtime.now() + REDISTRIBUTION_MS;
+    this.#redistributing.set(service, { untilMs, pods });
+  }
+
   #add(slice: Slice): ServiceSlices | undefined {
     const { namespace, service: name } = slice;
     if (name === '' || !isSelected(this.#options.only, namespace, name)) return undefined;
     const key = keyOf(namespace, name);
-    const service = this.#services.get(key) ?? { namespace, name, slices: new Map() };
+    const service: ServiceSlices = this.#services.get(key) ?? {
+      namespace,
+      name,
+      slices: new Map(),
+    };
     const endpoints = new Map<string, Endpoint>();
     for (const endpoint of slice.endpoints) {
       const pod = endpoint.pod ?? endpoint.address;
@@ -141,9 +151,14 @@ export class PodExporter implements Store<Slice> {
     return service;
   }
 
-  #deliver(service: ServiceSlices, pods: ReadonlySet<string>): void {
+  #deliver(service: ServiceSlices, changed: ReadonlySet<string>): void {
     const { sink } = this.#options;
     const { namespace, name, slices } = service;
+    const [before, firstPort] = [service.firstPort, firstPortOf(service)];
+    service.firstPort = firstPort;
+    const hasNewPort = before !== undefined && firstPort !== undefined && before !== firstPort;
+    if (hasNewPort) this.#delayRemovals(service);
+    const pods = hasNewPort ? new Set([...changed, ...podsOf(...slices.values())]) : changed;
     const waiting = this.#redistributing.get(service)?.pods;
     for (const pod of pods) {
       const id = `${name}:${pod}`;
@@ -152,11 +167,12 @@ export class PodExporter implements Store<Slice> {
         const endpoint = endpoints.get(pod);
         if (endpoint !== undefined) listings.push({ slice, endpoint });
       }
-      const record = recordOf(id, listings);
+      const record = recordOf(id, listings, firstPort);
       if (typeof record === 'object') sink.put(record);
-      else if (record === undefined && waiting !== undefined) waiting.add(pod);
+      else if (waiting !== undefined) waiting.add(pod);
       else sink.remove(namespace, id);
-      this.#report(`export of ${keyOf(namespace, id)}`, typeof record === 'string' ? record : '');
+      const problem = typeof record === 'string' && waiting === undefined ? record : '';
+      this.#report(`export of ${keyOf(namespace, id)}`, problem);
     }
     if (slices.size === 0 && waiting === undefined) this.#services.delete(keyOf(namespace, name));
   }
@@ -171,6 +187,13 @@ export class PodExporter implements Store<Slice> {
 const podsOf = (...slices: readonly (IndexedSlice | undefined)[]): ReadonlySet<string> =>
   new Set(slices.flatMap((one) => [...(one?.endpoints.keys() ?? [])]));
 
+/** Over all slices, because a pod that lacks a named target port is in a slice without it. */
+const firstPortOf = ({ slices }: ServiceSlices): string | undefined =>
+  [...slices.values()]
+    .flatMap(({ slice, endpoints }) => (endpoints.size > 0 ? slice.ports : []))
+    .map(({ name }) => name)
+    .toSorted()[0];
+
 /** The name of the slice comes last, so that the order of events has no effect. */
 const byPreference = (a: Listing, b: Listing): number =>
   ADDRESS_TYPES.indexOf(a.slice.addressType) - ADDRESS_TYPES.indexOf(b.slice.addressType) ||
@@ -178,7 +201,11 @@ const byPreference = (a: Listing, b: Listing): number =>
   (a.slice.name < b.slice.name ? -1 : 1);
 
 /** The record of one pod, or why it can have none. Undefined if no slice lists the pod. */
-function recordOf(id: string, listings: readonly Listing[]): SourceRecord | string | undefined {
+function recordOf(
+  id: string,
+  listings: readonly Listing[],
+  firstPort: string | undefined,
+): SourceRecord | string | undefined {
   const sorted = listings.toSorted(byPreference);
   if (sorted[0] === undefined) return undefined;
   const { slice, endpoint } = sorted[0];
@@ -189,7 +216,7 @@ function recordOf(id: string, listings: readonly Listing[]): SourceRecord | stri
       .toReversed()
       .flatMap((one) => one.slice.ports.map(({ name, port }) => [name, port] as const)),
   );
-  const mainName = slice.labels[PORT_LABEL] || [...ports.keys()].toSorted()[0];
+  const mainName = slice.labels[PORT_LABEL] || firstPort;
   if (mainName === undefined) return 'it has no port: add one to the Service';
   const port = ports.get(mainName);
   if (port === undefined) return `it has no port named ${mainName}: check the label ${PORT_LABEL}`;

@@ -5,7 +5,7 @@ import { defined } from '../../lib/assert.ts';
 import { deferred } from '../../lib/deferred.ts';
 import { ALL_IN_USE } from '../../lib/instances-in-use.ts';
 import type { SkippedItems } from '../skipped-items.ts';
-import { forEachConcurrently, runTogether } from '../tasks.ts';
+import { runTogether } from '../tasks.ts';
 import { BackendWatch } from './backend-watch.ts';
 import { DrainHolds } from './drain-holds.ts';
 import { keyOf, type Service, type Slice, type SliceContent, SLICES } from './objects.ts';
@@ -32,15 +32,20 @@ const CONCURRENT_SERVICES = 8;
 const TICK_MS = 50;
 const FIRST_RETRY_MS = 100;
 const MAX_RETRY_MS = 10_000;
+/** More repairs of one Service, each within REPAIR_MEMORY_MS of the last, count as failures. */
+const MAX_REPAIRS = 5;
+const REPAIR_MEMORY_MS = 3 * MAX_RETRY_MS;
 
 export class SliceImporter {
-  /** True until every Service has had its first round of writes. */
-  isStarting = true;
   readonly reflectors: readonly [Reflector<Service>, Reflector<Slice>];
   readonly #options: SliceImporterOptions;
   /** All maps and sets are by the key of the service. */
   readonly #services = new Map<string, Service>();
   readonly #dirty = new Set<string>();
+  readonly #syncing = new Set<string>();
+  /** The dirty services whose Service or instances have changed, and not only their slices. */
+  readonly #changed = new Set<string>();
+  readonly #repairs = new Map<string, { readonly count: number; readonly untilMs: number }>();
   readonly #failures = new Map<string, Failure>();
   readonly #slices = new OwnSlices((key) => this.#mark(key));
   /** What was applied to each slice that an admission webhook has stored differently. */
@@ -50,6 +55,8 @@ export class SliceImporter {
   >();
   readonly #holds: DrainHolds;
   readonly #backends: BackendWatch;
+  /** The services whose first writes are outstanding. Undefined until both sides are read. */
+  #firstRound: Set<string> | undefined;
   #hasNewServices = false;
   #watchProblem = '';
   #wake = deferred<void>();
@@ -60,7 +67,7 @@ export class SliceImporter {
     this.#backends = new BackendWatch({
       ...options,
       holds: this.#holds,
-      onChange: (key) => this.#mark(key),
+      onChange: (key) => this.#markChanged(key),
       onProblem: (problem) => {
         this.#watchProblem = problem && `import: local cluster: ${problem}`;
         options.skipped.replace('import', problem ? [this.#watchProblem] : []);
@@ -81,6 +88,15 @@ export class SliceImporter {
     ];
   }
 
+  /** True until every Service has had its first round of writes. */
+  get isStarting(): boolean {
+    return this.#firstRound?.size !== 0;
+  }
+
+  get holdsDrains(): boolean {
+    return this.#holds.ids().length > 0;
+  }
+
   /** Why slices are behind Rollcall, or ''. */
   get problem(): string {
     const [failure] = this.#failures.values();
@@ -89,16 +105,27 @@ export class SliceImporter {
 
   /** Runs until the signal is aborted. The caller runs the reflectors. */
   run(stop: AbortSignal): Promise<void> {
+    const worker = (signal: AbortSignal): Promise<void> => this.#writeChanges(signal);
     return runTogether(stop, [
       (signal) => this.#backends.run(signal),
-      (signal) => this.#writeChanges(signal),
+      ...Array.from({ length: CONCURRENT_SERVICES }, () => worker),
       (signal) => this.#tick(signal),
     ]);
   }
 
   #mark(key: string): void {
     this.#dirty.add(key);
+    this.#wakeWorkers();
+  }
+
+  #markChanged(key: string): void {
+    this.#changed.add(key);
+    this.#mark(key);
+  }
+
+  #wakeWorkers(): void {
     this.#wake.resolve();
+    this.#wake = deferred();
   }
 
   #setService(service: Service, exists: boolean): void {
@@ -110,7 +137,7 @@ export class SliceImporter {
       if (!wasImported) this.#holds.hold(key, ALL_IN_USE);
     }
     this.#hasNewServices ||= wasImported !== this.#services.has(key);
-    this.#mark(key);
+    this.#markChanged(key);
   }
 
   async #tick(signal: AbortSignal): Promise<void> {
@@ -122,49 +149,64 @@ export class SliceImporter {
         failure.retryAtMs = Number.POSITIVE_INFINITY;
         this.#mark(key);
       }
-      if (this.isStarting || this.#dirty.size > 0) this.#wake.resolve();
+      for (const [key, { untilMs }] of this.#repairs) {
+        if (untilMs <= runtime.now()) this.#repairs.delete(key);
+      }
+      if (this.isStarting || this.#dirty.size > 0) this.#wakeWorkers();
       await runtime.sleep(TICK_MS, signal);
     }
   }
 
+  /** One of several workers, so that a slow write delays only its own Service. */
   async #writeChanges(signal: AbortSignal): Promise<void> {
-    signal.addEventListener('abort', () => this.#wake.resolve());
-    for (;;) {
-      await this.#wake.promise;
-      if (signal.aborted) return;
-      this.#wake = deferred();
-      if (this.#hasNewServices) {
-        this.#hasNewServices = false;
-        const services = [...this.#services.values()];
-        this.#backends.select(
-          services.map(({ namespace, name }) => ({ namespace, service: name })),
-        );
+    signal.addEventListener('abort', () => this.#wakeWorkers());
+    while (!signal.aborted) {
+      const key = this.#nextService();
+      if (key === undefined) {
+        await this.#wake.promise;
+        continue;
       }
-      if (!this.reflectors.every(({ isCurrent }) => isCurrent)) continue;
-      const isLoaded = (key: string): boolean => this.#backends.backendsOf(key) !== undefined;
-      const isComplete = this.isStarting && [...this.#services.keys()].every(isLoaded);
-      await forEachConcurrently([...this.#dirty], CONCURRENT_SERVICES, (key) =>
-        this.#sync(key, signal),
-      );
-      if (isComplete) this.isStarting = false;
+      this.#dirty.delete(key);
+      this.#syncing.add(key);
+      await this.#sync(key, signal);
+      this.#syncing.delete(key);
+      this.#firstRound?.delete(key);
     }
+  }
+
+  #nextService(): string | undefined {
+    if (this.#hasNewServices) {
+      this.#hasNewServices = false;
+      const services = [...this.#services.values()];
+      this.#backends.select(services.map(({ namespace, name }) => ({ namespace, service: name })));
+    }
+    if (!this.reflectors.every(({ isCurrent }) => isCurrent)) return undefined;
+    const isLoaded = (key: string): boolean => this.#backends.backendsOf(key) !== undefined;
+    if (this.#firstRound === undefined && [...this.#services.keys()].every(isLoaded)) {
+      this.#firstRound = new Set([...this.#dirty, ...this.#syncing]);
+    }
+    for (const key of this.#dirty) if (!this.#syncing.has(key)) return key;
+    return undefined;
   }
 
   /** A service that must wait is marked again by its snapshot or its retry. */
   async #sync(key: string, signal: AbortSignal): Promise<void> {
     const { name, skipped, runtime } = this.#options;
-    this.#dirty.delete(key);
     const service = this.#services.get(key);
     const backends = service === undefined ? new Map() : this.#backends.backendsOf(key);
+    if (backends === undefined) return;
     const earlier = this.#failures.get(key);
-    if (backends === undefined || Number.isFinite(earlier?.retryAtMs) || signal.aborted) return;
+    // A change does not wait for the backoff, because it may be a withdrawal that can be written.
+    const hasChanged = this.#changed.delete(key);
+    if (!hasChanged && Number.isFinite(earlier?.retryAtMs)) return;
     const { sequence } = this.#holds;
     const { writes, problems } = planSlices(name, service, backends, this.#slices.of(key));
     const unwritten = new Set(writes);
     let failure: ClientError | undefined;
+    let hasWritten = false;
     for (const write of writes) {
       try {
-        await this.#write(key, service, write, signal);
+        if (await this.#write(key, service, write, signal)) hasWritten = true;
         unwritten.delete(write);
       } catch (error) {
         if (!(error instanceof ClientError)) throw error;
@@ -174,42 +216,58 @@ export class SliceImporter {
       }
     }
     if (signal.aborted) return;
+    const delayMs = earlier ? Math.min(2 * earlier.delayMs, MAX_RETRY_MS) : FIRST_RETRY_MS;
     if (![...unwritten].some(({ withdraws }) => withdraws)) this.#holds.markWritten(key, sequence);
+    else if (failure?.fate === 'final' || delayMs === MAX_RETRY_MS) this.#holds.narrow(key);
     const group = `import of ${key}`;
     const all = problems.map((problem) => `${group}: ${problem}`);
-    if (failure === undefined) this.#failures.delete(key);
+    const reason = failure?.message ?? (hasWritten && !hasChanged ? this.#countRepair(key) : '');
+    if (reason === '') this.#failures.delete(key);
     else {
-      const problem = `${group}: ${failure.message}`;
-      const delayMs = earlier ? Math.min(2 * earlier.delayMs, MAX_RETRY_MS) : FIRST_RETRY_MS;
+      const problem = `${group}: ${reason}`;
       this.#failures.set(key, { problem, delayMs, retryAtMs: runtime.now() + delayMs });
       all.push(problem);
     }
     skipped.replace(group, all);
   }
 
+  /** Counts a write that no change required. Returns a problem if they are frequent, or else ''. */
+  #countRepair(key: string): string {
+    const { name, runtime } = this.#options;
+    const count = (this.#repairs.get(key)?.count ?? 0) + 1;
+    this.#repairs.set(key, { count, untilMs: runtime.now() + REPAIR_MEMORY_MS });
+    if (count <= MAX_REPAIRS) return '';
+    return `another writer keeps changing its EndpointSlices: check that no other registry has a mirror named ${name} in this Kubernetes cluster`;
+  }
+
+  /** Returns false if no request was needed. */
   async #write(
     key: string,
     service: Service | undefined,
     write: SliceWrite,
     signal: AbortSignal,
-  ): Promise<void> {
+  ): Promise<boolean> {
     const { api, name: mirror } = this.#options;
     const { action, name, content } = write;
     const actual = this.#slices.of(key).get(name);
     if (action === 'remove') {
-      if (actual === undefined) return;
+      if (actual === undefined) return false;
       await api.delete(SLICES, actual, signal);
       this.#mutated.delete(keyOf(actual.namespace, name));
-      return this.#slices.remove(actual);
+      this.#slices.remove(actual);
+      return true;
     }
     const owner = defined(service, 'only an imported Service gets slices');
     const { namespace } = owner;
     const last = this.#mutated.get(keyOf(namespace, name));
-    if (last && last.version === actual?.version && isSameContent(last.content, content)) return;
+    if (last && last.version === actual?.version && isSameContent(last.content, content)) {
+      return false;
+    }
     const manifest = sliceManifest(mirror, owner, write);
     const stored = await api.apply(SLICES, { namespace, name }, manifest, signal);
     if (isSameContent(stored, content)) this.#mutated.delete(keyOf(namespace, name));
     else this.#mutated.set(keyOf(namespace, name), { content, version: stored.version });
     this.#slices.put(stored);
+    return true;
   }
 }

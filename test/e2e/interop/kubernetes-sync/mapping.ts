@@ -43,8 +43,14 @@ export async function permissions(environment: Environment): Promise<string> {
   await environment.register(vm('denied', 'denied-1', '192.0.2.1'));
   await grant('list');
   // Roles are sufficient for one namespace.
-  using mirror = environment.startMirror(`${flags} --only default/*`);
-  for (const verb of ['watch', 'patch', 'create']) {
+  const scoped = `${flags} --only default/*`;
+  await rejects(
+    runTool(environment.command(`mirror kubernetes ${scoped}`)),
+    /to watch endpointslices in the namespace default/,
+  );
+  await grant('watch');
+  using mirror = environment.startMirror(scoped);
+  for (const verb of ['patch', 'create']) {
     const denial = new RegExp(`denies \\S+ to ${verb} \\w+ in the namespace default`);
     await mirror.until(`a denied ${verb}`, async () =>
       denial.test((await environment.status('limited'))?.problem ?? ''),

@@ -1,6 +1,7 @@
 // The Kubernetes mirror between a real node and a stand-in for the API: drains, failed writes and
 // the absence of loops.
 import { randomUUID } from 'node:crypto';
+import type { ServerResponse } from 'node:http';
 import { expect, test } from 'vitest';
 import { KubernetesClient } from '../../../../src/mirror/kubernetes/api-client.ts';
 import { KubernetesSource } from '../../../../src/mirror/kubernetes/kubernetes-source.ts';
@@ -20,6 +21,8 @@ import { ApiStandIn, respond } from './api-stand-in.ts';
 const SETTLE_MS = 150;
 const vm = (n: number, service = 'payment') =>
   record(`vm-${n}`, { host: numberedAddress(n), service_name: service });
+
+const isPayment = (url = '') => url.includes('/payment-');
 
 async function start() {
   const [server, site] = await Promise.all([ApiStandIn.start(), startSite()]);
@@ -43,7 +46,7 @@ async function start() {
     process: 'test',
     requestId: randomUUID,
   };
-  let running = runMirror(options, stop.signal);
+  let running = runMirror(options, source.afterDrains(stop.signal));
   const shows = (expected: string) =>
     pollUntil(() => server.endpoints() === expected, {
       what: expected,
@@ -65,7 +68,7 @@ async function start() {
       await running;
       await meanwhile();
       stop = new AbortController();
-      running = runMirror(options, stop.signal);
+      running = runMirror(options, source.afterDrains(stop.signal));
     },
     /** The writes during the next probes. */
     async idleWrites(): Promise<number> {
@@ -115,6 +118,75 @@ test('after a restart, only differences are written, and an earlier removal is a
   expect(server.requests.filter((line) => line.startsWith('DELETE'))).toEqual([]);
 });
 
+test('a shutdown waits for the write of a drain, and for the settle time', async () => {
+  await using mirror = await start();
+  const { server, source } = mirror;
+  server.intercept = ({ method }, response) => method === 'PATCH' && respond(response, 503, {});
+  const drained = mirror.drain('vm-2').then(() => server.endpoints());
+  await until('a failed write', () => source.denial !== '');
+  const restarted = mirror.restart(() => drained);
+  server.intercept = () => false;
+  expect(await drained).not.toContain('198.18.0.2:8080 ready');
+  await restarted;
+});
+
+test('a Service whose writes hang or are rejected does not hold the drains of others', async () => {
+  await using mirror = await start();
+  const { server, site } = mirror;
+  await site.put(vm(3, 'cart'), vm(4, 'cart'), vm(5, 'cart'));
+  server.put(serviceObject('cart', IMPORTED));
+  await until('both slices', () => server.slices().length === 2);
+  await mirror.restart(async () => {
+    await site.client.deregister({ instance_id: 'vm-2' });
+    server.intercept = ({ url }, response) => isPayment(url) && respond(response, 403, {});
+  });
+  await until('a rejected write', () => mirror.source.denial !== '');
+  expect(await mirror.drain('vm-3', 4000)).toBe(0);
+  const hanging: ServerResponse[] = [];
+  server.intercept = ({ url }, response) => isPayment(url) && hanging.push(response) > 0;
+  await until('a hanging write', () => hanging.length > 0);
+  expect(await mirror.drain('vm-4', 4000)).toBe(0);
+  server.intercept = () => false;
+  for (const response of hanging) respond(response, 503, {});
+});
+
+test('a withdrawal does not wait for the backoff of a rejected slice', async () => {
+  await using mirror = await start();
+  const { server, site, source } = mirror;
+  const own = server.slices()[0]?.metadata.name ?? '';
+  server.intercept = ({ method, url }, response) =>
+    method === 'PATCH' && url?.includes(own) === false && respond(response, 422, {});
+  // Each attempt doubles the backoff, and eight of them would take 12 s.
+  for (let n = 1; n <= 8; n++) {
+    const { writes } = server;
+    await site.put({ ...vm(3), port: n });
+    await until('an attempt', () => server.writes > writes, 3000);
+  }
+  expect(await mirror.drain('vm-2', 4000)).toBe(0);
+  expect(source.denial).toContain('422');
+});
+
+test('a slice that another writer keeps reverting is written with backoff, and reported', async () => {
+  await using mirror = await start();
+  const { server, site, source } = mirror;
+  server.mutate = (slice) => {
+    const reverted = { ...slice, endpoints: [] };
+    setImmediate(() => server.put(reverted));
+    return slice;
+  };
+  await site.put(vm(3));
+  await until('the report', () => source.denial.includes('a mirror named k8s'));
+  expect(await mirror.idleWrites()).toBeLessThan(8);
+  server.mutate = (slice) => slice;
+});
+
+test('the probe fails without the permission to watch', async () => {
+  await using mirror = await start();
+  mirror.server.intercept = ({ url }, response) =>
+    url?.includes('watch=true') === true && respond(response, 403, {});
+  await expect(mirror.source.probe(new AbortController().signal)).rejects.toThrow(/^watch .* 403/);
+});
+
 test('nothing is synced back or rewritten, even if a webhook changes the slices', async () => {
   await using mirror = await start();
   const { server, site } = mirror;
@@ -129,7 +201,7 @@ test('nothing is synced back or rewritten, even if a webhook changes the slices'
   server.endWatches({ type: 'ERROR', object: { code: 410 } });
   expect(await mirror.idleWrites()).toBe(0);
   await site.shows('k8s:payment:p HEALTHY, vm-1 HEALTHY', 'payment');
-  expect(server.endpoints()).toBe('198.18.0.1:15001 ready');
+  expect([server.endpoints(), mirror.source.denial]).toEqual(['198.18.0.1:15001 ready', '']);
 });
 
 test('a removal waits for a replacement whose write has failed', async () => {

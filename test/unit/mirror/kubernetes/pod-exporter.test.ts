@@ -95,6 +95,23 @@ test('a pod keeps its record while a change of the ports moves it to another sli
   expect([...records.keys()]).toEqual(['web:moved', 'web:p']);
 });
 
+test('the default main port is the first of all slices, in any order of events', () => {
+  const { exporter, records, clock, skipped } = start();
+  const metrics = { name: 'metrics', port: 9090 };
+  const complete = slice('web', 'a', [pod], { ports: [{ name: 'http', port: 80 }, metrics] });
+  const partial = slice('web', 'b', [podEndpoint('q', '192.0.2.2')], { ports: [metrics] });
+  const shown = () => [...records.values()].map(({ id, fields }) => `${id} ${fields.port}`);
+  exporter.replace([partial, complete]);
+  expect(shown()).toEqual(['web:p 80']);
+  exporter.replace([partial]);
+  exporter.put(complete);
+  expect(records.size).toBe(2);
+  clock.nowMs += 2000;
+  exporter.flush();
+  expect(shown()).toEqual(['web:p 80']);
+  expect([...skipped.problems.values()].join()).toContain('web:q: it has no port named http');
+});
+
 test('a pod without the main port is reported until it is gone', () => {
   const { exporter, records, skipped } = start();
   const portless = slice('web', 'a', [pod], { ports: null });
