@@ -3,6 +3,7 @@
 # Required. No image is published: build one from cluster/Dockerfile and push it to your registry.
 image:
   repository: ""
+  # A string: quote a number, or use --set-string.
   tag: ""
   pullPolicy: IfNotPresent
 imagePullSecrets: []
@@ -13,7 +14,7 @@ replicas: 3
 clusterId: rollcall
 # The DNS domain of the Kubernetes cluster.
 clusterDomain: cluster.local
-# The zone that Rollcall's DNS server answers for. It must differ from clusterDomain.
+# The zone that Rollcall's DNS server is authoritative for. It must differ from clusterDomain.
 dnsZone: rollcall.internal
 # Serves the Consul-compatible API on port 8500.
 consul:
@@ -71,7 +72,8 @@ serviceMonitor:
 # Runs `rollcall mirror kubernetes`; see docs/guides/kubernetes-sync.md.
 sync:
   enabled: false
-  # Required. Identifies this Kubernetes cluster among those that sync with one registry.
+  # Required: up to 32 characters, and not `mirror`. It must be unique among the mirrors of the
+  # registry, and among those in this Kubernetes cluster.
   name: ""
   # Further arguments, such as --only=shop/payment.
   extraArgs: []

@@ -38,7 +38,7 @@ app.kubernetes.io/managed-by: {{ (first .).Release.Service }}
 helm.sh/chart: rollcall-{{ (first .).Chart.Version }}
 {{- end -}}
 
-{{/* The pod fields that the servers and the sync bridge share. */}}
+{{/* The pod fields that the servers and the mirror share. */}}
 {{- define "rollcall.pod" -}}
 # Service links would set variables such as ROLLCALL_PORT, which look like settings.
 enableServiceLinks: false
@@ -58,13 +58,12 @@ securityContext:
 {{- end }}
 {{- end -}}
 
-{{/* The container fields that the servers and the sync bridge share. */}}
+{{/* The container fields that the servers and the mirror share. */}}
 {{- define "rollcall.container" -}}
 {{- $hint := "build an image from cluster/Dockerfile and push it (docs/operations/kubernetes.md)" -}}
 {{- $repository := required (print "image.repository is required: " $hint) .Values.image.repository -}}
 {{- $tag := required (print "image.tag is required: " $hint) .Values.image.tag -}}
-{{- /* toJson, because a large number would otherwise be printed with an exponent. */ -}}
-image: {{ printf "%s:%s" $repository (toJson $tag | trimAll "\"") | quote }}
+image: {{ printf "%s:%s" $repository $tag | quote }}
 imagePullPolicy: {{ .Values.image.pullPolicy }}
 securityContext:
   allowPrivilegeEscalation: false

@@ -1,6 +1,13 @@
 {{- $name := include "rollcall.name" . -}}
 {{- if eq .Values.dnsZone .Values.clusterDomain -}}
-{{- fail "dnsZone must differ from clusterDomain, which the DNS server of Kubernetes answers for" -}}
+{{- fail "dnsZone must differ from clusterDomain, which the DNS server of Kubernetes is authoritative for" -}}
+{{- end -}}
+{{- /* YAML reads an unquoted on or off as a boolean. */ -}}
+{{- $config := deepCopy .Values.config -}}
+{{- range $key := list "expiry_brake" "http_host_check" -}}
+{{- if kindIs "bool" (get $config $key) -}}
+{{- $_ := set $config $key (ternary "on" "off" (get $config $key)) -}}
+{{- end -}}
 {{- end -}}
 apiVersion: v1
 kind: ConfigMap
@@ -11,7 +18,7 @@ metadata:
     {{- include "rollcall.labels" (list . "server") | nindent 4 }}
 data:
   # JSON, because toYaml writes large numbers with an exponent.
-  config.json: {{ toJson .Values.config | quote }}
+  config.json: {{ toJson $config | quote }}
   # Every replica is listed, so that no new cluster forms while any of them has data. The lists are
   # kept out of the pod template, so that scaling restarts no pod.
   initial-members: "

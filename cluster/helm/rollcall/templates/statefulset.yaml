@@ -113,6 +113,10 @@ spec:
           # A learner is not ready, so that a rollout or an eviction never counts it as a voter.
           readinessProbe:
             httpGet: { path: "/readyz?voter", port: probes }
+            {{- if semverCompare "<1.34.0-0" .Capabilities.KubeVersion.Version }}
+            # This version ignores minReadySeconds with podManagementPolicy Parallel.
+            initialDelaySeconds: {{ .Values.minReadySeconds }}
+            {{- end }}
             periodSeconds: 2
             timeoutSeconds: 2
             failureThreshold: 3

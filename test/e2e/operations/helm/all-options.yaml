@@ -6,7 +6,12 @@ clusterId: east
 clusterDomain: example.internal
 dnsZone: services.internal
 consul: { enabled: true }
-config: { log_level: debug, hold_command_level: true, limits: { connections: 1000000 } }
+config:
+  log_level: debug
+  hold_command_level: true
+  expiry_brake: off
+  http_host_check: off
+  limits: { connections: 1000000 }
 tls: { secret: nodes, mode: optional }
 tokens: { adminSecret: admin }
 storage: { size: 10Gi, className: fast }

@@ -89,35 +89,40 @@ async function scaleDown(release: Release): Promise<string> {
   return release.verify(3);
 }
 
-/** The bridge runs under the chart's service account, and copies in both directions. */
+/** The mirror has the chart's service account, and a token with only the documented permissions. */
 async function sync(release: Release): Promise<string> {
-  await release.follow('start the sync bridge');
+  await release.follow('start the mirror');
   await release.exec(
     'rollcall-0',
-    'register --namespace rollcall --service legacy --host 192.0.2.250 --port 80 --permanent',
+    'register --namespace rollcall --service payment --host 192.0.2.250 --port 80 --permanent',
   );
-  await release.shell(`
-    kubectl label service rollcall rollcall/export=true
-    kubectl create service clusterip legacy --tcp=80 --dry-run=client -o yaml |
-      kubectl patch --local -f - --type=json -o yaml --patch '[{"op":"remove","path":"/spec/selector"}]' |
-      kubectl create -f -
-    kubectl label service legacy rollcall/import=true`);
-  await release.until('the pods are exported', async () =>
-    (await release.exec('rollcall-0', 'instances rollcall --namespace rollcall')).includes(
-      'east:rollcall:rollcall-2',
-    ),
-  );
+  const create = (name: string, label: string, selector: object = {}): Promise<string> => {
+    const metadata = { name, labels: { [label]: 'true' } };
+    const spec = { selector, ports: [{ port: 7402 }] };
+    const service = JSON.stringify({ apiVersion: 'v1', kind: 'Service', metadata, spec });
+    return release.shell(`echo '${service}' | kubectl create -f -`);
+  };
+  await create('web', 'rollcall/export', { 'app.kubernetes.io/component': 'server' });
+  await create('payment', 'rollcall/import');
+  const prints = async (args: string, text: string): Promise<boolean> =>
+    (await release.exec('rollcall-0', args)).includes(text);
+  const isExported = () => prints('instances web --namespace rollcall', 'east:web:rollcall-2');
+  await release.until('the pods are exported', isExported);
   await release.until('the instance is imported', async () =>
     (await release.shell('kubectl get endpointslices')).includes('192.0.2.250'),
   );
-  return 'pods exported and an instance imported';
+  await release.until('the mirror is synced', () => prints('mirrors --json', '"synced"'));
+  await release.shell('kubectl delete service web');
+  await release.until('the pods are deregistered', async () => !(await isExported()));
+  return 'pods exported and deregistered, and an instance imported';
 }
 
 async function uninstall(release: Release, kubelet: Kubelet): Promise<string> {
   await release.follow('uninstall');
   await release.until('the pods are gone', () => kubelet.pods.length === 0);
   assert.equal(await release.shell('kubectl get persistentvolumeclaims -o name'), '');
-  return 'no pod or volume is left';
+  assert.equal(await release.shell('kubectl get endpointslices -l rollcall/mirror -o name'), '');
+  return 'no pod, volume or imported slice is left';
 }
 
 export const stepsOf = (secure: boolean): readonly Step[] => [
@@ -126,6 +131,6 @@ export const stepsOf = (secure: boolean): readonly Step[] => [
   ['lost volume', loseVolume],
   ['scale to four', scaleUp],
   ['scale to three', scaleDown],
-  ...(secure ? [['sync bridge', sync] as const] : []),
+  ...(secure ? [['mirror', sync] as const] : []),
   ['uninstall', uninstall],
 ];

@@ -8,7 +8,7 @@ import { pollUntil } from '../../../support/poll.ts';
 import { repositoryRoot } from '../../../support/repository-root.ts';
 
 const CHART = join(repositoryRoot(), 'cluster/helm/rollcall');
-const IMAGE = '--set=image.repository=registry.example.com/rollcall,image.tag=1';
+const IMAGE = '--set-string=image.repository=registry.example.com/rollcall,image.tag=1';
 const ALL = `--values=${join(repositoryRoot(), 'test/e2e/operations/helm/all-options.yaml')}`;
 
 /** Accepts any ServiceMonitor. The real definition belongs to the Prometheus Operator. */
@@ -46,7 +46,8 @@ const INVALID = [
   ['storage.size=4GB', '/storage/size'],
   ['clusterId=My_Cluster', '/clusterId'],
   ['tls.mode=off', '/tls/mode'],
-  ['image.repository=', 'image.repository is required'],
+  ['sync.name=mirror', '/sync/name'],
+  [`sync.name=${'a'.repeat(33)}`, '/sync/name'],
   ['dnsZone=cluster.local', 'dnsZone must differ'],
   ['sync.enabled=true', 'sync.name is required'],
   ['sync.enabled=true,sync.name=a,tls.secret=x', 'sync.tlsSecret is required'],
@@ -59,12 +60,22 @@ export async function rejectInvalidValues(cluster: KubernetesCluster): Promise<s
     // The message begins with the command, which contains the values.
     await assert.rejects(rendered, new RegExp(` failed: [^]*${text}`), values);
   }
+  const render = (...flags: string[]) => cluster.helm(['template', 'rollcall', CHART, ...flags]);
+  await assert.rejects(render(), /image.repository is required/);
+  await assert.rejects(render(ALL, '--set=image.tag=1'), /'\/image\/tag'/);
+  const [older, newer] = [
+    await render(ALL, '--kube-version=1.33.5-gke.1'),
+    await render(ALL, '--kube-version=1.34.0'),
+  ];
+  assert.match(older, /initialDelaySeconds: 5/);
+  assert.doesNotMatch(newer, /initialDelaySeconds/);
+  assert.match(newer, /expiry_brake\\":\\"off.*http_host_check\\":\\"off/);
   const schema = JSON.parse(readFileSync(join(CHART, 'values.schema.json'), 'utf8'));
   const settings = new Set(fields.map(({ key }) => key.split('.')[0]));
   for (const name of schema.properties.config.propertyNames.enum as readonly string[]) {
     assert.ok(settings.has(name), `config.${name} is a setting of the server`);
   }
-  return `${INVALID.length} rejected`;
+  return `${INVALID.length + 2} rejected`;
 }
 
 export async function validate(
