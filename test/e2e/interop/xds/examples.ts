@@ -36,23 +36,26 @@ export async function runExamples(cwd: string, envoy: string): Promise<string> {
   symlinkSync(join(repositoryRoot(), 'dist/cli/main.js'), join(bin, 'rollcall'));
   const env = { PATH: [bin, dirname(envoy), process.env['PATH']].join(delimiter) };
   const programs = [new SpawnedProgram(cliCommand('dev --data-dir', join(directory, 'data')))];
-  const start = (heading: string): SpawnedProgram => {
-    const program = new SpawnedProgram(commandOf(heading), { cwd, env });
+  const start = (command: readonly string[]): SpawnedProgram => {
+    const program = new SpawnedProgram(command, { cwd, env });
     programs.unshift(program);
     return program;
   };
   try {
     await programs[0]?.prints('accepts writes');
-    const provider = start('Provider');
-    await provider.prints('registered');
-    const callers = ['Python', 'Go', 'Envoy'].map(start);
-    for (const caller of callers) await caller.prints('SERVING', 3);
-    provider.killGroup('SIGINT');
-    await provider.exited();
-    assert.match(provider.output, /all watchers have stopped using it/);
-    for (const caller of callers)
-      await caller.until('a failed call', () => /SERVING\n[^]*failed: /.test(caller.output));
-    return 'Python, Go and Envoy call the provider, which drains on Ctrl-C';
+    const first = start(commandOf('Provider'));
+    await first.prints('registered');
+    const callers = ['Python', 'Go', 'Envoy'].map(commandOf).map(start);
+    for (const caller of callers) await caller.prints('SERVING');
+    const second = start(commandOf('Provider').map((word) => word.replaceAll('50051', '50052')));
+    await second.prints('registered');
+    first.killGroup('SIGINT');
+    await first.exited();
+    assert.match(first.output, /all watchers have stopped using it/);
+    await Promise.all(callers.map((one) => one.prints('SERVING', one.count('SERVING') + 4)));
+    // Calls may fail at first, while Envoy starts.
+    for (const { output } of callers) assert.doesNotMatch(output, /SERVING\n[^]*failed: /, output);
+    return 'Python, Go and Envoy call the provider, and no call fails while it is replaced';
   } finally {
     for (const program of programs) program.killTree();
     rmSync(directory, { recursive: true, force: true, maxRetries: 5 });

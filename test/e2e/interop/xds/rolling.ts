@@ -1,5 +1,6 @@
 // Rolling replacements under load from all clients, while registry nodes are killed.
 import assert from 'node:assert/strict';
+import { setTimeout as delay } from 'node:timers/promises';
 import { defined } from '../../../../src/lib/assert.ts';
 import { cliCommand } from '../../../support/deployment/deployment.ts';
 import { freePorts } from '../../../support/free-ports.ts';
@@ -14,21 +15,27 @@ import type { XdsClient } from './xds-client.ts';
 
 const SERVICE = 'payment';
 const CALL_INTERVAL_MS = 40;
-const DRAINED = 'all watchers have stopped using it';
-/** A node that is down counts as one pending watcher. Any other would be an xDS client. */
-const ONLY_THE_NODE_PENDING = '; 1 watcher may still be using it';
+/** Longer than a drain that waits for no client. */
+const PAUSE_MS = 2500;
+const DRAINED = /all watchers have stopped using it/;
+/**
+ * A node that is down counts as one pending watcher; any other would be an xDS client. The count can
+ * also be unknown, if the deregistration coincides with the failure.
+ */
+const ONLY_THE_NODE_PENDING = /; (1 watcher may still be using it|it is unknown whether)/;
 
 /**
+ * `pause`: each time another client is frozen, and the drain must wait for it.
  * `outage`: a node is killed before the drain, and stays down until the provider has exited, so its
  * clients must fail over. `restart`: the node with the most streams is killed and restarted at once.
  */
-type Step = 'plain' | 'outage' | 'restart';
+type Step = 'plain' | 'pause' | 'outage' | 'restart';
 
 /** Each node has an outage, so every client loses its node at least once. */
 const FULL = (['outage', 'outage', 'outage', 'restart'] as const).flatMap(
-  (fault): readonly Step[] => ['plain', 'plain', 'plain', fault, 'plain'],
+  (fault): readonly Step[] => ['pause', 'plain', 'pause', fault, 'plain'],
 );
-const QUICK: readonly Step[] = ['plain', 'restart', 'plain'];
+const QUICK: readonly Step[] = ['pause', 'restart'];
 
 /** Calls at a fixed rate, without waiting for responses. */
 class Load implements Disposable {
@@ -60,6 +67,7 @@ class Rollout implements Disposable {
   readonly #loads: Load[] = [];
   #started = 0;
   #outages = 0;
+  #pauses = 0;
   #phase = '';
   /** The number of xDS streams that each killed node had. */
   readonly lostStreams: number[] = [];
@@ -90,13 +98,14 @@ class Rollout implements Disposable {
   async removeOldest(step: Step, phase: string): Promise<void> {
     this.#phase = phase;
     const provider = defined(this.#providers[0], 'a provider');
-    const killed = step === 'plain' ? undefined : await this.#killNode(step);
+    const killed = step === 'outage' || step === 'restart' ? await this.#killNode(step) : undefined;
     if (step === 'restart') killed?.start();
-    provider.kill('SIGTERM');
+    if (step === 'pause') await this.#stopDuringPause(provider);
+    else provider.kill('SIGTERM');
     assert.equal(await provider.exited(), 0, provider.output);
     this.#providers.shift();
     const expected = step === 'outage' ? ONLY_THE_NODE_PENDING : DRAINED;
-    assert.ok(provider.output.includes(expected), `${phase}: ${provider.output}`);
+    assert.match(provider.output, expected, `${phase}: ${provider.output}`);
     killed?.start();
     await this.#cluster.untilReady();
   }
@@ -120,7 +129,17 @@ class Rollout implements Disposable {
     for (const provider of this.#providers) provider.killTree();
   }
 
-  async #killNode(step: Exclude<Step, 'plain'>): Promise<ProcessNode> {
+  async #stopDuringPause(provider: SpawnedProgram): Promise<void> {
+    const programs = [...new Map(this.#loads.map(({ client }) => [client.program, client.name]))];
+    const [program, name] = defined(programs[this.#pauses++ % programs.length], 'a client');
+    program.killGroup('SIGSTOP');
+    provider.kill('SIGTERM');
+    await delay(PAUSE_MS);
+    assert.equal(provider.count('deregistered'), 0, `the drain did not wait for ${name}`);
+    program.killGroup('SIGCONT');
+  }
+
+  async #killNode(step: 'outage' | 'restart'): Promise<ProcessNode> {
     const { nodes } = this.#cluster;
     await this.#cluster.assertNoNacks();
     const streams = await Promise.all(nodes.map((one) => this.#cluster.metric(one, 'xds_streams')));

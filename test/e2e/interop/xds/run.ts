@@ -32,7 +32,7 @@ interface Options {
 const options = usageOrExit((args) => {
   const names = [...Object.keys(SCENARIOS), 'examples'];
   const command = new Command(SUITE)
-    .option('--quick', 'only three replacements with the Node client; installs nothing', false)
+    .option('--quick', 'only two replacements with the Node client; installs nothing', false)
     .addOption(
       new Option('--only <name...>', 'run only these scenarios').choices(names).conflicts('quick'),
     )
