@@ -6,7 +6,7 @@ import { type ResourceType, TYPE_URLS } from '../../src/api/xds/resource-types.t
 import type { GrpcConnection, MessageStream } from './grpc-connection.ts';
 import { textsAt } from './message-fields.ts';
 
-export function discoveryRequest(
+function discoveryRequest(
   typeUrl: string,
   names: readonly string[],
   nonce = '',
