@@ -233,6 +233,6 @@ function withTokenHint(error: unknown, caller: Caller): unknown {
   const isAnonymous = caller.credentials.token.kind === 'none' && caller.origin().actor === '';
   if (!(error instanceof AccessError) || !isAnonymous) return error;
   const problem =
-    'no token was sent: run rollcall xds bootstrap with --token-file, which sets node.metadata["rollcall.token"]';
+    'no token was sent: run rollcall xds bootstrap with --token-file, or set the authorization header or rollcall.token in node.metadata';
   return new AccessError('unauthenticated', problem);
 }

@@ -67,6 +67,11 @@ function bootstrapOf(flags: BootstrapFlags, context: CliContext): object {
     throw new ConfigError('--namespace: has no effect here: name a service as SERVICE.NAMESPACE');
   }
   if (routes.length > 0 && flags.envoy !== true) throw new ConfigError('--route: requires --envoy');
+  if (serverUri?.includes(',') === true && !/^ipv[46]:/.test(serverUri)) {
+    throw new ConfigError(
+      '--server-uri: a list needs a scheme, as in ipv4:10.0.0.1:7400,10.0.0.2:7400',
+    );
+  }
   const endpoints = endpointsOf(flags, context);
   const connection = connectionOf(flags, context);
   if (flags.envoy === true) {

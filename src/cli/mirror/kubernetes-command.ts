@@ -1,5 +1,6 @@
 // `rollcall mirror kubernetes`: its flags. The implementation is loaded only when it runs.
 import { type Command, Option } from 'commander';
+import { ConfigError } from '../../config/config-error.ts';
 import type { CliContext } from '../context.ts';
 import { addClientOptions, durationArg } from '../options/client-options.ts';
 import type { KubernetesFlags } from './kubernetes-mirror.ts';
@@ -16,7 +17,7 @@ export function addMirrorKubernetes(mirror: Command, context: CliContext): void 
         'of each Service labelled rollcall/import=true to its EndpointSlices. A second process ' +
         'with the same name is a standby. With --json, print one JSON line per event.',
     )
-    .requiredOption('--name <name>', 'unique name of the Kubernetes cluster', mirrorNameArg)
+    .requiredOption('--name <name>', 'unique name of the mirror', mirrorNameArg)
     .option(
       '--kubeconfig <file>',
       "default: KUBECONFIG, ~/.kube/config, or else the pod's service account",
@@ -37,6 +38,9 @@ export function addMirrorKubernetes(mirror: Command, context: CliContext): void 
     .addOption(staleAfterOption(900, '15m'))
     .option('--dry-run', 'print the changes of the first sync on both sides and exit');
   addClientOptions(command, { namespace: false }).action(async (flags: KubernetesFlags) => {
+    if (flags.namespace !== undefined) {
+      throw new ConfigError(`--namespace: does not apply: use --only ${flags.namespace}/SERVICE`);
+    }
     const { mirrorKubernetes } = await import('./kubernetes-mirror.ts');
     await mirrorKubernetes(flags, context);
   });

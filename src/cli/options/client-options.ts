@@ -130,7 +130,9 @@ export function durationArg(
   min: number,
   max: number,
 ): (text: string) => number {
-  const { ms, example } = UNITS[unit];
+  const { ms } = UNITS[unit];
+  // The example must itself be in range.
+  const example = unit === 'seconds' && max < 120 ? '30s' : UNITS[unit].example;
   return (text) => {
     const plain = unquote(text);
     const value = parseWholeNumber(plain) ?? (parseDuration(plain) ?? Number.NaN) / ms;

@@ -272,7 +272,7 @@ function statusError(code: number, message: string, { verb, resource, namespace 
     // Server-side apply of a new object needs `create` too, so the verb is taken from the message.
     const [, user, denied] = /User "(.*?)" cannot (\w+) resource/.exec(message) ?? [];
     const scope = namespace === '*' ? 'all namespaces' : `the namespace ${namespace}`;
-    const rbac = `RBAC denies ${user} to ${denied} ${resource.plural} in ${scope}: bind a role that allows it`;
+    const rbac = `${user} is not allowed to ${denied} ${resource.plural} in ${scope}: bind a role that allows it`;
     return final(user === undefined ? problem : rbac, 'PERMISSION_DENIED');
   }
   if (code === 410) return new ClientError(problem, { fate: 'retry', status: 'OUT_OF_RANGE' });
@@ -295,6 +295,6 @@ function connectionError(error: unknown): ClientError {
     return tlsError(`${message}: set tls-server-name in the kubeconfig`);
   }
   if (/CERT|SIGNATURE/.test(code))
-    return tlsError(`${message}: check the certificates in the kubeconfig`);
+    return tlsError(`${message}: check the certificates in the kubeconfig; --from uses none`);
   return new ClientError(message, { fate: 'retry', status: 'UNAVAILABLE' });
 }

@@ -169,3 +169,13 @@ test('a dry run over mTLS lists the changes of both sides and makes none', async
   );
   expect(await site.statuses('payment')).toBe('a HEALTHY, b HEALTHY');
 });
+
+test.for([
+  ['--namespace shop', '--only shop/'],
+  ['--settle 2m', 'like 30s'],
+] as const)('%s is rejected with a usable remedy', async ([flags, remedy]) => {
+  expect(await run(`mirror kubernetes --name prod ${flags}`)).toMatchObject({
+    exitCode: 2,
+    err: expect.stringContaining(remedy),
+  });
+});

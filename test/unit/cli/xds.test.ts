@@ -36,6 +36,7 @@ test.for([
   ['--envoy --route 80=my_web', 'PORT=SERVICE'],
   ['--envoy --route example.org:80=web', 'IP:PORT=SERVICE'],
   ['--envoy --route 80=a --route localhost:80=b', 'Another --route'],
+  ['--server-uri 10.0.0.1:1,10.0.0.2:1', 'ipv4:'],
   ['--namespace shop', 'SERVICE.NAMESPACE'],
   ['--tls-ca /nonexistent/ca.crt', '--tls-ca'],
 ] as const)('%s is rejected', async ([flags, message]) => {

@@ -2,6 +2,14 @@
 {{- if eq .Values.dnsZone .Values.clusterDomain -}}
 {{- fail "dnsZone must differ from clusterDomain, which the DNS server of Kubernetes is authoritative for" -}}
 {{- end -}}
+{{- with (lookup "v1" "ConfigMap" .Release.Namespace $name).data -}}
+{{- if ne (get . "cluster-id") $.Values.clusterId -}}
+{{- fail (printf "clusterId cannot be changed: keep %s" (get . "cluster-id")) -}}
+{{- end -}}
+{{- if gt (sub (len (splitList "," (get . "initial-members"))) $.Values.replicas) 1 -}}
+{{- fail "replicas can decrease by only one at a time: remove the last member first, with rollcall member remove" -}}
+{{- end -}}
+{{- end -}}
 {{- /* YAML reads an unquoted on or off as a boolean. */ -}}
 {{- $config := deepCopy .Values.config -}}
 {{- range $key := list "expiry_brake" "http_host_check" -}}
@@ -17,6 +25,8 @@ metadata:
   labels:
     {{- include "rollcall.labels" (list . "server") | nindent 4 }}
 data:
+  # Only for the check above.
+  cluster-id: {{ .Values.clusterId | quote }}
   # JSON, because toYaml writes large numbers with an exponent.
   config.json: {{ toJson $config | quote }}
   # Every replica is listed, so that no new cluster forms while any of them has data. The lists are

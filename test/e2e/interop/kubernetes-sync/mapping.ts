@@ -21,7 +21,7 @@ export async function permissions(environment: Environment): Promise<string> {
   const flags = `--name limited --kubeconfig ${await kubernetes.kubeconfigFor('default', 'limited')}`;
   await rejects(
     runTool(environment.command(`mirror kubernetes ${flags}`)),
-    /RBAC denies system:serviceaccount:default:limited to list endpointslices in all namespaces/,
+    /system:serviceaccount:default:limited is not allowed to list endpointslices in all namespaces/,
   );
   const grant = async (verb: string): Promise<void> => {
     await kubernetes.kubectl([
@@ -51,7 +51,7 @@ export async function permissions(environment: Environment): Promise<string> {
   await grant('watch');
   using mirror = environment.startMirror(scoped);
   for (const verb of ['patch', 'create']) {
-    const denial = new RegExp(`denies \\S+ to ${verb} \\w+ in the namespace default`);
+    const denial = new RegExp(`\\S+ is not allowed to ${verb} \\w+ in the namespace default`);
     await mirror.until(`a denied ${verb}`, async () =>
       denial.test((await environment.status('limited'))?.problem ?? ''),
     );

@@ -42,6 +42,7 @@ const INVALID = [
   ['config.node_id=n1', 'node_id'],
   ['config.log_level=loud', '/config/log_level'],
   ['replicas=8', '/replicas'],
+  ['image.repository=registry.example/rollcall:1', '/image/repository'],
   ['replicas=three', '/replicas'],
   ['storage.size=4GB', '/storage/size'],
   ['clusterId=My_Cluster', '/clusterId'],

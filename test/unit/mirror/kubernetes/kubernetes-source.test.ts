@@ -94,7 +94,7 @@ test('a drain waits for the write of its slice, and then for the settle time', a
   server.intercept = ({ method }, response) =>
     method === 'DELETE' && respond(response, 403, { message });
   expect(await mirror.drain('vm-1', 2 * SETTLE_MS)).toBe(1);
-  expect(source.denial).toMatch(/^import of default\/payment: RBAC denies robot to delete/);
+  expect(source.denial).toMatch(/^import of default\/payment: robot is not allowed to delete/);
   await until('the status', async () => (await site.mirror())?.state === 'lagging');
   let writtenMs = Number.POSITIVE_INFINITY;
   server.intercept = ({ method }) => {

@@ -77,7 +77,7 @@ const DENIAL = 'User "robot" cannot list resource "services" in API group "" at 
 test.for([
   [200, {}, /not in the format of the Kubernetes API/],
   [401, { message: 'bad token secret' }, /401 bad token <token>: the credentials are invalid/],
-  [403, { message: DENIAL }, /^RBAC denies robot to list services in all namespaces/],
+  [403, { message: DENIAL }, /^robot is not allowed to list services in all namespaces/],
   [503, { message: 'etcd is down' }, /^list services returned 503 etcd is down$/],
 ] as const)(
   'a second page with status %i delivers no partial list',
