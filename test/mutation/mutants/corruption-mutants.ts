@@ -10,7 +10,7 @@ const fullDisk = inArea('full disk');
 export const corruptionMutants: readonly Mutant[] = [
   logRecovery(
     'a torn last write is not cut off',
-    simulation,
+    tests('unit/storage/wal/torn-tail.test.ts'),
     'storage/wal/open-wal.ts',
     'if (end.torn !== undefined) await zeroTornWrite',
     'if (false) await zeroTornWrite',

@@ -32,7 +32,7 @@ export const leaseMutants: readonly Mutant[] = [
   ),
   leases(
     'a pause of the leader is counted twice',
-    simulation,
+    tests('unit/node/leases/lease-table.test.ts'),
     'node/leases/lease-time.ts',
     'this.#pausedMs += lengthMs + sleptMs;',
     'this.#pausedMs += 2 * (lengthMs + sleptMs);',

@@ -131,7 +131,7 @@ export const logMutants: readonly Mutant[] = [
   ),
   truncation(
     'a duplicate response moves nextIndex below the compaction point',
-    simulation,
+    tests('unit/raft/compaction.test.ts'),
     'raft/progress.ts',
     'if (matchIndex < progress.nextIndex - 1) return advanced;',
     '',

@@ -8,6 +8,7 @@ import {
 } from '../../../src/cli/mirror/kubernetes-access.ts';
 import { systemRuntime } from '../../../src/server/system-clock.ts';
 import { Certificates } from '../../support/certificates.ts';
+import { run } from '../../support/cli-run.ts';
 import {
   IMPORTED,
   podEndpoint,

@@ -42,7 +42,6 @@ const INVALID = [
   ['config.node_id=n1', 'node_id'],
   ['config.log_level=loud', '/config/log_level'],
   ['replicas=8', '/replicas'],
-  ['image.repository=registry.example/rollcall:1', '/image/repository'],
   ['replicas=three', '/replicas'],
   ['storage.size=4GB', '/storage/size'],
   ['clusterId=My_Cluster', '/clusterId'],
@@ -63,6 +62,7 @@ export async function rejectInvalidValues(cluster: KubernetesCluster): Promise<s
   }
   const render = (...flags: string[]) => cluster.helm(['template', 'rollcall', CHART, ...flags]);
   await assert.rejects(render(), /image.repository is required/);
+  await assert.rejects(render('--set=image.repository=example.com/rollcall:1'), /\/repository'/);
   await assert.rejects(render(ALL, '--set=image.tag=1'), /'\/image\/tag'/);
   const [older, newer] = [
     await render(ALL, '--kube-version=1.33.5-gke.1'),
@@ -76,7 +76,7 @@ export async function rejectInvalidValues(cluster: KubernetesCluster): Promise<s
   for (const name of schema.properties.config.propertyNames.enum as readonly string[]) {
     assert.ok(settings.has(name), `config.${name} is a setting of the server`);
   }
-  return `${INVALID.length + 2} rejected`;
+  return `${INVALID.length + 3} rejected`;
 }
 
 export async function validate(
