@@ -29,3 +29,14 @@ export function textsAt(message: Uint8Array, path: readonly number[]): readonly 
   visit(reader.len, 0);
   return found;
 }
+
+/** Returns a top-level number below 2^32, or 0 if it is absent. */
+export function varintAt(message: Uint8Array, field: number): number {
+  const reader = protobuf.Reader.create(message);
+  while (reader.pos < reader.len) {
+    const tag = reader.uint32();
+    if (tag >>> 3 === field) return reader.uint32();
+    reader.skipType(tag & 7);
+  }
+  return 0;
+}

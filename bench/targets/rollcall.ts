@@ -14,7 +14,7 @@ import {
 } from '../../test/support/process-cluster.ts';
 import { repositoryRoot } from '../../test/support/repository-root.ts';
 import { type GrpcConnection, openConnection } from '../load/grpc-connection.ts';
-import { countField, textsAt } from '../load/message-fields.ts';
+import { countField, textsAt, varintAt } from '../load/message-fields.ts';
 import { enableAccessControl } from './grants.ts';
 import {
   batchesOf,
@@ -145,6 +145,7 @@ function watchService(
   connection: GrpcConnection,
   service: string,
   onChange: (id: string) => void,
+  acknowledges = false,
 ): ReturnType<Target['watch']> {
   return new Promise((resolve, reject) => {
     let isSynced = false;
@@ -156,11 +157,17 @@ function watchService(
           if (isSynced) resolve(stream);
         }
         for (const id of textsAt(bytes, changedIds)) onChange(id);
+        if (acknowledges) stream.write(acknowledgementOf(bytes));
       },
       (error) => reject(error ?? new Error('the watch ended')),
     );
-    stream.write(encode(watchRequest, { selector: { services: [service] } }));
+    stream.write(encode(watchRequest, { selector: { services: [service] }, acknowledges }));
   });
+}
+
+function acknowledgementOf(response: Buffer): Uint8Array {
+  const acknowledge = varintAt(response, watchResponse.fields['revision']?.id ?? 0);
+  return watchRequest.encode({ acknowledge }).finish();
 }
 
 export interface RollcallOptions {

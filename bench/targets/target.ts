@@ -53,12 +53,14 @@ export interface Target {
   list(connection: GrpcConnection, service: string): Promise<number>;
   /**
    * Calls `onChange` with each id once its content has arrived. Resolves when the watch is
-   * established and has received the initial state, if the system sends one.
+   * established and has received the initial state, if the system sends one. With `acknowledges`, a
+   * Rollcall watcher acknowledges each message, as one that takes part in drains does.
    */
   watch(
     connection: GrpcConnection,
     service: string,
     onChange: (id: string) => void,
+    acknowledges?: boolean,
   ): Promise<MessageStream>;
   /**
    * Creates `count` leases at the leader as fast as possible, with TTLs that outlast the rounds.

@@ -96,15 +96,18 @@ export const xds: Workload = {
       const load = { service, watchers, perSecond: CHANGES_PER_SECOND, seconds, change };
       return publishChanges(withWatch(target, watch), load);
     };
-    const native = await run('native', (...parameters) => target.watch(...parameters));
+    const native = await run('native', (to, service, seen) => target.watch(to, service, seen));
+    const acked = await run('acked', (to, service, seen) => target.watch(to, service, seen, true));
     const overXds = await run('xds', watchOverXds);
-    const errors = native.errors + overXds.errors;
+    const errors = native.errors + acked.errors + overXds.errors;
     return {
       void: errors > 0 ? `${errors} changes did not reach every client within 5 s` : undefined,
       figures: [
         figure(`change to the last of ${watchers} xDS streams, p50`, overXds.p50Ms, 'ms', 'lower'),
         figure(`change to the last of ${watchers} watches, p50`, native.p50Ms, 'ms', 'lower'),
         figure('xDS relative to watches', overXds.p50Ms / native.p50Ms, 'times', 'lower'),
+        figure('the same with acknowledgements', acked.p50Ms, 'ms', 'lower'),
+        figure('xDS relative to those', overXds.p50Ms / acked.p50Ms, 'times', 'lower'),
         figure(generatorLoadName, overXds.generatorLoad, '', 'lower'),
         ...memory,
       ],

@@ -24,8 +24,13 @@ export function loadSchema(): protobuf.Root {
   return (root ??= protobuf.parse(readFileSync(join(protoDirectory(), path), 'utf8')).root);
 }
 
-const encode = (type: string, message: object): Buffer =>
-  loadSchema().lookupType(`.rollcall.xds.${type}`).encode(message).finish() as Buffer;
+const types = new Map<string, protobuf.Type>();
+
+function encode(name: string, message: object): Buffer {
+  const type = types.get(name) ?? loadSchema().lookupType(`.rollcall.xds.${name}`);
+  types.set(name, type);
+  return type.encode(message).finish() as Buffer;
+}
 
 /** An element of `DiscoveryResponse.resources`, in parts. */
 export type Resource = readonly Uint8Array[];
@@ -74,9 +79,17 @@ function encodeClusterFields(): Buffer {
 export const clusterResource = (name: string): Resource =>
   resourceOf('cds', encode('Cluster', { name }), (clusterFields ??= encodeClusterFields()));
 
+/** The last resource built from these endpoints. Most streams use the same name for a service. */
+const assignments = new WeakMap<Uint8Array, { clusterName: string; resource: Resource }>();
+
 /** `endpoints` is a concatenation of results of `encodeEndpoint`. */
-export const assignmentResource = (clusterName: string, endpoints: Uint8Array): Resource =>
-  resourceOf('eds', encode('ClusterLoadAssignment', { clusterName }), endpoints);
+export function assignmentResource(clusterName: string, endpoints: Uint8Array): Resource {
+  const last = assignments.get(endpoints);
+  if (last?.clusterName === clusterName) return last.resource;
+  const resource = resourceOf('eds', encode('ClusterLoadAssignment', { clusterName }), endpoints);
+  assignments.set(endpoints, { clusterName, resource });
+  return resource;
+}
 
 /**
  * Each endpoint is a locality of its own, because gRPC honours only locality weights and Envoy only
