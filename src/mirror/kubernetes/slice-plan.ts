@@ -79,8 +79,14 @@ function targetPort({ ports, labels }: Service, name: string, backend: Backend):
 
 function groupsOf(service: Service, backends: Backends, problems: string[]): Iterable<Group> {
   const groups = new Map<string, Group>();
+  let previous: { readonly backend: Backend; readonly group: Group } | undefined;
   for (const [id, backend] of backends) {
-    const { address, state, problem } = backend;
+    const { address, problem } = backend;
+    // Hot path: every change visits all instances, and most are in one group.
+    if (previous !== undefined && problem === '' && isAlike(service, previous.backend, backend)) {
+      addEndpoint(previous.group, backend);
+      continue;
+    }
     const numbers = service.ports.map(({ name }) => targetPort(service, name, backend));
     // A headless Service needs no ports.
     if (problem !== '' || (numbers.length > 0 && numbers.every((port) => port === 0))) {
@@ -96,12 +102,25 @@ function groupsOf(service: Service, backends: Backends, problems: string[]): Ite
       group = { addressType, ports: ports.filter(({ port }) => port > 0), endpoints: new Map() };
       groups.set(key, group);
     }
-    const other = group.endpoints.get(address);
-    const order =
-      other && (STATE_RANK[state] - STATE_RANK[other.state] || compare(backend.zone, other.zone));
-    if (order === undefined || order < 0) group.endpoints.set(address, backend);
+    addEndpoint(group, backend);
+    previous = { backend, group };
   }
   return groups.values();
+}
+
+function isAlike(service: Service, a: Backend, b: Backend): boolean {
+  for (const { name } of service.ports) {
+    if (targetPort(service, name, a) !== targetPort(service, name, b)) return false;
+  }
+  return a.address.includes(':') === b.address.includes(':');
+}
+
+/** Of several instances with one address, the most available one counts. */
+function addEndpoint({ endpoints }: Group, backend: Backend): void {
+  const { address, state, zone } = backend;
+  const other = endpoints.get(address);
+  const order = other && (STATE_RANK[state] - STATE_RANK[other.state] || compare(zone, other.zone));
+  if (order === undefined || order < 0) endpoints.set(address, backend);
 }
 
 const compare = (a: string, b: string): number => (a < b ? -1 : Number(a > b));
@@ -122,13 +141,16 @@ const portsText = (ports: readonly Port[]): string =>
     .toSorted()
     .join(',');
 
-/** An endpoint stays in its slice, because a move takes two writes and could be seen halfway. */
+/**
+ * Consumes the group's endpoints. An endpoint stays in its slice, because a move takes two writes
+ * and could be seen halfway.
+ */
 function distribute(
   group: Group,
   prefix: string,
   actual: ReadonlyMap<string, Slice>,
 ): ReadonlyMap<string, readonly Endpoint[]> {
-  const unplaced = new Map(group.endpoints);
+  const unplaced = group.endpoints;
   const slices = new Map<string, Endpoint[]>();
   for (const name of [...actual.keys()].filter((one) => one.startsWith(prefix)).toSorted()) {
     const kept: Endpoint[] = [];
