@@ -6,11 +6,7 @@ import { type ResourceType, TYPE_URLS } from '../../src/api/xds/resource-types.t
 import type { GrpcConnection, MessageStream } from './grpc-connection.ts';
 import { textsAt } from './message-fields.ts';
 
-function discoveryRequest(
-  typeUrl: string,
-  names: readonly string[],
-  nonce = '',
-): Uint8Array {
+function discoveryRequest(typeUrl: string, names: readonly string[], nonce = ''): Uint8Array {
   const writer = protobuf.Writer.create();
   for (const name of names) writer.uint32(0x1a).string(name);
   return writer.uint32(0x22).string(typeUrl).uint32(0x2a).string(nonce).finish();
