@@ -62,8 +62,9 @@ describe('--join', () => {
         incarnation: '1'.repeat(32),
         peerAddress: 'n1:7401',
         clientAddress: 'n1:7400',
+        learner: false,
       },
-      self,
+      { ...self, learner: true },
     ]);
   });
 
