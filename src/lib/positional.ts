@@ -1,7 +1,7 @@
 // Encodes positional arrays with msgpackr, and validates decoded ones. msgpackr's record extension
 // is not used, because its structure definitions would be hidden state that all replicas must
 // share.
-import { Packr, Unpackr } from 'msgpackr/pack';
+import { Packr, RESET_BUFFER_MODE, Unpackr } from 'msgpackr/pack';
 import { checkShape, MsgpackShapeError } from './msgpack-shape.ts';
 
 // msgpackr/pack omits the native addon, which is slower to load and returns slices of a larger
@@ -24,7 +24,9 @@ export class MalformedArrayError extends Error {
 
 /** Encodes into a shared buffer. Hash or copy the result before the next call overwrites it. */
 export function packView(fields: readonly unknown[]): Uint8Array {
-  return packr.pack(fields);
+  // Otherwise msgpackr keeps allocating buffers as large as its largest message, and the growth of
+  // off-heap memory causes major garbage collections.
+  return packr.pack(fields, RESET_BUFFER_MODE);
 }
 
 /** Encodes into a new buffer of the exact size. */

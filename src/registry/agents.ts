@@ -6,7 +6,7 @@ import type { ApplyResult, SetAgentMaintenance } from './command.ts';
 import { type HealthChanges, withChecks } from './health.ts';
 import { addRecord, deleteRecord, hashLoadedRecord } from './record-tracker.ts';
 import type { RegistryState } from './registry-state.ts';
-import { cursorFrom } from './sorted-list.ts';
+import { cursorFrom, lastItem } from './sorted-list.ts';
 import type { CheckState, Health, InstanceRecord } from './types.ts';
 
 /** Not a DNS label, so no registered check can have this name. */
@@ -60,6 +60,11 @@ export function agentMaintenanceCheck(
   return { name: AGENT_MAINTENANCE, result: { status: 'unhealthy', output, ...times, nodeId: '' } };
 }
 
+function isOutdated({ health }: InstanceRecord, reason: string | undefined): boolean {
+  const last = health?.checks.at(-1);
+  return (last?.name === AGENT_MAINTENANCE ? last.result?.output : undefined) !== reason;
+}
+
 /** The first AGENT_BATCH instances that do not reflect the command yet. */
 function outdatedInstances(
   state: RegistryState,
@@ -67,9 +72,7 @@ function outdatedInstances(
 ): readonly InstanceRecord[] {
   const records: InstanceRecord[] = [];
   for (const record of instancesOf(state, namespace, agent)) {
-    const last = record.health?.checks.at(-1);
-    const current = last?.name === AGENT_MAINTENANCE ? last.result?.output : undefined;
-    if (current !== reason && records.push(record) === AGENT_BATCH) break;
+    if (isOutdated(record, reason) && records.push(record) === AGENT_BATCH) break;
   }
   return records;
 }
@@ -82,6 +85,10 @@ export function checkAgentMaintenance(
   const { revision } = state;
   const current = reasonOf(state, body.namespace, body.agent);
   if (current === body.reason) {
+    // Commands work in id order, so the last instance usually spares a scan of all the others.
+    const list = state.catalog.namespaces.get(body.namespace)?.agents.get(body.agent);
+    const last = list && lastItem(list);
+    if (last !== undefined && isOutdated(last.record, body.reason)) return undefined;
     const isDone = outdatedInstances(state, body).length === 0;
     return isDone ? { kind: 'updated', revision, count: 0 } : undefined;
   }

@@ -60,6 +60,7 @@ export {
   type DecodedInstance,
   decodeEndpoint,
   decodeInstance,
+  decodeWithoutMetadata,
   encodeBody,
   type EndpointFields,
   withLastHeartbeat,

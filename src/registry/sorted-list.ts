@@ -125,6 +125,12 @@ export function firstItem<T>(list: SortedList<T>): T | undefined {
   return list.chunks[0]?.[0];
 }
 
+/** Returns the last item, or undefined if the list is empty. */
+export function lastItem<T>(list: SortedList<T>): T | undefined {
+  mergePending(list);
+  return list.chunks.at(-1)?.at(-1);
+}
+
 /** The key must be in the list. */
 export function remove<T>(list: SortedList<T>, key: string): void {
   mergePending(list);

@@ -13,7 +13,7 @@ import type {
 import type { ProbeOutcome } from '../../ports/prober.ts';
 import {
   type Change,
-  decodeInstance,
+  decodeWithoutMetadata,
   type HealthCheck,
   type InstanceRecord,
 } from '../../registry/index.ts';
@@ -232,7 +232,7 @@ export class Checks implements Component {
       known.instance.record = record;
       return this.#removals.track(known.instance);
     }
-    const { host, port, checks, deregisterAfterMs } = decodeInstance(record.encoded);
+    const { host, port, checks, deregisterAfterMs } = decodeWithoutMetadata(record.encoded);
     if (known !== undefined && known.signature === signatureOf(host, port, checks)) {
       // Re-registered with the same address and checks, so the consecutive counts remain valid.
       known.instance.record = record;

@@ -88,7 +88,13 @@ type Draft = { -readonly [K in keyof DecodedInstance]: DecodedInstance[K] } & {
 };
 
 /** Decodes all known fields and skips the rest. Throws RangeError or Error on invalid protobuf. */
-export function decodeInstance(encoded: Uint8Array): DecodedInstance {
+export const decodeInstance = (encoded: Uint8Array): DecodedInstance => decode(encoded, true);
+
+/** Like `decodeInstance`, without the metadata, which takes most of the time in a large record. */
+export const decodeWithoutMetadata = (encoded: Uint8Array): Omit<DecodedInstance, 'metadata'> =>
+  decode(encoded, false);
+
+function decode(encoded: Uint8Array, hasMetadata: boolean): DecodedInstance {
   const reader = protobuf.Reader.create(encoded);
   const draft: Draft = {
     namespace: '',
@@ -118,9 +124,11 @@ export function decodeInstance(encoded: Uint8Array): DecodedInstance {
   };
   while (reader.pos < reader.len) {
     const key = reader.uint32();
-    if (!readBodyField(draft, reader, key >>> 3) && !readRegistryField(draft, reader, key >>> 3)) {
-      reader.skipType(key & 7);
-    }
+    const field = key >>> 3;
+    const isRead =
+      (hasMetadata || field !== 7) &&
+      (readBodyField(draft, reader, field) || readRegistryField(draft, reader, field));
+    if (!isRead) reader.skipType(key & 7);
   }
   return draft;
 }
