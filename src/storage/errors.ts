@@ -130,7 +130,7 @@ export function isReadOnly(error: unknown): boolean {
 export const replaceAdvice =
   "Keep this node's files; the cluster stays available while a majority is healthy. Remove this " +
   'member (`rollcall member remove ID` on another node), then rejoin with an empty data-dir ' +
-  '(`--join`): see "Replace a dead node" in docs/operations/operations.md.';
+  '(`--join`): see "Replace a dead node" in docs/operations/membership.md.';
 
 const damagedLogAdvice =
   "Keep this node's files. Restart the node without `--repair never`: the other members " +

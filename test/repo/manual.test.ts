@@ -134,7 +134,10 @@ function unloggedEvents(page: string): readonly string[] {
 
 /** The pages, with their minimum numbers of blocks and inline commands. */
 const pages = [
-  { name: 'operations/operations.md', blocks: 18, commands: 3 },
+  { name: 'operations/operations.md', blocks: 8, commands: 2 },
+  { name: 'operations/membership.md', blocks: 9, commands: 1 },
+  { name: 'operations/backup.md', blocks: 2, commands: 0 },
+  { name: 'operations/monitoring.md', blocks: 1, commands: 1 },
   { name: 'operations/recovery.md', blocks: 16, commands: 2 },
   { name: 'operations/containers.md', blocks: 14, commands: 1 },
   { name: 'operations/kubernetes.md', blocks: 14, commands: 1 },
@@ -189,12 +192,12 @@ describe('the documentation checks', () => {
     expect(source.match(/" in docs\//g)?.length).toBeGreaterThan(5);
     expect(missingHeadings(source)).toEqual([]);
     const faulty =
-      'see "Replace a dead node" in docs/operations/operations.md, "Pray" in docs/operations/recovery.md';
+      'see "Replace a dead node" in docs/operations/membership.md, "Pray" in docs/operations/recovery.md';
     expect(missingHeadings(faulty)).toEqual(['"Pray" in docs/operations/recovery.md']);
   });
 
-  test('docs/operations/operations.md lists only log events that exist', () => {
-    const page = pageOf('operations/operations.md');
+  test('docs/operations/monitoring.md lists only log events that exist', () => {
+    const page = pageOf('operations/monitoring.md');
     expect(unloggedEvents(page)).toEqual([]);
     expect(unloggedEvents(page.replace('`clock_gap`', '`clock_gone`'))).toEqual(['clock_gone']);
   });

@@ -17,7 +17,7 @@ export function addSnapshot(program: Command, context: CliContext): void {
     .command('snapshot')
     .summary('save or restore a backup')
     .description(
-      'Save or restore a backup. See docs/operations/operations.md (save) and docs/operations/recovery.md (restore).',
+      'Save or restore a backup. See docs/operations/backup.md (save) and docs/operations/recovery.md (restore).',
     );
   const save = snapshot
     .command('save')

@@ -32,7 +32,7 @@ export const findingAdder =
 export const advice = {
   replaceNode:
     'Do not delete anything. If the other members are a majority, keep these files and replace this node ("Replace a dead node" in ' +
-    'docs/operations/operations.md); otherwise see docs/operations/recovery.md.',
+    'docs/operations/membership.md); otherwise see docs/operations/recovery.md.',
   useNewerVersion: 'No data is lost. Leave it unchanged, and use the version that wrote it.',
   autoRejoin:
     'Do not delete anything. Start the node: if the other members form a majority, it ' +

@@ -101,7 +101,7 @@ export class Operator {
     if (!this.#isMember(machine.id)) machine.retire();
   }
 
-  /** Follows the runbook for a dead node in docs/operations/operations.md. */
+  /** Follows the runbook for a dead node in docs/operations/membership.md. */
   async #replace(random: Random, wanted: Machine): Promise<void> {
     const { coverage, all } = this.#env;
     const machine = all.find(({ lost, id }) => lost && this.#isMember(id)) ?? wanted;

@@ -1,5 +1,5 @@
 // Scenario: one of three nodes gets an empty disk. It is rejected without disrupting the cluster
-// until it is replaced using the runbook in docs/operations/operations.md, and then votes. The
+// until it is replaced using the runbook in docs/operations/membership.md, and then votes. The
 // cluster stays the same, so clients notice nothing.
 import { mkdirSync } from 'node:fs';
 import { contentOf, expectThat, LongLivedClient } from './client.ts';

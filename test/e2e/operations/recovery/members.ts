@@ -1,4 +1,4 @@
-// Scenario: membership changes under load, with the commands of docs/operations/operations.md. A
+// Scenario: membership changes under load, with the commands of docs/operations/membership.md. A
 // fourth node joins, is promoted, becomes leader and is removed while leading.
 import { Load } from '../../../support/harness/load.ts';
 import { pollUntil } from '../../../support/poll.ts';

@@ -1,5 +1,5 @@
 // Faults: membership changes. A node joins as a learner, is promoted and is removed; a member that
-// lost its disk is replaced using the runbook in docs/operations/operations.md.
+// lost its disk is replaced using the runbook in docs/operations/membership.md.
 import { monotonicMs } from '../../monotonic-clock.ts';
 import type { TestbedNode } from '../environments/testbed.ts';
 import { type FaultContext, ViolationError, type Fault, affectsAll, affectsOne } from './fault.ts';
