@@ -124,7 +124,7 @@ function missingHeadings(texts: string): readonly string[] {
 
 /** Finds events and messages in the log event table that the program never logs. */
 function unloggedEvents(page: string): readonly string[] {
-  const [, table = ''] = /^\| event or message \|.*\n\|[-|]+\n([^]*?)\n\n/m.exec(page) ?? [];
+  const [, table = ''] = /^\| event or message \|.*\n\|[-|]+\n((?:\|.*\n)+)/m.exec(page) ?? [];
   const named = [...table.matchAll(/^\| ([^|]+) \|/gm)].flatMap(([, cell = '']) =>
     [...cell.matchAll(/`([^`]+)`/g)].map(([, line = '']) => line),
   );
