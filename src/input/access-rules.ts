@@ -6,7 +6,7 @@ import { invalidCharacter } from './invalid-character.ts';
 
 /** The permissions that `all` expands to. Each implies `dns`. */
 const API_PERMISSIONS = ['read', 'register', 'deregister', 'operate'] as const;
-const PERMISSIONS = [...API_PERMISSIONS, 'dns'] as const;
+const PERMISSIONS = [...API_PERMISSIONS, 'dns', 'backup'] as const;
 type Permission = (typeof PERMISSIONS)[number];
 
 export interface RawRule {
@@ -26,15 +26,23 @@ const LABEL_BYTES = 63;
  */
 export function parseRules(field: string, texts: readonly string[]): readonly RawRule[] {
   const rules = texts.flatMap((text) => parseText(field, text));
+  const partial = rules.find((rule) => rule.permissions.includes('backup') && !isGlobal(rule));
+  if (partial !== undefined) {
+    const scope = `${partial.namespace}/${partial.service}`;
+    const problem = `backup cannot be limited to ${scope}, because a backup contains all services: use backup:*`;
+    throw new InputError(field, problem);
+  }
   if (rules.length > 0) return mergeRules(rules);
   throw new InputError(field, 'is empty: specify a rule, such as read:* to read everything');
 }
 
 /** Formats a rule in the syntax that parseRules accepts. */
-export function ruleText({ permissions, namespace, service }: RawRule): string {
-  const scope = namespace === '*' && service === '*' ? '*' : `${namespace}/${service}`;
-  return `${formatPermissions(permissions)}:${scope}`;
+export function ruleText(rule: RawRule): string {
+  const scope = isGlobal(rule) ? '*' : `${rule.namespace}/${rule.service}`;
+  return `${formatPermissions(rule.permissions)}:${scope}`;
 }
+
+const isGlobal = ({ namespace, service }: RawRule): boolean => namespace === '*' && service === '*';
 
 function parseText(field: string, text: string): readonly RawRule[] {
   const parts = normalize(text).split(/[\s,;]+/);
@@ -142,8 +150,15 @@ function mergeRules(rules: readonly RawRule[]): readonly RawRule[] {
   for (const rule of rules) {
     const scope = `${rule.namespace}/${rule.service}`;
     const named = [...(scopes.get(scope)?.permissions ?? []), ...rule.permissions];
-    const permissions = API_PERMISSIONS.filter((permission) => named.includes(permission));
-    scopes.set(scope, { ...rule, permissions: permissions.length > 0 ? permissions : ['dns'] });
+    scopes.set(scope, { ...rule, permissions: withoutImplied(named) });
   }
   return [...scopes.values()];
+}
+
+/** Sorts permissions, and drops `dns` and `backup` if another one implies them. */
+function withoutImplied(named: readonly Permission[]): readonly Permission[] {
+  const permissions: Permission[] = API_PERMISSIONS.filter((one) => named.includes(one));
+  if (named.includes('dns') && permissions.length === 0) permissions.push('dns');
+  if (named.includes('backup') && !named.includes('operate')) permissions.push('backup');
+  return permissions;
 }

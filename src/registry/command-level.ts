@@ -3,13 +3,14 @@
 // member supports the new level. The level never decreases. See "Command levels" in
 // docs/reference/compatibility.md.
 import { UnknownFormatError } from '../lib/unknown-format.ts';
+import { isDnsRule, type Rule } from './access/access-rule.ts';
 import type { Command, CommandBody, RegisterItem } from './command.ts';
 import type { HealthCheck, InstanceBody } from './types.ts';
 
 /** The level of a new cluster, and of versions that predate levels. */
 export const FIRST_LEVEL = 1;
 /** The highest level that this version supports. */
-export const NEWEST_LEVEL = 12;
+export const NEWEST_LEVEL = 13;
 /** From this level on, commands carry the client's address and changes are journaled. */
 export const JOURNAL_LEVEL = 5;
 
@@ -33,6 +34,9 @@ export const DEFINITIONS_LEVEL = 11;
  * each check keeps its own result on re-registration.
  */
 export const REPORTED_CHECKS_LEVEL = 12;
+
+/** From this level on, an access rule can have the `backup` permission. */
+const BACKUP_RULE_LEVEL = 13;
 
 /** From this level on, grants exist and a command carries the grant that requested it. */
 const GRANTS_LEVEL = 6;
@@ -63,9 +67,7 @@ export function requiredLevel(body: CommandBody): number {
       return 4;
     case 'makeGrant':
     case 'changeGrant':
-      return body.rules?.some(({ permissions }) => permissions.includes('dns'))
-        ? DNS_RULE_LEVEL
-        : GRANTS_LEVEL;
+      return levelOfRules(body.rules ?? []);
     case 'revokeGrant':
       return GRANTS_LEVEL;
     case 'putDefinition':
@@ -75,6 +77,11 @@ export function requiredLevel(body: CommandBody): number {
     case 'setStatus':
       return FIRST_LEVEL;
   }
+}
+
+function levelOfRules(rules: readonly Rule[]): number {
+  if (rules.some(({ permissions }) => permissions.includes('backup'))) return BACKUP_RULE_LEVEL;
+  return rules.some(isDnsRule) ? DNS_RULE_LEVEL : GRANTS_LEVEL;
 }
 
 function levelOfItem({ checks, level }: RegisterItem): number {

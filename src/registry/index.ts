@@ -32,6 +32,7 @@ export {
   dnsViewOf,
   type Grant,
   isDnsOnly,
+  mayRead,
   isExpired,
   type Credential,
 } from './access/grant.ts';

@@ -49,39 +49,52 @@ export async function authorizeMemberChange(
 }
 
 /**
- * Authorizes a cluster-wide operation (members, backups, grants). Allows every client while access
- * control is off.
+ * Authorizes a cluster-wide operation (members, grants). Allows every client while access control
+ * is off.
  */
 export async function authorizeOperator(context: CallContext, caller: Caller): Promise<void> {
-  const { principal } = await authorizeRead(
-    context,
-    { ...LINEARIZABLE, ...caller.shortWaitOptions },
-    caller,
-  );
-  checkOperator(principal);
+  checkOperator(await currentPrincipal(context, caller));
 }
 
 /**
- * Calls `onLost` when the client loses operator permission. Returns a function that unsubscribes.
+ * Authorizes a backup, and calls `onLost` if the client loses the permission later. Resolves with a
+ * function that unsubscribes.
  */
-export const reauthorizeOperator = (
+export async function authorizeBackup(
   context: CallContext,
-  caller: Caller,
+  client: Caller,
   onLost: (error: unknown) => void,
-): (() => void) =>
-  reauthorizeStream(context, caller, {
-    onChanged(principal) {
-      if (!mayOperate(principal)) onLost(notOperatorError(principal));
+): Promise<() => void> {
+  const caller: Caller = { ...client, isBackup: true };
+  const principal = await currentPrincipal(context, caller);
+  if (!mayBackUp(principal)) throw noBackupError(principal);
+  return reauthorizeStream(context, caller, {
+    onChanged(changed) {
+      if (!mayBackUp(changed)) onLost(noBackupError(changed));
     },
     onLost,
   });
-
-function checkOperator(principal: Principal): void {
-  if (!mayOperate(principal)) throw notOperatorError(principal);
 }
 
-const notOperatorError = ({ name }: Principal): AccessError =>
-  new AccessError('permission_denied', `${name} has no permission to operate *`);
+async function currentPrincipal(context: CallContext, caller: Caller): Promise<Principal> {
+  const options = { ...LINEARIZABLE, ...caller.shortWaitOptions };
+  return (await authorizeRead(context, options, caller)).principal;
+}
+
+const mayBackUp = (principal: Principal): boolean =>
+  mayOperate(principal) ||
+  (principal.grant !== undefined && allowsAllOf(principal.grant, 'backup', ALL_SERVICES));
+
+const noBackupError = ({ name }: Principal): AccessError =>
+  new AccessError(
+    'permission_denied',
+    `${name} has no permission to save a backup: that requires backup:* or operate:*`,
+  );
+
+function checkOperator(principal: Principal): void {
+  if (mayOperate(principal)) return;
+  throw new AccessError('permission_denied', `${principal.name} has no permission to operate *`);
+}
 
 export const mayOperate = ({ grant }: Principal): boolean =>
   grant === undefined || allowsAllOf(grant, 'operate', ALL_SERVICES);

@@ -9,6 +9,7 @@ import {
   type Grant,
   isDnsOnly,
   isExpired,
+  mayRead,
   type PresentedCredentials,
   type Authentication,
   resolveGrant,
@@ -55,9 +56,16 @@ function toPrincipal(
     const problem = `the grant ${grant.name} permits only DNS queries: send a token with other permissions`;
     throw new AccessError('unauthenticated', problem);
   }
-  if (!isExpired(grant, clock.unixNow())) return { name: grant.name, grant };
-  const expiry = new Date(grant.expiresAtMs).toISOString();
-  throw new AccessError('unauthenticated', `the grant ${grant.name} expired at ${expiry}`);
+  if (isExpired(grant, clock.unixNow())) {
+    const expiry = new Date(grant.expiresAtMs).toISOString();
+    throw new AccessError('unauthenticated', `the grant ${grant.name} expired at ${expiry}`);
+  }
+  // Denied here rather than by each handler, so that a new call is closed to such a grant too.
+  if (!mayRead(grant) && caller.isBackup !== true) {
+    const problem = `the grant ${grant.name} permits only backups: send a token with other permissions`;
+    throw new AccessError('permission_denied', problem);
+  }
+  return { name: grant.name, grant };
 }
 
 function unauthenticatedError(caller: Caller): AccessError {

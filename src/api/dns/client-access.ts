@@ -28,6 +28,8 @@ export function networkViews(grants: readonly Grant[], unixMs: number): readonly
     .toSorted((one, other) => Number(isDnsOnly(other)) - Number(isDnsOnly(one)))
     .flatMap((grant) => {
       const view = dnsViewOf(grant);
+      // A backup-only grant does not apply to DNS.
+      if (view?.scopes.length === 0) return [];
       const ranges = grant.credential.kind === 'network' ? grant.credential.ranges : [];
       return ranges.map((range) => ({ bits: parseAddressRange(range)?.bits ?? 0, range, view }));
     })

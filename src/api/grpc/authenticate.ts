@@ -4,6 +4,7 @@ import type { Call, Method } from '../../net/grpc/call.ts';
 import { serviceNames } from '../../schema/service-names.ts';
 import { AccessError } from '../auth/access-error.ts';
 import { principalOf, resolvePrincipal } from '../auth/principal.ts';
+import type { Caller } from '../handlers/caller.ts';
 import { callerOf, type HandlerContext, failCall } from './call.ts';
 
 /** The largest request that is decoded for an unauthenticated client. */
@@ -31,21 +32,27 @@ export function withAuth(context: HandlerContext, path: string, method: Method):
     };
   }
   const anonymousBytes = allowsAnonymous(path) ? MAX_ANONYMOUS_BYTES : -1;
+  const isBackup = path === `/${serviceNames.cluster}/SaveSnapshot`;
   return {
     requests: 'one',
     begin(call, request) {
-      if (request.length <= anonymousBytes || isAuthenticated(context, call))
+      if (request.length <= anonymousBytes || isAuthenticated(context, call, isBackup))
         method.begin(call, request);
-      else void beginIfAllowed(context, call, () => method.begin(call, request));
+      else void beginIfAllowed(context, call, () => method.begin(call, request), isBackup);
     },
   };
 }
 
+function clientOf({ clock }: HandlerContext, call: Call, isBackup: boolean): Caller {
+  const caller = callerOf(call, clock);
+  return isBackup ? { ...caller, isBackup } : caller;
+}
+
 /** Checks the header and the client certificate against local state. */
-export function isAuthenticated(context: HandlerContext, call: Call): boolean {
+export function isAuthenticated(context: HandlerContext, call: Call, isBackup = false): boolean {
   if (!context.node.registry.grants.enabled) return true;
   try {
-    principalOf(context, callerOf(call, context.clock));
+    principalOf(context, clientOf(context, call, isBackup));
     return true;
   } catch (error) {
     if (error instanceof AccessError) return false;
@@ -58,9 +65,10 @@ async function beginIfAllowed(
   context: HandlerContext,
   call: Call,
   begin: () => void,
+  isBackup = false,
 ): Promise<void> {
   try {
-    await resolvePrincipal(context, callerOf(call, context.clock));
+    await resolvePrincipal(context, clientOf(context, call, isBackup));
     if (!call.hasEnded) begin();
   } catch (error) {
     failCall(context, call, error);

@@ -2,7 +2,7 @@
 // previous one has been sent.
 import type { Call, Method } from '../../net/grpc/call.ts';
 import { type HandlerContext, checkMessageSize, failCall, streamCaller } from './call.ts';
-import { authorizeOperator, reauthorizeOperator } from '../auth/cluster-access.ts';
+import { authorizeBackup } from '../auth/cluster-access.ts';
 import { encoderOf } from './response-encoder.ts';
 import type { OpenStreams } from '../handlers/open-streams.ts';
 
@@ -34,8 +34,7 @@ async function sendBackup(
   let unsubscribe: (() => void) | undefined;
   try {
     checkMessageSize(context, request);
-    await authorizeOperator(context, caller);
-    unsubscribe = reauthorizeOperator(context, caller, fail);
+    unsubscribe = await authorizeBackup(context, caller, fail);
     const maxBytes = context.limits.messageOutBytes;
     for await (const part of context.node.backup(caller.cancellable())) {
       for (let at = 0; at < part.length; at += maxBytes) {

@@ -54,7 +54,8 @@ interface CreateFlags extends PermissionFlags {
 
 const ALLOW_HELP =
   'PERMISSIONS:NAMESPACE/SERVICE, such as register,deregister:payments/*. Permissions are ' +
-  'read, register, deregister, operate, all and, for a network, dns (DNS queries only); ' +
+  'read, register, deregister, operate, all, backup (snapshot save only) and, for a network, ' +
+  'dns (DNS queries only); ' +
   'read:* covers all namespaces; may be repeated';
 const EXPIRES_HELP = 'lifetime (90d) or expiry date (2027-06-30) (default: never expires)';
 const OUT_HELP = 'write the token to a new file that only you can read';

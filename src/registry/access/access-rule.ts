@@ -2,7 +2,7 @@
 // either exact or a prefix.
 
 /** Stored rules encode a permission by its index in this list: append only. */
-export const PERMISSIONS = ['read', 'register', 'deregister', 'operate', 'dns'] as const;
+export const PERMISSIONS = ['read', 'register', 'deregister', 'operate', 'dns', 'backup'] as const;
 export type Permission = (typeof PERMISSIONS)[number];
 
 /**
@@ -18,16 +18,18 @@ export interface RuleScope {
 
 export interface Rule extends RuleScope {
   /**
-   * The permissions: non-empty, in PERMISSIONS order. Every permission except `dns` implies `read`.
+   * The permissions: non-empty, in PERMISSIONS order. Every permission except `dns` and `backup`
+   * implies `read`, and `read` implies `dns`.
    */
   readonly permissions: readonly Permission[];
 }
 
-/**
- * Whether the rule permits DNS queries and nothing else. Every other rule permits DNS queries too.
- */
-export const isDnsRule = ({ permissions }: Rule): boolean =>
-  permissions.every((permission) => permission === 'dns');
+/** Whether the rule names `dns`, the permission for DNS queries without `read`. */
+export const isDnsRule = ({ permissions }: Rule): boolean => permissions.includes('dns');
+
+/** Whether the rule permits reading the services in its scope. */
+export const isReadRule = ({ permissions }: Rule): boolean =>
+  permissions.some((permission) => permission !== 'dns' && permission !== 'backup');
 
 const WILDCARD: NamePattern = '*';
 export const ALL_SERVICES: RuleScope = { namespace: WILDCARD, service: WILDCARD };

@@ -5,6 +5,7 @@ import {
   coversName,
   coversScope,
   isDnsRule,
+  isReadRule,
   type RuleScope,
   type Permission,
   type Rule,
@@ -45,13 +46,18 @@ export const isExpired = ({ expiresAtMs }: Pick<Grant, 'expiresAtMs'>, unixMs: n
 
 /** Computes `Grant.view`: what the rules make visible through gRPC and HTTP. */
 export const apiViewOf = (rules: readonly Rule[]): View | undefined =>
-  viewOf(rules.filter((rule) => !isDnsRule(rule)));
+  viewOf(rules.filter(isReadRule));
 
 /** The services visible through DNS; undefined means all. */
-export const dnsViewOf = ({ rules }: Grant): View | undefined => viewOf(rules);
+export const dnsViewOf = ({ rules }: Grant): View | undefined =>
+  viewOf(rules.filter((rule) => isReadRule(rule) || isDnsRule(rule)));
 
 /** A DNS-only grant does not authenticate a gRPC or HTTP request. */
-export const isDnsOnly = ({ rules }: Grant): boolean => rules.every(isDnsRule);
+export const isDnsOnly = ({ rules }: Grant): boolean =>
+  rules.every(({ permissions }) => permissions.every((permission) => permission === 'dns'));
+
+/** False for a grant that has only the permissions `dns` and `backup`. */
+export const mayRead = ({ view }: Grant): boolean => view?.scopes.length !== 0;
 
 export const allows = (
   { rules }: Grant,

@@ -2,7 +2,7 @@
 // gives no more access than a revoked one.
 import { rangeMatcher, parseAddressRange } from '../../lib/address-range.ts';
 import type { GrantTable } from '../contract.ts';
-import { type Grant, isDnsOnly, isExpired } from './grant.ts';
+import { type Grant, isDnsOnly, isExpired, mayRead } from './grant.ts';
 
 interface Network {
   readonly bits: number;
@@ -35,10 +35,12 @@ export function networkGrant(
   return (valid ?? networks.find(({ contains }) => contains(address)))?.grant;
 }
 
+const rankOf = (grant: Grant): number => Number(!mayRead(grant)) + Number(isDnsOnly(grant));
+
 function parseNetworks(grants: readonly Grant[]): readonly Network[] {
-  // DNS-only grants sort last, so that they do not shadow another grant with the same range.
+  // Grants without `read` sort last, so that they do not shadow another grant with the same range.
   return grants
-    .toSorted((one, other) => Number(isDnsOnly(one)) - Number(isDnsOnly(other)))
+    .toSorted((one, other) => rankOf(one) - rankOf(other))
     .flatMap((grant) => {
       const ranges = grant.credential.kind === 'network' ? grant.credential.ranges : [];
       return ranges

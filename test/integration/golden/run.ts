@@ -201,6 +201,7 @@ function enableAccess({ main, scratch }: Workspace, cluster: ProcessCluster): st
     rollcall(main, ['token', ...args, '--endpoints', cluster.endpoints.join(',')]);
   token('create', '--name', 'anyone', '--network', 'any', '--allow', 'all:*');
   token('create', '--name', 'resolvers', '--network', '10.53.0.0/16', '--allow', 'dns:*');
+  token('create', '--name', 'nightly', '--certificate', '--allow', 'backup:*');
   token('create', '--name', 'ann', '--certificate', '--allow', 'read:*', '--expires', '10y');
   const out = mkdtempSync(join(scratch, 'tokens-'));
   token('create', '--name', 'ci', '--allow', 'register:golden/*', '--out', join(out, 'ci'));

@@ -114,6 +114,12 @@ const levelTenCommand = commandOf({
   rules: [{ permissions: ['dns'], namespace: '*', service: '*' }],
   expiresAtMs: undefined,
 });
+const levelThirteenCommand = commandOf({
+  kind: 'changeGrant',
+  name: 'nightly',
+  rules: [{ permissions: ['backup'], namespace: '*', service: '*' }],
+  expiresAtMs: undefined,
+});
 const levelElevenCommand = commandOf(fullPut);
 const levelTwelveCommands = {
   registration: register({
@@ -266,6 +272,12 @@ export const samples: readonly Sample[] = [
     decode: (bytes: Buffer) => withOwnBytes(decodeCommand(bytes)),
     value: commandOf(body),
   })),
+  {
+    name: 'command of level 13',
+    encode: () => encodeCommand(levelThirteenCommand),
+    decode: (bytes) => decodeCommand(bytes),
+    value: levelThirteenCommand,
+  },
   {
     name: 'snapshot of one chunk',
     encode: () => encodeChunk(chunk),

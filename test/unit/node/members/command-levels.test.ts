@@ -116,12 +116,17 @@ describe('the command level', () => {
     expect(await submit(cluster, 'n3', register(fields))).toBe('done');
   });
 
-  test('a DNS-only grant is rejected until the level is 10', async () => {
+  test.for([
+    ['dns:*', 10],
+    ['backup:*', 13],
+  ] as const)('a grant with %s is rejected until the level is %i', async ([allow, level]) => {
     const { cluster } = await withOldNode();
-    const body = makeGrant('office', 'dns:*', {
+    const body = makeGrant('office', allow, {
       credential: { kind: 'network', ranges: ['::/0'] },
     });
-    expect(await submit(cluster, 'n1', body)).toMatch(/needs commands of level 10, .*n3 runs/);
+    expect(await submit(cluster, 'n1', body)).toMatch(
+      new RegExp(`needs commands of level ${level}, .*n3 runs`),
+    );
     cluster.legacyNodes.delete('n3');
     await restart(cluster, 'n3');
     await raised(cluster);
