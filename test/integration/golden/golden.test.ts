@@ -78,6 +78,7 @@ test('golden files exist for the first version, the first release and the curren
       'v11',
       'v12',
       'v13',
+      'v14',
     ]),
   );
   expect(dataDirs.length).toBeGreaterThanOrEqual(14);
@@ -217,6 +218,12 @@ test.for(['stopped', 'restored', 'recovered'])(
     expect(instancesOf(registry, 'canary')).toEqual([]);
   },
 );
+
+test('a restored data-dir keeps a grant with the backup permission', async () => {
+  const { rebuilt } = await checkData(unpacked('v14', 'restored'));
+  const { grants } = defined(rebuilt, 'the state').registry;
+  expect(grants.byName('nightly')?.rules).toMatchObject([{ permissions: ['backup'] }]);
+});
 
 test.for(['stopped', 'restored', 'recovered'])(
   'the data-dir "%s" keeps its agents and reported checks',
