@@ -9,6 +9,7 @@ listen_http: 0.0.0.0:7412
 listen_dns: 0.0.0.0:7463
 advertise_client: n2:7410
 advertise_peer: n2:7411
-advertise_http: n2:7412
+# The published port: the console fails over to this address from a browser on the host.
+advertise_http: 127.0.0.1:7412
 initial_members: n1=n1:7401,n2=n2:7411,n3=n3:7421
 log_format: json

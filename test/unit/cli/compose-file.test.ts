@@ -63,7 +63,8 @@ function forContainer(config: NodeConfig): NodeConfig {
     consul: { ...config.consul, advertisedHost: nodeId },
     advertiseClient: `${nodeId}:${listenClient.port}`,
     advertisePeer: `${nodeId}:${listenPeer.port}`,
-    advertiseHttp: listenHttp && `${nodeId}:${listenHttp.port}`,
+    // Browsers run on the host, which cannot resolve the names of containers.
+    advertiseHttp: listenHttp && `127.0.0.1:${listenHttp.port}`,
     initialMembers: initialMembers?.map((member) => ({
       ...member,
       peerAddress: `${member.nodeId}:${portOf(member.peerAddress)}`,

@@ -3,6 +3,7 @@
 // restart, restore, the demo, and upgrades from releases under load. Needs a container engine.
 import { Command, Option } from 'commander';
 import { ComposeCluster, addressesInUse } from './compose-cluster.ts';
+import { failOverConsole } from './console-failover.ts';
 import { runDemo } from './demo-profile.ts';
 import { type Engine, findEngine } from './engine.ts';
 import { buildImage, firstStart } from './first-start.ts';
@@ -18,6 +19,7 @@ interface Flags {
   readonly quick?: true;
   readonly from?: string;
   readonly secure?: true;
+  readonly console?: true;
   readonly json?: true;
   readonly seed: string;
 }
@@ -49,6 +51,12 @@ async function runWithTls(trial: Trial): Promise<void> {
   await runSecured(trial);
 }
 
+async function runWithBrowser(trial: Trial): Promise<void> {
+  await buildImage(trial);
+  await firstStart(trial);
+  await failOverConsole(trial);
+}
+
 async function upgradeToItself(trial: Trial): Promise<void> {
   await buildNext(trial);
   await rollUpgrade(trial, images.local, 'n1 first');
@@ -58,11 +66,17 @@ async function upgradeToItself(trial: Trial): Promise<void> {
  * Each scenario starts without containers and may end in any state. Quick mode skips those that
  * need another build or start.
  */
-function scenarios({ quick, from, secure }: Flags): readonly Scenario[] {
+function scenarios({ quick, from, secure, console: isConsole }: Flags): readonly Scenario[] {
+  if (isConsole === true) return [runWithBrowser];
   if (secure === true) return [runWithTls];
   if (from !== undefined) return releases.filter(({ commit }) => commit === from).map(upgradeFrom);
   if (quick !== true)
-    return [(trial) => runAll(trial, false), runWithTls, ...releases.map(upgradeFrom)];
+    return [
+      (trial) => runAll(trial, false),
+      runWithTls,
+      runWithBrowser,
+      ...releases.map(upgradeFrom),
+    ];
   return [(trial) => runAll(trial, true), runWithTls, upgradeToItself];
 }
 
@@ -157,6 +171,13 @@ await new Command('npm run suite -- compose')
       .conflicts('quick'),
   )
   .addOption(new Option('--secure', 'only docker-compose.secure.yml').conflicts(['quick', 'from']))
+  .addOption(
+    new Option('--console', 'only the failover of the web console').conflicts([
+      'quick',
+      'from',
+      'secure',
+    ]),
+  )
   .option('--seed <n>', 'seed for the workload', '1')
   .option('--json', 'print measurements as JSON on stdout, and progress on stderr')
   .action((flags: Flags) => runCompose(flags))

@@ -1,0 +1,31 @@
+// The web console in a browser on the host: it reaches every container, and fails over when the
+// node that served the page stops.
+import { chromium } from 'playwright-core';
+import { defined } from '../../../../src/lib/assert.ts';
+import { findBrowser, quiet } from '../../../support/harness/report/browser.ts';
+import { sees } from '../../interop/browser/visibility.ts';
+import type { Trial } from './trial.ts';
+
+/** Needs a running cluster with the instance `first`, and leaves both as they were. */
+export async function failOverConsole({ cluster, print }: Trial): Promise<void> {
+  const executablePath = findBrowser();
+  if (executablePath === undefined) return print('console failover skipped: no browser found');
+  const node = defined(cluster.nodes[0], 'there is a node');
+  await using browser = await chromium.launch({ executablePath, args: quiet });
+  const page = await browser.newPage();
+  // `localhost` differs from the advertised host, so the origin check must treat both as equal.
+  await page.goto(`http://${node.httpAddress.replace('127.0.0.1', 'localhost')}/#/cluster`);
+  await sees(page, 'No problems reported by 3 nodes.');
+  await node.stop();
+  await sees(page, /live from n[23]/);
+  await page.goto(new URL('#/instances/first', page.url()).href);
+  for (const action of ['Maintenance', 'End maintenance']) {
+    await page.getByRole('button', { name: action, exact: true }).click();
+    await page.getByRole('dialog').getByRole('button', { name: action, exact: true }).click();
+    await page.getByRole('dialog').waitFor({ state: 'detached' });
+  }
+  await page.locator('.title .mark', { hasText: 'healthy' }).waitFor();
+  await node.start();
+  await cluster.waitForEqualHashes();
+  print(`the console reads and writes through another node after ${node.id} stops`);
+}
