@@ -11,6 +11,7 @@ import {
   readOptions,
   withReadClient,
 } from '../options/read-options.ts';
+import { DEFAULT_NAMESPACE } from '../../lib/label.ts';
 import { printable } from '../../lib/printable.ts';
 import { formatTable } from '../output/table.ts';
 import { InstanceTracker } from '../top/instance-tracker.ts';
@@ -33,8 +34,8 @@ export function addTop(program: Command, context: CliContext): void {
     .command('top')
     .summary('show a live view of services and instances')
     .description(
-      'Show a live view of all services and instances. Keys: q quit, / filter, s sort, i show ' +
-        'instances.\n' +
+      'Show a live view of the services and instances in a namespace. Keys: q quit, / filter, ' +
+        's sort, i show instances.\n' +
         'If the output is piped, or with --json, print the services once.',
     )
     .addOption(consistencyOption());
@@ -44,6 +45,7 @@ export function addTop(program: Command, context: CliContext): void {
 async function top(flags: ReadFlags, context: CliContext): Promise<void> {
   const tracker = new InstanceTracker();
   const end = new AbortController();
+  const display = displayOptions(flags, context);
   let screen: Screen | undefined;
   /** Warnings deferred until the full-screen view closes. */
   const deferred: string[] = [];
@@ -55,8 +57,7 @@ async function top(flags: ReadFlags, context: CliContext): Promise<void> {
       isScheduled = false;
       if (screen === undefined || end.signal.aborted) return;
       const { columns, rows } = screen;
-      const hasColour = (context.environment['NO_COLOR'] ?? '') === '';
-      screen.draw(renderFrame(tracker, state, { columns, rows, hasColour, statusText, isLive }));
+      screen.draw(renderFrame(tracker, state, { columns, rows, ...display, statusText, isLive }));
     });
   };
   const update = (next: TopState | undefined): void => {
@@ -112,6 +113,11 @@ async function top(flags: ReadFlags, context: CliContext): Promise<void> {
     for (const line of deferred) context.warn(line);
   }
 }
+
+const displayOptions = ({ namespace }: ReadFlags, { environment }: CliContext) => ({
+  namespace: namespace || DEFAULT_NAMESPACE,
+  hasColour: (environment['NO_COLOR'] ?? '') === '',
+});
 
 function printOnce(tracker: InstanceTracker, flags: ReadFlags, context: CliContext): void {
   const services = tracker.services(tracker.instances.values());

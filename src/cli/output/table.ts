@@ -35,16 +35,16 @@ export function formatTable(
 const displayWidth = (text: string): number =>
   /^[ -~]*$/.test(text) ? text.length : stringWidth(text);
 
-/** Truncates a line to `width` terminal columns. */
+/** Truncates a line to `width` terminal columns, and marks the cut with an ellipsis. */
 export function truncateLine(line: string, width: number): string {
   if (displayWidth(line) <= width) return line;
-  let [cut, used] = ['', 0];
+  let [cut, used] = ['', 1];
   for (const character of line) {
     used += displayWidth(character);
     if (used > width) break;
     cut += character;
   }
-  return cut;
+  return width < 1 ? '' : `${cut}…`;
 }
 
 const UNITS = ['KiB', 'MiB', 'GiB', 'TiB'] as const;

@@ -2,16 +2,20 @@
 import type { Instance__Output } from '../../schema/gen/rollcall/v1/Instance.ts';
 import type { WatchResponse__Output } from '../../schema/gen/rollcall/v1/WatchResponse.ts';
 
-export const STATES = ['healthy', 'starting', 'draining', 'unhealthy'] as const;
+/** The states that the web console shows, which separate maintenance from failure. */
+export const STATES = ['healthy', 'starting', 'draining', 'maintenance', 'failing'] as const;
 export type State = (typeof STATES)[number];
 
 export interface ServiceRow {
   readonly namespace: string;
   readonly service_name: string;
+  /** This count and the next three are by API status, in which maintenance is not a status. */
   readonly healthy: number;
   readonly starting: number;
   readonly draining: number;
   readonly unhealthy: number;
+  /** The counts by displayed state. */
+  readonly states: Readonly<Record<State, number>>;
   readonly versions: readonly string[];
   readonly zones: readonly string[];
 }
@@ -28,7 +32,17 @@ export interface Event {
 const MAX_EVENTS = 50;
 const keyOf = ({ namespace, instance_id }: Instance__Output): string =>
   `${namespace}/${instance_id}`;
-export const stateOf = ({ status }: Instance__Output): State => status.toLowerCase() as State;
+
+export function stateOf({ status, maintenance }: Instance__Output): State {
+  if (maintenance) return 'maintenance';
+  return status === 'UNHEALTHY' ? 'failing' : (status.toLowerCase() as State);
+}
+
+export function countStates(instances: readonly Instance__Output[]): Record<State, number> {
+  const counts = { healthy: 0, starting: 0, draining: 0, maintenance: 0, failing: 0 };
+  for (const instance of instances) counts[stateOf(instance)]++;
+  return counts;
+}
 
 export class InstanceTracker {
   readonly instances = new Map<string, Instance__Output>();
@@ -89,17 +103,19 @@ function summarize(instances: readonly Instance__Output[]): readonly ServiceRow[
   const [first] = instances;
   if (first === undefined) return [];
   const { namespace, service_name } = first;
-  const count = (state: State): number => instances.filter((one) => stateOf(one) === state).length;
+  const count = (status: Instance__Output['status']): number =>
+    instances.filter((one) => one.status === status).length;
   const distinct = (read: (instance: Instance__Output) => string): readonly string[] =>
     [...new Set(instances.map(read))].filter(Boolean).toSorted();
   return [
     {
       namespace,
       service_name,
-      healthy: count('healthy'),
-      starting: count('starting'),
-      draining: count('draining'),
-      unhealthy: count('unhealthy'),
+      healthy: count('HEALTHY'),
+      starting: count('STARTING'),
+      draining: count('DRAINING'),
+      unhealthy: count('UNHEALTHY'),
+      states: countStates(instances),
       versions: distinct(({ version }) => version),
       zones: distinct(({ zone }) => zone),
     },

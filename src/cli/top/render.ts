@@ -4,7 +4,13 @@ import type { Instance__Output } from '../../schema/gen/rollcall/v1/Instance.ts'
 import { plural } from '../../lib/plural.ts';
 import { instanceAddress } from '../options/instance-input.ts';
 import { truncateLine, formatTable } from '../output/table.ts';
-import { type InstanceTracker, type ServiceRow, STATES, stateOf } from './instance-tracker.ts';
+import {
+  countStates,
+  type InstanceTracker,
+  type ServiceRow,
+  STATES,
+  stateOf,
+} from './instance-tracker.ts';
 
 /** The sort orders. `trouble` puts the least healthy rows first. */
 const SORTS = ['name', 'trouble', 'size'] as const;
@@ -70,6 +76,8 @@ interface Frame {
   readonly columns: number;
   readonly rows: number;
   readonly hasColour: boolean;
+  /** The watched namespace, or `*` for all. */
+  readonly namespace: string;
   /** Status text: the current revision, or why the view is not live. */
   readonly statusText: string;
   readonly isLive: boolean;
@@ -87,21 +95,22 @@ export function renderFrame(
   state: TopState,
   frame: Frame,
 ): readonly string[] {
-  const { columns, hasColour, statusText, isLive } = frame;
+  const { columns, hasColour, namespace, statusText, isLive } = frame;
   const paint = (style: Parameters<typeof styleText>[0], text: string): string =>
     hasColour ? styleText(style, text, { validateStream: false }) : text;
   const clip = (line: string): string => truncateLine(line, columns);
   const found = [...tracker.instances.values()].filter((one) => matches(one, state.filter));
-  const table = buildTable(tracker, found, state);
+  const table = buildTable(tracker, found, state, namespace === '*');
   const page = pageSize(frame);
   const firstRow = Math.min(state.firstRow, Math.max(0, table.rows.length - page));
   const [headings = '', ...rows] = formatTable(
     table.headings,
     table.rows.slice(firstRow, firstRow + page).map(({ cells }) => cells),
   ).split('\n');
-  const counts = STATES.map(
-    (name) => `${found.filter((one) => stateOf(one) === name).length} ${name}`,
-  );
+  const counts = Object.entries(countStates(found))
+    .filter(([name, count]) => count > 0 || name === 'healthy')
+    .map(([name, count]) => `${count} ${name}`);
+  const scope = namespace === '*' ? 'all namespaces' : `namespace ${namespace}`;
   const filter = state.isTyping || state.filter !== '' ? `  filter: ${state.filter}` : '';
   const eventLines = tracker.events.slice(0, EVENT_ROWS).map(({ atMs, name, description }) => {
     const time = new Date(atMs).toLocaleTimeString('en', { hour12: false });
@@ -109,7 +118,7 @@ export function renderFrame(
   });
   const blank = Array<string>(Math.max(0, page - rows.length)).fill('');
   return [
-    paint(isLive ? 'bold' : ['bold', 'red'], clip(`rollcall top  ${statusText}`)),
+    paint(isLive ? 'bold' : ['bold', 'red'], clip(`rollcall top  ${scope}  ${statusText}`)),
     clip(`${table.count}: ${counts.join(', ')}${filter}${state.isTyping ? '_' : ''}`),
     paint('inverse', clip(headings.padEnd(columns))),
     ...rows.map((row, position) =>
@@ -145,11 +154,21 @@ function buildTable(
   tracker: InstanceTracker,
   found: readonly Instance__Output[],
   { mode, sort }: TopState,
+  hasNamespaces: boolean,
 ): Table {
+  // The first column is the namespace. A single namespace is named in the title instead.
+  const firstColumn = hasNamespaces ? 0 : 1;
   if (mode === 'services') {
     const services = tracker.services(found).toSorted(COMPARATORS[sort]);
-    const rows = services.map((one) => ({ cells: serviceCells(one), isOk: one.unhealthy === 0 }));
-    return { count: plural(services.length, 'service'), headings: SERVICE_HEADINGS, rows };
+    const rows = services.map((one) => ({
+      cells: serviceCells(one).slice(firstColumn),
+      isOk: one.states.failing === 0,
+    }));
+    return {
+      count: plural(services.length, 'service'),
+      headings: SERVICE_HEADINGS.slice(firstColumn),
+      rows,
+    };
   }
   const sorted = found.toSorted(
     (a, b) =>
@@ -159,18 +178,21 @@ function buildTable(
   );
   const rows = sorted.map((one) => ({
     cells: [
+      one.namespace,
       one.service_name,
       one.instance_id,
-      one.maintenance ? 'maintenance' : stateOf(one),
+      stateOf(one),
       instanceAddress(one),
       one.version,
       one.zone,
-    ],
-    isOk: stateOf(one) !== 'unhealthy',
+    ].slice(firstColumn),
+    isOk: stateOf(one) !== 'failing',
   }));
   return {
     count: plural(found.length, 'instance'),
-    headings: ['service', 'id', 'status', 'address', 'version', 'zone'],
+    headings: ['namespace', 'service', 'id', 'status', 'address', 'version', 'zone'].slice(
+      firstColumn,
+    ),
     rows,
   };
 }
@@ -182,15 +204,16 @@ const totalCount = (one: ServiceRow): number =>
 /** Ties stay sorted by name. */
 const COMPARATORS: Readonly<Record<TopState['sort'], (a: ServiceRow, b: ServiceRow) => number>> = {
   name: (a, b) => compare(a.service_name, b.service_name),
-  trouble: (a, b) => b.unhealthy - a.unhealthy || a.healthy - b.healthy,
+  trouble: (a, b) => b.states.failing - a.states.failing || a.healthy - b.healthy,
   size: (a, b) => totalCount(b) - totalCount(a),
 };
 
-export const SERVICE_HEADINGS = ['service', ...STATES, 'versions', 'zones'] as const;
+export const SERVICE_HEADINGS = ['namespace', 'service', ...STATES, 'versions', 'zones'] as const;
 
 export const serviceCells = (one: ServiceRow): readonly (string | number)[] => [
-  one.namespace === 'default' ? one.service_name : `${one.namespace}/${one.service_name}`,
-  ...STATES.map((state) => one[state]),
+  one.namespace,
+  one.service_name,
+  ...STATES.map((state) => one.states[state]),
   one.versions.join(','),
   one.zones.join(','),
 ];
@@ -202,6 +225,7 @@ function matches(instance: Instance__Output, filter: string): boolean {
     instance.service_name,
     instance.instance_id,
     instanceAddress(instance),
+    instance.status,
     stateOf(instance),
     instance.version,
     instance.zone,

@@ -1,4 +1,5 @@
 // `rollcall top`: interactive in a terminal, and a single table on a pipe.
+import { stripVTControlCharacters } from 'node:util';
 import { beforeAll, describe, expect, test } from 'vitest';
 import { runProgram } from '../../../src/cli/program.ts';
 import { systemRuntime } from '../../../src/server/system-clock.ts';
@@ -18,6 +19,13 @@ beforeAll(async () => {
   await register('p1', { version: '2.0', zone: 'eu-1' });
   await register('p2', { version: '1.9', status: 'STARTING' });
   await register('l1', { service_name: 'ledger', tags: ['money'] });
+  const version = '2.15.0-rc1+build.20261224';
+  await register('c1', { namespace: 'shop', service_name: 'cart', version });
+  await rpc(env.registry(), 'setStatus', {
+    namespace: 'shop',
+    instance_id: 'c1',
+    maintenance: 'ON',
+  });
 });
 
 /** The watch needs time to advance. */
@@ -37,9 +45,9 @@ describe('without a terminal', () => {
         .split('\n')
         .map((line) => line.split(/ {2,}/)),
     ).toEqual([
-      ['SERVICE', 'HEALTHY', 'STARTING', 'DRAINING', 'UNHEALTHY', 'VERSIONS', 'ZONES'],
-      ['ledger', '1', '0', '0', '0'],
-      ['payment', '1', '1', '0', '0', '1.9,2.0', 'eu-1'],
+      'NAMESPACE SERVICE HEALTHY STARTING DRAINING MAINTENANCE FAILING VERSIONS ZONES'.split(' '),
+      ['default', 'ledger', '1', '0', '0', '0', '0'],
+      ['default', 'payment', '1', '1', '0', '0', '0', '1.9,2.0', 'eu-1'],
     ]);
   });
 
@@ -47,12 +55,39 @@ describe('without a terminal', () => {
     const context = contextOf(true);
     expect(await run(context, '--json')).toBe(0);
     expect(JSON.parse(context.out.join(''))).toMatchObject({
-      revision: '3',
+      revision: '5',
       services: [{ service_name: 'ledger' }, { service_name: 'payment', healthy: 1, starting: 1 }],
     });
     expect(context.frames).toEqual([]);
   });
+
+  test('keeps the counts by API status in JSON, next to the displayed ones', async () => {
+    const context = contextOf(false);
+    await run(context, '--json', '--namespace', 'shop');
+    expect(JSON.parse(context.out.join('')).services).toMatchObject([
+      { unhealthy: 1, states: { maintenance: 1, failing: 0 } },
+    ]);
+  });
 });
+
+test.for([
+  ['shop', 'namespace shop', /^cart +0 +0 +0 +1 +0 +2\.15\.0-rc1\S*…$/m],
+  ['*', 'all namespaces', /^shop +cart +0 +0 +0 +1 +0 +2\.15\S*…$/m],
+] as const)(
+  'names the namespace %s, counts maintenance and marks cuts',
+  async ([name, title, row]) => {
+    const context = contextOf(true);
+    const ended = run(context, '--namespace', name);
+    await pollUntil(() => context.frames.length > 0, { what: 'a frame', timeoutMs: 10_000 });
+    context.keys?.key('q', 'q');
+    await ended;
+    const [lines = []] = context.frames;
+    expect(lines[0]).toContain(`rollcall top  ${title}  revision`);
+    expect(lines[1]).toMatch(/ 1 maintenance$/);
+    expect(lines.join('\n')).toMatch(row);
+    expect(Math.max(...lines.map((line) => stripVTControlCharacters(line).length))).toBe(80);
+  },
+);
 
 test('in a terminal it follows changes and key presses, and q restores the terminal', async () => {
   const context = contextOf(true);
