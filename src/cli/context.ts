@@ -41,6 +41,17 @@ export interface CliContext {
   onHangup(listener: () => void): void;
 }
 
+/** Returns a context in which `overrides` replace the members of `context`. */
+export function overrideContext(context: CliContext, overrides: Partial<CliContext>): CliContext {
+  return new Proxy(context, {
+    get(target, name) {
+      const owner = name in overrides ? overrides : target;
+      const member: unknown = Reflect.get(owner, name);
+      return typeof member === 'function' ? member.bind(owner) : member;
+    },
+  });
+}
+
 /** A command failure, with a one-line message and an exit code. */
 export class CommandFailed extends Error {
   override readonly name = 'CommandFailed';

@@ -35,7 +35,7 @@ function createProgram(context: CliContext, version: string, addCommands: AddCom
     .usage('[command] [options]')
     .addHelpText(
       'after',
-      '\n--endpoints, --namespace, --json and --timeout-ms may also precede the command.',
+      '\n--endpoints, --timeout-ms, -n, -A, -o and --json may also precede the command.',
     )
     .hook('preAction', (_program, command) => checkNamespace(command, context))
     .exitOverride()
@@ -108,7 +108,7 @@ const COMMAND_SYNONYMS: readonly (readonly [RegExp, readonly string[]])[] = [
   [/^(?:ls|list|show|ps)$/, ['list', 'services']],
   [/^(?:update|edit|set|renew)$/, ['change', 'set-status']],
   [/^(?:log|logs|audit|journal|events)$/, ['history']],
-  [/^(?:why|describe|debug)$/, ['explain']],
+  [/^(?:why|describe)$/, ['explain']],
   [/^(?:health|info|cluster)$/, ['status']],
 ];
 

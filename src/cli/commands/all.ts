@@ -12,6 +12,7 @@ import { addHistory } from './history.ts';
 import { addGet, addInstances, addServices } from './lists.ts';
 import { addMember, addMembers, addTransferLeader } from './members.ts';
 import { addMirror, addMirrors } from './mirror.ts';
+import { addNamespaces } from './namespaces.ts';
 import { addProxy } from './proxy.ts';
 import { addRecover } from './recover.ts';
 import { addRegister } from './register.ts';
@@ -22,11 +23,14 @@ import { addMaintenance, addReportCheck, addSetStatus } from './set-status.ts';
 import { addStatus } from './status.ts';
 import { addTop } from './top.ts';
 import { addToken } from './token.ts';
+import { addVersion } from './version.ts';
 import { addWatch } from './watch.ts';
 import { addXds } from './xds.ts';
 import type { CliContext } from '../context.ts';
+import { addOutputOptions, withOutputFormat } from '../options/output-option.ts';
 
-export function addAllCommands(program: Command, context: CliContext): void {
+export function addAllCommands(program: Command, plainContext: CliContext): void {
+  const context = withOutputFormat(program, plainContext);
   program.commandsGroup('Cluster:');
   addDev(program, context);
   addServer(program, context);
@@ -55,6 +59,7 @@ export function addAllCommands(program: Command, context: CliContext): void {
   addDefinitions(program, context);
   addUndefine(program, context);
   program.commandsGroup('Lookup:');
+  addNamespaces(program, context);
   addServices(program, context);
   addInstances(program, context);
   addGet(program, context);
@@ -68,5 +73,7 @@ export function addAllCommands(program: Command, context: CliContext): void {
   addMirror(program, context);
   addMirrors(program, context);
   program.commandsGroup('Shell:');
+  addVersion(program, context);
   addCompletion(program, context);
+  addOutputOptions(program);
 }

@@ -173,7 +173,7 @@ export function addDefinitions(program: Command, context: CliContext): void {
     .summary('list service definitions, or show one')
     .argument('[name]', 'service name', normalizeName)
     .addOption(consistencyOption());
-  addClientOptions(command, { namespace: true }).action(
+  addClientOptions(command, { namespace: 'all' }).action(
     (name: string | undefined, flags: ReadFlags) =>
       withReadClient(flags, context, async (client) => {
         const scope = { namespace: flags.namespace ?? '', read: readOptions(flags) };

@@ -42,7 +42,7 @@ export function addHistory(program: Command, context: CliContext): void {
     .option('--service <name>', 'only instances of this service', normalizeName)
     .option('--id <id>', 'same as the id argument', normalizeName);
   addHistoryOptions(command).addOption(consistencyOption());
-  addClientOptions(command, { namespace: true }).action(
+  addClientOptions(command, { namespace: 'all' }).action(
     (idArg: string | undefined, flags: HistoryFlags) =>
       withReadClient(flags, context, async (client) => {
         const { namespace = '', service = '', id = idArg ?? '' } = flags;

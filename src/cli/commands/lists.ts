@@ -13,7 +13,7 @@ import { explainNotFound, warnOfEmptyList } from '../output/empty-list-hint.ts';
 import { instanceAddress } from '../options/instance-input.ts';
 import { jsonLine } from '../output/json-output.ts';
 import { checkRevision, revisionOption } from '../options/revision-option.ts';
-import { formatTable } from '../output/table.ts';
+import { formatColumns } from '../output/table.ts';
 import { printable } from '../../lib/printable.ts';
 import {
   consistencyOption,
@@ -34,7 +34,7 @@ export function addServices(program: Command, context: CliContext): void {
     .summary('list services')
     .addOption(consistencyOption())
     .addOption(revisionOption());
-  addClientOptions(command, { namespace: true }).action(async (flags: ReadFlags) => {
+  addClientOptions(command, { namespace: 'all' }).action(async (flags: ReadFlags) => {
     await withReadClient(flags, context, async (client) => {
       const result = await fetchAllPages((page_token) =>
         client.listServices({
@@ -54,31 +54,22 @@ export function addServices(program: Command, context: CliContext): void {
         context.print(jsonLine({ ...result.last, services }));
         return;
       }
-      const showScope = flags.namespace === '*';
-      context.print(
-        formatTable(
-          [
-            ...(showScope ? ['namespace'] : []),
-            'service',
-            'healthy',
-            'total',
-            'virtual address',
-            'tags',
-            'revision',
-          ],
-          services.map((service) => [
-            ...(showScope ? [service.namespace] : []),
-            service.service_name,
-            service.healthy,
-            service.total,
-            virtualAddress(service),
-            service.tags.join(','),
-            service.revision,
-          ]),
-        ),
-      );
+      context.print(serviceTable(services, flags));
     });
   });
+}
+
+function serviceTable(services: readonly ServiceSummary__Output[], flags: ReadFlags): string {
+  return formatColumns(services, [
+    ['namespace', (one) => one.namespace, flags.namespace === '*'],
+    ['service', (one) => one.service_name],
+    ['healthy', (one) => one.healthy],
+    ['total', (one) => one.total],
+    ['virtual address', virtualAddress],
+    ['tags', (one) => one.tags.join(',')],
+    ['revision', (one) => one.revision],
+    ['named ports', (one) => formatPairs(one.virtual_ports, ','), flags.wide === true],
+  ]);
 }
 
 const virtualAddress = ({
@@ -89,18 +80,18 @@ const virtualAddress = ({
 export function addInstances(program: Command, context: CliContext): void {
   const command = program
     .command('instances')
-    .summary('list the instances of a service')
-    .argument('<service>', 'service name', normalizeName)
+    .summary('list the instances of a service, or of all services')
+    .argument('[service]', 'service name (default: all)', normalizeName)
     .option('--healthy', 'only instances that can receive traffic')
     .option('--tag <tag>', 'filter by tag; may be repeated', collect)
     .option('--zone <zone>', 'filter by zone')
     .addOption(consistencyOption())
     .addOption(revisionOption());
-  addClientOptions(command, { namespace: true }).action(
-    async (service: string, flags: InstancesFlags) => {
+  addClientOptions(command, { namespace: 'all' }).action(
+    async (service: string | undefined, flags: InstancesFlags) => {
       const selector = {
         namespace: flags.namespace ?? '',
-        services: [service],
+        services: service === undefined ? [] : [service],
         healthy_only: flags.healthy === true,
         tags: [...(flags.tag ?? [])],
         zone: flags.zone ?? '',
@@ -125,7 +116,7 @@ export function addInstances(program: Command, context: CliContext): void {
         const checkColumn = isCurrent
           ? await checkCells(client, instances, result.last.revision)
           : undefined;
-        context.print(instanceTable(instances, checkColumn));
+        context.print(instanceTable(instances, checkColumn, flags));
         if (result.last.all_unhealthy) {
           context.warn('Instances match, but none of them is healthy.');
         }
@@ -162,23 +153,27 @@ export function addGet(program: Command, context: CliContext): void {
 function instanceTable(
   instances: readonly Instance__Output[],
   checkColumn: readonly string[] | undefined,
+  flags: ReadFlags,
 ): string {
-  const headings = ['service', 'id', 'address', 'status', 'version', 'zone', 'weight', 'tags'];
-  return formatTable(
-    [...headings, 'generation', ...(checkColumn === undefined ? [] : ['checks'])],
-    instances.map((instance, position) => [
-      instance.service_name,
-      instance.instance_id,
-      instanceAddress(instance),
-      statusText(instance),
-      instance.version,
-      instance.zone,
-      weightText(instance),
-      instance.tags.join(','),
-      instance.generation,
-      ...(checkColumn === undefined ? [] : [checkColumn[position] ?? '']),
-    ]),
-  );
+  const isWide = flags.wide === true;
+  return formatColumns(instances, [
+    ['namespace', (one) => one.namespace, flags.namespace === '*'],
+    ['service', (one) => one.service_name],
+    ['id', (one) => one.instance_id],
+    ['address', instanceAddress],
+    ['status', statusText],
+    ['version', (one) => one.version],
+    ['zone', (one) => one.zone],
+    ['weight', weightText],
+    ['tags', (one) => one.tags.join(',')],
+    ['generation', (one) => one.generation],
+    ['region', (one) => one.region, isWide],
+    ['registered', (one) => isoTime(one.registered_at_ms), isWide],
+    ['origin', originText, isWide],
+    ['named ports', (one) => formatPairs(one.ports, ','), isWide],
+    ['metadata', (one) => formatPairs(one.metadata, ','), isWide],
+    ['checks', (_one, position) => checkColumn?.[position] ?? '', checkColumn !== undefined],
+  ]);
 }
 
 export function statusText(instance: Instance__Output): string {
@@ -215,10 +210,10 @@ function settingsText({ checks }: Instance__Output, { name }: CheckResult__Outpu
 
 const isoTime = (milliseconds: string): string => new Date(Number(milliseconds)).toISOString();
 
-const formatPairs = (map: Readonly<Record<string, string | number>>): string =>
+const formatPairs = (map: Readonly<Record<string, string | number>>, separator = ' '): string =>
   Object.entries(map)
     .map(([key, value]) => `${key}=${value}`)
-    .join(' ');
+    .join(separator);
 
 const removalText = (ms: number): string => (ms === 0 ? '' : `${ms} ms of failed checks`);
 

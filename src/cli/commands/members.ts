@@ -28,7 +28,11 @@ const MAX_WAIT_SECONDS = 3600;
 const RETRY_INTERVAL_MS = 250;
 
 export function addMembers(program: Command, context: CliContext): void {
-  const command = program.command('members').summary('list the members of the cluster');
+  addMemberList(program.command('members'), context);
+}
+
+function addMemberList(command: Command, context: CliContext): void {
+  command.summary('list the members of the cluster');
   addClientOptions(command, { namespace: false }).action((flags: ClientFlags) =>
     showMembers(flags, context),
   );
@@ -37,7 +41,7 @@ export function addMembers(program: Command, context: CliContext): void {
 export function addMember(program: Command, context: CliContext): void {
   const member = program
     .command('member')
-    .summary('add, promote or remove a member')
+    .summary('list, add, promote or remove members')
     .description(
       'Change the cluster membership, one member at a time.\n' +
         'With access control enabled, ' +
@@ -45,6 +49,7 @@ export function addMember(program: Command, context: CliContext): void {
         'Without it, they ' +
         "are accepted only from the receiving node's own host, unless the nodes run with --allow-remote-admin.",
     );
+  addMemberList(member.command('list'), context);
   const add = member
     .command('add')
     .summary('add a node as a learner')
@@ -112,7 +117,7 @@ async function showMembers(flags: ClientFlags, context: CliContext): Promise<voi
       throw new CommandFailed(reason, EXIT.failed);
     }
     const { members } = newest;
-    context.print(flags.json === true ? jsonLine({ members }) : membersTable(members));
+    context.print(flags.json === true ? jsonLine({ members }) : membersTable(members, flags));
   });
 }
 
@@ -132,15 +137,23 @@ function newestFirst(a: StatusResponse__Output, b: StatusResponse__Output): numb
   );
 }
 
-function membersTable(members: readonly Member__Output[]): string {
+function membersTable(members: readonly Member__Output[], { wide }: ClientFlags): string {
   return formatTable(
-    ['node', 'client address', 'peer address', 'votes', 'incarnation'],
+    [
+      'node',
+      'client address',
+      'peer address',
+      'votes',
+      'incarnation',
+      ...(wide ? ['http address'] : []),
+    ],
     members.map((member) => [
       member.node_id,
       member.client_address,
       member.peer_address,
       member.learner ? 'no' : 'yes',
       member.incarnation === '' ? 'not joined yet' : member.incarnation,
+      ...(wide ? [member.http_address] : []),
     ]),
   );
 }
@@ -177,7 +190,8 @@ async function changeMembership(
   await withClient(flags, context, 'write', async (client) => {
     const response = await start(client);
     if (flags.json === true) context.print(jsonLine(response));
-    else context.print(`${printable(describe(response))}\n${membersTable(response.members)}`);
+    else
+      context.print(`${printable(describe(response))}\n${membersTable(response.members, flags)}`);
   });
 }
 

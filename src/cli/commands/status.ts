@@ -66,7 +66,7 @@ async function showStatus(flags: StatusFlags, context: CliContext): Promise<void
     context.print(
       flags.json === true
         ? jsonLine({ nodes: nodes.map(nullWithheldCounts), mirror_problems: mirrors })
-        : statusTable(responses),
+        : statusTable(responses, flags),
     );
     if (flags.json === true) return;
     for (const line of [commandLevelLine(nodes), expiryBrakeLine(nodes)]) {
@@ -154,7 +154,7 @@ function nullWithheldCounts(status: StatusResponse): object {
   return { ...status, ...Object.fromEntries(hidden.map((name) => [name, null])) };
 }
 
-function statusTable(responses: readonly NodeResponse[]): string {
+function statusTable(responses: readonly NodeResponse[], { wide }: ClientFlags): string {
   return formatTable(
     [
       'node',
@@ -171,6 +171,7 @@ function statusTable(responses: readonly NodeResponse[]): string {
       'log from',
       'log',
       'state',
+      ...(wide ? ['disk free', 'command level', 'version'] : []),
     ],
     responses.map(({ endpoint, status }) => {
       if (status === undefined) return ['-', endpoint, '-'];
@@ -190,6 +191,9 @@ function statusTable(responses: readonly NodeResponse[]): string {
         status.first_index,
         formatBytes(Number(status.log_bytes)),
         formatBytes(Number(status.state_bytes)),
+        ...(wide
+          ? [formatBytes(Number(status.disk_free_bytes)), status.command_level, status.version]
+          : []),
       ];
     }),
   );

@@ -39,7 +39,7 @@ export function addTop(program: Command, context: CliContext): void {
         'If the output is piped, or with --json, print the services once.',
     )
     .addOption(consistencyOption());
-  addClientOptions(command, { namespace: true }).action((flags: ReadFlags) => top(flags, context));
+  addClientOptions(command, { namespace: 'all' }).action((flags: ReadFlags) => top(flags, context));
 }
 
 async function top(flags: ReadFlags, context: CliContext): Promise<void> {

@@ -33,7 +33,7 @@ export function addWatch(program: Command, context: CliContext): void {
     .argument('[service...]', 'service names (default: all)', normalizeNames)
     .option('--healthy', 'only instances that can receive traffic')
     .option('--resume <token>', 'resume after the message that carried this token');
-  addClientOptions(command, { namespace: true }).action(
+  addClientOptions(command, { namespace: 'all' }).action(
     (services: readonly string[], flags: WatchFlags) => follow(services, flags, context),
   );
 }

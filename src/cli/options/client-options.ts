@@ -36,7 +36,10 @@ const TLS_OPTIONS = [
 export interface ClientFlags {
   readonly endpoints?: string;
   readonly namespace?: string;
+  /** Also set by `-o json` and `-o yaml`. */
   readonly json?: true;
+  /** Set by `-o wide`. */
+  readonly wide?: true;
   readonly timeoutMs: number;
   readonly tlsCa?: string;
   readonly tlsCert?: string;
@@ -53,7 +56,11 @@ export interface ClientFlags {
   readonly name?: string;
 }
 
-export function addClientOptions(command: Command, options: { namespace: boolean }): Command {
+/** With `namespace: 'all'`, the command also accepts -A, which sets the namespace to `*`. */
+export function addClientOptions(
+  command: Command,
+  options: { namespace: boolean | 'all' },
+): Command {
   command.option(
     '--endpoints <list>',
     `client addresses, host:port,… (variable ROLLCALL_ENDPOINTS, default ${DEFAULT_ENDPOINTS})`,
@@ -66,11 +73,18 @@ export function addClientOptions(command: Command, options: { namespace: boolean
     '--token-file <file>',
     'file containing the access token (variables ROLLCALL_TOKEN and ROLLCALL_TOKEN_FILE)',
   );
-  const namespace = new Option('--namespace <name>', 'namespace (default: default)').argParser(
-    (text) => unquote(text) || text,
+  const namespace = new Option('-n, --namespace <name>', 'namespace (default: default)').argParser(
+    (text) => unquote(withoutEquals(text)) || text,
   );
   // Cluster commands have no namespace, but accept the flag so that an alias can always pass it.
-  command.addOption(namespace.hideHelp(!options.namespace));
+  command.addOption(namespace.hideHelp(options.namespace === false));
+  if (options.namespace === 'all') {
+    command.option('-A, --all-namespaces', 'all namespaces; overrides --namespace');
+    command.hook('preAction', () => {
+      if (command.getOptionValue('allNamespaces') === true)
+        command.setOptionValue('namespace', '*');
+    });
+  }
   return command
     .option('--json', 'print the response message as JSON')
     .option(
@@ -80,6 +94,9 @@ export function addClientOptions(command: Command, options: { namespace: boolean
       DEFAULT_TIMEOUT_MS,
     );
 }
+
+/** Commander passes the value of `-n=prod`, a form that kubectl accepts, as `=prod`. */
+export const withoutEquals = (text: string): string => text.replace(/^=/, '');
 
 /** Argument parser for a name. Strips surrounding whitespace and quotes. */
 export function normalizeName(text: string): string {

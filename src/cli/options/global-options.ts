@@ -12,6 +12,11 @@ const GLOBAL_OPTIONS: ReadonlyMap<string, boolean> = new Map([
   ['--tls-key', true],
   ['--token-file', true],
   ['--json', false],
+  ['--output', true],
+  ['--all-namespaces', false],
+  ['-n', true],
+  ['-o', true],
+  ['-A', false],
 ]);
 
 /**
@@ -25,7 +30,7 @@ export function moveGlobalOptions(args: readonly string[], program: Command): re
   let at = 0;
   while (at < args.length && (command === program || command.commands.length > 0)) {
     const arg = args[at] ?? '';
-    const takesValue = GLOBAL_OPTIONS.get(arg.split('=')[0] ?? '');
+    const takesValue = GLOBAL_OPTIONS.get(flagOf(arg));
     if (takesValue === undefined) {
       const next = command.commands.find((known) => known.name() === arg);
       if (next === undefined) break;
@@ -33,8 +38,9 @@ export function moveGlobalOptions(args: readonly string[], program: Command): re
       path.push(arg);
       at += 1;
     } else {
-      const end = at + (takesValue && !arg.includes('=') ? 2 : 1);
-      options.push(args.slice(at, end));
+      const end = at + (takesValue && arg === flagOf(arg) ? 2 : 1);
+      // Only the short form means the output format in every command.
+      options.push([arg.replace(/^--output/, '-o'), ...args.slice(at + 1, end)]);
       at = end;
     }
   }
@@ -44,12 +50,16 @@ export function moveGlobalOptions(args: readonly string[], program: Command): re
   return [...path, ...kept.flat(), ...args.slice(at)];
 }
 
+/** The flag without an attached value, as in `--namespace=prod` or `-nprod`. */
+const flagOf = (arg: string): string => /^(?:--[^=]*|-.)/.exec(arg)?.[0] ?? '';
+
 /**
  * True if the global option should be passed to the command. Connection options are dropped if the
- * command does not support them. --json is always passed, so that an unsupported --json is
- * reported.
+ * command does not support them. The output options and -A are always passed, so that they are
+ * reported if unsupported.
  */
 function appliesTo(command: Command, [arg = '']: readonly string[]): boolean {
-  const name = arg.split('=')[0];
-  return name === '--json' || command.options.some((option) => option.long === name);
+  const flag = flagOf(arg);
+  if (['--json', '-o', '--all-namespaces', '-A'].includes(flag)) return true;
+  return command.options.some(({ long, short }) => long === flag || short === flag);
 }

@@ -22,6 +22,10 @@ export function checkNamespace(command: Command, context: CliContext): void {
   const usesNamespace = command.options.some(
     ({ long, hidden }) => long === '--namespace' && !hidden,
   );
-  const { namespace = '', file } = command.opts<{ namespace?: string; file?: string }>();
-  if (usesNamespace && namespace === '' && file === undefined) warnOfIgnoredNamespace(context);
+  const { namespace = '', file, allNamespaces, host } = command.opts<Record<string, unknown>>();
+  const spansNamespaces =
+    allNamespaces === true || (command.name() === 'maintenance' && host !== undefined);
+  if (usesNamespace && !spansNamespaces && namespace === '' && file === undefined) {
+    warnOfIgnoredNamespace(context);
+  }
 }

@@ -1,6 +1,7 @@
 // Formats health check results for display.
-import type { RegistryClient } from '../../client/index.ts';
+import { type RegistryClient, runBounded } from '../../client/index.ts';
 import type { CheckResult__Output } from '../../schema/gen/rollcall/v1/CheckResult.ts';
+import type { HealthCheck__Output } from '../../schema/gen/rollcall/v1/HealthCheck.ts';
 import type { Instance__Output } from '../../schema/gen/rollcall/v1/Instance.ts';
 
 /** Formats a result: status, time of the last change, checking node and output. */
@@ -16,8 +17,8 @@ export function checkText(result: CheckResult__Output): string {
 }
 
 /**
- * List responses omit check results, so each instance that is out of rotation is fetched
- * separately, up to this many.
+ * List responses omit check results, so each instance that is out of rotation or may have a
+ * warning is fetched separately, up to this many.
  */
 const MAX_LOOKUPS = 100;
 const CONCURRENCY = 10;
@@ -25,6 +26,10 @@ const CONCURRENCY = 10;
 /** An instance without checks has a result while its agent is in maintenance mode. */
 const hasResults = ({ checks, origin, status, maintenance }: Instance__Output): boolean =>
   checks.length > 0 || (Boolean(origin?.agent) && status === 'UNHEALTHY' && !maintenance);
+
+/** True if the check can have the status `warning`, with which its instance stays healthy. */
+const canWarn = ({ reported, http, initial_status: initial }: HealthCheck__Output): boolean =>
+  Boolean(reported) || Boolean(http?.warning_statuses) || initial === 'WARNING';
 
 /** Returns the cells of the checks column, or undefined if no instance has checks. */
 export async function checkCells(
@@ -34,28 +39,22 @@ export async function checkCells(
 ): Promise<readonly string[] | undefined> {
   if (!instances.some(hasResults)) return undefined;
   const cells = new Map<Instance__Output, string>();
-  const down = instances.filter((one) => hasResults(one) && one.status !== 'HEALTHY');
-  for (let from = 0; from < Math.min(down.length, MAX_LOOKUPS); from += CONCURRENCY) {
-    const batch = down.slice(from, from + CONCURRENCY);
-    const responses = await Promise.all(
-      batch.map(({ namespace, instance_id }) =>
-        // At least as recent as the list, whichever node responds.
-        client.getInstance({
-          namespace,
-          instance_id,
-          read: { consistency: 'STALE', min_revision: revision },
-        }),
-      ),
-    );
-    for (const [at, instance] of batch.entries()) {
-      const found = responses[at]?.checks ?? [];
-      const reasons = found.filter(({ status }) => status !== 'HEALTHY').map(checkText);
-      cells.set(instance, reasons.join('; ') || 'pass');
-    }
-  }
+  const unclear = new Set([
+    ...instances.filter((one) => hasResults(one) && one.status !== 'HEALTHY'),
+    ...instances.filter((one) => one.checks.some(canWarn)),
+  ]);
+  // A failed lookup, as of an instance that was removed meanwhile, leaves its cell unresolved.
+  await runBounded([...unclear].slice(0, MAX_LOOKUPS), CONCURRENCY, async (instance) => {
+    const { namespace, instance_id } = instance;
+    // At least as recent as the list, whichever node responds.
+    const read = { consistency: 'STALE', min_revision: revision } as const;
+    const { checks } = await client.getInstance({ namespace, instance_id, read });
+    const reasons = checks.filter(({ status, warning }) => status !== 'HEALTHY' || warning);
+    cells.set(instance, reasons.map(checkText).join('; ') || 'pass');
+  });
   return instances.map((instance) => {
     if (!hasResults(instance)) return '';
-    if (instance.status === 'HEALTHY') return 'pass';
+    if (!unclear.has(instance)) return 'pass';
     return cells.get(instance) ?? `see rollcall get ${instance.instance_id}`;
   });
 }

@@ -31,6 +31,21 @@ export function formatTable(
     .join('\n');
 }
 
+/** A column with its heading. It is omitted if `isShown` is false. */
+export type Column<Row> = readonly [
+  heading: string,
+  cell: (row: Row, position: number) => string | number,
+  isShown?: boolean,
+];
+
+export function formatColumns<Row>(rows: readonly Row[], columns: readonly Column<Row>[]): string {
+  const shown = columns.filter(([, , isShown = true]) => isShown);
+  return formatTable(
+    shown.map(([heading]) => heading),
+    rows.map((row, position) => shown.map(([, cell]) => cell(row, position))),
+  );
+}
+
 /** Display width in terminal columns: CJK characters and emoji take two. ASCII has a fast path. */
 const displayWidth = (text: string): number =>
   /^[ -~]*$/.test(text) ? text.length : stringWidth(text);
