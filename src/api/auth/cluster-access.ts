@@ -65,7 +65,7 @@ export async function authorizeBackup(
   client: Caller,
   onLost: (error: unknown) => void,
 ): Promise<() => void> {
-  const caller: Caller = { ...client, isBackup: true };
+  const caller: Caller = { ...client, acceptsBackupOnly: true };
   const principal = await currentPrincipal(context, caller);
   if (!mayBackUp(principal)) throw noBackupError(principal);
   return reauthorizeStream(context, caller, {

@@ -61,7 +61,7 @@ function toPrincipal(
     throw new AccessError('unauthenticated', `the grant ${grant.name} expired at ${expiry}`);
   }
   // Denied here rather than by each handler, so that a new call is closed to such a grant too.
-  if (!mayRead(grant) && caller.isBackup !== true) {
+  if (!mayRead(grant) && caller.acceptsBackupOnly !== true) {
     const problem = `the grant ${grant.name} permits only backups: send a token with other permissions`;
     throw new AccessError('permission_denied', problem);
   }

@@ -17,6 +17,10 @@ const allowsAnonymous = (path: string): boolean =>
   path === `/${serviceNames.cluster}/AddMember` ||
   path === `/${serviceNames.access}/Bootstrap`;
 
+/** A backup job also lists its own grant, to warn before the grant expires. */
+const allowsBackupOnly = (path: string): boolean =>
+  path === `/${serviceNames.cluster}/SaveSnapshot` || path === `/${serviceNames.access}/ListGrants`;
+
 export function withAuth(context: HandlerContext, path: string, method: Method): Method {
   if (method.requests === 'many') {
     return {
@@ -32,7 +36,7 @@ export function withAuth(context: HandlerContext, path: string, method: Method):
     };
   }
   const anonymousBytes = allowsAnonymous(path) ? MAX_ANONYMOUS_BYTES : -1;
-  const isBackup = path === `/${serviceNames.cluster}/SaveSnapshot`;
+  const isBackup = allowsBackupOnly(path);
   return {
     requests: 'one',
     begin(call, request) {
@@ -45,7 +49,7 @@ export function withAuth(context: HandlerContext, path: string, method: Method):
 
 function clientOf({ clock }: HandlerContext, call: Call, isBackup: boolean): Caller {
   const caller = callerOf(call, clock);
-  return isBackup ? { ...caller, isBackup } : caller;
+  return isBackup ? { ...caller, acceptsBackupOnly: true } : caller;
 }
 
 /** Checks the header and the client certificate against local state. */

@@ -27,8 +27,8 @@ export interface Secrets {
 
 /** The client of one call, before authentication, with the call's deadline and cancellation. */
 export interface Caller {
-  /** Set for SaveSnapshot, the only call that accepts a grant without a readable service. */
-  readonly isBackup?: true;
+  /** Set for the calls that a backup-only grant may make: SaveSnapshot and ListGrants. */
+  readonly acceptsBackupOnly?: true;
   /** The credentials that the client presented. */
   readonly credentials: Credentials;
   /** The client's certificate name and address. */

@@ -26,7 +26,7 @@ export async function listGrants(
   };
   const [after = ''] = pageToken === '' ? [] : decodePageToken(pageToken, tokenScope, 1).position;
   const read = { ...staleRead(), consistency: 'linearizable', ...caller.shortWaitOptions } as const;
-  const { principal } = await authorizeRead(context, read, caller);
+  const { principal } = await authorizeRead(context, read, { ...caller, acceptsBackupOnly: true });
   const { grants: table, revision } = node.registry;
   const ownGrant = principal.grant;
   const visible = mayOperate(principal) ? table.all() : ownGrant === undefined ? [] : [ownGrant];

@@ -3,15 +3,18 @@ import { Metadata } from '@grpc/grpc-js';
 import { expect, test } from 'vitest';
 import { DnsClients, networkViews } from '../../../src/api/dns/client-access.ts';
 import { bootstrap } from '../../../src/api/handlers/grants.ts';
+import { runProgram } from '../../../src/cli/program.ts';
 import { parseRules, ruleText } from '../../../src/input/access-rules.ts';
 import { requiredLevel, resolveGrant } from '../../../src/registry/index.ts';
+import { systemRuntime } from '../../../src/server/system-clock.ts';
+import { FakeContext } from '../../support/cli-context.ts';
 import { callerWith } from '../../support/caller-with.ts';
 import { fixtureOf, makeGrant } from '../registry/access-fixture.ts';
 import { adminContext } from './contexts.ts';
 import { newestLevel } from './grpc/server-fixture.ts';
 import { startHttpFixture } from './http/http-fixture.ts';
 
-test('a backup token saves a backup, and is denied every other call', async () => {
+test('a backup token saves a backup, and is denied registry data', async () => {
   await using http = await startHttpFixture();
   const { node } = http.env;
   await newestLevel(node);
@@ -31,7 +34,15 @@ test('a backup token saves a backup, and is denied every other call', async () =
   };
   expect(await save()).toMatch(/^rollcall backup\n.*payment/s);
 
-  const paths = ['services', 'instances/a', 'history', 'prometheus/sd', 'tokens', 'tokens/history'];
+  const cli = Object.assign(new FakeContext(), {
+    runtime: systemRuntime,
+    environment: { ROLLCALL_TOKEN: created.token },
+  });
+  await runProgram(['token', 'list', '--endpoints', http.env.address], cli, '1');
+  expect(cli.out.join()).toContain('backup:*');
+  expect(cli.out.join()).not.toContain('all:*');
+
+  const paths = ['services', 'instances/a', 'history', 'prometheus/sd', 'tokens/history'];
   for (const path of ['/metrics', ...paths.map((one) => `/v1/${one}`)]) {
     const { status, text } = await http.fetch(path, { headers });
     expect([path, status, text]).toEqual([path, 403, expect.stringContaining('only backups')]);
