@@ -17,6 +17,10 @@ export interface CliContext {
   openScreen(events: ScreenEvents): Screen | undefined;
   /** Writes one or more lines to standard output. */
   print(text: string): void;
+  /** Writes binary data to standard output, with backpressure. Rejects if the write fails. */
+  writeBytes(bytes: Uint8Array): Promise<void>;
+  /** Streams a binary file, or standard input for `-`. */
+  streamBytes(path: string): AsyncIterable<Uint8Array>;
   /** Writes one line to standard error. */
   warn(text: string): void;
   /** Reads a file, or standard input for `-`. Throws if it is unreadable or not valid text. */

@@ -1,6 +1,6 @@
 // The CliContext of the real process: environment, standard streams, signals and randomness.
 import { randomBytes } from 'node:crypto';
-import { readFileSync } from 'node:fs';
+import { createReadStream, fstatSync, readFileSync, writeFileSync } from 'node:fs';
 import { createInterface } from 'node:readline';
 import { fileErrorText } from '../lib/unquote.ts';
 import { maskTokens } from '../lib/token-text.ts';
@@ -35,6 +35,8 @@ export function processContext(): CliContext {
     host: processHost,
     openScreen,
     print: (text) => process.stdout.write(`${text}\n`),
+    writeBytes,
+    streamBytes: (path) => (path === '-' ? process.stdin : createReadStream(path)),
     warn: (text) => process.stderr.write(`${maskTokens(text)}\n`),
     readText: (path) => decodeText(readBytes(path)),
     prompt,
@@ -49,6 +51,14 @@ export function processContext(): CliContext {
       return interruption;
     },
   };
+}
+
+async function writeBytes(bytes: Uint8Array): Promise<void> {
+  // On a file, process.stdout ignores a short write, so a full disk could go unnoticed.
+  if (fstatSync(1).isFile()) return writeFileSync(1, bytes);
+  return new Promise((resolve, reject) => {
+    process.stdout.write(bytes, (error) => (error ? reject(error) : resolve()));
+  });
 }
 
 function readBytes(path: string): Buffer {

@@ -1,4 +1,6 @@
 // An in-memory CliContext with captured output and fake time that advances on sleep.
+import { createReadStream } from 'node:fs';
+import { Readable } from 'node:stream';
 import type { ClientRuntime } from '../../src/client/index.ts';
 import type { CliContext } from '../../src/cli/context.ts';
 import type { HandledSignal, ProgramHost, RunningProgram } from '../../src/cli/run/program-host.ts';
@@ -105,6 +107,20 @@ export class FakeContext implements CliContext {
 
   print(text: string): void {
     this.out.push(text);
+  }
+
+  /** The binary standard output, and the binary standard input. */
+  readonly written: Uint8Array[] = [];
+  readonly input: Uint8Array[] = [];
+
+  writeBytes(bytes: Uint8Array): Promise<void> {
+    if (this.reader.signal.aborted) return Promise.reject(new Error('write EPIPE'));
+    this.written.push(bytes);
+    return Promise.resolve();
+  }
+
+  streamBytes(path: string): AsyncIterable<Uint8Array> {
+    return path === '-' ? Readable.from(this.input) : createReadStream(path);
   }
 
   warn(text: string): void {

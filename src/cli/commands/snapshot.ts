@@ -1,11 +1,14 @@
-// `rollcall snapshot …`: saves and restores backups of the registry.
+// `rollcall snapshot …`: saves, inspects and restores backups of the registry.
 import type { Command } from 'commander';
 import { takeBackup } from '../../client/index.ts';
+import { messageOf } from '../../lib/errors.ts';
+import { EXIT } from '../../lib/exit-codes.ts';
+import { fileErrorText } from '../../lib/unquote.ts';
 import { plural } from '../../lib/plural.ts';
 import type { BackupSummary, ExistingFile } from '../../storage/offline/backup-file.ts';
 import { accessJson, accessReport } from '../output/access-report.ts';
 import { addClientOptions, type ClientFlags, withClient } from '../options/client-options.ts';
-import type { CliContext } from '../context.ts';
+import { type CliContext, CommandFailed } from '../context.ts';
 import { expandPath } from '../options/home-expansion.ts';
 import { runOffline } from '../offline.ts';
 import { aboveRevisionOption, addNodeOptions, loadNodeTarget } from '../options/node-options.ts';
@@ -15,21 +18,35 @@ import { printable } from '../../lib/printable.ts';
 export function addSnapshot(program: Command, context: CliContext): void {
   const snapshot = program
     .command('snapshot')
-    .summary('save or restore a backup')
+    .summary('save, inspect or restore a backup')
     .description(
-      'Save or restore a backup. See docs/operations/backup.md (save) and docs/operations/recovery.md (restore).',
+      'Save, inspect or restore a backup. See docs/operations/backup.md (save, inspect) and docs/operations/recovery.md (restore).',
     );
   const save = snapshot
     .command('save')
     .summary('save a backup to a file')
     .description(
       'Save a backup that includes every write acknowledged so far. The backup is read back and ' +
-        'verified before it is renamed into place. An existing file is replaced only on success.',
+        'verified before it is renamed into place. An existing file is replaced only on success. ' +
+        'With -, the backup goes to standard output and the summary to standard error; the ' +
+        'output is complete only if the exit code is 0.',
     )
-    .argument('<file>', 'output file; its directory must exist');
+    .argument('<file>', 'output file; its directory must exist. - is standard output');
   addClientOptions(save, { namespace: false }).action((file: string, flags: ClientFlags) =>
-    saveSnapshot(file, flags, context),
+    file === '-' ? streamSnapshot(flags, context) : saveSnapshot(file, flags, context),
   );
+  snapshot
+    .command('inspect')
+    .summary('verify a backup and show what it contains')
+    .description(
+      'Verify the checksums, record count and state hash of a backup, and show what it contains. ' +
+        'Needs no cluster. Exits with code 11 if the backup is corrupt or truncated.',
+    )
+    .argument('<file>', 'backup file, or - for standard input')
+    .option('--json', 'print the result as JSON')
+    .action((file: string, flags: { readonly json?: true }) =>
+      inspectSnapshot(file, flags.json === true, context),
+    );
   addRestore(snapshot, context);
 }
 
@@ -109,6 +126,77 @@ async function saveSnapshot(file: string, flags: ClientFlags, context: CliContex
   }
   const message = `${path}: ${describeBackup(summary)}; written and verified`;
   context.print(printable(message + replacedNote(existing)));
+}
+
+async function streamSnapshot(flags: ClientFlags, context: CliContext): Promise<void> {
+  if (context.isTerminal) {
+    const problem =
+      'a backup is binary, and standard output is a terminal: redirect it, or specify a file';
+    throw new CommandFailed(problem, EXIT.usage);
+  }
+  const { verifyStream } = await import('../../storage/offline/backup-file.ts');
+  const signal = context.interruption();
+  // By default a closed pipe ends the command with code 0, but here it truncates the backup.
+  context.ignoreClosedOutput();
+  const summary = await withClient(flags, context, 'idempotent', (client) =>
+    runOffline(() => verifyStream('the output', tee(takeBackup(client, signal), context))),
+  );
+  context.warn(
+    flags.json === true
+      ? JSON.stringify({ file: '-', ...summaryJson(summary), replaced: false })
+      : printable(`standard output: ${describeBackup(summary)}; written and verified`),
+  );
+}
+
+/** Writes each part to standard output before yielding it. */
+async function* tee(
+  parts: AsyncIterable<Uint8Array>,
+  context: CliContext,
+): AsyncGenerator<Uint8Array, void, undefined> {
+  for await (const part of parts) {
+    await context.writeBytes(part).catch((error: unknown) => {
+      throw new Error(`the backup on standard output is incomplete: ${messageOf(error)}`);
+    });
+    yield part;
+  }
+}
+
+async function inspectSnapshot(file: string, json: boolean, context: CliContext): Promise<void> {
+  const { inspectBackup } = await import('../../storage/offline/backup-contents.ts');
+  const path = file === '-' ? file : expandPath('file', file, context.environment['HOME']);
+  const name = file === '-' ? 'standard input' : path;
+  const contents = await runOffline(() =>
+    inspectBackup(name, context.streamBytes(path)).catch((error: unknown) => {
+      const problem = fileErrorText(error);
+      throw problem === undefined ? error : new Error(`${name} cannot be read: ${problem}`);
+    }),
+  );
+  const { fileInfo, header, instances, namespaces, grants, hasAccessControl } = contents;
+  const level = header.meta.level ?? 1;
+  if (json) {
+    const output = {
+      file: path,
+      ...summaryJson(contents),
+      command_level: level,
+      instances: String(instances),
+      namespaces: String(namespaces),
+      grants: String(grants),
+      access_control: { enabled: hasAccessControl },
+    };
+    context.print(JSON.stringify(output));
+    return;
+  }
+  const rows = [
+    ['cluster', `${header.clusterId} (${header.clusterUuid})`],
+    ['saved', `${new Date(fileInfo.savedAtMs).toISOString()} by ${fileInfo.nodeId}`],
+    ['version', `${fileInfo.softwareVersion}, command level ${level}`],
+    ['revision', `${header.meta.revision}, entry ${header.index}, state hash ${header.meta.hash}`],
+    ['instances', `${instances} in ${plural(namespaces, 'namespace')}`],
+    ['access control', `${hasAccessControl ? 'enabled' : 'disabled'}, ${plural(grants, 'grant')}`],
+    ['size', `${formatBytes(contents.bytes)}, ${plural(contents.records, 'record')}`],
+  ] as const;
+  const lines = rows.map(([label, value]) => `${label.padEnd(16)}${value}`);
+  context.print([...lines, `${name} is intact.`].map(printable).join('\n'));
 }
 
 function replacedNote(existing: ExistingFile): string {

@@ -20,7 +20,7 @@ export interface BackupSummary {
 }
 
 /** The file is not an intact backup. The message gives the problem and its location. */
-class CorruptBackupError extends Error {
+export class CorruptBackupError extends Error {
   override readonly name = 'CorruptBackupError';
   readonly exitCode = EXIT.damagedData;
 
@@ -49,7 +49,7 @@ export async function identifyFile(path: string): Promise<ExistingFile> {
   try {
     if ((await file.stat()).size === 0) return { kind: 'nothing' };
     let fileInfo: BackupFileInfo | undefined;
-    for await (const part of readSections(path, file)) {
+    for await (const part of readSections(path, fileReader(file))) {
       if (part.kind === 'fileInfo') fileInfo = part.fileInfo;
       else if (part.kind === 'header' && fileInfo !== undefined) {
         return { kind: 'backup', fileInfo, header: part.header };
@@ -65,13 +65,14 @@ export async function identifyFile(path: string): Promise<ExistingFile> {
 
 /**
  * Resolves once `path` is a durable, verified backup. An existing file is replaced only on success.
- * `suffix` names the temporary file. Throws errors from `parts`, and CorruptBackupError if
- * verification fails.
+ * `suffix` names the temporary file, and `signal` aborts the verification. Throws errors from
+ * `parts`, and CorruptBackupError if verification fails.
  */
 export async function writeBackup(
   path: string,
   parts: AsyncIterable<Uint8Array>,
   suffix: string,
+  signal?: AbortSignal,
 ): Promise<BackupSummary> {
   const target = resolve(path);
   const tempPath = `${target}.${suffix}.partial`;
@@ -84,7 +85,7 @@ export async function writeBackup(
     } finally {
       await file.close();
     }
-    const summary = await verifyBackup(tempPath);
+    const summary = await verifyBackup(tempPath, signal);
     await rename(tempPath, target);
     await diskFiles.syncDirectory(dirname(target));
     return summary;
@@ -115,10 +116,43 @@ async function requireDirectory(target: string): Promise<void> {
  * Reads the whole file and verifies checksums, record count and state hash. Throws
  * CorruptBackupError or UnknownFormatError.
  */
-export async function verifyBackup(path: string): Promise<BackupSummary> {
-  const backup = await VerifiedBackup.open(path);
-  await backup.close();
-  return backup.summary;
+export async function verifyBackup(path: string, signal?: AbortSignal): Promise<BackupSummary> {
+  const file = await open(path, 'r');
+  try {
+    return await verifyContents(path, fileReader(file), () => signal?.throwIfAborted());
+  } finally {
+    await file.close();
+  }
+}
+
+/**
+ * Like verifyBackup, in one pass over a stream that `name` stands for in errors. `onRecords`
+ * receives each block of records.
+ */
+export async function verifyStream(
+  name: string,
+  stream: AsyncIterable<Uint8Array>,
+  onRecords?: OnRecords,
+): Promise<BackupSummary> {
+  const chunks = stream[Symbol.asyncIterator]();
+  let rest: Uint8Array = new Uint8Array(0);
+  const read = async (count: number): Promise<Buffer> => {
+    const parts = [rest];
+    for (let length = rest.length; length < count; ) {
+      const next = await chunks.next();
+      if (next.done === true) break;
+      parts.push(next.value);
+      length += next.value.length;
+    }
+    const bytes = Buffer.concat(parts);
+    rest = bytes.subarray(count);
+    return bytes.subarray(0, count);
+  };
+  try {
+    return await verifyContents(name, read, onRecords);
+  } finally {
+    await chunks.return?.();
+  }
 }
 
 /**
@@ -140,7 +174,7 @@ export class VerifiedBackup {
   static async open(path: string): Promise<VerifiedBackup> {
     const file = await open(path, 'r');
     try {
-      return new VerifiedBackup(path, file, await verifyContents(path, file));
+      return new VerifiedBackup(path, file, await verifyContents(path, fileReader(file)));
     } catch (error) {
       await file.close();
       throw error;
@@ -149,7 +183,7 @@ export class VerifiedBackup {
 
   /** Yields all records in blocks, from the start on each call. Throws CorruptBackupError. */
   async *records(): AsyncGenerator<readonly StoredRecord[], void, undefined> {
-    for await (const part of readSections(this.#path, this.#file))
+    for await (const part of readSections(this.#path, fileReader(this.#file)))
       if (part.kind === 'records') yield part.records;
   }
 
@@ -158,19 +192,34 @@ export class VerifiedBackup {
   }
 }
 
-async function verifyContents(path: string, file: FileHandle): Promise<BackupSummary> {
+/** Resolves with the next `count` bytes, or fewer at the end. */
+type Read = (count: number) => Promise<Buffer>;
+type OnRecords = (records: readonly StoredRecord[]) => void;
+
+async function verifyContents(
+  path: string,
+  read: Read,
+  onRecords?: OnRecords,
+): Promise<BackupSummary> {
+  let bytes = 0;
+  const countingRead: Read = async (count) => {
+    const part = await read(count);
+    bytes += part.length;
+    return part;
+  };
   const hasher = stateHasher();
   let fileInfo: BackupFileInfo | undefined;
   let header: StreamHeader | undefined;
   let records = 0;
   let total = 0;
-  for await (const part of readSections(path, file)) {
+  for await (const part of readSections(path, countingRead)) {
     if (part.kind === 'fileInfo') fileInfo = part.fileInfo;
     else if (part.kind === 'header') header = part.header;
     else if (part.kind === 'end') total = part.total;
     else {
       for (const record of part.records) hasher.add(record);
       records += part.records.length;
+      onRecords?.(part.records);
     }
   }
   if (fileInfo === undefined || header === undefined) {
@@ -185,15 +234,12 @@ async function verifyContents(path: string, file: FileHandle): Promise<BackupSum
     const detail = `its records have the hash ${hash} instead of ${expected}`;
     throw new CorruptBackupError(path, `${detail}: the state store it was taken from is corrupt`);
   }
-  return { fileInfo, header, records, bytes: (await file.stat()).size };
+  return { fileInfo, header, records, bytes };
 }
 
-async function* readSections(
-  path: string,
-  file: FileHandle,
-): AsyncGenerator<BackupPart, void, undefined> {
+function fileReader(file: FileHandle): Read {
   let at = 0;
-  const read = async (count: number): Promise<Buffer> => {
+  return async (count) => {
     const bytes = Buffer.allocUnsafeSlow(count);
     let done = 0;
     while (done < count) {
@@ -204,6 +250,12 @@ async function* readSections(
     }
     return bytes.subarray(0, done);
   };
+}
+
+async function* readSections(
+  path: string,
+  read: Read,
+): AsyncGenerator<BackupPart, void, undefined> {
   try {
     yield* decodeBackup(read);
   } catch (error) {
