@@ -145,3 +145,33 @@ groups:
         annotations:
           summary: "A service definition has reached a limit: some instances were not copied or reweighted"
           description: "`rollcall status` names it. Narrow it or raise max_definition_members, then apply it again."
+      - alert: RollcallServiceUnavailable
+        # Every node reports every service, so `max` yields one alert for each service.
+        expr: 'max by (namespace, service) (rollcall_service_instances{status="healthy"}) < 1'
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: "{{ $labels.namespace }}/{{ $labels.service }} has no healthy instance"
+          description: "`rollcall explain --service {{ $labels.service }} --namespace {{ $labels.namespace }}` shows why. If the service was retired, delete any definition of it and silence this alert: it ends after one day."
+      - alert: RollcallServicesOmitted
+        expr: max(rollcall_services_omitted) > 0
+        for: 15m
+        labels: { severity: info }
+        annotations:
+          summary: "The metrics omit {{ $value | humanize }} services"
+          description: "Services without a healthy instance are reported first. Raise --limit-metrics-services on all nodes to report more."
+      - alert: RollcallBackupFails
+        expr: rollcall_backup_failing > 0
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "The scheduled backups of {{ $labels.instance }} fail"
+          description: "`rollcall status` shows the error. Earlier backups are kept."
+      - alert: RollcallBackupTooOld
+        # The age in intervals. One node with a recent backup is enough.
+        expr: min(rollcall_backup_age_seconds / rollcall_backup_interval_seconds) > 2
+        for: 5m
+        labels: { severity: critical }
+        annotations:
+          summary: "No node has completed a backup for {{ $value | humanize }} intervals"
+          description: "`rollcall status` shows the error of each node."

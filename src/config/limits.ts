@@ -103,6 +103,13 @@ export const limitSpecs = {
     unit: 'bytes',
     help: 'size of the LRU cache of encoded ListInstances and ListServices responses',
   },
+  metricsServices: {
+    default: 1000,
+    min: 0,
+    max: 20_000,
+    unit: 'count',
+    help: 'maximum services with instance counts in /metrics, four series each; services without a healthy instance come first, and 0 disables the counts',
+  },
   maxWatches: {
     default: 10_000,
     min: 1,

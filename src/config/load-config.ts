@@ -6,6 +6,7 @@ import { type Address, formatAddress, isWildcard } from '../lib/address.ts';
 import { messageOf } from '../lib/errors.ts';
 import type { Ipv4Range } from '../lib/ipv4.ts';
 import { parseAddress } from './address.ts';
+import { type BackupSettings, backupSettingsOf } from './backup-settings.ts';
 import { ConfigError } from './config-error.ts';
 import { type ConsulSettings, hidesConsulZone } from './consul-settings.ts';
 import { limitNames, type Limits } from './limits.ts';
@@ -15,7 +16,8 @@ import { tlsPaths } from '../net/tls/tls-paths.ts';
 import { expandHome } from '../input/home-path.ts';
 import { nearestWord } from '../lib/nearest-word.ts';
 import { parseRawDocuments, type RawValue } from '../input/raw-value.ts';
-import { configSchema, fields, OFF, type ParsedConfig, snakeCase } from './schema.ts';
+import { configSchema, fields, type ParsedConfig, snakeCase } from './schema.ts';
+import { OFF } from './value-schemas.ts';
 import { hostWithin } from './virtual-range.ts';
 
 export interface NodeConfig {
@@ -66,6 +68,8 @@ export interface NodeConfig {
   readonly virtualRange: Ipv4Range;
   /** What the node does if its Raft log is corrupt (docs/adr/0018). */
   readonly repair: ParsedConfig['repair'];
+  /** Undefined if scheduled backups are disabled. */
+  readonly backups: BackupSettings | undefined;
   /** Graceful shutdown timeout. */
   readonly shutdownMs: number;
   /** Raft heartbeat interval. */
@@ -345,6 +349,9 @@ function buildConfig(
     checkTargets: parsed.check_targets,
     virtualRange: parsed.virtual_cidr,
     repair: parsed.repair,
+    backups: backupSettingsOf(parsed, settings, nameOf, (name, path) =>
+      expandPath(name, path, home),
+    ),
     shutdownMs: parsed.shutdown_ms,
     heartbeatMs: parsed.heartbeat_ms,
     electionMs: parsed.election_ms,

@@ -1,10 +1,7 @@
 // Node configuration schema: the source of all flags, variables, file keys and --help.
 import { z } from 'zod';
-import { isWildcard } from '../lib/address.ts';
 import { parseDuration } from '../input/duration.ts';
-import { invalidCharacter } from '../input/invalid-character.ts';
-import { parseWholeNumber } from '../input/whole-number.ts';
-import { addressProblem, parseAddress } from './address.ts';
+import { backupFields } from './backup-settings.ts';
 import { consulFields } from './consul-settings.ts';
 import { type FieldHelp, oneOf, withHelp } from './field-help.ts';
 import { limitNames, limitSpecs } from './limits.ts';
@@ -14,7 +11,6 @@ import {
   joinAddresses,
   initialMembers,
   domain,
-  DNS_LABEL,
   hostNames,
   MAX_CLUSTER_SIZE,
   MAX_ZONE_LENGTH,
@@ -23,79 +19,19 @@ import {
   MAX_ORIGINS,
   origins,
 } from './address-lists.ts';
+import {
+  address,
+  addressOrOff,
+  advertisedAddr,
+  flag,
+  integer,
+  label,
+  noDuration,
+  OFF,
+  onOrOff,
+  path,
+} from './value-schemas.ts';
 import { DEFAULT_VIRTUAL_CIDR, virtualRange } from './virtual-range.ts';
-
-const path = () => z.string({ error: 'must be a path' }).min(1, { error: 'must be a path' });
-
-const LABEL_CHARACTERS = /[a-z0-9-]/;
-export const OFF = 'off';
-
-const noDuration = (): undefined => undefined;
-
-/** User input arrives as strings; only defaults are numbers. */
-function integer(min: number, max: number, parseTime: typeof parseDuration = noDuration) {
-  const range = `must be a whole number, ${min} to ${max}`;
-  return z
-    .union([z.number(), z.string()], { error: range })
-    .transform((value) => String(value))
-    .transform((text) => parseWholeNumber(text) ?? parseTime(text) ?? Number.NaN)
-    .refine((value) => value >= min && value <= max, { error: range });
-}
-
-function label() {
-  const rule =
-    'must be a DNS label: 1 to 63 characters of a-z, 0-9 and -, with no leading or trailing -';
-  return z.string({ error: rule }).regex(DNS_LABEL, {
-    error: ({ input }) => {
-      const invalid = invalidCharacter(String(input), LABEL_CHARACTERS);
-      return invalid === undefined ? rule : `has ${invalid}; it ${rule}`;
-    },
-  });
-}
-
-function address(lowestPort: 0 | 1) {
-  return z
-    .string({ error: 'must be host:port' })
-    .refine((text) => (parseAddress(text)?.port ?? -1) >= lowestPort, {
-      error: ({ input }) =>
-        parseAddress(String(input)) === undefined
-          ? addressProblem(String(input))
-          : 'must not use port 0',
-    });
-}
-
-/** The address of an optional listener. */
-const addressOrOff = () =>
-  z
-    .string({ error: 'must be off or host:port' })
-    .transform((text) => (text.toLowerCase() === OFF ? OFF : text))
-    .refine((text) => text === OFF || parseAddress(text) !== undefined, {
-      error: ({ input }) => `must be off or host:port: ${addressProblem(String(input))}`,
-    });
-
-const advertisedAddr = () =>
-  address(1).refine((text) => !isWildcard(parseAddress(text)?.host ?? ''), {
-    error: 'must be an address that other hosts can connect to',
-  });
-
-/** A boolean. On the command line, the flag without a value means true. */
-function flag() {
-  const error = 'must be true or false';
-  return z
-    .union([z.boolean(), z.string()], { error })
-    .transform((value) => String(value).toLowerCase())
-    .refine((word) => word === 'true' || word === 'false', { error })
-    .transform((word) => word === 'true');
-}
-
-function onOrOff() {
-  const error = 'must be on or off';
-  return z
-    .union([z.boolean(), z.string()], { error })
-    .transform((value) => String(value).toLowerCase())
-    .refine((word) => ['on', 'off', 'true', 'false'].includes(word), { error })
-    .transform((word) => word === 'on' || word === 'true');
-}
 
 const limitFields = Object.fromEntries(
   limitNames.map((name) => {
@@ -274,6 +210,7 @@ export const configSchema = z.strictObject({
     "do not raise the cluster's command level while this node is the leader, so that a " +
       'rollback to the previous version stays possible; set it on all nodes',
   ),
+  ...backupFields,
   shutdown_ms: withHelp(
     integer(100, 600_000, parseDuration).prefault(5000),
     'N',

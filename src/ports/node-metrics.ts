@@ -39,6 +39,17 @@ export interface CertificateExpiry {
   readonly isDue: boolean;
 }
 
+/** The state of a node's scheduled backups. */
+export interface BackupState {
+  /** Age of the newest verified backup; without one, the time since the node started. */
+  readonly ageMs: number;
+  readonly intervalMs: number;
+  /** Failed attempts since the process started. */
+  readonly failures: number;
+  /** Undefined unless the last attempt failed or the current one hangs. */
+  readonly problem: string | undefined;
+}
+
 /** Counters for one ten-second interval, and gauges at its end. */
 export interface IntervalStats {
   /** Cluster-wide: every node applies the same registrations and removals. */
@@ -131,6 +142,8 @@ export interface NodeMetrics {
   };
   /** How many more voters can fail; undefined unless this node is the leader. */
   readonly failureTolerance: number | undefined;
+  /** Undefined without scheduled backups. */
+  readonly backups: BackupState | undefined;
   /** Empty without TLS. */
   readonly certificates: readonly CertificateExpiry[];
   /** Replication lag per peer; empty unless this node is the leader. */

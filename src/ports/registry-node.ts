@@ -1,6 +1,6 @@
 // The node interface used by the API servers. Implemented by node/node.ts.
 import type { Validity } from '../lib/grant-expiry.ts';
-import type { NodeMetrics, HourStats } from './node-metrics.ts';
+import type { BackupState, NodeMetrics, HourStats } from './node-metrics.ts';
 import type { Logger } from 'pino';
 import type { NodeId, Revision } from '../lib/ids.ts';
 import type { Ipv4Range } from '../lib/ipv4.ts';
@@ -72,6 +72,8 @@ export interface NodeOptions {
   readonly freeSpace?: () => Promise<number>;
   /** Returns the validity periods of the TLS certificates in use. Default: none. */
   readonly certificates?: () => { readonly node?: Validity; readonly ca?: Validity };
+  /** Returns the state of scheduled backups, if they are enabled. */
+  readonly backupState?: () => BackupState | undefined;
   /** Runs active health checks. Without it, this node runs none. */
   readonly prober?: Prober;
   readonly clock: Clock;

@@ -76,6 +76,7 @@ export {
   selectAll,
   matches,
   type Selector,
+  STATUSES,
 } from './selector.ts';
 export { isInScope, UndoOverlay, type PinnedRevision, type PinScope } from './pinned-revision.ts';
 export {
@@ -94,3 +95,4 @@ export {
 } from './access/authentication.ts';
 export type * from './types.ts';
 export { canSee, canSeeAllIn, canSeeAnyIn, type View } from './access/view.ts';
+export type { ServiceCount, ServiceCounts } from './service-counts.ts';

@@ -33,6 +33,7 @@ import { takeDirtyRecords } from './record-tracker.ts';
 import { createRegistryLoader, emptyState, takeLoadedState } from './registry-loader.ts';
 import { currentHash, type RegistryState, metaWithoutHash } from './registry-state.ts';
 import { deduplicatedResult } from './retries.ts';
+import { countServices, type ServiceCounts } from './service-counts.ts';
 import { scrubber } from './scrub.ts';
 import type { Selector } from './selector.ts';
 import type { RevisionChanges, InstanceRecord, RegistryMeta, StoredRecord } from './types.ts';
@@ -83,6 +84,8 @@ export interface Registry extends StateMachine {
   readonly registryTimeMs: number;
   /** Number of instances of the service, in any status. */
   countOf(namespace: string, serviceName: string): number;
+  /** Instance counts by status for up to `limit` services, including recently emptied ones. */
+  countServices(limit: number): Steps<ServiceCounts>;
   /** Revision of the last change to the service; undefined if it has no instances. */
   revisionOf(namespace: string, serviceName: string): Revision | undefined;
   get(namespace: string, instanceId: string): InstanceRecord | undefined;
@@ -181,6 +184,7 @@ export function createRegistry(limits: RegistryLimits, contents?: StoredRegistry
       return state.registryTimeMs;
     },
     countOf: (namespace, name) => findService(state.catalog, namespace, name)?.total ?? 0,
+    countServices: (limit) => countServices(state, limit),
     revisionOf: (namespace, name) => findService(state.catalog, namespace, name)?.revision,
     get: (namespace, instanceId) => findInstance(state.catalog, namespace, instanceId)?.record,
     names: (view) =>

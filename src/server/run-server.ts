@@ -31,6 +31,8 @@ import {
 } from './listeners.ts';
 import { logGrantExpiry } from './grant-expiry.ts';
 import { trackValidity, openNodeTls, warnOfPlaintextListeners } from './node-tls.ts';
+import type { BackupSchedule } from './backup-schedule.ts';
+import { openBackups } from './open-backups.ts';
 import { openStorage, type Storage } from './open-storage.ts';
 import type { CheckThreadData } from './check-thread.ts';
 import { reload } from './reload.ts';
@@ -60,6 +62,7 @@ interface RunningNode {
   readonly listeners: Listeners;
   readonly storage: Storage;
   readonly endpoints: Endpoints;
+  readonly backups: BackupSchedule | undefined;
 }
 
 /**
@@ -124,17 +127,19 @@ async function start(
   tls: NodeTls | undefined,
 ): Promise<RunningNode> {
   const endpoints = await resolveEndpoints(config);
-  const [storage, openListeners] = await Promise.all([
+  const [storage, openListeners, backups] = await Promise.all([
     openStorage(config, log),
     loadListeners(endpoints, config, log, tls),
+    openBackups(config, log),
   ]);
   try {
-    const node = await startNode(config, log, fatal, storage, endpoints, tls);
+    const node = await startNode(config, log, fatal, { storage, endpoints, backups }, tls);
     const listeners = await openListeners(node).catch(async (error: unknown) => {
       await node.stop({ graceMs: 0 });
       throw error;
     });
-    return { node, listeners, storage, endpoints };
+    backups?.start(node);
+    return { node, listeners, storage, endpoints, backups };
   } catch (error) {
     await storage.release();
     throw error;
@@ -145,8 +150,7 @@ async function startNode(
   config: NodeConfig,
   log: Logger,
   fatal: Fatal,
-  storage: Storage,
-  endpoints: Endpoints,
+  { storage, endpoints, backups }: Pick<RunningNode, 'storage' | 'endpoints' | 'backups'>,
   tls: NodeTls | undefined,
 ): Promise<RegistryNode> {
   const self = nodeId(config.nodeId);
@@ -190,6 +194,7 @@ async function startNode(
     markFormed: (uuid) => dataDir.markFormed(uuid),
     freeSpace: freeSpaceReader(config.dataDir),
     certificates: trackValidity(tls),
+    backupState: () => backups?.state(),
     prober: createWorkerProber({
       clock: systemClock,
       start: () => startThread('check-thread.js', threadData),
@@ -273,7 +278,11 @@ async function stop(running: RunningNode, config: NodeConfig, log: Logger): Prom
     log.warn({ event: 'shutdown_cut_short', shutdown_ms: config.shutdownMs });
     process.exit(EXIT.done);
   });
-  await Promise.all([running.node.stop({ graceMs }), running.listeners.stop({ graceMs })]);
+  await Promise.all([
+    running.backups?.stop(),
+    running.node.stop({ graceMs }),
+    running.listeners.stop({ graceMs }),
+  ]);
   await running.storage.release();
   cancel();
 }

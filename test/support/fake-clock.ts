@@ -42,6 +42,10 @@ export class FakeClock implements Clock {
     this.#deferred.push(callback);
   }
 
+  get pendingTimers(): number {
+    return this.#timers.length;
+  }
+
   /** Shifts only the wall clock, as an operator or NTP does. */
   shiftWallClock(byMs: number): void {
     this.#unixOffsetMs += byMs;

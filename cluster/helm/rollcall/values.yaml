@@ -38,6 +38,11 @@ storage:
   # Empty for the default StorageClass.
   className: ""
 
+backup:
+  # Enables scheduled backups. An existing ReadWriteMany claim, which all pods share. The schedule
+  # is set by config.backup_every and config.backup_keep.
+  claimName: ""
+
 resources:
   requests:
     cpu: 500m

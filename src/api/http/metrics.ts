@@ -182,6 +182,22 @@ const GAUGES: readonly Row[] = [
     'Tokens and other grants that expire soon',
     ({ expiringGrants }) => expiringGrants,
   ],
+  [
+    'backup_age_seconds',
+    "Age of the node's newest scheduled backup, or its uptime if it has none; absent without --backup-dir",
+    ({ metrics: { backups } }) => (backups === undefined ? [] : Math.round(backups.ageMs) / 1000),
+  ],
+  [
+    'backup_interval_seconds',
+    'Interval between scheduled backups; absent without --backup-dir',
+    ({ metrics: { backups } }) => (backups === undefined ? [] : backups.intervalMs / 1000),
+  ],
+  [
+    'backup_failing',
+    '1 if the last scheduled backup failed or hangs; absent without --backup-dir',
+    ({ metrics: { backups } }) =>
+      backups === undefined ? [] : Number(backups.problem !== undefined),
+  ],
   ['log_bytes', 'Size of the log on disk', ({ status }) => status.logBytes],
   ['state_bytes', 'Size of the state on disk', ({ status }) => status.stateBytes],
   [
@@ -246,6 +262,11 @@ const COUNTERS: readonly Row[] = [
     'xDS responses that a client rejected, by resource type',
     ({ xds }) => byType(xds.nacks),
     ['type'],
+  ],
+  [
+    'backup_failures_total',
+    'Failed attempts at a scheduled backup',
+    ({ metrics }) => metrics.backups?.failures ?? 0,
   ],
   ['dns_truncated_total', 'Truncated DNS responses', ({ dns }) => dns?.truncated ?? 0],
   [

@@ -13,6 +13,7 @@ import { defaultRead, defaultSelector } from '../validation/request-types.ts';
 import { readName } from '../../input/fields.ts';
 import { type HandlerContext, type Route, route } from './call.ts';
 import { createMetrics } from './metrics.ts';
+import { serviceMetrics } from './metrics-services.ts';
 import { objectSchema } from './schema.ts';
 
 /** Matches the default timeout of Prometheus. */
@@ -65,11 +66,18 @@ export function metricsRoute(context: HandlerContext): Route {
     async handle({ caller }) {
       await authorizeStats(context, caller);
       return {
-        body: (await metrics()).trimEnd(),
+        body: Readable.from(prepend(await metrics(), serviceMetrics(context)), {
+          objectMode: false,
+        }),
         headers: { 'content-type': METRICS_CONTENT_TYPE },
       };
     },
   });
+}
+
+async function* prepend(first: string, others: AsyncIterable<string>): AsyncGenerator<string> {
+  yield first;
+  yield* others;
 }
 
 /** Yields targets page by page, all at one revision. Pages are read on demand (backpressure). */

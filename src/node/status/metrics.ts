@@ -48,6 +48,7 @@ export function nodeMetrics(node: Context): NodeMetrics {
     leases: leases.size,
     watches: hub.lag,
     failureTolerance: node.reachability.failureTolerance,
+    backups: node.options.backupState?.(),
     certificates: certificateExpiries(node),
     peers: core.isReadyLeader
       ? core.peers().map(({ peer, matchIndex, active }) => ({

@@ -69,6 +69,7 @@ export class Problems {
       ...peers.problems(),
       ...this.#node.reachability.problems(),
       ...certificateProblems(this.#node),
+      this.#node.options.backupState?.()?.problem,
     ];
     return found.filter((problem) => problem !== undefined);
   }

@@ -296,6 +296,8 @@ class LevelStateStore implements StateStore {
   async close(): Promise<void> {
     await this.#installing?.catch(() => undefined);
     await this.#stage?.close();
+    // Ends open snapshots, so that a backup in progress does not report a disk error.
+    this.#generation += 1;
     await this.#database.close();
   }
 }

@@ -2,6 +2,9 @@
 {{- if eq .Values.dnsZone .Values.clusterDomain -}}
 {{- fail "dnsZone must differ from clusterDomain, which the DNS server of Kubernetes is authoritative for" -}}
 {{- end -}}
+{{- if and (not .Values.backup.claimName) (pick .Values.config "backup_every" "backup_keep") -}}
+{{- fail "config.backup_every and config.backup_keep need backup.claimName" -}}
+{{- end -}}
 {{- with (lookup "v1" "ConfigMap" .Release.Namespace $name).data -}}
 {{- if ne (get . "cluster-id") $.Values.clusterId -}}
 {{- fail (printf "clusterId cannot be changed: keep %s" (get . "cluster-id")) -}}

@@ -17,6 +17,8 @@ spec:
   endpoints:
     - port: http
       path: /metrics
+      # Otherwise the Kubernetes namespace and Service replace the labels of the same names.
+      honorLabels: true
       interval: {{ .Values.serviceMonitor.interval }}
       {{- with .Values.serviceMonitor.tlsSecret }}
       scheme: https

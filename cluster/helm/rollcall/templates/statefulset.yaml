@@ -62,6 +62,9 @@ spec:
             {{- if .Values.consul.enabled }}
             - --listen-consul=0.0.0.0:8500
             {{- end }}
+            {{- if .Values.backup.claimName }}
+            - --backup-dir=/var/backups/rollcall
+            {{- end }}
             - --advertise-client={{ $host }}:7400
             - --advertise-peer={{ $host }}:7401
             - --advertise-http={{ $host }}:7402
@@ -125,6 +128,9 @@ spec:
           volumeMounts:
             - { name: data, mountPath: /var/lib/rollcall }
             - { name: tmp, mountPath: /tmp }
+            {{- if .Values.backup.claimName }}
+            - { name: backup, mountPath: /var/backups/rollcall }
+            {{- end }}
             - { name: config, mountPath: /etc/rollcall/config, readOnly: true }
             {{- if .Values.tls.secret }}
             - { name: tls, mountPath: /etc/rollcall/tls, readOnly: true }
@@ -134,6 +140,9 @@ spec:
             {{- end }}
       volumes:
         - { name: tmp, emptyDir: {} }
+        {{- with .Values.backup.claimName }}
+        - { name: backup, persistentVolumeClaim: { claimName: {{ quote . }} } }
+        {{- end }}
         - { name: config, configMap: { name: {{ $name }} } }
         {{- with .Values.tls.secret }}
         - { name: tls, secret: { secretName: {{ quote . }}, defaultMode: 288 } } # 0440

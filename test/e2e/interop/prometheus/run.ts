@@ -1,6 +1,6 @@
 // npm run suite -- prometheus: a real Prometheus scrapes a cluster as configured in
-// cluster/prometheus, and every alert and dashboard query must have a result. Needs prometheus and
-// promtool (Debian: apt install prometheus).
+// cluster/prometheus, and every alert and dashboard query must have a result. Alerts are unit
+// tested, and some must fire. Needs prometheus and promtool (Debian: apt install prometheus).
 import { execFileSync } from 'node:child_process';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -14,11 +14,11 @@ import { ProcessCluster } from '../../../support/process-cluster.ts';
 import { repositoryRoot } from '../../../support/repository-root.ts';
 import { SpawnedProgram } from '../../../support/spawned-program.ts';
 import { summarize, interruption, runTrials } from '../../../support/trials.ts';
-import { dashboardQueries, ruleQueries } from './queries.ts';
+import { dashboardQueries, ruleQueries, untestedAlerts } from './queries.ts';
 import { Prometheus } from './server.ts';
 
 interface Settings {
-  global: { scrape_interval: string };
+  global: { scrape_interval: string; evaluation_interval?: string };
   rule_files: string[];
   scrape_configs: [
     { static_configs: [{ targets: string[] }] },
@@ -36,7 +36,8 @@ function settingsFor(addresses: readonly string[]): string {
   const settings = parse(readFileSync(join(folder, 'prometheus.yml'), 'utf8')) as Settings;
   const [nodes, services] = settings.scrape_configs;
   settings.global.scrape_interval = '1s';
-  settings.rule_files = [join(folder, 'rules.yml')];
+  settings.global.evaluation_interval = '1s';
+  settings.rule_files = ['rules.yml'];
   nodes.static_configs[0].targets = [...addresses];
   const [discovery] = services.http_sd_configs;
   discovery.url = discovery.url.replace('127.0.0.1:7402', defined(addresses[0], 'a node runs'));
@@ -54,7 +55,7 @@ async function send(method: string, address: string, path: string, body?: object
 async function generateTraffic(addresses: readonly string[]): Promise<void> {
   const [first = '', second = ''] = addresses;
   const [host = '', port = ''] = second.split(':');
-  const fields = { service_name: 'payment', host, port: Number(port) };
+  const fields = { service_name: 'payment', host, port: Number(port), ttl_ms: 600_000 };
   const metadata = { metrics_path: '/metrics' };
   await send('POST', first, '/register', { ...fields, instance_id: 'p1', metadata });
   await send('POST', first, '/register', { ...fields, instance_id: 'p2' });
@@ -62,9 +63,35 @@ async function generateTraffic(addresses: readonly string[]): Promise<void> {
   await send('PUT', first, '/definitions/checkout', { failover: ['payment'] });
 }
 
+const firing = (alert: string, labels = ''): string =>
+  `ALERTS{alertstate="firing", alertname="Rollcall${alert}", ${labels}}`;
+
+/** A service loses all of its instances and recovers, and then a node fails. */
+async function checkAlerts(
+  prometheus: Prometheus,
+  { nodes }: ProcessCluster,
+  [first = '']: readonly string[],
+): Promise<void> {
+  const payment = firing('ServiceUnavailable', 'namespace="default", service="payment"');
+  for (const alert of [payment, firing('NoFailureTolerance'), firing('BackupTooOld')]) {
+    if ((await prometheus.countSeries(alert)) > 0) throw new Error(`${alert} fires too early`);
+  }
+  for (const id of ['p1', 'p2']) await send('DELETE', first, `/instances/${id}`);
+  await prometheus.untilData(`count(${payment}) == 1`);
+  await send('POST', first, '/register', {
+    service_name: 'payment',
+    host: '127.0.0.1',
+    port: 1,
+    instance_id: 'p3',
+  });
+  await prometheus.untilData(`absent(${payment})`);
+  await defined(nodes.at(-1), 'a node runs').kill();
+  await prometheus.untilData(`count(${firing('NoFailureTolerance')}) == 1`);
+}
+
 async function checkAll(): Promise<string> {
   using temp = tempDir('prometheus');
-  const flags = ['--listen-http', '127.0.0.1:0'];
+  const flags = ['--listen-http', '127.0.0.1:0', '--backup-dir', join(temp.path, 'backups')];
   await using cluster = await ProcessCluster.start({ flags, startWithinMs: 60_000 });
   const addresses = await httpAddressesOf(cluster);
   await generateTraffic(addresses);
@@ -79,6 +106,11 @@ async function checkAll(): Promise<string> {
   execFileSync('promtool', ['check', 'rules', join(folder, 'rules.yml')], { stdio: 'pipe' });
   const alertTests = join(repositoryRoot(), 'test/e2e/interop/prometheus/alert-tests.yml');
   execFileSync('promtool', ['test', 'rules', alertTests], { stdio: 'pipe' });
+  const untested = untestedAlerts(folder, alertTests);
+  if (untested.length > 0) throw new Error(`alert-tests.yml lacks ${untested.join(', ')}`);
+  // The unit tests cover the waiting periods, so the real alerts need not wait for them.
+  const rules = readFileSync(join(folder, 'rules.yml'), 'utf8');
+  writeFileSync(join(temp.path, 'rules.yml'), rules.replaceAll(/for: \w+$/gm, 'for: 2s'));
   writeFileSync(join(temp.path, 'prometheus.yml'), settingsFor(addresses));
   const [port = 0] = await freePorts(1);
   await using prometheus = await Prometheus.start(temp.path, port);
@@ -89,7 +121,8 @@ async function checkAll(): Promise<string> {
   }
   const unexpected = await prometheus.countSeries('up{job="services", instance!="p1"}');
   if (unexpected > 0) throw new Error('an instance without a metrics_path was scraped');
-  return `${queries.length} queries of alerts and dashboard have data`;
+  await checkAlerts(prometheus, cluster, addresses);
+  return `${queries.length} queries of alerts and dashboard have data, and alerts fire`;
 }
 
 const trial = { name: 'prometheus', replay: 'npm run suite -- prometheus', run: checkAll };

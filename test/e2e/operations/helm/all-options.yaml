@@ -8,12 +8,15 @@ dnsZone: services.internal
 consul: { enabled: true }
 config:
   log_level: debug
+  backup_every: 30m
+  backup_keep: 48
   hold_command_level: true
   expiry_brake: off
   http_host_check: off
   limits: { connections: 1000000 }
 tls: { secret: nodes, mode: optional }
 tokens: { adminSecret: admin }
+backup: { claimName: backups }
 storage: { size: 10Gi, className: fast }
 resources: { requests: { cpu: 2, memory: 2Gi }, limits: { memory: 4Gi } }
 minReadySeconds: 5

@@ -41,6 +41,7 @@ const INVALID = [
   ['config.log_levle=debug', 'log_levle'],
   ['config.node_id=n1', 'node_id'],
   ['config.log_level=loud', '/config/log_level'],
+  ['config.backup_keep=3', 'need backup.claimName'],
   ['replicas=8', '/replicas'],
   ['replicas=three', '/replicas'],
   ['storage.size=4GB', '/storage/size'],

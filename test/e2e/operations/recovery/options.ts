@@ -4,6 +4,7 @@ import { parseUsage } from '../../../support/usage.ts';
 
 export const scenarioNames = [
   'all-lost',
+  'scheduled-backup',
   'majority-lost',
   'disk-replaced',
   'logs-put-back',

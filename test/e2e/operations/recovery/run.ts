@@ -12,9 +12,11 @@ import { majorityLost } from './majority-lost.ts';
 import { members } from './members.ts';
 import { parseOptions, type RecoveryOptions, type ScenarioName, scenarioNames } from './options.ts';
 import { RecoveryCluster } from './recovery-cluster.ts';
+import { scheduledBackup } from './scheduled-backup.ts';
 
 const scenarios: Readonly<Record<ScenarioName, (env: RecoveryCluster) => Promise<string>>> = {
   'all-lost': allLost,
+  'scheduled-backup': scheduledBackup,
   'majority-lost': majorityLost,
   'disk-replaced': diskReplaced,
   'logs-put-back': logsPutBack,

@@ -1,7 +1,7 @@
 // /metrics: the Prometheus text format, and how values change with activity.
 import { beforeAll, expect, test } from 'vitest';
 import { disposeAfterAll } from '../../../support/hooks.ts';
-import { pollUntil } from '../../../support/poll.ts';
+import { pollUntil, until } from '../../../support/poll.ts';
 import { startHttpFixture } from './http-fixture.ts';
 
 const ADDRESSES = 'rollcall_virtual_addresses{kind="all"}';
@@ -82,4 +82,39 @@ test('values are current at the time of the scrape', async () => {
   expect(delta('rollcall_log_write_duration_seconds_count')).toBeGreaterThanOrEqual(2);
   expect(after.get('rollcall_event_loop_delay_seconds_count')).toBeGreaterThan(0);
   expect([...after.keys()].filter((name) => name.includes('eventloop'))).toEqual([]);
+});
+
+const countOf = (service: string, status: string): string =>
+  `rollcall_service_instances{namespace="default",service="${service}",status="${status}"}`;
+
+test('counts instances by service and status, also for a service that has none', async () => {
+  const instance = { instance_id: 'c', service_name: 'cart', host: '10.0.0.1', port: 80 };
+  await http.send('POST', '/register', instance);
+  await http.send('PUT', '/v1/definitions/standby', { failover: ['absent'] });
+  const before = await scrape();
+  await http.send('DELETE', '/instances/c');
+  const after = await scrape();
+  expect(before.get(countOf('cart', 'healthy'))).toBe(1);
+  expect(before.get(countOf('cart', 'unhealthy'))).toBe(0);
+  expect(after.get(countOf('cart', 'healthy'))).toBe(0);
+  expect(after.get(countOf('standby', 'healthy'))).toBe(0);
+  expect(after.get('rollcall_services_omitted')).toBe(0);
+
+  await using limited = await startHttpFixture({ env: http.env, limits: { metricsServices: 1 } });
+  const { text } = await limited.fetch('/metrics');
+  expect(text.match(/^rollcall_service_instances\{.*"cart"/gm)).toHaveLength(4);
+  expect(text.match(/^rollcall_service_instances/gm)).toHaveLength(4);
+  expect(text).toMatch(/^rollcall_services_omitted [1-9]/m);
+  await using disabled = await startHttpFixture({ env: http.env, limits: { metricsServices: 0 } });
+  expect((await disabled.fetch('/metrics')).text).not.toContain('rollcall_service_instances');
+});
+
+test('a node without a leader reports no instance counts, which could be outdated', async () => {
+  await using member = await startHttpFixture({ members: 3 });
+  const hasCounts = async (): Promise<boolean> =>
+    (await member.fetch('/metrics')).text.includes('rollcall_service_instances');
+  await pollUntil(hasCounts, { what: 'instance counts', timeoutMs: 10_000 });
+  member.env.network.partition('n1 | n2 n3');
+  await until('the leader to be lost', () => member.env.node.status().leaderId === '');
+  expect(await hasCounts()).toBe(false);
 });
