@@ -11,6 +11,7 @@ import {
   listDefinitions,
   putDefinition,
 } from './handlers/definitions.ts';
+import { diagnostics } from './handlers/diagnostics.ts';
 import { explain } from './handlers/explain.ts';
 import { grantHistory } from './handlers/grant-history.ts';
 import { listGrants } from './handlers/grant-list.ts';
@@ -95,6 +96,7 @@ export const unaryCalls: readonly UnaryCall[] = [
   row(cluster, 'Status', async (context, _input, caller) => statusFor(context, caller), {
     'GET /cluster': 'Returns the status of this node and the members that it knows.',
   }),
+  row(cluster, 'Diagnostics', diagnostics),
   row(cluster, 'AddMember', addMember),
   row(cluster, 'PromoteMember', promoteMember),
   row(cluster, 'RemoveMember', removeMember),

@@ -27,6 +27,8 @@ export interface CliContext {
   readText(path: string): string;
   /** Prompts the operator and resolves with the line entered, or '' if stdin is closed. */
   prompt(question: string): Promise<string>;
+  /** Resolves a host name as other programs on this host do. Rejects if it has no address. */
+  lookupHost(name: string): Promise<readonly string[]>;
   /** Returns `bytes` random bytes as lower-case hex. */
   randomHex(bytes: number): string;
   /**

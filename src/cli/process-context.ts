@@ -1,5 +1,6 @@
 // The CliContext of the real process: environment, standard streams, signals and randomness.
 import { randomBytes } from 'node:crypto';
+import { lookup } from 'node:dns/promises';
 import { createReadStream, fstatSync, readFileSync, writeFileSync } from 'node:fs';
 import { createInterface } from 'node:readline';
 import { fileErrorText } from '../lib/unquote.ts';
@@ -40,6 +41,7 @@ export function processContext(): CliContext {
     warn: (text) => process.stderr.write(`${maskTokens(text)}\n`),
     readText: (path) => decodeText(readBytes(path)),
     prompt,
+    lookupHost: async (name) => (await lookup(name, { all: true })).map(({ address }) => address),
     randomHex: (bytes) => randomBytes(bytes).toString('hex'),
     outputClosed: onOutputClosed,
     ignoreClosedOutput: () => {

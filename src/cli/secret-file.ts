@@ -1,13 +1,13 @@
 // A new, owner-only file for a secret. The file is created before the secret is generated, because
 // a secret that could not be saved cannot be retrieved again.
-import { closeSync, fsyncSync, openSync, rmSync, writeSync } from 'node:fs';
+import { closeSync, fsyncSync, openSync, rmSync, writeFileSync } from 'node:fs';
 import { ConfigError } from '../config/config-error.ts';
 import { errorCode } from '../lib/errors.ts';
 import { CommandFailed } from './context.ts';
 import { EXIT } from '../lib/exit-codes.ts';
 
 export interface SecretFile {
-  write(text: string): void;
+  write(content: string | Uint8Array): void;
   /** Removes the file if nothing was written. */
   close(): void;
 }
@@ -20,8 +20,8 @@ export function openSecretFile(option: string, path: string): SecretFile {
   let isWritten = false;
   const file = open(option, path);
   return {
-    write(text) {
-      writeSync(file, text);
+    write(content) {
+      writeFileSync(file, content);
       fsyncSync(file);
       isWritten = true;
     },

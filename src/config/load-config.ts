@@ -8,14 +8,15 @@ import type { Ipv4Range } from '../lib/ipv4.ts';
 import { parseAddress } from './address.ts';
 import { type BackupSettings, backupSettingsOf } from './backup-settings.ts';
 import { ConfigError } from './config-error.ts';
+import { isRecord, parseFile } from './config-file.ts';
 import { type ConsulSettings, hidesConsulZone } from './consul-settings.ts';
+import { type EffectiveSetting, effectiveSettings } from './effective-settings.ts';
 import { limitNames, type Limits } from './limits.ts';
 import type { InitialMember } from './address-lists.ts';
 import type { TlsPaths } from '../net/tls/tls-files.ts';
 import { tlsPaths } from '../net/tls/tls-paths.ts';
 import { expandHome } from '../input/home-path.ts';
 import { nearestWord } from '../lib/nearest-word.ts';
-import { parseRawDocuments, type RawValue } from '../input/raw-value.ts';
 import { configSchema, fields, type ParsedConfig, snakeCase } from './schema.ts';
 import { OFF } from './value-schemas.ts';
 import { hostWithin } from './virtual-range.ts';
@@ -91,6 +92,7 @@ export interface ConfigSources {
 
 export interface LoadedConfig {
   readonly config: NodeConfig;
+  readonly settings: readonly EffectiveSetting[];
   /** Messages to log. */
   readonly warnings: readonly string[];
 }
@@ -121,7 +123,7 @@ export function loadConfig(sources: ConfigSources): LoadedConfig {
   const parsed = configSchema.safeParse(nestSettings(settings));
   if (!parsed.success) throw toConfigError(parsed.error, settings);
   const config = buildConfig(parsed.data, settings, sources.environment['HOME']);
-  return { config, warnings };
+  return { config, settings: effectiveSettings(parsed.data, settings), warnings };
 }
 
 /**
@@ -226,45 +228,6 @@ function readConfigFile(
   }
   return settings;
 }
-
-function parseFile(
-  path: string,
-  readFile: ConfigSources['readFile'],
-): Readonly<Record<string, unknown>> {
-  let content: RawValue | undefined;
-  try {
-    const text = readFile(path);
-    const excess = sizeProblem(text);
-    if (excess !== undefined) throw new Error(excess);
-    // Values stay strings, as in flags and variables, so that `1` is a valid node id.
-    const documents = parseRawDocuments(text);
-    if (documents.length > 1) throw new Error('it contains several documents');
-    [content] = documents;
-  } catch (error) {
-    const [firstLine = ''] = messageOf(error).split('\n');
-    throw new ConfigError(`--config: ${path} cannot be read: ${firstLine}`);
-  }
-  if (content === null || content === undefined) return {};
-  if (!isRecord(content)) throw new ConfigError(`--config: ${path} is not a mapping of fields`);
-  return content;
-}
-
-const MAX_FILE_CHARACTERS = 65_536;
-const MAX_BRACKETS = 100;
-
-/** Rejects oversized or deeply nested input, which could stall or crash the parser. */
-function sizeProblem(text: string): string | undefined {
-  if (text.length > MAX_FILE_CHARACTERS) {
-    return `it has ${text.length} characters, limit ${MAX_FILE_CHARACTERS}`;
-  }
-  const brackets = text.match(/[[{]/g)?.length ?? 0;
-  if (brackets > MAX_BRACKETS) return `it has ${brackets} brackets, limit ${MAX_BRACKETS}`;
-  const nested = /^(?: {40}|(?:[ \t]*[-?:](?=[ \t]).?){4})/m.test(text);
-  return nested ? 'it is nested too deeply' : undefined;
-}
-
-const isRecord = (value: unknown): value is Readonly<Record<string, unknown>> =>
-  typeof value === 'object' && value !== null && !Array.isArray(value);
 
 function nestSettings(settings: ReadonlyMap<string, Setting>): unknown {
   const top: Record<string, unknown> = {};

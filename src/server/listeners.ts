@@ -15,9 +15,11 @@ import type { RegistryNode } from '../ports/registry-node.ts';
 import { readSecretFile } from '../storage/data-dir/access-proof.ts';
 import type { Logger } from '../telemetry/logger.ts';
 import { listenAtHost } from '../transport/host-listener.ts';
+import { diagnosticsOf } from './diagnostics.ts';
 import { checkListeners } from './listen-check.ts';
 import { type ListenerContext, type ListenerRow, LISTENERS } from './listener-table.ts';
 import { dnsConnections, fileBudget, openFileLimit } from './open-files.ts';
+import type { ActiveSettings } from './reload.ts';
 import { systemClock } from './system-clock.ts';
 
 /** An enabled listener, with port 0 replaced by a free port. */
@@ -68,13 +70,16 @@ export async function loadListeners(
   config: NodeConfig,
   log: Logger,
   tls: NodeTls | undefined,
+  settings: ActiveSettings,
 ): Promise<(node: RegistryNode) => Promise<Listeners>> {
   const loading = Object.values(endpoints)
     .toSorted((a, b) => Number(!a.row.opensFirst) - Number(!b.row.opensFirst))
     .map(async (endpoint) => ({ ...endpoint, create: await endpoint.row.load?.(config) }));
   const loaded = await Promise.all(loading);
   return async (node) => {
-    const context = await listenerContext(node, config, log, tls);
+    const shared = await listenerContext(node, config, log, tls);
+    const dns = config.listenDns && shared.dnsCounters;
+    const context = { ...shared, diagnostics: diagnosticsOf({ ...shared, dns }, settings) };
     const open: Listener[] = [];
     const stop: Listener['stop'] = async (options) =>
       void (await Promise.all(open.map((listener) => listener.stop(options))));

@@ -35,7 +35,7 @@ import type { BackupSchedule } from './backup-schedule.ts';
 import { openBackups } from './open-backups.ts';
 import { openStorage, type Storage } from './open-storage.ts';
 import type { CheckThreadData } from './check-thread.ts';
-import { reload } from './reload.ts';
+import { type ActiveSettings, reload } from './reload.ts';
 import { startThread } from './start-thread.ts';
 import { fatalCode, createFatalHandler, exitCodeOf, exitOnUncaught } from './fatal-handler.ts';
 import { shrinkYoungGenerationWhenIdle } from './young-generation.ts';
@@ -70,9 +70,9 @@ interface RunningNode {
  * shutdown.
  */
 export async function runServer(
-  { config, warnings }: LoadedConfig,
+  { config, settings, warnings }: LoadedConfig,
   context: ServerProcess,
-  readConfig: () => NodeConfig,
+  readConfig: () => LoadedConfig,
 ): Promise<number> {
   const format = config.logFormat ?? (context.isTerminal ? 'pretty' : 'json');
   const logger = await createLogger({ level: config.logLevel, format, descriptor: 1 });
@@ -98,8 +98,9 @@ export async function runServer(
   const stopShrinking = shrinkYoungGenerationWhenIdle();
   try {
     const tls = openNodeTls(config, log);
-    context.onHangup(() => void reload({ config, readConfig, tlsFiles: tls?.files, log }));
-    const running = await start(config, log, fatal, tls);
+    const active: ActiveSettings = new Map(settings.map((one) => [one.name, one]));
+    context.onHangup(() => void reload({ active, readConfig, tlsFiles: tls?.files, log }));
+    const running = await start(config, log, fatal, tls, active);
     announceReady(running, config, log);
     warnOfPlaintextListeners(running.endpoints, config, log);
     const stopExpiryLog = logGrantExpiry({ node: running.node, clock: systemClock, log });
@@ -125,11 +126,12 @@ async function start(
   log: Logger,
   fatal: Fatal,
   tls: NodeTls | undefined,
+  settings: ActiveSettings,
 ): Promise<RunningNode> {
   const endpoints = await resolveEndpoints(config);
   const [storage, openListeners, backups] = await Promise.all([
     openStorage(config, log),
-    loadListeners(endpoints, config, log, tls),
+    loadListeners(endpoints, config, log, tls, settings),
     openBackups(config, log),
   ]);
   try {

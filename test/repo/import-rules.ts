@@ -102,6 +102,7 @@ const PACKAGES: Readonly<Record<string, readonly string[]>> = {
   fastify: ['api'],
   'ipaddr.js': ['api'],
   'lossless-json': ['input'],
+  'modern-tar': ['cli'],
   msgpackr: ['lib', 'ports'],
   preact: ['console'],
   uplot: ['console'],

@@ -142,6 +142,14 @@ export class FakeContext implements CliContext {
     return Promise.resolve(this.answers.shift() ?? '');
   }
 
+  /** The addresses of the host names that can be resolved. */
+  readonly hosts = new Map<string, readonly string[]>();
+
+  lookupHost(name: string): Promise<readonly string[]> {
+    const addresses = this.hosts.get(name);
+    return addresses ? Promise.resolve(addresses) : Promise.reject(new Error('ENOTFOUND'));
+  }
+
   /** Returns distinct values: 00000001, 00000002, … */
   randomHex(bytes: number): string {
     this.#randomCalls++;

@@ -47,6 +47,7 @@ const CLUSTER_METHODS = [
   'PromoteMember',
   'RemoveMember',
   'TransferLeadership',
+  'Diagnostics',
 ] as const;
 
 export class ScriptedRegistry {

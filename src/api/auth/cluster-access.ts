@@ -91,7 +91,7 @@ const noBackupError = ({ name }: Principal): AccessError =>
     `${name} has no permission to save a backup: that requires backup:* or operate:*`,
   );
 
-function checkOperator(principal: Principal): void {
+export function checkOperator(principal: Principal): void {
   if (mayOperate(principal)) return;
   throw new AccessError('permission_denied', `${principal.name} has no permission to operate *`);
 }

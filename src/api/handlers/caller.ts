@@ -1,6 +1,7 @@
 // The protocol-independent context of a call: the node that serves it and the client that made it.
 import type { Clock } from '../../ports/ports.ts';
 import type { CallOptions, RegistryNode } from '../../ports/registry-node.ts';
+import type { MessageOf } from '../../schema/messages.ts';
 import type { ApiLimits } from '../validation/limits.ts';
 import type { Credentials } from '../auth/credentials.ts';
 import type { ClientOrigin } from '../auth/origin.ts';
@@ -12,6 +13,8 @@ export interface CallContext {
   /** Accepts cluster administration calls from remote hosts while access control is off. */
   readonly allowRemoteAdmin: boolean;
   readonly secrets: Secrets;
+  /** Collects the settings and metrics of the server process, if the node runs in one. */
+  readonly diagnostics?: () => Promise<MessageOf<'DiagnosticsResponse'>>;
 }
 
 /** Sources of secrets, injected into the API layer. */

@@ -178,6 +178,7 @@ export function addDefinitions(program: Command, context: CliContext): void {
       withReadClient(flags, context, async (client) => {
         const scope = { namespace: flags.namespace ?? '', read: readOptions(flags) };
         if (name !== undefined) {
+          if (scope.namespace === '*') throw new ConfigError('-A: cannot be combined with a name');
           const response = await client.definitions.get({ ...scope, name });
           const { definition } = response;
           if (flags.json === true || definition === null) return context.print(jsonLine(response));

@@ -1,39 +1,47 @@
-// `rollcall deregister`: removes an instance, optionally only if its generation matches.
+// `rollcall deregister`: removes instances. A single one may be fenced by its generation.
 import type { Command } from 'commander';
 import {
   addClientOptions,
   type ClientFlags,
   endpointsOf,
-  normalizeName,
+  normalizeNames,
   newRequestId,
   withClient,
 } from '../options/client-options.ts';
+import { ConfigError } from '../../config/config-error.ts';
 import type { CliContext } from '../context.ts';
-import {
-  callWithDrain,
-  type DrainFlags,
-  drainOption,
-  withDrainResult,
-} from '../options/drain-option.ts';
+import { type DeregisterFlags, deregisterMany } from '../deregister-many.ts';
+import { callWithDrain, drainOption, withDrainResult } from '../options/drain-option.ts';
 import { generationOption } from '../options/generation-option.ts';
 import { jsonLine } from '../output/json-output.ts';
 import { printable } from '../../lib/printable.ts';
 
-interface DeregisterFlags extends ClientFlags, DrainFlags {
-  readonly generation?: string;
-  readonly reason?: string;
-}
-
 export function addDeregister(program: Command, context: CliContext): void {
   const command = program
     .command('deregister')
-    .summary('remove an instance')
-    .argument('<id>', 'instance id', normalizeName)
+    .summary('remove instances')
+    .description(
+      'Remove instances. With several ids or --file, report the outcome for each. An instance ' +
+        'that is not registered is not an error.\n' +
+        'Exit codes: 1 if a removal failed, 3 if the outcome of any is unknown.',
+    )
+    .argument('[id...]', 'instance ids, each optionally as NAMESPACE/ID', normalizeNames)
+    .option(
+      '--file <file>',
+      'file with one id per line, a file for register, or the output of instances; - reads standard input',
+    )
     .addOption(generationOption())
     .option('--reason <text>', 'reason reported to watchers')
     .addOption(drainOption());
-  addClientOptions(command, { namespace: true }).action((id: string, flags: DeregisterFlags) =>
-    deregister(id, flags, context),
+  addClientOptions(command, { namespace: true }).action(
+    (ids: readonly string[], flags: DeregisterFlags) => {
+      const [id] = ids;
+      if (flags.file !== undefined || ids.length > 1 || id?.includes('/') === true) {
+        return deregisterMany(ids, flags, context);
+      }
+      if (id === undefined) throw new ConfigError("missing required argument 'id', or --file");
+      return deregister(id, flags, context);
+    },
   );
 }
 

@@ -51,7 +51,7 @@ export function addServer(program: Command, context: CliContext): void {
     const reload = flags.get('config') === '-' ? () => loaded : load;
     // Imported lazily: no other command needs LevelDB, the peer listener or the node.
     const { runServer } = await loadCode(() => import('../../server/run-server.ts'));
-    const code = await runServer(loaded, context, () => reload().config);
+    const code = await runServer(loaded, context, reload);
     if (code !== 0) throw new CommandFailed('', code);
   });
 }

@@ -18,6 +18,12 @@ import {
   drainOption,
   withDrainResult,
 } from '../options/drain-option.ts';
+import {
+  addHostOptions,
+  type HostFlags,
+  maintainHost,
+  rejectHostFlags,
+} from '../maintenance/host-command.ts';
 import { explainNotFound } from '../output/empty-list-hint.ts';
 import { generationOption } from '../options/generation-option.ts';
 import { jsonLine } from '../output/json-output.ts';
@@ -124,14 +130,26 @@ async function reportCheck(
 export function addMaintenance(program: Command, context: CliContext): void {
   const command = program
     .command('maintenance')
-    .summary('take an instance out of rotation, or put it back')
+    .summary('take an instance or a machine out of rotation, or put it back')
+    .description(
+      'Take an instance out of rotation, or put it back.\n' +
+        'With --host, do so for all instances on a machine, in all namespaces unless --namespace ' +
+        'is set. on exits with 0 only once no watcher uses them, and waits for at most --drain-ms ' +
+        '(default: 60s). off ends only the maintenance that on --host started.',
+    )
     .addArgument(choice('<switch>', 'on or off', SWITCHES))
-    .argument('<id>', 'instance id', normalizeName)
+    .argument('[id]', 'instance id', normalizeName)
     .option('--reason <text>', 'reason reported to watchers')
     .addOption(drainOption());
-  addClientOptions(command, { namespace: true }).action(
-    (first: string, second: string, flags: StatusFlags) => {
-      const [mode, id] = keywordAndId('switch', SWITCHES, first, second);
+  addClientOptions(addHostOptions(command), { namespace: 'all' }).action(
+    (first: string, second: string | undefined, flags: HostFlags) => {
+      const [mode, id] = keywordAndId('switch', SWITCHES, first, second ?? '');
+      if (flags.host !== undefined) {
+        if (id !== '') throw new ConfigError(`${id}: cannot be combined with --host`);
+        return maintainHost(mode, flags, context);
+      }
+      if (id === '') throw new ConfigError("missing required argument 'id', or --host");
+      rejectHostFlags(flags);
       const message = `maintenance of ${id} is ${mode}`;
       return setStatus({ maintenance: SWITCHES[mode] }, id, message, flags, context);
     },

@@ -7,7 +7,6 @@ import { type FileEntry, readDefinitionFile } from '../../input/definition-file.
 import { integerReader } from '../../input/fields.ts';
 import { readPercent } from '../../input/service-definition.ts';
 import { readTarget } from '../../input/service-manifest.ts';
-import { messageOf } from '../../lib/errors.ts';
 import { DEFAULT_NAMESPACE } from '../../lib/label.ts';
 import { printable } from '../../lib/printable.ts';
 import { unquote } from '../../lib/unquote.ts';
@@ -16,6 +15,7 @@ import type { PortMap } from '../../schema/gen/rollcall/v1/PortMap.ts';
 import type { Selector } from '../../schema/gen/rollcall/v1/Selector.ts';
 import type { Subset } from '../../schema/gen/rollcall/v1/Subset.ts';
 import type { CliContext } from '../context.ts';
+import { parseFile } from './instance-input.ts';
 import { warnOfIgnoredNamespace } from './namespace-warning.ts';
 
 export interface UserUpdate extends DefinitionUpdate {
@@ -197,17 +197,9 @@ function changeOf(entry: FileEntry): Pick<UserUpdate, 'modify' | 'paths' | 'file
 }
 
 function readFile(path: string, context: CliContext): readonly FileEntry[] {
-  try {
-    const { entries, warnings } = readDefinitionFile(context.readText(path));
-    for (const line of warnings) context.warn(printable(`rollcall: warning: ${path}: ${line}`));
-    return entries;
-  } catch (error) {
-    const problem = messageOf(error).split('\n')[0] ?? '';
-    if (!(error instanceof InputError)) {
-      throw new ConfigError(`--file: ${path} cannot be read: ${problem}`);
-    }
-    throw new ConfigError(`--file: ${path}${error.field === '' ? '' : ':'} ${problem}`);
-  }
+  const { entries, warnings } = parseFile(path, context, readDefinitionFile);
+  for (const line of warnings) context.warn(printable(`rollcall: warning: ${path}: ${line}`));
+  return entries;
 }
 
 /** Rewrites a server error so that it names the flag, or the field as written in the file. */

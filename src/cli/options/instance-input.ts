@@ -181,16 +181,21 @@ function warnOfZeroWeights(
 }
 
 function readFile(path: string, context: CliContext): readonly InstanceDefinition[] {
+  // An instance field at the top level, next to `instances`, causes a warning instead of an
+  // error, because release 0.1.0 ignored all such keys.
+  const onIgnored = (key: string): void => {
+    const problem = 'is ignored here: set it inside an instance';
+    context.warn(printable(`rollcall: warning: ${path}: ${key}: ${problem}`));
+  };
+  return parseFile(path, context, (text) =>
+    readInstanceDefinitions(text, onIgnored, (file) => readConsulFile(file, defaultLimits)),
+  );
+}
+
+/** Reads and parses the file of --file. Throws ConfigError, naming the file. */
+export function parseFile<T>(path: string, context: CliContext, parse: (text: string) => T): T {
   try {
-    // An instance field at the top level, next to `instances`, causes a warning instead of an
-    // error, because release 0.1.0 ignored all such keys.
-    const onIgnored = (key: string): void => {
-      const problem = 'is ignored here: set it inside an instance';
-      context.warn(printable(`rollcall: warning: ${path}: ${key}: ${problem}`));
-    };
-    return readInstanceDefinitions(context.readText(path), onIgnored, (file) =>
-      readConsulFile(file, defaultLimits),
-    );
+    return parse(context.readText(path));
   } catch (error) {
     const problem = messageOf(error).split('\n')[0] ?? '';
     if (!(error instanceof InputError)) {
@@ -204,11 +209,11 @@ function readFile(path: string, context: CliContext): readonly InstanceDefinitio
  * Applies --namespace to an instance that has none, and rejects a conflict. An empty value, as from
  * an unset shell variable, is ignored.
  */
-function inNamespace(
+export function inNamespace<T extends Instance>(
   path: string,
   namespace: string | undefined,
-  instance: InstanceDefinition,
-): InstanceDefinition {
+  instance: T,
+): T {
   if (namespace === undefined || namespace === '') return instance;
   const declared = instance.namespace ?? '';
   if (declared === '') return { ...instance, namespace };

@@ -6,6 +6,7 @@ import type { ServiceSummary__Output } from '../../schema/gen/rollcall/v1/Servic
 import { nearestWord } from '../../lib/nearest-word.ts';
 import { bestEffort } from '../best-effort.ts';
 import { type CliContext, CommandFailed } from '../context.ts';
+import { listAllInstances } from '../list-instances.ts';
 import { EXIT } from '../../lib/exit-codes.ts';
 import { printable } from '../../lib/printable.ts';
 
@@ -120,12 +121,7 @@ export async function explainNoPort(
   const { namespace, service, ports } = query;
   if (ports.length === 0) return '';
   const selector = { namespace, services: [service] };
-  const instances = await bestEffort(async () => {
-    const { pages } = await fetchAllPages((page_token) =>
-      client.listInstances({ selector, page_token }),
-    );
-    return pages.flatMap((page) => page.instances);
-  });
+  const instances = await bestEffort(() => listAllInstances(client, selector));
   // The last instance may have been removed since the service was listed.
   if (instances === undefined || instances.length === 0) return '';
   const known = new Set(instances.flatMap((one) => Object.keys(one.ports)));

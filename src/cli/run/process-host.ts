@@ -75,7 +75,7 @@ async function start(
   };
 }
 
-function spawnError(file: string, { code, message }: NodeJS.ErrnoException): CommandFailed {
+export function spawnError(file: string, { code, message }: NodeJS.ErrnoException): CommandFailed {
   // An unreadable directory in PATH gives EACCES for a program that does not exist.
   const isMissing =
     code === 'ENOENT' || (code === 'EACCES' && !file.includes('/') && !isInPath(file));

@@ -11,6 +11,7 @@ import { connectUntil, unrefConnections } from '../../schema/grpc-internals.ts';
 import type { AccessDefinition } from '../../schema/gen/rollcall/v1/Access.ts';
 import type { ClusterClient, ClusterDefinition } from '../../schema/gen/rollcall/v1/Cluster.ts';
 import type { DefinitionsDefinition } from '../../schema/gen/rollcall/v1/Definitions.ts';
+import type { DiagnosticsResponse__Output } from '../../schema/gen/rollcall/v1/DiagnosticsResponse.ts';
 import type { Member } from '../../schema/gen/rollcall/v1/Member.ts';
 import type { MembersResponse__Output } from '../../schema/gen/rollcall/v1/MembersResponse.ts';
 import type {
@@ -149,6 +150,13 @@ export class RegistryClient {
   status(endpoint: string, timeoutMs: number): Promise<StatusResponse__Output> {
     const { Status } = clusterMethods();
     return this.#callOnce(this.clusterStub(endpoint), endpoint, Status, {}, timeoutMs, undefined);
+  }
+
+  /** Fetches the settings and metrics of one node, without failover. */
+  diagnostics(endpoint: string): Promise<DiagnosticsResponse__Output> {
+    const stub = this.clusterStub(endpoint);
+    const { Diagnostics } = clusterMethods();
+    return this.#callOnce(stub, endpoint, Diagnostics, {}, this.timeoutMs, undefined);
   }
 
   /**

@@ -8,6 +8,7 @@ import { join } from 'node:path';
 import { connect } from 'node:tls';
 import { test } from 'vitest';
 import { Certificates } from '../../support/certificates.ts';
+import { clientFor } from '../../support/client-for.ts';
 import { freeBasePort } from '../../support/free-ports.ts';
 import { pollUntil } from '../../support/poll.ts';
 import { allocateAddresses, serverCommand } from '../../support/process-cluster.ts';
@@ -70,9 +71,20 @@ test.concurrent('a node reloads its certificate, and reports changed settings', 
   socket.destroy();
   expect(node.output()).not.toContain('config_not_applied');
 
-  writeFileSync(config, 'heartbeat_ms: 60\n');
+  writeFileSync(config, 'heartbeat_ms: 60\nlog_level: debug\n');
   node.child.kill('SIGHUP');
-  await node.printed('restart the node to apply them');
+  await node.printed('"settings":["heartbeat_ms"]');
+  const client = clientFor([addrs.clientAddress], { tls: certificates.files('n1') });
+  const { settings, metrics } = await client.diagnostics(addrs.clientAddress);
+  client.close();
+  expect(settings).toEqual(
+    expect.arrayContaining([
+      { name: 'heartbeat_ms', value: '50', source: 'file' },
+      { name: 'log_level', value: 'debug', source: 'file' },
+      { name: 'tls_key', value: '[redacted]', source: 'flag' },
+    ]),
+  );
+  expect(metrics).toContain('rollcall_build_info');
   writeFileSync(config, 'heartbeat_ms: soon\n');
   node.child.kill('SIGHUP');
   await node.printed('the next start will fail');

@@ -14,16 +14,19 @@ class LiveContext extends FakeContext {
 interface RunOptions {
   readonly files?: Readonly<Record<string, string>>;
   readonly environment?: Readonly<Record<string, string>>;
+  /** The addresses of host names. */
+  readonly hosts?: Readonly<Record<string, readonly string[]>>;
 }
 
 export function runAt(
   endpoint: string,
   line: string | readonly string[],
-  { files = {}, environment }: RunOptions = {},
+  { files = {}, environment, hosts = {} }: RunOptions = {},
 ): ReturnType<typeof run> {
   const context = new LiveContext();
   Object.assign(context, { runtime: systemRuntime });
   Object.assign(context.environment, { ROLLCALL_ENDPOINTS: endpoint }, environment);
   for (const [name, text] of Object.entries(files)) context.files.set(name, text);
+  for (const [name, addresses] of Object.entries(hosts)) context.hosts.set(name, addresses);
   return run(line, context);
 }

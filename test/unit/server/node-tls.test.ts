@@ -83,7 +83,12 @@ test('a reload picks up a renewed certificate without waiting for the next poll'
   const tlsFiles = certificates.files('n1');
   const before = tlsFiles.content.keyPair?.cert;
   certificates.issue('n1');
-  const config = configOf({});
-  await reload({ config, readConfig: () => config, tlsFiles, log: pino({ level: 'silent' }) });
+  const loaded = { config: configOf({ 'log-level': 'silent' }), settings: [], warnings: [] };
+  await reload({
+    active: new Map(),
+    readConfig: () => loaded,
+    tlsFiles,
+    log: pino({ level: 'silent' }),
+  });
   expect(tlsFiles.content.keyPair?.cert).not.toBe(before);
 });
