@@ -84,6 +84,13 @@ export const accessMutants: readonly Mutant[] = [
     'await authorizeStats(context, caller).catch(() => undefined);',
   ),
   access(
+    'a backup-only grant is accepted by every call',
+    tests('unit/api/backup-grant.test.ts'),
+    'api/auth/principal.ts',
+    'if (!mayRead(grant) && caller.acceptsBackupOnly !== true) {',
+    'if (!mayRead(grant) && caller.acceptsBackupOnly === false) {',
+  ),
+  access(
     'a deregistration reveals that a hidden instance exists',
     grants,
     'registry/access/authorize.ts',

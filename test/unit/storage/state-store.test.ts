@@ -238,3 +238,14 @@ test('G13: a snapshot fails with a disk error for corrupt metadata, but not for 
   await expect(openSnapshot(level)).rejects.toMatchObject({ name: 'DiskError', exitCode: 10 });
   await level.close();
 });
+
+test('closing the store ends its snapshots, so that a failed read is not a disk error', async () => {
+  await writeSome();
+  const store = await open();
+  const view = await store.snapshot();
+  expect(view.ended).toBe(false);
+  await store.close();
+  await expect(view.read('', 100)).rejects.toThrow(/not open/);
+  expect(view.ended).toBe(true);
+  await view.close();
+});

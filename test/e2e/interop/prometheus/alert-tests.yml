@@ -129,12 +129,27 @@ tests:
   - name: commits and log writes become slow
     interval: 30s
     input_series:
-      - { series: 'rollcall_commit_duration_seconds_bucket{instance="a",le="0.25"}', values: 0+100x10 1000x40 }
+      - {
+          series: 'rollcall_commit_duration_seconds_bucket{instance="a",le="0.25"}',
+          values: 0+100x10 1000x40,
+        }
       - { series: 'rollcall_commit_duration_seconds_bucket{instance="a",le="1"}', values: 0+100x51 }
-      - { series: 'rollcall_commit_duration_seconds_bucket{instance="a",le="+Inf"}', values: 0+100x51 }
-      - { series: 'rollcall_log_write_duration_seconds_bucket{instance="a",le="0.1"}', values: 0+100x10 1000x40 }
-      - { series: 'rollcall_log_write_duration_seconds_bucket{instance="a",le="1"}', values: 0+100x51 }
-      - { series: 'rollcall_log_write_duration_seconds_bucket{instance="a",le="+Inf"}', values: 0+100x51 }
+      - {
+          series: 'rollcall_commit_duration_seconds_bucket{instance="a",le="+Inf"}',
+          values: 0+100x51,
+        }
+      - {
+          series: 'rollcall_log_write_duration_seconds_bucket{instance="a",le="0.1"}',
+          values: 0+100x10 1000x40,
+        }
+      - {
+          series: 'rollcall_log_write_duration_seconds_bucket{instance="a",le="1"}',
+          values: 0+100x51,
+        }
+      - {
+          series: 'rollcall_log_write_duration_seconds_bucket{instance="a",le="+Inf"}',
+          values: 0+100x51,
+        }
     promql_expr_test:
       - { expr: 'ALERTS{alertstate="firing"}', eval_time: 15m, exp_samples: [] }
       - expr: 'count without (alertstate, severity) (ALERTS{alertstate="firing"})'
@@ -160,20 +175,47 @@ tests:
   - name: one alert for a service without a healthy instance, however many nodes report it
     interval: 30s
     input_series:
-      - { series: 'rollcall_service_instances{instance="a",namespace="shop",service="payment",status="healthy"}', values: 2x4 0x6 }
-      - { series: 'rollcall_service_instances{instance="b",namespace="shop",service="payment",status="healthy"}', values: 2x4 0x2 stale }
-      - { series: 'rollcall_service_instances{instance="c",namespace="shop",service="payment",status="healthy"}', values: 2x4 0x6 }
-      - { series: 'rollcall_service_instances{instance="a",namespace="shop",service="payment",status="unhealthy"}', values: 0x4 2x6 }
-      - { series: 'rollcall_service_instances{instance="a",namespace="shop",service="restarted",status="healthy"}', values: 1 0 0 1x8 }
-      - { series: 'rollcall_service_instances{instance="a",namespace="shop",service="new",status="healthy"}', values: 1x11 }
-      - { series: 'rollcall_service_instances{instance="b",namespace="shop",service="new",status="healthy"}', values: 0x11 }
-      - { series: 'rollcall_service_instances{instance="a",namespace="shop",service="new",status="draining"}', values: 0x11 }
+      - {
+          series: 'rollcall_service_instances{instance="a",namespace="shop",service="payment",status="healthy"}',
+          values: 2x4 0x6,
+        }
+      - {
+          series: 'rollcall_service_instances{instance="b",namespace="shop",service="payment",status="healthy"}',
+          values: 2x4 0x2 stale,
+        }
+      - {
+          series: 'rollcall_service_instances{instance="c",namespace="shop",service="payment",status="healthy"}',
+          values: 2x4 0x6,
+        }
+      - {
+          series: 'rollcall_service_instances{instance="a",namespace="shop",service="payment",status="unhealthy"}',
+          values: 0x4 2x6,
+        }
+      - {
+          series: 'rollcall_service_instances{instance="a",namespace="shop",service="restarted",status="healthy"}',
+          values: 1 0 0 1x8,
+        }
+      - {
+          series: 'rollcall_service_instances{instance="a",namespace="shop",service="new",status="healthy"}',
+          values: 1x11,
+        }
+      - {
+          series: 'rollcall_service_instances{instance="b",namespace="shop",service="new",status="healthy"}',
+          values: 0x11,
+        }
+      - {
+          series: 'rollcall_service_instances{instance="a",namespace="shop",service="new",status="draining"}',
+          values: 0x11,
+        }
     promql_expr_test:
       - { expr: 'ALERTS{alertstate="firing"}', eval_time: 1m, exp_samples: [] }
       - expr: 'count without (alertstate, severity) (ALERTS{alertstate="firing"})'
         eval_time: 5m
         exp_samples:
-          - { labels: '{alertname="RollcallServiceUnavailable",namespace="shop",service="payment"}', value: 1 }
+          - {
+              labels: '{alertname="RollcallServiceUnavailable",namespace="shop",service="payment"}',
+              value: 1,
+            }
   - name: services exceed the limit
     interval: 30s
     input_series:
