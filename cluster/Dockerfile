@@ -10,7 +10,7 @@ WORKDIR /build
 COPY package.json package-lock.json ./
 RUN npm ci --no-audit --no-fund --ignore-scripts
 COPY tsconfig.json tsconfig.build.json rolldown.config.ts ./
-COPY packaging/sdk-bundle.ts packaging/
+COPY packaging packaging
 COPY proto proto
 COPY src src
 RUN npm run --silent build
@@ -36,6 +36,7 @@ COPY cluster/n1.yaml cluster/n2.yaml cluster/n3.yaml /etc/rollcall/
 # A named volume inherits this directory's owner, so the node can run without root. There is no
 # VOLUME instruction, because an anonymous volume would hide a missing persistent one.
 RUN mkdir -p /var/lib/rollcall && chown node:node /var/lib/rollcall
+RUN ln -s /opt/rollcall/dist/cli/rollcall.cjs /usr/local/bin/rollcall
 USER node
 EXPOSE 7400 7401 7402 7453/udp 7453/tcp
 # A liveness check: it passes without a leader, because a lost quorum is no reason to restart.

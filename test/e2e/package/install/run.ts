@@ -11,6 +11,7 @@ import { freeBasePort } from '../../../support/free-ports.ts';
 import { summarize, interruption, runTrials, type Trial } from '../../../support/trials.ts';
 import { usageOrExit } from '../../../support/usage.ts';
 import { makeClient, checkClient } from './client.ts';
+import { checkLinkedFiles, checkNpxInCheckout } from './contents.ts';
 import { lintPackage, checkExports } from './exports.ts';
 import { emptyProject, freshClone, installTimeoutMs } from './project.ts';
 import { parseOptions, type InstallMethod, installMethods } from './options.ts';
@@ -107,6 +108,8 @@ async function checkPackage(
       return await checkClient(method, await clientFolder(), home);
     }
     const project = await emptyProject(home, [await packages[method](clone), OLDER_GRPC]);
+    checkLinkedFiles(join(project, 'node_modules', 'rollcall'));
+    if (method === 'pack') await checkNpxInCheckout(clone, home);
     return await withCluster(project, async (output) => {
       const hint = await runHint(output(), home);
       const endpoints = defined(/--endpoints (\S+)/.exec(hint)?.[1], 'the address of the cluster');
