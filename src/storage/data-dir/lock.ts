@@ -1,7 +1,6 @@
 // The data directory lock: a listening Unix socket in the directory. The kernel closes it no matter
 // how the process dies, containers that share the volume see it, and it does not rely on pids.
 import { readdir, rm } from 'node:fs/promises';
-import { closeSync, constants, openSync } from 'node:fs';
 import { connect, createServer, type Server } from 'node:net';
 import { hostname } from 'node:os';
 import { join } from 'node:path';
@@ -9,6 +8,7 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { messageOf } from '../../lib/errors.ts';
 import { EXIT } from '../../lib/exit-codes.ts';
 import { DataDirError, DiskError, resourceErrorOf, isReadOnly, isDiskFault } from '../errors.ts';
+import { openSocketDirectory, type SocketDirectory } from './socket-directory.ts';
 
 export interface DataDirLock {
   release(): Promise<void>;
@@ -31,8 +31,6 @@ const namePattern = /^lock-[0-9a-f]{16}\.sock$/;
 const probeTimeoutMs = 500;
 const claimTimeoutMs = 5_000;
 const pollMs = 20;
-// sun_path holds 108 bytes on Linux and 104 on macOS, the terminating zero included.
-const maxSocketPathBytes = 100;
 
 /**
  * Acquires the lock.
@@ -50,8 +48,7 @@ const maxSocketPathBytes = 100;
  */
 export async function lockDataDir(directory: string, uniqueName: string): Promise<DataDirLock> {
   const name = `lock-${uniqueName}.sock`;
-  const fd = openSync(directory, constants.O_RDONLY | constants.O_DIRECTORY);
-  const socketPath = (entry: string): string => shortPath(directory, fd, entry);
+  const sockets = openSocketDirectory(directory);
   let state: State = 'claiming';
   const server = createServer((socket) => {
     socket.on('error', () => socket.destroy());
@@ -61,10 +58,9 @@ export async function lockDataDir(directory: string, uniqueName: string): Promis
   const release = async (): Promise<void> => {
     await new Promise<void>((closed) => void server.close(() => closed()));
     await rm(join(directory, name), { force: true });
-    closeSync(fd);
   };
   try {
-    await listen(server, socketPath(name)).catch((error: unknown) => {
+    await listen(server, sockets.pathOf(name)).catch((error: unknown) => {
       if (isDiskFault(error) || resourceErrorOf(error) !== undefined)
         throw new DiskError(`Locking the data-dir ${directory}`, error);
       const reason = messageOf(error);
@@ -74,13 +70,15 @@ export async function lockDataDir(directory: string, uniqueName: string): Promis
         error,
       );
     });
-    const dead = await resolveContention(directory, name, socketPath);
+    const dead = await resolveContention(directory, name, sockets);
     state = 'holding';
     for (const entry of dead) await rm(join(directory, entry), { force: true });
     return { release };
   } catch (error) {
     await release();
     throw error;
+  } finally {
+    sockets.close();
   }
 }
 
@@ -106,15 +104,15 @@ export async function lockToRead(
 }
 
 async function rejectIfInUse(directory: string): Promise<void> {
-  const fd = openSync(directory, constants.O_RDONLY | constants.O_DIRECTORY);
+  const sockets = openSocketDirectory(directory);
   try {
     for (const entry of await readdir(directory)) {
       if (!namePattern.test(entry)) continue;
-      const owner = await probeOwner(shortPath(directory, fd, entry));
+      const owner = await probeOwner(sockets.pathOf(entry));
       if (owner !== undefined) throw inUseError(directory, owner.label);
     }
   } finally {
-    closeSync(fd);
+    sockets.close();
   }
 }
 
@@ -122,7 +120,7 @@ async function rejectIfInUse(directory: string): Promise<void> {
 async function resolveContention(
   directory: string,
   name: string,
-  socketPath: (entry: string) => string,
+  sockets: SocketDirectory,
 ): Promise<readonly string[]> {
   const deadline = performance.now() + claimTimeoutMs;
   for (;;) {
@@ -132,7 +130,7 @@ async function resolveContention(
     let contender: Owner | undefined;
     for (const entry of entries) {
       if (entry === name) continue;
-      const owner = await probeOwner(socketPath(entry));
+      const owner = await probeOwner(sockets.pathOf(entry));
       if (owner === undefined) dead.push(entry);
       else if (owner.state === 'holding' || (owner.state === 'claiming' && entry < name)) {
         throw inUseError(directory, owner.label);
@@ -147,18 +145,6 @@ async function resolveContention(
 function inUseError(directory: string, label: string): DataDirError {
   const by = label === '' ? 'another process' : label;
   return new DataDirError(EXIT.dataDirRefused, `The data-dir ${directory} is in use by ${by}`);
-}
-
-/** Returns a path to `entry` that fits in a Unix socket address. `fd` is the open directory. */
-function shortPath(directory: string, fd: number, entry: string): string {
-  const path = join(directory, entry);
-  if (Buffer.byteLength(path) <= maxSocketPathBytes) return path;
-  if (process.platform === 'linux') return `/proc/self/fd/${fd}/${entry}`;
-  throw new DataDirError(
-    EXIT.dataDirRefused,
-    `The path of the data-dir ${directory} is too long for its lock socket: ${Buffer.byteLength(path)} bytes including the ` +
-      `socket name, limit ${maxSocketPathBytes}`,
-  );
 }
 
 function listen(server: Server, path: string): Promise<void> {
