@@ -54,6 +54,8 @@ export interface Route<Query = unknown, Body = unknown> {
   readonly method: 'GET' | 'POST' | 'PUT' | 'DELETE';
   /** Relative to the router's prefixes. `:name` is a path parameter. */
   readonly path: string;
+  /** The OpenAPI operationId, which generated clients use as a method name. It never changes. */
+  readonly operationId?: string;
   /** The one-sentence OpenAPI summary. */
   readonly summary: string;
   readonly query: Schema<Query>;

@@ -83,6 +83,7 @@ export const hourStatsRoute = (context: HandlerContext): Route =>
   route({
     method: 'GET',
     path: '/cluster/hour',
+    operationId: 'lastHour',
     summary: 'Returns statistics of this node for the last hour, or since it started.',
     query: objectSchema({}),
     responseType: hourSchema,

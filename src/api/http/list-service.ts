@@ -36,6 +36,7 @@ export function listRoutes(context: HandlerContext): readonly Route[] {
     route({
       method: 'GET',
       path: '/services/:service_name/instances',
+      operationId: 'listInstances',
       summary: 'Lists the instances of a service; the name * selects all services.',
       query: selectorQuery(PAGE),
       responseType: 'ListInstancesResponse',
@@ -55,6 +56,7 @@ export function listRoutes(context: HandlerContext): readonly Route[] {
     route({
       method: 'GET',
       path: '/services',
+      operationId: 'listServices',
       summary: 'Lists services with their instance counts.',
       query: objectSchema({ ...NAMESPACE, ...READ_OPTIONS, ...PAGE }),
       responseType: 'ListServicesResponse',

@@ -25,6 +25,14 @@ const FAILURE = {
   },
 };
 
+const SECURITY_SCHEMES = {
+  bearerAuth: {
+    type: 'http',
+    scheme: 'bearer',
+    description: 'A token from rollcall token create.',
+  },
+};
+
 /** The document is generated on the first request. */
 export function openApiRoute(routes: readonly Route[], version: string): Route {
   let document: string | undefined;
@@ -61,12 +69,15 @@ function openApiDocument(routes: readonly Route[], version: string): object {
     },
     servers: [{ url: '/v1' }],
     paths,
-    components: { schemas: { ...schemas, Failure: FAILURE } },
+    // The empty alternative: no token is needed while access control is off, or with a certificate
+    // or network grant.
+    security: [{ bearerAuth: [] }, {}],
+    components: { schemas: { ...schemas, Failure: FAILURE }, securitySchemes: SECURITY_SCHEMES },
   };
 }
 
 function operation(
-  { summary, method, path, query, body, responseType, streams }: Route,
+  { operationId, summary, method, path, query, body, responseType, streams }: Route,
   schemas: Readonly<Record<string, MessageSchema>>,
 ): object {
   const names = [...path.matchAll(/:(\w+)/g)].map(([, name = '']) => name);
@@ -86,6 +97,7 @@ function operation(
   const response = typeof responseType === 'string' ? reference(responseType) : responseType;
   const content = streams === true ? 'text/event-stream' : 'application/json';
   return {
+    operationId,
     summary,
     parameters: [...inPath, ...inQuery, ...headersOf(method, streams)],
     ...(body === undefined ? {} : { requestBody: requestBodyOf(body, schemas) }),

@@ -24,6 +24,7 @@ export const prometheusRoutes = (context: HandlerContext): readonly Route[] => [
   route({
     method: 'GET',
     path: '/prometheus/sd',
+    operationId: 'prometheusTargets',
     summary:
       'Lists every instance as a target for Prometheus HTTP service discovery (http_sd_configs).',
     query: objectSchema({

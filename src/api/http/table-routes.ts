@@ -24,13 +24,21 @@ const BINDINGS: Bindings = {
     bind({ query: objectSchema({}), isPublic: true, handle: (call) => invoke(call, {}) }),
 };
 
+/** The routes whose operationId is not the name of their RPC. */
+const OPERATION_IDS: Readonly<Record<string, string>> = {
+  'GET /explain/:instance_id': 'explainInstance',
+  'GET /services/:service_name/explain': 'explainService',
+};
+
 export const tableRoutes = (context: HandlerContext): readonly Route[] =>
   unaryCalls.flatMap((call) =>
     Object.entries(call.routes).map(([key, summary]) => {
       const [method, path] = key.split(' ') as [Route['method'], string];
       const binding = BINDINGS[call.rpc] ?? defaultBinding(call, path);
       const input = binding(createInvoker(context, call), context);
-      return { method, path, summary, responseType: call.response, ...input };
+      const operationId =
+        OPERATION_IDS[key] ?? call.rpc.replace(/^./, (first) => first.toLowerCase());
+      return { method, path, operationId, summary, responseType: call.response, ...input };
     }),
   );
 

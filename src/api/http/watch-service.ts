@@ -14,6 +14,7 @@ export const watchRoutes = (context: HandlerContext, streams: OpenStreams): read
   route({
     method: 'GET',
     path: '/services/:service_name/watch',
+    operationId: 'watch',
     summary:
       'Streams the changes of a service as server-sent events (reset, change, progress); the name * selects all services. Send Last-Event-ID to resume.',
     query: selectorQuery({ resume_token: [readText, 'Alternative to the Last-Event-ID header.'] }),

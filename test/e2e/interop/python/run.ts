@@ -1,11 +1,13 @@
 // npm run suite -- python: clients in Python against real clusters.
 import { whyNoPython } from './environment.ts';
+import { generatedClient } from './generated.ts';
 import { plainClient } from './plain.ts';
 import { reflectionClient } from './reflection.ts';
 
 const clients = {
   'examples/python-requests': plainClient,
   'grpcio, by reflection': reflectionClient,
+  'generated from the OpenAPI document': generatedClient,
 };
 
 const reason = whyNoPython();

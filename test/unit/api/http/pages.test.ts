@@ -11,6 +11,7 @@ interface Parameter {
   readonly in: string;
 }
 interface Operation {
+  readonly operationId?: string;
   readonly parameters: readonly Parameter[];
   readonly requestBody?: object;
 }
@@ -52,6 +53,10 @@ test('/openapi.json lists every path with its inputs and has no dangling referen
     'put /instances/{instance_id}/status',
     'put /tokens/{name}',
   ]);
+  const ids = Object.values(paths).flatMap((methods) =>
+    Object.values(methods).map(({ operationId }) => operationId),
+  );
+  expect(ids).toEqual([...new Set(ids)].map(() => expect.stringMatching(/^[a-z][A-Za-z]+$/)));
   const references = [...text.matchAll(/"#\/components\/schemas\/(\w+)"/g)].map(([, name]) => name);
   expect(references.length).toBeGreaterThan(20);
   expect(Object.keys(components.schemas)).toEqual(expect.arrayContaining(references));
