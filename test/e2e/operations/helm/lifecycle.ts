@@ -28,7 +28,7 @@ async function installSecurely(release: Release): Promise<string> {
   await release.follow('enable access control');
   const without = (variables: string): Promise<string> =>
     release.shell(
-      `kubectl exec rollcall-0 -- env ${variables} node dist/cli/main.js services --timeout-ms 3000`,
+      `kubectl exec rollcall-0 -- env ${variables} rollcall services --timeout-ms 3000`,
     );
   await assert.rejects(without('-u ROLLCALL_TOKEN_FILE'), /unauthenticated/i);
   await assert.rejects(

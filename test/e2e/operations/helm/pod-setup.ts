@@ -1,6 +1,13 @@
 // Turns a pod into what a container runtime needs: its command, variables and mounts. The image is
 // this checkout's build, with the ENV, WORKDIR and ENTRYPOINT of cluster/Dockerfile.
-import { mkdirSync, readFileSync, realpathSync, writeFileSync } from 'node:fs';
+import {
+  existsSync,
+  mkdirSync,
+  readFileSync,
+  realpathSync,
+  symlinkSync,
+  writeFileSync,
+} from 'node:fs';
 import { dirname, join } from 'node:path';
 import { defined } from '../../../../src/lib/assert.ts';
 import type { KubernetesCluster } from '../../../support/kubernetes.ts';
@@ -93,10 +100,19 @@ async function dataOf(
   return defined(found, `${kind}/${name} exists`).data;
 }
 
+/** A directory with the `rollcall` command, which the image has on its PATH. */
+function imageCommands(): string {
+  const directory = join(repositoryRoot(), '.tmp', 'image-commands');
+  const link = join(directory, 'rollcall');
+  mkdirSync(directory, { recursive: true });
+  if (!existsSync(link)) symlinkSync('../../dist/cli/rollcall.cjs', link);
+  return directory;
+}
+
 async function variablesOf(cluster: KubernetesCluster, pod: Pod): Promise<Record<string, string>> {
   const { hostname, port } = new URL(cluster.url);
   const env: Record<string, string> = {
-    PATH: `${dirname(process.execPath)}:/usr/bin:/bin`,
+    PATH: `${imageCommands()}:${dirname(process.execPath)}:/usr/bin:/bin`,
     KUBERNETES_SERVICE_HOST: hostname,
     KUBERNETES_SERVICE_PORT: port,
   };

@@ -72,7 +72,7 @@ export class Release {
 
   /** Runs the CLI in a pod. */
   exec(pod: string, args: string): Promise<string> {
-    return this.shell(`kubectl exec ${pod} -- node dist/cli/main.js ${args}`);
+    return this.shell(`kubectl exec ${pod} -- rollcall ${args}`);
   }
 
   until(what: string, holds: () => boolean | Promise<boolean>): Promise<void> {
