@@ -35,7 +35,7 @@ const thorough = [
 
 /** The slowest of those files: runbooks on server processes, and further seeds. */
 const long = [
-  'test/integration/{access-manual,ca-rotation,chaos-clients,damaged-log,history}.test.ts',
+  'test/integration/{access-manual,autopilot,ca-rotation,chaos-clients,damaged-log,history}.test.ts',
   'test/integration/{interrupted-start,operations,traffic-process}.test.ts',
   'test/sim/more-seeds.test.ts',
 ];

@@ -14,10 +14,9 @@ import { type EffectiveSetting, effectiveSettings } from './effective-settings.t
 import { limitNames, type Limits } from './limits.ts';
 import type { InitialMember } from './address-lists.ts';
 import type { TlsPaths } from '../net/tls/tls-files.ts';
-import { tlsPaths } from '../net/tls/tls-paths.ts';
-import { expandHome } from '../input/home-path.ts';
 import { nearestWord } from '../lib/nearest-word.ts';
 import { configSchema, fields, type ParsedConfig, snakeCase } from './schema.ts';
+import { expandPath, tlsPathsOf } from './path-settings.ts';
 import { OFF } from './value-schemas.ts';
 import { hostWithin } from './virtual-range.ts';
 
@@ -56,11 +55,14 @@ export interface NodeConfig {
   readonly tls: TlsPaths | undefined;
   /** Whether plaintext connections are also accepted when `tls` is set. */
   readonly tlsMode: ParsedConfig['tls_mode'];
+  readonly tlsClientAuth: ParsedConfig['tls_client_auth'];
   /** The gRPC implementation of the client port. */
   readonly grpcServer: ParsedConfig['grpc_server'];
   readonly allowRemoteAdmin: boolean;
   /** As leader, do not raise the cluster's command level, so that a rollback stays possible. */
   readonly holdCommandLevel: boolean;
+  /** Undefined unless --autopilot is set. */
+  readonly autopilot: { readonly stableMs: number; readonly deadMs: number } | undefined;
   /** Remove instances gradually when many miss their heartbeats at once. */
   readonly expiryBrake: boolean;
   /** Allow-list for health check targets. If undefined, all but reserved addresses are allowed. */
@@ -305,9 +307,13 @@ function buildConfig(
     join: parsed.join,
     tls: tlsPathsOf(parsed, settings, nameOf, home),
     tlsMode: parsed.tls_mode,
+    tlsClientAuth: parsed.tls_client_auth,
     grpcServer: parsed.grpc_server,
     allowRemoteAdmin: parsed.allow_remote_admin,
     holdCommandLevel: parsed.hold_command_level,
+    autopilot: parsed.autopilot
+      ? { stableMs: parsed.autopilot_stable_ms, deadMs: parsed.autopilot_dead_ms }
+      : undefined,
     expiryBrake: parsed.expiry_brake,
     checkTargets: parsed.check_targets,
     virtualRange: parsed.virtual_cidr,
@@ -368,36 +374,6 @@ function hostsOf(parsed: ParsedConfig): readonly string[] {
   const others = [advertise_client, advertise_peer, advertise_http, ...(join ?? [])];
   const members = (initial_members ?? []).map(({ peerAddress }) => peerAddress);
   return [...local, ...others, ...members].flatMap((text) => parseAddress(text ?? '')?.host ?? []);
-}
-
-function tlsPathsOf(
-  parsed: ParsedConfig,
-  settings: ReadonlyMap<string, Setting>,
-  nameOf: (key: string) => string,
-  home: string | undefined,
-): TlsPaths | undefined {
-  const file = (key: 'tls_ca' | 'tls_cert' | 'tls_key') => {
-    const path = parsed[key];
-    const sourceName = nameOf(key);
-    return { sourceName, from: path && expandPath(sourceName, path, home) };
-  };
-  const result = tlsPaths({ ca: file('tls_ca'), cert: file('tls_cert'), key: file('tls_key') });
-  if (result.kind === 'invalid') throw new ConfigError(result.problem);
-  if (result.paths === undefined && settings.has('tls_mode')) {
-    throw new ConfigError(`${nameOf('tls_ca')}: required together with ${nameOf('tls_mode')}`);
-  }
-  if (result.paths !== undefined && result.paths.keyPair === undefined) {
-    throw new ConfigError(`${nameOf('tls_cert')}: required together with ${nameOf('tls_ca')}`);
-  }
-  return result.paths;
-}
-
-function expandPath(sourceName: string, path: string, home: string | undefined): string {
-  try {
-    return expandHome(path, home);
-  } catch (error) {
-    throw new ConfigError(`${sourceName}: ${messageOf(error)}`);
-  }
 }
 
 function listenAddress(text: string): Address {

@@ -210,6 +210,28 @@ export const configSchema = z.strictObject({
     "do not raise the cluster's command level while this node is the leader, so that a " +
       'rollback to the previous version stays possible; set it on all nodes',
   ),
+  autopilot: withHelp(
+    flag().prefault(false),
+    'BOOL',
+    'flag',
+    'true, false',
+    'promote learners that have caught up, remove dead voters once they are replaced, and let ' +
+      'nodes with a node certificate join without member add; set it on all nodes',
+  ),
+  autopilot_stable_ms: withHelp(
+    integer(1000, 3_600_000, parseDuration).prefault(10_000),
+    'N',
+    'milliseconds',
+    '1000 to 3600000',
+    'how long a learner must stay caught up before autopilot promotes it',
+  ),
+  autopilot_dead_ms: withHelp(
+    integer(2000, 604_800_000, parseDuration).prefault(300_000),
+    'N',
+    'milliseconds',
+    '2000 to 604800000',
+    'how long a member must stay unreachable before autopilot may remove it; choose more than a reboot takes',
+  ),
   ...backupFields,
   shutdown_ms: withHelp(
     integer(100, 600_000, parseDuration).prefault(5000),
@@ -239,6 +261,13 @@ export const configSchema = z.strictObject({
     'word',
     'required, optional',
     'whether TLS is required; optional mode also accepts plaintext clients and peers, for migrating a cluster to TLS',
+  ),
+  tls_client_auth: withHelp(
+    oneOf(['certificate', 'token']).prefault('certificate'),
+    'MODE',
+    'word',
+    'certificate, token',
+    'what clients need on a TLS port. token: while access control is on, browsers and other clients may connect without a certificate; peers always need one',
   ),
   grpc_server: withHelp(
     oneOf(['builtin', 'grpc-js']).prefault('builtin'),

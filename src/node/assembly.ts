@@ -25,6 +25,7 @@ import { Writes } from './loop/writes.ts';
 import { CommandLevels } from './members/command-levels.ts';
 import { Members } from './members/members.ts';
 import { MembershipMarker } from './members/membership-marker.ts';
+import { Autopilot } from './members/autopilot.ts';
 import { Reachability } from './members/reachability.ts';
 import { Readmission } from './members/readmission.ts';
 import { MembershipView } from './runtime/membership.ts';
@@ -171,6 +172,7 @@ function withServices(base: ReturnType<typeof withConsensus>) {
     allocations: new AddressAllocator(base),
     reachability: new Reachability(base),
     readmission: new Readmission(base),
+    autopilot: base.options.autopilot && new Autopilot(base, base.options.autopilot),
     levels: new CommandLevels(base),
     lastHour: new LastHour({ ...base, hub }),
   };
@@ -251,6 +253,7 @@ function componentOrder(node: ReturnType<typeof withRequests>): readonly Compone
     node.reachability,
     node.readmission,
     node.levels,
+    node.autopilot ?? {},
     node.allocations,
     node.streams,
     node.health,

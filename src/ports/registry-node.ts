@@ -101,6 +101,15 @@ export interface NodeOptions {
   readonly virtualRange?: Ipv4Range;
   /** Pause between scrubs of the state store. Default 600 000 ms. */
   readonly scrubPauseMs?: number;
+  /** As leader, promote learners and remove dead voters. Default: off. */
+  readonly autopilot?: AutopilotOptions | undefined;
+}
+
+export interface AutopilotOptions {
+  /** How long a learner must stay responsive and caught up before it is promoted. */
+  readonly stableMs: number;
+  /** How long a member must stay unresponsive before it may be removed. */
+  readonly deadMs: number;
 }
 
 /** Limits for log retention and snapshot transfer. */

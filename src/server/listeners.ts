@@ -117,10 +117,13 @@ async function listenerContext(
     limits: config.limits,
     version: softwareVersion(),
     allowRemoteAdmin: config.allowRemoteAdmin,
+    admitsCertifiedNodes: config.autopilot !== undefined,
     secrets: { random: randomBytes, bootstrapSecret: () => readSecretFile(config.dataDir) },
     connections: new ConnectionLimit(connections),
     listen: listenAtHost,
     tls,
+    requiresTokens:
+      config.tlsClientAuth === 'token' ? () => node.registry.grants.enabled : undefined,
     dnsConnections: forDns,
     dnsCounters: new DnsCounters(),
     xds: new XdsCounters(),

@@ -158,7 +158,7 @@ async function startNode(
   const self = nodeId(config.nodeId);
   const { client, peer, http } = endpoints;
   const { dataDir, logStore, stateStore } = storage;
-  const { heartbeatMs, electionMs, limits } = config;
+  const { heartbeatMs } = config;
   const transport = createGrpcPeerTransport({
     listen: formatAddress(peer.listen),
     self,
@@ -206,17 +206,18 @@ async function startNode(
     log: componentLogger(log, 'node'),
     fatal,
     seed: randomInt(SEED_RANGE),
-    heartbeatMs,
-    electionMs,
-    limits,
-    retention: retentionOf(limits),
-    holdCommandLevel: config.holdCommandLevel,
-    expiryBrake: config.expiryBrake,
-    virtualRange: config.virtualRange,
+    ...settingsOf(config),
     ...(join === undefined ? {} : { join }),
     ...(replaces === undefined ? {} : { replaces }),
     restored: () => deleteQuarantinedLog(dataDir, log),
   });
+}
+
+/** The node options that come straight from the configuration. */
+function settingsOf(config: NodeConfig) {
+  const { heartbeatMs, electionMs, limits, holdCommandLevel, autopilot, expiryBrake } = config;
+  const policies = { holdCommandLevel, autopilot, expiryBrake, virtualRange: config.virtualRange };
+  return { heartbeatMs, electionMs, limits, retention: retentionOf(limits), ...policies };
 }
 
 /** Imported lazily: only a joining node needs the client library. */

@@ -52,6 +52,7 @@ export interface MemoryClusterOptions {
   readonly raftLimits?: Partial<RaftLimits>;
   readonly holdCommandLevel?: boolean;
   readonly expiryBrake?: boolean;
+  readonly autopilot?: NodeOptions['autopilot'];
   /** Default 50; the election timeout is six times as long. */
   readonly heartbeatMs?: number;
   readonly seed?: number;
@@ -190,6 +191,7 @@ export class MemoryCluster {
       retention: this.#options.retention ?? {},
       holdCommandLevel: this.legacyNodes.has(id) || this.#options.holdCommandLevel === true,
       expiryBrake: this.#options.expiryBrake ?? true,
+      autopilot: this.#options.autopilot,
       raftLimits: this.#options.raftLimits ?? {},
     });
     this.#running.set(id, { id: name, node, clock, transport, logStore, stateStore });

@@ -1,7 +1,8 @@
 // Authorization of cluster-wide operations. With access control off, membership changes are
 // accepted from the node's own host, or from any host with --allow-remote-admin. With access
 // control on, they require the `operate` permission on all services. A node that an operator has
-// already added as a member may always join.
+// already added as a member may always join, and with --autopilot so may a node that presents its
+// own node certificate.
 import { revision } from '../../lib/ids.ts';
 import type { Member, MemberChange } from '../../ports/peer-protocol.ts';
 import { allowsAllOf } from '../../registry/index.ts';
@@ -31,6 +32,8 @@ export async function authorizeMemberChange(
   const { node } = context;
   const isSelfJoin = change.kind === 'add' && change.member.incarnation !== '';
   if (isSelfJoin && isPreAdded(change.member, node.status().members)) return;
+  const isCertified = isSelfJoin && caller.origin().actor === `node ${change.member.nodeId}`;
+  if (isCertified && context.admitsCertifiedNodes === true) return;
   await node.read({ ...LINEARIZABLE, ...caller.shortWaitOptions });
   const { enabled } = node.registry.grants;
   if (enabled && !isSelfJoin) return checkOperator(principalOf(context, caller));

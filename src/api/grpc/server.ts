@@ -13,7 +13,7 @@ import {
   type ListenerOptions,
 } from '../../net/listener/listener.ts';
 import { type ServiceName, serviceNames } from '../../schema/service-names.ts';
-import { TLS_REQUIRED } from '../../net/tls/rejection.ts';
+import { ACCESS_CONTROL_OFF, TLS_REQUIRED } from '../../net/tls/rejection.ts';
 import { createTlsServer } from '../../net/tls/secure-server.ts';
 import { OpenStreams } from '../handlers/open-streams.ts';
 import { wrongPortResponse } from '../http/status.ts';
@@ -89,9 +89,14 @@ export function createGrpcServer(options: GrpcListenerOptions): Listener {
   const accept = (socket: Socket): void => server.accept(socket);
   return createListener(options, {
     createServer: () => createServer(accept),
-    createTlsServer: (files) => createTlsServer(files, HANDSHAKE_MS, accept),
+    createTlsServer: (files, needsCertificate) =>
+      createTlsServer(files, HANDSHAKE_MS, accept, needsCertificate),
+    anonymousHandler: () =>
+      stack.reject(rejectionWith(status.UNAVAILABLE, ACCESS_CONTROL_OFF), serverOptions),
     plaintextHandler: (allowed) =>
-      allowed ? accept : stack.reject(plaintextRejection(), serverOptions),
+      allowed
+        ? accept
+        : stack.reject(rejectionWith(status.FAILED_PRECONDITION, TLS_REQUIRED), serverOptions),
     drain() {
       health.stop();
       streams.endAll();
@@ -156,8 +161,8 @@ function allMethods(
 }
 
 /** The response to plaintext clients on a TLS port. */
-const plaintextRejection = (): Rejection => ({
-  failure: { code: status.FAILED_PRECONDITION, details: TLS_REQUIRED },
+const rejectionWith = (code: Rejection['failure']['code'], details: string): Rejection => ({
+  failure: { code, details },
   http1Response: wrongPortResponse(),
   timeoutMs: HANDSHAKE_MS,
 });

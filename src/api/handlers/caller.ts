@@ -12,6 +12,8 @@ export interface CallContext {
   readonly limits: ApiLimits;
   /** Accepts cluster administration calls from remote hosts while access control is off. */
   readonly allowRemoteAdmin: boolean;
+  /** Lets a node join under the name in its node certificate, without `member add`. */
+  readonly admitsCertifiedNodes?: boolean;
   readonly secrets: Secrets;
   /** Collects the settings and metrics of the server process, if the node runs in one. */
   readonly diagnostics?: () => Promise<MessageOf<'DiagnosticsResponse'>>;

@@ -2,6 +2,7 @@
 // Fields are reported under their HTTP names.
 import { jsonText } from '../../lib/json-text.ts';
 import { maskTokens } from '../../lib/token-text.ts';
+import { ACCESS_CONTROL_OFF } from '../../net/tls/rejection.ts';
 import { InputError } from '../../input/input-error.ts';
 import { type Failure, type FailureStatus, toFailure } from '../handlers/failure.ts';
 
@@ -149,6 +150,7 @@ const PARSER_ERRORS: Readonly<Record<string, RawError>> = {
     'invalid_argument',
     'request: this port speaks TLS: call it with https:// and a certificate',
   ],
+  ERR_SSL_NO_CERTIFICATE: ['403 Forbidden', 'permission_denied', ACCESS_CONTROL_OFF],
   HPE_INVALID_URL: INVALID_PATH,
   HPE_INVALID_CONSTANT: INVALID_PATH,
   HPE_INVALID_HEADER_TOKEN: INVALID_HEADER,

@@ -11,6 +11,7 @@ interface DevFlags {
   readonly basePort: number;
   readonly dataDir: string;
   readonly secure?: boolean;
+  readonly tlsClientAuth?: 'certificate' | 'token';
   readonly verbose?: boolean;
 }
 
@@ -34,6 +35,11 @@ export function addDev(program: Command, context: CliContext): void {
       './data/dev',
     )
     .option('--secure', 'enable TLS; certificates are generated in the data directory and reused')
+    .addOption(
+      new Option('--tls-client-auth <mode>', 'token: enable TLS, and admit browsers with a token')
+        .choices(['certificate', 'token'])
+        .implies({ secure: true }),
+    )
     .option('--verbose', 'also print the node logs');
   for (const { flag } of sharedFields) command.addOption(new Option(`${flag} [value]`).hideHelp());
   command.action(async (flags: DevFlags) => {
@@ -42,7 +48,8 @@ export function addDev(program: Command, context: CliContext): void {
     const settings = new Map(
       [...explicitFlags(command)].filter(([name]) => shared.has(`--${name}`)),
     );
-    const options = { nodes, basePort, dataDir, secure, verbose, settings };
+    const clientAuth = flags.tlsClientAuth ?? 'certificate';
+    const options = { nodes, basePort, dataDir, secure, clientAuth, verbose, settings };
     const code = await runDev(options, context);
     if (code !== 0) throw new CommandFailed('the cluster cannot continue', code);
   });

@@ -6,9 +6,6 @@ import { type CliContext, CommandFailed } from '../context.ts';
 import { explicitFlags } from '../options/explicit-flags.ts';
 import { loadCode } from '../load-code.ts';
 
-/** Boolean flags, whose value is optional and defaults to true. All other flags require a value. */
-const BOOLEAN_FLAGS = new Set(['allow_remote_admin']);
-
 /**
  * For a setting with one of these units, --help shows the unit and the allowed range, because the
  * value's placeholder (such as `<n>`) does not imply them.
@@ -33,9 +30,9 @@ export function addServer(program: Command, context: CliContext): void {
     .option('--config <file>', 'configuration file, YAML or JSON');
   for (const field of fields) {
     command.optionsGroup(field.key.startsWith('limits.') ? 'Limits:' : 'Options:');
-    const value = BOOLEAN_FLAGS.has(field.key)
-      ? ' [bool]'
-      : ` <${field.notes.placeholder.toLowerCase()}>`;
+    const placeholder = field.notes.placeholder.toLowerCase();
+    // The value of a boolean flag is optional and defaults to true.
+    const value = placeholder === 'bool' ? ' [bool]' : ` <${placeholder}>`;
     command.option(`${field.flag}${value}`, describeField(field));
   }
   command.action(async () => {

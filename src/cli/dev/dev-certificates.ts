@@ -79,10 +79,14 @@ const isStillValid = ({ certificate }: CertificatePaths, { runtime }: CliContext
   Date.parse(readCertificate(certificate).validTo) > runtime.unixNow() + RENEW_BEFORE_MS;
 
 /** Adds the TLS flags to a node's arguments. */
-export function withTlsFlags(plan: PlannedNode, { ca, nodes }: DevCertificates): PlannedNode {
+export function withTlsFlags(
+  plan: PlannedNode,
+  { ca, nodes }: DevCertificates,
+  clientAuth: string,
+): PlannedNode {
   const { certificate, key } = defined(nodes.get(plan.name), `${plan.name} has a certificate`);
   const files = [`--tls-ca=${ca}`, `--tls-cert=${certificate}`, `--tls-key=${key}`];
-  return { ...plan, arguments: [...plan.arguments, ...files] };
+  return { ...plan, arguments: [...plan.arguments, ...files, `--tls-client-auth=${clientAuth}`] };
 }
 
 const tlsFile = (from: string): TlsFile => ({ sourceName: '--data-dir', from });

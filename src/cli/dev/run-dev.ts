@@ -5,6 +5,7 @@ import { RegistryClient } from '../../client/index.ts';
 import { parseAddress } from '../../config/address.ts';
 import { ConfigError } from '../../config/config-error.ts';
 import { hidesConsulZone } from '../../config/consul-settings.ts';
+import type { NodeConfig } from '../../config/load-config.ts';
 import { deferred } from '../../lib/deferred.ts';
 import { messageOf } from '../../lib/errors.ts';
 import type { CliContext } from '../context.ts';
@@ -32,6 +33,7 @@ export interface DevOptions {
   readonly dataDir: string;
   /** Enables TLS. */
   readonly secure: boolean;
+  readonly clientAuth: NodeConfig['tlsClientAuth'];
   readonly verbose: boolean;
   /** Server flags for all nodes, keyed by name, such as `virtual-cidr`. */
   readonly settings: ReadonlyMap<string, string | boolean>;
@@ -59,7 +61,9 @@ export async function runDev(options: DevOptions, context: CliContext): Promise<
   for (const plan of planned) makeDirectory(plan.dataDir);
   const names = planned.map(({ name }) => name);
   const certificates = options.secure ? await devCertificates(dataDir, names, context) : undefined;
-  const plans = planned.map((plan) => (certificates ? withTlsFlags(plan, certificates) : plan));
+  const plans = planned.map((plan) =>
+    certificates ? withTlsFlags(plan, certificates, options.clientAuth) : plan,
+  );
 
   const interruption = AbortSignal.any([context.interruption(), hangupSignal(context)]);
   const cluster = new DevCluster(plans, options, context);
@@ -156,7 +160,7 @@ async function announceWritable(
 
 function nextSteps(
   plans: readonly PlannedNode[],
-  { basePort, nodes }: DevOptions,
+  { basePort, nodes, clientAuth }: DevOptions,
   { command }: CliContext,
   certificates: DevCertificates | undefined,
 ): readonly string[] {
@@ -167,6 +171,7 @@ function nextSteps(
   const { httpAddress: http = '', dnsAddress = '', consulAddress } = plans[0] ?? {};
   const scheme = certificates === undefined ? 'http' : 'https';
   const consul = consulAddress === undefined ? '' : `Consul API: ${scheme}://${consulAddress}  `;
+  const bootstrap = `export ROLLCALL_TOKEN=$(${command} token bootstrap${endpoints}); echo $ROLLCALL_TOKEN`;
   return [
     'The cluster accepts writes. Next, in another terminal:',
     ...(certificates === undefined ? [] : [`  ${tlsExports(certificates)}`]),
@@ -174,7 +179,25 @@ function nextSteps(
     certificates === undefined
       ? `Web console: http://${http}`
       : `HTTP API: curl ${curlOptions(certificates)} https://${http}/v1/services`,
+    ...(certificates === undefined
+      ? []
+      : secureConsoleSteps(certificates, clientAuth, { http, bootstrap })),
     `${consul}DNS: ${dnsAddress}`,
+  ];
+}
+
+function secureConsoleSteps(
+  { ca }: DevCertificates,
+  clientAuth: DevOptions['clientAuth'],
+  { http, bootstrap }: { readonly http: string; readonly bootstrap: string },
+): readonly string[] {
+  if (clientAuth === 'certificate')
+    return [
+      'Web console: browsers have no client certificate; restart with --tls-client-auth token',
+    ];
+  return [
+    `Web console: https://${http} (import ${ca} into the browser as an authority)`,
+    `  Once, create the token to sign in with: ${bootstrap}`,
   ];
 }
 

@@ -3,7 +3,7 @@ import { createServer, type RequestListener, type Server } from 'node:http';
 import { createServer as createHttpsServer } from 'node:https';
 import type { Socket } from 'node:net';
 import { endWith } from '../tls/acceptor.ts';
-import { syncCertificate } from '../tls/secure-server.ts';
+import { clientAuthOptions, syncCertificate } from '../tls/secure-server.ts';
 import { HANDSHAKE_MS, type Protocol } from './listener.ts';
 
 export interface HttpProtocolOptions {
@@ -47,12 +47,14 @@ export function httpProtocol(options: HttpProtocolOptions): Protocol {
   };
   return {
     createServer: () => serve(createServer(SERVER_OPTIONS)),
-    createTlsServer(files) {
-      const tlsOptions = { requestCert: true, handshakeTimeout: HANDSHAKE_MS };
+    createTlsServer(files, needsCertificate) {
+      const tlsOptions = { ...clientAuthOptions(needsCertificate), handshakeTimeout: HANDSHAKE_MS };
       const server = createHttpsServer({ ...SERVER_OPTIONS, ...tlsOptions });
       syncCertificate(server, files);
       return serve(server);
     },
+    anonymousHandler: () => (socket) =>
+      endWith(socket, malformedResponse('ERR_SSL_NO_CERTIFICATE'), HANDSHAKE_MS),
     plaintextHandler(allowed) {
       if (!allowed) {
         return (socket) => endWith(socket, malformedResponse('ERR_SSL_HTTP_REQUEST'), HANDSHAKE_MS);

@@ -37,11 +37,18 @@ export interface ListenerOptions {
   ) => Promise<{ readonly port: number; close(): Promise<void> }>;
   /** Undefined disables TLS. */
   readonly tls?: NodeTls | undefined;
+  /**
+   * Enables server-only TLS. Returns whether tokens protect the node at present; until then, clients
+   * still need a certificate.
+   */
+  readonly requiresTokens?: (() => boolean) | undefined;
 }
 
 export interface Protocol {
   createServer(): Server;
-  createTlsServer(files: TlsFiles): Server;
+  createTlsServer(files: TlsFiles, needsCertificate: boolean): Server;
+  /** Returns the handler that responds with ACCESS_CONTROL_OFF and closes the connection. */
+  anonymousHandler(): (socket: Socket) => void;
   /** Returns the handler that serves, or rejects, plaintext connections to a TLS port. */
   plaintextHandler(allowed: boolean): (socket: Socket) => void;
   /** Begins a graceful shutdown: ends streams and asks clients to reconnect. */
@@ -60,7 +67,10 @@ export function createListener(options: ListenerOptions, protocol: Protocol): Li
   const acceptors: TlsAcceptor[] = [];
   let bound: { close(): Promise<void> } | undefined;
   const create = (): Server => {
-    const server = tls ? protocol.createTlsServer(tls.files) : protocol.createServer();
+    const needsCertificate = options.requiresTokens === undefined;
+    const server = tls
+      ? protocol.createTlsServer(tls.files, needsCertificate)
+      : protocol.createServer();
     if (tls) acceptors.push(createAcceptor(server, acceptorRules(tls, options, protocol)));
     connections.add(server);
     return server;
@@ -89,17 +99,24 @@ export function createListener(options: ListenerOptions, protocol: Protocol): Li
 /** Accepts the certificates of this cluster, and logs rejected and plaintext clients. */
 function acceptorRules(
   tls: NodeTls,
-  { log, clock }: ListenerOptions,
+  { log, clock, requiresTokens }: ListenerOptions,
   protocol: Protocol,
 ): AcceptorRules {
   const warn = createThrottledLog(log, clock);
   const logRejection = (host: string, reason: string): void =>
     warn('refused a caller', host, { event: 'caller_refused', reason });
   const onPlaintext = protocol.plaintextHandler(tls.optional);
+  const rejectAnonymous = protocol.anonymousHandler();
   return {
     timeoutMs: HANDSHAKE_MS,
     verify: (certificate) => wrongClusterProblem(certificate, tls.cluster),
     onRejected: (from, reason) => logRejection(from.slice(0, from.lastIndexOf(':')), reason),
+    admitsAnonymous(socket) {
+      if (requiresTokens !== undefined && (tls.optional || requiresTokens())) return true;
+      logRejection(socket.remoteAddress ?? '', 'it has no certificate, and access control is off');
+      rejectAnonymous(socket);
+      return false;
+    },
     onPlaintext(socket) {
       const host = socket.remoteAddress ?? '';
       if (tls.optional) warn('served a caller without TLS', host, { event: 'plain_caller' });

@@ -3,7 +3,7 @@
 import type { Server, Socket } from 'node:net';
 import type { TLSSocket } from 'node:tls';
 import { ExpiryWatch } from './expiry.ts';
-import { rejectionReason } from './rejection.ts';
+import { rejectionReason, verificationError } from './rejection.ts';
 import type { TlsFiles } from './tls-files.ts';
 
 /** The content type of a TLS handshake record. */
@@ -31,6 +31,11 @@ export interface AcceptorRules {
   readonly verify: (certificate: {
     readonly subjectAltName: string | undefined;
   }) => string | undefined;
+  /**
+   * Decides about a client without a certificate, on a server whose handshake allows that. Returns
+   * true to serve it, and otherwise closes the socket.
+   */
+  readonly admitsAnonymous?: (socket: TLSSocket) => boolean;
   /** `from`: address and port, or '' if unknown. */
   readonly onRejected: (from: string, reason: string) => void;
   /** Timeout for the first byte. */
@@ -92,22 +97,32 @@ export function createAcceptor(server: Server, rules: AcceptorRules): TlsAccepto
  * Passes on only connections whose certificate is accepted, and closes each when its certificate
  * expires.
  */
-function verifySubjects(server: Server, { verify, onRejected }: AcceptorRules): void {
+function verifySubjects(server: Server, rules: AcceptorRules): void {
+  const { verify, onRejected, admitsAnonymous } = rules;
   const listeners = server.listeners('secureConnection') as OnSecure[];
   server.removeAllListeners('secureConnection');
-  const reject = (socket: TLSSocket, problem: string): void => {
-    onRejected(addressOf(socket), `its certificate ${problem}`);
+  const serve = (socket: TLSSocket): void => {
+    for (const listener of listeners) listener.call(server, socket);
+  };
+  const reject = (socket: TLSSocket, reason: string): void => {
+    onRejected(addressOf(socket), reason);
     socket.on('error', () => undefined);
     socket.destroy();
   };
-  const expiry = new ExpiryWatch((socket) => reject(socket, 'has expired'));
+  const expiry = new ExpiryWatch((socket) => reject(socket, 'its certificate has expired'));
   server.on('secureConnection', (socket: TLSSocket) => {
     const certificate = socket.getPeerCertificate(true);
-    const problem = verify({ subjectAltName: certificate.subjectaltname });
-    if (problem !== undefined) reject(socket, problem);
-    else if (expiry.add(socket, certificate)) {
-      for (const listener of listeners) listener.call(server, socket);
+    // Not `socket.authorized`, which is also true for a resumed session without a certificate.
+    if (Object.keys(certificate).length === 0) {
+      if (admitsAnonymous === undefined) reject(socket, 'it presented no certificate');
+      else if (admitsAnonymous(socket)) serve(socket);
+      return;
     }
+    const unverified = verificationError(socket);
+    if (unverified !== undefined) return reject(socket, unverified);
+    const problem = verify({ subjectAltName: certificate.subjectaltname });
+    if (problem !== undefined) reject(socket, `its certificate ${problem}`);
+    else if (expiry.add(socket, certificate)) serve(socket);
   });
 }
 

@@ -5,6 +5,10 @@ import type { TLSSocket } from 'node:tls';
 export const TLS_REQUIRED =
   'this port speaks TLS: connect with the CA certificate (--tls-ca) and a client certificate';
 
+/** The response to a client without a certificate, until tokens can authenticate it. */
+export const ACCESS_CONTROL_OFF =
+  'this node requires a client certificate until access control is on: run rollcall token bootstrap with a certificate';
+
 const UNKNOWN_ISSUER =
   'its certificate was issued by another CA, or an intermediate certificate is missing';
 
@@ -21,15 +25,21 @@ const VERIFY_ERRORS: Readonly<Record<string, string>> = {
   CERT_SIGNATURE_FAILURE: 'its certificate was issued by another CA with the same name',
 };
 
+/** Returns why the client's certificate failed verification, or undefined if it did not. */
+export function verificationError({ authorizationError }: TLSSocket): string | undefined {
+  // A string at runtime, despite its declared type.
+  const cause: unknown = authorizationError;
+  if (typeof cause !== 'string') return undefined;
+  return VERIFY_ERRORS[cause] ?? `its certificate was rejected: ${cause}`;
+}
+
 /** Returns the reason, or undefined if the client merely disconnected. */
 export function rejectionReason(
   { code = '', message }: NodeJS.ErrnoException,
-  { authorizationError }: TLSSocket,
+  socket: TLSSocket,
 ): string | undefined {
-  // A string at runtime, despite its declared type.
-  const cause: unknown = authorizationError;
-  if (typeof cause === 'string')
-    return VERIFY_ERRORS[cause] ?? `its certificate was rejected: ${cause}`;
+  const unverified = verificationError(socket);
+  if (unverified !== undefined) return unverified;
   if (code === 'ERR_SSL_PEER_DID_NOT_RETURN_A_CERTIFICATE') return 'it presented no certificate';
   if (code.includes('_ALERT_')) {
     const alert = code

@@ -1,17 +1,24 @@
 // An mTLS server that accepts certificates issued by the CA, and rotates its own without a restart.
-import { createServer, type Server, type TLSSocket } from 'node:tls';
+import { createServer, type Server, type TlsOptions, type TLSSocket } from 'node:tls';
 import type { TlsFiles } from './tls-files.ts';
 
 export function createTlsServer(
   files: TlsFiles,
   handshakeTimeout: number,
   onSecure: (socket: TLSSocket) => void,
+  needsCertificate = true,
 ): Server {
-  const options = { requestCert: true, handshakeTimeout, ALPNProtocols: ['h2'] };
-  const server = createServer(options, onSecure);
+  const options = { ...clientAuthOptions(needsCertificate), handshakeTimeout };
+  const server = createServer({ ...options, ALPNProtocols: ['h2'] }, onSecure);
   syncCertificate(server, files);
   return server;
 }
+
+/** Without `needsCertificate`, the handshake accepts any client, and acceptor.ts decides. */
+export const clientAuthOptions = (needsCertificate: boolean): TlsOptions => ({
+  requestCert: true,
+  rejectUnauthorized: needsCertificate,
+});
 
 /** Keeps the server's certificate and CA in sync with the files until the server closes. */
 export function syncCertificate(server: Server, files: TlsFiles): void {

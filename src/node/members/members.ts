@@ -11,6 +11,7 @@ import {
   RETRY_MS,
 } from '../requests/request-tracker.ts';
 import { encodeMembership } from '../../ports/cluster-record.ts';
+import type { Autopilot } from './autopilot.ts';
 import { caughtUpTarget, type AppliedProbe } from './catch-up.ts';
 import { planChange } from './member-plan.ts';
 import type {
@@ -42,6 +43,7 @@ interface MemberCall extends TrackedCall<Done> {
 
 interface Context
   extends Pick<Environment, 'clock' | 'self' | 'options' | 'registry' | 'quorumMs' | 'firstId'> {
+  readonly autopilot: Autopilot | undefined;
   readonly dispatcher: AppliedProbe;
   readonly membership: MembershipView;
   readonly peers: Peers;
@@ -167,9 +169,13 @@ export class Members implements Component {
     switch (plan.kind) {
       case 'done':
         return this.#isCommitted() ? this.#succeed(request) : this.#wait(request, CHANGE_PENDING);
-      case 'rejected':
+      case 'rejected': {
         if (!this.#isCommitted()) return this.#wait(request, CHANGE_PENDING);
-        return this.#reject(request, failed(plan.code, plan.message));
+        const isInUse = change.kind === 'add' && plan.code === 'alreadyExists';
+        const next = isInUse ? this.#node.autopilot?.claim(change.member) : undefined;
+        const message = next === undefined ? plan.message : `${plan.message}; otherwise ${next}`;
+        return this.#reject(request, failed(plan.code, message));
+      }
       case 'propose':
         return this.#propose(request, plan.record);
     }

@@ -5,6 +5,7 @@ import type { Environment } from '../runtime/environment.ts';
 import type { Health } from '../runtime/health.ts';
 import type { AddressAllocator } from '../requests/allocations.ts';
 import type { MembershipMarker } from '../members/membership-marker.ts';
+import type { Autopilot } from '../members/autopilot.ts';
 import type { Reachability } from '../members/reachability.ts';
 import type { Readmission } from '../members/readmission.ts';
 import type { Peers } from '../peers/peers.ts';
@@ -30,6 +31,7 @@ interface Context
   readonly peers: Peers;
   readonly allocations: AddressAllocator;
   readonly reachability: Reachability;
+  readonly autopilot: Autopilot | undefined;
 }
 
 export const REMOVED =
@@ -68,6 +70,7 @@ export class Problems {
       health.stopping ? 'this node is stopping' : undefined,
       ...peers.problems(),
       ...this.#node.reachability.problems(),
+      ...(this.#node.autopilot?.problems() ?? []),
       ...certificateProblems(this.#node),
       this.#node.options.backupState?.()?.problem,
     ];

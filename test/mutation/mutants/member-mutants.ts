@@ -4,6 +4,7 @@ import { inArea, patch, type Mutant, scenario, simulation, tests } from '../muta
 const membership = inArea('membership');
 const learners = inArea('learners');
 const bootstrapOrJoin = inArea('bootstrap or join');
+const autopilot = inArea('autopilot');
 const transfer = inArea('transfer');
 
 export const memberMutants: readonly Mutant[] = [
@@ -85,6 +86,34 @@ export const memberMutants: readonly Mutant[] = [
     'node/lifecycle/supervisor.ts',
     'streams.closeAll();',
     'void streams;',
+  ),
+  autopilot(
+    'a voter is removed as soon as it is unreachable',
+    scenario('autopilot replaces a dead voter under partitions and flapping nodes'),
+    'node/members/autopilot.ts',
+    'forMs >= this.#options.deadMs',
+    'forMs >= 0',
+  ),
+  autopilot(
+    'a learner is promoted before the dead voter is removed',
+    scenario('autopilot replaces a dead voter under partitions and flapping nodes'),
+    'node/members/autopilot-plan.ts',
+    'if (ready !== undefined && isEven)',
+    'if (ready !== undefined)',
+  ),
+  autopilot(
+    'a dead voter is removed without a replacement',
+    scenario('autopilot replaces a dead voter under partitions and flapping nodes'),
+    'node/members/autopilot-plan.ts',
+    'dead !== undefined && isEven && !isFilling',
+    'dead !== undefined && !isFilling',
+  ),
+  autopilot(
+    'a pause of the leader counts towards the timeout',
+    tests('unit/node/members/autopilot.test.ts'),
+    'node/members/autopilot.ts',
+    'Math.min(MAX_GAP_MS, nowMs - this.#observedAtMs)',
+    'nowMs - this.#observedAtMs',
   ),
   learners(
     'a learner counts for the commit quorum',

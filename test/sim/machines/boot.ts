@@ -137,6 +137,7 @@ export async function boot(env: MachineContext, options: BootOptions): Promise<R
     raftLimits: parameters.raftLimits,
     retention: parameters.retention,
     scrubPauseMs: SCRUB_REST_MS,
+    autopilot: parameters.autopilot,
     virtualRange: rangeOf(id),
     holdCommandLevel: timeline.nowMs < (parameters.holdLevelUntilMs ?? 0),
   });

@@ -1,7 +1,12 @@
 // The per-seed parameters (swarm testing): enabled fault kinds, speeds, and limits small enough to
 // make rare paths common. Seeds differ in kind, not only in timing.
 import { type Random, seededRandom } from '../../../src/lib/random.ts';
-import type { NodeLimits, RaftLimits, RetentionLimits } from '../../../src/ports/registry-node.ts';
+import type {
+  NodeLimits,
+  NodeOptions,
+  RaftLimits,
+  RetentionLimits,
+} from '../../../src/ports/registry-node.ts';
 import type { NetworkParameters } from '../network/network.ts';
 
 /** One switch for each kind of fault. */
@@ -40,6 +45,7 @@ export interface Parameters {
   readonly spares: readonly string[];
   /** Every node starts with both --initial-members and --join. */
   readonly bootstrapOrJoin?: true;
+  readonly autopilot?: NodeOptions['autopilot'];
   /** Simulated milliseconds of faults and client operations. */
   readonly chaosMs: number;
   readonly operationsPerSecond: number;

@@ -1,4 +1,5 @@
 // The list of all scenarios. Most cite the bug of another implementation that they reproduce.
+import { autopilotScenarios } from './autopilot-scenarios.ts';
 import { bootstrapScenarios } from './bootstrap-scenarios.ts';
 import { commitScenarios } from './commit-scenarios.ts';
 import { flowScenarios } from './flow-scenarios.ts';
@@ -16,4 +17,5 @@ export const scenarios: readonly Scenario[] = [
   ...flowScenarios,
   ...planScenarios,
   ...bootstrapScenarios,
+  ...autopilotScenarios,
 ];

@@ -69,6 +69,7 @@ describe('a configuration', () => {
       repair: 'auto',
       shutdownMs: 5000,
       tlsMode: 'required',
+      tlsClientAuth: 'certificate',
       heartbeatMs: 50,
       electionMs: 300,
       logLevel: 'info',

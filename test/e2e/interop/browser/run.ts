@@ -8,13 +8,22 @@ import { sample } from './sample.ts';
 import { takeScreenshots } from './screenshots.ts';
 import { changing } from './uses/changing.ts';
 import { manyInstances } from './uses/many-instances.ts';
+import { serverOnlyTls } from './uses/server-only-tls.ts';
 import { signingIn } from './uses/signing-in.ts';
 import { failing } from './uses/failing.ts';
 import { browsing } from './uses/browsing.ts';
 import { mirroring } from './uses/mirroring.ts';
 
 /** The last scenarios leave the cluster unfit for screenshots. */
-const scenarios = [...browsing, ...changing, mirroring, ...failing, ...signingIn, ...manyInstances];
+const scenarios = [
+  ...browsing,
+  ...changing,
+  mirroring,
+  ...failing,
+  ...signingIn,
+  serverOnlyTls,
+  ...manyInstances,
+];
 const SUITE = 'npm run suite -- console';
 
 async function runConsole(): Promise<number> {

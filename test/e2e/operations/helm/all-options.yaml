@@ -11,6 +11,9 @@ config:
   backup_every: 30m
   backup_keep: 48
   hold_command_level: true
+  autopilot: true
+  autopilot_dead_ms: 10m
+  tls_client_auth: token
   expiry_brake: off
   http_host_check: off
   limits: { connections: 1000000 }

@@ -1,0 +1,88 @@
+// --tls-client-auth token on a server process: which clients each port admits, before and after
+// access control is enabled.
+import { once } from 'node:events';
+import { connect } from 'node:tls';
+import { afterAll, beforeAll, expect, test } from 'vitest';
+import { defined } from '../../../src/lib/assert.ts';
+import { TlsFiles } from '../../../src/net/tls/tls-files.ts';
+import { Certificates } from '../../support/certificates.ts';
+import { freePorts } from '../../support/free-ports.ts';
+import { runCommands } from '../../support/harness/runbook.ts';
+import { pollUntil } from '../../support/poll.ts';
+import { ProcessCluster, type ProcessNode } from '../../support/process-cluster.ts';
+import { callGrpc, clientWith, getHttps } from '../../support/secure-calls.ts';
+
+const file = (from: string) => ({ sourceName: 'tls', from });
+const ours = new Certificates();
+let cluster: ProcessCluster;
+let node: ProcessNode;
+let http = 0;
+let consul = 0;
+
+beforeAll(async () => {
+  [http = 0, consul = 0] = await freePorts(2);
+  const listeners = [`--listen-http=127.0.0.1:${http}`, `--listen-consul=127.0.0.1:${consul}`];
+  const flags = ['--tls-client-auth=token', ...listeners];
+  cluster = await ProcessCluster.start({ nodes: 1, certificates: ours, flags });
+  node = defined(cluster.nodes[0], 'one node');
+  await pollUntil(
+    async () => (await getHttps(ours.files('caller'), consul, '/v1/status/leader')) === '200',
+    { what: 'all listeners', timeoutMs: 30_000 },
+  );
+});
+afterAll(async () => {
+  await cluster.stop('SIGKILL');
+  ours[Symbol.dispose]();
+});
+
+/** Sends a request over a new connection without a certificate, and returns the response. */
+async function exchange(port: number, session?: Buffer) {
+  const { ca } = ours.files().content;
+  const socket = connect({ host: '127.0.0.1', port, ca, ...(session && { session }) });
+  const result = { text: '', session, isResumed: false };
+  socket.on('session', (ticket: Buffer) => (result.session = ticket));
+  socket.on('secureConnect', () => (result.isResumed = socket.isSessionReused()));
+  socket.on('data', (bytes: Buffer) => (result.text += bytes.toString()));
+  socket.write('GET /v1/services HTTP/1.1\r\nhost: 127.0.0.1\r\nconnection: close\r\n\r\n');
+  await once(socket, 'close').catch((error: Error) => (result.text = error.message));
+  return result;
+}
+
+test('until access control is on, every port needs a certificate, also in a resumed session', async () => {
+  const first = await exchange(http);
+  expect(first.text).toMatch(/^HTTP\/1.1 403 [^]*run rollcall token bootstrap/);
+  const second = await exchange(http, first.session);
+  expect([second.isResumed, second.text]).toEqual([true, first.text]);
+  expect(await getHttps(ours.files(), consul, '/v1/catalog/services')).toBe('403');
+  expect(await callGrpc(ours.files(), node.clientAddress, 2000)).toContain('token bootstrap');
+  expect(await callGrpc(ours.files('caller'), node.clientAddress, 5000)).toBe('in');
+});
+
+test('afterwards, a token replaces the certificate, except on the peer port', async () => {
+  using admin = clientWith(ours.files('caller'), node.clientAddress, 10_000);
+  const { token } = await admin.access.bootstrap({ request_id: 'first' });
+  expect(await getHttps(ours.files(), http, '/')).toBe('200');
+  expect(await getHttps(ours.files(), http, '/v1/services')).toBe('401');
+  expect(await callGrpc(ours.files(), node.clientAddress, 5000)).toContain('no token was sent');
+  const environment = { ROLLCALL_TLS_CA: ours.path('ca.crt'), ROLLCALL_TOKEN: token };
+  const commands = `rollcall register --service s --host h --port 1
+    curl -sf --cacert "$ROLLCALL_TLS_CA" -H "Authorization: Bearer $ROLLCALL_TOKEN" https://127.0.0.1:${http}/v1/services`;
+  expect(await runCommands(commands, [node.clientAddress], { environment })).toContain(
+    '"service_name":"s"',
+  );
+  const peer = await exchange(Number(node.peerAddress.split(':')[1]));
+  expect(peer.text).toContain('certificate required');
+});
+
+test('an invalid certificate is rejected, not treated as absent', async () => {
+  using others = new Certificates();
+  others.issue('me', { kind: 'client' });
+  ours.issue('elsewhere', { kind: 'client', cluster: 'other' });
+  const keyPair = { cert: file(others.path('me.crt')), key: file(others.path('me.key')) };
+  for (const files of [
+    new TlsFiles({ ca: file(ours.path('ca.crt')), keyPair }),
+    ours.files('elsewhere'),
+  ]) {
+    expect(await getHttps(files, http, '/')).toMatch(/socket hang up|ECONNRESET/);
+  }
+});
