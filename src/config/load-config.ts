@@ -3,7 +3,6 @@
 import type { z } from 'zod';
 import type { AddressRange } from '../lib/address-range.ts';
 import { type Address, formatAddress, isWildcard } from '../lib/address.ts';
-import { messageOf } from '../lib/errors.ts';
 import type { Ipv4Range } from '../lib/ipv4.ts';
 import { parseAddress } from './address.ts';
 import { type BackupSettings, backupSettingsOf } from './backup-settings.ts';
