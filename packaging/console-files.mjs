@@ -1,6 +1,13 @@
 // Completes the console's directory: minified ES modules next to copies of the libraries. Nothing
 // is bundled, so the served modules match the source files.
-import { copyFileSync, readdirSync, readFileSync, renameSync, rmdirSync, writeFileSync } from 'node:fs';
+import {
+  copyFileSync,
+  readdirSync,
+  readFileSync,
+  renameSync,
+  rmdirSync,
+  writeFileSync,
+} from 'node:fs';
 import { basename, join } from 'node:path';
 import { minifySync } from 'oxc-minify';
 
