@@ -142,12 +142,13 @@ export class FakeContext implements CliContext {
     return Promise.resolve(this.answers.shift() ?? '');
   }
 
-  /** The addresses of the host names that can be resolved. */
-  readonly hosts = new Map<string, readonly string[]>();
+  /** The addresses of a host name, or the error code of its lookup. Default: ENOTFOUND. */
+  readonly hosts = new Map<string, readonly string[] | string>();
 
   lookupHost(name: string): Promise<readonly string[]> {
-    const addresses = this.hosts.get(name);
-    return addresses ? Promise.resolve(addresses) : Promise.reject(new Error('ENOTFOUND'));
+    const found = this.hosts.get(name) ?? 'ENOTFOUND';
+    if (typeof found !== 'string') return Promise.resolve(found);
+    return Promise.reject(Object.assign(new Error(found), { code: found }));
   }
 
   /** Returns distinct values: 00000001, 00000002, … */

@@ -109,7 +109,10 @@ function report(mode: Mode, job: HostJob, result: HostResult, flags: HostFlags):
   } else {
     for (const one of outcomes) context.print(printable(describe(one)));
   }
-  for (const line of [...machine.doubts(result.registered), ...scopeWarnings(mode, job, result)]) {
+  for (const line of [
+    ...machine.warnings(result.registered),
+    ...scopeWarnings(mode, job, result),
+  ]) {
     context.warn(printable(`rollcall: warning: ${line}`));
   }
   if (failure !== undefined) throw failure;
@@ -119,7 +122,7 @@ function report(mode: Mode, job: HostJob, result: HostResult, flags: HostFlags):
 function failureOf(
   mode: Mode,
   { machine, namespace }: HostJob,
-  { outcomes, registered, problem }: HostResult,
+  { outcomes, registered, problem: drainProblem }: HostResult,
   { ignoreNotFound }: HostFlags,
 ): CommandFailed | undefined {
   const isEmpty =
@@ -133,6 +136,7 @@ function failureOf(
     );
   }
   const failure = batchFailure(outcomes);
+  const problem = drainProblem || machine.lookupProblem(registered);
   if (failure === undefined && problem === '') return undefined;
   const state = mode === 'on' ? 'is not safe to reboot' : 'may still have instances in maintenance';
   const message = `${machine.name} ${state}: ${failure?.message ?? problem}`;

@@ -15,6 +15,8 @@ export type Location = Pick<Instance__Output, 'host' | 'origin'>;
 const LOOKUP_BUDGET_MS = 10_000;
 /** The system resolver runs in libuv's thread pool. */
 const LOOKUP_CONCURRENCY = 4;
+/** Any other error leaves the addresses of the name unknown. */
+const NO_SUCH_NAME = new Set(['ENOTFOUND', 'ENODATA', 'EINVAL']);
 
 /** One spelling for each address: compressed IPv6, and IPv4 instead of an IPv4-mapped address. */
 function canonical(host: string): string {
@@ -22,6 +24,9 @@ function canonical(host: string): string {
   const { address } = new SocketAddress({ address: host, family: 'ipv6' });
   return address.replace(/^::ffff:(?=\d+\.)/, '');
 }
+
+const spellingsOf = ({ host, origin }: Location): readonly string[] =>
+  [host, origin?.agent ?? ''].filter((one) => one !== '').map(canonical);
 
 const firstLabel = (name: string): string => (isIP(name) === 0 ? name.replace(/\..*/, '') : name);
 
@@ -48,7 +53,7 @@ export class Machine {
 
   /** Resolves the hosts of these instances. Call it before `includes`. */
   async resolve(locations: readonly Location[]): Promise<void> {
-    const hosts = new Set([...this.#names, ...locations.map(({ host }) => canonical(host))]);
+    const hosts = new Set([...this.#names, ...locations.flatMap(spellingsOf)]);
     const unseen = [...hosts].filter((host) => !this.#addresses.has(host));
     // RFC 6761 reserves .invalid, which the leases of mirrors use.
     const needsLookup = (host: string): boolean =>
@@ -75,7 +80,7 @@ export class Machine {
       const addresses = await this.#context.lookupHost(name);
       this.#addresses.set(name, [...new Set(addresses.map(canonical))]);
     } catch (error) {
-      if (errorCode(error) !== 'EAI_AGAIN') this.#addresses.set(name, []);
+      if (NO_SUCH_NAME.has(errorCode(error) ?? '')) this.#addresses.set(name, []);
     }
   }
 
@@ -85,8 +90,8 @@ export class Machine {
     return new Set(addresses.map(isIP)).size === addresses.length ? addresses : [];
   }
 
-  includes({ host, origin }: Location): boolean {
-    const spellings = [canonical(host), canonical(origin?.agent ?? '')];
+  includes(location: Location): boolean {
+    const spellings = spellingsOf(location);
     if (spellings.some((one) => this.#names.includes(one))) return true;
     const own = this.#names.flatMap((name) => this.#ownAddresses(name));
     return spellings.some((one) =>
@@ -95,25 +100,30 @@ export class Machine {
   }
 
   /** Warnings about instances that are not included, but may run on this machine. */
-  doubts(locations: readonly Location[]): readonly string[] {
+  warnings(locations: readonly Location[]): readonly string[] {
     const excluded = locations.filter((one) => !this.includes(one));
     const hosts = [...new Set(excluded.map(({ host }) => canonical(host)))];
     const own = this.#names.flatMap((name) => this.#addresses.get(name) ?? []);
     const isSimilar = (host: string): boolean =>
       this.#names.some((name) => firstLabel(name) === host || name === firstLabel(host)) ||
       (this.#addresses.get(host) ?? []).some((address) => own.includes(address));
-    const warnings = hosts
+    return hosts
       .filter(isSimilar)
       .map(
         (host) =>
           `instances on ${host} are not included: if it is this machine, add --host ${host}`,
       );
-    const unresolved = [...new Set([...this.#names, ...hosts])].filter(
+  }
+
+  /** Why instances on this machine may have been missed, or '' if every lookup got a response. */
+  lookupProblem(locations: readonly Location[]): string {
+    const excluded = locations.filter((one) => !this.includes(one));
+    const unresolved = [...new Set([...this.#names, ...excluded.flatMap(spellingsOf)])].filter(
       (host) => this.#addresses.get(host) === undefined,
     );
-    if (unresolved.length === 0) return warnings;
+    if (unresolved.length === 0 || excluded.length === 0) return '';
     const names = `${plural(unresolved.length, 'host name')}, such as ${unresolved[0]}`;
-    return [...warnings, `DNS did not respond for ${names}: these were compared only as text`];
+    return `DNS did not respond for ${names}: retry, or pass --no-resolve and a --host for each name and address of the machine`;
   }
 
   /** A suffix for the error about a host without instances, or ''. */

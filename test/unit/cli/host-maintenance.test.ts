@@ -7,7 +7,11 @@ import { startTokenFixture } from '../../support/token-fixture.ts';
 import { newestLevel, startFixture } from '../api/grpc/server-fixture.ts';
 import { runAt } from './live-cli.ts';
 
-const hosts = { 'web-3.example': ['127.0.0.3'], pool: ['127.0.0.3', '127.0.0.4'] };
+const hosts = {
+  'web-3.example': ['127.0.0.3'],
+  pool: ['127.0.0.3', '127.0.0.4'],
+  slow: 'EAI_AGAIN',
+};
 
 async function setup() {
   const env = await startFixture();
@@ -16,6 +20,7 @@ async function setup() {
   const cli = (line: string) => runAt(env.address, line, { hosts });
   return {
     cli,
+    client,
     put: (id: string, host = '127.0.0.3', more = '') =>
       cli(`register --service pay --id ${id} --host ${host} --port 80 --permanent ${more}`),
     async inMaintenance(): Promise<readonly string[]> {
@@ -69,6 +74,33 @@ test('on covers every namespace and spelling of the machine, and no other machin
     err: expect.stringContaining('no instance is registered on pol (Did you mean pool?)'),
   });
   expect((await env.cli('maintenance on --host pol --ignore-not-found')).exitCode).toBe(0);
+});
+
+test('on includes the instances of an agent at the address of the machine', async () => {
+  await using env = await setup();
+  const instance = {
+    service_name: 'pay',
+    instance_id: 'container',
+    host: '127.0.0.9',
+    port: 80,
+    permanent: true,
+  };
+  await env.client.register({
+    instance: { ...instance, origin: { source: 'consul', agent: '127.0.0.3' } },
+  });
+  expect((await env.cli('maintenance on --host web-3.example')).exitCode).toBe(0);
+  expect(await env.inMaintenance()).toEqual(['container']);
+});
+
+test('on does not report a machine as safe while DNS does not respond', async () => {
+  await using env = await setup();
+  await env.put('address');
+  await env.put('named', 'slow');
+  expect(await env.cli('maintenance on --host 127.0.0.3')).toMatchObject({
+    exitCode: 1,
+    err: expect.stringContaining('is not safe to reboot: DNS did not respond for 1 host name'),
+  });
+  expect((await env.cli('maintenance on --host 127.0.0.3 --no-resolve')).exitCode).toBe(0);
 });
 
 test('on waits for watchers, and also drains an instance that registers meanwhile', async () => {

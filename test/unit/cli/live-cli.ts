@@ -15,7 +15,7 @@ interface RunOptions {
   readonly files?: Readonly<Record<string, string>>;
   readonly environment?: Readonly<Record<string, string>>;
   /** The addresses of host names. */
-  readonly hosts?: Readonly<Record<string, readonly string[]>>;
+  readonly hosts?: Readonly<Record<string, readonly string[] | string>>;
 }
 
 export function runAt(
