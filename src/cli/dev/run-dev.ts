@@ -196,7 +196,7 @@ function secureConsoleSteps(
       'Web console: browsers have no client certificate; restart with --tls-client-auth token',
     ];
   return [
-    `Web console: https://${http} (import ${ca} into the browser as an authority)`,
+    `Web console: https://${http} (import ${ca} into the browser as a trusted CA)`,
     `  Once, create the token to sign in with: ${bootstrap}`,
   ];
 }

@@ -15,6 +15,8 @@ export interface Observation {
   readonly healthOf: (nodeId: NodeId) => MemberHealth;
   /** Whether a node that requests to join needs this member's id or peer address. */
   readonly isClaimed: (member: Member) => boolean;
+  /** Whether a member was recently removed for a node that is yet to be added. */
+  readonly expectsJoin: boolean;
 }
 
 export type AutopilotStep =
@@ -25,7 +27,7 @@ export type AutopilotStep =
 
 export function nextStep(
   { members, pendingRejoins = [] }: ClusterRecord,
-  { healthOf, isClaimed }: Observation,
+  { healthOf, isClaimed, expectsJoin }: Observation,
 ): AutopilotStep | undefined {
   const is = (health: MemberHealth) => (member: Member) => healthOf(member.nodeId) === health;
   const voters = members.filter(({ learner }) => !learner);
@@ -43,7 +45,7 @@ export function nextStep(
   const dead = voters.find(is('dead'));
   if (ready === undefined) {
     // A vacancy that is about to be filled does not make another voter redundant.
-    const isFilling = pendingRejoins.length > 0 || learners.some(is('starting'));
+    const isFilling = expectsJoin || pendingRejoins.length > 0 || !learners.every(is('dead'));
     const isRedundant = dead !== undefined && isEven && !isFilling;
     return isRedundant ? remove(dead, 'the other voters tolerate more failures') : undefined;
   }

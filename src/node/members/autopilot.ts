@@ -34,6 +34,8 @@ const INTERVAL_MS = 100;
 const MAX_GAP_MS = 1000;
 /** A joining node retries every second, so an older request comes from a node that has stopped. */
 const CLAIM_MS = 3000;
+/** How long a vacancy is kept for the node that claimed it. One join attempt can take 5 s. */
+const JOIN_MS = 15_000;
 
 export class Autopilot implements Component {
   readonly #node: Context;
@@ -60,6 +62,7 @@ export class Autopilot implements Component {
     this.#step = nextStep(record, {
       healthOf: (nodeId) => this.#healthOf(nodeId),
       isClaimed: ({ nodeId }) => nowMs - CLAIM_MS < (this.#claimedAtMs.get(nodeId) ?? -Infinity),
+      expectsJoin: [...this.#claimedAtMs.values()].some((atMs) => nowMs - JOIN_MS < atMs),
     });
     if (this.#step !== undefined && this.#step.kind !== 'wait') this.#propose(record, this.#step);
   }
@@ -72,17 +75,20 @@ export class Autopilot implements Component {
 
   /**
    * Notes a join request that was rejected because its id or peer address is in use. Returns a
-   * phrase for the rejection that says what happens next, or undefined if nothing will.
+   * phrase for the rejection that states what happens next, or undefined if nothing will.
    */
   claim({ nodeId, peerAddress, incarnation }: MemberIdentity): string | undefined {
     const { membership, clock } = this.#node;
-    const owner = membership.record?.members.find(
+    const owners = (membership.record?.members ?? []).filter(
       (member) => member.nodeId === nodeId || member.peerAddress === peerAddress,
     );
     // Without an incarnation, the request comes from an operator and no node is running yet.
-    if (owner === undefined || incarnation === '') return undefined;
-    this.#claimedAtMs.set(owner.nodeId, clock.now());
-    return `autopilot removes ${owner.nodeId} ${this.#deadlineText()}`;
+    if (owners.length === 0 || incarnation === '') return undefined;
+    const ids = owners.map((owner) => owner.nodeId);
+    // Removing only one of two owners would not let the node join.
+    if (ids.every((id) => this.#healthOf(id) === 'dead'))
+      for (const id of ids) this.#claimedAtMs.set(id, clock.now());
+    return `autopilot removes ${ids.join(' and ')} ${this.#deadlineText()}`;
   }
 
   problems(): readonly string[] {

@@ -32,6 +32,7 @@ function decide(voters: string, learners: string, { claimed = '', rejoining = ''
     {
       healthOf: (id) => members.find((member) => member.nodeId === id)?.health ?? 'dead',
       isClaimed: (member) => member.nodeId === claimed,
+      expectsJoin: false,
     },
   );
   if (step === undefined) return 'nothing';
@@ -52,6 +53,8 @@ describe('the next step', () => {
     ['++', '+', 'promote l0'],
     ['+++x', '+', 'promote l0'],
     ['+++x', '~', 'nothing'],
+    ['+++x', '?', 'nothing'],
+    ['+++x', 'x', 'remove v3'],
     ['+++x', '', 'remove v3'],
     ['+++?', '', 'nothing'],
     ['+++xx', '', 'nothing'],
@@ -96,6 +99,32 @@ describe('a cluster', () => {
     await cluster.clock.advance(4000);
     expect(cluster.members(leader)).toBe('n1 n2 n3 n4'.replace(`${dead} `, ''));
     expect(cluster.node(leader).status().problems).toEqual([]);
+  });
+
+  test('keeps a second dead voter while it replaces the first under the same name', async () => {
+    const cluster = await MemoryCluster.elected({ autopilot, ids: ['n1', 'n2', 'n3', 'n4', 'n5'] });
+    const [replaced = '', away = '', other = ''] = cluster.followers();
+    await cluster.crash(replaced);
+    await cluster.crash(away);
+    cluster.wipe(replaced);
+    await cluster.startNode(replaced, { join: true });
+    await cluster.clock.advance(2 * autopilot.deadMs);
+    expect(cluster.members(other)).toBe('n1 n2 n3 n4 n5');
+    expect(cluster.node(replaced).status().voter).toBe(true);
+  });
+
+  test('keeps a dead voter if the node that claims it could not join anyway', async () => {
+    const cluster = await MemoryCluster.elected({ autopilot });
+    const [dead = '', alive = ''] = cluster.followers();
+    await cluster.crash(dead);
+    await cluster.clock.advance(autopilot.deadMs + 2000);
+    const addresses = { peerAddress: `memory:${alive}`, clientAddress: 'client:new' };
+    const member = { nodeId: nodeId(dead), incarnation: 'new', ...addresses, learner: true };
+    await expect(cluster.change(alive, { kind: 'add', member })).rejects.toThrow(
+      'a member already',
+    );
+    await cluster.clock.advance(1000);
+    expect(cluster.members(alive)).toBe('n1 n2 n3');
   });
 
   test('does not count a pause of all nodes towards the timeout', async () => {
