@@ -1,13 +1,6 @@
 // Turns a pod into what a container runtime needs: its command, variables and mounts. The image is
 // this checkout's build, with the ENV, WORKDIR and ENTRYPOINT of cluster/Dockerfile.
-import {
-  existsSync,
-  mkdirSync,
-  readFileSync,
-  realpathSync,
-  symlinkSync,
-  writeFileSync,
-} from 'node:fs';
+import { mkdirSync, readFileSync, realpathSync, symlinkSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { defined } from '../../../../src/lib/assert.ts';
 import type { KubernetesCluster } from '../../../support/kubernetes.ts';
@@ -46,6 +39,7 @@ export async function setUpPod(
     to: join(workDir, name),
     readOnly: true,
   }));
+  mounts.push({ from: imageCommands(directory), to: join(workDir, 'bin'), readOnly: true });
   for (const { name, mountPath, readOnly = false } of container.volumeMounts) {
     const volume = defined(
       pod.spec.volumes.find((one) => one.name === name),
@@ -101,18 +95,17 @@ async function dataOf(
 }
 
 /** A directory with the `rollcall` command, which the image has on its PATH. */
-function imageCommands(): string {
-  const directory = join(repositoryRoot(), '.tmp', 'image-commands');
-  const link = join(directory, 'rollcall');
-  mkdirSync(directory, { recursive: true });
-  if (!existsSync(link)) symlinkSync('../../dist/cli/rollcall.cjs', link);
+function imageCommands(parent: string): string {
+  const directory = join(parent, 'image-commands');
+  if (mkdirSync(directory, { recursive: true }) !== undefined)
+    symlinkSync('../dist/cli/rollcall.cjs', join(directory, 'rollcall'));
   return directory;
 }
 
 async function variablesOf(cluster: KubernetesCluster, pod: Pod): Promise<Record<string, string>> {
   const { hostname, port } = new URL(cluster.url);
   const env: Record<string, string> = {
-    PATH: `${imageCommands()}:${dirname(process.execPath)}:/usr/bin:/bin`,
+    PATH: `${instruction('WORKDIR')}/bin:${dirname(process.execPath)}:/usr/bin:/bin`,
     KUBERNETES_SERVICE_HOST: hostname,
     KUBERNETES_SERVICE_PORT: port,
   };

@@ -102,7 +102,7 @@ export async function validate(
   const asRoot = input.replace('runAsNonRoot: true', 'runAsNonRoot: false');
   await assert.rejects(cluster.kubectl(dryRun, { input: asRoot }), /violate PodSecurity/);
 
-  assert.match(await cluster.helm(['install', ...release]), /east-rollcall-0 -- node/);
+  assert.match(await cluster.helm(['install', ...release]), /east-rollcall-0 -- rollcall/);
   const hasAllPods = async (): Promise<boolean> => {
     const names = await cluster.kubectl(['get', 'pods', '--namespace', namespace, '-o', 'name']);
     return names.match(/^pod\//gm)?.length === expectedPods;
