@@ -39,10 +39,12 @@ export async function authorizeMemberChange(
   if (enabled && !isSelfJoin) return checkOperator(principalOf(context, caller));
   if (!enabled && isAdminHost(context, caller)) return;
   if (isSelfJoin) {
-    const hint = 'run rollcall member add NAME PEER_ADDRESS CLIENT_ADDRESS first';
+    const { nodeId } = change.member;
+    // The same text whether or not the name is in use, because the client is not authenticated.
+    const hint = `run rollcall member add NAME PEER_ADDRESS CLIENT_ADDRESS first, after rollcall member remove ${nodeId} if it replaces a member of that name`;
     throw new AccessError(
       'permission_denied',
-      `no member with this name and these addresses has been added: ${enabled ? hint : `on the host of a member ${hint}, or start the members with --allow-remote-admin`}`,
+      `no new member with this name and these addresses has been added: ${enabled ? hint : `on the host of a member ${hint}, or start the members with --allow-remote-admin`}`,
     );
   }
   throw new AccessError(

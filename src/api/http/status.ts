@@ -148,7 +148,7 @@ const PARSER_ERRORS: Readonly<Record<string, RawError>> = {
   ERR_SSL_HTTP_REQUEST: [
     '400 Bad Request',
     'invalid_argument',
-    'request: this port speaks TLS: call it with https:// and a certificate',
+    'request: this port speaks TLS: call it with https://',
   ],
   ERR_SSL_NO_CERTIFICATE: ['403 Forbidden', 'permission_denied', ACCESS_CONTROL_OFF],
   HPE_INVALID_URL: INVALID_PATH,
