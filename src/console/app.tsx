@@ -1,17 +1,19 @@
 // The console's root component: navigation, connection status and the current view.
 import type { VNode } from 'preact';
-import { useEffect, useReducer, useState } from 'preact/hooks';
+import { useEffect, useReducer, useRef, useState } from 'preact/hooks';
 import type { Session } from './api-client/session.ts';
 import { readRoute, type Route } from './model/route.ts';
 import { pluralize } from './model/format.ts';
 import { ClusterView } from './views/cluster-view.tsx';
-import { HistoryView } from './views/history.tsx';
+import { HistoryView } from './views/history-view.tsx';
+import { HostView } from './views/host-view.tsx';
 import { InstanceView } from './views/instance-view.tsx';
-import { HOME, Link } from './views/link.tsx';
+import { Link, toList } from './views/link.tsx';
+import { ListView } from './views/list-view.tsx';
 import { UnavailableNotice, Liveness } from './views/liveness.tsx';
 import { ServiceView } from './views/service-view.tsx';
-import { ServicesView } from './views/services-view.tsx';
 import { SignIn } from './views/sign-in.tsx';
+import { TokensView } from './views/tokens-view.tsx';
 
 export function App({ session }: { readonly session: Session }): VNode {
   const [, draw] = useReducer<number, undefined>((count) => count + 1, 0);
@@ -60,7 +62,12 @@ function pageTitle(route: Route): string {
   switch (route.view) {
     case 'services':
       return 'Services';
+    case 'hosts':
+      return 'Hosts';
+    case 'tokens':
+      return 'Tokens';
     case 'service':
+    case 'host':
       return route.name;
     case 'instance':
       return route.id;
@@ -76,20 +83,40 @@ interface NavBarProps {
   readonly problems: number;
 }
 
-const NavBar = ({ route: { view }, problems }: NavBarProps): VNode => (
-  <nav aria-label="Views">
-    <Link to={HOME} current={['services', 'service', 'instance'].includes(view)}>
-      Services
-    </Link>
-    <Link to={{ view: 'history' }} current={view === 'history'}>
-      History
-    </Link>
-    <Link to={{ view: 'cluster' }} current={view === 'cluster'}>
-      Cluster
-      {problems === 0 ? undefined : <b class="unhealthy"> {pluralize(problems, 'problem')}</b>}
-    </Link>
-  </nav>
-);
+function NavBar({ route, problems }: NavBarProps): VNode {
+  const { view } = route;
+  // The links keep the namespace that was last selected in a picker.
+  const picked = useRef('');
+  if (view === 'services' || view === 'hosts' || view === 'history')
+    picked.current = route.namespace;
+  const namespace = picked.current;
+  return (
+    <nav aria-label="Views">
+      <Link
+        to={toList('services', namespace)}
+        current={['services', 'service', 'instance'].includes(view)}
+      >
+        Services
+      </Link>
+      <Link to={toList('hosts', namespace)} current={['hosts', 'host'].includes(view)}>
+        Hosts
+      </Link>
+      <Link
+        to={{ view: 'history', namespace, service: '', instance: '', since: '', text: '' }}
+        current={view === 'history'}
+      >
+        History
+      </Link>
+      <Link to={{ view: 'tokens', text: '', sort: '' }} current={view === 'tokens'}>
+        Tokens
+      </Link>
+      <Link to={{ view: 'cluster' }} current={view === 'cluster'}>
+        Cluster
+        {problems === 0 ? undefined : <b class="unhealthy"> {pluralize(problems, 'problem')}</b>}
+      </Link>
+    </nav>
+  );
+}
 
 interface AuthButtonProps {
   readonly session: Session;
@@ -122,7 +149,12 @@ interface ViewProps {
 function View({ session, route }: ViewProps): VNode {
   switch (route.view) {
     case 'services':
-      return <ServicesView session={session} route={route} />;
+    case 'hosts':
+      return <ListView key={route.view} session={session} route={route} />;
+    case 'host':
+      return <HostView session={session} route={route} />;
+    case 'tokens':
+      return <TokensView session={session} route={route} />;
     case 'service':
       return <ServiceView session={session} route={route} />;
     case 'instance':
@@ -130,6 +162,6 @@ function View({ session, route }: ViewProps): VNode {
     case 'cluster':
       return <ClusterView session={session} />;
     case 'history':
-      return <HistoryView session={session} />;
+      return <HistoryView session={session} route={route} />;
   }
 }

@@ -63,6 +63,7 @@ export const LISTENERS = {
           ...context,
           log: componentLogger(context.log, 'http'),
           dns: config.listenDns && context.dnsCounters,
+          dnsZone: config.listenDns && config.dnsZone,
           origins: config.httpOrigins,
           hosts: { check: config.httpHostCheck, allowed: config.httpHosts },
         });

@@ -25,6 +25,8 @@ export interface HandlerContext extends CallContext {
   readonly version: string;
   /** The DNS server's counters; undefined if DNS is disabled. */
   readonly dns?: { read(): DnsCounts } | undefined;
+  /** The DNS zone of service names; undefined if DNS is disabled. */
+  readonly dnsZone?: string | undefined;
   readonly xds?: XdsCounters;
 }
 

@@ -57,7 +57,10 @@ export function consoleRoutes(context: HandlerContext): readonly Route[] {
         }
         const { clusterId, nodeId } = context.node.status();
         const info = { cluster_id: clusterId, node_id: nodeId, version: context.version };
-        return { body: jsonText({ ...info, paths: '/openapi.json' }), headers };
+        return {
+          body: jsonText({ ...info, dns_zone: context.dnsZone ?? '', paths: '/openapi.json' }),
+          headers,
+        };
       },
     }),
     route({

@@ -36,7 +36,7 @@ export async function request<T>(url: string, options: Call): Promise<T> {
   const { method = 'GET', body, timeoutMs = RESPONSE_TIMEOUT_MS } = options;
   const response = await fetch(url, {
     method,
-    headers: headersOf(options),
+    headers: { accept: 'application/json', ...headersOf(options) },
     signal: AbortSignal.timeout(timeoutMs),
     ...(body === undefined ? {} : { body: JSON.stringify(body) }),
   }).catch((error: unknown) => {
@@ -55,6 +55,8 @@ export async function toApiError(response: Response): Promise<ApiError> {
   const body = (await response.json().catch(() => undefined)) as
     | { readonly error?: { readonly message?: string } }
     | undefined;
-  const message = body?.error?.message?.replace(/^[a-z]+(?:_[a-z]+)+: /, '');
+  // In a 400 response, the leading word names the invalid field.
+  const text = body?.error?.message;
+  const message = response.status === 400 ? text : text?.replace(/^[a-z]+(?:_[a-z]+)+: /, '');
   return new ApiError(response.status, message ?? `the node returned HTTP ${response.status}`);
 }

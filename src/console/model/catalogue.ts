@@ -1,7 +1,8 @@
 // The console's copy of the registry, updated from the watch stream. A removed instance stays for a
 // while, marked as gone with its reason, so that rows do not vanish while being read.
-import { type DisplayStatus, displayStatus } from './display-status.ts';
+import { type DisplayStatus, displayStatus, STATUSES } from './display-status.ts';
 import type { Instance, WatchMessage } from './messages.ts';
+import { sortByText } from './natural-order.ts';
 
 export interface Entry {
   readonly key: string;
@@ -15,16 +16,20 @@ export interface Entry {
   readonly gone: { readonly reason: string } | undefined;
 }
 
-type Counts = Record<DisplayStatus, number>;
+export type Counts = Record<DisplayStatus, number>;
 
-export interface Service {
+/** The instances of a service or of a host. */
+export interface Group {
   readonly key: string;
-  readonly namespace: string;
   readonly name: string;
   readonly entries: Map<string, Entry>;
   /** Counts registered instances only. */
   readonly counts: Counts;
   changedAtMs: number;
+}
+
+export interface Service extends Group {
+  readonly namespace: string;
 }
 
 /** A change received from the stream. */
@@ -41,10 +46,8 @@ export interface CatalogueEvent {
 
 const KEEP_REMOVED_MS = 60_000;
 const MAX_EVENTS = 200;
-/** Natural sort order: payment-2 before payment-10. */
-const { compare } = new Intl.Collator('en', { numeric: true });
 
-const zeroCounts = (): Counts => ({
+export const zeroCounts = (): Counts => ({
   healthy: 0,
   starting: 0,
   draining: 0,
@@ -57,6 +60,12 @@ export const addressOf = ({ host, port }: Instance): string =>
 export const totalOf = (counts: Counts): number =>
   Object.values(counts).reduce((sum, count) => sum + count, 0);
 
+export function sumCounts(groups: readonly Group[]): Counts {
+  const sums = zeroCounts();
+  for (const { counts } of groups) for (const status of STATUSES) sums[status] += counts[status];
+  return sums;
+}
+
 export class Catalogue {
   readonly counts = zeroCounts();
   /** Newest first. */
@@ -68,7 +77,7 @@ export class Catalogue {
    */
   readonly #serviceByKey = new Map<string, Service>();
   #sortedServices: readonly Service[] | undefined;
-  readonly #sortedEntries = new Map<Service, readonly Entry[]>();
+  readonly #sortedEntries = new WeakMap<Group, readonly Entry[]>();
   /** While a snapshot is arriving, the known instances that it has not listed yet. */
   #unlisted: Set<string> | undefined;
   /** Revision of the first snapshot. */
@@ -101,10 +110,21 @@ export class Catalogue {
 
   /** Sorted by name. */
   services(): readonly Service[] {
-    this.#sortedServices ??= [...this.#services.values()].toSorted(
-      (a, b) => compare(a.name, b.name) || compare(a.namespace, b.namespace),
+    this.#sortedServices ??= sortByText(
+      this.#services.values(),
+      ({ name, namespace }) => `${name} ${namespace}`,
     );
     return this.#sortedServices;
+  }
+
+  /** The services of one namespace, or of all if it is ''. Sorted by name. */
+  servicesIn(namespace: string): readonly Service[] {
+    return this.services().filter((service) => namespace === '' || service.namespace === namespace);
+  }
+
+  /** The namespaces that have a service, sorted. */
+  namespaces(): readonly string[] {
+    return [...new Set(this.services().map(({ namespace }) => namespace))].toSorted();
   }
 
   service(namespace: string, name: string): Service | undefined {
@@ -112,12 +132,10 @@ export class Catalogue {
   }
 
   /** Sorted by ID. Includes recently removed instances. */
-  entries(service: Service): readonly Entry[] {
+  entries(service: Group): readonly Entry[] {
     let sorted = this.#sortedEntries.get(service);
     if (sorted === undefined) {
-      const byId = (a: Entry, b: Entry): number =>
-        compare(a.instance.instance_id, b.instance.instance_id);
-      sorted = [...service.entries.values()].toSorted(byId);
+      sorted = sortByText(service.entries.values(), ({ instance }) => instance.instance_id);
       this.#sortedEntries.set(service, sorted);
     }
     return sorted;

@@ -1,6 +1,26 @@
-// Describes what determined the result of a health check, and when a failure removes the instance.
+// Describes a health check: its state, its schedule, what determined its result, and when a failure
+// removes the instance.
 import { formatExactDuration } from './format.ts';
-import type { CheckResult, HealthCheck } from './messages.ts';
+import type { CheckResult, HealthCheck, Status } from './messages.ts';
+
+/** The API reports a warning as healthy, because the instance still gets traffic. */
+export function checkState({
+  status,
+  warning,
+}: CheckResult): readonly [variant: Status | 'warning', label: string] {
+  if (warning) return ['warning', 'warning'];
+  if (status === 'starting') return [status, 'no result yet'];
+  return [status, status === 'healthy' ? 'passing' : 'failing'];
+}
+
+/** For example `GET /healthz every 10 s, timeout 2 s`. '' for a check that is not probed. */
+export function checkSchedule(check: HealthCheck | undefined): string {
+  if (!check?.interval_ms || check.reported) return '';
+  const { http, grpc, interval_ms: intervalMs, timeout_ms: timeoutMs } = check;
+  const probe = http ? `${http.method || 'GET'} ${http.path || '/'}` : grpc ? 'gRPC' : 'TCP';
+  const timeout = timeoutMs ? `, timeout ${formatExactDuration(timeoutMs)}` : '';
+  return `${probe} every ${formatExactDuration(intervalMs)}${timeout}`;
+}
 
 /** `check` is undefined for `_agent_maintenance`, which has a result but no definition. */
 export function checkSource(

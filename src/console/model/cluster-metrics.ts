@@ -24,6 +24,7 @@ interface Leadership {
 }
 
 export interface ClusterMetrics {
+  readonly stepMs: number;
   /** Unix seconds at the end of each step. */
   readonly times: readonly number[];
   readonly registrations: Series;
@@ -47,6 +48,8 @@ export function mergeMetrics(perNode: readonly NodeMetrics[]): ClusterMetrics | 
   if (first === undefined) return undefined;
   const stepMs = first.step_ms;
   const endMs = Math.max(...perNode.map((node) => Number(node.ended_at_ms)));
+  // No node has finished its first step, so there is no time to plot.
+  if (endMs === 0) return undefined;
   const longest = Math.max(...perNode.map(({ registrations }) => registrations.length));
   const count = Math.min(HOUR_MS / stepMs, Math.max(MIN_STEPS, longest));
   const merged = (read: (node: NodeMetrics) => Series, merge: Merge): Series => {
@@ -65,6 +68,7 @@ export function mergeMetrics(perNode: readonly NodeMetrics[]): ClusterMetrics | 
     return points;
   };
   return {
+    stepMs,
     times: Array.from({ length: count }, (_, at) => (endMs - (count - 1 - at) * stepMs) / 1000),
     registrations: merged((node) => node.registrations, max),
     removals: merged((node) => node.removals, max),

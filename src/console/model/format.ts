@@ -37,6 +37,9 @@ export function formatTime(atMs: number, nowMs: number): string {
   return dayOf(at) === dayOf(new Date(nowMs)) ? timeOfDay(at) : `${dayOf(at)} ${timeOfDay(at)}`;
 }
 
+/** Formats the hour and minute, such as 09:05. */
+export const formatMinute = (atMs: number): string => timeOfDay(new Date(atMs)).slice(0, 5);
+
 /** Formats a timestamp with milliseconds and the UTC offset. */
 export function formatExactTime(atMs: number): string {
   const at = new Date(atMs);

@@ -35,6 +35,10 @@ export interface Instance {
 
 export interface HealthCheck {
   readonly name: string;
+  readonly interval_ms?: number;
+  readonly timeout_ms?: number;
+  readonly http?: { readonly method: string; readonly path: string };
+  readonly grpc?: object;
   /** Set if the client reports the status. */
   readonly reported?: { readonly ttl_ms: number };
   readonly address?: string;

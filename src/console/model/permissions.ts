@@ -7,6 +7,17 @@ interface Grant {
   readonly allow: readonly string[];
 }
 
+/** A grant with the fields that the token list shows. Times are Unix milliseconds. */
+export interface ListedGrant extends Grant {
+  /** The authentication method: `token`, `certificate` or `network`. */
+  readonly proof: string;
+  readonly networks: readonly string[];
+  readonly created_at_ms: string;
+  readonly created_by: string;
+  /** '0' if the grant never expires. */
+  readonly expires_at_ms: string;
+}
+
 export interface Grants {
   /** True if access control is enabled. */
   readonly closed: boolean;

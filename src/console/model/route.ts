@@ -1,54 +1,91 @@
-// Hash-based routing, which gives every view a shareable URL.
+// Hash-based routing, which gives every view a shareable URL with its filters and sort order.
 import { type DisplayStatus, STATUSES } from './display-status.ts';
 
+interface TableState {
+  readonly status: DisplayStatus | undefined;
+  /** See sorting.ts. '' is the table's default order. */
+  readonly sort: string;
+}
+
+/** In lists and in the history, the namespace '' selects all namespaces. */
+export interface ListRoute extends TableState {
+  readonly view: 'services' | 'hosts';
+  readonly namespace: string;
+  readonly text: string;
+}
+
+export interface HistoryRoute {
+  readonly view: 'history';
+  readonly namespace: string;
+  readonly service: string;
+  readonly instance: string;
+  /** A period such as `1h`, or '' for all history. */
+  readonly since: string;
+  readonly text: string;
+}
+
 export type Route =
-  | { readonly view: 'services'; readonly text: string; readonly status: DisplayStatus | undefined }
-  | {
-      readonly view: 'service';
-      readonly namespace: string;
-      readonly name: string;
-      readonly status: DisplayStatus | undefined;
-    }
+  | ListRoute
+  | HistoryRoute
+  | ({ readonly view: 'service'; readonly namespace: string; readonly name: string } & TableState)
+  | ({ readonly view: 'host'; readonly name: string } & TableState)
   | { readonly view: 'instance'; readonly namespace: string; readonly id: string }
-  | { readonly view: 'history' | 'cluster' };
+  | { readonly view: 'tokens'; readonly text: string; readonly sort: string }
+  | { readonly view: 'cluster' };
 
 const DEFAULT_NAMESPACE = 'default';
 
 export function readRoute(fragment: string): Route {
-  const [path = '', query = ''] = fragment.replace(/^#?\/?/, '').split('?');
-  const [first = '', second] = path.split('/').map(safeDecode);
+  const [, path = '', query = ''] = /^#?\/?([^?]*)\??(.*)$/s.exec(fragment) ?? [];
+  const [first = '', name] = path.split('/').map(safeDecode);
   const params = new URLSearchParams(query);
-  const namespace = params.get('namespace') ?? DEFAULT_NAMESPACE;
-  const status = STATUSES.find((one) => one === params.get('status'));
-  if (first === 'services' && second) return { view: 'service', namespace, name: second, status };
-  if (first === 'instances' && second) return { view: 'instance', namespace, id: second };
-  if (first === 'history' || first === 'cluster') return { view: first };
-  return { view: 'services', text: params.get('q') ?? '', status };
+  const param = (key: string): string => params.get(key) ?? '';
+  const scope = param('namespace').trim().toLowerCase().replace(/^\*$/, '');
+  const namespace = scope || DEFAULT_NAMESPACE;
+  const [text, sort] = [param('q'), param('sort')];
+  const table = { status: STATUSES.find((one) => one === param('status')), sort };
+  if (first === 'services' && name) return { view: 'service', namespace, name, ...table };
+  if (first === 'hosts' && name) return { view: 'host', name, ...table };
+  if (first === 'instances' && name) return { view: 'instance', namespace, id: name };
+  if (first === 'tokens') return { view: first, text, sort };
+  if (first === 'cluster') return { view: first };
+  if (first === 'history') {
+    const [service, instance, since] = [param('service'), param('instance'), param('since')];
+    return { view: first, namespace: scope, service, instance, since, text };
+  }
+  return { view: first === 'hosts' ? first : 'services', namespace: scope, text, ...table };
 }
 
 export function writeRoute(route: Route): string {
   switch (route.view) {
-    case 'services':
-      return `#/services${queryOf({ q: route.text, status: route.status })}`;
     case 'service':
-      return `#/services/${encodeURIComponent(route.name)}${queryOf(route)}`;
-    case 'instance':
-      return `#/instances/${encodeURIComponent(route.id)}${queryOf(route)}`;
+    case 'instance': {
+      const namespace = route.namespace === DEFAULT_NAMESPACE ? '' : route.namespace;
+      const name = route.view === 'service' ? route.name : route.id;
+      return `#/${route.view}s/${encodeURIComponent(name)}${queryOf({ ...route, namespace })}`;
+    }
+    case 'host':
+      return `#/hosts/${encodeURIComponent(route.name)}${queryOf(route)}`;
+    case 'services':
+    case 'hosts':
     case 'history':
+    case 'tokens':
     case 'cluster':
-      return `#/${route.view}`;
+      return `#/${route.view}${queryOf(route)}`;
   }
 }
 
-function queryOf(fields: {
-  readonly q?: string;
-  readonly status?: DisplayStatus | undefined;
-  readonly namespace?: string;
-}): string {
-  const { q = '', status = '', namespace = DEFAULT_NAMESPACE } = fields;
-  const pairs = { q, status, namespace: namespace === DEFAULT_NAMESPACE ? '' : namespace };
-  const text = String(new URLSearchParams(Object.entries(pairs).filter(([, value]) => value)));
-  return text && `?${text}`;
+/** The route's fields that are query parameters, in the order of the URL. */
+const QUERY_FIELDS = ['text', 'status', 'namespace', 'service', 'instance', 'since', 'sort'];
+
+function queryOf(route: Route): string {
+  const values = new Map<string, string | undefined>(Object.entries(route));
+  const query = new URLSearchParams();
+  for (const field of QUERY_FIELDS) {
+    const value = values.get(field);
+    if (value) query.set(field === 'text' ? 'q' : field, value);
+  }
+  return String(query) && `?${query}`;
 }
 
 /** Tolerates invalid percent-encoding in a typed URL. */

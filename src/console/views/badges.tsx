@@ -1,13 +1,12 @@
 // Small shared components: status badges, timestamps and counts.
 import type { VNode } from 'preact';
-import type { Entry, Service } from '../model/catalogue.ts';
+import type { Entry, Group } from '../model/catalogue.ts';
 import { type DisplayStatus, STATUSES, displayStatus, LABELS } from '../model/display-status.ts';
 import type { Instance } from '../model/messages.ts';
 import { formatExactTime, formatDuration, formatTime } from '../model/format.ts';
 
 export function StatusBadge({ entry: { instance, gone } }: { readonly entry: Entry }): VNode {
-  if (gone !== undefined)
-    return <Badge variant="gone">{`gone ${reasonLabel(gone.reason)}`.trim()}</Badge>;
+  if (gone !== undefined) return <Badge variant="gone">gone</Badge>;
   const condition = displayStatus(instance);
   return <Badge variant={condition}>{LABELS[condition]}</Badge>;
 }
@@ -16,7 +15,7 @@ export const Badge = ({
   variant,
   children,
 }: {
-  readonly variant: DisplayStatus | 'gone';
+  readonly variant: DisplayStatus | 'gone' | 'warning';
   readonly children: string;
 }): VNode => (
   <span class={`mark ${variant}`}>
@@ -24,16 +23,6 @@ export const Badge = ({
     {children}
   </span>
 );
-
-/** Labels for the registry's built-in removal reasons. User-supplied reasons are shown as is. */
-const REASONS: Readonly<Record<string, string>> = {
-  ttl_expired: 'missed heartbeats (ttl_expired)',
-  checks_failed: 'its checks failed (checks_failed)',
-  moved: 'it moved to another service',
-  deregistered: '',
-};
-
-export const reasonLabel = (reason: string): string => REASONS[reason] ?? reason;
 
 /** `ms` is Unix time in milliseconds, as in the API. */
 export function Timestamp({ ms }: { readonly ms: number | string }): VNode {
@@ -57,19 +46,23 @@ export function Ago({ ms }: { readonly ms: number | string }): VNode {
 }
 
 /** Instance counts by status, as a bar and as text. */
-export function HealthBar({ service: { counts } }: { readonly service: Service }): VNode {
+export function HealthBar({ group: { counts } }: { readonly group: Group }): VNode {
   const present = STATUSES.filter((status) => counts[status] > 0);
+  // Failures come first, so that a narrow column does not cut them off.
+  const worstFirst = present.toReversed();
+  const label = (status: DisplayStatus): string =>
+    `${counts[status].toLocaleString('en')} ${LABELS[status]}`;
   return (
-    <span class="health">
+    <span class="health" title={worstFirst.map(label).join(', ')}>
       <span class="bar" aria-hidden="true">
         {present.map((status) => (
           <i key={status} class={status} style={{ flexGrow: counts[status] }} />
         ))}
       </span>
       {present.length === 0 ? <span class="muted">gone</span> : undefined}
-      {present.map((status) => (
+      {worstFirst.map((status) => (
         <span key={status} class={`count ${status}`}>
-          {`${counts[status].toLocaleString('en')} ${LABELS[status]}`}
+          {label(status)}
         </span>
       ))}
     </span>
@@ -79,12 +72,9 @@ export function HealthBar({ service: { counts } }: { readonly service: Service }
 export type Breakdown = readonly (readonly [value: string, count: number])[];
 
 /** Counts registered instances by value, most common first. */
-export function countBy(
-  service: Service,
-  read: (instance: Instance) => readonly string[],
-): Breakdown {
+export function countBy(group: Group, read: (instance: Instance) => readonly string[]): Breakdown {
   const counts = new Map<string, number>();
-  for (const { instance, gone } of service.entries.values()) {
+  for (const { instance, gone } of group.entries.values()) {
     if (gone !== undefined) continue;
     for (const value of read(instance)) {
       if (value !== '') counts.set(value, (counts.get(value) ?? 0) + 1);
@@ -93,11 +83,30 @@ export function countBy(
   return [...counts].toSorted((a, b) => b[1] - a[1] || (a[0] < b[0] ? -1 : 1));
 }
 
-/** Formats the values for a table cell, or only their number if there are more than two. */
-export const breakdownText = (breakdown: Breakdown, plural: string): string =>
-  breakdown.length > 2
-    ? `${breakdown.length} ${plural}`
-    : breakdown
-        .map(([value]) => value)
-        .toSorted()
-        .join(', ');
+/** A table cell with up to two values, one per line, or else their number. */
+export function BreakdownCell({
+  breakdown,
+  plural,
+}: {
+  readonly breakdown: Breakdown;
+  readonly plural: string;
+}): VNode {
+  const values = breakdown.map(([value]) => value).toSorted();
+  const lines = values.length > 2 ? [`${values.length} ${plural}`] : values;
+  return (
+    <td title={values.join('\n')}>
+      {lines.map((line) => (
+        <span key={line} class="line">
+          {line}
+        </span>
+      ))}
+    </td>
+  );
+}
+
+/** A table cell whose text may take two lines. The tooltip has the complete text. */
+export const TextCell = ({ text }: { readonly text: string }): VNode => (
+  <td title={text}>
+    <span class="two-lines">{text}</span>
+  </td>
+);

@@ -202,7 +202,8 @@ const lineOf = (
 function Plots({ perNode }: { readonly perNode: readonly NodeMetrics[] }): VNode | undefined {
   const metrics = useMemo(() => mergeMetrics(perNode), [perNode]);
   if (metrics === undefined) return undefined;
-  const { times } = metrics;
+  const { times, stepMs } = metrics;
+  const perStep = `per ${formatDuration(stepMs)}`;
   const registrations = [
     lineOf('registered', metrics.registrations),
     lineOf('removed', metrics.removals, 'muted'),
@@ -213,9 +214,13 @@ function Plots({ perNode }: { readonly perNode: readonly NodeMetrics[] }): VNode
   ];
   return (
     <div class="plots">
-      <Plot name="Registrations" times={times} lines={registrations} />
-      <Plot name="Heartbeats" times={times} lines={[lineOf('per 10 s', metrics.heartbeats)]} />
-      <Plot name="Watches" times={times} lines={[lineOf('open', metrics.watches)]} />
+      <Plot name={`Instances ${perStep}`} times={times} lines={registrations} />
+      <Plot
+        name={`Heartbeats ${perStep}`}
+        times={times}
+        lines={[lineOf('received', metrics.heartbeats)]}
+      />
+      <Plot name="Open watches" times={times} lines={[lineOf('all nodes', metrics.watches)]} />
       <Plot name="Commit latency" format={formatLatency} times={times} lines={commits} />
     </div>
   );

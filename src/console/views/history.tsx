@@ -1,10 +1,11 @@
 // The change history from the journal (audit log). If the cluster records no history, shows the
 // changes received since the page loaded.
 import type { VNode } from 'preact';
-import { useState } from 'preact/hooks';
+import { useMemo, useState } from 'preact/hooks';
 import type { Session } from '../api-client/session.ts';
 import type { History } from '../model/messages.ts';
-import { itemOfEntry, itemOfEvent, itemsOfHistory, ChangeList } from './events.tsx';
+import { findChanges, itemOfEntry, itemOfEvent, itemsOfHistory } from '../model/changes.ts';
+import { ChangeList } from './events.tsx';
 import { isUnsupported, useResponse } from './use-response.ts';
 
 interface HistoryProps {
@@ -14,16 +15,22 @@ interface HistoryProps {
     readonly namespace: string;
     readonly service_name?: string;
     readonly instance_id?: string;
+    /** A period such as `1h`. */
+    readonly since?: string;
   };
+  /** Search terms. The API has no search, so they apply to the newest MAX_ENTRIES changes. */
+  readonly text?: string;
 }
 
 const FIRST_PAGE_SIZE = 50;
 const MAX_ENTRIES = 1000;
 
-export function HistoryList({ session, scope }: HistoryProps): VNode {
+export function HistoryList({ session, scope, text = '' }: HistoryProps): VNode {
   const [count, setCount] = useState(FIRST_PAGE_SIZE);
   const { catalogue } = session;
-  const query = new URLSearchParams({ ...scope, page_size: String(count) });
+  const isSearch = text.trim() !== '';
+  const pageSize = isSearch ? MAX_ENTRIES : count;
+  const query = new URLSearchParams({ ...scope, page_size: String(pageSize) });
   const events = catalogue.events.filter(
     ({ instance }) =>
       ['*', instance.namespace].includes(scope.namespace) &&
@@ -32,24 +39,57 @@ export function HistoryList({ session, scope }: HistoryProps): VNode {
   );
   const hideName = scope.instance_id !== undefined;
   // A definition can change without a watch event, so a short list that may show one is polled.
-  const isPolled = scope.instance_id === undefined && count === FIRST_PAGE_SIZE;
-  const refreshKey = `${events[0]?.id} ${isPolled ? session.pollCount : ''}`;
+  const isPolled = scope.instance_id === undefined && pageSize === FIRST_PAGE_SIZE;
+  // A search fetches many entries, so it follows the poll instead of every change.
+  const refreshKey = isSearch
+    ? session.pollCount
+    : `${events[0]?.id} ${isPolled ? session.pollCount : ''}`;
   const { value, problem } = useResponse<History>(session, `history?${query}`, refreshKey);
+  const found = useMemo(() => value && findChanges(itemsOfHistory(value), text), [value, text]);
+  // Preact skips an unchanged element, so other changes do not redraw a long list.
+  const list = useMemo(
+    () =>
+      found && (
+        <ChangeList
+          items={isSearch ? found.slice(0, count) : found}
+          emptyText={isSearch ? 'No matches.' : 'No history.'}
+          hideName={hideName}
+        />
+      ),
+    [found, count],
+  );
   if (isUnsupported(problem)) {
     return (
       <>
         <p class="muted">
           The cluster does not record history yet. Changes since this page was opened:
         </p>
-        <ChangeList items={events.map(itemOfEvent)} emptyText="No changes." hideName={hideName} />
+        <ChangeList
+          items={findChanges(events.map(itemOfEvent), text)}
+          emptyText="No changes."
+          hideName={hideName}
+        />
       </>
     );
   }
-  if (value === undefined) return <p class="muted">{problem?.message ?? 'Loading'}</p>;
+  if (value === undefined || found === undefined) {
+    return (
+      <p class="muted" role="status">
+        {problem?.message ?? 'Loading'}
+      </p>
+    );
+  }
+  const hasOlder = isSearch ? found.length > count : value.next_page_token !== '';
   return (
     <>
-      <ChangeList items={itemsOfHistory(value)} emptyText="No history." hideName={hideName} />
-      {value.next_page_token === '' || count === MAX_ENTRIES ? undefined : (
+      {list}
+      {isSearch && value.next_page_token !== '' ? (
+        <p class="muted">
+          Only the newest 1,000 changes were searched. Select a namespace, service or instance to
+          search further back.
+        </p>
+      ) : undefined}
+      {!hasOlder || count === MAX_ENTRIES ? undefined : (
         <button type="button" onClick={() => setCount(Math.min(MAX_ENTRIES, count * 4))}>
           Older
         </button>
@@ -60,24 +100,26 @@ export function HistoryList({ session, scope }: HistoryProps): VNode {
 
 const RECENT_COUNT = 40;
 
+interface RecentProps {
+  readonly session: Session;
+  /** '' for all namespaces. */
+  readonly namespace: string;
+}
+
 /** Recent changes from the watch stream, followed by history from before the page loaded. */
-export function RecentChanges({ session }: { readonly session: Session }): VNode {
-  const { events, firstRevision } = session.catalogue;
-  const query = `history?namespace=*&page_size=${RECENT_COUNT}`;
-  const { value } = useResponse<History>(session, query, firstRevision);
+export function RecentChanges({ session, namespace }: RecentProps): VNode {
+  const { firstRevision } = session.catalogue;
+  const events = session.catalogue.events.filter(({ instance }) =>
+    ['', instance.namespace].includes(namespace),
+  );
+  const query = `history?namespace=${encodeURIComponent(namespace || '*')}&page_size=${RECENT_COUNT}`;
+  const { value, problem } = useResponse<History>(session, query, firstRevision);
   const before = value?.entries.filter(({ revision }) => Number(revision) <= firstRevision) ?? [];
   const items = [...events.slice(0, RECENT_COUNT).map(itemOfEvent), ...before.map(itemOfEntry)];
   return (
     <ChangeList
       items={items.slice(0, RECENT_COUNT)}
-      emptyText="Changes appear here as they happen."
+      emptyText={(value ?? problem) ? 'Changes appear here as they happen.' : 'Loading'}
     />
   );
 }
-
-export const HistoryView = ({ session }: { readonly session: Session }): VNode => (
-  <section class="page">
-    <h1>History</h1>
-    <HistoryList session={session} scope={{ namespace: '*' }} />
-  </section>
-);

@@ -2,14 +2,13 @@
 import type { ComponentChildren, VNode } from 'preact';
 import type { Session } from '../api-client/session.ts';
 import { addressOf, type Entry } from '../model/catalogue.ts';
-import { checkSource } from '../model/check-source.ts';
-import { LABELS } from '../model/display-status.ts';
+import { checkSchedule, checkSource, checkState } from '../model/check-source.ts';
 import type { Explanation, InstanceResponse, Instance } from '../model/messages.ts';
 import type { Route } from '../model/route.ts';
 import { formatExactDuration } from '../model/format.ts';
 import { Actions } from './actions.tsx';
 import { HistoryList } from './history.tsx';
-import { CopyOf, HOME, Link, Namespace, toService } from './link.tsx';
+import { CopyOf, Link, Namespace, toHost, toList, toService } from './link.tsx';
 import { Ago, Badge, Timestamp, StatusBadge } from './badges.tsx';
 import { useResponse } from './use-response.ts';
 
@@ -30,7 +29,7 @@ export function InstanceView({ session, route: { namespace, id } }: InstanceView
       <section class="fill scrolled">
         <div class="title">
           <p class="path">
-            <Link to={HOME}>Services</Link> /{' '}
+            <Link to={toList('services')}>Services</Link> /{' '}
             {entry === undefined ? undefined : (
               <>
                 <Link to={toService(namespace, entry.instance.service_name)}>
@@ -45,6 +44,9 @@ export function InstanceView({ session, route: { namespace, id } }: InstanceView
             <Namespace name={namespace} />
           </h1>
           {entry === undefined ? undefined : <StatusBadge entry={entry} />}
+          {exists && fetched.value?.checks.some(({ warning }) => warning) ? (
+            <Badge variant="warning">a check has a warning</Badge>
+          ) : undefined}
           {entry === undefined ? undefined : <CopyOf instance={entry.instance} />}
           <p>{explanation.value?.summary}</p>
           {exists ? <Actions session={session} instance={entry.instance} /> : undefined}
@@ -89,11 +91,19 @@ interface FactsProps {
   readonly fetched: Instance | undefined;
 }
 
+function ttlText({ permanent, ttl_ms: ttlMs }: Instance): string {
+  if (permanent) return 'none (permanent)';
+  return ttlMs === 0 ? 'none (health checks only)' : formatExactDuration(ttlMs);
+}
+
 const Facts = ({ entry: { instance }, fetched }: FactsProps): VNode => (
   <>
     <dl class="facts">
       <Fact name="Address">
         <code>{addressOf(instance)}</code>
+      </Fact>
+      <Fact name="Host">
+        <Link to={toHost(instance.host)}>{instance.host}</Link>
       </Fact>
       {Object.entries(instance.ports).map(([name, port]) => (
         <Fact key={name} name={`Port ${name}`}>
@@ -102,19 +112,8 @@ const Facts = ({ entry: { instance }, fetched }: FactsProps): VNode => (
       ))}
       {instance.origin ? <Fact name="Origin">{instance.origin.source}</Fact> : undefined}
       {instance.origin?.agent ? <Fact name="Agent">{instance.origin.agent}</Fact> : undefined}
-      {instance.permanent ? <Fact name="Heartbeat TTL">none (permanent)</Fact> : undefined}
-      {instance.copy_of || instance.permanent ? undefined : (
-        <>
-          <Fact name="Last heartbeat">
-            <Ago ms={(fetched ?? instance).last_heartbeat_ms} />
-          </Fact>
-          <Fact name="Heartbeat TTL">
-            {instance.ttl_ms === 0
-              ? 'none (health checks only)'
-              : formatExactDuration(instance.ttl_ms)}
-          </Fact>
-        </>
-      )}
+      <LastHeartbeat instance={fetched ?? instance} />
+      {instance.copy_of ? undefined : <Fact name="Heartbeat TTL">{ttlText(instance)}</Fact>}
       <Fact name="Registered">
         <Timestamp ms={instance.registered_at_ms} />
       </Fact>
@@ -143,6 +142,18 @@ const Facts = ({ entry: { instance }, fetched }: FactsProps): VNode => (
   </>
 );
 
+/** Renders nothing for an instance that sends no heartbeats. */
+function LastHeartbeat({ instance }: { readonly instance: Instance }): VNode | undefined {
+  if (instance.ttl_ms === 0 || instance.copy_of) return undefined;
+  // Until the first heartbeat, the API reports the time of the registration.
+  const hasSent = Number(instance.last_heartbeat_ms) > Number(instance.registered_at_ms);
+  return hasSent ? (
+    <Fact name="Last heartbeat">
+      <Ago ms={instance.last_heartbeat_ms} />
+    </Fact>
+  ) : undefined;
+}
+
 function Checks({
   fetched,
 }: {
@@ -150,38 +161,33 @@ function Checks({
 }): VNode | undefined {
   if (fetched === undefined || fetched.checks.length === 0) return undefined;
   return (
-    <table class="plain">
-      <caption>Checks</caption>
-      <thead>
-        <tr>
-          <th scope="col">Check</th>
-          <th scope="col">Result</th>
-          <th scope="col">Since</th>
-          <th scope="col">Checked by</th>
-        </tr>
-      </thead>
-      <tbody>
-        {fetched.checks.map((result) => (
-          <tr key={result.name}>
-            <td>{result.name}</td>
-            <td>
-              <Badge variant={result.status}>
-                {result.warning ? 'Warning' : LABELS[result.status]}
-              </Badge>{' '}
-              {result.output}
-            </td>
-            <td>
-              <Timestamp ms={result.since_ms} />
-            </td>
-            <td>
-              {checkSource(
-                result,
-                fetched.instance.checks?.find(({ name }) => name === result.name),
+    <section class="checks" aria-label="Checks">
+      {fetched.checks.map((result) => {
+        const check = fetched.instance.checks?.find(({ name }) => name === result.name);
+        const [variant, label] = checkState(result);
+        const [schedule, source] = [checkSchedule(check), checkSource(result, check)];
+        return (
+          <div key={result.name}>
+            <h2>
+              Check {result.name} <Badge variant={variant}>{label}</Badge>
+            </h2>
+            <dl class="facts">
+              {schedule && <Fact name="Probe">{schedule}</Fact>}
+              {source && <Fact name="Checked by">{source}</Fact>}
+              {result.status === 'starting' ? undefined : (
+                <Fact name="Since">
+                  <Timestamp ms={result.since_ms} />
+                </Fact>
               )}
-            </td>
-          </tr>
-        ))}
-      </tbody>
-    </table>
+              {result.output && (
+                <Fact name="Last output">
+                  <samp>{result.output}</samp>
+                </Fact>
+              )}
+            </dl>
+          </div>
+        );
+      })}
+    </section>
   );
 }

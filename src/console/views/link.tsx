@@ -1,7 +1,7 @@
 // Links between views. They are plain anchors, so they can be copied or opened in a new tab.
 import type { ComponentChildren, VNode } from 'preact';
 import type { Instance } from '../model/messages.ts';
-import { type Route, writeRoute } from '../model/route.ts';
+import { type ListRoute, type Route, writeRoute } from '../model/route.ts';
 
 interface LinkProps {
   readonly to: Route;
@@ -20,6 +20,14 @@ export const toService = (namespace: string, name: string): Route => ({
   namespace,
   name,
   status: undefined,
+  sort: '',
+});
+
+export const toHost = (name: string): Route => ({
+  view: 'host',
+  name,
+  status: undefined,
+  sort: '',
 });
 
 export const toInstance = ({ namespace, instance_id: id }: Instance): Route => ({
@@ -43,4 +51,28 @@ export const CopyOf = ({ instance }: { readonly instance: Instance }): VNode | u
 export const Namespace = ({ name }: { readonly name: string }): VNode | undefined =>
   name === 'default' ? undefined : <span class="muted"> in {name}</span>;
 
-export const HOME: Route = { view: 'services', text: '', status: undefined };
+export const toList = (view: ListRoute['view'], namespace = ''): Route => ({
+  view,
+  namespace,
+  text: '',
+  status: undefined,
+  sort: '',
+});
+
+interface InstanceLinkProps {
+  readonly instance: Instance;
+  /** From sharedPrefixes. */
+  readonly prefixes: ReadonlyMap<string, number>;
+}
+
+/** A link for a table cell. If the ID does not fit, its shared prefix is elided first. */
+export function InstanceLink({ instance, prefixes }: InstanceLinkProps): VNode {
+  const id = instance.instance_id;
+  const length = prefixes.get(id) ?? 0;
+  return (
+    <a class="elided" href={writeRoute(toInstance(instance))} title={id} aria-label={id}>
+      {length === 0 ? undefined : <span class="prefix">{id.slice(0, length)}</span>}
+      <span>{id.slice(length)}</span>
+    </a>
+  );
+}

@@ -1,7 +1,8 @@
 // Draws lines over time with uPlot, in the colours that page.css gives the element.
 import type { default as Plotter, Options, Series } from 'uplot';
+import { formatMinute } from '../model/format.ts';
 
-export const PLOT_HEIGHT = 96;
+export const PLOT_HEIGHT = 128;
 
 export type LineStyle = 'accent' | 'muted';
 /** Headroom above the maximum value, which is labelled on the axis. */
@@ -40,11 +41,21 @@ export async function drawPlot(
   const options: Options = {
     width: element.clientWidth,
     height: PLOT_HEIGHT,
+    // Leaves space for half of the last time label.
+    padding: [8, 20, 0, 0],
     legend: { show: false },
     cursor: { y: false, drag: { x: false } },
     scales: { y: { range: (_plot, _min, max) => [0, Math.max(1, max) * HEADROOM] } },
     axes: [
-      { show: false },
+      {
+        size: 28,
+        space: 70,
+        incrs: [60, 120, 300, 600, 900, 1800],
+        stroke: colours.muted,
+        grid: { show: false },
+        ticks: { stroke: colours.muted, width: 1, size: 4 },
+        values: (_plot, splits) => splits.map((seconds) => formatMinute(seconds * 1000)),
+      },
       {
         // Fits the widest label, such as `1.84 ms`.
         size: 60,

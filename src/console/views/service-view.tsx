@@ -1,18 +1,16 @@
-// The service view: its instances, the reasons why some get no traffic, and its history.
+// The service view: how to call it, its instances, why some get no traffic, and its history.
 import type { VNode } from 'preact';
 import { useMemo } from 'preact/hooks';
 import type { Session } from '../api-client/session.ts';
-import { addressOf, type Entry, type Service } from '../model/catalogue.ts';
+import { type Service, totalOf } from '../model/catalogue.ts';
 import type { Explanation } from '../model/messages.ts';
 import type { Route } from '../model/route.ts';
-import { findEntries } from '../model/search.ts';
+import { type Breakdown, countBy } from './badges.tsx';
 import { DefinitionFacts } from './definition.tsx';
-import { Filter } from './filter.tsx';
 import { HistoryList } from './history.tsx';
-import { CopyOf, HOME, Link, Namespace, toInstance } from './link.tsx';
-import { Timestamp, type Breakdown, countBy, StatusBadge } from './badges.tsx';
-import { replaceRoute } from './replace-route.ts';
-import { VirtualTable } from './virtual-table.tsx';
+import { HowToCall } from './how-to-call.tsx';
+import { InstanceTable } from './instance-table.tsx';
+import { Link, Namespace, toList } from './link.tsx';
 import { useResponse } from './use-response.ts';
 
 interface ServiceViewProps {
@@ -21,25 +19,27 @@ interface ServiceViewProps {
 }
 
 export function ServiceView({ session, route }: ServiceViewProps): VNode {
-  const { catalogue, version } = session;
-  const { namespace, name, status } = route;
+  const { catalogue } = session;
+  const { namespace, name } = route;
   const service = catalogue.service(namespace, name);
   const target = `${encodeURIComponent(name)}/explain?namespace=${encodeURIComponent(namespace)}`;
-  const explanation = useResponse<Explanation>(session, `services/${target}`, service?.changedAtMs);
+  // Reasons contain relative times and check output, which change without a watch event.
+  const hasReasons = service !== undefined && service.counts.healthy < totalOf(service.counts);
+  const refreshKey = `${service?.changedAtMs} ${hasReasons ? session.pollCount : ''}`;
+  const explanation = useResponse<Explanation>(session, `services/${target}`, refreshKey);
   const reasons = useMemo(
-    () => new Map(explanation.value?.reasons.map((one) => [one.instance_id, one.sentence])),
+    () =>
+      new Map(
+        explanation.value?.reasons.map((one) => [one.instance_id, withoutName(one.sentence)]),
+      ),
     [explanation.value],
-  );
-  const entries = useMemo(
-    () => (service === undefined ? [] : findEntries(catalogue.entries(service), [], status)),
-    [version, service, status],
   );
   return (
     <div class="split detail">
       <section class="fill">
         <div class="title">
           <p class="path">
-            <Link to={HOME}>Services</Link> /
+            <Link to={toList('services')}>Services</Link> /
           </p>
           <h1>
             {name}
@@ -52,26 +52,9 @@ export function ServiceView({ session, route }: ServiceViewProps): VNode {
           <NoInstances session={session} />
         ) : (
           <>
+            <HowToCall key={service.key} session={session} service={service} />
             <Breakdowns service={service} />
-            <div class="toolbar">
-              <Filter
-                counts={service.counts}
-                selected={status}
-                onSelect={(next) => replaceRoute({ ...route, status: next })}
-              />
-            </div>
-            <VirtualTable
-              name="instances"
-              label={`Instances of ${name}`}
-              headings={['Instance', 'State', 'Address', 'Version', 'Zone', 'Registered']}
-              rows={entries}
-              query={`${namespace} ${name} ${status ?? ''}`}
-              keyOf={({ key }) => key}
-              changedAtMsOf={({ changedAtMs }) => changedAtMs}
-              classOf={({ gone }) => (gone === undefined ? '' : 'gone')}
-            >
-              {(entry) => <Cells entry={entry} reason={reasons.get(entry.instance.instance_id)} />}
-            </VirtualTable>
+            <InstanceTable session={session} route={route} group={service} reasons={reasons} />
           </>
         )}
       </section>
@@ -89,35 +72,6 @@ const NoInstances = ({ session }: { readonly session: Session }): VNode => (
   </p>
 );
 
-interface CellsProps {
-  readonly entry: Entry;
-  readonly reason: string | undefined;
-}
-
-const Cells = ({ entry, reason }: CellsProps): VNode => {
-  const { instance, gone } = entry;
-  return (
-    <>
-      <td>
-        <Link to={toInstance(instance)}>{instance.instance_id}</Link>
-      </td>
-      <td title={reason}>
-        <StatusBadge entry={entry} />
-        <CopyOf instance={instance} />
-        {gone === undefined && instance.status !== 'healthy' && reason !== undefined ? (
-          <span class="muted"> {withoutName(reason)}</span>
-        ) : undefined}
-      </td>
-      <td>{addressOf(instance)}</td>
-      <td>{instance.version}</td>
-      <td>{instance.zone}</td>
-      <td>
-        <Timestamp ms={instance.registered_at_ms} />
-      </td>
-    </>
-  );
-};
-
 /** Strips a prefix such as `payment-3 gets no traffic: `, since the row already shows the ID. */
 const withoutName = (reason: string): string => reason.replace(/^\S+ gets no traffic: /, '');
 
@@ -133,16 +87,19 @@ interface BreakdownProps {
   readonly breakdown: Breakdown;
 }
 
+const MAX_VALUES = 6;
+
 function BreakdownBar({ name, breakdown }: BreakdownProps): VNode | undefined {
   if (breakdown.length === 0) return undefined;
   return (
     <div>
       <dt>{name}</dt>
-      {breakdown.map(([value, count]) => (
-        <dd key={value} style={{ flexGrow: count }}>
-          <b>{value}</b> {count}
+      {breakdown.slice(0, MAX_VALUES).map(([value, count]) => (
+        <dd key={value}>
+          <b>{value}</b> × {count}
         </dd>
       ))}
+      {breakdown.length > MAX_VALUES ? <dd>{breakdown.length - MAX_VALUES} more</dd> : undefined}
     </div>
   );
 }

@@ -2,21 +2,22 @@
 // stays in place when rows above it are added or removed.
 import type { TargetedKeyboardEvent, TargetedMouseEvent, VNode } from 'preact';
 import { useEffect, useLayoutEffect, useRef, useState } from 'preact/hooks';
+import { SortHeadings, type Sorting } from './sort-headings.tsx';
 
 interface TableProps<Row> {
   /** CSS class, which page.css uses to hide columns on narrow screens. */
   readonly name: string;
   readonly label: string;
-  readonly headings: readonly string[];
+  readonly sorting: Sorting;
   readonly rows: readonly Row[];
-  /** Identifies the search and filter. A change scrolls the table to the top. */
+  /** Identifies the search, filter and order. A change scrolls the table to the top. */
   readonly query: string;
   readonly keyOf: (row: Row) => string;
   /** When the row last changed, or 0 if it has not changed since the page loaded. */
   readonly changedAtMsOf: (row: Row) => number;
   readonly classOf: (row: Row) => string;
-  /** Renders a row's cells. The first cell contains the row's link. */
-  readonly children: (row: Row) => VNode;
+  /** Given the rows near the viewport, renders a row's cells. The first has the row's link. */
+  readonly children: (rows: readonly Row[]) => (row: Row) => VNode;
 }
 
 /** Row height in pixels. Must match page.css. */
@@ -29,10 +30,12 @@ const HIGHLIGHT_MS = 3000;
 const DEFAULT_VIEWPORT_HEIGHT = 1200;
 
 export function VirtualTable<Row>(props: TableProps<Row>): VNode {
-  const { name, label, headings, rows, keyOf, changedAtMsOf, classOf, children } = props;
+  const { name, label, sorting, rows, keyOf, changedAtMsOf, classOf, children } = props;
   const { scroller, scrollTop, height, onScroll, setAnchor, clearAnchor } = useScrollAnchor(props);
   const first = Math.max(0, Math.floor(scrollTop / ROW_HEIGHT) - OVERSCAN);
   const end = Math.min(rows.length, Math.ceil((scrollTop + height) / ROW_HEIGHT) + OVERSCAN);
+  const rendered = rows.slice(first, end);
+  const cellsOf = children(rendered);
   return (
     <div
       ref={scroller}
@@ -48,17 +51,11 @@ export function VirtualTable<Row>(props: TableProps<Row>): VNode {
     >
       <table aria-rowcount={rows.length + 1}>
         <thead>
-          <tr aria-rowindex={1}>
-            {headings.map((heading) => (
-              <th key={heading} scope="col">
-                {heading}
-              </th>
-            ))}
-          </tr>
+          <SortHeadings {...sorting} />
         </thead>
         <tbody>
           <tr class="space" aria-hidden="true" style={{ height: `${first * ROW_HEIGHT}px` }} />
-          {rows.slice(first, end).map((row, position) => (
+          {rendered.map((row, position) => (
             <tr
               key={keyOf(row)}
               data-key={keyOf(row)}
@@ -66,7 +63,7 @@ export function VirtualTable<Row>(props: TableProps<Row>): VNode {
               aria-rowindex={first + position + 2}
               onClick={onRowClick}
             >
-              {children(row)}
+              {cellsOf(row)}
             </tr>
           ))}
           <tr
@@ -130,7 +127,8 @@ function useScrollAnchor<Row>({ name, rows, query, keyOf }: TableProps<Row>) {
 
 /**
  * Returns how far the anchor row moved, in pixels. The anchor is the row under the pointer, or else
- * the first visible row of a onScroll list.
+ * the first visible row of a scrolled list. If the anchor itself was reordered, as when it starts to
+ * fail, the row after it is followed instead.
  */
 function anchorShift<Row>(
   before: readonly Row[],
@@ -143,8 +141,14 @@ function anchorShift<Row>(
   const key = hovered ?? (top > 0 && first !== undefined ? keyOf(first) : undefined);
   if (key === undefined) return 0;
   const oldIndex = before.findIndex((row) => keyOf(row) === key);
-  const newIndex = after.findIndex((row) => keyOf(row) === key);
-  return oldIndex < 0 || newIndex < 0 ? 0 : (newIndex - oldIndex) * ROW_HEIGHT;
+  if (oldIndex < 0) return 0;
+  const [above, own, below] = [oldIndex - 1, oldIndex, oldIndex + 1].map((index) => {
+    const row = before[index];
+    const wanted = row === undefined ? undefined : keyOf(row);
+    const newIndex = after.findIndex((other) => keyOf(other) === wanted);
+    return newIndex < 0 ? undefined : newIndex - index;
+  });
+  return ((own !== undefined && own === above ? own : (below ?? above ?? own)) ?? 0) * ROW_HEIGHT;
 }
 
 /** A click anywhere in a row follows its link, unless text is selected. */
@@ -158,10 +162,11 @@ function onRowClick({ target, currentTarget }: TargetedMouseEvent<HTMLElement>):
 function onArrowKey(event: TargetedKeyboardEvent<HTMLElement>): void {
   const { key, target, currentTarget } = event;
   if (key !== 'ArrowDown' && key !== 'ArrowUp') return;
-  const row = (target as Element).closest('tr');
-  const next = key === 'ArrowDown' ? row?.nextElementSibling : row?.previousElementSibling;
-  const link = (row === null ? currentTarget : next)?.querySelector<HTMLElement>('tbody a, a');
-  if (link === null || link === undefined) return;
+  const links = [...currentTarget.querySelectorAll<HTMLElement>('td:first-child a')];
+  const row = (target as Element).closest('tbody tr');
+  const at = links.findIndex((one) => row?.contains(one));
+  const link = links[key === 'ArrowDown' ? at + 1 : at - 1];
+  if (link === undefined) return;
   event.preventDefault();
   link.focus();
 }

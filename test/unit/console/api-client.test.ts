@@ -5,18 +5,33 @@ import { can, rulesOf } from '../../../src/console/model/permissions.ts';
 import { readRoute, type Route, writeRoute } from '../../../src/console/model/route.ts';
 
 test.for<Route>([
-  { view: 'services', text: 'eu-1 a=b&c #%', status: 'unhealthy' },
-  { view: 'service', namespace: 'shop', name: 'payment', status: undefined },
+  {
+    view: 'services',
+    text: 'eu-1 a=b&c #%',
+    status: 'unhealthy',
+    namespace: 'default',
+    sort: '-name',
+  },
+  { view: 'hosts', text: '', status: undefined, namespace: '', sort: '' },
+  { view: 'host', name: '::1', status: 'draining', sort: 'id' },
+  { view: 'tokens', text: 'read:*', sort: 'expires' },
+  { view: 'service', namespace: 'shop', name: 'payment', status: undefined, sort: 'version' },
   { view: 'instance', namespace: 'default', id: 'a:b.c_d' },
-  { view: 'history' },
+  { view: 'history', namespace: 'shop', service: 'a', instance: 'a-1', since: '1h', text: 'why?' },
   { view: 'cluster' },
 ])('a route round-trips through its URL: $view', (route) => {
   expect(readRoute(writeRoute(route))).toEqual(route);
 });
 
 test('an unknown URL opens the service list', () => {
-  const home = { view: 'services', text: '', status: undefined };
-  for (const fragment of ['', '#', '#/nowhere', '#/services', '#/services?status=odd']) {
+  const home = { view: 'services', namespace: '', text: '', status: undefined, sort: '' };
+  for (const fragment of [
+    '',
+    '#',
+    '#/nowhere',
+    '#/services',
+    '#/services?status=odd&namespace=*',
+  ]) {
     expect(readRoute(fragment)).toEqual(home);
   }
   expect(readRoute('#/instances/%E0%A4%A')).toMatchObject({ id: '%E0%A4%A' });

@@ -8,8 +8,8 @@ const NOW_MS = 1_800_000_000_000;
 const reset = { reset: true, revision: '7' };
 
 const shown = (catalogue: Catalogue, text = ''): readonly string[] =>
-  findRows(catalogue, { text, status: undefined }).map((row) =>
-    row.kind === 'service' ? row.service.name : `- ${row.entry.instance.instance_id}`,
+  findRows(catalogue, catalogue.services(), { text, status: undefined, sort: '' }).map((row) =>
+    row.kind === 'group' ? row.group.name : `- ${row.entry.instance.instance_id}`,
   );
 
 test('a multi-part snapshot completes with its last part and produces no events', () => {

@@ -1,6 +1,6 @@
-// The "Checked by" column for probed, initial and reported results.
+// The state, schedule and source of probed, initial and reported check results.
 import { expect, test } from 'vitest';
-import { checkSource } from '../../../src/console/model/check-source.ts';
+import { checkSchedule, checkSource, checkState } from '../../../src/console/model/check-source.ts';
 
 const result = { name: 'a', status: 'unhealthy', output: '', since_ms: '1', node_id: '' } as const;
 
@@ -14,4 +14,19 @@ test.for([
   [{ name: '_agent_maintenance' }, undefined, /^maintenance mode of the agent$/],
 ] as const)('the result %j of the check %j', ([fields, check, text]) => {
   expect(checkSource({ ...result, ...fields }, check && { name: 'a', ...check })).toMatch(text);
+});
+
+test('a warning is not shown as passing', () => {
+  const passing = { ...result, status: 'healthy' } as const;
+  expect(checkState(passing)).toEqual(['healthy', 'passing']);
+  expect(checkState({ ...passing, warning: true })).toEqual(['warning', 'warning']);
+});
+
+test.for([
+  [{ http: { method: '', path: '/up' }, timeout_ms: 500 }, 'GET /up every 10 s, timeout 500 ms'],
+  [{ grpc: {} }, 'gRPC every 10 s'],
+  [{}, 'TCP every 10 s'],
+  [{ reported: { ttl_ms: 1000 } }, ''],
+] as const)('the schedule of the check %j', ([check, text]) => {
+  expect(checkSchedule({ name: 'a', interval_ms: 10_000, ...check })).toBe(text);
 });

@@ -23,6 +23,10 @@ const hourOf = (more: Partial<NodeMetrics>): NodeMetrics => ({
 });
 
 describe('cluster metrics for the last hour', () => {
+  test('have no time axis before the first sample', () => {
+    expect(mergeMetrics([hourOf({ ended_at_ms: '0' })])).toBeUndefined();
+  });
+
   test('sum per-node values and count replicated values once', () => {
     const leader = { registrations: [4, 0], heartbeats: [10, 20], commit_ms: [null, 3] };
     const late = { ended_at_ms: String(END_MS - 9000), commit_ms: [null, null] };

@@ -6,16 +6,21 @@ import { readConsoleFiles } from '../../../src/api/http/console-files.ts';
 import { disposeAfterAll } from '../../support/hooks.ts';
 import { startHttpFixture } from '../api/http/http-fixture.ts';
 
-const MAX_BYTES = 64 * 1024;
+const MAX_INITIAL_BYTES = 64 * 1024;
+const MAX_BYTES = 80 * 1024;
 const browser = { accept: 'text/html,application/xhtml+xml,*/*;q=0.8' };
 
 const http = disposeAfterAll(await startHttpFixture());
 
-test('is under 64 KB, compressed', async () => {
+test('loads under 64 KB, compressed, and under 80 KB with the plotting library', async () => {
   const files = await readConsoleFiles();
   expect([...files.keys()], 'npm run build makes it').toContain('main.js');
-  const sizes = [...files.values()].map(({ body }) => gzipSync(body, { level: 9 }).length);
-  expect(sizes.reduce((sum, size) => sum + size, 0)).toBeLessThan(MAX_BYTES);
+  const sizeOf = (name: string): number =>
+    gzipSync(files.get(name)?.body ?? '', { level: 9 }).length;
+  const total = [...files.keys()].reduce((sum, name) => sum + sizeOf(name), 0);
+  // Only the cluster view imports uPlot.
+  expect(total - sizeOf('uplot.mjs')).toBeLessThan(MAX_INITIAL_BYTES);
+  expect(total).toBeLessThan(MAX_BYTES);
 });
 
 test('allows only its own scripts and import map, and connections only to members', async () => {

@@ -35,13 +35,13 @@ export class ConsoleFixture {
     this.addresses = addresses;
   }
 
-  static async start(nodes = 3): Promise<ConsoleFixture> {
+  static async start(nodes = 3, environment: readonly string[] = []): Promise<ConsoleFixture> {
     const executablePath = defined(findBrowser(), 'there is a browser');
     const ports = await freePorts(nodes);
     // A restarted node keeps its address, as in production.
     const wrap = (nodeId: string): readonly string[] => {
       const port = ports[Number(nodeId.slice(1)) - 1];
-      return ['env', `ROLLCALL_LISTEN_HTTP=127.0.0.1:${port}`];
+      return ['env', `ROLLCALL_LISTEN_HTTP=127.0.0.1:${port}`, ...environment];
     };
     const cluster = await ProcessCluster.start({ nodes, wrap });
     try {

@@ -12,11 +12,13 @@ import { serverOnlyTls } from './uses/server-only-tls.ts';
 import { signingIn } from './uses/signing-in.ts';
 import { failing } from './uses/failing.ts';
 import { browsing } from './uses/browsing.ts';
+import { operating } from './uses/operating.ts';
 import { mirroring } from './uses/mirroring.ts';
 
-/** The last scenarios leave the cluster unfit for screenshots. */
+/** The last scenario fills the cluster, so the order matters. */
 const scenarios = [
   ...browsing,
+  ...operating,
   ...changing,
   mirroring,
   ...failing,
@@ -46,7 +48,7 @@ async function runConsole(): Promise<number> {
     trials.push({
       name: 'pictures',
       replay: `${SUITE} --pictures ${pictures}`,
-      run: async () => `${await takeScreenshots(env, pictures)} in ${pictures}`,
+      run: async () => `${await takeScreenshots(pictures)} in ${pictures}`,
     });
   }
   return summarize(await runTrials(trials, print, interruption()), 0, print);

@@ -1,7 +1,5 @@
 // Sample data for the console: the services of a small company.
-import { createServer } from 'node:http';
-import type { AddressInfo } from 'node:net';
-import type { ConsoleFixture, SampleInstance } from './console-fixture.ts';
+import type { SampleInstance } from './console-fixture.ts';
 
 interface Sample {
   readonly count: number;
@@ -39,28 +37,3 @@ export const sample: readonly SampleInstance[] = Object.entries(services).flatMa
       ...(service === 'recommendations' && position === 4 ? { status: 'starting' } : {}),
     })),
 );
-
-/**
- * Generates activity during `action`: one instance is drained, one repaired, one removed, and another
- * fails its check.
- */
-export async function withActivity<T>(env: ConsoleFixture, action: () => Promise<T>): Promise<T> {
-  const server = createServer((_request, response) => response.writeHead(503).end());
-  await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve));
-  try {
-    const { port } = server.address() as AddressInfo;
-    const check = { http: { path: '/healthz' }, interval_ms: 1000, failures_to_unhealthy: 1 };
-    const fields = { host: '127.0.0.1', port, version: '4.2.0', zone: 'eu-1a', tags: ['http'] };
-    const failing = { service_name: 'payment', instance_id: 'payment-13', ...fields };
-    await env.register([{ ...failing, checks: [check] }]);
-    const change = (id: string, body: object): Promise<unknown> =>
-      env.call('PUT', `/instances/${id}/status`, body);
-    await change('catalogue-4', { status: 'draining', reason: 'rollout of 2.14.3' });
-    await change('search-2', { maintenance: 'on', reason: 'disk replaced' });
-    await env.call('DELETE', '/instances/shipping-4?reason=scaled+down');
-    return await action();
-  } finally {
-    await env.call('DELETE', '/instances/payment-13');
-    server.close();
-  }
-}

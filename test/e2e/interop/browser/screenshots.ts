@@ -2,50 +2,50 @@
 import { mkdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { Page } from 'playwright-core';
-import type { ConsoleFixture } from './console-fixture.ts';
-import { withActivity } from './sample.ts';
+import { FAILING_ID, WARNING_ID, withFleet } from './fleet.ts';
 import { sees } from './visibility.ts';
 
-export const views: Readonly<Record<string, string>> = {
-  services: '#/services',
-  search: '#/services?q=eu-1a+pci',
-  service: '#/services/payment',
-  instance: '#/instances/payment-13',
-  history: '#/history',
-  cluster: '#/cluster',
+/** The views of the fleet, each with a text that it shows once it has loaded. */
+export const views: Readonly<Record<string, readonly [fragment: string, text: string | RegExp]>> = {
+  services: ['#/services', '29 services'],
+  search: ['#/services?q=rc1', 'instances found'],
+  service: ['#/services/payment', /^its check .* fails/],
+  instance: [`#/instances/${FAILING_ID}`, 'Last output'],
+  warning: [`#/instances/${WARNING_ID}`, 'a check has a warning'],
+  hosts: ['#/hosts', '14 hosts'],
+  host: ['#/hosts/127.0.1.12', /^api-gateway|^auth/],
+  history: ['#/history', 'scaled down'],
+  tokens: ['#/tokens', 'Access control is off'],
+  cluster: ['#/cluster', 'No problems reported'],
 };
-const widths = { wide: { width: 1360, height: 800 }, narrow: { width: 390, height: 780 } };
+export const WIDTHS = { wide: { width: 1440, height: 800 }, narrow: { width: 390, height: 780 } };
 
-export async function takeScreenshots(env: ConsoleFixture, folder: string): Promise<number> {
+/** Opens each view in turn. */
+export async function* eachView(page: Page): AsyncGenerator<string> {
+  for (const [name, [fragment, text]] of Object.entries(views)) {
+    await page.goto(new URL(fragment, page.url()).href);
+    await sees(page, text);
+    await page.getByText('Loading').first().waitFor({ state: 'hidden' });
+    // Plots need a node's first sample, which takes 10 s, and the next poll.
+    if (name === 'cluster') await page.locator('canvas').nth(3).waitFor({ timeout: 30_000 });
+    yield name;
+  }
+}
+
+export async function takeScreenshots(folder: string): Promise<number> {
   await mkdir(folder, { recursive: true });
-  // Open the pages first, so that they show the events that follow.
-  const pages = await openAll(env);
-  await withActivity(env, () => capture(pages, folder));
-  return pages.size * Object.keys(views).length;
-}
-
-async function capture(pages: ReadonlyMap<string, Page>, folder: string): Promise<void> {
-  for (const [variant, page] of pages) {
-    await sees(page, '1 failing');
-    for (const [name, fragment] of Object.entries(views)) {
-      await page.goto(new URL(fragment, page.url()).href);
-      await sees(page, 'live from');
-      await page.getByText('Loading').first().waitFor({ state: 'hidden' });
-      if (name === 'cluster') await page.locator('canvas').last().waitFor();
-      await page.screenshot({ path: join(folder, `${name}-${variant}.png`) });
+  let count = 0;
+  await withFleet(3, async (env) => {
+    for (const colorScheme of ['light', 'dark'] as const) {
+      for (const [width, viewport] of Object.entries(WIDTHS)) {
+        await using page = await env.open('', { colorScheme, viewport });
+        for await (const name of eachView(page)) {
+          if (name === 'cluster') await page.locator('canvas').last().scrollIntoViewIfNeeded();
+          await page.screenshot({ path: join(folder, `${name}-${colorScheme}-${width}.png`) });
+          count++;
+        }
+      }
     }
-    await page.context().close();
-  }
-}
-
-async function openAll(env: ConsoleFixture): Promise<ReadonlyMap<string, Page>> {
-  const pages = new Map<string, Page>();
-  for (const colorScheme of ['light', 'dark'] as const) {
-    for (const [width, viewport] of Object.entries(widths)) {
-      const page = await env.open('', { colorScheme, viewport });
-      await sees(page, 'live from');
-      pages.set(`${colorScheme}-${width}`, page);
-    }
-  }
-  return pages;
+  });
+  return count;
 }

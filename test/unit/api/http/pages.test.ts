@@ -90,6 +90,7 @@ test('/ returns an API index as text, or as JSON on request', async () => {
     cluster_id: expect.any(String),
     node_id: 'n1',
     version: '9.9.9',
+    dns_zone: '',
     paths: '/openapi.json',
   });
 });

@@ -5,7 +5,8 @@ import type { AxeResults } from 'axe-core';
 import { assert } from '../../../../../src/lib/assert.ts';
 import type { ConsoleFixture } from '../console-fixture.ts';
 import { sees } from '../visibility.ts';
-import { views } from '../screenshots.ts';
+import { withFleet } from '../fleet.ts';
+import { eachView, views } from '../screenshots.ts';
 import type { UseCase } from '../use-case.ts';
 
 async function accessible(env: ConsoleFixture): Promise<string> {
@@ -14,9 +15,7 @@ async function accessible(env: ConsoleFixture): Promise<string> {
   for (const colorScheme of ['light', 'dark'] as const) {
     await using page = await env.open('', { colorScheme, bypassCSP: true });
     await page.addScriptTag({ path: axe });
-    for (const [name, fragment] of Object.entries(views)) {
-      await page.goto(new URL(fragment, page.url()).href);
-      await sees(page, 'live from');
+    for await (const name of eachView(page)) {
       const { violations, passes } = await page.evaluate<AxeResults>('axe.run()');
       const details = violations.map(({ id, nodes }) => `${id}: ${nodes[0]?.html}`).join('\n');
       assert(violations.length === 0, `${name}, ${colorScheme}: ${details}`);
@@ -44,7 +43,13 @@ async function namesAreText(env: ConsoleFixture): Promise<string> {
   await using page = await env.open('#/services?q=onerror');
   await sees(page, 'live from');
   await env.call('PUT', '/instances/markup-1/status', { status: 'draining', reason: MARKUP });
-  const fragments = ['#/services/markup', '#/instances/markup-1', '#/history', '#/services'];
+  const fragments = [
+    '#/services/markup',
+    '#/instances/markup-1',
+    '#/history',
+    '#/hosts/10.0.0.1',
+    '#/services',
+  ];
   for (const fragment of ['#/services?q=onerror', ...fragments]) {
     await page.goto(new URL(fragment, page.url()).href);
     await sees(page, 'markup');
@@ -106,5 +111,5 @@ export const browsing: readonly UseCase[] = [
     },
   },
   { name: 'names are text', run: namesAreText },
-  { name: 'screen readers', run: accessible },
+  { name: 'screen readers', run: () => withFleet(1, accessible) },
 ];

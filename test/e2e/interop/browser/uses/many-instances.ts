@@ -39,37 +39,62 @@ async function longestTaskMs(page: Page, act: () => Promise<void>): Promise<numb
   return Math.max(...tasks);
 }
 
+/** The views that are measured, each with a text that it shows once loaded. */
+const VIEWS = [
+  ['services', '#/services', /10,\d\d\d instances/],
+  ['search', '#/services?q=crowd', /services found/],
+  ['services by version', '#/services?sort=-version', /10,\d\d\d instances/],
+  ['hosts', '#/hosts', /10,\d\d\d instances/],
+  ['hosts by service', '#/hosts?sort=-service', /10,\d\d\d instances/],
+  ['host search', '#/hosts?q=crowd', /instances found/],
+  ['service', '#/services/crowd-0', /crowded-/],
+  ['service by address', '#/services/crowd-0?sort=-address', /crowded-/],
+  ['host', '#/hosts/127.0.0.1', /healthy/],
+  ['history search', '#/history?q=registered', /registered at/],
+] as const;
+
 async function changes(env: ConsoleFixture, page: Page, name: string): Promise<void> {
+  const counter = page.locator('.filter .healthy b');
+  const isCounted = (await counter.count()) > 0;
   for (let change = 1; change <= CHANGES; change++) {
-    await env.register([{ service_name: 'crowd-0', instance_id: `${name}-${change}` }]);
-    await page.getByText(`${name}-${change}`, { exact: true }).first().waitFor();
+    const before = isCounted ? await counter.innerText() : '';
+    const id = `new-${name.replaceAll(' ', '-')}-${change}`;
+    await env.register([{ service_name: 'crowd-0', instance_id: id, host: '127.0.0.1' }]);
+    if (isCounted) await counter.filter({ hasNotText: before }).waitFor();
+    else if (change === CHANGES) await page.getByText(id, { exact: true }).waitFor();
   }
 }
 
 async function underLoad(env: ConsoleFixture): Promise<string> {
+  // Half of the instances are in one service, and each has a host of its own, as pods do.
   await env.register(
     Array.from({ length: INSTANCES }, (_, position) => ({
-      service_name: `crowd-${position % SERVICES}`,
+      service_name: `crowd-${position < INSTANCES / 2 ? position % SERVICES : 0}`,
       instance_id: `crowded-${position}`,
-      host: `10.${position >> 12}.${(position >> 4) & 255}.${position & 15}`,
+      host: `127.${1 + (position >> 12)}.${(position >> 4) & 255}.${position & 15}`,
+      version: `2.${position % 20}.0-rc1`,
       tags: ['crowd'],
       metadata: { number: String(position) },
     })),
   );
   await using page = await env.open('#/services');
-  await sees(page, /10,\d\d\d instances/);
-  const listMs = await longestTaskMs(page, () => changes(env, page, 'listed'));
-  await page.getByRole('searchbox').fill('crowd');
-  await sees(page, /services found/);
-  const searchMs = await longestTaskMs(page, () => changes(env, page, 'searched'));
-  const timings = `${listMs.toFixed(1)} ms, in a search ${searchMs.toFixed(1)} ms`;
-  assert(Math.max(listMs, searchMs) < MAX_MS, `a change takes ${timings}, limit ${MAX_MS} ms`);
+  const results: (readonly [name: string, ms: number])[] = [];
+  for (const [name, fragment, text] of VIEWS) {
+    await page.goto(new URL(fragment, page.url()).href);
+    await page.locator('main', { hasText: text }).waitFor();
+    results.push([name, await longestTaskMs(page, () => changes(env, page, name))]);
+  }
+  const timings = results.map(([name, ms]) => `${name} ${ms.toFixed(1)} ms`).join(', ');
+  assert(
+    results.every(([, ms]) => ms < MAX_MS),
+    `a change takes: ${timings}; limit ${MAX_MS} ms`,
+  );
   await rowStays(env, page);
-  return `of ${INSTANCES} instances a change takes at most ${timings}; the hovered row stays`;
+  return `of ${INSTANCES} instances a change takes at most: ${timings}; the hovered row stays`;
 }
 
 async function rowStays(env: ConsoleFixture, page: Page): Promise<void> {
-  await page.getByRole('searchbox').fill('');
+  await page.goto(new URL('#/services', page.url()).href);
   await sees(page, / services, /);
   const row = page.locator('tr[data-key="default/crowd-250"]');
   const scroller = page.getByRole('region', { name: 'Services' });
@@ -85,6 +110,12 @@ async function rowStays(env: ConsoleFixture, page: Page): Promise<void> {
   await sees(page, 'aab-1');
   const after = await row.boundingBox();
   assert(before?.y === after?.y, `the row moved from ${before?.y} to ${after?.y}`);
+  const below = page.locator('tr[data-key="default/crowd-251"]');
+  const belowBefore = await below.boundingBox();
+  await env.call('PUT', '/instances/crowded-250/status', { status: 'draining' });
+  await row.waitFor({ state: 'detached' });
+  const belowAfter = await below.boundingBox();
+  assert(belowBefore?.y === belowAfter?.y, 'the list does not follow a row that moves to the top');
 }
 
 export const manyInstances: readonly UseCase[] = [

@@ -28,6 +28,22 @@ async function expectButtons(page: Page, wanted: readonly string[]): Promise<voi
   });
 }
 
+/** Only an operator sees the grants of others. */
+async function listsTokens(page: Page, count: number): Promise<void> {
+  await page.getByRole('link', { name: 'Tokens' }).click();
+  await sees(page, `${count} grant`);
+  await page.getByRole('row', { name: /\(you\)/ }).waitFor();
+  if (count > 1) {
+    await page.getByRole('button', { name: 'Expires' }).click();
+    const first = page.locator('tbody tr:first-child');
+    await first.filter({ hasText: /^deployer.*deregister:default\/payment.*in 2 d/ }).waitFor();
+    await page.getByRole('searchbox').fill('read:*');
+    await first.filter({ hasText: /^reader.*never/ }).waitFor();
+  }
+  assert(!(await page.content()).includes('rct_'), 'no secret is shown');
+  await page.goBack();
+}
+
 /** Creates the admin token, once the cluster's command level supports tokens. */
 async function bootstrap(endpoints: readonly string[]): Promise<string> {
   const program = join(repositoryRoot(), 'dist', 'cli', 'main.js');
@@ -51,12 +67,14 @@ async function tokens(): Promise<string> {
   ]);
   const admin = await bootstrap(env.cluster.endpoints);
   env.headers = { authorization: `Bearer ${admin}` };
-  const createToken = async (name: string, allow: string): Promise<string> => {
-    const response = await env.call('POST', '/tokens', { name, allow });
+  const createToken = async (name: string, allow: string, more = {}): Promise<string> => {
+    const response = await env.call('POST', '/tokens', { name, allow, ...more });
     return (response as { readonly token: string }).token;
   };
   const reader = await createToken('reader', 'read:*');
-  const deployer = await createToken('deployer', 'register,deregister:default/payment');
+  const deployer = await createToken('deployer', 'register,deregister:default/payment', {
+    expires: '3d',
+  });
 
   await using page = await env.open('#/instances/payment-1');
   await sees(page, 'This cluster requires an access token.');
@@ -82,6 +100,7 @@ async function tokens(): Promise<string> {
       await page.goBack();
       await page.goBack();
     }
+    await listsTokens(page, token === admin ? 3 : 1);
     await page.getByRole('button', { name: 'Sign out' }).click();
     await sees(page, 'Authentication required');
   }

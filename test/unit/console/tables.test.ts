@@ -1,0 +1,113 @@
+// The rows of the console's tables: sort orders, namespaces, hosts and the shared prefix of IDs.
+import { expect, test } from 'vitest';
+import { Catalogue, sumCounts } from '../../../src/console/model/catalogue.ts';
+import { findHost, hostsOf } from '../../../src/console/model/hosts.ts';
+import type { Instance } from '../../../src/console/model/messages.ts';
+import { sharedPrefixes } from '../../../src/console/model/shared-prefix.ts';
+import {
+  GROUP_COLUMNS,
+  INSTANCE_COLUMNS,
+  nextOrder,
+  parseOrder,
+  sortRows,
+} from '../../../src/console/model/sorting.ts';
+import { instanceOf, messageOf, put, remove } from './instance-of.ts';
+
+function catalogueOf(instances: readonly Instance[]): Catalogue {
+  const catalogue = new Catalogue();
+  catalogue.apply(messageOf(instances.map(put), { reset: true }), 0);
+  return catalogue;
+}
+
+test('services without a healthy instance come first, then those with the most failures', () => {
+  const services = {
+    a: ['healthy'],
+    b: ['healthy', 'draining'],
+    c: ['healthy', 'healthy', 'unhealthy'],
+    d: ['healthy', 'unhealthy'],
+    e: ['starting'],
+    f: ['unhealthy'],
+    g: ['healthy'],
+  } as const;
+  const catalogue = catalogueOf(
+    Object.entries(services).flatMap(([name, statuses]) =>
+      statuses.map((status, at) => instanceOf(`${name}${at}`, { service_name: name, status })),
+    ),
+  );
+  const order = (sort: string): string =>
+    sortRows(catalogue.services(), sort, GROUP_COLUMNS)
+      .map(({ name }) => name)
+      .join('');
+  expect(['', '-health', '-name', 'constructor'].map(order)).toEqual([
+    'fedcbag',
+    'agbcdef',
+    'gfedcba',
+    'fedcbag',
+  ]);
+});
+
+test.for([
+  ['', 'p-10 p-1 p-2'],
+  ['id', 'p-1 p-2 p-10'],
+  ['version', 'p-10 p-2 p-1'],
+  ['-version', 'p-2 p-10 p-1'],
+  ['address', 'p-2 p-10 p-1'],
+])(
+  'instances in the order "%s" compare numbers by value, with empty values last',
+  ([sort = '', ids]) => {
+    const catalogue = catalogueOf([
+      instanceOf('p-10', { version: '2.9.0', host: '10.0.0.10', status: 'unhealthy' }),
+      instanceOf('p-2', { version: '2.10.0', host: '10.0.0.9' }),
+      instanceOf('p-1', { host: '10.0.1.1' }),
+    ]);
+    const entries = catalogue.services().flatMap((service) => catalogue.entries(service));
+    const sorted = sortRows(entries, sort, INSTANCE_COLUMNS);
+    expect(sorted.map(({ instance }) => instance.instance_id).join(' ')).toBe(ids);
+  },
+);
+
+const after = (sort: string, clicked: string): string =>
+  nextOrder(parseOrder(sort, GROUP_COLUMNS), clicked);
+
+test('a click on the sorted column reverses it, and on another column sorts by that', () => {
+  expect([after('', 'health'), after('-name', 'name'), after('name', 'zone')]).toEqual([
+    '-health',
+    'name',
+    'zone',
+  ]);
+});
+
+test('a host has the instances of all services, without copies, and does not count removed ones', () => {
+  const gone = instanceOf('gone', { host: 'db' });
+  const catalogue = catalogueOf([
+    gone,
+    instanceOf('a', { host: 'DB', maintenance: true }),
+    instanceOf('a@shop', { host: 'db', service_name: 'shop', copy_of: 'a' }),
+    instanceOf('b', { host: 'db', namespace: 'lab' }),
+    instanceOf('c', { host: 'cache' }),
+  ]);
+  catalogue.apply(messageOf([remove(gone)]), 0);
+  const hosts = hostsOf(catalogue, '');
+  expect(hosts.map(({ name, entries }) => [name, entries.size])).toEqual([
+    ['cache', 1],
+    ['db', 3],
+  ]);
+  expect(sumCounts(hosts)).toMatchObject({ healthy: 2, maintenance: 1 });
+  expect([findHost(catalogue, 'Db'), findHost(catalogue, 'd')]).toEqual([hosts[1], undefined]);
+  expect(hostsOf(catalogue, 'lab').map(({ entries }) => [...entries.keys()])).toEqual([['lab/b']]);
+  expect(catalogue.namespaces()).toEqual(['default', 'lab']);
+});
+
+test.for([
+  ['pods', 'pay-7d9f-|x2k4p pay-7d9f-|x9zzq'],
+  ['a rollout and an outsider', 'pay-7d9f-|a pay-7d9f-|b pay-|5c6b-c |canary'],
+  ['equal ends', 'kafka-|east-0 kafka-|east-1 kafka-|west-0 kafka-|west-1'],
+  ['equal suffixes', 'ip-10-0-|1.internal ip-10-0-|2.internal'],
+  ['one ID within another', '|web- web-|1'],
+  ['a single ID', '|pay-1'],
+])('the elided prefix leaves the part that differs: %s', ([, marked = '']) => {
+  const ids = marked.replaceAll('|', '').split(' ');
+  const lengths = sharedPrefixes(ids);
+  const split = ids.map((id) => `${id.slice(0, lengths.get(id))}|${id.slice(lengths.get(id))}`);
+  expect(split.join(' ')).toBe(marked);
+});
