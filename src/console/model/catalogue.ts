@@ -1,32 +1,10 @@
 // The console's copy of the registry, updated from the watch stream. A removed instance stays for a
 // while, marked as gone with its reason, so that rows do not vanish while being read.
-import { type DisplayStatus, displayStatus, STATUSES } from './display-status.ts';
+import { displayStatus, STATUSES } from './display-status.ts';
+import { type Counts, type Entry, type Group, zeroCounts } from './group.ts';
+import { HostIndex } from './hosts.ts';
 import type { Instance, WatchMessage } from './messages.ts';
 import { sortByText } from './natural-order.ts';
-
-export interface Entry {
-  readonly key: string;
-  /** The last known state. */
-  readonly instance: Instance;
-  /** All searchable fields, in lower case. */
-  readonly searchText: string;
-  /** Time of the last change, by the browser's clock. 0 if unchanged since the page loaded. */
-  readonly changedAtMs: number;
-  /** Set once the instance has been removed; undefined while it is registered. */
-  readonly gone: { readonly reason: string } | undefined;
-}
-
-export type Counts = Record<DisplayStatus, number>;
-
-/** The instances of a service or of a host. */
-export interface Group {
-  readonly key: string;
-  readonly name: string;
-  readonly entries: Map<string, Entry>;
-  /** Counts registered instances only. */
-  readonly counts: Counts;
-  changedAtMs: number;
-}
 
 export interface Service extends Group {
   readonly namespace: string;
@@ -47,13 +25,6 @@ export interface CatalogueEvent {
 const KEEP_REMOVED_MS = 60_000;
 const MAX_EVENTS = 200;
 
-export const zeroCounts = (): Counts => ({
-  healthy: 0,
-  starting: 0,
-  draining: 0,
-  maintenance: 0,
-  unhealthy: 0,
-});
 const keyOf = (namespace: string, name: string): string => `${namespace}/${name}`;
 export const addressOf = ({ host, port }: Instance): string =>
   port === 0 ? host : `${host.includes(':') ? `[${host}]` : host}:${port}`;
@@ -70,6 +41,7 @@ export class Catalogue {
   readonly counts = zeroCounts();
   /** Newest first. */
   readonly events: CatalogueEvent[] = [];
+  readonly hosts = new HostIndex((host) => this.#sortedEntries.delete(host));
   #services = new Map<string, Service>();
   /**
    * Each instance's service, by instance key. An instance ID is unique in its namespace, and the
@@ -172,11 +144,9 @@ export class Catalogue {
     const isLive = this.#unlisted === undefined || this.isLoaded;
     const changedAtMs = isLive ? nowMs : 0;
     const searchText = searchTextOf(instance);
-    service.entries.set(key, { key, instance, searchText, changedAtMs, gone: undefined });
-    service.changedAtMs = changedAtMs;
+    this.#store(service, { key, instance, searchText, changedAtMs, gone: undefined });
     this.#serviceByKey.set(key, service);
     this.#count(service, instance, 1);
-    this.#sortedEntries.delete(service);
     const last = before?.gone === undefined ? before?.instance : undefined;
     if (isLive) this.#addEvent({ atMs: nowMs, instance, before: last, isGone: false, ...cause });
   }
@@ -189,13 +159,20 @@ export class Catalogue {
     if (serviceName !== undefined && serviceName !== service.name) return;
     const { instance } = before;
     this.#count(service, instance, -1);
-    service.entries.set(key, { ...before, changedAtMs: nowMs, gone: { reason: cause.reason } });
-    service.changedAtMs = nowMs;
-    this.#sortedEntries.delete(service);
+    this.#store(service, { ...before, changedAtMs: nowMs, gone: { reason: cause.reason } });
     this.#addEvent({ atMs: nowMs, instance, before: instance, isGone: true, ...cause });
   }
 
+  #store(service: Service, entry: Entry): void {
+    this.hosts.remove(service.entries.get(entry.key));
+    this.hosts.add(entry);
+    service.entries.set(entry.key, entry);
+    service.changedAtMs = entry.changedAtMs;
+    this.#sortedEntries.delete(service);
+  }
+
   #drop(service: Service, key: string): void {
+    this.hosts.remove(service.entries.get(key));
     service.entries.delete(key);
     this.#serviceByKey.delete(key);
     this.#sortedEntries.delete(service);

@@ -1,46 +1,71 @@
-// Groups instances by their host address. Copies are left out, because a copy is the same process
-// as its original.
-import { type Catalogue, type Entry, type Group, zeroCounts } from './catalogue.ts';
+// Groups instances by their host address, incrementally, because regrouping 10,000 instances takes
+// longer than a frame. Copies are left out: a copy is the same process as its original.
 import { displayStatus } from './display-status.ts';
+import { type Entry, type Group, zeroCounts } from './group.ts';
 import { sortByText } from './natural-order.ts';
 
-/** The hosts with an instance in the namespace ('' for all), sorted by address. */
-export function hostsOf(catalogue: Catalogue, namespace: string): readonly Group[] {
-  const hosts = new Map<string, Group>();
-  for (const service of catalogue.servicesIn(namespace)) {
-    for (const entry of service.entries.values()) {
-      if (entry.instance.copy_of) continue;
-      const name = entry.instance.host.toLowerCase();
-      const host = hosts.get(name) ?? emptyHost(name);
-      hosts.set(name, host);
-      add(host, entry);
+/** The scopes that list an instance: '' for all namespaces, and its own namespace. */
+const scopesOf = ({ instance }: Entry): readonly string[] =>
+  instance.copy_of ? [] : ['', instance.namespace];
+
+export class HostIndex {
+  /** By scope, then by lower-case address. */
+  readonly #hosts = new Map<string, Map<string, Group>>();
+  readonly #sorted = new Map<string, readonly Group[]>();
+  readonly #onChange: (host: Group) => void;
+
+  constructor(onChange: (host: Group) => void) {
+    this.#onChange = onChange;
+  }
+
+  /** The hosts with an instance in the namespace ('' for all), sorted by address. */
+  list(namespace: string): readonly Group[] {
+    const sorted =
+      this.#sorted.get(namespace) ??
+      sortByText(this.#hosts.get(namespace)?.values() ?? [], ({ name }) => name);
+    this.#sorted.set(namespace, sorted);
+    return sorted;
+  }
+
+  /** One host, with its instances in all namespaces. */
+  find(address: string): Group | undefined {
+    return this.#hosts.get('')?.get(address.toLowerCase());
+  }
+
+  add(entry: Entry): void {
+    const name = entry.instance.host.toLowerCase();
+    for (const scope of scopesOf(entry)) {
+      const hosts = this.#hosts.get(scope) ?? new Map<string, Group>();
+      this.#hosts.set(scope, hosts);
+      let host = hosts.get(name);
+      if (host === undefined) {
+        host = { key: name, name, entries: new Map(), counts: zeroCounts(), changedAtMs: 0 };
+        hosts.set(name, host);
+        this.#sorted.delete(scope);
+      }
+      host.entries.set(entry.key, entry);
+      host.changedAtMs = entry.changedAtMs;
+      this.#count(host, entry, 1);
     }
   }
-  return sortByText(hosts.values(), ({ name }) => name);
-}
 
-/** One host, with its instances in all namespaces. Undefined if it has none. */
-export function findHost(catalogue: Catalogue, address: string): Group | undefined {
-  const host = emptyHost(address.toLowerCase());
-  for (const service of catalogue.services()) {
-    for (const entry of service.entries.values()) {
-      const { copy_of: original, host: name } = entry.instance;
-      if (!original && name.toLowerCase() === host.name) add(host, entry);
+  remove(entry: Entry | undefined): void {
+    if (entry === undefined) return;
+    for (const scope of scopesOf(entry)) {
+      const hosts = this.#hosts.get(scope);
+      const host = hosts?.get(entry.instance.host.toLowerCase());
+      if (hosts === undefined || host === undefined) continue;
+      host.entries.delete(entry.key);
+      this.#count(host, entry, -1);
+      if (host.entries.size > 0) continue;
+      hosts.delete(host.name);
+      this.#sorted.delete(scope);
+      if (hosts.size === 0) this.#hosts.delete(scope);
     }
   }
-  return host.entries.size === 0 ? undefined : host;
-}
 
-const emptyHost = (name: string): Group => ({
-  key: name,
-  name,
-  entries: new Map(),
-  counts: zeroCounts(),
-  changedAtMs: 0,
-});
-
-function add(host: Group, entry: Entry): void {
-  host.entries.set(entry.key, entry);
-  host.changedAtMs = Math.max(host.changedAtMs, entry.changedAtMs);
-  if (entry.gone === undefined) host.counts[displayStatus(entry.instance)]++;
+  #count(host: Group, { instance, gone }: Entry, delta: number): void {
+    if (gone === undefined) host.counts[displayStatus(instance)] += delta;
+    this.#onChange(host);
+  }
 }

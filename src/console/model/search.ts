@@ -1,6 +1,7 @@
 // Searches the console's copy of the registry. A service or host that matches by name is listed
 // without its instances. The others are listed with their matching instances.
-import type { Catalogue, Entry, Group } from './catalogue.ts';
+import type { Catalogue } from './catalogue.ts';
+import type { Entry, Group } from './group.ts';
 import { type DisplayStatus, displayStatus } from './display-status.ts';
 import { GROUP_COLUMNS, sortRows } from './sorting.ts';
 

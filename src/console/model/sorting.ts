@@ -1,5 +1,6 @@
 // Sort orders of the console's tables. An order is a column name, with a leading `-` if reversed.
-import { addressOf, type Entry, type Group } from './catalogue.ts';
+import { addressOf } from './catalogue.ts';
+import type { Entry, Group } from './group.ts';
 import { displayStatus, type DisplayStatus } from './display-status.ts';
 import { compareKeys, naturalKey } from './natural-order.ts';
 

@@ -1,6 +1,6 @@
 // Small shared components: status badges, timestamps and counts.
 import type { VNode } from 'preact';
-import type { Entry, Group } from '../model/catalogue.ts';
+import type { Entry, Group } from '../model/group.ts';
 import { type DisplayStatus, STATUSES, displayStatus, LABELS } from '../model/display-status.ts';
 import type { Instance } from '../model/messages.ts';
 import { formatExactTime, formatDuration, formatTime } from '../model/format.ts';

@@ -1,8 +1,6 @@
 // The host view: the instances of all namespaces that are registered with one host address.
 import type { VNode } from 'preact';
-import { useMemo } from 'preact/hooks';
 import type { Session } from '../api-client/session.ts';
-import { findHost } from '../model/hosts.ts';
 import type { Route } from '../model/route.ts';
 import { InstanceTable } from './instance-table.tsx';
 import { Link, toList } from './link.tsx';
@@ -13,8 +11,8 @@ interface HostViewProps {
 }
 
 export function HostView({ session, route }: HostViewProps): VNode {
-  const { catalogue, version } = session;
-  const host = useMemo(() => findHost(catalogue, route.name), [version, route.name]);
+  const { catalogue } = session;
+  const host = catalogue.hosts.find(route.name);
   return (
     <div class="split">
       <section class="fill">

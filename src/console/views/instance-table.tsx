@@ -3,7 +3,8 @@
 import type { VNode } from 'preact';
 import { useMemo } from 'preact/hooks';
 import type { Session } from '../api-client/session.ts';
-import { addressOf, type Entry, type Group } from '../model/catalogue.ts';
+import { addressOf } from '../model/catalogue.ts';
+import type { Entry, Group } from '../model/group.ts';
 import { reasonLabel } from '../model/changes.ts';
 import { type Route, writeRoute } from '../model/route.ts';
 import { findEntries } from '../model/search.ts';

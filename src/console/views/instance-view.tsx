@@ -1,7 +1,8 @@
 // The instance view: address, status with its explanation, metadata and permitted actions.
 import type { ComponentChildren, VNode } from 'preact';
 import type { Session } from '../api-client/session.ts';
-import { addressOf, type Entry } from '../model/catalogue.ts';
+import { addressOf } from '../model/catalogue.ts';
+import type { Entry } from '../model/group.ts';
 import { checkSchedule, checkSource, checkState } from '../model/check-source.ts';
 import type { Explanation, InstanceResponse, Instance } from '../model/messages.ts';
 import type { Route } from '../model/route.ts';

@@ -2,16 +2,9 @@
 import type { VNode } from 'preact';
 import { useMemo } from 'preact/hooks';
 import type { Session } from '../api-client/session.ts';
-import {
-  addressOf,
-  type Entry,
-  type Group,
-  type Service,
-  sumCounts,
-  totalOf,
-} from '../model/catalogue.ts';
+import { addressOf, type Service, sumCounts, totalOf } from '../model/catalogue.ts';
+import type { Entry, Group } from '../model/group.ts';
 import { pluralize } from '../model/format.ts';
-import { hostsOf } from '../model/hosts.ts';
 import type { ListRoute } from '../model/route.ts';
 import { findRows, type Row } from '../model/search.ts';
 import { sharedPrefixes } from '../model/shared-prefix.ts';
@@ -61,12 +54,11 @@ export function ListView({ session, route }: ListViewProps): VNode {
   const { catalogue, version } = session;
   const { view, namespace, text, status, sort } = route;
   const { title, noun, headings } = LISTS[view];
-  const groups = useMemo(
-    () => (view === 'hosts' ? hostsOf(catalogue, namespace) : catalogue.servicesIn(namespace)),
-    [version, view, namespace],
-  );
-  const counts = useMemo(() => sumCounts(groups), [groups]);
-  const rows = useMemo(() => findRows(catalogue, groups, route), [groups, text, status, sort]);
+  const { groups, counts, rows } = useMemo(() => {
+    const all =
+      view === 'hosts' ? catalogue.hosts.list(namespace) : catalogue.servicesIn(namespace);
+    return { groups: all, counts: sumCounts(all), rows: findRows(catalogue, all, route) };
+  }, [version, view, namespace, text, status, sort]);
   if (catalogue.isLoaded && catalogue.services().length === 0) return <EmptyState />;
   const update = (fields: Partial<ListRoute>): void => replaceRoute({ ...route, ...fields });
   const total = `${pluralize(groups.length, noun)}, ${pluralize(totalOf(counts), 'instance')}`;

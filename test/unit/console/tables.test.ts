@@ -1,7 +1,6 @@
 // The rows of the console's tables: sort orders, namespaces, hosts and the shared prefix of IDs.
 import { expect, test } from 'vitest';
 import { Catalogue, sumCounts } from '../../../src/console/model/catalogue.ts';
-import { findHost, hostsOf } from '../../../src/console/model/hosts.ts';
 import type { Instance } from '../../../src/console/model/messages.ts';
 import { sharedPrefixes } from '../../../src/console/model/shared-prefix.ts';
 import {
@@ -87,15 +86,39 @@ test('a host has the instances of all services, without copies, and does not cou
     instanceOf('c', { host: 'cache' }),
   ]);
   catalogue.apply(messageOf([remove(gone)]), 0);
-  const hosts = hostsOf(catalogue, '');
+  const hosts = catalogue.hosts.list('');
   expect(hosts.map(({ name, entries }) => [name, entries.size])).toEqual([
     ['cache', 1],
     ['db', 3],
   ]);
   expect(sumCounts(hosts)).toMatchObject({ healthy: 2, maintenance: 1 });
-  expect([findHost(catalogue, 'Db'), findHost(catalogue, 'd')]).toEqual([hosts[1], undefined]);
-  expect(hostsOf(catalogue, 'lab').map(({ entries }) => [...entries.keys()])).toEqual([['lab/b']]);
+  expect([catalogue.hosts.find('Db'), catalogue.hosts.find('d')]).toEqual([hosts[1], undefined]);
+  expect(catalogue.hosts.list('lab').map(({ entries }) => [...entries.keys()])).toEqual([
+    ['lab/b'],
+  ]);
   expect(catalogue.namespaces()).toEqual(['default', 'lab']);
+});
+
+test('hosts follow changes of status, address and service, and disappear with their instances', () => {
+  const catalogue = catalogueOf([instanceOf('a', { host: 'x' }), instanceOf('b', { host: 'y' })]);
+  const shown = (): readonly string[] =>
+    catalogue.hosts
+      .list('default')
+      .map((host) => `${host.name} ${host.counts.healthy}/${catalogue.entries(host).length}`);
+  expect(shown()).toEqual(['x 1/1', 'y 1/1']);
+  const moved = instanceOf('a', { host: 'y', service_name: 'ledger', revision: '2' });
+  catalogue.apply(messageOf([put(moved)]), 0);
+  expect(shown()).toEqual(['y 2/2']);
+  catalogue.apply(
+    messageOf([
+      put(instanceOf('b', { host: 'z', status: 'draining', revision: '3' })),
+      remove(moved),
+    ]),
+    0,
+  );
+  expect(shown()).toEqual(['y 0/1', 'z 0/1']);
+  catalogue.purgeRemoved(60_000);
+  expect(shown()).toEqual(['z 0/1']);
 });
 
 test.for([

@@ -46,9 +46,9 @@ const VIEWS = [
   ['services by version', '#/services?sort=-version', /10,\d\d\d instances/],
   ['hosts', '#/hosts', /10,\d\d\d instances/],
   ['hosts by service', '#/hosts?sort=-service', /10,\d\d\d instances/],
-  ['host search', '#/hosts?q=crowd', /instances found/],
-  ['service', '#/services/crowd-0', /crowded-/],
-  ['service by address', '#/services/crowd-0?sort=-address', /crowded-/],
+  ['hosts search', '#/hosts?q=crowd', /instances found/],
+  ['service', '#/services/crowd-0', /xDS target/],
+  ['service by address', '#/services/crowd-0?sort=-address', /xDS target/],
   ['host', '#/hosts/127.0.0.1', /healthy/],
   ['history search', '#/history?q=registered', /registered at/],
 ] as const;
@@ -59,7 +59,9 @@ async function changes(env: ConsoleFixture, page: Page, name: string): Promise<v
   for (let change = 1; change <= CHANGES; change++) {
     const before = isCounted ? await counter.innerText() : '';
     const id = `new-${name.replaceAll(' ', '-')}-${change}`;
-    await env.register([{ service_name: 'crowd-0', instance_id: id, host: '127.0.0.1' }]);
+    // In a list of hosts, a new host is the most expensive change.
+    const host = name.startsWith('hosts') ? `${id}.localhost` : '127.0.0.1';
+    await env.register([{ service_name: 'crowd-0', instance_id: id, host }]);
     if (isCounted) await counter.filter({ hasNotText: before }).waitFor();
     else if (change === CHANGES) await page.getByText(id, { exact: true }).waitFor();
   }

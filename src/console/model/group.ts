@@ -1,0 +1,35 @@
+// A group of instances with its counts by status: a service or a host.
+import type { DisplayStatus } from './display-status.ts';
+import type { Instance } from './messages.ts';
+
+export interface Entry {
+  readonly key: string;
+  /** The last known state. */
+  readonly instance: Instance;
+  /** All searchable fields, in lower case. */
+  readonly searchText: string;
+  /** Time of the last change, by the browser's clock. 0 if unchanged since the page loaded. */
+  readonly changedAtMs: number;
+  /** Set once the instance has been removed; undefined while it is registered. */
+  readonly gone: { readonly reason: string } | undefined;
+}
+
+export type Counts = Record<DisplayStatus, number>;
+
+/** The instances of a service or of a host. */
+export interface Group {
+  readonly key: string;
+  readonly name: string;
+  readonly entries: Map<string, Entry>;
+  /** Counts registered instances only. */
+  readonly counts: Counts;
+  changedAtMs: number;
+}
+
+export const zeroCounts = (): Counts => ({
+  healthy: 0,
+  starting: 0,
+  draining: 0,
+  maintenance: 0,
+  unhealthy: 0,
+});
