@@ -14,6 +14,10 @@ export const MAX_ORIGINS = 64;
 
 const distinct = (values: readonly string[]): boolean => new Set(values).size === values.length;
 
+/** Comma-separated text. A file may use a list instead. */
+const commaList = (error: string) =>
+  z.union([z.string(), z.array(z.string())], { error }).transform((raw) => [raw].flat().join(','));
+
 export interface InitialMember {
   readonly nodeId: string;
   readonly peerAddress: string;
@@ -21,7 +25,7 @@ export interface InitialMember {
 
 export function initialMembers() {
   const usage = 'must be n1=host:port,n2=host:port,…';
-  return z.string({ error: usage }).transform((text, context): readonly InitialMember[] => {
+  return commaList(usage).transform((text, context): readonly InitialMember[] => {
     const fail = (problem: string): typeof z.NEVER => {
       context.addIssue({ code: 'custom', message: problem });
       return z.NEVER;
@@ -54,7 +58,7 @@ export function initialMembers() {
  */
 export function joinAddresses() {
   const usage = 'must be host:port,host:port,…';
-  return z.string({ error: usage }).transform((text, context): readonly string[] => {
+  return commaList(usage).transform((text, context): readonly string[] => {
     const fail = (problem: string): typeof z.NEVER => {
       context.addIssue({ code: 'custom', message: problem });
       return z.NEVER;
@@ -98,7 +102,7 @@ export function addressRanges() {
 /** CORS origins as browsers send them: scheme, host and any non-default port. */
 export function origins() {
   const usage = 'must be https://host,http://host:port,…';
-  return z.string({ error: usage }).transform((text, context): readonly string[] => {
+  return commaList(usage).transform((text, context): readonly string[] => {
     const parts = text.split(',').map((part) => part.trim());
     const found = parts.filter((part) => part !== '').map((part) => originOf(part) ?? '');
     if (found.includes('') || found.length > MAX_ORIGINS) {
@@ -115,7 +119,7 @@ export const MAX_HOSTS = 64;
 /** Host names in lower case, each optionally with a leading `*.`. A port is ignored. */
 export function hostNames() {
   const usage = 'must be host names, as in registry.example.com,*.internal';
-  return z.string({ error: usage }).transform((text, context): readonly string[] => {
+  return commaList(usage).transform((text, context): readonly string[] => {
     const names = text
       .split(',')
       .map((part) =>

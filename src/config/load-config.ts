@@ -1,6 +1,5 @@
 // Loads a node's configuration. Precedence: defaults < file (--config) < ROLLCALL_* < flags. Errors
 // name a setting as the user wrote it.
-import type { z } from 'zod';
 import type { AddressRange } from '../lib/address-range.ts';
 import { type Address, formatAddress, isWildcard } from '../lib/address.ts';
 import type { Ipv4Range } from '../lib/ipv4.ts';
@@ -16,6 +15,7 @@ import type { TlsPaths } from '../net/tls/tls-files.ts';
 import { nearestWord } from '../lib/nearest-word.ts';
 import { configSchema, fields, type ParsedConfig, snakeCase } from './schema.ts';
 import { expandPath, tlsPathsOf } from './path-settings.ts';
+import { type Setting, settingName, toConfigError } from './setting-errors.ts';
 import { OFF } from './value-schemas.ts';
 import { hostWithin } from './virtual-range.ts';
 
@@ -104,12 +104,6 @@ const OTHER_VARIABLES = new Set(
     (name) => `ROLLCALL_${name}`,
   ),
 );
-
-interface Setting {
-  readonly value: unknown;
-  /** The name as the user wrote it: `--node-id`, `ROLLCALL_NODE_ID`, `n1.yaml: node_id`. */
-  readonly sourceName: string;
-}
 
 /** Throws ConfigError naming the field, variable or flag. */
 export function loadConfig(sources: ConfigSources): LoadedConfig {
@@ -240,36 +234,20 @@ function nestSettings(settings: ReadonlyMap<string, Setting>): unknown {
   return { ...top, limits };
 }
 
-/** Formats the first validation error as one line, naming the setting as the user wrote it. */
-function toConfigError(error: z.ZodError, settings: ReadonlyMap<string, Setting>): ConfigError {
-  const issue = error.issues[0];
-  if (issue === undefined) return new ConfigError('the configuration is not valid');
-  const key = issue.path.join('.');
-  const setting = settings.get(key);
-  if (setting === undefined) {
-    const flag = fields.find((field) => field.key === key)?.flag ?? key;
-    return new ConfigError(`${flag}: required, ${issue.message}`);
-  }
-  const shown = JSON.stringify(setting.value) ?? String(setting.value);
-  const short = shown.length > 80 ? `${shown.slice(0, 77)}…` : shown;
-  return new ConfigError(`${setting.sourceName}: ${issue.message} (got ${short})`);
-}
-
 /** Performs cross-field validation and builds the typed configuration. */
 function buildConfig(
   parsed: ParsedConfig,
   settings: ReadonlyMap<string, Setting>,
   home: string | undefined,
 ): NodeConfig {
-  const nameOf = (key: string): string =>
-    settings.get(key)?.sourceName ?? `--${key.replaceAll('_', '-')}`;
+  const nameOf = (key: string): string => settingName(key, settings);
   checkElectionTimeout(parsed, nameOf);
   for (const listener of ['client', 'peer', 'http'] as const) {
     const listen = parsed[`listen_${listener}`];
     if (listen === OFF || parsed[`advertise_${listener}`] !== undefined) continue;
     if (isWildcard(listenAddress(listen).host)) {
       throw new ConfigError(
-        `--advertise-${listener}: required, because other hosts cannot connect to ${nameOf(`listen_${listener}`)} ${listen}`,
+        `${nameOf(`advertise_${listener}`)}: required, because other hosts cannot connect to ${nameOf(`listen_${listener}`)} ${listen}`,
       );
     }
   }

@@ -31,7 +31,7 @@ function reloadSettings({ active, readConfig, log }: ReloadParts): void {
   try {
     loaded = readConfig();
   } catch (error) {
-    return log.warn(
+    return log.error(
       { event: 'config_not_applied', detail: messageOf(error) },
       'the configuration is invalid: the next start will fail',
     );

@@ -144,5 +144,5 @@ function withoutSource(file: string, message: string): string {
   const [line = ''] = redactSecrets(message).split('\n');
   const text = line.replace(/^(?:rollcall: warning|--file|--config): /, '');
   const prefix = [`${file}: `, `${file} `].find((one) => text.startsWith(one)) ?? '';
-  return text.slice(prefix.length);
+  return text.slice(prefix.length).replace(` with ${file}: `, ' with ');
 }

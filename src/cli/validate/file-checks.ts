@@ -1,7 +1,9 @@
 // Validates one file with the code of the command that reads it, and of the node that receives it.
+import { parseAddress } from '../../config/address.ts';
 import { ConfigError } from '../../config/config-error.ts';
 import type { Limits } from '../../config/limits.ts';
-import { loadConfig, requireInitialMembers } from '../../config/load-config.ts';
+import { loadConfig, type LoadedConfig, requireInitialMembers } from '../../config/load-config.ts';
+import { isWildcard } from '../../lib/address.ts';
 import { messageOf } from '../../lib/errors.ts';
 import { plural } from '../../lib/plural.ts';
 import { clientConstructors } from '../../schema/clients.ts';
@@ -14,13 +16,16 @@ import { withFlagName } from '../output/field-names.ts';
 // Each function throws an error with the first problem, and warns through the context.
 
 export function checkConfig(path: string, context: CliContext): Limits {
-  const load = (flags: Readonly<Record<string, string>> = {}): ReturnType<typeof loadConfig> =>
-    loadConfig({
+  const load = (flags: Readonly<Record<string, string>> = {}): LoadedConfig => {
+    const result = loadConfig({
       flags: new Map(Object.entries({ ...flags, config: path })),
       environment: context.environment,
       readFile: (file) => context.readText(file),
     });
-  let loaded: ReturnType<typeof loadConfig>;
+    rejectPortConflicts(result);
+    return result;
+  };
+  let loaded: LoadedConfig;
   try {
     loaded = load();
   } catch (error) {
@@ -37,6 +42,28 @@ export function checkConfig(path: string, context: CliContext): Limits {
     context.warn(`a node with an empty data directory would not start: ${messageOf(error)}`);
   }
   return loaded.config.limits;
+}
+
+/** Whether a listener on `host` also occupies its port on `other`. */
+const covers = (host: string, other: string): boolean =>
+  host === other ||
+  (host === 'localhost' && other === '127.0.0.1') ||
+  (isWildcard(host) && (host.includes(':') || !other.includes(':')));
+
+/** A node detects these when it binds the addresses, which may be those of another host. */
+function rejectPortConflicts({ settings }: LoadedConfig): void {
+  const listeners = settings.flatMap(({ name, text }) => {
+    const address = name.startsWith('listen_') ? parseAddress(text) : undefined;
+    return address?.port ? { name, text, ...address } : [];
+  });
+  for (const [at, { name, text, host, port }] of listeners.entries()) {
+    const other = listeners
+      .slice(0, at)
+      .find((one) => one.port === port && (covers(one.host, host) || covers(host, one.host)));
+    if (other !== undefined) {
+      throw new ConfigError(`${name}: ${text} is in use by ${other.name}: use another port`);
+    }
+  }
 }
 
 /** Returns a description of the content. */

@@ -37,7 +37,7 @@ test('the log level applies to existing loggers, and only other settings are rep
   ]);
   expect(active.get('log_level')).toMatchObject({ text: 'debug', source: 'file' });
   expect(await reloadWith('log_level: error\nshutdown_ms: soon')).toMatchObject([
-    { event: 'config_not_applied' },
+    { event: 'config_not_applied', level: 50 },
     { event: 'probe' },
   ]);
   expect(await reloadWith('log_level: error\nshutdown_ms: 6s\nlimits: {tags: 9}')).toMatchObject([
