@@ -3,12 +3,9 @@ import type { RegistryClient } from '../client/index.ts';
 import { ConfigError } from '../config/config-error.ts';
 import { defaultLimits } from '../config/limits.ts';
 import { readConsulFile } from '../consul/definition-file.ts';
-import {
-  type InstanceReference,
-  parseReference,
-  readInstanceReferences,
-} from '../input/instance-references.ts';
+import { type InstanceReference, readInstanceReferences } from '../input/instance-references.ts';
 import { parseCopyId } from '../lib/copy-id.ts';
+import { inputName } from '../lib/input-name.ts';
 import { DEFAULT_NAMESPACE } from '../lib/label.ts';
 import { printable } from '../lib/printable.ts';
 import type { DeregisterRequest } from '../schema/gen/rollcall/v1/DeregisterRequest.ts';
@@ -29,7 +26,9 @@ import { type ClientFlags, newRequestId, withClient } from './options/client-opt
 import { type DrainFlags, pendingText } from './options/drain-option.ts';
 import { inNamespace, instanceAddress, parseFile } from './options/instance-input.ts';
 import { warnOfIgnoredNamespace } from './options/namespace-warning.ts';
+import { referenceOf } from './options/qualified-id.ts';
 import { shellGlobError } from './options/shell-glob.ts';
+import { explainAbsence, explainEmptyList } from './output/empty-list-hint.ts';
 import { jsonLine } from './output/json-output.ts';
 
 export interface DeregisterFlags extends ClientFlags, DrainFlags {
@@ -46,12 +45,35 @@ export async function deregisterMany(
   // The outcomes report the errors of the writes, so any other error is that of a read.
   const results = await withClient(flags, context, 'idempotent', async (client) => {
     const { targets, others } = await resolve(client, references);
-    return [...(await deregisterAll(client, targets, flags, context)), ...others];
+    const outcomes = [...(await deregisterAll(client, targets, flags, context)), ...others];
+    if (flags.json !== true && !outcomes.some(({ outcome }) => outcome === 'unknown')) {
+      for (const hint of await absenceHints(client, outcomes)) context.warn(hint);
+    }
+    return outcomes;
   });
   if (flags.json === true) context.print(jsonLine({ results }));
   else context.print(results.map((one) => printable(describe(one, flags))).join('\n'));
   const failure = batchFailure(results);
   if (failure !== undefined) throw failure;
+}
+
+/** Each hint costs a call, and the first few show a wrong namespace. */
+const MAX_HINTS = 5;
+
+async function absenceHints(
+  client: RegistryClient,
+  outcomes: readonly Outcome[],
+): Promise<ReadonlySet<string>> {
+  const absent = outcomes.filter(({ outcome }) => outcome === 'not_registered').slice(0, MAX_HINTS);
+  const hints = absent.map(async (one) => {
+    if (one.instance_id !== '') return explainAbsence(client, one);
+    // Without an id, the detail is "SERVICE at ADDRESS".
+    const [service] = one.detail.split(' ');
+    return printable(
+      await explainEmptyList(client, { namespace: one.namespace, service, read: {} }),
+    );
+  });
+  return new Set((await Promise.all(hints)).filter((hint) => hint !== ''));
 }
 
 function readReferences(
@@ -67,13 +89,14 @@ function readReferences(
   if (file === undefined) {
     const globError = shellGlobError(ids);
     if (globError !== undefined) throw globError;
-    return ids.map((id) => inNamespace('the argument', namespace, parseReference(id)));
+    return ids.map((id) => referenceOf(id, namespace));
   }
   if (ids.length > 0) throw new ConfigError(`${ids[0]}: cannot be combined with --file`);
   const references = parseFile(file, context, (text) =>
     readInstanceReferences(text, (consulFile) => readConsulFile(consulFile, defaultLimits)),
   ).map((one) => inNamespace(file, namespace, one));
-  if (references.length === 0) throw new ConfigError(`--file: ${file} contains no instances`);
+  if (references.length === 0)
+    throw new ConfigError(`--file: ${inputName(file)} contains no instances`);
   if (references.some((one) => !one.namespace)) warnOfIgnoredNamespace(context);
   return references;
 }

@@ -37,7 +37,6 @@ function createProgram(context: CliContext, version: string, addCommands: AddCom
       'after',
       '\n--endpoints, --timeout-ms, -n, -A, -o and --json may also precede the command.',
     )
-    .hook('preAction', (_program, command) => checkNamespace(command, context))
     .exitOverride()
     .configureHelp({ showGlobalOptions: false, helpWidth: 110 })
     .configureOutput({
@@ -46,6 +45,8 @@ function createProgram(context: CliContext, version: string, addCommands: AddCom
       writeErr: () => undefined,
     });
   addCommands(program, context);
+  // After the hooks of the commands, which may set the namespace.
+  program.hook('preAction', (_program, command) => checkNamespace(command, context));
   applyDefaults(program.commands);
   return program;
 }

@@ -8,11 +8,8 @@ import { checkLabels, outputText, quotedLabel } from './check-labels.ts';
 
 /** Returns, for example, "by ann from 10.0.0.7 12 min ago (19:20:01 UTC)". */
 function actorText({ actor, from, atMs }: PastChange, nowMs: number): string {
-  const actorParts = [
-    ...(actor === '' ? [] : [`by ${actor}`]),
-    ...(from === '' ? [] : [`from ${from}`]),
-  ];
-  return [...actorParts, timeAgo(atMs, nowMs)].join(' ');
+  const client = actor === '' ? from && `a client at ${from}` : actor + (from && ` from ${from}`);
+  return `${client && `by ${client} `}${timeAgo(atMs, nowMs)}`;
 }
 
 /** Returns the quoted reason, or '' if none was given. */

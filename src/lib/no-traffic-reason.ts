@@ -1,5 +1,6 @@
 // Short explanations of why instances get no traffic, shared by the node and by clients that watch
 // a service.
+import { plural } from './plural.ts';
 
 /** The state that determines whether an instance gets traffic. */
 export interface TrafficState {
@@ -64,7 +65,8 @@ export function trafficSummary({
     ...(rest === 0 ? [] : [`${rest} without traffic for other reasons`]),
     ...remarks,
   ];
-  return `${registered} registered${added}${where}${parts.length === 0 ? '' : `: ${parts.join(', ')}`}`;
+  const count = where === '' ? registered : plural(registered, 'instance');
+  return `${count} registered${added}${where}${parts.length === 0 ? '' : `: ${parts.join(', ')}`}`;
 }
 
 /** Counts the occurrences of each string, skipping undefined. */

@@ -47,7 +47,7 @@ test('the documented commands show who removed an instance, across restarts and 
   const who = commandsOf('history', 'explain a removal');
   const read = commandsOf('history', 'list changes');
   const removed =
-    /^payment-1 was deregistered from 127\.0\.0\.1 .* ago \(.* UTC\): "scaled in"\.$/m;
+    /^payment-1 was deregistered by a client at 127\.0\.0\.1 .* ago \(.* UTC\): "scaled in"\.$/m;
   expect(await run(who)).toMatch(removed);
   const table = await run(read);
   expect(table.match(/removed, was healthy at 10\.0\.0\.9:8081 +scaled in$/gm)).toHaveLength(2);

@@ -30,9 +30,11 @@ import { addWatch } from './watch.ts';
 import { addXds } from './xds.ts';
 import type { CliContext } from '../context.ts';
 import { addOutputOptions, withOutputFormat } from '../options/output-option.ts';
+import { splitQualifiedId } from '../options/qualified-id.ts';
 
 export function addAllCommands(program: Command, plainContext: CliContext): void {
   const context = withOutputFormat(program, plainContext);
+  program.hook('preAction', (_program, command) => splitQualifiedId(command));
   program.commandsGroup('Cluster:');
   addDev(program, context);
   addServer(program, context);

@@ -3,6 +3,7 @@
 import { gzipSync } from 'node:zlib';
 import type { Command } from 'commander';
 import { ClientError, type RegistryClient } from '../../client/index.ts';
+import { messageOf } from '../../lib/errors.ts';
 import { EXIT } from '../../lib/exit-codes.ts';
 import { plural } from '../../lib/plural.ts';
 import { printable } from '../../lib/printable.ts';
@@ -10,6 +11,7 @@ import { redactSecrets } from '../../lib/redact-secrets.ts';
 import { type CliContext, CommandFailed } from '../context.ts';
 import { type NodeResponse, queryCluster } from '../node-responses.ts';
 import { addClientOptions, type ClientFlags, withClient } from '../options/client-options.ts';
+import { withBinaryOutput } from '../options/output-option.ts';
 import { jsonLine, toApiJson } from '../output/json-output.ts';
 import { openSecretFile } from '../secret-file.ts';
 
@@ -37,9 +39,16 @@ export function addDebug(program: Command, context: CliContext): void {
         'access control enabled, metrics and configuration require operate:*. Exits with 1 if no ' +
         'node responded.',
     )
-    .option('--out <file>', 'new file to write (default: rollcall-debug-TIME.tar.gz)');
-  addClientOptions(command, { namespace: false }).action((flags: DebugFlags) =>
-    writeArchive(program.version() ?? '', flags, context),
+    .option(
+      '--out <file>',
+      'new file to write, or - for standard output (default: rollcall-debug-TIME.tar.gz)',
+    );
+  addClientOptions(command, { namespace: false }).action(async (flags: DebugFlags) =>
+    writeArchive(
+      program.version() ?? '',
+      flags,
+      flags.out === '-' ? await withBinaryOutput('the archive', flags, context) : context,
+    ),
   );
 }
 
@@ -51,7 +60,7 @@ async function writeArchive(
   const time = new Date(context.runtime.unixNow());
   const name = `rollcall-debug-${time.toISOString().replaceAll(/[-:]|\.\d+/g, '')}`;
   const { out: path = `${name}.tar.gz` } = flags;
-  const file = openSecretFile('--out', path);
+  const file = path === '-' ? undefined : openSecretFile('--out', path);
   try {
     const reports = await withClient(flags, context, 'idempotent', async (client) =>
       Promise.all((await queryCluster(client)).map((response) => collect(client, response))),
@@ -63,11 +72,17 @@ async function writeArchive(
       ['summary.json', summary] as const,
       ...reports.flatMap((one) => Object.entries(one.files)),
     ];
-    file.write(await pack(name, time, files));
+    const archive = await pack(name, time, files);
+    if (file !== undefined) file.write(archive);
+    else {
+      await context.writeBytes(archive).catch((error: unknown) => {
+        throw new Error(`the archive on standard output is incomplete: ${messageOf(error)}`);
+      });
+    }
     if (flags.json === true) context.print(jsonLine({ file: path, nodes }));
-    reportResult(path, reports, flags, context);
+    reportResult(path === '-' ? 'standard output' : path, reports, flags, context);
   } finally {
-    file.close();
+    file?.close();
   }
 }
 

@@ -13,6 +13,7 @@ import type { CliContext } from '../context.ts';
 import { type DeregisterFlags, deregisterMany } from '../deregister-many.ts';
 import { callWithDrain, drainOption, withDrainResult } from '../options/drain-option.ts';
 import { generationOption } from '../options/generation-option.ts';
+import { explainAbsence } from '../output/empty-list-hint.ts';
 import { jsonLine } from '../output/json-output.ts';
 import { printable } from '../../lib/printable.ts';
 
@@ -62,7 +63,8 @@ async function deregister(id: string, flags: DeregisterFlags, context: CliContex
       ? `deregistered ${printable(id)}, revision ${response.revision}`
       : `${printable(id)} was not registered`;
     context.print(withDrainResult(summary, flags, response));
-    context.warn(hint(id, response.existed, flags, context));
+    const absence = response.existed ? '' : await explainAbsence(client, request);
+    context.warn(absence || hint(id, response.existed, flags, context));
   });
 }
 

@@ -2,6 +2,7 @@
 import { type Command, Option } from 'commander';
 import { ConfigError } from '../../config/config-error.ts';
 import { addClientOptions, normalizeName } from '../options/client-options.ts';
+import { ID_HELP } from '../options/qualified-id.ts';
 import type { CliContext } from '../context.ts';
 import { jsonLine } from '../output/json-output.ts';
 import { printable } from '../../lib/printable.ts';
@@ -21,7 +22,7 @@ export function addExplain(program: Command, context: CliContext): void {
   const command = program
     .command('explain')
     .summary('explain why an instance or service does or does not get traffic')
-    .argument('[id]', 'instance id', normalizeName)
+    .argument('[id]', ID_HELP, normalizeName)
     .option('--service <name>', 'explain all instances of this service', normalizeName)
     // Accepted for consistency with `rollcall history`.
     .addOption(new Option('--id <id>').argParser(normalizeName).hideHelp())

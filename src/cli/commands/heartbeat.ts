@@ -8,6 +8,7 @@ import {
   normalizeNames,
   withClient,
 } from '../options/client-options.ts';
+import { referenceOf } from '../options/qualified-id.ts';
 import { type CliContext, CommandFailed } from '../context.ts';
 import { EXIT } from '../../lib/exit-codes.ts';
 import { generationOption } from '../options/generation-option.ts';
@@ -22,7 +23,7 @@ export function addHeartbeat(program: Command, context: CliContext): void {
   const command = program
     .command('heartbeat')
     .summary('send one heartbeat to renew instance leases')
-    .argument('<id...>', 'instance ids', normalizeNames)
+    .argument('<id...>', 'instance ids, each optionally as NAMESPACE/ID', normalizeNames)
     .addOption(generationOption());
   addClientOptions(command, { namespace: true }).action(
     (ids: readonly string[], flags: HeartbeatFlags) => heartbeat(ids, flags, context),
@@ -38,8 +39,7 @@ async function heartbeat(
     throw new ConfigError('--generation: requires a single instance id');
   }
   const beats = ids.map((id) => ({
-    namespace: flags.namespace ?? '',
-    instance_id: id,
+    ...referenceOf(id, flags.namespace),
     generation: flags.generation ?? '0',
   }));
   await withClient(flags, context, 'idempotent', async (client) => {
@@ -74,7 +74,7 @@ async function currentGeneration(
 ): Promise<string | undefined> {
   if (flags.generation === undefined) return undefined;
   try {
-    const result = await client.getInstance({ namespace: flags.namespace ?? '', instance_id: id });
+    const result = await client.getInstance(referenceOf(id, flags.namespace));
     return result.instance?.generation;
   } catch (error) {
     if (error instanceof ClientError && error.status === 'NOT_FOUND') return undefined;

@@ -9,6 +9,7 @@ import type { Instance__Output } from '../../schema/gen/rollcall/v1/Instance.ts'
 import type { ReadOptions } from '../../schema/gen/rollcall/v1/ReadOptions.ts';
 import { bestEffort } from '../best-effort.ts';
 import { addClientOptions, normalizeName } from '../options/client-options.ts';
+import { ID_HELP } from '../options/qualified-id.ts';
 import type { CliContext } from '../context.ts';
 import { warnOfEmptyList } from '../output/empty-list-hint.ts';
 import { type FailoverEvent, failoverEvents } from '../output/failover-events.ts';
@@ -38,7 +39,7 @@ export function addHistory(program: Command, context: CliContext): void {
   const command = program
     .command('history')
     .summary('show the audit log of instances and definitions')
-    .argument('[id]', 'only this instance', normalizeName)
+    .argument('[id]', ID_HELP, normalizeName)
     .option('--service <name>', 'only instances of this service', normalizeName)
     .option('--id <id>', 'same as the id argument', normalizeName);
   addHistoryOptions(command).addOption(consistencyOption());

@@ -7,6 +7,7 @@ import type { Instance__Output } from '../../schema/gen/rollcall/v1/Instance.ts'
 import type { ServiceSummary__Output } from '../../schema/gen/rollcall/v1/ServiceSummary.ts';
 import { checkCells, checkText } from '../output/check-results.ts';
 import { addClientOptions, normalizeName, collect } from '../options/client-options.ts';
+import { ID_HELP } from '../options/qualified-id.ts';
 import { type CliContext, CommandFailed } from '../context.ts';
 import { EXIT } from '../../lib/exit-codes.ts';
 import { explainNotFound, warnOfEmptyList } from '../output/empty-list-hint.ts';
@@ -129,7 +130,7 @@ export function addGet(program: Command, context: CliContext): void {
   const command = program
     .command('get')
     .summary('show one instance')
-    .argument('<id>', 'instance id', normalizeName)
+    .argument('<id>', ID_HELP, normalizeName)
     .addOption(consistencyOption())
     .addOption(revisionOption());
   addClientOptions(command, { namespace: true }).action(async (id: string, flags: ReadFlags) => {

@@ -110,6 +110,10 @@ async function showMembers(flags: ClientFlags, context: CliContext): Promise<voi
     );
     const [newest] = withMembers.toSorted(newestFirst);
     if (newest === undefined) {
+      // A status omits the members without a reason. A call that needs a token fails with it.
+      if (responses.some(({ status }) => status?.withheld.includes('members'))) {
+        await client.listServices({ page_size: 1 });
+      }
       const problems = responses.map((response) => response.problem).filter((text) => text !== '');
       const hasLeader = responses.some(({ status }) => (status?.leader_id ?? '') !== '');
       const fallback = hasLeader ? TOKEN_REQUIRED : 'the cluster has not formed yet';

@@ -11,6 +11,7 @@ import {
   newRequestId,
   withClient,
 } from '../options/client-options.ts';
+import { ID_HELP } from '../options/qualified-id.ts';
 import type { CliContext } from '../context.ts';
 import {
   callWithDrain,
@@ -73,7 +74,7 @@ export function addSetStatus(program: Command, context: CliContext): void {
   const command = program
     .command('set-status')
     .summary("set an instance's status to starting, healthy or draining")
-    .argument('<id>', 'instance id', normalizeName)
+    .argument('<id>', ID_HELP, normalizeName)
     .addArgument(choice('<status>', 'new status', STATUSES));
   command
     .addOption(generationOption())
@@ -94,7 +95,7 @@ export function addReportCheck(program: Command, context: CliContext): void {
     .description(
       'Report the status of a check that was registered with --check reported, and restart its TTL.',
     )
-    .argument('<id>', 'instance id', normalizeName)
+    .argument('<id>', ID_HELP, normalizeName)
     .addArgument(choice('<status>', 'status of the check', CHECK_STATUSES))
     .option('--check-name <name>', 'name of the check (default: reported)', normalizeName)
     .option('--output <text>', 'short reason, stored if the status changes')
@@ -138,7 +139,7 @@ export function addMaintenance(program: Command, context: CliContext): void {
         '(default: 60s). off ends only the maintenance that on --host started.',
     )
     .addArgument(choice('<switch>', 'on or off', SWITCHES))
-    .argument('[id]', 'instance id', normalizeName)
+    .argument('[id]', ID_HELP, normalizeName)
     .option('--reason <text>', 'reason reported to watchers')
     .addOption(drainOption());
   addClientOptions(addHostOptions(command), { namespace: 'all' }).action(

@@ -1,8 +1,10 @@
 // `rollcall snapshot …`: saves, inspects and restores backups of the registry.
+import { statSync } from 'node:fs';
 import type { Command } from 'commander';
 import { takeBackup } from '../../client/index.ts';
 import { messageOf } from '../../lib/errors.ts';
 import { EXIT } from '../../lib/exit-codes.ts';
+import { inputName } from '../../lib/input-name.ts';
 import { fileErrorText } from '../../lib/unquote.ts';
 import { plural } from '../../lib/plural.ts';
 import type { BackupSummary, ExistingFile } from '../../storage/offline/backup-file.ts';
@@ -12,6 +14,7 @@ import { type CliContext, CommandFailed } from '../context.ts';
 import { expandPath } from '../options/home-expansion.ts';
 import { runOffline } from '../offline.ts';
 import { aboveRevisionOption, addNodeOptions, loadNodeTarget } from '../options/node-options.ts';
+import { withBinaryOutput } from '../options/output-option.ts';
 import { formatBytes } from '../output/table.ts';
 import { printable } from '../../lib/printable.ts';
 
@@ -64,7 +67,7 @@ function addRestore(snapshot: Command, context: CliContext): void {
         'cluster. Pass the same flags as for the server. Start the other nodes with empty data ' +
         'directories and --join. See docs/operations/recovery.md.',
     )
-    .argument('<file>', 'backup file');
+    .argument('<file>', 'backup file, or - for standard input');
   addNodeOptions(restore)
     .option(...aboveRevisionOption)
     .option('--json', 'print the new cluster as JSON')
@@ -79,10 +82,14 @@ async function restoreSnapshot(
 ): Promise<void> {
   const node = loadNodeTarget(command, context);
   const { dataDir } = node;
-  const { restoreBackup } = await import('../../storage/offline/restore.ts');
+  const { restoreBackup, restoreStream } = await import('../../storage/offline/restore.ts');
   const plan = { ...node, aboveRevision: above, unixNowMs: context.runtime.unixNow() };
   const path = expandPath('file', file, context.environment['HOME']);
-  const restored = await runOffline(() => restoreBackup(path, dataDir, plan));
+  const restored = await readBackup('restore', path, context, async (name) =>
+    path !== '-' && statSync(path).isFile()
+      ? restoreBackup(path, dataDir, plan)
+      : restoreStream(name, context.streamBytes(path), dataDir, plan),
+  );
   const { clusterUuid, incarnation, revision, backup, access } = restored;
   if (json === true) {
     const output = {
@@ -129,19 +136,13 @@ async function saveSnapshot(file: string, flags: ClientFlags, context: CliContex
 }
 
 async function streamSnapshot(flags: ClientFlags, context: CliContext): Promise<void> {
-  if (context.isTerminal) {
-    const problem =
-      'a backup is binary, and standard output is a terminal: redirect it, or specify a file';
-    throw new CommandFailed(problem, EXIT.usage);
-  }
+  const report = await withBinaryOutput('a backup', flags, context);
   const { verifyStream } = await import('../../storage/offline/backup-file.ts');
   const signal = context.interruption();
-  // By default a closed pipe ends the command with code 0, but here it truncates the backup.
-  context.ignoreClosedOutput();
   const summary = await withClient(flags, context, 'idempotent', (client) =>
     runOffline(() => verifyStream('the output', tee(takeBackup(client, signal), context))),
   );
-  context.warn(
+  report.print(
     flags.json === true
       ? JSON.stringify({ file: '-', ...summaryJson(summary), replaced: false })
       : printable(`standard output: ${describeBackup(summary)}; written and verified`),
@@ -161,15 +162,38 @@ async function* tee(
   }
 }
 
-async function inspectSnapshot(file: string, json: boolean, context: CliContext): Promise<void> {
-  const { inspectBackup } = await import('../../storage/offline/backup-contents.ts');
-  const path = file === '-' ? file : expandPath('file', file, context.environment['HOME']);
-  const name = file === '-' ? 'standard input' : path;
-  const contents = await runOffline(() =>
-    inspectBackup(name, context.streamBytes(path)).catch((error: unknown) => {
-      const problem = fileErrorText(error);
+/** Runs `read` with the name of the input, and explains an unreadable or compressed one. */
+async function readBackup<T>(
+  verb: 'inspect' | 'restore',
+  path: string,
+  context: CliContext,
+  read: (name: string) => Promise<T>,
+): Promise<T> {
+  const { CompressedBackupError } = await import('../../storage/offline/backup-file.ts');
+  const name = inputName(path);
+  return runOffline(() =>
+    read(name).catch((error: unknown) => {
+      if (error instanceof CompressedBackupError) {
+        const source = path === '-' ? '… | gunzip' : `gunzip < ${shellWord(path)}`;
+        const command = `${source} | ${context.command} snapshot ${verb} -`;
+        throw new CommandFailed(`${name} is gzip-compressed: use ${command}`, EXIT.usage);
+      }
+      // An error of restore may concern the data directory instead.
+      const isInput = verb === 'inspect' || (error as NodeJS.ErrnoException).path === path;
+      const problem = isInput ? fileErrorText(error) : undefined;
       throw problem === undefined ? error : new Error(`${name} cannot be read: ${problem}`);
     }),
+  );
+}
+
+const shellWord = (text: string): string =>
+  /^[\w./-]+$/.test(text) ? text : `'${text.replaceAll("'", "'\\''")}'`;
+
+async function inspectSnapshot(file: string, json: boolean, context: CliContext): Promise<void> {
+  const { inspectBackup } = await import('../../storage/offline/backup-contents.ts');
+  const path = expandPath('file', file, context.environment['HOME']);
+  const contents = await readBackup('inspect', path, context, (name) =>
+    inspectBackup(name, context.streamBytes(path)),
   );
   const { fileInfo, header, instances, namespaces, grants, hasAccessControl } = contents;
   const level = header.meta.level ?? 1;
@@ -196,7 +220,7 @@ async function inspectSnapshot(file: string, json: boolean, context: CliContext)
     ['size', `${formatBytes(contents.bytes)}, ${plural(contents.records, 'record')}`],
   ] as const;
   const lines = rows.map(([label, value]) => `${label.padEnd(16)}${value}`);
-  context.print([...lines, `${name} is intact.`].map(printable).join('\n'));
+  context.print([...lines, `${inputName(path)} is intact.`].map(printable).join('\n'));
 }
 
 function replacedNote(existing: ExistingFile): string {

@@ -273,7 +273,9 @@ function notFoundText(name: string, grants: readonly Grant__Output[]): string {
 }
 
 const describeGrant = (grant: Grant__Output | null): string =>
-  grant === null ? 'done' : `${grant.name} may ${grant.allow.join(' ')}${expiryText(grant)}`;
+  grant === null
+    ? 'done'
+    : `the grant ${grant.name} allows ${grant.allow.join(' ')}${expiryText(grant)}`;
 
 const expiryText = ({ expires_at_ms: expiry }: Grant__Output): string =>
   expiry === '0' ? '' : ` until ${timeText(expiry)}`;

@@ -42,8 +42,9 @@ const hostsArg = (text: string, previous: readonly string[] = []): readonly stri
   ...previous,
   ...normalizeNames(text).map((one) => {
     const clean = cleanHost(one);
-    if (clean.kind === 'invalid') throw new InvalidArgumentError(clean.problem);
-    return clean.host;
+    if (clean.kind === 'host') return clean.host;
+    // The command applies to all ports of the machine.
+    throw new InvalidArgumentError(clean.problem.replace(/, and \d+ as the port$/, ''));
   }),
 ];
 

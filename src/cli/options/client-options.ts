@@ -38,6 +38,8 @@ export interface ClientFlags {
   readonly namespace?: string;
   /** Also set by `-o json` and `-o yaml`. */
   readonly json?: true;
+  /** The value of -o. */
+  readonly output?: string;
   /** Set by `-o wide`. */
   readonly wide?: true;
   readonly timeoutMs: number;

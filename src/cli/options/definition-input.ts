@@ -7,6 +7,7 @@ import { type FileEntry, readDefinitionFile } from '../../input/definition-file.
 import { integerReader } from '../../input/fields.ts';
 import { readPercent } from '../../input/service-definition.ts';
 import { readTarget } from '../../input/service-manifest.ts';
+import { inputName } from '../../lib/input-name.ts';
 import { DEFAULT_NAMESPACE } from '../../lib/label.ts';
 import { printable } from '../../lib/printable.ts';
 import { unquote } from '../../lib/unquote.ts';
@@ -153,7 +154,8 @@ export function updatesFromFile(
   context: CliContext,
 ): readonly UserUpdate[] {
   const entries = readFile(path, context);
-  if (entries.length === 0) throw new ConfigError(`--file: ${path} contains no service to define`);
+  if (entries.length === 0)
+    throw new ConfigError(`--file: ${inputName(path)} contains no service to define`);
   if (namespace === '' && entries.some((entry) => entry.namespace === '')) {
     warnOfIgnoredNamespace(context);
   }
@@ -163,7 +165,7 @@ export function updatesFromFile(
     const scope = entry.namespace || namespace;
     if (namespace !== '' && scope !== namespace) {
       throw new ConfigError(
-        `--namespace: ${namespace} conflicts with ${path}, which sets ${scope} for ${entry.name}: remove one of them`,
+        `--namespace: ${namespace} conflicts with ${inputName(path)}, which sets namespace ${scope} for ${entry.name}: remove one of them`,
       );
     }
     const key = `${scope || DEFAULT_NAMESPACE}/${entry.name}`;

@@ -7,6 +7,7 @@ import { defaultLimits } from '../../config/limits.ts';
 import { readConsulFile } from '../../consul/definition-file.ts';
 import { formatAddress } from '../../lib/address.ts';
 import { messageOf } from '../../lib/errors.ts';
+import { inputName } from '../../lib/input-name.ts';
 import { DEFAULT_NAMESPACE } from '../../lib/label.ts';
 import { printable } from '../../lib/printable.ts';
 import { ZERO_WEIGHT_WARNING } from '../../lib/zero-weight.ts';
@@ -156,10 +157,11 @@ export function instancesFromFile(
   idOf = randomIds(context),
 ): readonly InstanceSpec[] {
   const instances = readFile(path, context);
-  if (instances.length === 0) throw new ConfigError(`--file: ${path} contains no instances`);
+  if (instances.length === 0)
+    throw new ConfigError(`--file: ${inputName(path)} contains no instances`);
   if (instances.length > MAX_FILE_INSTANCES) {
     throw new ConfigError(
-      `--file: ${path} contains ${instances.length} instances, limit ${MAX_FILE_INSTANCES}`,
+      `--file: ${inputName(path)} contains ${instances.length} instances, limit ${MAX_FILE_INSTANCES}`,
     );
   }
   const scoped = instances.map((item) => inNamespace(path, namespace, item));
@@ -199,9 +201,9 @@ export function parseFile<T>(path: string, context: CliContext, parse: (text: st
   } catch (error) {
     const problem = messageOf(error).split('\n')[0] ?? '';
     if (!(error instanceof InputError)) {
-      throw new ConfigError(`--file: ${path} cannot be read: ${problem}`);
+      throw new ConfigError(`--file: ${inputName(path)} cannot be read: ${problem}`);
     }
-    throw new ConfigError(`--file: ${path}${error.field === '' ? '' : ':'} ${problem}`);
+    throw new ConfigError(`--file: ${inputName(path)}${error.field === '' ? '' : ':'} ${problem}`);
   }
 }
 
@@ -220,7 +222,7 @@ export function inNamespace<T extends Instance>(
   if (declared === namespace) return instance;
   const name = instance.instance_id ?? instance.service_name;
   throw new ConfigError(
-    `--namespace: ${namespace} conflicts with ${path}, which sets ${declared} for ${name}: remove one of them`,
+    `--namespace: ${namespace} conflicts with ${inputName(path)}, which sets namespace ${declared} for ${name}: remove one of them`,
   );
 }
 

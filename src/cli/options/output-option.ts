@@ -2,8 +2,9 @@
 // their context converts.
 import { type Command, Option } from 'commander';
 import { ConfigError } from '../../config/config-error.ts';
-import { type CliContext, overrideContext } from '../context.ts';
-import { choiceArg, withoutEquals } from './client-options.ts';
+import { EXIT } from '../../lib/exit-codes.ts';
+import { type CliContext, CommandFailed, overrideContext } from '../context.ts';
+import { choiceArg, type ClientFlags, withoutEquals } from './client-options.ts';
 
 const FORMATS = ['json', 'yaml', 'wide'] as const;
 
@@ -37,6 +38,25 @@ export function withOutputFormat(program: Command, context: CliContext): CliCont
     if (format === 'yaml') convert = await yamlConverter();
   });
   return overrideContext(context, { print: (text) => context.print(convert?.(text) ?? text) });
+}
+
+/**
+ * Reserves standard output for binary data, which `what` names. Returns a context that prints to
+ * standard error, in the format chosen by -o.
+ */
+export async function withBinaryOutput(
+  what: string,
+  { output }: ClientFlags,
+  context: CliContext,
+): Promise<CliContext> {
+  if (context.isTerminal) {
+    const problem = `${what} is binary, and standard output is a terminal: redirect it, or specify a file`;
+    throw new CommandFailed(problem, EXIT.usage);
+  }
+  // By default a closed pipe ends the command with code 0, but here it truncates the data.
+  context.ignoreClosedOutput();
+  const convert = output === 'yaml' ? await yamlConverter() : undefined;
+  return overrideContext(context, { print: (text) => context.warn(convert?.(text) ?? text) });
 }
 
 /** Converts each JSON text to a document of one YAML stream. Other text is unchanged. */

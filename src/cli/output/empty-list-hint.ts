@@ -4,6 +4,7 @@ import { suggestLabel } from '../../lib/label.ts';
 import type { ReadOptions } from '../../schema/gen/rollcall/v1/ReadOptions.ts';
 import type { ServiceSummary__Output } from '../../schema/gen/rollcall/v1/ServiceSummary.ts';
 import { nearestWord } from '../../lib/nearest-word.ts';
+import type { Target } from '../batch.ts';
 import { bestEffort } from '../best-effort.ts';
 import { type CliContext, CommandFailed } from '../context.ts';
 import { listAllInstances } from '../list-instances.ts';
@@ -37,18 +38,26 @@ export async function warnOfEmptyList(
  */
 export async function explainNotFound<T>(
   client: RegistryClient,
-  target: { readonly namespace: string; readonly instance_id: string },
+  target: Target,
   call: Promise<T>,
 ): Promise<T> {
   try {
     return await call;
   } catch (error) {
     if (!(error instanceof ClientError) || error.status !== 'NOT_FOUND') throw error;
-    const result = await client.explain(target).catch(() => undefined);
-    // The instance has re-registered meanwhile, or no details are available.
-    if (result === undefined || result.summary === '' || result.reasons.length > 0) throw error;
-    throw new CommandFailed(printable(`not_found: ${result.summary}`), EXIT.failed);
+    const summary = await explainAbsence(client, target);
+    if (summary === '') throw error;
+    throw new CommandFailed(`not_found: ${summary}`, EXIT.failed);
   }
+}
+
+/** Returns '' if the instance has re-registered meanwhile, or no details are available. */
+export async function explainAbsence(
+  client: RegistryClient,
+  { namespace, instance_id }: Target,
+): Promise<string> {
+  const result = await client.explain({ namespace, instance_id }).catch(() => undefined);
+  return result?.reasons.length === 0 ? printable(result.summary) : '';
 }
 
 /** Returns '' if no explanation is found. */
@@ -62,12 +71,18 @@ export async function explainEmptyList(client: RegistryClient, query: ListQuery)
   if (service === undefined && names.length > 0) return '';
   const found = inScope.filter((one) => one.service_name === service);
   if (found.length > 0) return explainFilters(found, query);
-  const elsewhere = all.find((one) => service === undefined || one.service_name === service);
-  const hint = elsewhere === undefined ? '' : `, but one in namespace ${elsewhere.namespace}`;
+  const candidates = all.filter((one) => service === undefined || one.service_name === service);
+  const namespaces = candidates.map((one) => one.namespace);
+  const similar = suggestedName(scope, namespaces);
+  const elsewhere = similar ?? namespaces[0];
+  const hint = elsewhere === undefined ? '' : `, but one in namespace ${elsewhere}`;
   const at = String(read.at_revision ?? '0');
   const [verb, suffix] = at === '0' ? ['is', ''] : ['was', ` at revision ${at}`];
   const prefix = `There ${verb} no service`;
-  if (service === undefined) return hint && `${prefix} in namespace ${scope}${hint}${suffix}.`;
+  if (service === undefined) {
+    const advice = similar === undefined ? 'See rollcall namespaces.' : `Did you mean ${similar}?`;
+    return hint && `${prefix} in namespace ${scope}${suffix}. ${advice}`;
+  }
   const where = scope === '*' ? '' : ` in namespace ${scope}`;
   const match = hint === '' ? suggestedName(service, names) : undefined;
   const suggestion = match === undefined ? '' : ` Did you mean ${match}?`;

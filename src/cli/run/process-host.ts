@@ -1,6 +1,6 @@
 // The ProgramHost implementation that `rollcall run` uses on the real operating system.
 import { type ChildProcess, spawn } from 'node:child_process';
-import { existsSync } from 'node:fs';
+import { closeSync, existsSync, openSync, readSync } from 'node:fs';
 import { connect } from 'node:net';
 import { constants } from 'node:os';
 import { delimiter, join } from 'node:path';
@@ -78,23 +78,49 @@ async function start(
 export function spawnError(file: string, { code, message }: NodeJS.ErrnoException): CommandFailed {
   // An unreadable directory in PATH gives EACCES for a program that does not exist.
   const isMissing =
-    code === 'ENOENT' || (code === 'EACCES' && !file.includes('/') && !isInPath(file));
+    code === 'ENOENT' ||
+    (code === 'EACCES' && !file.includes('/') && findProgram(file) === undefined);
   if (code === 'EACCES' && !isMissing) {
     return new CommandFailed(`${file}: is not executable`, NOT_EXECUTABLE);
   }
   if (!isMissing) {
     return new CommandFailed(`${file}: cannot be started: ${message}`, NOT_EXECUTABLE);
   }
-  const advice = /\s/.test(file)
-    ? ': pass its arguments separately, or put sh -c before the quoted command'
-    : '';
-  return new CommandFailed(`${file}: there is no such program${advice}`, NOT_FOUND);
+  const path = findProgram(file);
+  const problem =
+    path === undefined
+      ? `there is no such program${missingAdvice(file)}`
+      : interpreterProblem(path);
+  return new CommandFailed(`${file}: ${problem}`, NOT_FOUND);
 }
 
-const isInPath = (file: string): boolean =>
-  (process.env['PATH'] ?? '')
-    .split(delimiter)
-    .some((directory) => existsSync(join(directory, file)));
+function missingAdvice(file: string): string {
+  if (file.startsWith('~')) return ': no shell runs it, so ~ is not expanded: use the full path';
+  if (existsSync(file)) return ` in PATH: use ./${file}`;
+  return /\s/.test(file)
+    ? ': pass its arguments separately, or put sh -c before the quoted command'
+    : '';
+}
+
+/** A program that exists fails with ENOENT if its interpreter or dynamic loader does not. */
+function interpreterProblem(path: string): string {
+  const head = Buffer.alloc(256);
+  try {
+    const descriptor = openSync(path, 'r');
+    readSync(descriptor, head);
+    closeSync(descriptor);
+  } catch {
+    // A program may be executable without being readable.
+  }
+  const [, interpreter, cr] = /^#![ \t]*([^\s\0]+)(\r)?/.exec(head.toString()) ?? [];
+  if (cr !== undefined) return 'its #! line ends in CRLF: convert the file to LF line endings';
+  return `its interpreter ${interpreter ?? 'or dynamic loader'} does not exist`;
+}
+
+const findProgram = (file: string): string | undefined =>
+  (file.includes('/') ? [''] : (process.env['PATH'] ?? '').split(delimiter))
+    .map((directory) => join(directory, file))
+    .find((path) => existsSync(path));
 
 /**
  * Probes a TCP port. Closes with a FIN and reads whatever the server sends, because a TCP reset

@@ -29,6 +29,11 @@ export class CorruptBackupError extends Error {
   }
 }
 
+/** The file is compressed with gzip. It may contain an intact backup. */
+export class CompressedBackupError extends CorruptBackupError {}
+
+const GZIP_MAGIC = Buffer.of(0x1f, 0x8b, 0x08);
+
 /** What the target path holds before the backup is written. */
 export type ExistingFile =
   | { readonly kind: 'backup'; readonly fileInfo: BackupFileInfo; readonly header: StreamHeader }
@@ -256,9 +261,15 @@ async function* readSections(
   path: string,
   read: Read,
 ): AsyncGenerator<BackupPart, void, undefined> {
+  let isGzip: boolean | undefined;
   try {
-    yield* decodeBackup(read);
+    yield* decodeBackup(async (count) => {
+      const bytes = await read(count);
+      isGzip ??= GZIP_MAGIC.equals(bytes.subarray(0, GZIP_MAGIC.length));
+      return bytes;
+    });
   } catch (error) {
+    if (isGzip === true) throw new CompressedBackupError(path, 'it is gzip-compressed');
     if (error instanceof UnknownFormatError) throw error.in(path);
     if (!(error instanceof SnapshotFormatError)) throw error;
     throw new CorruptBackupError(path, error);

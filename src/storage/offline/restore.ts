@@ -3,8 +3,9 @@
 import { randomBytes } from 'node:crypto';
 import { resolve } from 'node:path';
 import { EXIT } from '../../lib/exit-codes.ts';
+import type { StoredRecord } from '../../registry/index.ts';
 import { type AccessSummary, summarizeAccess } from './access-summary.ts';
-import { type BackupSummary, VerifiedBackup } from './backup-file.ts';
+import { type BackupSummary, VerifiedBackup, verifyStream } from './backup-file.ts';
 import { lockDataDir } from '../data-dir/lock.ts';
 import { buildEpoch, type Epoch, type EpochPlan, installEpoch } from './epoch.ts';
 import { NEW_EPOCH_DIR } from '../data-dir/epoch-directory.ts';
@@ -37,8 +38,23 @@ export async function restoreBackup(
   }
 }
 
+/** Like restoreBackup, for a pipe. The records stay in memory, so no copy of the backup is stored. */
+export async function restoreStream(
+  name: string,
+  stream: AsyncIterable<Uint8Array>,
+  path: string,
+  plan: RestorePlan,
+): Promise<RestoreResult> {
+  const blocks: (readonly StoredRecord[])[] = [];
+  const summary = await verifyStream(name, stream, (block) => blocks.push(block));
+  async function* records(): ReturnType<VerifiedBackup['records']> {
+    yield* blocks;
+  }
+  return restoreFrom({ summary, records }, resolve(path), plan);
+}
+
 async function restoreFrom(
-  backup: VerifiedBackup,
+  backup: Pick<VerifiedBackup, 'summary' | 'records'>,
   directory: string,
   plan: RestorePlan,
 ): Promise<RestoreResult> {

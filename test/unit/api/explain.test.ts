@@ -35,7 +35,7 @@ describe('Explain', () => {
   test('returns the same response over gRPC and HTTP', async () => {
     const byId = stripAges(await explain({ instance_id: 'p2' }));
     const hint = 'To restore traffic, run rollcall set-status p2 healthy.';
-    const sentence = `p2 gets no traffic: it is draining, set from 127.0.0.1 WHEN. ${hint}`;
+    const sentence = `p2 gets no traffic: it is draining, set by a client at 127.0.0.1 WHEN. ${hint}`;
     const reason = { instance_id: 'p2', status: 'DRAINING', sentence };
     expect(byId).toEqual({ revision: '4', summary: sentence, reasons: [reason] });
     expect(stripAges((await http.fetch('/v1/explain/p2')).json)).toEqual(toApiJson(byId));
@@ -67,17 +67,17 @@ describe('Explain', () => {
     [{ instance_id: 'nobody' }, 'nobody is not registered in namespace default.'],
     [
       { service_name: 'Payments' },
-      '0 registered as Payments in namespace default: did you mean payment?',
+      '0 instances registered as Payments in namespace default: did you mean payment?',
     ],
     [
       { service_name: 'blues' },
-      '0 registered as blues in namespace default, but in namespace blue',
+      '0 instances registered as blues in namespace default, but in namespace blue',
     ],
     [
       { service_name: 'p1' },
-      '0 registered as p1 in namespace default: it is an instance of payment, see rollcall explain p1',
+      '0 instances registered as p1 in namespace default: it is an instance of payment, see rollcall explain p1',
     ],
-    [{ service_name: 'nothing' }, '0 registered as nothing in namespace default'],
+    [{ service_name: 'nothing' }, '0 instances registered as nothing in namespace default'],
   ] as const)('for %j returns: %s', async ([request, text]) => {
     expect(await summary(request)).toBe(text);
   });

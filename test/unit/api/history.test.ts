@@ -129,10 +129,10 @@ describe('Explain', () => {
   const when = /\d s ago \(\d\d:\d\d:\d\d UTC\)/;
 
   test('reports who removed an instance, even if its service is now empty', async () => {
-    const removal = 'o1 was deregistered from 127.0.0.1 WHEN: "scaled in"';
+    const removal = 'o1 was deregistered by a client at 127.0.0.1 WHEN: "scaled in"';
     expect((await summary({ instance_id: 'o1' })).replace(when, 'WHEN')).toBe(`${removal}.`);
     expect((await summary({ service_name: 'orders' })).replace(when, 'WHEN')).toBe(
-      `0 registered as orders in namespace default: ${removal}`,
+      `0 instances registered as orders in namespace default: ${removal}`,
     );
   });
 
@@ -141,7 +141,7 @@ describe('Explain', () => {
     await rpc(registry, 'SetStatus', on);
     await rpc(registry, 'SetStatus', { instance_id: 'p1', status: 'STARTING' });
     expect((await summary({ instance_id: 'p1' })).replaceAll(new RegExp(when, 'g'), 'WHEN')).toBe(
-      'p1 gets no traffic: it is in maintenance, set from 127.0.0.1 WHEN: "disk swap". To end maintenance, run rollcall maintenance off p1. Also, it is starting, set from 127.0.0.1 WHEN. It gets traffic once it reports healthy, or after rollcall set-status p1 healthy.',
+      'p1 gets no traffic: it is in maintenance, set by a client at 127.0.0.1 WHEN: "disk swap". To end maintenance, run rollcall maintenance off p1. Also, it is starting, set by a client at 127.0.0.1 WHEN. It gets traffic once it reports healthy, or after rollcall set-status p1 healthy.',
     );
   });
 });

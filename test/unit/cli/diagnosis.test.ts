@@ -88,3 +88,30 @@ test('settings and metrics require operate:*', async () => {
   expect(exitCode).toBe(0);
   expect(extract(out)).toContain('reader has no permission to operate *');
 });
+
+test('validate names a missing key, and listeners that share a port', async () => {
+  const { out } = await validate({
+    a: 'backup_every: 1h',
+    b: 'listen_client: 127.0.0.1:9000\nlisten_http: 127.0.0.1:9000',
+    c: 'listen_client: 127.0.0.1:9000\nlisten_probes: 0.0.0.0:9000',
+    d: 'listen_client: 127.0.0.1:9000\nlisten_http: 127.0.0.2:9000',
+  });
+  expect(out.split('\n')).toEqual([
+    'a: invalid: backup_dir: required together with backup_every',
+    'b: invalid: listen_http: 127.0.0.1:9000 is in use by listen_client: use another port',
+    expect.stringContaining('c: invalid: listen_probes: '),
+    'd: valid, server configuration',
+  ]);
+});
+
+test('debug --out - writes only the archive to standard output', async () => {
+  const context = new FakeContext();
+  const { out, err } = await run(
+    'debug --out - -o yaml --endpoints 127.0.0.1:1 --timeout-ms 50',
+    context,
+  );
+  expect(out).toBe('');
+  expect(err).toMatch(/^file: "-"\n/);
+  const input = Buffer.concat(context.written);
+  expect(String(execFileSync('tar', ['tzf', '-'], { input }))).toContain('summary.json');
+});

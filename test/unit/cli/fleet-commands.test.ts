@@ -114,6 +114,34 @@ test('namespaces, member list and version describe the cluster', async () => {
   ).toMatchObject({ exitCode: 0, out: 'client: 1.2.3', err: expect.stringContaining('down') });
 });
 
+describe('namespaces', () => {
+  test.for([
+    'get prod/a',
+    'explain --id prod/a',
+    'history prod/a',
+    'heartbeat staging/b',
+    'set-status prod/a healthy',
+    'maintenance off prod/a',
+    'report-check staging/b passing',
+  ])('%s takes the namespace from the id', async (line) => {
+    const environment = { ROLLCALL_NAMESPACE: line.startsWith('heartbeat') ? '' : 'other' };
+    expect(await runAt(env.address, line, { environment })).toMatchObject({ exitCode: 0, err: '' });
+    expect((await cli(`${line} -n other`)).err).toContain('other conflicts with the argument');
+  });
+
+  test.for([
+    ['deregister a', 'a', 0, 'a is not registered in namespace default, but in namespace prod'],
+    ['deregister --file -', 'a', 0, 'but in namespace prod'],
+    ['deregister -n x --file -', '{service_name: pay, host: 127.0.0.1, port: 80}', 0, 'but one in'],
+    ['deregister -n x --file -', 'prod/a', 2, 'with standard input, which sets namespace prod'],
+    ['services -n prdo', '', 0, 'There is no service in namespace prdo. Did you mean prod?'],
+    ['maintenance on --host 127.0.1.2:21501', '', 2, /has a port: use 127\.0\.1\.2$/],
+  ] as const)('%s gives a hint for "%s"', async ([line, input, exitCode, hint]) => {
+    const result = await runAt(env.address, line, { files: { '-': input } });
+    expect(result).toMatchObject({ exitCode, err: expect.stringMatching(hint) });
+  });
+});
+
 describe('deregister', () => {
   test.for([
     '# old\r\nprod/a\r\n\r\n"b",  # why\r\n',

@@ -151,7 +151,7 @@ describe('a file', () => {
     expect(fromFile(text, 'own').map((instance) => instance.namespace)).toEqual(['own', 'own']);
     expect(fromFile(text, '').map((instance) => instance.namespace)).toEqual([undefined, 'own']);
     expect(() => fromFile(text, 'prod')).toThrow(
-      '--namespace: prod conflicts with f, which sets own for s: remove one of them',
+      '--namespace: prod conflicts with f, which sets namespace own for s: remove one of them',
     );
     expect(() => fromFile(text, 'prod')).toThrow(ConfigError);
   });

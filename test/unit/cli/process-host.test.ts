@@ -55,6 +55,16 @@ describe('a program', () => {
     ]);
   });
 
+  test('that cannot be found for another reason is explained', async () => {
+    const [crlf, orphan] = [join(directory, 'crlf.sh'), join(directory, 'orphan.sh')];
+    writeFileSync(crlf, '#!/bin/sh\r\n', { mode: 0o755 });
+    writeFileSync(orphan, '#!/no/shell -e\n', { mode: 0o755 });
+    await expect(processHost.start([crlf])).rejects.toThrow('ends in CRLF');
+    await expect(processHost.start([orphan])).rejects.toThrow('interpreter /no/shell does not');
+    await expect(processHost.start(['package.json'])).rejects.toThrow('use ./package.json');
+    await expect(processHost.start(['~/x.sh'])).rejects.toThrow('no shell runs it');
+  });
+
   test('is stopped together with its descendants, and ends when they have exited', async () => {
     const file = join(directory, 'server');
     // As with npx, the intermediate shell forwards no signals.

@@ -96,7 +96,9 @@ function commandSection(command: Command, isCommon: (row: Row) => boolean): read
       .map((one) => [code(one.name()), help.argumentDescription(one)]),
     ...options.filter((row) => !isCommon(row)),
   ];
-  const common = options.filter(isCommon).map(([flags = '']) => flags.replace(/ .*/, '`'));
+  const common = options
+    .filter(isCommon)
+    .map(([flags = '']) => flags.replace(/^`-\w, /, '`').replace(/ .*/, '`'));
   return [
     ...intro,
     ...(rows.length === 0 ? [] : [table(['argument or option', 'description'], rows)]),
@@ -135,6 +137,7 @@ test.for([
   expect(text).toContain(START);
   expect(text).toContain(END);
   const before = text.slice(0, text.indexOf(START));
+  expect(generate()).not.toMatch(/`-\w,`/);
   const current = `${before}${START}${generate()}${text.slice(text.indexOf(END))}`;
   await expect(current, `${page} is out of date: run ${REGENERATE}`).toMatchFileSnapshot(path);
 });

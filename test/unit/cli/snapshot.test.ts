@@ -1,6 +1,7 @@
 // `snapshot save -` and `snapshot inspect`: what goes to which stream, and the exit codes.
-import { writeFileSync } from 'node:fs';
+import { existsSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { gzipSync } from 'node:zlib';
 import { expect, test } from 'vitest';
 import { runProgram } from '../../../src/cli/program.ts';
 import { systemRuntime } from '../../../src/server/system-clock.ts';
@@ -74,4 +75,30 @@ test('inspect exits with 11 for a stream that is truncated, extended or altered'
 test('inspect names a file that cannot be read', async () => {
   const err = expect.stringContaining(`${root}/gone cannot be read: no such file`);
   expect(await run(`inspect ${root}/gone`)).toMatchObject({ code: 1, err });
+});
+
+test('save - prints its summary in the format of -o', async () => {
+  expect((await run(`${SAVE} -o yaml`)).err).toMatch(/^node_id: n1$/m);
+});
+
+test('restore - reads standard input, and writes nothing if it is truncated', async () => {
+  const { bytes } = await run(SAVE);
+  const directory = join(root, 'n1');
+  const restore = (part: Uint8Array) =>
+    run(`restore - --node-id n1 --data-dir ${directory}`, ({ input }) => input.push(part));
+  expect([(await restore(bytes.subarray(0, -1))).code, existsSync(directory)]).toEqual([11, false]);
+  expect(await restore(bytes)).toMatchObject({ code: 0, err: '' });
+  expect(existsSync(join(directory, 'state'))).toBe(true);
+});
+
+test('a compressed backup is not called corrupt', async () => {
+  const file = join(root, 'b.gz');
+  writeFileSync(file, gzipSync((await run(SAVE)).bytes));
+  const flags = { inspect: '', restore: ` --node-id n1 --data-dir ${root}/n1` };
+  for (const [verb, more] of Object.entries(flags)) {
+    expect(await run(`${verb} ${file}${more}`)).toMatchObject({
+      code: 2,
+      err: `rollcall: ${file} is gzip-compressed: use gunzip < ${file} | rollcall snapshot ${verb} -`,
+    });
+  }
 });

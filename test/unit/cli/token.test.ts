@@ -44,6 +44,14 @@ beforeAll(async () => {
 afterAll(() => env[Symbol.asyncDispose]());
 
 describe('rollcall token', () => {
+  test('member list explains why a backup token is not enough', async () => {
+    const out = inDirectory('nightly');
+    await token(`create --name nightly --allow backup:* --out ${out}`, admin());
+    const { exitCode, err } = await run(['member', 'list', '--token-file', out]);
+    await token('revoke nightly', admin());
+    expect([exitCode, err]).toEqual([1, expect.stringContaining('nightly permits only backups')]);
+  });
+
   test('creates no token if its file cannot be created', async () => {
     const out = inDirectory('none/ci');
     const created = await token(`create --name lost --allow read:* --out ${out}`, admin());
@@ -56,7 +64,9 @@ describe('rollcall token', () => {
   test('prints only the token to stdout, and its permissions to stderr', async () => {
     const created = await token('create --name ci --allow register:default/payment', admin());
     expect(created.out).toMatch(/^rct_[\w-]{43}$/);
-    expect(created.err).toBe('ci may register:default/payment; the token is shown only once');
+    expect(created.err).toBe(
+      'the grant ci allows register:default/payment; the token is shown only once',
+    );
     const args = [
       'register',
       '--service',
@@ -96,7 +106,7 @@ describe('rollcall token', () => {
 
   test('accepts an expiry date, and keeps it to the millisecond', async () => {
     const created = await token('create --name dated --allow read:* --expires 2100-01-01', admin());
-    expect(created.err).toContain('dated may read:* until 2100-01-01 00:00;');
+    expect(created.err).toContain('the grant dated allows read:* until 2100-01-01 00:00;');
     const changed = await token('change dated --expires 2099-06-30T18:00+02:00 --json', admin());
     const end = String(Date.UTC(2099, 5, 30, 16));
     expect(JSON.parse(changed.out)).toMatchObject({ grant: { expires_at_ms: end } });
@@ -132,7 +142,7 @@ describe('rollcall token', () => {
     expect(await run([...create, '--network', '"10.7.0.0 /16, [fd00::7]"'], admin())).toMatchObject(
       {
         exitCode: 0,
-        err: expect.stringMatching(/^quoted may read:\* until /),
+        err: expect.stringMatching(/^the grant quoted allows read:\* until /),
       },
     );
     const mapped = ['token', 'create', 'mapped', '--allow', 'read:*', '--network'];
@@ -143,7 +153,7 @@ describe('rollcall token', () => {
     expect(
       await run(['token', 'change', '"quoted"', '--allow', 'read:a/*'], admin()),
     ).toMatchObject({
-      out: expect.stringMatching(/^quoted may read:a\/\* until /),
+      out: expect.stringMatching(/^the grant quoted allows read:a\/\* until /),
     });
     expect(await run(['token', 'revoke', 'quoted,', 'mapped'], admin())).toMatchObject({
       out: 'revoked quoted\nrevoked mapped',
@@ -193,9 +203,9 @@ describe('rollcall token', () => {
       err: 'rollcall: there is no grant named A: did you mean a?',
     });
     const like = await token('create --name b --like a', admin());
-    expect(like.err).toContain('b may read:one/*');
+    expect(like.err).toContain('the grant b allows read:one/*');
     expect(await token('change b --allow read:two/*', admin())).toMatchObject({
-      out: 'b may read:two/*',
+      out: 'the grant b allows read:two/*',
     });
     const own = await token('list', { ROLLCALL_TOKEN: like.out });
     expect(own.out.split('\n')).toHaveLength(2);

@@ -16,7 +16,7 @@ test('lists the most common reasons first and sums up the rest', () => {
     '3 registered: 2 silent, 1 draining, 1 open breaker in this client',
   );
   expect(summary(0, [])).toBe(
-    '0 registered as pay in namespace default: 1 open breaker in this client',
+    '0 instances registered as pay in namespace default: 1 open breaker in this client',
   );
   const many = Array.from({ length: 8 }, (_, at) => `failing /${at}`);
   expect(summary(9, ['silent', 'silent', ...many])).toBe(

@@ -264,7 +264,7 @@ describe('an instance that fails', () => {
     await using env = await proxyTo();
     expect(await send(env.port)).toMatchObject({
       status: 503,
-      body: 'rollcall proxy: no instance of payment: 0 registered as payment in namespace default\n',
+      body: 'rollcall proxy: no instance of payment: 0 instances registered as payment in namespace default\n',
     });
   });
 });

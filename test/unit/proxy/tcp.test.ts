@@ -61,7 +61,9 @@ describe('a connection', () => {
     }
     expect(env.events.map(({ kind }) => kind)).toEqual(['listening', 'failing']);
     expect(env.events[1]).toMatchObject({
-      error: { message: 'no instance of payment: 0 registered as payment in namespace default' },
+      error: {
+        message: 'no instance of payment: 0 instances registered as payment in namespace default',
+      },
     });
     await using instance = await tcpInstance((socket) => socket.end('here'));
     env.registry.put('payment', instance);

@@ -364,7 +364,7 @@ test('a service in the format of a configuration file is rejected with the remed
 test('the CLI leads from a Consul ID to its instance', async () => {
   await api.register({ ID: 'pay-1', Name: 'pay' });
   await api.register({ ID: 'pay-2', Name: 'pay' });
-  expect((await runAt(api.env.address, 'deregister pay-1')).err).toContain(' explain pay-1');
+  expect((await runAt(api.env.address, 'deregister pay-1')).err).toContain(`mean pay-1:${AGENT}?`);
   expect((await runAt(api.env.address, 'explain pay-1')).out).toContain(
     `did you mean pay-1:${AGENT}?`,
   );

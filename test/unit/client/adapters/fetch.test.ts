@@ -100,7 +100,7 @@ describe('Service.fetch', () => {
     await expect(failed).rejects.toThrow(NoInstanceError);
     await expect(failed).rejects.toMatchObject({
       code: 'ROLLCALL_NO_INSTANCE',
-      message: 'no instance of payment: 0 registered as payment in namespace default',
+      message: 'no instance of payment: 0 instances registered as payment in namespace default',
     });
   });
 

@@ -135,7 +135,7 @@ describe('a gRPC client', () => {
     const { ask, close } = echoStub(client, 'empty');
     await expect(ask()).rejects.toMatchObject({
       code: status.UNAVAILABLE,
-      details: 'no instance of empty: 0 registered as empty in namespace default',
+      details: 'no instance of empty: 0 instances registered as empty in namespace default',
     });
     close();
   });

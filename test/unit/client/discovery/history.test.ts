@@ -9,7 +9,7 @@ const stripAges = (text: string): string =>
   text
     .replaceAll(/\d+ s ago \([^)]*\)/g, 'WHEN')
     .replaceAll(/\d+ s\./g, 'N s.')
-    .replaceAll(' from 127.0.0.1', '');
+    .replaceAll(' by a client at 127.0.0.1', '');
 
 const register = (client: Rollcall, id: string, port: number, tags: readonly string[] = []) =>
   client.register(

@@ -20,7 +20,9 @@ describe('a service that loses its instances', () => {
       { id: silent, probation: true },
       { id: other, probation: true },
     ]);
-    expect(pay.explain()).toBe('0 registered as pay in namespace default: 2 on probation');
+    expect(pay.explain()).toBe(
+      '0 instances registered as pay in namespace default: 2 on probation',
+    );
     await registry.advance(30_000);
     expect(pay.instances).toEqual([]);
   });
