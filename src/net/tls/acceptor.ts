@@ -133,11 +133,14 @@ function destroyAll(sockets: ReadonlySet<Socket>): void {
   for (const socket of sockets) socket.destroy();
 }
 
-/** Sends a fixed response and closes the connection, discarding any input. */
+/**
+ * Sends a fixed response to the first input, and closes the connection. A browser may connect before
+ * it has a request, and reports an earlier response as a network error.
+ */
 export function endWith(socket: Socket, response: string, timeoutMs: number): void {
   const end = (): void => void socket.destroy();
   socket.on('error', end);
   socket.setTimeout(timeoutMs, end);
+  socket.once('data', () => socket.end(response));
   socket.resume();
-  socket.end(response);
 }

@@ -58,6 +58,16 @@ test('until access control is on, every port needs a certificate, also in a resu
   expect(await callGrpc(ours.files('caller'), node.clientAddress, 5000)).toBe('in');
 });
 
+test('a connection that a browser opens in advance gets its response after the request', async () => {
+  const socket = connect({ host: '127.0.0.1', port: http, ca: ours.files().content.ca }).resume();
+  await once(socket, 'session');
+  // By the end of a second connection, the node has handled the first.
+  await exchange(http);
+  expect(socket.readableEnded).toBe(false);
+  socket.write('GET / HTTP/1.1\r\n\r\n');
+  expect(String(await once(socket, 'data'))).toMatch(/^HTTP\/1.1 403/);
+});
+
 test('afterwards, a token replaces the certificate, except on the peer port', async () => {
   using admin = clientWith(ours.files('caller'), node.clientAddress, 10_000);
   const { token } = await admin.access.bootstrap({ request_id: 'first' });
