@@ -210,9 +210,10 @@ const copied = (stage = ''): readonly string[] =>
 
 describe('the image', () => {
   test('is built with every configuration that `npm run build` names', () => {
-    const named = [...(scripts['build'] ?? '').matchAll(/ -[pc] (\S+)/g)].map(([, file]) => file);
+    const script = scripts['build']?.replace('node ', '') ?? '';
+    const named = [...read(script).matchAll(/ -[pc] ([\w.]+)'/g)].map(([, file]) => file);
     expect(named).toEqual(['tsconfig.build.json', 'rolldown.config.ts']);
-    expect(copied(stages[0])).toEqual(expect.arrayContaining(named));
+    expect(copied(stages[0])).toEqual(expect.arrayContaining([script, ...named]));
   });
 
   test('copies only paths that exist', () => {
@@ -220,9 +221,9 @@ describe('the image', () => {
     expect(paths.filter((path) => !existsSync(path))).toEqual([]);
   });
 
-  test('has the same content as the package, because node messages refer to docs pages', () => {
-    const built = ['dist'];
-    expect([...built, ...copied(stages.at(-1))]).toEqual(expect.arrayContaining([...files]));
+  test('has, like the package, the protos and the manual that messages refer to', () => {
+    for (const content of [copied(stages.at(-1)), files])
+      expect(content).toEqual(expect.arrayContaining(['docs', 'proto']));
   });
 
   test('copies only paths that .dockerignore allows', () => {

@@ -9,7 +9,7 @@ test('all scenarios run by default; one can be selected by name', () => {
 });
 
 test.for([
-  [['--only', 'half-lost'], /--only.*all-lost, majority-lost, disk-replaced/],
+  [['--only', 'half-lost'], /--only.*all-lost, .*majority-lost, disk-replaced/],
   [['--only', 'all-lost', '--quick'], /--quick.*cannot be used with.*--only/],
   [['--slow'], /--slow/],
   [['all-lost'], /too many arguments/],
