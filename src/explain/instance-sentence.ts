@@ -101,7 +101,8 @@ function causesOf(record: InstanceRecord, context: ExplainContext): readonly Cau
     causes.push({ why, remedy });
   }
   if (hasMissedTtl(record)) {
-    const last = heartbeatMs === undefined ? '' : `, last heartbeat ${timeAgo(heartbeatMs, nowMs)}`;
+    const hasSent = heartbeatMs !== undefined && heartbeatMs > record.registeredAtMs;
+    const last = hasSent ? `, last heartbeat ${timeAgo(heartbeatMs, nowMs)}` : '';
     const why = `it sent no heartbeat within its TTL of ${durationText(ttlMs)}${last}`;
     const brakeNote =
       'Many instances missed heartbeats at once, so the expiry brake keeps it for up to two minutes.';
@@ -167,10 +168,8 @@ function failureText({ target }: HealthCheck, result: RecordedResult, nowMs: num
     return `has been critical for ${duration}${outputText(result)}${ttl}`;
   }
   if (result.nodeId === '') return 'still has its initial status, critical';
-  const checkedBy = `checked by ${result.nodeId} ${timeAgo(result.checkedAtMs, nowMs)}`;
-  // True if the check was already failing, with a different output, before this result.
-  const failedBefore = result.sinceMs < result.checkedAtMs;
-  return `fails${outputText(result)}, ${checkedBy}${failedBefore ? `, and has failed for ${duration}` : ''}`;
+  // Only changed results are recorded, so the time of the latest probe is unknown.
+  return `fails${outputText(result)}, checked by ${result.nodeId}, failing since ${timeAgo(result.sinceMs, nowMs)}`;
 }
 
 /** Returns a CLI command that the user can copy. */
@@ -193,7 +192,7 @@ function healthyText(record: InstanceRecord, { nowMs, heartbeatMs }: ExplainCont
       : `Its check ${checkSubject(check)} ${passText(check, result, nowMs)}.`;
   });
   const last =
-    heartbeatMs === undefined ? '' : `sent its last heartbeat ${timeAgo(heartbeatMs, nowMs)}, and `;
+    heartbeatMs === undefined ? '' : `${heartbeatText(record, heartbeatMs, nowMs)}, and `;
   const ttlText = `It ${last}is removed after ${durationText(ttlMs)} without a heartbeat.`;
   return [
     'it is healthy.',
@@ -202,6 +201,12 @@ function healthyText(record: InstanceRecord, { nowMs, heartbeatMs }: ExplainCont
     ...results,
   ].join(' ');
 }
+
+/** Until the first heartbeat, `heartbeatMs` is the time of the registration. */
+const heartbeatText = (record: InstanceRecord, heartbeatMs: number, nowMs: number): string =>
+  heartbeatMs > record.registeredAtMs
+    ? `sent its last heartbeat ${timeAgo(heartbeatMs, nowMs)}`
+    : `has sent no heartbeat since its registration ${timeAgo(record.registeredAtMs, nowMs)}`;
 
 function passText({ target }: HealthCheck, result: RecordedResult, nowMs: number): string {
   const isWarning = result.status === 'warning';

@@ -53,7 +53,9 @@ describe('Explain', () => {
 
   test('reports that an instance receives traffic', async () => {
     const { summary: text, reasons } = await explain({ instance_id: 'p1' });
-    expect(text).toMatch(/^p1 gets traffic: it is healthy\. It sent its last heartbeat \d s ago/);
+    expect(text).toMatch(
+      /^p1 gets traffic: it is healthy\. It has sent no heartbeat since its registration \d s ago/,
+    );
     expect(reasons).toMatchObject([{ status: 'HEALTHY', sentence: text }]);
   });
 

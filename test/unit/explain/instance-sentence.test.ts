@@ -63,7 +63,7 @@ describe('an instance without traffic', () => {
   test('fails a check: reports the output, node, time and remedy', () => {
     const fields = { checks: [http], ttlMs: 0, deregisterAfterMs: 10 * MINUTE_MS };
     expect(explain(fields, checked('unhealthy', '503'))).toEqual([
-      'a gets no traffic: its check /up fails (503), checked by n2 12 min ago (19:20:01 UTC). Traffic resumes after 2 consecutive successful checks. It is removed once a check has failed for 10 min.',
+      'a gets no traffic: its check /up fails (503), checked by n2, failing since 12 min ago (19:20:01 UTC). Traffic resumes after 2 consecutive successful checks. It is removed once a check has failed for 10 min.',
       'failing /up (503)',
     ]);
   });
@@ -72,7 +72,7 @@ describe('an instance without traffic', () => {
     const later = checked('unhealthy', '503', 'http', NOW_MS - 2 * MINUTE_MS);
     const first = checked('unhealthy', 'connection refused');
     expect(explain({ checks: [http], ttlMs: 0 }, first, later)).toEqual([
-      'a gets no traffic: its check /up fails (503), checked by n2 2 min ago (19:30:01 UTC), and has failed for 12 min. Traffic resumes after 2 consecutive successful checks.',
+      'a gets no traffic: its check /up fails (503), checked by n2, failing since 12 min ago (19:20:01 UTC). Traffic resumes after 2 consecutive successful checks.',
       'failing /up (503)',
     ]);
   });
@@ -96,7 +96,7 @@ describe('an instance without traffic', () => {
   test('is draining and also fails a check', () => {
     const drain = setStatus('a', { lifecycle: 'draining' });
     expect(explain({ checks: [http] }, checked('unhealthy', '503'), drain)).toEqual([
-      'a gets no traffic: it is draining. To restore traffic, run rollcall set-status a healthy. Also, its check /up fails (503), checked by n2 12 min ago (19:20:01 UTC). Traffic resumes after 2 consecutive successful checks.',
+      'a gets no traffic: it is draining. To restore traffic, run rollcall set-status a healthy. Also, its check /up fails (503), checked by n2, failing since 12 min ago (19:20:01 UTC). Traffic resumes after 2 consecutive successful checks.',
       'draining',
     ]);
   });

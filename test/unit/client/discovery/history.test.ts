@@ -32,7 +32,7 @@ describe.for(Object.entries(BACKENDS))('%s', ([, open]) => {
     expect(stripAges(one.summary)).toBe(`pay-2 gets no traffic: it is draining, set WHEN. ${hint}`);
     expect(one.reasons).toEqual([{ id: 'pay-2', status: 'draining', sentence: one.summary }]);
     expect(stripAges((await client.explain('pay-1')).summary)).toBe(
-      'pay-1 gets traffic: it is healthy. It sent its last heartbeat WHEN, and is removed after 30 s without a heartbeat.',
+      'pay-1 gets traffic: it is healthy. It has sent no heartbeat since its registration WHEN, and is removed after 30 s without a heartbeat.',
     );
 
     const pay = client.service('pay', { tags: ['v2'] });
@@ -120,7 +120,7 @@ describe('the test registry', () => {
     registry.fail('a');
     await registry.advance(180_000);
     expect((await client.explain('a')).summary).toBe(
-      'a gets no traffic: its check /healthz fails (503), checked by test 3 min ago (00:00:00 UTC). Traffic resumes after 2 consecutive successful checks.',
+      'a gets no traffic: its check /healthz fails (503), checked by test, failing since 3 min ago (00:00:00 UTC). Traffic resumes after 2 consecutive successful checks.',
     );
     expect((await client.explain('b')).summary).toMatch(
       /^b was removed 2 min ago .*because it sent no heartbeat within its TTL of 30 s\.$/,
