@@ -27,7 +27,7 @@ export interface TopState {
 
 export const INITIAL_STATE: TopState = {
   mode: 'services',
-  sort: 'name',
+  sort: 'trouble',
   filter: '',
   isTyping: false,
   firstRow: 0,
@@ -103,12 +103,15 @@ export function renderFrame(
   const table = buildTable(tracker, found, state, namespace === '*');
   const page = pageSize(frame);
   const firstRow = Math.min(state.firstRow, Math.max(0, table.rows.length - page));
-  const [headings = '', ...rows] = formatTable(
-    table.headings,
-    table.rows.slice(firstRow, firstRow + page).map(({ cells }) => cells),
+  const visible = table.rows.slice(firstRow, firstRow + page).map(({ cells }) => cells);
+  const [headings = '', ...rows] = (
+    state.mode === 'services'
+      ? fitServices(table.headings, visible, columns)
+      : formatTable(table.headings, visible)
   ).split('\n');
   const counts = Object.entries(countStates(found))
     .filter(([name, count]) => count > 0 || name === 'healthy')
+    .toSorted(([a], [b]) => Number(b === 'failing') - Number(a === 'failing'))
     .map(([name, count]) => `${count} ${name}`);
   const scope = namespace === '*' ? 'all namespaces' : `namespace ${namespace}`;
   const filter = state.isTyping || state.filter !== '' ? `  filter: ${state.filter}` : '';
@@ -133,6 +136,29 @@ export function renderFrame(
       clip(`q quit  / filter  s sort (${state.sort})  i ${otherView(state)}  arrows move`),
     ),
   ];
+}
+
+/** Replace the headings of STATES in a terminal of fewer than 80 columns. */
+const SHORT_STATES = ['ok', 'start', 'drain', 'maint', 'fail'];
+
+/** Formats the services, and shortens the longest names until all counts fit in `columns`. */
+function fitServices(
+  full: readonly string[],
+  rows: readonly (readonly (string | number)[])[],
+  columns: number,
+): string {
+  const names = full.indexOf('service') + 1;
+  const headings = columns < 80 ? full.toSpliced(names, STATES.length, ...SHORT_STATES) : full;
+  const cut = <Cell>(cells: readonly Cell[], width: number): readonly (Cell | string)[] =>
+    cells.map((cell, at) => (at < names ? truncateLine(String(cell), width) : cell));
+  for (let width = columns; ; width--) {
+    const text = formatTable(
+      cut(headings, width),
+      rows.map((row) => cut(row, width)),
+    );
+    // The versions follow the counts and a gap of two columns, one of which the ellipsis needs.
+    if (text.indexOf('VERSIONS') <= columns + 1 || width <= 4) return text;
+  }
 }
 
 const otherView = ({ mode }: TopState): string => (mode === 'services' ? 'instances' : 'services');
@@ -204,7 +230,8 @@ const totalCount = (one: ServiceRow): number =>
 /** Ties stay sorted by name. */
 const COMPARATORS: Readonly<Record<TopState['sort'], (a: ServiceRow, b: ServiceRow) => number>> = {
   name: (a, b) => compare(a.service_name, b.service_name),
-  trouble: (a, b) => b.states.failing - a.states.failing || a.healthy - b.healthy,
+  trouble: (a, b) =>
+    b.states.failing - a.states.failing || Math.sign(a.healthy) - Math.sign(b.healthy),
   size: (a, b) => totalCount(b) - totalCount(a),
 };
 

@@ -3,7 +3,9 @@ import { stripVTControlCharacters } from 'node:util';
 import { beforeAll, describe, expect, test } from 'vitest';
 import { runProgram } from '../../../src/cli/program.ts';
 import { systemRuntime } from '../../../src/server/system-clock.ts';
-import { applyKey, INITIAL_STATE } from '../../../src/cli/top/render.ts';
+import { InstanceTracker } from '../../../src/cli/top/instance-tracker.ts';
+import { applyKey, INITIAL_STATE, renderFrame } from '../../../src/cli/top/render.ts';
+import type { Instance__Output } from '../../../src/schema/gen/rollcall/v1/Instance.ts';
 import { rpc } from '../../support/grpc-client.ts';
 import { disposeAfterAll } from '../../support/hooks.ts';
 import { instance, startFixture } from '../api/grpc/server-fixture.ts';
@@ -117,7 +119,31 @@ test('while a filter is being typed, every letter goes to the filter', () => {
     (state, key) => state && applyKey(state, key, key === 'space' ? ' ' : key, 10),
     typing,
   );
-  expect(typed).toMatchObject({ filter: 'qsik ', isTyping: true, sort: 'name' });
+  expect(typed).toMatchObject({ filter: 'qsik ', isTyping: true, sort: 'trouble' });
   const done = typed && applyKey(typed, 'return', '\r', 10);
   expect(done && applyKey(done, 'q', 'q', 10)).toBeUndefined();
+});
+
+test.for([
+  [80, 'default'],
+  [80, '*'],
+  [50, 'default'],
+  [50, '*'],
+] as const)('%j: failing services come first, and keep their counts', ([columns, namespace]) => {
+  const tracker = new InstanceTracker();
+  const long = 'recommendation-engine-personalized';
+  for (const status of ['HEALTHY', 'STARTING', 'DRAINING', 'UNHEALTHY']) {
+    const names = { namespace: 'default', service_name: status === 'UNHEALTHY' ? long : 'cart' };
+    tracker.instances.set(status, {
+      ...names,
+      status,
+      version: '1.0',
+      zone: '',
+    } as Instance__Output);
+  }
+  const frame = { columns, namespace, rows: 24, hasColour: false, statusText: '', isLive: true };
+  const [, summary, headings, first] = renderFrame(tracker, INITIAL_STATE, frame);
+  expect(summary).toContain('1 failing');
+  expect(headings).toMatch(/ FAIL(ING)?\b/);
+  expect(first).toMatch(/reco\S*… +0 +0 +0 +0 +1\b/);
 });
