@@ -15,6 +15,7 @@ import type { CliContext } from '../context.ts';
 import { instanceAddress } from '../options/instance-input.ts';
 import { warnOfEmptyList } from '../output/empty-list-hint.ts';
 import { jsonLine } from '../output/json-output.ts';
+import { plural } from '../../lib/plural.ts';
 import { printable } from '../../lib/printable.ts';
 import { commandWords } from '../watch/command-words.ts';
 import { ListDelivery } from '../watch/list-delivery.ts';
@@ -168,7 +169,10 @@ export function describeMessage(
   );
   if (!message.reset) return lines;
   const more = message.more ? ', more follow' : '';
-  return [`${message.revision}  state (${message.changes.length} instances${more})`, ...lines];
+  return [
+    `${message.revision}  state (${plural(message.changes.length, 'instance')}${more})`,
+    ...lines,
+  ];
 }
 
 function describeChange(change: Change__Output, showsNamespace: boolean): string {

@@ -112,7 +112,7 @@ describe('a watch message', () => {
   test('with a full state is labelled as such', () => {
     const put = { kind: 'PUT' as const, instance, reason: '', actor: '' };
     expect(describeMessage({ ...message, reset: true, changes: [put] })).toEqual([
-      '7  state (1 instances)',
+      '7  state (1 instance)',
       '7  put     payment/p1  10.0.0.1:8080  healthy',
     ]);
   });
