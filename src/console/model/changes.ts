@@ -79,7 +79,10 @@ export function itemOfEntry(entry: HistoryEntry): ChangeItem {
     atMs: Number(at_ms),
     subject: instance,
     variant: kind === 'remove' ? 'gone' : isWarning ? 'warning' : displayStatus(instance),
-    what: withoutEcho(what ?? (kind === 'remove' ? 'gone' : stateOf(instance))),
+    what: withoutEcho(what ?? (kind === 'remove' ? 'gone' : stateOf(instance))).replace(
+      /now unhealthy$/,
+      `now ${stateOf(instance)}`,
+    ),
     details: nonEmpty(
       isSummarized ? '' : reasonLabel(reason),
       actorLabel(actor, from),

@@ -8,9 +8,9 @@ const UNITS = [
 ] as const;
 
 /** Formats a duration, such as 12 s, 5 min or 3 h. */
-export function formatDuration(ms: number): string {
+export function formatDuration(ms: number, round = Math.floor): string {
   const [unit, size] = UNITS.find(([, one]) => ms >= one) ?? ['s', 1000];
-  return `${Math.max(0, Math.floor(ms / size))} ${unit}`;
+  return `${Math.max(0, round(ms / size))} ${unit}`;
 }
 
 /** Formats a configured duration without rounding, such as 1 h 30 min. */

@@ -1,5 +1,5 @@
 // Hash-based routing, which gives every view a shareable URL with its filters and sort order.
-import { type DisplayStatus, STATUSES } from './display-status.ts';
+import { type DisplayStatus, LABELS, STATUSES } from './display-status.ts';
 
 interface TableState {
   readonly status: DisplayStatus | undefined;
@@ -43,7 +43,10 @@ export function readRoute(fragment: string): Route {
   const scope = param('namespace').trim().toLowerCase().replace(/^\*$/, '');
   const namespace = scope || DEFAULT_NAMESPACE;
   const [text, sort] = [param('q'), param('sort')];
-  const table = { status: STATUSES.find((one) => one === param('status')), sort };
+  const table = {
+    status: STATUSES.find((one) => [one, LABELS[one]].includes(param('status'))),
+    sort,
+  };
   if (first === 'services' && name) return { view: 'service', namespace, name, ...table };
   if (first === 'hosts' && name) return { view: 'host', name, ...table };
   if (first === 'instances' && name) return { view: 'instance', namespace, id: name };

@@ -2,6 +2,8 @@
 // making two IDs look the same: `payment-7d9f8b6c5d-` of `payment-7d9f8b6c5d-x2k4p`.
 
 const SEPARATORS = '-_.:@';
+/** The random suffix of a Kubernetes pod name, which identifies the pod by itself. */
+const POD_SUFFIX = /(?<=-)[a-z\d]{5}$/;
 
 /** The length of the common prefix up to its last separator, which leaves some text of `id`. */
 function commonLength(id: string, other = ''): number {
@@ -18,7 +20,11 @@ export function sharedPrefixes(ids: readonly string[]): ReadonlyMap<string, numb
   const lengths = new Map<string, number>();
   const byRest = new Map<string, string[]>();
   for (const [at, id] of sorted.entries()) {
-    const length = Math.max(commonLength(id, sorted[at - 1]), commonLength(id, sorted[at + 1]));
+    const length = Math.max(
+      commonLength(id, sorted[at - 1]),
+      commonLength(id, sorted[at + 1]),
+      id.search(POD_SUFFIX),
+    );
     lengths.set(id, length);
     const alike = byRest.get(id.slice(length));
     if (alike === undefined) byRest.set(id.slice(length), [id]);

@@ -53,7 +53,7 @@ export function HealthBar({ group: { counts } }: { readonly group: Group }): VNo
   const label = (status: DisplayStatus): string =>
     `${counts[status].toLocaleString('en')} ${LABELS[status]}`;
   return (
-    <span class="health" title={worstFirst.map(label).join(', ')}>
+    <span class="health two-lines" title={worstFirst.map(label).join(', ')}>
       <span class="bar" aria-hidden="true">
         {present.map((status) => (
           <i key={status} class={status} style={{ flexGrow: counts[status] }} />

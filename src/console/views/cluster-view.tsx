@@ -177,6 +177,7 @@ function Leaders({ periods }: { readonly periods: readonly LeaderPeriod[] }): VN
           .slice(0, 8)
           .map(({ nodeId, fromMs, toMs, term }, position) => (
             <li key={fromMs}>
+              {position === 0 ? 'Since ' : 'From '}
               <Timestamp ms={fromMs} />{' '}
               {nodeId === ''
                 ? 'no known leader'
@@ -214,7 +215,7 @@ function Plots({ perNode }: { readonly perNode: readonly NodeMetrics[] }): VNode
   ];
   return (
     <div class="plots">
-      <Plot name={`Instances ${perStep}`} times={times} lines={registrations} />
+      <Plot name={`Registrations and removals ${perStep}`} times={times} lines={registrations} />
       <Plot
         name={`Heartbeats ${perStep}`}
         times={times}

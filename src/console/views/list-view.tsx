@@ -5,6 +5,7 @@ import type { Session } from '../api-client/session.ts';
 import { addressOf, type Service, sumCounts, totalOf } from '../model/catalogue.ts';
 import type { Entry, Group } from '../model/group.ts';
 import { pluralize } from '../model/format.ts';
+import { sortByText } from '../model/natural-order.ts';
 import type { ListRoute } from '../model/route.ts';
 import { findRows, type Row } from '../model/search.ts';
 import { sharedPrefixes } from '../model/shared-prefix.ts';
@@ -179,7 +180,14 @@ function groupCells(group: Service | Group): VNode {
       {isService ? (
         <BreakdownCell breakdown={countBy(group, ({ version }) => [version])} plural="versions" />
       ) : (
-        <TextCell text={listText(countBy(group, ({ service_name: name }) => [name]))} />
+        <TextCell
+          text={listText(
+            sortByText(
+              countBy(group, ({ service_name: name }) => [name]),
+              ([name]) => name,
+            ),
+          )}
+        />
       )}
       <BreakdownCell breakdown={countBy(group, ({ zone }) => [zone])} plural="zones" />
       {isService ? <TextCell text={listText(countBy(group, ({ tags }) => tags))} /> : undefined}

@@ -3,7 +3,7 @@ import type { VNode } from 'preact';
 import { useMemo } from 'preact/hooks';
 import type { Session } from '../api-client/session.ts';
 import { formatDuration, pluralize } from '../model/format.ts';
-import type { ListedGrant } from '../model/permissions.ts';
+import { can, type ListedGrant, rulesOf } from '../model/permissions.ts';
 import type { Route } from '../model/route.ts';
 import { wordsOf } from '../model/search.ts';
 import { parseOrder, type SortColumns, sortRows } from '../model/sorting.ts';
@@ -87,7 +87,7 @@ function GrantList({
         />
       </div>
       <div class="wide" role="region" aria-label="Grants" tabIndex={0}>
-        <table class="plain">
+        <table class="plain grants">
           <thead>
             <SortHeadings
               headings={HEADINGS}
@@ -100,9 +100,9 @@ function GrantList({
       </div>
       <p class="muted" role="status">
         {pluralize(rows.length, 'grant')} shown.{' '}
-        {isPartial
-          ? 'There are more: search, or run rollcall token list.'
-          : 'Listing the grants of others requires operate:*.'}
+        {isPartial && 'There are more: search, or run rollcall token list.'}
+        {!can(rulesOf(page), 'operate', '*', '*') &&
+          'Listing the grants of others requires operate:*.'}
       </p>
     </>
   );
@@ -133,5 +133,5 @@ function expiryOf(atMs: number): VNode | string {
   const leftMs = atMs - Date.now();
   if (leftMs <= 0) return <Badge variant="unhealthy">expired</Badge>;
   if (leftMs > EXPIRY_WARNING_MS) return <Timestamp ms={atMs} />;
-  return <Badge variant="warning">{`in ${formatDuration(leftMs)}`}</Badge>;
+  return <Badge variant="warning">{`in ${formatDuration(leftMs, Math.round)}`}</Badge>;
 }

@@ -18,7 +18,7 @@ const itemOf = (more: Partial<HistoryEntry>) =>
   });
 
 test.for<readonly [Partial<HistoryEntry>, readonly string[]]>([
-  [{ what: FAILS, reason: 'checks_failed' }, [FAILS]],
+  [{ what: FAILS, reason: 'checks_failed' }, ['check /up fails (503), checked by n3, now failing']],
   [
     { what: 'removed', reason: 'checks_failed', change: remove(failing) },
     ['removed', 'a check failed'],
@@ -55,5 +55,6 @@ test('a search matches names, summaries, reasons and actors', () => {
   const items = [itemOf({ what: FAILS }), itemOf({ reason: 'Disk swap', actor: 'ann' })];
   expect(findChanges(items, 'payment 503')).toEqual([items[0]]);
   expect(findChanges(items, ' ANN  disk')).toEqual([items[1]]);
+  expect(findChanges(items, 'failing 503')).toEqual([items[0]]);
   expect(findChanges(items, 'ann 503')).toEqual([]);
 });

@@ -2,6 +2,7 @@
 import { expect, test } from 'vitest';
 import { Catalogue, sumCounts } from '../../../src/console/model/catalogue.ts';
 import type { Instance } from '../../../src/console/model/messages.ts';
+import { readRoute } from '../../../src/console/model/route.ts';
 import { sharedPrefixes } from '../../../src/console/model/shared-prefix.ts';
 import {
   GROUP_COLUMNS,
@@ -127,10 +128,16 @@ test.for([
   ['equal ends', 'kafka-|east-0 kafka-|east-1 kafka-|west-0 kafka-|west-1'],
   ['equal suffixes', 'ip-10-0-|1.internal ip-10-0-|2.internal'],
   ['one ID within another', '|web- web-|1'],
+  ['pods of two ReplicaSets', 'pay-7d9f-|x2k4q pay-5c6b-|b7wzn pay-5c6b-|m4hhd'],
+  ['an only pod', 'tax-7d9f8b6c5-|x2k4q'],
   ['a single ID', '|pay-1'],
 ])('the elided prefix leaves the part that differs: %s', ([, marked = '']) => {
   const ids = marked.replaceAll('|', '').split(' ');
   const lengths = sharedPrefixes(ids);
   const split = ids.map((id) => `${id.slice(0, lengths.get(id))}|${id.slice(lengths.get(id))}`);
   expect(split.join(' ')).toBe(marked);
+});
+
+test.for(['failing', 'unhealthy'])('the URL accepts status=%s', (status) => {
+  expect(readRoute(`#/services?status=${status}`)).toMatchObject({ status: 'unhealthy' });
 });

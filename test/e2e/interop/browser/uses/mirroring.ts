@@ -22,7 +22,7 @@ export const mirroring: UseCase = {
     await using page = await env.open('#/cluster');
     await page.getByRole('row', { name: /^west synced 0 1 \d+ ms rollcall / }).waitFor();
     await sees(page, 'No problems reported by 3 nodes.');
-    await sees(page, /n\d has been leader/);
+    await sees(page, /^Since .*n\d has been leader/);
     await west.stop('SIGKILL');
     await page.getByRole('row', { name: /^west disconnected 0 1 \d+ s / }).waitFor();
     await sees(page, /^mirror west is stale with a lag of/);

@@ -42,7 +42,7 @@ async function readable(env: ConsoleFixture): Promise<string> {
     await expectUncut(page.getByText(LONG_VERSION).filter({ visible: true }), 'versions');
     if (viewport === WIDTHS.wide) await expectUncut(page.locator('.note span'), 'reasons');
     for await (const name of eachView(page)) {
-      if (name === 'cluster') await sees(page, 'Heartbeats per 10 s');
+      if (name === 'cluster') await sees(page, 'Registrations and removals per 10 s');
       const width = await page.evaluate<number>('document.documentElement.scrollWidth');
       assert(width === viewport.width, `${name} is ${width} px wide in ${viewport.width} px`);
     }
@@ -83,14 +83,41 @@ async function hosts(env: ConsoleFixture): Promise<string> {
   return 'the host of a pod is found, and lists its other services';
 }
 
+async function crowdedHost(env: ConsoleFixture): Promise<string> {
+  const pods = ['payment-7d9f8b6c5-x2k4q', 'payment-5c6b7f9d8-b7wzn', 'payment-5c6b7f9d8-m4hhd'];
+  const ids = [...pods, 'tax-7d9f8b6c5-q8r2t', 'cart-1', 'payment-1'];
+  const host = '127.0.9.9';
+  await env.register(
+    ids.map((id, at) => ({
+      service_name: id.replace(/-.*/, ''),
+      instance_id: id,
+      host,
+      port: 8000 + at,
+      status: ['starting', 'draining'][at] ?? 'healthy',
+    })),
+  );
+  await env.call('PUT', '/instances/cart-1/status', {
+    maintenance: 'on',
+    reason: 'kernel upgrade',
+  });
+  await using page = await env.open(`#/hosts?q=${host}`, { viewport: WIDTHS.wide });
+  await sees(page, '1 maintenance');
+  await expectUncut(page.locator('td:has(.health), .health'), 'the counts');
+  await sees(page, 'cart, payment, tax');
+  await page.setViewportSize(WIDTHS.narrow);
+  await page.getByRole('link', { name: host }).click();
+  await reads(page.locator('.elided span:last-child'), /x2k4q/);
+  await expectUncut(page.locator('.elided span:last-child'), 'the ends of the IDs');
+  await page.getByRole('link', { name: 'cart-1' }).click();
+  await reads(page.locator('.title p'), /in maintenance, set .*"kernel upgrade"/);
+  return 'every count, pod suffix and the reason for maintenance are visible';
+}
+
 async function history(env: ConsoleFixture): Promise<string> {
   await using page = await env.open('#/history');
   const items = page.locator('.events li');
   await page.getByRole('searchbox').fill('503');
-  await reads(
-    items,
-    /^[^|]+of paymentcheck \/healthz fails \(503\), checked by n1, now unhealthy$/,
-  );
+  await reads(items, /^[^|]+of paymentcheck \/healthz fails \(503\), checked by n1, now failing$/);
   await page.getByRole('searchbox').fill('');
   await page.getByLabel('Period').selectOption('1h');
   await page.getByLabel('Service name').fill(' Mail');
@@ -141,6 +168,7 @@ export const operating: readonly UseCase[] = Object.entries({
   'readable IDs': readable,
   'sorting and namespaces': sorting,
   hosts,
+  'hosts with many states': crowdedHost,
   'history filters': history,
   'call targets and checks': details,
 }).map(([name, run]) => ({ name: `a fleet: ${name}`, run: () => withFleet(1, run) }));

@@ -36,7 +36,15 @@ async function listsTokens(page: Page, count: number): Promise<void> {
   if (count > 1) {
     await page.getByRole('button', { name: 'Expires' }).click();
     const first = page.locator('tbody tr:first-child');
-    await first.filter({ hasText: /^deployer.*deregister:default\/payment.*in 2 d/ }).waitFor();
+    await first.filter({ hasText: /^deployer.*deregister:default\/payment.*in 3 d/ }).waitFor();
+    assert((await page.getByText('requires operate').count()) === 0, 'an admin gets no hint');
+    await page.setViewportSize({ width: 390, height: 780 });
+    const overflow = await page
+      .locator('.wide')
+      .evaluate(
+        (box: { scrollWidth: number; clientWidth: number }) => box.scrollWidth - box.clientWidth,
+      );
+    assert(overflow === 0, `the grants overflow by ${overflow} px`);
     await page.getByRole('searchbox').fill('read:*');
     await first.filter({ hasText: /^reader.*never/ }).waitFor();
   }
