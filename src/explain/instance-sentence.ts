@@ -206,7 +206,7 @@ function healthyText(record: InstanceRecord, { nowMs, heartbeatMs }: ExplainCont
 const heartbeatText = (record: InstanceRecord, heartbeatMs: number, nowMs: number): string =>
   heartbeatMs > record.registeredAtMs
     ? `sent its last heartbeat ${timeAgo(heartbeatMs, nowMs)}`
-    : `has sent no heartbeat since its registration ${timeAgo(record.registeredAtMs, nowMs)}`;
+    : `has no heartbeat on record since its registration ${timeAgo(record.registeredAtMs, nowMs)}`;
 
 function passText({ target }: HealthCheck, result: RecordedResult, nowMs: number): string {
   const isWarning = result.status === 'warning';

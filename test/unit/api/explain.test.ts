@@ -54,7 +54,7 @@ describe('Explain', () => {
   test('reports that an instance receives traffic', async () => {
     const { summary: text, reasons } = await explain({ instance_id: 'p1' });
     expect(text).toMatch(
-      /^p1 gets traffic: it is healthy\. It has sent no heartbeat since its registration \d s ago/,
+      /^p1 gets traffic: it is healthy\. It has no heartbeat on record since its registration \d s ago/,
     );
     expect(reasons).toMatchObject([{ status: 'HEALTHY', sentence: text }]);
   });

@@ -32,7 +32,7 @@ describe.for(Object.entries(BACKENDS))('%s', ([, open]) => {
     expect(stripAges(one.summary)).toBe(`pay-2 gets no traffic: it is draining, set WHEN. ${hint}`);
     expect(one.reasons).toEqual([{ id: 'pay-2', status: 'draining', sentence: one.summary }]);
     expect(stripAges((await client.explain('pay-1')).summary)).toBe(
-      'pay-1 gets traffic: it is healthy. It has sent no heartbeat since its registration WHEN, and is removed after 30 s without a heartbeat.',
+      'pay-1 gets traffic: it is healthy. It has no heartbeat on record since its registration WHEN, and is removed after 30 s without a heartbeat.',
     );
 
     const pay = client.service('pay', { tags: ['v2'] });
