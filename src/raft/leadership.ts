@@ -55,6 +55,7 @@ export function tickLeader(state: RaftState, leader: Leader): void {
   for (const progress of leader.progress) {
     tickFlow(state, progress.flow, progress.inflight.count > 0);
     progress.sinceSentTicks += 1;
+    if (progress.timedIndex !== 0) progress.timedTicks += 1;
   }
   tickTransfer(state, leader);
   if (state.role !== leader) return;
@@ -217,7 +218,7 @@ export function handleLeaderPause(state: RaftState, leader: Leader, ticks: numbe
   }
   // After an election timeout, earlier responses no longer show which peers are alive.
   if (ticks >= electionTicks) for (const progress of leader.progress) progress.activeBefore = false;
-  if (leader.transfer !== undefined) leader.transfer.elapsedTicks += ticks;
+  if (leader.transfer !== undefined) leader.transfer.ticksLeft -= ticks;
   leader.activeSincePause = otherVoters(state).length > 0 ? new Set() : undefined;
   leader.heartbeatElapsedTicks = state.config.heartbeatTicks;
   leader.fastHeartbeatTicks = fastHeartbeatPeriod(state);

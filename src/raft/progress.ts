@@ -67,6 +67,11 @@ export interface Progress {
   heartbeatAcked: boolean;
   /** Ticks since the peer was last sent a heartbeat or AppendEntries. */
   sinceSentTicks: number;
+  /** The entry whose round trip is being timed, or 0, and the ticks since it was sent. */
+  timedIndex: number;
+  timedTicks: number;
+  /** The last measured time from sending an entry until its acknowledgement. */
+  roundTripTicks: number;
   /** The peer responded in the current CheckQuorum window. */
   active: boolean;
   /** The peer responded in the previous window. */
@@ -93,6 +98,9 @@ export function createProgress(
     ackedRound: 0,
     heartbeatAcked: true,
     sinceSentTicks: 0,
+    timedIndex: 0,
+    timedTicks: 0,
+    roundTripTicks: 0,
     active: false,
     activeBefore: false,
     fetchTicket: undefined,
@@ -109,6 +117,8 @@ export function becomeProbing(progress: Progress, nextIndex: LogIndex): void {
   progress.flow = newProbe();
   progress.nextIndex = nextIndex;
   progress.fetchTicket = undefined;
+  // Karn's algorithm: the acknowledgement of a resent entry is ambiguous.
+  progress.timedIndex = 0;
   clearInflight(progress.inflight);
 }
 
@@ -133,6 +143,10 @@ export function renewSession(progress: Progress, session: Session): void {
  */
 export function acknowledge(progress: Progress, matchIndex: LogIndex): boolean {
   assert(progress.flow.kind !== 'snapshot', 'no acknowledgement in the snapshot state');
+  if (progress.timedIndex !== 0 && matchIndex >= progress.timedIndex) {
+    progress.roundTripTicks = progress.timedTicks;
+    progress.timedIndex = 0;
+  }
   const advanced = matchIndex > progress.matchIndex;
   if (advanced) progress.matchIndex = matchIndex;
   if (progress.flow.kind === 'probe') {
@@ -162,6 +176,10 @@ export function backtrack(progress: Progress, rejected: LogIndex, hint: number):
 /** Records that an AppendEntries with `count` entries from nextIndex was sent. */
 export function recordSent(progress: Progress, count: number, bytes: number): void {
   assert(progress.flow.kind !== 'snapshot', 'no entries are sent in snapshot state');
+  if (count > 0 && progress.timedIndex === 0) {
+    progress.timedIndex = progress.nextIndex;
+    progress.timedTicks = 0;
+  }
   if (progress.flow.kind === 'probe') {
     progress.flow.inFlight = true;
     progress.flow.heartbeatSinceSent = false;

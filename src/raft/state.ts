@@ -123,7 +123,8 @@ interface Transfer {
   stepsDown: boolean;
   /** The target has caught up and was sent TimeoutNow. */
   sent: boolean;
-  elapsedTicks: number;
+  /** Ticks until the transfer times out. */
+  ticksLeft: number;
 }
 
 export interface Leader {

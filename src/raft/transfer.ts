@@ -19,7 +19,7 @@ export function startTransfer(state: RaftState, leader: Leader, target: NodeId |
 
 /**
  * Steps down once a configuration without this node as a voter is committed. Transfers leadership
- * first if that is possible within an election timeout.
+ * first if that is possible in time.
  */
 export function stepDownIfRemoved(state: RaftState, leader: Leader): void {
   if (isVoter(state, state.id) || state.latestConfiguration.configuration.index > state.commitIndex)
@@ -43,10 +43,14 @@ function mostUpToDate(best: Progress | undefined, one: Progress): Progress {
 function beginTransfer(
   state: RaftState,
   leader: Leader,
-  { peer }: Progress,
+  { peer, roundTripTicks }: Progress,
   stepsDown: boolean,
 ): void {
-  leader.transfer = { target: peer, stepsDown, sent: false, elapsedTicks: 0 };
+  // One round trip for the entries in flight, and one from TimeoutNow to the vote request. A longer
+  // round trip than the election timeout is a stall, and says nothing about the distance.
+  const { electionTicks } = state.config;
+  const ticksLeft = electionTicks + 2 * Math.min(roundTripTicks, electionTicks);
+  leader.transfer = { target: peer, stepsDown, sent: false, ticksLeft };
   state.outbox.events.push({ kind: 'transferStarted', target: peer });
   advanceTransfer(state, leader);
 }
@@ -65,14 +69,14 @@ export function advanceTransfer(state: RaftState, leader: Leader): void {
 export function tickTransfer(state: RaftState, leader: Leader): void {
   const { transfer } = leader;
   if (!transfer) return;
-  transfer.elapsedTicks += 1;
-  if (transfer.elapsedTicks < state.config.electionTicks) return;
+  transfer.ticksLeft -= 1;
+  if (transfer.ticksLeft > 0) return;
   if (transfer.stepsDown) {
     stepDown(state);
     return;
   }
   leader.transfer = undefined;
-  const reason = `${transfer.target} did not take over within an election timeout`;
+  const reason = `${transfer.target} did not take over in time`;
   state.outbox.events.push({ kind: 'transferEnded', reason });
 }
 

@@ -36,6 +36,24 @@ describe('a transfer by an operator', () => {
     expect(cluster.node(target).status().term).toBe(term);
   });
 
+  test('succeeds across a link whose round trip is close to the election timeout', async () => {
+    const { cluster, leader, follower: far, other } = await electedCluster();
+    cluster.network.setRoundTrip(leader, other, 80);
+    cluster.network.setRoundTrip(other, far, 140);
+    cluster.network.setRoundTrip(leader, far, 224);
+    // Entries are in flight when the transfer starts, so it takes two round trips.
+    let isDone = false;
+    const write = (n: number): void => {
+      cluster.write(leader, registration(`write-${n}`)).catch(() => undefined);
+      if (!isDone) cluster.clock.after(20, () => write(n + 1));
+    };
+    write(0);
+    await cluster.clock.advance(1000);
+    await cluster.change(leader, transfer(far)).finally(() => (isDone = true));
+    await cluster.settled();
+    expect(cluster.leader()).toBe(far);
+  });
+
   test('to the best candidate takes at most 50 ms, and delays a write no longer', async () => {
     const { cluster, leader, follower } = await electedCluster();
     const startMs = cluster.clock.now();
