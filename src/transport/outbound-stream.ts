@@ -104,6 +104,8 @@ export class OutboundStream {
     if (this.#isClosed || this.#onFinished !== undefined) return false;
     if (!this.#queue.offer(messages)) return false;
     this.#flush();
+    // The caller has already batched these messages, and may continue with slow work.
+    this.#connection.flush();
     return true;
   }
 

@@ -152,6 +152,11 @@ export abstract class Connection implements StreamTransport {
     this.#socket.end();
   }
 
+  /** Writes the batched frames now instead of at the end of the tick. */
+  flush(): void {
+    this.sender.flush();
+  }
+
   /** Handles a connection error: sends GOAWAY and closes (RFC 9113, 5.4.1). */
   protected fail({ code, message }: ConnectionError): void {
     this.sendPreface();

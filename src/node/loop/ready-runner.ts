@@ -33,6 +33,7 @@ interface Context
   extends Pick<Environment, 'logStore' | 'log' | 'clock' | 'counters' | 'fatal' | 'crash'> {
   readonly marker: MembershipMarker;
   readonly core: RaftHandle;
+  readonly outbox: { flush(): void };
   readonly proposals: Proposals;
   readonly rounds: QuorumRounds;
   readonly snapshotPull: SnapshotPull;
@@ -83,6 +84,8 @@ export class ReadyRunner {
     }
     if (pullSnapshotFrom !== undefined) snapshotPull.onNeeded(pullSnapshotFrom);
     proposals.appended(ready.appended);
+    // The followers then apply the entries at the same time as the leader, instead of after it.
+    if (ready.committed.length > 0) this.#node.outbox.flush();
     loop.committed(ready.committed);
     rounds.confirmed(ready.reads);
     for (const rejected of ready.rejected) this.#onRejected(rejected);
