@@ -60,6 +60,7 @@ export interface NodeConfig {
   readonly allowRemoteAdmin: boolean;
   /** As leader, do not raise the cluster's command level, so that a rollback stays possible. */
   readonly holdCommandLevel: boolean;
+  readonly replica: boolean;
   /** Undefined unless --autopilot is set. */
   readonly autopilot: { readonly stableMs: number; readonly deadMs: number } | undefined;
   /** Remove instances gradually when many miss their heartbeats at once. */
@@ -288,9 +289,8 @@ function buildConfig(
     grpcServer: parsed.grpc_server,
     allowRemoteAdmin: parsed.allow_remote_admin,
     holdCommandLevel: parsed.hold_command_level,
-    autopilot: parsed.autopilot
-      ? { stableMs: parsed.autopilot_stable_ms, deadMs: parsed.autopilot_dead_ms }
-      : undefined,
+    replica: parsed.replica,
+    autopilot: autopilotOf(parsed),
     expiryBrake: parsed.expiry_brake,
     checkTargets: parsed.check_targets,
     virtualRange: parsed.virtual_cidr,
@@ -332,6 +332,11 @@ const consulSettingsOf = (parsed: ParsedConfig): ConsulSettings => ({
   upstream: parsed.consul_upstream,
   advertisedHost: listenAddress(parsed.advertise_client ?? parsed.listen_client).host,
 });
+
+const autopilotOf = (parsed: ParsedConfig): NodeConfig['autopilot'] =>
+  parsed.autopilot
+    ? { stableMs: parsed.autopilot_stable_ms, deadMs: parsed.autopilot_dead_ms }
+    : undefined;
 
 const limitsOf = ({ limits }: ParsedConfig): Limits =>
   Object.fromEntries(limitNames.map((name) => [name, limits[snakeCase(name)]])) as Limits;

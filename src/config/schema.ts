@@ -210,6 +210,13 @@ export const configSchema = z.strictObject({
     "do not raise the cluster's command level while this node is the leader, so that a " +
       'rollback to the previous version stays possible; set it on all nodes',
   ),
+  replica: withHelp(
+    flag().prefault(false),
+    'BOOL',
+    'flag',
+    'true, false',
+    'stay a non-voting member that serves reads, watches, DNS and xDS; use it with --join',
+  ),
   autopilot: withHelp(
     flag().prefault(false),
     'BOOL',

@@ -38,6 +38,8 @@ export interface Member extends MemberIdentity {
   readonly learner: boolean;
   /** host:port of its HTTP listener, from its hello. Never persisted; absent if disconnected. */
   readonly httpAddress?: string;
+  /** From its last hello. Never persisted. */
+  readonly replica?: true;
 }
 
 /** Cluster identity and membership: the payload of bootstrap and membership entries. */
@@ -120,6 +122,8 @@ export interface Hello extends MemberIdentity {
   readonly commandLevel?: number;
   /** host:port of the sender's HTTP listener, if it has one. */
   readonly httpAddress?: string;
+  /** The sender runs with --replica, and must not be promoted. */
+  readonly replica?: true;
 }
 
 export type RejectionReason =

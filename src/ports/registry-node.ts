@@ -33,7 +33,7 @@ import type { WatchHub } from './watch-hub.ts';
 
 /** A node's dependencies and settings, supplied by the composition root (cli/) or by tests. */
 export interface NodeOptions {
-  readonly self: MemberIdentity & Pick<Hello, 'httpAddress'>;
+  readonly self: MemberIdentity & Pick<Hello, 'httpAddress' | 'replica'>;
   readonly clusterId: string;
   readonly softwareVersion: string;
   /**

@@ -183,6 +183,7 @@ async function startNode(
       peerAddress: peer.advertised,
       clientAddress: client.advertised,
       ...(http === undefined ? {} : { httpAddress: http.advertised }),
+      ...(config.replica && { replica: true }),
     },
     clusterId: config.clusterId,
     softwareVersion: version,

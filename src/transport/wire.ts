@@ -94,7 +94,7 @@ function optionalFields(hello: Hello, link: number | undefined): readonly unknow
   const { configurationIndex, lastTerm, replaces = [], newestFrame = 0, commandLevel = 0 } = hello;
   const { httpAddress = '' } = hello;
   const positions = [configurationIndex, lastTerm, replaces, newestFrame, commandLevel];
-  const fields = [...positions, link ?? 0, httpAddress];
+  const fields = [...positions, link ?? 0, httpAddress, hello.replica === true ? 1 : 0];
   const last = fields.findLastIndex((field) =>
     typeof field === 'number' ? field !== 0 : field.length > 0,
   );
@@ -198,16 +198,18 @@ function linkFromFields(fields: Fields): number | undefined {
  */
 function addedInV1(
   fields: Fields,
-): Pick<Hello, 'replaces' | 'newestFrame' | 'commandLevel' | 'httpAddress'> {
+): Pick<Hello, 'replaces' | 'newestFrame' | 'commandLevel' | 'httpAddress' | 'replica'> {
   const replaces = fields.length > 12 ? incarnationsAt(fields, 12, 'hello.replaces') : [];
   const newestFrame = fields.length > 13 ? uintAt(fields, 13, 'hello.newestFrame') : 0;
   const commandLevel = fields.length > 14 ? uintAt(fields, 14, 'hello.commandLevel') : 0;
   const httpAddress = fields.length > 16 ? textAt(fields, 16, 'hello.httpAddress') : '';
+  const isReplica = fields.length > 17 && uintAt(fields, 17, 'hello.replica') === 1;
   return {
     ...(replaces.length > 0 ? { replaces } : {}),
     ...(newestFrame > 0 ? { newestFrame } : {}),
     ...(commandLevel > 0 ? { commandLevel } : {}),
     ...(httpAddress === '' ? {} : { httpAddress }),
+    ...(isReplica && { replica: true }),
   };
 }
 

@@ -103,6 +103,8 @@ export class MemoryCluster {
   readonly corruptLogs = new Set<string>();
   /** Nodes that identify as a version that predates command levels. */
   readonly legacyNodes = new Set<string>();
+  /** Nodes that start with --replica. */
+  readonly replicas = new Set<string>();
   readonly #options: MemoryClusterOptions;
   readonly #ids: readonly NodeId[];
   readonly #disks = new Map<string, Disk>();
@@ -159,6 +161,7 @@ export class MemoryCluster {
         incarnation: disk.incarnation,
         peerAddress: transport.address,
         clientAddress: `client:${id}`,
+        ...(this.replicas.has(id) && { replica: true }),
       },
       clusterId: 'test',
       softwareVersion: '0.0.0',

@@ -105,6 +105,7 @@ const OUTPUT_ONLY: ReadonlySet<string> = new Set([
   'Instance.copy_of',
   'Definition.status',
   'Member.learner',
+  'Member.replica',
 ]);
 
 const KINDS: Readonly<Record<string, ValueKind>> = {

@@ -32,6 +32,7 @@ const GLOBAL_FIELDS = [
 export const memberMessage = (member: Member): MessageOf<'Member'> => ({
   ...member,
   httpAddress: member.httpAddress ?? '',
+  replica: member.replica === true,
 });
 
 export function statusFor(context: StatusContext, caller: Caller): VisibleStatus {

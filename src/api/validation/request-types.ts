@@ -70,7 +70,7 @@ export interface HealthCheckInput
 }
 
 /** AddMemberRequest.member, without the fields that the call ignores. */
-export type MemberInput = Omit<InputOf<'Member'>, 'learner' | 'httpAddress'>;
+export type MemberInput = Omit<InputOf<'Member'>, 'learner' | 'httpAddress' | 'replica'>;
 
 export type RegisterInput = InputOf<'RegisterRequest'>;
 export type RegisterBatchInput = InputOf<'RegisterBatchRequest'>;

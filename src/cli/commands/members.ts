@@ -155,7 +155,7 @@ function membersTable(members: readonly Member__Output[], { wide }: ClientFlags)
       member.node_id,
       member.client_address,
       member.peer_address,
-      member.learner ? 'no' : 'yes',
+      `${member.learner ? 'no' : 'yes'}${member.replica ? ' (replica)' : ''}`,
       member.incarnation === '' ? 'not joined yet' : member.incarnation,
       ...(wide ? [member.http_address] : []),
     ]),

@@ -13,6 +13,7 @@ const PER_NODE_KEYS = [
   'advertise_',
   'initial_members',
   'join',
+  'replica',
   'tls_',
   'shutdown_ms',
   'log_format',

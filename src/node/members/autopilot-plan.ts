@@ -31,10 +31,10 @@ export function nextStep(
 ): AutopilotStep | undefined {
   const is = (health: MemberHealth) => (member: Member) => healthOf(member.nodeId) === health;
   const voters = members.filter(({ learner }) => !learner);
-  // A member that lost its log is promoted by readmission.ts.
+  // A member that lost its log is promoted by readmission.ts, and a replica never.
   const learners = members.filter(
-    ({ learner, nodeId }) =>
-      learner && !pendingRejoins.some(({ member }) => member.nodeId === nodeId),
+    ({ learner, replica, nodeId }) =>
+      learner && replica !== true && !pendingRejoins.some(({ member }) => member.nodeId === nodeId),
   );
   const ready = learners.find(is('stable'))?.nodeId;
   const isEven = voters.length % 2 === 0;

@@ -6,6 +6,7 @@ import { encodeMembership } from '../../ports/cluster-record.ts';
 import type { ClusterRecord, Member, MemberIdentity } from '../../ports/peer-protocol.ts';
 import type { AutopilotOptions } from '../../ports/registry-node.ts';
 import { type PeerView, raftDefaults } from '../../raft/index.ts';
+import type { Peers } from '../peers/peers.ts';
 import type { Proposals } from '../requests/proposals.ts';
 import type { Component } from '../runtime/component.ts';
 import type { Environment } from '../runtime/environment.ts';
@@ -16,6 +17,7 @@ import { planChange } from './member-plan.ts';
 
 interface Context extends Pick<Environment, 'self' | 'clock' | 'log' | 'options'> {
   readonly membership: MembershipView;
+  readonly peers: Peers;
   readonly core: RaftHandle;
   readonly proposals: Proposals;
 }
@@ -59,11 +61,15 @@ export class Autopilot implements Component {
     if (record === undefined || raftStatus === undefined) return;
     this.#observe(record, raftStatus.lastIndex, nowMs);
     if (raftStatus.configurationIndex > raftStatus.commitIndex) return;
-    this.#step = nextStep(record, {
-      healthOf: (nodeId) => this.#healthOf(nodeId),
-      isClaimed: ({ nodeId }) => nowMs - CLAIM_MS < (this.#claimedAtMs.get(nodeId) ?? -Infinity),
-      expectsJoin: [...this.#claimedAtMs.values()].some((atMs) => nowMs - JOIN_MS < atMs),
-    });
+    const members = this.#node.peers.members();
+    this.#step = nextStep(
+      { ...record, members },
+      {
+        healthOf: (nodeId) => this.#healthOf(nodeId),
+        isClaimed: ({ nodeId }) => nowMs - CLAIM_MS < (this.#claimedAtMs.get(nodeId) ?? -Infinity),
+        expectsJoin: [...this.#claimedAtMs.values()].some((atMs) => nowMs - JOIN_MS < atMs),
+      },
+    );
     if (this.#step !== undefined && this.#step.kind !== 'wait') this.#propose(record, this.#step);
   }
 

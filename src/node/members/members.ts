@@ -177,8 +177,16 @@ export class Members implements Component {
         return this.#reject(request, failed(plan.code, message));
       }
       case 'propose':
+        if (change.kind === 'promote' && this.#isReplica(change.nodeId)) {
+          const message = `${change.nodeId} is a read replica: restart it without --replica to promote it`;
+          return this.#reject(request, failed('failedPrecondition', message));
+        }
         return this.#propose(request, plan.record);
     }
+  }
+
+  #isReplica(id: NodeId): boolean {
+    return this.#node.peers.members().some(({ nodeId, replica }) => nodeId === id && replica);
   }
 
   /**

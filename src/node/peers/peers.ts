@@ -305,21 +305,21 @@ export class Peers {
       const { self } = options;
       const seen = member.nodeId === self.nodeId ? self : this.#connected.get(member.nodeId);
       const same = seen?.incarnation === member.incarnation || membership.record === undefined;
-      if (seen === undefined || !same) return this.#withLastAddress(member);
-      const { nodeId, incarnation, peerAddress, clientAddress, httpAddress } = seen;
+      if (seen === undefined || !same) return this.#withLastHello(member);
+      const { nodeId, incarnation, peerAddress, clientAddress } = seen;
       const current = { nodeId, incarnation, peerAddress, clientAddress, learner: member.learner };
-      return httpAddress === undefined ? current : { ...current, httpAddress };
+      return { ...current, ...advertisedIn(seen) };
     });
   }
 
   /**
    * Keeps a disconnected member's last HTTP address: a web page that the member served may still be
-   * open in a browser, and the other nodes must still accept that origin.
+   * open in a browser, and the other nodes must still accept that origin. A replica likewise stays
+   * one while its stream reconnects.
    */
-  #withLastAddress(member: Member): Member {
+  #withLastHello(member: Member): Member {
     const last = this.#admitted.get(member.nodeId);
-    if (last?.incarnation !== member.incarnation || last.httpAddress === undefined) return member;
-    return { ...member, httpAddress: last.httpAddress };
+    return last?.incarnation === member.incarnation ? { ...member, ...advertisedIn(last) } : member;
   }
 
   problems(): readonly string[] {
@@ -401,3 +401,10 @@ function evictOldest(map: Map<NodeId, unknown>): void {
   const [oldest] = map.keys();
   if (map.size > MAX_TRACKED && oldest !== undefined) map.delete(oldest);
 }
+
+type Advertised = Pick<Hello, 'httpAddress' | 'replica'>;
+
+const advertisedIn = ({ httpAddress, replica }: Advertised): Advertised => ({
+  ...(httpAddress !== undefined && { httpAddress }),
+  ...(replica && { replica }),
+});

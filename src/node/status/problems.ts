@@ -37,6 +37,9 @@ interface Context
 export const REMOVED =
   'this node was removed from its cluster and serves only stale reads: to rejoin, start it with an empty data directory and --join';
 
+const VOTING_REPLICA =
+  'this node runs with --replica, but is a voter: drop the flag, or remove the member and join again with an empty data directory';
+
 /** The maximum number of incomplete service definitions listed in the problem message. */
 const MAX_NAMED = 5;
 
@@ -56,6 +59,7 @@ export class Problems {
     const found = [
       membership,
       leaderless ? 'no leader is known: writes and linearizable reads wait for one' : undefined,
+      this.#isVotingReplica() ? VOTING_REPLICA : undefined,
       stateStore.quarantineReason,
       marker.problem,
       hashes.problem,
@@ -82,6 +86,12 @@ export class Problems {
     const { leader } = this.#node.core;
     if (leader !== undefined) return `the leader ${leader} could not confirm a majority in time`;
     return this.all()[0] ?? 'no leader is known';
+  }
+
+  #isVotingReplica(): boolean {
+    const { self } = this.#node.options;
+    const voters = this.#node.core.raftStatus?.membership.voters;
+    return self.replica === true && voters?.includes(self.nodeId) === true;
   }
 
   #incompleteDefinitions(): string | undefined {

@@ -15,6 +15,7 @@ const voter = {
   peer_address: '10.0.0.1:7401',
   client_address: '10.0.0.1:7400',
   http_address: '',
+  replica: false,
   learner: false,
   incarnation,
 };
@@ -23,6 +24,7 @@ const added = {
   peer_address: '10.0.0.4:7401',
   client_address: '10.0.0.4:7400',
   http_address: '',
+  replica: false,
   learner: true,
   incarnation: '',
 };

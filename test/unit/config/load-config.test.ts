@@ -62,6 +62,7 @@ describe('a configuration', () => {
       join: undefined,
       allowRemoteAdmin: false,
       holdCommandLevel: false,
+      replica: false,
       expiryBrake: true,
       grpcServer: 'builtin',
       checkTargets: undefined,

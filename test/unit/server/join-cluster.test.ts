@@ -21,6 +21,7 @@ const sent = {
   peer_address: 'n4:7401',
   client_address: 'n4:7400',
   http_address: '',
+  replica: false,
   learner: false,
   incarnation: self.incarnation,
 };
@@ -29,6 +30,7 @@ const n1 = {
   peer_address: 'n1:7401',
   client_address: 'n1:7400',
   http_address: '',
+  replica: false,
   learner: false,
   incarnation: '1'.repeat(32),
 };

@@ -105,6 +105,11 @@ describe('the wire format', () => {
     expect(encoded).toEqual(golden);
   });
 
+  test('carries the replica flag of a hello without an HTTP address', () => {
+    const hello = { ...levelHello, replica: true } as const;
+    expect(decodeMessage(encodeHello(hello))).toEqual([{ kind: 'hello', hello }]);
+  });
+
   test('decodes its golden vectors', () => {
     expect(decodeMessage(Buffer.from(golden['hello'] ?? '', 'hex'))).toEqual([
       { kind: 'hello', hello: sampleHello('n1', 'n2') },

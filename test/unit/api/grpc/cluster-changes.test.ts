@@ -165,7 +165,7 @@ describe('AddMember', () => {
     const { response } = await send('AddMember', { member: { ...n4, incarnation } });
     const { responseDeserialize } = clientConstructors().Cluster.service.AddMember;
     expect(responseDeserialize(response ?? Buffer.alloc(0))).toEqual({
-      members: [{ ...n4, learner: true, incarnation, http_address: '' }],
+      members: [{ ...n4, learner: true, incarnation, http_address: '', replica: false }],
     });
   });
 });

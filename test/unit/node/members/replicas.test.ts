@@ -1,0 +1,49 @@
+// Read replicas: members that serve reads and are never promoted.
+import { expect, test } from 'vitest';
+import { nodeId } from '../../../../src/lib/ids.ts';
+import { MemoryCluster } from '../../../support/memory-cluster.ts';
+
+const autopilot = { stableMs: 500, deadMs: 2000 };
+
+async function withReplica() {
+  const cluster = await MemoryCluster.elected({ autopilot });
+  cluster.replicas.add('r1');
+  await cluster.join('r1');
+  return { cluster, leader: cluster.leader() ?? '' };
+}
+
+test('a replica serves linearizable reads, and neither an operator nor autopilot promotes it', async () => {
+  const { cluster, leader } = await withReplica();
+  await cluster.register('r1', 'through-replica');
+  await cluster.read('r1');
+  expect(cluster.node('r1').status().instances).toBe(1);
+  const promotion = cluster.change('r1', { kind: 'promote', nodeId: nodeId('r1') });
+  await expect(promotion).rejects.toThrow('r1 is a read replica');
+  // Its stream breaks, while Raft still counts it as active.
+  await cluster.clock.advance(1000);
+  await cluster.crash('r1');
+  await cluster.clock.advance(200);
+  await cluster.startNode('r1');
+  await cluster.crash(leader);
+  await cluster.clock.advance(3 * autopilot.deadMs);
+  expect(cluster.members('r1')).toBe('n1 n2 n3 r1?');
+});
+
+test('a restart without the flag makes it an ordinary learner', async () => {
+  const { cluster, leader } = await withReplica();
+  await cluster.crash('r1');
+  cluster.replicas.delete('r1');
+  await cluster.startNode('r1');
+  await cluster.clock.advance(2000);
+  expect(cluster.members(leader)).toBe('n1 n2 n3 r1');
+});
+
+test('a voter with the flag keeps its vote, and reports the conflict', async () => {
+  const cluster = await MemoryCluster.elected();
+  await cluster.crash('n1');
+  cluster.replicas.add('n1');
+  await cluster.startNode('n1');
+  await cluster.settled();
+  const { voter, problems } = cluster.node('n1').status();
+  expect([voter, problems]).toEqual([true, [expect.stringContaining('but is a voter')]]);
+});
