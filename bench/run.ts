@@ -25,7 +25,7 @@ import { growth } from './workloads/growth.ts';
 import { heartbeat } from './workloads/heartbeat.ts';
 import { hidden } from './workloads/hidden.ts';
 import { http } from './workloads/http.ts';
-import { idle } from './workloads/idle.ts';
+import { idle, idleCycle } from './workloads/idle.ts';
 import { joining } from './workloads/joining.ts';
 import { kubernetes } from './workloads/kubernetes.ts';
 import { mirror } from './workloads/mirror.ts';
@@ -33,15 +33,20 @@ import { mixed } from './workloads/mixed.ts';
 import { proxy } from './workloads/proxy.ts';
 import { read } from './workloads/read.ts';
 import { register } from './workloads/register.ts';
+import { replicas } from './workloads/replicas.ts';
 import { stalls } from './workloads/stalls.ts';
-import { crowded, watch } from './workloads/watch.ts';
+import { crowded, watch, watchWithGo } from './workloads/watch.ts';
+import { watchTrace } from './workloads/watch-trace.ts';
 import type { Round, Workload } from './workloads/workload.ts';
 import { xds } from './workloads/xds.ts';
 
 const workloads: readonly Workload[] = [
   register,
   watch,
+  watchWithGo,
+  watchTrace,
   crowded,
+  replicas,
   failover,
   handover,
   pausing,
@@ -50,6 +55,7 @@ const workloads: readonly Workload[] = [
   bulk,
   growth,
   idle,
+  idleCycle,
   checks,
   tcpChecks,
   grpcChecks,
@@ -78,6 +84,7 @@ interface BenchOptions {
   readonly against?: string;
   readonly secure?: true;
   readonly grpcJs?: true;
+  readonly cold?: true;
   readonly seconds: string;
   readonly rounds: string;
   readonly inFlight?: string;
@@ -91,16 +98,19 @@ async function measure(
     readonly seconds: number;
     readonly rounds: number;
     readonly inFlight: readonly number[];
+    /** Replaces the targets with new clusters. If set, it runs before each round. */
+    readonly restart: (() => Promise<void>) | undefined;
   },
 ): Promise<WorkloadReport> {
   const results = new Map<string, Round[]>(targets.map((target) => [target.name, []]));
-  for (const target of workload.warm === true ? targets : []) {
+  for (const target of workload.warm === true && options.restart === undefined ? targets : []) {
     process.stderr.write(`${workload.name}: warming up ${target.name}\n`);
     await warmUp(target);
   }
-  const groups = workload.concurrent === true ? [targets] : targets.map((target) => [target]);
   for (let round = 0; round < options.rounds; round++) {
     for (const inFlight of options.inFlight) {
+      await options.restart?.();
+      const groups = workload.concurrent === true ? [targets] : targets.map((target) => [target]);
       for (const group of groups) {
         const names = group.map(({ name }) => name).join(' and ');
         process.stderr.write(
@@ -209,18 +219,24 @@ async function main(names: readonly string[], options: BenchOptions): Promise<vo
   const targets: Target[] = [];
   stopOnAbort(targets);
   for (const workload of chosen) {
+    const stop = async (): Promise<void> => {
+      for (const target of targets.splice(0)) await target.stop();
+    };
+    const restart = (): Promise<void> =>
+      stop().then(() => startTargets(workload, options, targets));
     try {
-      await startTargets(workload, options, targets);
+      await restart();
       const inFlight = options.inFlight?.split(',').map(Number) ?? workload.inFlight;
       reports.push(
         await measure(workload, targets, {
           seconds: Number(options.seconds),
           rounds: Number(options.rounds),
           inFlight,
+          restart: options.cold && restart,
         }),
       );
     } finally {
-      for (const target of targets.splice(0)) await target.stop();
+      await stop();
     }
   }
   const host = `${cpus().length} cores, ${cpus()[0]?.model ?? '?'}, Node ${process.versions.node}`;
@@ -245,6 +261,7 @@ await new Command('npm run bench --')
   .option('--against <commit>', 'also run the workload on a build of this commit')
   .option('--secure', 'also run the workload with TLS, and with TLS and access tokens')
   .option('--grpc-js', 'also run the workload with --grpc-server grpc-js')
+  .option('--cold', 'start new clusters for each round, and do not warm them up')
   .option('--seconds <n>', 'length of one round', '5')
   .option('--rounds <n>', 'alternating rounds per system; the median is reported', '3')
   .option(

@@ -76,6 +76,13 @@ export function openConnection(address: string, token = clientToken(address)): G
   };
 }
 
+/** Opens `count` connections, to the nodes in turn. */
+export const connectToAll = (
+  addresses: readonly string[],
+  count: number,
+): readonly GrpcConnection[] =>
+  Array.from({ length: count }, (_, n) => openConnection(addresses[n % addresses.length] ?? ''));
+
 function socketTo(address: string): Socket {
   const { host, port } = splitAddress(address);
   const files = clientTlsFiles(address);

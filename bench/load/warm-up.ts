@@ -3,7 +3,7 @@
 import { defined } from '../../src/lib/assert.ts';
 import type { Target } from '../targets/target.ts';
 import { closedLoop } from './closed-loop.ts';
-import { openConnection } from './grpc-connection.ts';
+import { connectToAll } from './grpc-connection.ts';
 
 const loop = { inFlight: 16, seconds: 20 };
 const registrations = 15_000;
@@ -16,27 +16,23 @@ const watched = 'first-watched';
 const serviceOf = (n: number): string =>
   n < 10 ? listed : n % 5 === 0 ? watched : `first-${n % 50}`;
 
-/** Sends registrations to the leader with watchers on all nodes, then lists. */
+/** Sends registrations with watchers, then lists, all spread over the nodes. */
 export async function warmUp(target: Target): Promise<void> {
-  const leader = defined(target.addresses[(await target.leader()) ?? 0], 'a leader');
-  const connection = openConnection(leader);
-  const readers = target.addresses.map((address) => openConnection(address));
+  const connections = connectToAll(target.addresses, target.addresses.length);
+  const at = (n: number) => defined(connections[n % connections.length], 'a connection');
   const streams = await Promise.all(
-    Array.from({ length: watchers }, (_, n) => {
-      const reader = defined(readers[n % readers.length], 'a connection');
-      return target.watch(reader, watched, () => undefined);
-    }),
+    Array.from({ length: watchers }, (_, n) => target.watch(at(n), watched, () => undefined)),
   );
   await closedLoop({
     ...loop,
     maxOperations: registrations,
-    operation: (_, n) => target.register(connection, serviceOf(n), `first-${n}`),
+    operation: (_, n) => target.register(at(n), serviceOf(n), `first-${n}`),
   });
   await closedLoop({
     ...loop,
     maxOperations: lists,
-    operation: () => target.list(connection, listed),
+    operation: (_, n) => target.list(at(n), listed),
   });
   for (const stream of streams) stream.close();
-  for (const one of [connection, ...readers]) one.close();
+  for (const one of connections) one.close();
 }

@@ -2,7 +2,7 @@
 // several connections and all nodes.
 import { defined } from '../../src/lib/assert.ts';
 import type { Target } from '../targets/target.ts';
-import { type MessageStream, openConnection } from './grpc-connection.ts';
+import { connectToAll, type MessageStream } from './grpc-connection.ts';
 import { type PacedResult, pacedLoop } from './paced-loop.ts';
 import { cpuSeconds } from './process-cpu.ts';
 
@@ -11,6 +11,9 @@ const minConnections = 9;
 const watchersPerConnection = 50;
 const openBatchSize = 500;
 const timeoutMs = 5000;
+
+export const connectionsFor = (watchers: number): number =>
+  Math.max(minConnections, Math.ceil(watchers / watchersPerConnection));
 
 /**
  * Opens one watcher per listed service. Resolves once all are established, with a way to close
@@ -21,10 +24,8 @@ export async function watchAll(
   services: readonly string[],
   onChange: (id: string) => void = () => undefined,
 ): Promise<() => void> {
-  const count = Math.max(minConnections, Math.ceil(services.length / watchersPerConnection));
-  const connections = Array.from({ length: count }, (_, n) =>
-    openConnection(defined(target.addresses[n % target.addresses.length], 'an address')),
-  );
+  const count = connectionsFor(services.length);
+  const connections = connectToAll(target.addresses, count);
   const open = (service: string, n: number): Promise<MessageStream> =>
     target.watch(defined(connections[n % count], 'a connection'), service, onChange);
   const streams: MessageStream[] = [];
@@ -54,6 +55,7 @@ async function awaitDelivery(
   let timer: NodeJS.Timeout | undefined;
   const all = new Promise<void>((done, reject) => {
     pending.set(id, { missing: watchers, done });
+    if (watchers === 0) done();
     timer = setTimeout(reject, timeoutMs, new Error(`a watcher did not receive ${id}`));
   });
   try {
@@ -67,37 +69,59 @@ async function awaitDelivery(
 export interface Changes {
   readonly service: string;
   readonly watchers: number;
+  /** The nodes that serve the watchers. Default: all. */
+  readonly watchAt?: readonly string[];
   readonly perSecond: number;
   readonly seconds: number;
   /** The n-th change: a new instance, or a new version of an existing one. */
   readonly change: (n: number) => { readonly id: string; readonly version?: string };
+  /** Called when the n-th change has been acknowledged, and every watcher has it. */
+  readonly onDelivered?: (n: number) => void;
+}
+
+export interface FanOut extends PacedResult {
+  /** Server CPU for each change. */
+  readonly cpuMs: number;
+  /** The same for each of the target's processes. */
+  readonly cpuMsByProcess: readonly number[];
 }
 
 /**
- * Measures the latency from the start of each registration at the leader until the last watcher has
- * it. A change not delivered within 5 s counts as an error.
+ * Measures the latency from the start of each registration until the last watcher has it. The nodes
+ * receive the registrations in turn. A change not delivered within 5 s counts as an error.
  */
 export async function publishChanges(
   target: Target,
-  { service, watchers, perSecond, seconds, change }: Changes,
-): Promise<PacedResult & { readonly cpuMs: number }> {
+  {
+    service,
+    watchers,
+    watchAt = target.addresses,
+    perSecond,
+    seconds,
+    change,
+    onDelivered,
+  }: Changes,
+): Promise<FanOut> {
   const pending = new Map<string, PendingChange>();
-  const leader = defined(target.addresses[(await target.leader()) ?? 0], 'a leader');
-  const writer = openConnection(leader);
+  const writers = connectToAll(target.addresses, target.addresses.length);
   const services = Array.from({ length: watchers }, () => service);
-  const close = await watchAll(target, services, (id) => {
+  const close = await watchAll({ ...target, addresses: watchAt }, services, (id) => {
     const one = pending.get(id);
     if (one !== undefined && --one.missing === 0) one.done();
   });
-  const cpuBefore = cpuSeconds(target.pids());
+  const pids = target.pids();
+  const cpuBefore = pids.map((pid) => cpuSeconds([pid]));
   const result = await pacedLoop(1000 / perSecond, seconds, (n) => {
     const { id, version } = change(n);
+    const writer = defined(writers[n % writers.length], 'a connection');
     return awaitDelivery(pending, watchers, id, () =>
       target.register(writer, service, id, version),
-    );
+    ).then(() => onDelivered?.(n));
   });
-  const cpu = cpuSeconds(target.pids()) - cpuBefore;
+  const cpuMsByProcess = pids.map(
+    (pid, at) => ((cpuSeconds([pid]) - (cpuBefore[at] ?? 0)) / result.calls) * 1000,
+  );
   close();
-  writer.close();
-  return { ...result, cpuMs: (cpu / result.calls) * 1000 };
+  for (const writer of writers) writer.close();
+  return { ...result, cpuMsByProcess, cpuMs: cpuMsByProcess.reduce((sum, ms) => sum + ms, 0) };
 }

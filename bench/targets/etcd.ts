@@ -1,6 +1,6 @@
 // etcd as the peer system, built from its Go module or taken from the PATH. Runs three members on
 // loopback with default settings except for a large quota. A registration with its own TTL takes
-// two commits: a lease grant and a put.
+// two commits: a lease grant and a put. An update takes only a put.
 import { type ChildProcess, execFileSync, spawn } from 'node:child_process';
 import { closeSync, mkdtempSync, openSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -9,9 +9,10 @@ import { defined } from '../../src/lib/assert.ts';
 import { pollUntil } from '../../test/support/poll.ts';
 import { freePorts } from '../../test/support/free-ports.ts';
 import { type GrpcConnection, openConnection } from '../load/grpc-connection.ts';
-import { countField, textsAt } from '../load/message-fields.ts';
+import { countField } from '../load/message-fields.ts';
 import { etcdCodec } from './etcd-messages.ts';
-import { buildGo } from './go-program.ts';
+import { prefixEnd, watchPrefix } from './etcd-watch.ts';
+import { buildGo, ETCD_VERSION } from './go-program.ts';
 import { batchesOf, instanceValue, leaseTtlMs, ttlMs } from './payload.ts';
 import type { HeartbeatStream, Target } from './target.ts';
 
@@ -22,10 +23,6 @@ const transaction = etcdCodec('TxnRequest');
 const rangeRequest = etcdCodec('RangeRequest');
 /** RangeResponse.kvs. */
 const rangedPairs = 2;
-/** WatchResponse.events.kv.key. */
-const changedKeys = [11, 2, 1];
-const watchRequest = etcdCodec('WatchRequest');
-const watchResponse = etcdCodec('WatchResponse');
 const keepAliveRequest = etcdCodec('LeaseKeepAliveRequest');
 const statusResponse = etcdCodec('StatusResponse');
 
@@ -35,7 +32,6 @@ const paths = {
   put: '/etcdserverpb.KV/Put',
   transaction: '/etcdserverpb.KV/Txn',
   range: '/etcdserverpb.KV/Range',
-  watch: '/etcdserverpb.Watch/Watch',
   status: '/etcdserverpb.Maintenance/Status',
 } as const;
 
@@ -43,7 +39,7 @@ const module = 'go.etcd.io/etcd/server/v3';
 const goProgram = {
   name: 'etcd',
   module,
-  version: '3.7.1',
+  version: ETCD_VERSION,
   main: `package main
 
 import (
@@ -146,12 +142,6 @@ async function grant(connection: GrpcConnection, ttlSeconds: number): Promise<un
   return grantResponse.decode(response)['ID'];
 }
 
-const prefixEnd = (prefix: string): Buffer => {
-  const end = Buffer.from(prefix);
-  end[end.length - 1] = (end.at(-1) ?? 0) + 1;
-  return end;
-};
-
 /**
  * One keep-alive stream for several leases. A beat sends all of them and waits for every response.
  */
@@ -229,6 +219,8 @@ export async function startEtcd(): Promise<Target> {
     everyMs: 50,
   });
   const control: GrpcConnection[] = [];
+  /** The leases of the instances that have a version, and so may be updated. */
+  const leases = new Map<string, unknown>();
   return {
     name: 'etcd',
     version,
@@ -243,7 +235,8 @@ export async function startEtcd(): Promise<Target> {
       return Number(header?.revision ?? 0);
     },
     register: async (connection, service, id, instanceVersion) => {
-      const lease = await grant(connection, ttlMs / 1000);
+      const lease = leases.get(id) ?? (await grant(connection, ttlMs / 1000));
+      if (instanceVersion !== undefined) leases.set(id, lease);
       const value = instanceValue(service, id, instanceVersion);
       const key = Buffer.from(`/${service}/${id}`);
       await connection.unary(paths.put, putRequest.encode({ key, value, lease }));
@@ -253,22 +246,7 @@ export async function startEtcd(): Promise<Target> {
       const request = rangeRequest.encode({ key, range_end: prefixEnd(`/${service}/`) });
       return countField(await connection.unary(paths.range, request), rangedPairs);
     },
-    watch: (connection, service, onChange) =>
-      new Promise((resolve, reject) => {
-        const prefix = `/${service}/`;
-        let isCreated = false;
-        const stream = connection.stream(
-          paths.watch,
-          (message) => {
-            isCreated ||= watchResponse.decode(message)['created'] === true;
-            if (isCreated) resolve(stream);
-            for (const key of textsAt(message, changedKeys)) onChange(key.slice(prefix.length));
-          },
-          (error) => reject(error ?? new Error('the watch ended')),
-        );
-        const create = { key: Buffer.from(prefix), range_end: prefixEnd(prefix) };
-        stream.write(watchRequest.encode({ create_request: create }));
-      }),
+    watch: watchPrefix,
     leases: async (count, perMessage) => {
       // Use the leader: a follower forwards each keep-alive separately, which costs ten times as
       // much.

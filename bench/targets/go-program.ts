@@ -4,16 +4,24 @@ import { existsSync, mkdirSync, mkdtempSync, renameSync, rmSync, writeFileSync }
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 
+export const ETCD_VERSION = '3.7.1';
+
 export interface GoProgram {
   readonly name: string;
   readonly module: string;
   readonly version: string;
   /** The content of main.go. */
   readonly main: string;
+  /** A second program that writes packages which `main` imports. */
+  readonly generator?: {
+    readonly main: string;
+    readonly module: string;
+    readonly args: readonly string[];
+  };
 }
 
 /** Returns the path of the executable. */
-export function buildGo({ name, module, version, main }: GoProgram): string {
+export function buildGo({ name, module, version, main, generator }: GoProgram): string {
   const built = join(tmpdir(), 'rollcall-peers', `${name}-${version}`);
   if (existsSync(built)) return built;
   process.stderr.write(`building ${name} ${version}; the first time takes minutes\n`);
@@ -27,10 +35,16 @@ export function buildGo({ name, module, version, main }: GoProgram): string {
   try {
     go('mod', 'init', 'peer');
     go('get', `${module}@v${version}`);
-    go('build', '-p', '1', '-o', 'program', '.');
+    if (generator !== undefined) {
+      mkdirSync(join(directory, 'generator'));
+      writeFileSync(join(directory, 'generator', 'main.go'), generator.main);
+      go('get', generator.module);
+      go('run', '-mod=mod', './generator', ...generator.args);
+    }
+    go('build', '-mod=mod', '-p', '1', '-o', 'program', '.');
     renameSync(join(directory, 'program'), built);
   } catch (error) {
-    throw new Error(`--peer ${name} needs go in the PATH, and its modules`, { cause: error });
+    throw new Error(`${name} needs go in the PATH, and its modules`, { cause: error });
   } finally {
     rmSync(directory, { recursive: true, force: true });
   }

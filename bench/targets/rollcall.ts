@@ -26,7 +26,7 @@ import {
   registerRequest,
   ttlMs,
 } from './payload.ts';
-import type { HeartbeatStream, JoiningNode, Target } from './target.ts';
+import type { HeartbeatStream, JoiningNode, Replica, Target } from './target.ts';
 
 const root = new protobuf.Root();
 root.resolvePath = (_origin, target) => join(repositoryRoot(), 'proto', target);
@@ -223,6 +223,26 @@ function joinLearner(
   };
 }
 
+async function addReplica(
+  cluster: ProcessCluster,
+  main: string,
+  all: ProcessNode[],
+): Promise<Replica> {
+  const addresses = await allocateAddresses(cluster.directory, `replica-${all.length}`);
+  const flags = ['--replica', '--join', cluster.endpoints.join(',')];
+  const node = new ProcessNode(addresses, {
+    command: [...serverCommand(addresses, main), ...flags],
+  });
+  all.push(node);
+  node.start();
+  const isReady = async (): Promise<boolean> => {
+    const { problems, leader_id: leader } = await node.status();
+    return leader !== '' && problems.length === 0;
+  };
+  await pollUntil(isReady, { what: 'a replica to catch up', timeoutMs: 60_000, everyMs: 200 });
+  return { address: node.clientAddress, pid: node.pid };
+}
+
 /** Starts the nodes (three by default) and waits for a leader. */
 export async function startRollcall(options: RollcallOptions = {}): Promise<Target> {
   const { name = 'rollcall', checkout = repositoryRoot(), nodes = 3, flags = [] } = options;
@@ -238,6 +258,7 @@ export async function startRollcall(options: RollcallOptions = {}): Promise<Targ
   if (options.tokens === true) await enableAccessControl(cluster);
   const manifest = readFileSync(join(checkout, 'package.json'), 'utf8');
   const control: GrpcConnection[] = [];
+  const replicas: ProcessNode[] = [];
   let joined = 0;
   const node = (position: number) => defined(cluster.nodes[position], 'a node');
   const leader = async (): Promise<number | undefined> => {
@@ -317,12 +338,14 @@ export async function startRollcall(options: RollcallOptions = {}): Promise<Targ
         const status = await node((await leader()) ?? 0).status();
         return Number(status.commit_index);
       }),
+    addReplica: () => addReplica(cluster, main, replicas),
     terms: async () => {
       const statuses = await Promise.all(cluster.nodes.map((one) => one.status(5000)));
       return statuses.map(({ term }) => Number(term));
     },
     stop: async () => {
       for (const connection of control) connection.close();
+      await Promise.all(replicas.map((replica) => replica.kill()));
       await cluster.stop();
       certificates?.[Symbol.dispose]();
     },

@@ -21,6 +21,11 @@ export interface JoiningNode {
   stop(): Promise<void>;
 }
 
+export interface Replica {
+  readonly address: string;
+  readonly pid: number;
+}
+
 /** The systems that `--peer` accepts. */
 export type Peer = 'etcd' | 'coredns' | 'consul';
 
@@ -96,6 +101,8 @@ export interface Target {
   logFile?(position: number): string;
   /** Starts an empty node that joins as a learner. */
   joinLearner?(): JoiningNode;
+  /** Adds a read replica, and resolves once it has caught up. */
+  addReplica?(): Promise<Replica>;
   /** The current term of each node. */
   terms?(): Promise<readonly number[]>;
   stop(): Promise<void>;

@@ -88,3 +88,28 @@ export const idle: Workload = {
     };
   },
 };
+
+/** One pass of the disk scrub over 100,000 instances, and the pause after it. */
+const SCRUB_CYCLE_SECONDS = 900;
+const EARLY_SECONDS = 25;
+
+export const idleCycle: Workload = {
+  name: 'idle-cycle',
+  summary: 'CPU of idle servers soon after a bulk load, and over a whole cycle of the disk scrub',
+  inFlight: [100_000],
+  concurrent: true,
+  run: async (target, { inFlight: instances }) => {
+    await target.instances?.(instances);
+    await delay(EARLY_SECONDS * 1000);
+    const early = await idleCpu(target, EARLY_SECONDS);
+    const rest = await idleCpu(target, SCRUB_CYCLE_SECONDS - EARLY_SECONDS);
+    const mean = rest + ((early - rest) * EARLY_SECONDS) / SCRUB_CYCLE_SECONDS;
+    return {
+      void: undefined,
+      figures: [
+        figure('idle CPU, 25 to 50 s after the load', early * 100, '% of a core', 'lower'),
+        figure('idle CPU over a scrub cycle', mean * 100, '% of a core', 'lower'),
+      ],
+    };
+  },
+};

@@ -1,7 +1,7 @@
 // Linearizable lists of a service with ten instances, over unary calls spread over all nodes.
 import { defined } from '../../src/lib/assert.ts';
 import { closedLoop } from '../load/closed-loop.ts';
-import { openConnection } from '../load/grpc-connection.ts';
+import { connectToAll } from '../load/grpc-connection.ts';
 import { cpuSeconds } from '../load/process-cpu.ts';
 import { figure, generatorLoadName, type Workload } from './workload.ts';
 
@@ -9,13 +9,12 @@ const serviceSize = 10;
 
 export const read: Workload = {
   name: 'read',
-  summary: `linearizable lists of ${serviceSize} instances from the leader; etcd: a linearizable range`,
+  summary: `linearizable lists of ${serviceSize} instances from all nodes; etcd: a linearizable range`,
   inFlight: [64],
   warm: true,
   secure: true,
   run: async (target, { seconds, inFlight, round }) => {
-    const address = defined(target.addresses[(await target.leader()) ?? 0], 'a leader');
-    const connections = Array.from({ length: 8 }, () => openConnection(address));
+    const connections = connectToAll(target.addresses, 9);
     const service = `read-${round}`;
     const first = defined(connections[0], 'a connection');
     for (let n = 0; n < serviceSize; n++)

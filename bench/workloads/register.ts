@@ -1,34 +1,31 @@
-// Registration throughput over unary calls to the leader, each with its own TTL and durable on a
+// Registration throughput over unary calls to all nodes, each with its own TTL and durable on a
 // quorum. A round is invalid unless the system's durable write counter matches the
 // acknowledgements.
 import { defined } from '../../src/lib/assert.ts';
 import { closedLoop } from '../load/closed-loop.ts';
-import { openConnection } from '../load/grpc-connection.ts';
+import { connectToAll } from '../load/grpc-connection.ts';
 import { cpuSeconds } from '../load/process-cpu.ts';
 import { figure, generatorLoadName, type Workload } from './workload.ts';
 
-const connectionCount = 8;
+const connectionCount = 9;
 
 export const register: Workload = {
   name: 'register',
-  summary: 'unary registrations with own TTL to the leader; etcd: lease grant and put',
+  summary: 'unary registrations with own TTL to all nodes; etcd: lease grant and put',
   inFlight: [1, 16, 256],
   warm: true,
   secure: true,
   run: async (target, { seconds, inFlight, round }) => {
-    const address = defined(target.addresses[(await target.leader()) ?? 0], 'a leader');
-    const connections = Array.from({ length: Math.min(connectionCount, inFlight) }, () =>
-      openConnection(address),
-    );
+    const connections = connectToAll(target.addresses, connectionCount);
     const positionBefore = await target.position();
     const cpuBefore = cpuSeconds(target.pids());
     const result = await closedLoop({
       inFlight,
       seconds,
       maxOperations: 200_000,
-      operation: (caller, sequence) =>
+      operation: (_caller, sequence) =>
         target.register(
-          defined(connections[caller % connections.length], 'a connection'),
+          defined(connections[sequence % connections.length], 'a connection'),
           `bench-${sequence % 50}`,
           `bench-${round}-${inFlight}-${sequence}`,
         ),

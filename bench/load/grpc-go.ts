@@ -1,0 +1,63 @@
+// Builds and runs bench/grpc-go, which makes and watches changes through standard Go clients.
+import { spawn } from 'node:child_process';
+import { createHash } from 'node:crypto';
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { createInterface } from 'node:readline';
+import { repositoryRoot } from '../../test/support/repository-root.ts';
+import { buildGo, ETCD_VERSION } from '../targets/go-program.ts';
+import type { Target } from '../targets/target.ts';
+import { percentile } from './closed-loop.ts';
+import { cpuSeconds } from './process-cpu.ts';
+import { type Changes, connectionsFor, type FanOut } from './watchers.ts';
+
+const sourceOf = (path: string): string => readFileSync(join(repositoryRoot(), path), 'utf8');
+
+function build(): string {
+  const main = sourceOf('bench/grpc-go/main.go');
+  const digest = createHash('sha256').update(main).digest('hex').slice(0, 8);
+  return buildGo({
+    name: `grpc-go-client-${digest}`,
+    module: 'go.etcd.io/etcd/client/v3',
+    version: ETCD_VERSION,
+    main,
+    generator: {
+      main: sourceOf('bench/grpc-go/stubs/main.go'),
+      module: 'github.com/bufbuild/protocompile@v0.14.1',
+      args: [join(repositoryRoot(), 'proto')],
+    },
+  });
+}
+
+/** Like `publishChanges`, for updates to a new service with this many instances. */
+export async function publishWithGo(
+  target: Target,
+  { service, watchers, perSecond, seconds }: Omit<Changes, 'change'>,
+  instances: number,
+): Promise<Omit<FanOut, 'generatorLoad' | 'cpuMsByProcess'>> {
+  const flags = {
+    system: target.name === 'etcd' ? 'etcd' : 'rollcall',
+    endpoints: target.addresses.join(),
+    connections: connectionsFor(watchers),
+    'per-second': perSecond,
+    service,
+    instances,
+    watchers,
+    seconds,
+  };
+  const args = Object.entries(flags).map(([name, value]) => `-${name}=${value}`);
+  const { stdout } = spawn(build(), args, { stdio: ['ignore', 'pipe', 'inherit'] });
+  let cpuBefore = 0;
+  for await (const line of createInterface(stdout)) {
+    if (line === 'ready') {
+      cpuBefore = cpuSeconds(target.pids());
+      continue;
+    }
+    const latencies = (JSON.parse(line) as readonly number[]).toSorted((a, b) => a - b);
+    const calls = latencies.length;
+    const cpuMs = ((cpuSeconds(target.pids()) - cpuBefore) / calls) * 1000;
+    const [p50Ms, p99Ms] = [percentile(latencies, 0.5), percentile(latencies, 0.99)];
+    return { p50Ms, p99Ms, calls, errors: 0, cpuMs };
+  }
+  throw new Error('the Go client failed');
+}
