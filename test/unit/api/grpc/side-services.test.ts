@@ -49,6 +49,7 @@ describe('Cluster', () => {
         peer_address: 'memory:n1',
         client_address: 'memory:n1',
         learner: false,
+        replica: false,
         http_address: 'n1.example:7402',
         incarnation: '1'.padStart(32, '0'),
       },
