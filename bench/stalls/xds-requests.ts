@@ -1,5 +1,5 @@
 // The most expensive xDS streams: the largest service, the most names, and flooded requests.
-import { ADS_PATH } from '../../src/api/xds/ads-service.ts';
+import { ADS_PATH } from '../../src/api/xds/resource-types.ts';
 import { MAX_NAMES, type ResourceType } from '../../src/api/xds/resource-types.ts';
 import { type GrpcConnection, openConnection } from '../load/grpc-connection.ts';
 import { openXdsStream } from '../load/xds-stream.ts';

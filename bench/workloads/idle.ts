@@ -90,7 +90,7 @@ export const idle: Workload = {
 };
 
 /** One pass of the disk scrub over 100,000 instances, and the pause after it. */
-const SCRUB_CYCLE_SECONDS = 900;
+const SCRUB_CYCLE_SECONDS = 700;
 const EARLY_SECONDS = 25;
 
 export const idleCycle: Workload = {

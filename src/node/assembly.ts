@@ -25,7 +25,7 @@ import { Writes } from './loop/writes.ts';
 import { CommandLevels } from './members/command-levels.ts';
 import { Members } from './members/members.ts';
 import { MembershipMarker } from './members/membership-marker.ts';
-import { Autopilot } from './members/autopilot.ts';
+import type { AutopilotFactory } from './members/autopilot.ts';
 import { Reachability } from './members/reachability.ts';
 import { Readmission } from './members/readmission.ts';
 import { MembershipView } from './runtime/membership.ts';
@@ -55,11 +55,16 @@ import { NodeWatchHub } from './watches/watch-publisher.ts';
 
 export type NodeParts = ReturnType<typeof withLoop>;
 
-export function assemble(options: NodeOptions): NodeParts {
+export interface AssemblyOptions extends NodeOptions {
+  /** As leader, promote learners and remove dead voters. Default: off. */
+  readonly autopilot?: AutopilotFactory | undefined;
+}
+
+export function assemble(options: AssemblyOptions): NodeParts {
   const up = upcalls(() => node);
   const environment = createEnvironment(options, () => up.supervisor.abort());
   const consensus = withConsensus(environment, up);
-  const services = withServices(consensus);
+  const services = withServices(consensus, options);
   const storage = withStorage(services, up);
   const requests = withRequests(storage, up);
   const node: NodeParts = withLoop(requests, up);
@@ -154,7 +159,7 @@ function withConsensus(environment: Environment, up: Upcalls) {
 }
 
 /** Leases, watches, drains, health checks, and the leader's background tasks. */
-function withServices(base: ReturnType<typeof withConsensus>) {
+function withServices(base: ReturnType<typeof withConsensus>, { autopilot }: AssemblyOptions) {
   const leases = new Leases(base);
   const router = new HeartbeatRouter({ ...base, leases });
   const holders = new StateHolders(base, base.logStore.atOpen.lastIndex > 0);
@@ -172,7 +177,7 @@ function withServices(base: ReturnType<typeof withConsensus>) {
     allocations: new AddressAllocator(base),
     reachability: new Reachability(base),
     readmission: new Readmission(base),
-    autopilot: base.options.autopilot && new Autopilot(base, base.options.autopilot),
+    autopilot: autopilot?.(base),
     levels: new CommandLevels(base),
     lastHour: new LastHour({ ...base, hub }),
   };

@@ -8,7 +8,7 @@ import {
   type PresentedCredentials,
   type Authentication,
 } from '../registry/index.ts';
-import { assemble, type NodeParts } from './assembly.ts';
+import { assemble, type AssemblyOptions, type NodeParts } from './assembly.ts';
 import type { Slicer } from '../lib/time-slicing.ts';
 import { nodeMetrics } from './status/metrics.ts';
 import type { NodeMetrics, HourStats } from '../ports/node-metrics.ts';
@@ -18,7 +18,6 @@ import type {
   DrainBarrier,
   HeartbeatResult,
   HistoryPage,
-  NodeOptions,
   NodeStatus,
   ReadOptions,
   ReadBarrierResult,
@@ -34,7 +33,7 @@ import type { WatchHub } from '../ports/watch-hub.ts';
  * Starts a node on open stores. Resolves once it listens for peers. Cluster formation and log
  * replay continue in the background; status().problems reports what the node is waiting for.
  */
-export async function createNode(options: NodeOptions): Promise<RegistryNode> {
+export async function createNode(options: AssemblyOptions): Promise<RegistryNode> {
   const parts = assemble(options);
   await parts.supervisor.start();
   return new Node(parts);

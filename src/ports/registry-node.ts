@@ -101,8 +101,6 @@ export interface NodeOptions {
   readonly virtualRange?: Ipv4Range;
   /** Pause between scrubs of the state store. Default 600 000 ms. */
   readonly scrubPauseMs?: number;
-  /** As leader, promote learners and remove dead voters. Default: off. */
-  readonly autopilot?: AutopilotOptions | undefined;
 }
 
 export interface AutopilotOptions {

@@ -1,7 +1,6 @@
 // The table of a node's listeners. A new listener needs its folder in api/, a `listen_NAME` setting
 // and one row here.
 import type { DnsCounters } from '../api/dns/counters.ts';
-import { createDnsServer } from '../api/dns/server.ts';
 import { createGrpcServer, loadGrpcStack } from '../api/grpc/server.ts';
 import type { HandlerContext } from '../api/http/call.ts';
 import type { NodeConfig } from '../config/load-config.ts';
@@ -88,17 +87,20 @@ export const LISTENERS = {
     udp: true,
     readOnly: true,
     opensFirst: true,
-    load: async (config) => (context) =>
-      createDnsServer({
-        node: context.node,
-        clock: context.clock,
-        log: componentLogger(context.log, 'dns'),
-        zone: config.dnsZone,
-        consulDatacenter: config.listenConsul && config.consul.datacenter,
-        connections: context.dnsConnections,
-        counters: context.dnsCounters,
-        startThread: (data) => startThread('dns-thread.js', data),
-      }),
+    async load(config) {
+      const { createDnsServer } = await import('../api/dns/server.ts');
+      return (context) =>
+        createDnsServer({
+          node: context.node,
+          clock: context.clock,
+          log: componentLogger(context.log, 'dns'),
+          zone: config.dnsZone,
+          consulDatacenter: config.listenConsul && config.consul.datacenter,
+          connections: context.dnsConnections,
+          counters: context.dnsCounters,
+          startThread: (data) => startThread('dns-thread.js', data),
+        });
+    },
   },
   // Last, so that the other listeners are open when it reports the node as ready.
   probes: {

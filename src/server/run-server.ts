@@ -8,6 +8,7 @@ import { errorCode, messageOf, LostWritesError } from '../lib/errors.ts';
 import { createWorkerProber } from '../probes/worker-prober.ts';
 import { nodeId } from '../lib/ids.ts';
 import { seededRandom } from '../lib/random.ts';
+import type { AutopilotFactory } from '../node/members/autopilot.ts';
 import { createNode } from '../node/node.ts';
 import type { Fatal } from '../ports/ports.ts';
 import type { NodeOptions, RegistryNode, RetentionLimits } from '../ports/registry-node.ts';
@@ -208,6 +209,7 @@ async function startNode(
     fatal,
     seed: randomInt(SEED_RANGE),
     ...settingsOf(config),
+    autopilot: await loadAutopilot(config),
     ...(join === undefined ? {} : { join }),
     ...(replaces === undefined ? {} : { replaces }),
     restored: () => deleteQuarantinedLog(dataDir, log),
@@ -216,9 +218,13 @@ async function startNode(
 
 /** The node options that come straight from the configuration. */
 function settingsOf(config: NodeConfig) {
-  const { heartbeatMs, electionMs, limits, holdCommandLevel, autopilot, expiryBrake } = config;
-  const policies = { holdCommandLevel, autopilot, expiryBrake, virtualRange: config.virtualRange };
+  const { heartbeatMs, electionMs, limits, holdCommandLevel, expiryBrake } = config;
+  const policies = { holdCommandLevel, expiryBrake, virtualRange: config.virtualRange };
   return { heartbeatMs, electionMs, limits, retention: retentionOf(limits), ...policies };
+}
+
+async function loadAutopilot({ autopilot }: NodeConfig): Promise<AutopilotFactory | undefined> {
+  return autopilot && (await import('../node/members/autopilot.ts')).autopilotWith(autopilot);
 }
 
 /** Imported lazily: only a joining node needs the client library. */

@@ -98,6 +98,30 @@ describe('a server', () => {
     expect(get.text).toContain('"instance_id":"i"');
   });
 
+  test('loads no code of features that are not in use', async () => {
+    const { flags } = await plan('n1');
+    // V8's coverage report names every script and top-level function that was loaded.
+    const reports = join(directory, 'coverage');
+    const args = ['server', ...flags, '--listen-http=127.0.0.1:0'];
+    const server = new CliProcess(args, false, { NODE_V8_COVERAGE: reports });
+    await server.prints(READY);
+    server.child.kill('SIGTERM');
+    expect(await server.exitCode()).toBe(0);
+    const report = readdirSync(reports).map((name) => readFileSync(join(reports, name), 'utf8'));
+    const used = ['"createHttpServer"', 'node_modules/fastify/'];
+    const unused = [
+      '"adsHandler"',
+      '"createDnsServer"',
+      '"createConsulServer"',
+      '"autopilotWith"',
+      '"BackupSchedule"',
+      'node_modules/ajv/',
+      'node_modules/@grpc/grpc-js/',
+    ];
+    const loaded = [...used, ...unused].filter((name) => report.join().includes(name));
+    expect(loaded).toEqual(used);
+  });
+
   test('exits with its parent process, even if its log pipe is closed', async () => {
     const { flags, client, peer } = await plan('n1');
     const server = new CliProcess(['server', ...flags], true);

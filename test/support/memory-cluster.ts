@@ -4,6 +4,7 @@ import { pino } from 'pino';
 import { defined } from '../../src/lib/assert.ts';
 import { type NodeId, nodeId, revision } from '../../src/lib/ids.ts';
 import { RegistryError } from '../../src/lib/registry-error.ts';
+import { autopilotWith } from '../../src/node/members/autopilot.ts';
 import { createNode } from '../../src/node/node.ts';
 import { planLogLoss } from '../../src/ports/lost-log.ts';
 import type {
@@ -16,6 +17,7 @@ import type {
 import type { Clock } from '../../src/ports/ports.ts';
 import type { Prober } from '../../src/ports/prober.ts';
 import type {
+  AutopilotOptions,
   NodeLimits,
   NodeOptions,
   RaftLimits,
@@ -52,7 +54,7 @@ export interface MemoryClusterOptions {
   readonly raftLimits?: Partial<RaftLimits>;
   readonly holdCommandLevel?: boolean;
   readonly expiryBrake?: boolean;
-  readonly autopilot?: NodeOptions['autopilot'];
+  readonly autopilot?: AutopilotOptions | undefined;
   /** Default 50; the election timeout is six times as long. */
   readonly heartbeatMs?: number;
   readonly seed?: number;
@@ -194,7 +196,7 @@ export class MemoryCluster {
       retention: this.#options.retention ?? {},
       holdCommandLevel: this.legacyNodes.has(id) || this.#options.holdCommandLevel === true,
       expiryBrake: this.#options.expiryBrake ?? true,
-      autopilot: this.#options.autopilot,
+      autopilot: this.#options.autopilot && autopilotWith(this.#options.autopilot),
       raftLimits: this.#options.raftLimits ?? {},
     });
     this.#running.set(id, { id: name, node, clock, transport, logStore, stateStore });

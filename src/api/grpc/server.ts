@@ -17,14 +17,15 @@ import { ACCESS_CONTROL_OFF, TLS_REQUIRED } from '../../net/tls/rejection.ts';
 import { createTlsServer } from '../../net/tls/secure-server.ts';
 import { OpenStreams } from '../handlers/open-streams.ts';
 import { wrongPortResponse } from '../http/status.ts';
-import { ADS_PATH, adsMethod } from '../xds/ads-service.ts';
 import { XdsCounters } from '../xds/counters.ts';
+import { ADS_PATH } from '../xds/resource-types.ts';
 import { withAuth } from './authenticate.ts';
 import { backupMethod } from './backup-service.ts';
 import type { HandlerContext } from './call.ts';
 import { ConnectionWatches } from './connection-watches.ts';
 import { HealthService } from './health-service.ts';
 import { heartbeatHandlers } from './heartbeat-service.ts';
+import { lazyMethod } from './lazy-method.ts';
 import { listHandlers } from './list-service.ts';
 import { reflectionMethods } from './reflection-methods.ts';
 import { tableMethods } from './table-methods.ts';
@@ -137,9 +138,13 @@ function allMethods(
   health: HealthService,
 ): ReadonlyMap<string, Method> {
   const connections = new ConnectionWatches(context.limits.watchesPerConnection);
+  const ads = lazyMethod('xDS', async () => {
+    const { adsHandler } = await import('../xds/ads-service.ts');
+    return adsHandler({ context, connections, streams }, context.xds ?? new XdsCounters());
+  });
   return new Map([
     ...reflectionMethods(),
-    [ADS_PATH, adsMethod({ context, connections, streams }, context.xds ?? new XdsCounters())],
+    [ADS_PATH, ads],
     ...methodsOf(context, serviceNames.registry, {
       ...tableMethods(context, serviceNames.registry),
       ...heartbeatHandlers(context, streams),

@@ -40,11 +40,19 @@ export interface RoutingOptions extends HttpApiOptions {
   readonly fallback?: RequestListener;
 }
 
+function noSchemas(): never {
+  throw new Error('routes validate their own input and must not declare Fastify schemas');
+}
+
 export async function createRouting(options: RoutingOptions): Promise<RequestListener> {
   const { origins, hosts, ignoreContentType, errorResponse, fallback } = options;
   // No logger: Fastify would then track every response to completion. sendError() logs failures.
   const app = fastify({
     bodyLimit: BODY_BYTES,
+    // Without these, Fastify loads Ajv and fast-json-stringify.
+    schemaController: {
+      compilersFactory: { buildValidator: noSchemas, buildSerializer: noSchemas },
+    },
     routerOptions: {
       ignoreTrailingSlash: true,
       ignoreDuplicateSlashes: true,

@@ -3,7 +3,7 @@
 import { revision } from '../../lib/ids.ts';
 import { RegistryError } from '../../lib/registry-error.ts';
 import { maskTokens } from '../../lib/token-text.ts';
-import type { Call, Method } from '../../net/grpc/call.ts';
+import type { Call } from '../../net/grpc/call.ts';
 import { createThrottledLog, type ThrottledLog } from '../../telemetry/throttled-log.ts';
 import { AccessError } from '../auth/access-error.ts';
 import { Credentials } from '../auth/credentials.ts';
@@ -25,9 +25,6 @@ import { type XdsServices, XdsSession } from './session.ts';
 import { parseVersion } from './version.ts';
 import { WorkQueue } from './work-queue.ts';
 
-export const ADS_PATH =
-  '/envoy.service.discovery.v3.AggregatedDiscoveryService/StreamAggregatedResources';
-
 /** The largest first request that is searched for a token. Envoy's `node` alone has about 60 KB. */
 const MAX_ANONYMOUS_BYTES = 256 * 1024;
 const MAX_LOGGED_LENGTH = 512;
@@ -40,7 +37,10 @@ const LINEARIZABLE = {
 
 type Services = WatchServices & Omit<XdsServices, 'context'> & { readonly warn: ThrottledLog };
 
-export function adsMethod(watchServices: WatchServices, counters: XdsCounters): Method {
+export function adsHandler(
+  watchServices: WatchServices,
+  counters: XdsCounters,
+): (call: Call) => void {
   const { context } = watchServices;
   const queue = new WorkQueue(context.node.slicer);
   const services = {
@@ -51,7 +51,7 @@ export function adsMethod(watchServices: WatchServices, counters: XdsCounters): 
     clusters: new ClusterFeeds(context, queue),
     warn: createThrottledLog(context.log, context.clock),
   };
-  return { requests: 'many', begin: (call) => new AdsStream(services, call).start() };
+  return (call) => new AdsStream(services, call).start();
 }
 
 const forLog = (text: string): string => maskTokens(text.slice(0, MAX_LOGGED_LENGTH));

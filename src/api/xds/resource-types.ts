@@ -1,4 +1,7 @@
-// The xDS resource types that the node serves.
+// The xDS method and resource types that the node serves.
+
+export const ADS_PATH =
+  '/envoy.service.discovery.v3.AggregatedDiscoveryService/StreamAggregatedResources';
 
 export const TYPE_PREFIX = 'type.googleapis.com/envoy.';
 

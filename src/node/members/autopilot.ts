@@ -39,6 +39,14 @@ const CLAIM_MS = 3000;
 /** How long a vacancy is kept for the node that claimed it. One join attempt can take 5 s. */
 const JOIN_MS = 15_000;
 
+export type AutopilotFactory = (node: Context) => Autopilot;
+
+/** The `autopilot` option of a node. It is injected, so that other nodes do not load this code. */
+export const autopilotWith =
+  (options: AutopilotOptions): AutopilotFactory =>
+  (node) =>
+    new Autopilot(node, options);
+
 export class Autopilot implements Component {
   readonly #node: Context;
   readonly #options: AutopilotOptions;

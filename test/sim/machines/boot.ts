@@ -3,6 +3,7 @@
 import type { Logger } from 'pino';
 import { defined } from '../../../src/lib/assert.ts';
 import { type NodeId, nodeId } from '../../../src/lib/ids.ts';
+import { autopilotWith } from '../../../src/node/members/autopilot.ts';
 import { createNode } from '../../../src/node/node.ts';
 import type { Member, MemberIdentity } from '../../../src/ports/peer-protocol.ts';
 import type { Clock } from '../../../src/ports/ports.ts';
@@ -137,7 +138,7 @@ export async function boot(env: MachineContext, options: BootOptions): Promise<R
     raftLimits: parameters.raftLimits,
     retention: parameters.retention,
     scrubPauseMs: SCRUB_REST_MS,
-    autopilot: parameters.autopilot,
+    autopilot: parameters.autopilot && autopilotWith(parameters.autopilot),
     virtualRange: rangeOf(id),
     holdCommandLevel: timeline.nowMs < (parameters.holdLevelUntilMs ?? 0),
   });

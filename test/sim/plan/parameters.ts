@@ -3,7 +3,7 @@
 import { type Random, seededRandom } from '../../../src/lib/random.ts';
 import type {
   NodeLimits,
-  NodeOptions,
+  AutopilotOptions,
   RaftLimits,
   RetentionLimits,
 } from '../../../src/ports/registry-node.ts';
@@ -45,7 +45,7 @@ export interface Parameters {
   readonly spares: readonly string[];
   /** Every node starts with both --initial-members and --join. */
   readonly bootstrapOrJoin?: true;
-  readonly autopilot?: NodeOptions['autopilot'];
+  readonly autopilot?: AutopilotOptions;
   /** Simulated milliseconds of faults and client operations. */
   readonly chaosMs: number;
   readonly operationsPerSecond: number;
