@@ -17,6 +17,10 @@ export const ALL_NAMESPACES = '*';
 /** Length in UTF-8 bytes. Fast for typical short ASCII strings. */
 const utf8Length = (text: string): number => Buffer.byteLength(text);
 
+/** A UTF-16 code unit takes at most three bytes, so short strings need no byte count. */
+const exceeds = (text: string, limit: number): boolean =>
+  text.length * 3 > limit && utf8Length(text) > limit;
+
 /** Rejects text that contains an access token, which would be stored and shown to other clients. */
 export function rejectToken(field: string, text: string): void {
   if (!hasToken(text)) return;
@@ -43,10 +47,7 @@ export function checkText(field: string, text: string, limit: number): void {
 
 /** Rejects text of more than `limit` bytes. Unlike `checkText`, it allows access tokens. */
 export function checkSize(field: string, text: string, limit: number): void {
-  // A UTF-16 code unit takes at most three bytes, so short strings need no byte count.
-  if (text.length * 3 <= limit) return;
-  const bytes = utf8Length(text);
-  if (bytes > limit) throw invalidArgument(field, `${bytes} bytes`, limit);
+  if (exceeds(text, limit)) throw invalidArgument(field, `${utf8Length(text)} bytes`, limit);
 }
 
 /** Rejects empty text and text of more than `limit` bytes. */
@@ -150,11 +151,11 @@ export function checkPairs(
   checkCount(field, pairs.size, 'pairs', limits.count);
   for (const [key, value] of pairs) {
     if (key === '') throw invalidArgument(field, 'has an empty key');
-    if (utf8Length(key) > limits.keyBytes) {
+    if (exceeds(key, limits.keyBytes)) {
       throw invalidArgument(field, `has a key of ${utf8Length(key)} bytes`, limits.keyBytes);
     }
     rejectToken(field, key);
-    if (utf8Length(value) > limits.valueBytes) {
+    if (exceeds(value, limits.valueBytes)) {
       throw invalidArgument(field, `has a value of ${utf8Length(value)} bytes`, limits.valueBytes);
     }
   }
