@@ -141,6 +141,12 @@ function withoutOverriddenJoin(
  * could form a second cluster beside the one that --join names.
  */
 export function requireInitialMembers(config: NodeConfig): readonly InitialMember[] {
+  const isListed = config.initialMembers?.some(({ nodeId }) => nodeId === config.nodeId) === true;
+  if (config.replica && (config.join === undefined || isListed)) {
+    throw new ConfigError(
+      `--replica: while ${config.dataDir} is empty, use --join, and do not list this node in --initial-members, which are voters`,
+    );
+  }
   if (config.join !== undefined) {
     rejectUnlistedJoin(config, config.join);
     return [];
@@ -151,7 +157,7 @@ export function requireInitialMembers(config: NodeConfig): readonly InitialMembe
       `--initial-members: required while ${config.dataDir} is empty, as in n1=host:7401,n2=host:7401,n3=host:7401; or use --join to join an existing cluster`,
     );
   }
-  if (!members.some((member) => member.nodeId === config.nodeId)) {
+  if (!isListed) {
     throw new ConfigError(`--initial-members: must include this node, ${config.nodeId}`);
   }
   return members;

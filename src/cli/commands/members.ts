@@ -178,7 +178,7 @@ async function addLearner(
   const describe = ({ members }: MembersResponse__Output): string => {
     const joined = members.filter((member) => member.node_id !== id && member.incarnation !== '');
     const joinList = joined.map((member) => member.client_address).join(',');
-    return `${id} is added: start it with an empty data directory and --join ${joinList}; without --autopilot, once it has caught up: rollcall member promote ${id}`;
+    return `${id} is added: start it with an empty data directory and --join ${joinList} (and --replica for a read replica); without --autopilot, once it has caught up: rollcall member promote ${id}`;
   };
   await changeMembership(describe, flags, context, (client) =>
     client.addMember({ node_id: id, peer_address: peer, client_address: address }),

@@ -282,7 +282,9 @@ export class Members implements Component {
       return this.#reject(request, failed('notFound', `${target} is not a member of the cluster`));
     }
     if (member?.learner === true) {
-      const message = `${target} is not a voter: promote it first`;
+      const message = this.#isReplica(member.nodeId)
+        ? `${target} is a read replica: choose a voter`
+        : `${target} is not a voter: promote it first`;
       return this.#reject(request, failed('failedPrecondition', message));
     }
     if (!core.raftStatus?.membership.voters.some((voter) => voter !== self.nodeId)) {

@@ -37,9 +37,6 @@ interface Context
 export const REMOVED =
   'this node was removed from its cluster and serves only stale reads: to rejoin, start it with an empty data directory and --join';
 
-const VOTING_REPLICA =
-  'this node runs with --replica, but is a voter: drop the flag, or remove the member and join again with an empty data directory';
-
 /** The maximum number of incomplete service definitions listed in the problem message. */
 const MAX_NAMED = 5;
 
@@ -59,7 +56,7 @@ export class Problems {
     const found = [
       membership,
       leaderless ? 'no leader is known: writes and linearizable reads wait for one' : undefined,
-      this.#isVotingReplica() ? VOTING_REPLICA : undefined,
+      ...this.#votingReplicas(),
       stateStore.quarantineReason,
       marker.problem,
       hashes.problem,
@@ -88,10 +85,16 @@ export class Problems {
     return this.all()[0] ?? 'no leader is known';
   }
 
-  #isVotingReplica(): boolean {
-    const { self } = this.#node.options;
-    const voters = this.#node.core.raftStatus?.membership.voters;
-    return self.replica === true && voters?.includes(self.nodeId) === true;
+  #votingReplicas(): readonly string[] {
+    const { core, peers } = this.#node;
+    const voters = core.raftStatus?.membership.voters ?? [];
+    return peers
+      .members()
+      .filter(({ nodeId, replica }) => replica === true && voters.includes(nodeId))
+      .map(
+        ({ nodeId }) =>
+          `${nodeId} runs with --replica, but is a voter: drop the flag, or remove the member and join again with an empty data directory`,
+      );
   }
 
   #incompleteDefinitions(): string | undefined {

@@ -57,7 +57,7 @@ describe('rollcall member', () => {
       { method: 'AddMember', request: { member: { ...added, learner: false } } },
     ]);
     expect(out.split('\n')).toEqual([
-      'n4 is added: start it with an empty data directory and --join 10.0.0.1:7400; without --autopilot, once it has caught up: rollcall member promote n4',
+      'n4 is added: start it with an empty data directory and --join 10.0.0.1:7400 (and --replica for a read replica); without --autopilot, once it has caught up: rollcall member promote n4',
       'NODE  CLIENT ADDRESS  PEER ADDRESS   VOTES  INCARNATION',
       `n1    10.0.0.1:7400   10.0.0.1:7401  yes    ${incarnation}`,
       'n4    10.0.0.4:7400   10.0.0.4:7401  no     not joined yet',

@@ -19,6 +19,8 @@ test('a replica serves linearizable reads, and neither an operator nor autopilot
   expect(cluster.node('r1').status().instances).toBe(1);
   const promotion = cluster.change('r1', { kind: 'promote', nodeId: nodeId('r1') });
   await expect(promotion).rejects.toThrow('r1 is a read replica');
+  const transfer = cluster.change('r1', { kind: 'transfer', nodeId: nodeId('r1') });
+  await expect(transfer).rejects.toThrow('r1 is a read replica: choose a voter');
   // Its stream breaks, while Raft still counts it as active.
   await cluster.clock.advance(1000);
   await cluster.crash('r1');
@@ -38,12 +40,15 @@ test('a restart without the flag makes it an ordinary learner', async () => {
   expect(cluster.members(leader)).toBe('n1 n2 n3 r1');
 });
 
-test('a voter with the flag keeps its vote, and reports the conflict', async () => {
+test('a voter with the flag keeps its vote, and every node reports the conflict', async () => {
   const cluster = await MemoryCluster.elected();
   await cluster.crash('n1');
   cluster.replicas.add('n1');
   await cluster.startNode('n1');
   await cluster.settled();
-  const { voter, problems } = cluster.node('n1').status();
-  expect([voter, problems]).toEqual([true, [expect.stringContaining('but is a voter')]]);
+  expect(cluster.node('n1').status().voter).toBe(true);
+  for (const id of ['n1', 'n2', 'n3']) {
+    const { problems } = cluster.node(id).status();
+    expect(problems).toEqual([expect.stringMatching(/^n1 runs with --replica, but is a voter/)]);
+  }
 });
