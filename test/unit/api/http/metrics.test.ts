@@ -1,7 +1,7 @@
 // /metrics: the Prometheus text format, and how values change with activity.
 import { beforeAll, expect, test } from 'vitest';
 import { disposeAfterAll } from '../../../support/hooks.ts';
-import { pollUntil, until } from '../../../support/poll.ts';
+import { pollUntil } from '../../../support/poll.ts';
 import { startHttpFixture } from './http-fixture.ts';
 
 const ADDRESSES = 'rollcall_virtual_addresses{kind="all"}';
@@ -115,6 +115,7 @@ test('a node without a leader reports no instance counts, which could be outdate
     (await member.fetch('/metrics')).text.includes('rollcall_service_instances');
   await pollUntil(hasCounts, { what: 'instance counts', timeoutMs: 10_000 });
   member.env.network.partition('n1 | n2 n3');
-  await until('the leader to be lost', () => member.env.node.status().leaderId === '');
-  expect(await hasCounts()).toBe(false);
+  // The node may lose its leader more than once, because messages can still be in flight.
+  await pollUntil(async () => !(await hasCounts()), { what: 'no counts', timeoutMs: 10_000 });
+  expect(member.env.node.status().caughtUp).toBe(true);
 });
