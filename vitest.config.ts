@@ -43,7 +43,7 @@ const long = [
 /** The API tests that reach a gRPC listener run a second time, with `--grpc-server grpc-js`. */
 const onGrpcJs = {
   include: ['test/unit/api/grpc/*.test.ts', 'test/unit/api/tls-listeners.test.ts'],
-  exclude: ['test/unit/api/grpc/{cluster-changes,decode,status}.test.ts'],
+  exclude: ['test/unit/api/grpc/{cluster-changes,decode,plain-instance,status}.test.ts'],
 };
 
 /** Only catches hangs. Tests have their own deadlines, and simulations slow down on a busy host. */

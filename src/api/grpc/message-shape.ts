@@ -8,6 +8,7 @@ import { publicSchema } from '../../schema/protos.ts';
 import { MAX_FAILOVER, MAX_PORT_MAPS, MAX_SUBSETS } from '../validation/definition.ts';
 import type { ApiLimits } from '../validation/limits.ts';
 import { defaultRead } from '../validation/request-types.ts';
+import { readInstanceFast } from './plain-instance.ts';
 import { readBeat } from './read-beat.ts';
 import { type Reader, BYTES, VARINT, bytesTag, fieldTag } from './wire-reader.ts';
 
@@ -45,10 +46,13 @@ export interface FieldShape {
   readonly defaultValue: unknown;
 }
 
-type FastRead = (reader: Reader, end: number) => object | undefined;
+type FastRead = (reader: Reader, end: number, limits: ApiLimits) => object | undefined;
 
 /** Hand-written decoders for messages that profiling shows to be hot. */
-const FAST_PATHS: Readonly<Record<string, FastRead>> = { Beat: readBeat };
+const FAST_PATHS: Readonly<Record<string, FastRead>> = {
+  Beat: readBeat,
+  Instance: readInstanceFast,
+};
 
 export interface MessageShape {
   /** If this message is a member of a oneof, the name of its field in that oneof. */

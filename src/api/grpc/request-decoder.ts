@@ -245,7 +245,11 @@ function readEmbedded(
     previous !== undefined && (shape.kind === undefined || previous['kind'] === shape.kind);
   try {
     const end = endOfValue(reader);
-    const decoded = position === undefined ? undefined : shape.fastRead?.(reader, end);
+    // The fast paths do not count fields, so their input is limited to the size of a valid
+    // instance.
+    const { limits } = decoding;
+    const isFastPath = position !== undefined && end - reader.pos <= limits.recordBytes;
+    const decoded = isFastPath ? shape.fastRead?.(reader, end, limits) : undefined;
     if (decoded !== undefined) return decoded;
     return readMessage(reader, end, shape, decoding, merges ? previous : { ...shape.defaultValue });
   } catch (error) {

@@ -44,39 +44,13 @@ export function endOfValue(reader: Reader): number {
 
 const REPLACEMENT_CHARACTER = '\ufffd';
 
-/**
- * A direct-mapped cache of short strings. Names, tags and metadata repeat across instances, and
- * comparing one is cheaper than decoding it.
- */
-const recentTexts: string[] = Array.from({ length: 1024 }, () => '');
-const MAX_RECENT_BYTES = 32;
-
 /** The reader must be backed by a Buffer. */
 export function readText(reader: Reader, protoName: string): string {
   const end = endOfValue(reader);
   const from = reader.pos;
   const bytes = reader.buf as Buffer;
-  reader.pos = end;
-  if (end - from > MAX_RECENT_BYTES) return decodeText(bytes, from, end, protoName);
-  let hash = 0;
-  for (let at = from; at < end; at++) hash = (hash * 31 + (bytes[at] ?? 0)) | 0;
-  const slot = hash & (recentTexts.length - 1);
-  const recent = recentTexts[slot] ?? '';
-  if (isAsciiOf(recent, bytes, from, end)) return recent;
-  return (recentTexts[slot] = decodeText(bytes, from, end, protoName));
-}
-
-function isAsciiOf(text: string, bytes: Buffer, from: number, end: number): boolean {
-  if (text.length !== end - from) return false;
-  for (let at = from; at < end; at++) {
-    const unit = text.charCodeAt(at - from);
-    if (unit >= 0x80 || unit !== bytes[at]) return false;
-  }
-  return true;
-}
-
-function decodeText(bytes: Buffer, from: number, end: number, protoName: string): string {
   const text = bytes.toString('utf8', from, end);
+  reader.pos = end;
   if (text.includes(REPLACEMENT_CHARACTER) && !isUtf8(bytes.subarray(from, end))) {
     throw new FieldError(protoName, 'is not valid UTF-8');
   }

@@ -28,9 +28,9 @@ import {
 } from './text.ts';
 
 const DEFAULT_TTL_MS = 30_000;
-const defaultTtlMs = (limits: ApiLimits): number =>
+export const defaultTtlMs = (limits: ApiLimits): number =>
   Math.min(Math.max(DEFAULT_TTL_MS, limits.ttlMinMs), limits.ttlMaxMs);
-const defaultWeight = (limits: ApiLimits): number => Math.min(100, limits.weight);
+export const defaultWeight = (limits: ApiLimits): number => Math.min(100, limits.weight);
 
 /** Enum values of rollcall.v1.Status. */
 const STATUS = {

@@ -1,7 +1,7 @@
 // Decoded but unvalidated requests, shared by all APIs and derived from the generated types. The
 // other modules in this folder turn them into commands and selectors.
 import { type Revision, revision } from '../../lib/ids.ts';
-import type { HealthCheck } from '../../registry/index.ts';
+import type { HealthCheck, RegisterItem } from '../../registry/index.ts';
 import type { CamelCase, Protos } from '../../schema/messages.ts';
 
 /**
@@ -27,7 +27,7 @@ type Value<Field, Long> = [number | string] extends [Field]
 type Embedded<Field, Long> = Field extends null
   ? undefined
   : Field extends (infer Item)[]
-    ? readonly Value<Item, Long>[]
+    ? readonly (Value<Item, Long> | Validated<Item>)[]
     : string extends keyof Field
       ? ReadonlyMap<string, Value<Field[keyof Field], Long>>
       : Is<Field, 'Instance'> extends true
@@ -37,6 +37,9 @@ type Embedded<Field, Long> = Field extends null
           : Input<Field>;
 
 type Is<Field, Name extends keyof Protos> = keyof Protos[Name] extends keyof Field ? true : false;
+
+/** The decoder's fast path validates the instances of a batch as it reads them. */
+type Validated<Item> = Is<Item, 'Instance'> extends true ? RegisterItem : never;
 
 export type InputOf<Name extends keyof Protos> = Input<Protos[Name]>;
 

@@ -64,7 +64,8 @@ export function* parseRegisterBatch(
   let bytes = 0;
   const items: RegisterItem[] = [];
   for (const [position, instance] of input.instances.entries()) {
-    const item = parseInstance(`instances[${position}]`, instance, limits);
+    const item =
+      'body' in instance ? instance : parseInstance(`instances[${position}]`, instance, limits);
     // The key for duplicate detection omits the default namespace, the common case, to save a
     // concatenation. Ids contain no spaces, so keys cannot collide.
     const { namespace, instanceId } = item;
@@ -75,7 +76,8 @@ export function* parseRegisterBatch(
     seen.add(id);
     bytes += item.body.length;
     items.push(item);
-    yield 1;
+    // Instances that the decoder has already encoded cost next to nothing here.
+    if (item !== instance) yield 1;
   }
   if (bytes > limits.batchBytes) {
     throw invalidArgument('instances', `${bytes} bytes`, limits.batchBytes);
