@@ -7,6 +7,7 @@ import { allocateTransient } from '../../registry/record-memory.ts';
 import { hostProblem } from '../../input/host.ts';
 import type { ApiLimits } from '../validation/limits.ts';
 import { defaultTtlMs, defaultWeight } from '../validation/instance.ts';
+import { MAX_PORT } from '../validation/text.ts';
 import {
   compareTexts,
   copy,
@@ -22,7 +23,6 @@ import {
 } from './field-scan.ts';
 import { bytesTag, type Reader } from './wire-reader.ts';
 
-const MAX_PORT = 65_535;
 const MAX_TAGS = 16;
 
 const HYPHEN = 0x2d;

@@ -130,7 +130,7 @@ export function checkHost(field: string, host: string, limit: number): void {
   if (problem !== undefined) throw invalidArgument(field, problem);
 }
 
-const MAX_PORT = 65_535;
+export const MAX_PORT = 65_535;
 
 export function checkPort(field: string, port: number): void {
   if (port === 0) throw invalidArgument(field, 'is 0 or missing; a port is 1 to 65535');

@@ -29,23 +29,13 @@ export function writeMap<V>(
   writeValue: (entry: ByteWriter, value: V) => void,
 ): void {
   if (map.size === 0) return;
-  for (const [key, value] of sortedByKey(map)) {
+  const entries = [...map];
+  if (map.size > 1) entries.sort(([left], [right]) => compareBytewise(left, right));
+  for (const [key, value] of entries) {
     const entry = writer.uint32(tag(field, LENGTH_DELIMITED)).fork();
     writeValue(entry.uint32(tag(1, LENGTH_DELIMITED)).string(key), value);
     entry.ldelim();
   }
-}
-
-/** Copies the map only if it is not sorted yet. */
-function sortedByKey<V>(map: ReadonlyMap<string, V>): Iterable<readonly [string, V]> {
-  let previous = '';
-  for (const key of map.keys()) {
-    if (compareBytewise(previous, key) > 0) {
-      return [...map].toSorted(([left], [right]) => compareBytewise(left, right));
-    }
-    previous = key;
-  }
-  return map;
 }
 
 /** Writes the value of a map entry. */
