@@ -1,0 +1,96 @@
+# shellcheck shell=bash
+# The stage runner of .ci/run and .ci/extended. A script sets STAGES and LIMIT_MINUTES, defines a
+# function stage_NAME for each stage, and calls `main "$@"`.
+
+export PATH=$PATH:/usr/sbin:/sbin
+table=()
+skips=()
+failed=()
+
+# record RESULT SECONDS STEP: adds a row to the final table.
+record() {
+  table+=("$(printf '%-12s %-8s %7s  %s' "$stage" "$@")")
+  case $1 in
+    passed | skipped) ;;
+    *) [[ " ${failed[*]-} " == *" $stage "* ]] || failed+=("$stage") ;;
+  esac
+}
+
+# step MINUTES COMMAND...: fails if the command fails, or exceeds its own timeout or that of the run.
+step() {
+  local limit=$(($1 * 60)) left=$((LIMIT_MINUTES * 60 - SECONDS)) began=$SECONDS status=124 line
+  shift
+  local name=${label:-$*} log=$logs/${#table[@]}.log
+  printf '\n== %s: %s\n' "$stage" "$name"
+  : >"$log"
+  if ((left > 0)); then
+    # A file instead of a pipe, which a leaked child process could keep open past the timeout.
+    timeout --kill-after 20 $((limit < left ? limit : left)) "$@" >>"$log" 2>&1 </dev/null &
+    running=$!
+    tail --pid "$running" --sleep-interval 0.1 --lines +1 --follow "$log" &
+    wait "$running"
+    status=$?
+    running=
+    wait
+  fi
+  while read -r line; do skips+=("$name: $line"); done < <(grep -o 'skipped: .*' "$log" | sort -u)
+  case $status in
+    0) record passed $((SECONDS - began)) "$name" ;;
+    124) record TIMEOUT $((SECONDS - began)) "$name" ;;
+    *) record FAILED $((SECONDS - began)) "$name" ;;
+  esac
+  return "$status"
+}
+
+# suite MINUTES NAME OPTIONS...: `npm run suite` without its rebuild.
+suite() { label="suite ${*:2}" step "$1" node --enable-source-maps build/test/suites.js "${@:2}"; }
+
+# debian PROGRAM:PACKAGE...: installs the packages of the programs that are missing.
+debian() {
+  local pair missing=()
+  for pair; do command -v "${pair%:*}" >/dev/null || missing+=("${pair#*:}"); done
+  ((${#missing[@]} > 0)) || return 0
+  label="install ${missing[*]}" DEBIAN_FRONTEND=noninteractive step 8 sh -c \
+    'apt-get update -qq && apt-get install -y -qq --no-install-recommends "$@"' sh "${missing[@]}"
+}
+
+# conda PROGRAM VERSION: installs the program from conda-forge, and puts it on the PATH.
+conda() {
+  local prefix=$PWD/.tmp/$1-$2
+  PATH=$prefix/bin:$PATH
+  [[ -x $prefix/bin/$1 ]] || label="install $1 $2" step 5 \
+    micromamba create --quiet --yes --prefix "$prefix" --channel conda-forge "$1=$2"
+}
+
+# has_docker STEP: if the host lacks this capability, records the step as skipped.
+has_docker() {
+  if ! timeout 20 docker info &>/dev/null; then
+    record skipped 0 "$1: this host has no Docker engine"
+  elif ! docker compose version &>/dev/null && ! docker-compose version &>/dev/null; then
+    record skipped 0 "$1: this host has no Docker Compose"
+  else return 0; fi
+  return 1
+}
+
+stage_setup() {
+  step 8 npm ci --no-audit --no-fund && step 5 npm run --silent build:tools
+}
+
+main() {
+  (($# > 0)) || set -- "${STAGES[@]}"
+  for stage; do
+    [[ " ${STAGES[*]} " == *" $stage "* ]] && declare -F "stage_$stage" >/dev/null && continue
+    echo "usage: $0 [STAGE...]; the stages are: ${STAGES[*]}" >&2
+    exit 2
+  done
+  logs=$(mktemp -d)
+  # `timeout` has its own process group, which Ctrl-C does not reach.
+  trap '[[ -z ${running-} ]] || kill "$running"; rm -rf "$logs"' EXIT
+  trap 'exit 130' INT TERM
+  stage=setup
+  if stage_setup; then for stage; do "stage_$stage"; done; fi
+  printf '\n%-12s %-8s %7s  %s\n' STAGE RESULT SECONDS STEP
+  printf '%s\n' "${table[@]}" "${skips[@]}"
+  ((${#failed[@]} == 0)) || { echo "failed after $SECONDS s: ${failed[*]}"; exit 1; }
+  echo "passed in $SECONDS s: $*"
+}

@@ -1,0 +1,27 @@
+// The CI scripts and the workflow leave out no suite and no stage.
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { expect, test } from 'vitest';
+import { parse } from 'yaml';
+import { suites } from '../suite-list.ts';
+import { repositoryRoot } from '../support/repository-root.ts';
+
+const read = (path: string): string => readFileSync(join(repositoryRoot(), path), 'utf8');
+const namesIn = (path: string, pattern: RegExp): readonly string[] =>
+  [...read(path).matchAll(pattern)].flatMap(([, names = '']) => names.split(' '));
+const stagesOf = (path: string): readonly string[] => namesIn(path, /^STAGES=\((.*)\)$/gm);
+const SCRIPTS = ['.ci/run', '.ci/extended'];
+
+test('every suite is in a CI script, except the generator of golden files', () => {
+  const called = SCRIPTS.flatMap((script) => namesIn(script, /\bsuite \d+ (\S+)/g));
+  expect(new Set([...called, 'golden'])).toEqual(new Set(Object.keys(suites)));
+});
+
+test.each(SCRIPTS)('%s runs every stage that it defines', (script) => {
+  expect(stagesOf(script)).toEqual(namesIn(script, /^stage_(\w+)\(\)/gm));
+});
+
+test('the workflow has one job per stage', () => {
+  const workflow: unknown = parse(read('.github/workflows/ci.yml'));
+  expect(workflow).toHaveProperty('jobs.stage.strategy.matrix.stage', stagesOf('.ci/run'));
+});
