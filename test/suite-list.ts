@@ -94,7 +94,6 @@ export const suites: Readonly<Record<string, Suite>> = {
   'kubernetes-sync': {
     file: './e2e/interop/kubernetes-sync/run.js',
     about: 'the Kubernetes mirror on a real API server, with outages on both sides',
-    noOptions: true,
   },
   mutants: {
     file: './mutation/run.js',

@@ -12,7 +12,12 @@ import { pollUntil } from './poll.ts';
 import { SpawnedProgram } from './spawned-program.ts';
 
 const PROGRAMS = ['helm', 'kubectl', 'etcd', 'kube-apiserver', 'kube-controller-manager'] as const;
-const PACKAGES = ['etcd', 'kubernetes-server=1.34', 'kubernetes-client=1.34', 'kubernetes-helm=4'];
+const PACKAGES = [
+  'etcd=3.4.16',
+  'kubernetes-server=1.34.3',
+  'kubernetes-client=1.34.3',
+  'kubernetes-helm=4.2.0',
+];
 const START_TIMEOUT_MS = 180_000;
 const DAY_MS = 86_400_000;
 /** The only node, and its zone. */

@@ -10,8 +10,6 @@ import { print } from '../../support/trials.ts';
 
 export const CACHE = join(repositoryRoot(), '.tmp', 'interop-clients');
 
-export class NotInstalled extends Error {}
-
 const INSTALL_MS = 20 * 60_000;
 const installations = new Map<string, Promise<string>>();
 
@@ -43,7 +41,7 @@ export function digestOf(directory: string, ...paths: readonly string[]): string
   return hash.digest('hex').slice(0, 8);
 }
 
-/** Runs a build step. Its failure is a defect of the suite. */
+/** Runs a package manager or a compiler. Rejects with its output if it fails. */
 export async function build(
   cwd: string,
   [file = '', ...args]: readonly string[],
@@ -59,16 +57,10 @@ export async function build(
   }
 }
 
-/** Runs a package manager. Its absence or failure skips the scenario. */
-export const download: typeof build = (...args) =>
-  build(...args).catch((cause: unknown) => {
-    throw new NotInstalled(messageOf(cause), { cause });
-  });
-
 /** Creates a virtual environment in `cwd`, and passes the arguments to `pip install`. */
 export async function pipInstall(cwd: string, ...args: readonly string[]): Promise<void> {
-  await download(cwd, ['python3', '-m', 'venv', '.']);
-  await download(cwd, ['bin/pip', 'install', '--quiet', ...args]);
+  await build(cwd, ['python3', '-m', 'venv', '.']);
+  await build(cwd, ['bin/pip', 'install', '--quiet', ...args]);
 }
 
 /** Builds the Go module in `source`, which has one file, and returns the program's path. */
@@ -77,7 +69,7 @@ export async function goProgram(name: string, source: string): Promise<string> {
     `${name}-${digestOf(source, 'go.mod', 'main.go')}`,
     async (cwd) => {
       cpSync(source, cwd, { recursive: true });
-      await download(cwd, ['go', 'mod', 'tidy']);
+      await build(cwd, ['go', 'mod', 'tidy']);
       await build(cwd, ['go', 'build', '-buildvcs=false', '-o', 'client']);
     },
   );
@@ -88,12 +80,7 @@ export async function goProgram(name: string, source: string): Promise<string> {
 export async function condaProgram(name: string, version: string): Promise<string> {
   const directory = await cached(`${name}-${version}`, (cwd) => {
     const create = 'micromamba create --quiet --yes --override-channels --channel conda-forge';
-    return download(cwd, [
-      ...create.split(' '),
-      '--prefix',
-      join(cwd, 'env'),
-      `${name}=${version}`,
-    ]);
+    return build(cwd, [...create.split(' '), '--prefix', join(cwd, 'env'), `${name}=${version}`]);
   });
   return join(directory, 'env', 'bin', name);
 }

@@ -123,5 +123,5 @@ async function run(binary: string): Promise<number> {
 }
 
 const installation = installConsul();
-if (installation.kind === 'installed') process.exitCode = await run(installation.binary);
-else print(`skipped: ${installation.reason}`);
+if (installation.kind === 'unavailable') throw new Error(installation.reason);
+process.exitCode = await run(installation.binary);

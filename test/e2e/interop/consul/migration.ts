@@ -25,10 +25,7 @@ const HANDOVER_MS = 3000;
 const BULK_SERVICES = 1000;
 
 const installation = installConsul();
-if (installation.kind === 'unavailable') {
-  print(`skipped: ${installation.reason}`);
-  process.exit(3);
-}
+if (installation.kind === 'unavailable') throw new Error(installation.reason);
 
 const applications = [1, 2].flatMap((replica) => [
   new Application('web', replica, 'http'),

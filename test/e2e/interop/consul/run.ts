@@ -1,9 +1,7 @@
-// npm run suite -- consul-clients: unmodified Consul clients against a three-node cluster. A client
-// that cannot be installed is skipped with the reason.
+// npm run suite -- consul-clients: unmodified Consul clients against a three-node cluster.
 import { Command, Option } from 'commander';
 import { interruption, print, runTrials, summarize, type Trial } from '../../../support/trials.ts';
 import { parseUsage, usageOrExit } from '../../../support/usage.ts';
-import { NotInstalled } from '../install.ts';
 import { consulCli } from './clients/cli.ts';
 import { consulTemplate } from './clients/consul-template.ts';
 import { goApi, npmConsul, pyConsul } from './clients/libraries.ts';
@@ -39,23 +37,20 @@ async function runOnCluster(test: Test, leavesClusterEmpty: boolean): Promise<st
   }
 }
 
-/** Returns no trial if the scenario's client cannot be installed. */
-async function trialsOf(scenario: Scenario): Promise<readonly Trial[]> {
+/** The trial fails if the scenario's client cannot be installed. */
+async function trialOf(scenario: Scenario): Promise<Trial> {
   const { name, prepare, leavesClusterEmpty = false } = scenario;
   const replay = `npm run suite -- consul-clients${quick ? ' --quick' : ''} --only ${name}`;
   try {
     const test = await prepare({ quick });
-    return [{ name, replay, run: () => runOnCluster(test, leavesClusterEmpty) }];
+    return { name, replay, run: () => runOnCluster(test, leavesClusterEmpty) };
   } catch (error) {
-    if (!(error instanceof NotInstalled))
-      return [{ name, replay, run: () => Promise.reject(error) }];
-    print(`skipped: ${name}: ${error.message}`);
-    return [];
+    return { name, replay, run: () => Promise.reject(error) };
   }
 }
 
 const selected = only ? ALL.filter(({ name }) => only.includes(name)) : quick ? QUICK : ALL;
-const trials = (await Promise.all(selected.map(trialsOf))).flat();
+const trials = await Promise.all(selected.map(trialOf));
 const counts = await runTrials(trials, print, interruption());
 await reusable?.stop();
-process.exitCode = summarize(counts, selected.length - trials.length, print);
+process.exitCode = summarize(counts, 0, print);

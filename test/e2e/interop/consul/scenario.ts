@@ -12,9 +12,6 @@ export interface Scenario {
   readonly name: string;
   /** If the test passes, the next one reuses its cluster. */
   readonly leavesClusterEmpty?: true;
-  /**
-   * Installs the client, without contacting Rollcall, and returns the test. NotInstalled skips the
-   * scenario; any other error fails it.
-   */
+  /** Installs the client, without contacting Rollcall, and returns the test. */
   prepare(this: void, options: { readonly quick: boolean }): Promise<Test>;
 }

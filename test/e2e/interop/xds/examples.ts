@@ -7,7 +7,7 @@ import { defined } from '../../../../src/lib/assert.ts';
 import { cliCommand } from '../../../support/deployment/deployment.ts';
 import { repositoryRoot } from '../../../support/repository-root.ts';
 import { SpawnedProgram } from '../../../support/spawned-program.ts';
-import { cached, digestOf, download } from '../install.ts';
+import { cached, digestOf, build } from '../install.ts';
 
 const SOURCE = join(repositoryRoot(), 'examples/xds');
 const FILES = ['README.md', 'requirements.txt', 'server.py', 'caller.py', 'caller.go', 'go.mod'];
@@ -25,7 +25,7 @@ function commandOf(heading: string): readonly string[] {
 export const installExamples = (): Promise<string> =>
   cached(`xds-examples-${digestOf(SOURCE, ...FILES)}`, (cwd) => {
     for (const file of FILES) cpSync(join(SOURCE, file), join(cwd, file));
-    return download(cwd, commandOf('Installation'));
+    return build(cwd, commandOf('Installation'));
   });
 
 /** Needs the default ports, and so a network namespace. */

@@ -3,17 +3,7 @@ import { cpSync } from 'node:fs';
 import { delimiter, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { repositoryRoot } from '../../../support/repository-root.ts';
-import { print } from '../../../support/trials.ts';
-import {
-  build,
-  CACHE,
-  cached,
-  digestOf,
-  download,
-  goProgram,
-  NotInstalled,
-  pipInstall,
-} from '../install.ts';
+import { build, CACHE, cached, digestOf, goProgram, pipInstall } from '../install.ts';
 import { installExamples } from './examples.ts';
 
 const PROGRAMS = join(repositoryRoot(), 'test/e2e/interop/xds/programs');
@@ -62,7 +52,7 @@ async function java(): Promise<Command> {
     cpSync(tls, join(cwd, 'src/main'), { recursive: true });
     const repository = `-Dmaven.repo.local=${join(CACHE, 'maven-grpc')}`;
     const maven = ['mvn', '--batch-mode', '--quiet', repository, `-Dgrpc.version=${GRPC_JAVA}`];
-    await download(cwd, [...maven, 'dependency:copy-dependencies']);
+    await build(cwd, [...maven, 'dependency:copy-dependencies']);
     await build(cwd, [...maven, 'compile']);
   });
   const classPath = ['classes', 'dependency/*'].map((path) => join(directory, 'target', path));
@@ -70,21 +60,11 @@ async function java(): Promise<Command> {
   return ['java', ...lowCpu, '-cp', classPath.join(delimiter), 'interop.Client'];
 }
 
-async function unlessSkipped<T>(name: string, install: () => Promise<T>): Promise<T | undefined> {
-  try {
-    return await install();
-  } catch (error) {
-    if (!(error instanceof NotInstalled)) throw error;
-    print(`skipped: ${name}: ${error.message}`);
-    return undefined;
-  }
-}
-
 export const installAll = async (): Promise<Installation> => ({
   node: nodeProgram('node-client'),
-  python: await unlessSkipped('Python', python),
-  go: await unlessSkipped('Go', async () => [await goProgram('grpc-go', join(PROGRAMS, 'go'))]),
-  java: await unlessSkipped('Java', java),
-  envoy: await unlessSkipped('Envoy', envoy),
-  examples: await unlessSkipped('the examples', installExamples),
+  python: await python(),
+  go: [await goProgram('grpc-go', join(PROGRAMS, 'go'))],
+  java: await java(),
+  envoy: await envoy(),
+  examples: await installExamples(),
 });

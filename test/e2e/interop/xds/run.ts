@@ -44,9 +44,9 @@ const options = usageOrExit((args) => {
 async function runScenarios(installation: Installation): Promise<number> {
   const { quick, only = quick ? ['rolling'] : undefined } = options;
   const { grpcServer: chosen = quick ? 'builtin' : undefined } = options;
-  const { python, go, java, envoy, examples } = installation;
+  const { envoy, examples } = installation;
   const trials: Trial[] = [];
-  let skipped = quick ? 0 : [python, go, java, envoy].filter((one) => one === undefined).length;
+  let skipped = 0;
   const skip = (reason: string): void => {
     skipped++;
     print(`skipped: ${reason}`);
@@ -56,15 +56,13 @@ async function runScenarios(installation: Installation): Promise<number> {
       if (only?.includes(name) === false) continue;
       const replay = `${SUITE} ${quick ? '--quick' : `--only ${name}`} --grpc-server ${grpcServer}`;
       const trial = () => scenario({ grpcServer, installation, quick });
-      if (scenario === mtls && !(python ?? go ?? java ?? envoy))
-        skip('mtls: no client supports it');
-      else trials.push({ name: `${name} (${grpcServer})`, replay, run: trial });
+      trials.push({ name: `${name} (${grpcServer})`, replay, run: trial });
     }
   }
   if (only?.includes('examples') !== false) {
     const [proxy] = envoy ?? [];
     const replay = `${SUITE} --only examples`;
-    if (!isIsolated || !examples || !proxy) skip('examples: need namespaces, Python, Go and Envoy');
+    if (!isIsolated || !examples || !proxy) skip('examples: need namespaces');
     else trials.push({ name: 'examples', replay, run: () => runExamples(examples, proxy) });
   }
   return summarize(await runTrials(trials, print, interruption()), skipped, print);

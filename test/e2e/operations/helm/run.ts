@@ -81,10 +81,7 @@ async function runIsolated(tools: KubernetesTools, directory: string): Promise<n
 
 async function main(): Promise<number> {
   const installation = installKubernetes();
-  if (installation.kind === 'unavailable') {
-    print(`skipped: ${installation.reason}`);
-    return summarize({ passed: 0, failed: [], left: 0 }, 5, print);
-  }
+  if (installation.kind === 'unavailable') throw new Error(installation.reason);
   const directory = process.env[ISOLATED];
   // A new network namespace has no addresses, so a stray variable cannot change the host's network.
   if (directory !== undefined && Object.keys(networkInterfaces()).length === 0) {

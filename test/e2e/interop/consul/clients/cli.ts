@@ -6,7 +6,6 @@ import { CONSUL_VERSION, installConsul } from '../../../../support/consul-agent.
 import { SpawnedProgram } from '../../../../support/spawned-program.ts';
 import type { Cluster } from '../cluster.ts';
 import { eventually } from '../../eventually.ts';
-import { NotInstalled } from '../../install.ts';
 import type { Scenario } from '../scenario.ts';
 
 const DEFINITION = `service {
@@ -84,7 +83,7 @@ export const consulCli: Scenario = {
   leavesClusterEmpty: true,
   async prepare() {
     const installation = installConsul();
-    if (installation.kind === 'unavailable') throw new NotInstalled(installation.reason);
+    if (installation.kind === 'unavailable') throw new Error(installation.reason);
     return (cluster) => run(cluster, installation.binary);
   },
 };

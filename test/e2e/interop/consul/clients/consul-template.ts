@@ -4,7 +4,7 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { SpawnedProgram } from '../../../../support/spawned-program.ts';
 import type { Cluster } from '../cluster.ts';
-import { cached, download } from '../../install.ts';
+import { cached, build } from '../../install.ts';
 import { eventually } from '../../eventually.ts';
 import type { Scenario } from '../scenario.ts';
 
@@ -53,7 +53,7 @@ export const consulTemplate: Scenario = {
   async prepare() {
     const directory = await cached(`consul-template-${VERSION}`, (cwd) => {
       const module = `github.com/hashicorp/consul-template@v${VERSION}`;
-      return download(cwd, ['go', 'install', module], { GOBIN: cwd });
+      return build(cwd, ['go', 'install', module], { GOBIN: cwd });
     });
     return (cluster) => run(cluster, join(directory, 'consul-template'));
   },

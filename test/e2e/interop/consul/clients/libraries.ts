@@ -3,7 +3,7 @@
 import { join } from 'node:path';
 import { SpawnedProgram } from '../../../../support/spawned-program.ts';
 import type { Cluster } from '../cluster.ts';
-import { cached, download, goProgram, pipInstall } from '../../install.ts';
+import { cached, build, goProgram, pipInstall } from '../../install.ts';
 import { TIMEOUT_MS } from '../../eventually.ts';
 import { PROGRAMS, type Scenario } from '../scenario.ts';
 
@@ -29,7 +29,7 @@ export const npmConsul: Scenario = {
   async prepare() {
     const directory = await cached(`npm-consul-${NPM_VERSION}`, (cwd) => {
       const install = 'npm install --prefix . --ignore-scripts --no-audit --no-fund';
-      return download(cwd, [...install.split(' '), `consul@${NPM_VERSION}`]);
+      return build(cwd, [...install.split(' '), `consul@${NPM_VERSION}`]);
     });
     const command = [process.execPath, join(PROGRAMS, 'npm-client.mjs'), directory];
     return (cluster) => runProgram(cluster, `consul ${NPM_VERSION}`, command);

@@ -7,7 +7,7 @@ import { delimiter, join } from 'node:path';
 import { freePorts } from '../../../../support/free-ports.ts';
 import { SpawnedProgram } from '../../../../support/spawned-program.ts';
 import type { Cluster } from '../cluster.ts';
-import { build, CACHE, cached, digestOf, download } from '../../install.ts';
+import { build, CACHE, cached, digestOf } from '../../install.ts';
 import { eventually, TIMEOUT_MS } from '../../eventually.ts';
 import { PROGRAMS, type Scenario } from '../scenario.ts';
 
@@ -52,7 +52,7 @@ async function install({ version, cloud, boot }: Release): Promise<string> {
     const repository = `-Dmaven.repo.local=${join(CACHE, `maven-${version}`)}`;
     const versions = [`-Dboot.version=${boot}`, `-Dcloud.version=${cloud}`];
     const maven = ['mvn', '--batch-mode', '--quiet', repository, ...versions];
-    await download(cwd, [...maven, 'dependency:copy-dependencies']);
+    await build(cwd, [...maven, 'dependency:copy-dependencies']);
     await build(cwd, [...maven, 'compile']);
   });
   const libraries = join(directory, 'target', 'dependency');
