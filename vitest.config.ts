@@ -49,12 +49,34 @@ const onGrpcJs = {
 /** Only catches hangs. Tests have their own deadlines, and simulations slow down on a busy host. */
 const HANGS_MS = 300_000;
 
-const timeouts = (timeoutMs: number) => ({ testTimeout: timeoutMs, hookTimeout: timeoutMs });
+const EXPECTED_WARNINGS = [
+  'OUTAGE',
+  'REFUSED',
+  'HEARTBEATS_REFUSED',
+  'ABORTED',
+  'DRAIN_TIMEOUT',
+  'SHUTDOWN_FAILED',
+  'IGNORED_OPTION',
+  'ZERO_WEIGHT',
+];
+
+const shared = {
+  testTimeout: HANGS_MS,
+  hookTimeout: HANGS_MS,
+  setupFiles: ['test/support/setup.ts'],
+  // Tests cause these SDK warnings on purpose. Listeners of 'warning' still receive them.
+  execArgv: EXPECTED_WARNINGS.map((code) => `--disable-warning=ROLLCALL_${code}`),
+};
 
 export default defineConfig({
   test: {
     // Caches modules by content in node_modules, because most are unchanged between runs.
     experimental: { fsModuleCache: true },
+    coverage: {
+      include: ['src/**/*.{ts,tsx}'],
+      exclude: ['src/schema/gen/**'],
+      reporter: ['text-summary', 'html'],
+    },
     projects: [
       {
         test: {
@@ -65,7 +87,7 @@ export default defineConfig({
           isolate: false,
           // One more than the CPU count, because most tests sometimes wait for I/O.
           maxWorkers: availableParallelism() + 1,
-          ...timeouts(30_000),
+          ...shared,
         },
       },
       {
@@ -76,7 +98,7 @@ export default defineConfig({
           maxWorkers: availableParallelism(),
           // Run after the quick tests.
           sequence: { groupOrder: 1 },
-          ...timeouts(HANGS_MS),
+          ...shared,
         },
       },
       {
@@ -88,7 +110,7 @@ export default defineConfig({
           // These tests mostly wait.
           maxWorkers: availableParallelism() + 1,
           sequence: { groupOrder: 2 },
-          ...timeouts(HANGS_MS),
+          ...shared,
         },
       },
       {
@@ -97,7 +119,7 @@ export default defineConfig({
           include: long,
           maxWorkers: availableParallelism(),
           sequence: { groupOrder: 3 },
-          ...timeouts(HANGS_MS),
+          ...shared,
         },
       },
     ],

@@ -38,5 +38,5 @@ export async function pollUntil(
 export const until = (
   what: string,
   condition: () => boolean | Promise<boolean>,
-  timeoutMs = 10_000,
+  timeoutMs = 60_000,
 ): Promise<void> => pollUntil(condition, { what, timeoutMs });

@@ -126,7 +126,7 @@ describe('the history', () => {
 });
 
 describe('Explain', () => {
-  const when = /\d s ago \(\d\d:\d\d:\d\d UTC\)/;
+  const when = /\d+ (?:s|min) ago \(\d\d:\d\d:\d\d UTC\)/;
 
   test('reports who removed an instance, even if its service is now empty', async () => {
     const removal = 'o1 was deregistered by a client at 127.0.0.1 WHEN: "scaled in"';

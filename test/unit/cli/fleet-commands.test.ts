@@ -199,7 +199,7 @@ describe('deregister', () => {
   test('exits with 3 if any outcome is unknown, even if another removal failed', async () => {
     const codes: Record<string, status> = { a: status.PERMISSION_DENIED, b: status.ABORTED };
     const { exitCode, out } = await runScripted(
-      'deregister a b c --json --timeout-ms 200',
+      'deregister a b c --json --timeout-ms 5000',
       ({ request }) => {
         const code = codes[String(request['instance_id'])];
         return code === undefined

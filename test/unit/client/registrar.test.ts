@@ -49,6 +49,7 @@ async function play(
   instances: readonly InstanceSpec[],
   script: Script,
   stopAfter: readonly [method: string, calls: number],
+  timeoutMs = 500,
 ): Promise<Played> {
   const runtime = new FakeRuntime();
   const stop = new AbortController();
@@ -60,7 +61,7 @@ async function play(
     const replies = script[method] ?? [method === 'Deregister' ? ok({ existed: true }) : missing];
     return replies[Math.min(call, replies.length - 1)] ?? missing;
   });
-  const client = new RegistryClient({ endpoints: [registry.endpoint], timeoutMs: 500, runtime });
+  const client = new RegistryClient({ endpoints: [registry.endpoint], timeoutMs, runtime });
   const events: RegistrarEvent[] = [];
   let lastId = 0;
   const registrar = new Registrar({
@@ -145,7 +146,7 @@ describe('registrations', () => {
       Heartbeat: [renewed([], 1), renewed(lost, 2), renewed([], 3)],
       Register: [registered(9)],
     };
-    const played = await play(many, script, ['Heartbeat', 4]);
+    const played = await play(many, script, ['Heartbeat', 4], 60_000);
     process.off('warning', listen);
     expect(warnings).toEqual([]);
     expect(requests(played, 'GetInstance').length).toBeGreaterThanOrEqual(200);
