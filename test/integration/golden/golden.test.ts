@@ -79,6 +79,7 @@ test('golden files exist for the first version, the first release and the curren
       'v12',
       'v13',
       'v14',
+      'a6967ec',
     ]),
   );
   expect(dataDirs.length).toBeGreaterThanOrEqual(14);

@@ -16,7 +16,7 @@ test('the protos, commands, settings, routes, metrics and exports of every relea
   if (RELEASE !== undefined)
     writeFileSync(join(releases, `${RELEASE}.txt`), `${surface.join('\n')}\n`);
   const present = new Set(surface);
-  expect(readdirSync(releases)).toContain('3b0f2b9.txt');
+  expect(readdirSync(releases)).toEqual(expect.arrayContaining(['3b0f2b9.txt', 'a6967ec.txt']));
   for (const file of readdirSync(releases)) {
     const released = readFileSync(join(releases, file), 'utf8').trimEnd().split('\n');
     expect(

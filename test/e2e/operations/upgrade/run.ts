@@ -1,6 +1,7 @@
 // npm run suite -- upgrade: rolling upgrades from earlier builds in every node order under load,
 // and rollbacks where the formats allow them. The compose suite covers containers.
 import { join } from 'node:path';
+import { NEWEST_LEVEL } from '../../../../src/registry/index.ts';
 import { repositoryRoot } from '../../../support/repository-root.ts';
 import { Certificates } from '../../../support/certificates.ts';
 import { summarize, interruption, print, runTrials, type Trial } from '../../../support/trials.ts';
@@ -21,9 +22,12 @@ interface Earlier {
   readonly secure?: true;
   /** Its SDK must see the results of service definitions. */
   readonly hasSdk?: true;
+  /** Its highest command level, if that may also be this version's. */
+  readonly level?: number;
 }
 
 const earlierBuilds: readonly Earlier[] = [
+  { commit: 'a6967ec', what: 'release 0.3.0', canRollBack: true, level: 13 },
   {
     commit: '3b0f2b9',
     what: 'the last version of command level 8',
@@ -93,7 +97,8 @@ function trialsOf(earlier: Earlier, build: Built, options: UpgradeOptions): Tria
       },
     };
   });
-  if (!canRollBack || secure === true) return rolls;
+  // The other trials need a command level that the earlier build lacks.
+  if (!canRollBack || secure === true || earlier.level === NEWEST_LEVEL) return rolls;
   const backup = {
     name: `${commit}, snapshot save`,
     replay: `${command} --quick`,
