@@ -2,10 +2,10 @@
 import { guarded, inArea, patch, type Mutant, tests } from '../mutant.ts';
 
 const access = inArea('access');
-const tenants = tests('unit/api/tenants.test.ts');
+const tenants = tests('unit/api/tenants.thorough.test.ts');
 const grants = tests('unit/registry/access/grants.test.ts');
-const retries = tests('unit/registry/retries.test.ts');
-const streams = tests('unit/api/grpc/access.test.ts');
+const retries = tests('unit/registry/retries.thorough.test.ts');
+const streams = tests('unit/api/grpc/access.thorough.test.ts');
 
 export const accessMutants: readonly Mutant[] = [
   access(
@@ -45,7 +45,7 @@ export const accessMutants: readonly Mutant[] = [
   ),
   access(
     'a node reads hidden changes for a prefix rule',
-    tests('unit/api/hidden-work.test.ts'),
+    tests('unit/api/hidden-work.thorough.test.ts'),
     'node/history/journal-services.ts',
     'if (!hasPrefixes && !this.#registry.journal.hasMoves()) return undefined;',
     'if (hasPrefixes || !this.#registry.journal.hasMoves()) return undefined;',

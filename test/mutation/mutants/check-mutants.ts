@@ -6,14 +6,14 @@ const checks = inArea('checks');
 export const checkMutants: readonly Mutant[] = [
   checks(
     'a result counts after its node lost the assignment',
-    tests('unit/node/checks/checks.test.ts'),
+    tests('unit/node/checks/checks.thorough.test.ts'),
     'node/checks/assignment-dispatcher.ts',
     'return assignment?.matches(spec) === true && assignment.ownerOf(instance) === node;',
     "return assignment !== undefined && node !== '' && instance >= 0 && spec.term > 0;",
   ),
   checks(
     'an instance keeps the check results of its old address',
-    tests('unit/registry/health.test.ts', 'unit/registry/model.test.ts'),
+    tests('unit/registry/health.test.ts', 'unit/registry/model.thorough.test.ts'),
     'registry/registered-health.ts',
     'const isSameAddress = old.host === now.host && old.port === now.port;',
     'const isSameAddress = true;',
@@ -41,7 +41,7 @@ export const checkMutants: readonly Mutant[] = [
   ),
   checks(
     'a check that passed once never fails',
-    [tests('unit/node/checks/checks.test.ts'), simulation, chaos(['killFollower'])],
+    [tests('unit/node/checks/checks.thorough.test.ts'), simulation, chaos(['killFollower'])],
     'node/checks/check-task.ts',
     "if (task.failures >= failuresToUnhealthy && recorded !== 'unhealthy') return 'unhealthy';",
     "if (task.failures >= failuresToUnhealthy && recorded === undefined) return 'unhealthy';",

@@ -10,7 +10,7 @@ const fullDisk = inArea('full disk');
 export const corruptionMutants: readonly Mutant[] = [
   logRecovery(
     'a torn last write is not cut off',
-    tests('unit/storage/wal/torn-tail.test.ts'),
+    tests('unit/storage/wal/torn-tail.thorough.test.ts'),
     'storage/wal/open-wal.ts',
     'if (end.torn !== undefined) await zeroTornWrite',
     'if (false) await zeroTornWrite',
@@ -24,14 +24,14 @@ export const corruptionMutants: readonly Mutant[] = [
   ),
   logRecovery(
     'a frame checksum is not verified',
-    [simulation, tests('unit/storage/wal/corruption.test.ts')],
+    [simulation, tests('unit/storage/wal/corruption.thorough.test.ts')],
     'storage/wal/frame.ts',
     'return crc32(frame.subarray(headerBytes, end), header.previousCrc) === frame.readUInt32LE(8);',
     'return end > 0;',
   ),
   logRecovery(
     'a torn last write is treated as corruption',
-    [simulation, tests('unit/storage/wal/torn-tail.test.ts')],
+    [simulation, tests('unit/storage/wal/torn-tail.thorough.test.ts')],
     'storage/wal/recovery.ts',
     'const torn = hasZeroSector(frame) && ',
     'const torn = frame.length < 0 && ',
@@ -45,7 +45,7 @@ export const corruptionMutants: readonly Mutant[] = [
   ),
   logRecovery(
     'a corrupt last write is treated as torn',
-    tests('unit/storage/wal/corruption.test.ts'),
+    tests('unit/storage/wal/corruption.thorough.test.ts'),
     'storage/wal/recovery.ts',
     'const torn = hasZeroSector(frame) && (await firstWritten(window, end)) === undefined;',
     'const torn = (await firstWritten(window, end)) === undefined;',

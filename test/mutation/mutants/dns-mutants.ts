@@ -43,7 +43,7 @@ export const dnsMutants: readonly Mutant[] = [
   ),
   dns(
     'a drain does not wait for DNS clients',
-    [tests('unit/api/dns/drains.test.ts'), campaign],
+    [tests('unit/api/dns/drains.thorough.test.ts'), campaign],
     'api/dns/service-cache.ts',
     'Math.max(0, entry.lastServedMs + ANSWER_LIFETIME_MS - nowMs)',
     'Math.max(0, Math.min(0, entry.lastServedMs + ANSWER_LIFETIME_MS - nowMs))',
@@ -57,7 +57,7 @@ export const dnsMutants: readonly Mutant[] = [
   ),
   dns(
     'the consul zone returns a hidden service',
-    [tests('unit/api/dns/consul-zone.test.ts'), tests('unit/api/tenants.test.ts')],
+    [tests('unit/api/dns/consul-zone.test.ts'), tests('unit/api/tenants.thorough.test.ts')],
     'api/dns/consul-resolver.ts',
     'if (!canSee(view, DEFAULT_NAMESPACE, qname.service)) return NXDOMAIN;',
     '',

@@ -58,7 +58,7 @@ export const stateMutants: readonly Mutant[] = [
   ),
   generation(
     'an expiry removes a newer generation',
-    [simulation, tests('unit/registry/semantics.test.ts', 'unit/registry/model.test.ts')],
+    [simulation, tests('unit/registry/semantics.test.ts', 'unit/registry/model.thorough.test.ts')],
     'registry/health.ts',
     'return record?.generation === ref.generation ? record : undefined;',
     'return record;',
@@ -93,7 +93,7 @@ export const stateMutants: readonly Mutant[] = [
   ),
   outcomes(
     'an overwritten proposal is reported as applied',
-    tests('unit/node/loop/writes.test.ts'),
+    tests('unit/node/loop/writes.thorough.test.ts'),
     'node/requests/proposals.ts',
     'if (one.term === term) this',
     'if (one.term <= term) this',

@@ -3,7 +3,7 @@ import { inArea, type Mutant, tests } from '../mutant.ts';
 
 const tls = inArea('tls');
 const peers = tests('unit/transport/peer-certificates.test.ts');
-const matrix = tests('unit/net/tls/certificate-matrix.test.ts');
+const matrix = tests('unit/net/tls/certificate-matrix.thorough.test.ts');
 
 export const tlsMutants: readonly Mutant[] = [
   tls(
