@@ -7,8 +7,8 @@ import { printBranchCounts, rarelyTaken } from './branch-counts.ts';
 /** Allows for a loaded machine; an idle one needs a tenth of this. */
 const TIMEOUT_MS = 120_000;
 
-/** ROLLCALL_SEED selects other schedules. The default keeps runs reproducible. */
-const seed = Number(process.env['ROLLCALL_SEED'] ?? defaults.seed);
+/** TEST_SEED selects other schedules. The default keeps runs reproducible. */
+const seed = Number(process.env['TEST_SEED'] ?? defaults.seed);
 
 test(`G1 and G2: no random schedule of ${defaults.count} breaks safety or hinders recovery, and every branch of Figure 2 is taken`, {
   timeout: TIMEOUT_MS,

@@ -57,7 +57,7 @@ async function useConsole(output: string, home: string): Promise<void> {
 
 async function run(): Promise<string> {
   const hasCertutil = await promisify(execFile)('which', ['certutil']).then(Boolean, () => false);
-  if (!hasCertutil) return 'skipped: certutil is not installed (Debian: libnss3-tools)';
+  if (!hasCertutil) throw new Error('certutil is not installed (Debian: libnss3-tools)');
   const home = mkdtempSync(join(tmpdir(), 'rollcall-browser-'));
   const main = join(repositoryRoot(), 'dist', 'cli', 'main.js');
   const flags = [`--base-port=${await freeBasePort()}`, `--data-dir=${join(home, 'dev')}`];
