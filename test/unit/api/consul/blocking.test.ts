@@ -134,4 +134,4 @@ test('without a quorum, reads use local state unless they are consistent or ahea
   ]);
   expect([idsOf(local), local.headers.get('x-consul-knownleader')]).toEqual([['w1'], 'false']);
   for (const { status, text } of failed) expect([status, text]).toEqual([500, 'No cluster leader']);
-}, 20_000);
+});

@@ -32,6 +32,17 @@ const get = async (path: string): Promise<object> => {
 };
 const asJson = (message: unknown): object => ({ ...(toApiJson(message) as object), age_ms: 0 });
 
+/** Repeats a failed comparison if the node appended an entry of its own between the reads. */
+async function onOneState(compare: () => Promise<void>): Promise<void> {
+  const { appliedIndex } = http.env.node.status();
+  try {
+    await compare();
+  } catch (error) {
+    if (http.env.node.status().lastIndex === appliedIndex) throw error;
+    await onOneState(compare);
+  }
+}
+
 describe('HTTP and gRPC return the same response', () => {
   test('to registrations, including one that replaces an instance', async () => {
     const byHttp = await http.send('POST', '/v1/register', RICH);
@@ -59,26 +70,31 @@ describe('HTTP and gRPC return the same response', () => {
     expect(byHttp.json).toEqual(toApiJson(await rpc(registry, 'Heartbeat', { beats })));
   });
 
-  test('to reads', async () => {
-    const stale = { consistency: 'STALE' } as const;
-    expect(await get('/v1/instances/p1')).toEqual(
-      asJson(await rpc(registry, 'GetInstance', { instance_id: 'p1', read: stale })),
-    );
-    expect(await get('/v1/services/payment/instances')).toEqual(
-      asJson(
-        await rpc(registry, 'ListInstances', { selector: { services: ['payment'] }, read: stale }),
-      ),
-    );
-    expect(await get('/v1/services')).toEqual(
-      asJson(await rpc(registry, 'ListServices', { read: stale })),
-    );
-  });
+  test('to reads', () =>
+    onOneState(async () => {
+      const stale = { consistency: 'STALE' } as const;
+      expect(await get('/v1/instances/p1')).toEqual(
+        asJson(await rpc(registry, 'GetInstance', { instance_id: 'p1', read: stale })),
+      );
+      expect(await get('/v1/services/payment/instances')).toEqual(
+        asJson(
+          await rpc(registry, 'ListInstances', {
+            selector: { services: ['payment'] },
+            read: stale,
+          }),
+        ),
+      );
+      expect(await get('/v1/services')).toEqual(
+        asJson(await rpc(registry, 'ListServices', { read: stale })),
+      );
+    }));
 
-  test('to a cluster status request', async () => {
-    const byHttp = await http.fetch('/v1/cluster');
-    const byGrpc = await rpc(http.env.cluster(), 'Status', {});
-    expect(byHttp.json).toEqual(toApiJson(byGrpc));
-  });
+  test('to a cluster status request', () =>
+    onOneState(async () => {
+      const byHttp = await http.fetch('/v1/cluster');
+      const byGrpc = await rpc(http.env.cluster(), 'Status', {});
+      expect(byHttp.json).toEqual(toApiJson(byGrpc));
+    }));
 
   test('to a status change and a deregistration', async () => {
     const byHttp = await http.send('PUT', '/v1/instances/p1/status', { status: 'Draining' });
