@@ -36,6 +36,7 @@ export interface NodeConfig {
   readonly listenDns: Address | undefined;
   /** DNS domain suffix, such as cluster.local. */
   readonly dnsZone: string;
+  readonly dnsWhenOutdated: 'serve' | 'fail';
   /** Undefined if the Consul-compatible API is disabled. */
   readonly listenConsul: Address | undefined;
   readonly consul: ConsulSettings;
@@ -281,6 +282,7 @@ function buildConfig(
     advertiseHttp: canonical(parsed.advertise_http),
     listenDns: parsed.listen_dns === OFF ? undefined : listenAddress(parsed.listen_dns),
     dnsZone: parsed.dns_zone,
+    dnsWhenOutdated: parsed.dns_when_outdated,
     listenConsul: parsed.listen_consul === OFF ? undefined : listenAddress(parsed.listen_consul),
     consul: consulSettingsOf(parsed),
     listenProbes: parsed.listen_probes === OFF ? undefined : listenAddress(parsed.listen_probes),

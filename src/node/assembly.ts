@@ -7,6 +7,7 @@ import { Barrier } from './drains/barrier.ts';
 import { StateHolders } from './watches/holders.ts';
 import { PendingWatchers } from './drains/pending-watchers.ts';
 import { createEnvironment, type Environment } from './runtime/environment.ts';
+import { Freshness } from './runtime/freshness.ts';
 import { GrantEvents } from './runtime/grant-events.ts';
 import { Health } from './runtime/health.ts';
 import { LastHour } from './history/last-hour.ts';
@@ -141,7 +142,8 @@ function withConsensus(environment: Environment, up: Upcalls) {
   );
   const proposals = new Proposals({ ...base, registryTime, writes: up.writes });
   const rounds = new QuorumRounds(base);
-  const health = new Health({ ...base, rounds, reads: up.reads });
+  const freshness = new Freshness({ ...base, rounds, applier, peers, outbox, reads: up.reads });
+  const health = new Health({ ...base, rounds, freshness, peers, reads: up.reads });
   const reads = new Reads({ ...base, rounds, health, quorumDiagnosis: up.quorumDiagnosis });
   return {
     ...base,
@@ -153,6 +155,7 @@ function withConsensus(environment: Environment, up: Upcalls) {
     applier,
     proposals,
     rounds,
+    freshness,
     health,
     reads,
   };
@@ -261,6 +264,7 @@ function componentOrder(node: ReturnType<typeof withRequests>): readonly Compone
     node.autopilot ?? {},
     node.allocations,
     node.streams,
+    node.freshness,
     node.health,
     node.disk,
     node.reserve,

@@ -74,7 +74,8 @@ class Node implements RegistryNode {
         if (outcome.kind === 'failed') reject(requestError(outcome));
         else {
           const { revision, failures, heartbeatIntervalMs } = outcome;
-          resolve({ revision, failures, heartbeatIntervalMs });
+          const membershipIndex = this.#parts.membership.index;
+          resolve({ revision, failures, heartbeatIntervalMs, membershipIndex });
         }
       });
     });
@@ -153,6 +154,14 @@ class Node implements RegistryNode {
 
   lastHour(): HourStats {
     return this.#parts.lastHour.read();
+  }
+
+  get isCurrent(): boolean {
+    return this.#parts.health.current;
+  }
+
+  markOutdated(): void {
+    this.#parts.health.markOutdated();
   }
 
   onHealthChange(listener: () => void): () => void {

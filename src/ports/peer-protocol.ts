@@ -15,7 +15,7 @@ import type {
  */
 export const PROTOCOL_VERSION = 1;
 /** The highest frame type number in this protocol version (transport/frame-wire.ts). */
-export const NEWEST_FRAME = 21;
+export const NEWEST_FRAME = 22;
 
 /**
  * Identifies a member by node id and incarnation, so that a node whose data directory was wiped is
@@ -356,6 +356,22 @@ interface LogHold {
   readonly index: LogIndex;
 }
 
+/**
+ * Exchanged by the leader and each follower, beside Raft messages (docs/adr/0057). Times are
+ * monotonic milliseconds. Sent only to peers that support this frame.
+ */
+export interface FreshnessReport {
+  readonly kind: 'freshnessReport';
+  readonly term: Term;
+  /** The sender's clock. */
+  readonly sentMs: number;
+  /** A lower bound for the receiver's clock when this report was sent; 0 if unknown. */
+  readonly echoMs: number;
+  /** Every write that was acknowledged more than `ageMs` ago is at or below this index. */
+  readonly index: LogIndex;
+  readonly ageMs: number;
+}
+
 /** A request from an operator or a (re)joining node. Followers forward it to the leader. */
 export type MemberChange =
   | { readonly kind: 'add'; readonly member: Member }
@@ -423,6 +439,7 @@ export type PeerFrame =
   | SnapshotRequest
   | SnapshotChunk
   | LogHold
+  | FreshnessReport
   | MemberRequest
   | MemberResponse
   | DiskReport

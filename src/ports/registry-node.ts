@@ -231,6 +231,8 @@ export interface HeartbeatResult {
   readonly revision: Revision;
   readonly failures: readonly BeatFailure[];
   readonly heartbeatIntervalMs: number;
+  /** See NodeStatus. */
+  readonly membershipIndex: number;
 }
 
 /** Instances that missed their heartbeats but are retained for now by the expiry brake. */
@@ -302,6 +304,16 @@ export interface NodeStatus {
    */
   readonly caughtUp: boolean;
   readonly stopping: boolean;
+  /** Why this node serves no clients: it was removed, or its cluster was replaced. */
+  readonly retirement: string | undefined;
+  /** How long ago this node's state was known to include every acknowledged write. */
+  readonly ageMs: number;
+  /** The age is no more than an election explains, and this node is not retired. */
+  readonly current: boolean;
+  /** This node is not current, and another member is known to be. */
+  readonly outdated: boolean;
+  /** The log index of `members`. */
+  readonly membershipIndex: number;
 }
 
 /** An instance that is out of rotation. */
@@ -403,7 +415,14 @@ export interface RegistryNode {
   status(): NodeStatus;
   metrics(): NodeMetrics;
   lastHour(): HourStats;
-  /** Called at each change of caughtUp, stopping or leaderId; returns the unsubscribe function. */
+  /** `status().current`, without the cost of the whole status. */
+  readonly isCurrent: boolean;
+  /** Reports that another member is current. Makes this node `outdated` for a few seconds. */
+  markOutdated(): void;
+  /**
+   * Called at each change of caughtUp, stopping, retirement, current, outdated or leaderId. Returns
+   * the unsubscribe function.
+   */
   onHealthChange(listener: () => void): () => void;
   /**
    * Calls the listener in the loop iteration in which grants change, before watchers receive later

@@ -31,6 +31,7 @@ import {
   resolveEndpoints,
 } from './listeners.ts';
 import { logGrantExpiry } from './grant-expiry.ts';
+import { pollMembersWhileStale } from './member-poll.ts';
 import { trackValidity, openNodeTls, warnOfPlaintextListeners } from './node-tls.ts';
 import type { BackupSchedule } from './backup-schedule.ts';
 import { openBackups } from './open-backups.ts';
@@ -105,7 +106,9 @@ export async function runServer(
     announceReady(running, config, log);
     warnOfPlaintextListeners(running.endpoints, config, log);
     const stopExpiryLog = logGrantExpiry({ node: running.node, clock: systemClock, log });
+    const stopPolling = pollMembersWhileStale(running.node, tls);
     await ended;
+    stopPolling();
     stopExpiryLog();
     await stop(running, config, log);
     return EXIT.done;

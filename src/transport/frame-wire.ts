@@ -17,6 +17,7 @@ import type {
   DrainRequest,
   DrainResponse,
   FormationFrame,
+  FreshnessReport,
   HeartbeatOutcome,
   HeartbeatRelay,
   PeerFrame,
@@ -33,7 +34,7 @@ import {
 } from '../registry/index.ts';
 import { checkFrameFromFields, checkFrameToFields } from './check-wire.ts';
 import { errorCodes, failureFromFields } from './failure-wire.ts';
-import { indexAt, enumCodec, revisionAt } from './fields.ts';
+import { indexAt, enumCodec, revisionAt, termAt } from './fields.ts';
 import {
   memberAt,
   memberChangeFromFields,
@@ -72,6 +73,7 @@ const frameKinds = enumCodec<PeerFrame['kind']>({
   authRequest: 19,
   authResponse: 20,
   logHold: 21,
+  freshnessReport: 22,
 });
 const writeOutcomes = enumCodec<WriteOutcome['kind'] | 'lacksDiskSpace'>({
   applied: 0,
@@ -109,6 +111,8 @@ export function frameToArray(frame: PeerFrame): readonly unknown[] {
       return [tag, frame.index, frame.hash];
     case 'logHold':
       return [tag, frame.index];
+    case 'freshnessReport':
+      return [tag, frame.term, frame.sentMs, frame.echoMs, frame.index, frame.ageMs];
     case 'snapshotRequest':
       return [tag, frame.id, frame.snapshotId, frame.chunk];
     case 'snapshotChunk': {
@@ -168,11 +172,8 @@ export function frameFromArray(value: unknown): PeerFrame {
     case 'authRequest':
     case 'authResponse':
       return requestFromFields(kind, fields);
-    case 'stateHash': {
-      asFields(fields, 3, kind);
-      const index = indexAt(fields, 1, `${kind}.index`);
-      return { kind, index, hash: textAt(fields, 2, `${kind}.hash`) };
-    }
+    case 'stateHash':
+      return stateHashFromFields(asFields(fields, 3, kind));
     case 'snapshotRequest':
       return snapshotRequestFromFields(asFields(fields, 4, kind));
     case 'snapshotChunk':
@@ -193,6 +194,8 @@ export function frameFromArray(value: unknown): PeerFrame {
       };
     case 'logHold':
       return { kind, index: indexAt(asFields(fields, 2, kind), 1, `${kind}.index`) };
+    case 'freshnessReport':
+      return freshnessReportFromFields(asFields(fields, 6, kind));
     case 'diskReport':
       return diskReportFromFields(asFields(fields, 3, kind));
     case 'drainRequest':
@@ -204,6 +207,24 @@ export function frameFromArray(value: unknown): PeerFrame {
     case 'checkResults':
       return checkFrameFromFields(kind, fields);
   }
+}
+
+function stateHashFromFields(fields: Fields): PeerFrame {
+  const kind = 'stateHash';
+  const index = indexAt(fields, 1, `${kind}.index`);
+  return { kind, index, hash: textAt(fields, 2, `${kind}.hash`) };
+}
+
+function freshnessReportFromFields(fields: Fields): FreshnessReport {
+  const kind = 'freshnessReport';
+  return {
+    kind,
+    term: termAt(fields, 1, `${kind}.term`),
+    sentMs: uintAt(fields, 2, `${kind}.sentMs`),
+    echoMs: uintAt(fields, 3, `${kind}.echoMs`),
+    index: indexAt(fields, 4, `${kind}.index`),
+    ageMs: uintAt(fields, 5, `${kind}.ageMs`),
+  };
 }
 
 function diskReportFromFields(fields: Fields): DiskReport {

@@ -175,7 +175,8 @@ export class BlockingQueries {
   ): void {
     const knownLeader = hasQuorum && this.barrier.knownLeader;
     // Makes the client reconnect, so that its next request goes to another node.
-    if (this.#waiting.isClosed) response.setHeader('connection', 'close');
+    if (this.#waiting.isClosed || !this.#context.node.isCurrent)
+      response.setHeader('connection', 'close');
     response.writeHead(statusCode, {
       'Content-Type': 'application/json',
       'Content-Length': body.sizeBytes,

@@ -24,6 +24,7 @@ import type { Checks } from '../checks/checks.ts';
 import type { Barrier } from '../drains/barrier.ts';
 import type { PendingWatchers } from '../drains/pending-watchers.ts';
 import type { Environment } from '../runtime/environment.ts';
+import type { Freshness } from '../runtime/freshness.ts';
 import type { Health } from '../runtime/health.ts';
 import type { HeartbeatRouter } from '../leases/heartbeat-router.ts';
 import type { Leases } from '../leases/lease-table.ts';
@@ -58,6 +59,7 @@ interface Context
   readonly diskReports: DiskSpaceReports;
   readonly checks: Checks;
   readonly health: Health;
+  readonly freshness: Freshness;
   readonly rounds: QuorumRounds;
 }
 
@@ -215,6 +217,9 @@ export class PeerDispatcher implements Component {
       case 'diskReport':
         if (!peers.isFromMember(from)) return;
         return diskReports.onReport(from, frame.lowOnSpace);
+      case 'freshnessReport':
+        if (!peers.isFromMember(from)) return;
+        return this.#node.freshness.onReport(from, frame);
       case 'checkerStatus':
         if (!peers.isFromMember(from)) return;
         return checks.onReport(from, frame, this.#reply(from));

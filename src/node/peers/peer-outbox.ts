@@ -101,6 +101,7 @@ function laneOf(frame: PeerFrame): Lane {
     case 'checkAssignment':
     case 'snapshotRequest':
     case 'logHold':
+    case 'freshnessReport':
     case 'memberRequest':
     case 'memberResponse':
     case 'drainRequest':
@@ -135,6 +136,7 @@ export function frameBytes(frame: PeerFrame): number {
     case 'checkAssignment':
     case 'snapshotRequest':
     case 'logHold':
+    case 'freshnessReport':
     case 'drainResponse':
       return 128;
     case 'checkResults':

@@ -251,6 +251,13 @@ export const peerFrame: fc.Arbitrary<PeerFrame> = fc.oneof(
     items: fc.array(verdictItem, { maxLength: 5 }),
   }),
   tagged('logHold', { index }),
+  tagged('freshnessReport', {
+    term: termNumber,
+    sentMs: count,
+    echoMs: count,
+    index,
+    ageMs: count,
+  }),
   tagged('authRequest', {
     id: count,
     credentials: fc.record({ digest: text, actor: text, from: text }),

@@ -204,8 +204,15 @@ describe('the wire format', () => {
 
   test('announces the highest frame number, so that peers know what they may send', () => {
     // A new frame kind does not compile without its own number, and this is the last sample.
-    const newest = encodeOne({ kind: 'logHold', index: logIndex(1) });
-    expect(newest.subarray(2)).toEqual(Buffer.from([0x92, 2, 0x92, NEWEST_FRAME, 1]));
+    const newest = encodeOne({
+      kind: 'freshnessReport',
+      term: term(1),
+      sentMs: 2,
+      echoMs: 3,
+      index: logIndex(4),
+      ageMs: 5,
+    });
+    expect(newest.subarray(2)).toEqual(Buffer.from([0x92, 2, 0x96, NEWEST_FRAME, 1, 2, 3, 4, 5]));
     expect(() => decodeMessage(messageOf([2, [NEWEST_FRAME + 1]]))).toThrow('unknown enum value');
   });
 
