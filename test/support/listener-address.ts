@@ -9,7 +9,6 @@ export async function listenerAddress(logFile: string, name: string): Promise<st
   const addressOf = (): string | undefined => pattern.exec(readFileSync(logFile, 'utf8'))?.[1];
   await pollUntil(() => addressOf() !== undefined, {
     what: `the ${name} listener`,
-    timeoutMs: 10_000,
   });
   return defined(addressOf(), `the ${name} address`);
 }

@@ -1,10 +1,14 @@
 // Waiting in tests: poll a condition with a deadline, never sleep for a guessed time.
 import { setTimeout as delay } from 'node:timers/promises';
 
+/** Only catches hangs: far longer than any delay on a saturated host. */
+const HANG_MS = 60_000;
+
 export interface PollOptions {
   /** What is awaited, for the error: "timed out waiting for <what>". */
   readonly what: string;
-  readonly timeoutMs: number;
+  /** Default: a deadline that only catches hangs. */
+  readonly timeoutMs?: number;
   /** Default 10. */
   readonly everyMs?: number;
   /** Additional details for the timeout error. */
@@ -16,7 +20,7 @@ export async function pollUntil(
   condition: () => boolean | Promise<boolean>,
   options: PollOptions,
 ): Promise<void> {
-  const deadline = performance.now() + options.timeoutMs;
+  const deadline = performance.now() + (options.timeoutMs ?? HANG_MS);
   let last: Error | undefined;
   for (;;) {
     try {
@@ -38,5 +42,5 @@ export async function pollUntil(
 export const until = (
   what: string,
   condition: () => boolean | Promise<boolean>,
-  timeoutMs = 60_000,
+  timeoutMs = HANG_MS,
 ): Promise<void> => pollUntil(condition, { what, timeoutMs });

@@ -137,7 +137,7 @@ export class Tenant {
     const instance = { namespace: this.#own, service_name: 'web', instance_id, host: 'h', port: 1 };
     await rpc(this.#registry, 'register', { instance });
     const isSeen = (): boolean => JSON.stringify(this.#watched.at(-1)).includes(instance_id);
-    await pollUntil(isSeen, { what: `the change of ${instance_id}`, timeoutMs: 5000 });
+    await pollUntil(isSeen, { what: `the change of ${instance_id}` });
   }
 
   end(): void {

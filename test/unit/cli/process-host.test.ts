@@ -20,7 +20,7 @@ const textOf = (file: string): string => {
   }
 };
 const waitForText = (file: string, text: string) =>
-  pollUntil(() => textOf(file).includes(text), { what: `${text} in ${file}`, timeoutMs: 10_000 });
+  pollUntil(() => textOf(file).includes(text), { what: `${text} in ${file}` });
 
 describe('a program', () => {
   test.for([

@@ -24,7 +24,6 @@ test.for([
     const found = () => [...context.out, ...context.err].find((line) => pattern.test(line));
     await pollUntil(() => found() !== undefined, {
       what: String(pattern),
-      timeoutMs: 10_000,
       explain: () => [...context.out, ...context.err].join('\n'),
     });
     return found() ?? '';

@@ -36,7 +36,6 @@ class Run {
     const { err } = this.context;
     await pollUntil(() => err.some((line) => line.includes(text)), {
       what: text,
-      timeoutMs: 10_000,
       explain: () => err.join('\n'),
     });
   }

@@ -80,7 +80,7 @@ test.for([
   async ([name, title, row]) => {
     const context = contextOf(true);
     const ended = run(context, '--namespace', name);
-    await pollUntil(() => context.frames.length > 0, { what: 'a frame', timeoutMs: 10_000 });
+    await pollUntil(() => context.frames.length > 0, { what: 'a frame' });
     context.keys?.key('q', 'q');
     await ended;
     const [lines = []] = context.frames;
@@ -97,7 +97,6 @@ test('in a terminal it follows changes and key presses, and q restores the termi
   const shows = (text: RegExp): Promise<void> =>
     pollUntil(() => text.test(context.frames.at(-1)?.join('\n') ?? ''), {
       what: `the screen to show ${text}`,
-      timeoutMs: 10_000,
       explain: () => context.frames.at(-1)?.join('\n') ?? 'nothing was drawn',
     });
   await shows(/2 services: 2 healthy, 1 starting/);

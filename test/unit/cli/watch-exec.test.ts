@@ -23,10 +23,14 @@ const lists = (): readonly string[] =>
       .join(),
   );
 
+// Scripts run only the shell's builtins and Node, which is $1.
+const APPEND_LIST = `"$1" -e "process.stdin.pipe(process.stdout)" >> lists`;
+const SLEEP = '"$1" -e "setTimeout(() => {}, 600_000)"';
+
 function start(script: string, timeoutMs?: number) {
   const context = new FakeContext();
   const stop = new AbortController();
-  const command = ['sh', '-c', `cd "$0"; ${script}`, directory];
+  const command = ['sh', '-c', `cd "$0"; ${script}`, directory, process.execPath];
   const delivery = new ListDelivery({ command, timeoutMs, signal: stop.signal }, context);
   const running = delivery.run();
   return {
@@ -47,7 +51,7 @@ function start(script: string, timeoutMs?: number) {
 }
 
 test('changes during a run cause one more run, with the latest complete list', async () => {
-  await using env = start('cat >> lists; until [ -e go ]; do sleep 0.01; done');
+  await using env = start(`${APPEND_LIST}; until [ -e go ]; do "$1" -e 0; done`);
   env.send(['b'], { reset: true, more: true });
   env.send(['$(a)']);
   await until('the first run', () => lists().length === 1);
@@ -62,7 +66,9 @@ test('changes during a run cause one more run, with the latest complete list', a
 });
 
 test('a run that fails without reading a large list is retried with backoff', async () => {
-  await using env = start('echo >> runs; [ $(wc -l < runs) -gt 2 ] || exit 7; cat >> lists');
+  await using env = start(
+    `for n in 1 2; do [ -e run$n ] || { : > run$n; exit 7; }; done; ${APPEND_LIST}`,
+  );
   env.send(['a'.repeat(1 << 20)], { reset: true });
   await until('the delivery', () => lists().length === 1);
   expect(env.context.runtime.slept).toEqual([1000, 2000]);
@@ -71,14 +77,14 @@ test('a run that fails without reading a large list is retried with backoff', as
 
 test('a run is stopped at its timeout, and at an interruption', async () => {
   {
-    await using env = start('sleep 600', 20);
+    await using env = start(SLEEP, 20);
     env.send([], { reset: true });
     await until('the timeout', () =>
       env.context.err.join().includes('did not finish within 20 ms'),
     );
   }
   {
-    await using env = start('trap "echo TERM > log; exit" TERM; echo > ready; sleep 600 & wait');
+    await using env = start(`trap "echo TERM > log; exit" TERM; ${SLEEP} & echo > ready; wait`);
     env.send([], { reset: true });
     await until('the start', () => linesOf('ready').length === 1);
   }

@@ -22,7 +22,7 @@ test('certificate expiry is logged', async () => {
     await using client = rollcall({ endpoints: env.address, tls, logger });
     await client.services();
     vi.advanceTimersByTime(10_000);
-    await pollUntil(() => lines.length > 0, { what: 'a warning', timeoutMs: 5000 });
+    await pollUntil(() => lines.length > 0, { what: 'a warning' });
   } finally {
     vi.useRealTimers();
   }

@@ -21,7 +21,7 @@ const clientOf = (token?: string, runtime = systemRuntime): RegistryClient =>
   });
 const env = disposeAfterAll(await startFixture());
 beforeAll(async () => {
-  await until('command level 6', () => env.node.status().commandLevel >= 6, 5000);
+  await until('command level 6', () => env.node.status().commandLevel >= 6);
   const first = clientOf();
   const { token } = await first.access.bootstrap({ request_id: 'first' });
   first.close();
@@ -49,7 +49,7 @@ class DayClock {
     const before = this.timer;
     this.passed += days;
     before?.done.resolve();
-    await pollUntil(() => this.timer !== before, { what: 'the next check', timeoutMs: 5000 });
+    await pollUntil(() => this.timer !== before, { what: 'the next check' });
   }
 }
 
@@ -65,7 +65,7 @@ test('token expiry is reported once, and again when a later expiry approaches', 
   const warnings: string[] = [];
   const client = clientOf(token, days.runtime);
   await watchGrantExpiry(client, ({ sentence }) => warnings.push(sentence));
-  await pollUntil(() => days.timer !== undefined, { what: 'a sleep', timeoutMs: 5000 });
+  await pollUntil(() => days.timer !== undefined, { what: 'a sleep' });
   expect(days.timer?.ms).toBe(DAY_MS);
   await days.pass(75);
   expect(warnings).toEqual([]);

@@ -1,6 +1,6 @@
 // The registrar under normal operation, outages, lost registrations and id takeovers.
 import { status } from '@grpc/grpc-js';
-import { describe, expect, test } from 'vitest';
+import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest';
 import { Registrar, type RegistrarEvent, RegistryClient } from '../../../src/client/index.ts';
 import type { InstanceSpec } from '../../../src/client/registration/registration.ts';
 import { TLS_REQUIRED } from '../../../src/net/tls/rejection.ts';
@@ -44,12 +44,15 @@ interface Played {
   readonly slept: readonly number[];
 }
 
+// Time passes only in the FakeRuntime: with real timers, a slow host would expire gRPC deadlines.
+beforeEach(() => void vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout', 'Date'] }));
+afterEach(() => void vi.useRealTimers());
+
 /** Scripts the responses of each method, repeating the last. Stops after `stopAfter` calls. */
 async function play(
   instances: readonly InstanceSpec[],
   script: Script,
   stopAfter: readonly [method: string, calls: number],
-  timeoutMs = 500,
 ): Promise<Played> {
   const runtime = new FakeRuntime();
   const stop = new AbortController();
@@ -61,7 +64,7 @@ async function play(
     const replies = script[method] ?? [method === 'Deregister' ? ok({ existed: true }) : missing];
     return replies[Math.min(call, replies.length - 1)] ?? missing;
   });
-  const client = new RegistryClient({ endpoints: [registry.endpoint], timeoutMs, runtime });
+  const client = new RegistryClient({ endpoints: [registry.endpoint], timeoutMs: 500, runtime });
   const events: RegistrarEvent[] = [];
   let lastId = 0;
   const registrar = new Registrar({
@@ -146,7 +149,7 @@ describe('registrations', () => {
       Heartbeat: [renewed([], 1), renewed(lost, 2), renewed([], 3)],
       Register: [registered(9)],
     };
-    const played = await play(many, script, ['Heartbeat', 4], 60_000);
+    const played = await play(many, script, ['Heartbeat', 4]);
     process.off('warning', listen);
     expect(warnings).toEqual([]);
     expect(requests(played, 'GetInstance').length).toBeGreaterThanOrEqual(200);

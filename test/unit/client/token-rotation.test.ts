@@ -16,7 +16,6 @@ const REVOKED = 'unauthenticated: this token was revoked, or belongs to another 
 const until = (lines: readonly string[], wanted: string): Promise<void> =>
   pollUntil(() => lines.includes(wanted), {
     what: wanted,
-    timeoutMs: 10_000,
     explain: () => lines.join('\n'),
   });
 
@@ -27,7 +26,7 @@ test('rollcall watch', async () => {
   const context = Object.assign(new FakeContext(), { runtime: fastRuntime });
   const args = ['watch', 'pay', '--endpoints', env.address, '--token-file', file];
   const exitCode = runProgram(args, context, '');
-  await pollUntil(() => context.out.length > 0, { what: 'the state', timeoutMs: 10_000 });
+  await pollUntil(() => context.out.length > 0, { what: 'the state' });
   await env.revoke('watch');
   await until(
     context.err,
@@ -41,7 +40,6 @@ test('rollcall watch', async () => {
   await until(context.err, 'the watch has resumed');
   await pollUntil(() => context.out.some((line) => /put +pay\/pay-1 /.test(line)), {
     what: 'the missed change',
-    timeoutMs: 5000,
   });
   context.interrupt();
   expect(await exitCode).toBe(0);

@@ -18,6 +18,7 @@ peerTransportConformance('gRPC', () => ({
       clock: systemClock,
       // Long, so that a busy machine does not make a peer look dead.
       heartbeatMs: 5000,
+      limits: { pingTimeoutMs: 60_000, helloTimeoutMs: 60_000, dialTimeoutMs: 60_000 },
       random: seededRandom(1),
     }),
 }));

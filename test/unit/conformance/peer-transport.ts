@@ -109,7 +109,7 @@ export function peerTransportConformance(
           harness.pump?.();
           return condition();
         },
-        { what, timeoutMs: 10_000, everyMs: 1 },
+        { what, everyMs: 1 },
       );
     async function pair(): Promise<[Endpoint, Endpoint]> {
       const n1 = await start('n1');

@@ -17,7 +17,7 @@ import { record, startMirror } from './mirror-fixture.ts';
 const shows = (read: () => string | Promise<string>) => async (expected: string) => {
   let seen = '';
   const holds = async () => (seen = await read()) === expected;
-  await pollUntil(holds, { what: `"${expected}"`, timeoutMs: 10_000, explain: () => seen });
+  await pollUntil(holds, { what: `"${expected}"`, explain: () => seen });
 };
 
 async function startSides(...entries: readonly Registration[]) {

@@ -41,7 +41,7 @@ export async function startSite(options: FixtureOptions = {}) {
     async shows(expected: string, service?: string): Promise<void> {
       let seen = '';
       const isShown = async () => (seen = await statuses(service)) === expected;
-      await pollUntil(isShown, { what: `"${expected}"`, timeoutMs: 20_000, explain: () => seen });
+      await pollUntil(isShown, { what: `"${expected}"`, explain: () => seen });
     },
     async [Symbol.asyncDispose]() {
       client.close();
@@ -89,7 +89,6 @@ export function startMirror(from: Address, to: Address, options: StartOptions = 
     logs: (start: string, times = 1) =>
       pollUntil(() => logged.filter((line) => line.startsWith(start)).length >= times, {
         what: `the mirror to log "${start}"`,
-        timeoutMs: 20_000,
         explain: () => logged.join('\n'),
       }),
     stop: dispose,

@@ -31,7 +31,7 @@ async function run(cmd: string, token = '', days = 0) {
 const env = disposeAfterAll(await startFixture());
 beforeAll(async () => {
   const { node } = env;
-  await pollUntil(() => node.status().commandLevel >= 6, { what: 'level 6', timeoutMs: 5000 });
+  await pollUntil(() => node.status().commandLevel >= 6, { what: 'level 6' });
   admin = (await run('token bootstrap')).out;
   const make = 'token create --allow all:default/pay --expires';
   payment = (await run(`${make} 90d --name payment`, admin)).out;

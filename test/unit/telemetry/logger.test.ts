@@ -29,7 +29,7 @@ async function logged(
   use(logger);
   logger.flush();
   const complete = (): boolean => read().endsWith('\n');
-  await pollUntil(complete, { what: 'a line in the log', timeoutMs: 10_000 });
+  await pollUntil(complete, { what: 'a line in the log' });
   return read();
 }
 

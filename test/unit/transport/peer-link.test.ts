@@ -23,22 +23,14 @@ async function startFakeListener(onStream: (call: Call) => void): Promise<{
 }
 
 describe('an outbound stream', () => {
-  test('reports a peer with a closed port as gone within 100 ms', async () => {
-    const delaysMs: number[] = [];
-    // The machine may be busy, so take the best of several rounds. A backoff would delay all of
-    // them.
-    for (let round = 0; round < 5; round++) {
-      await using n1 = await startEndpoint('n1');
-      const n2 = await startEndpoint('n2');
-      await n1.connect('n2', n2.transport.address);
-      const stopped = n2.transport.stop();
-      await until('the break', () => n1.count('broken n2') === 1);
-      const brokenAt = performance.now();
-      await until('the peer to be gone', () => n1.count('gone n2') >= 1);
-      delaysMs.push(performance.now() - brokenAt);
-      await stopped;
-    }
-    expect(Math.min(...delaysMs)).toBeLessThan(100);
+  test('reports a peer with a closed port as gone without waiting for a backoff', async () => {
+    const endless = { minRedialDelayMs: 3_600_000, maxRedialDelayMs: 3_600_000 };
+    await using n1 = await startEndpoint('n1', endless);
+    const n2 = await startEndpoint('n2');
+    await n1.connect('n2', n2.transport.address);
+    await n2.transport.stop();
+    await until('the peer to be gone', () => n1.count('gone n2') >= 1);
+    expect(n1.count('broken n2')).toBe(1);
   });
 
   test('reports a peer with an invalid address as gone', async () => {

@@ -185,6 +185,9 @@ describe('an inbound stream', () => {
 });
 
 describe('a transport', () => {
+  // Longer than the test's timeout, so a stop that waits for either timer fails the test.
+  const endless = { stopFlushMs: 3_600_000, helloTimeoutMs: 3_600_000 };
+
   test('reports the address that it cannot bind', async () => {
     await using n1 = await startEndpoint('n1');
     await expect(startEndpoint('n2', {}, undefined, n1.transport.address)).rejects.toThrow(
@@ -195,14 +198,12 @@ describe('a transport', () => {
   test('stops promptly with streams open in both directions, and frees its port', async () => {
     await using n1 = await startEndpoint('n1');
     const [port = 0] = await freePorts(1);
-    const n2 = await startEndpoint('n2', {}, undefined, `127.0.0.1:${port}`);
+    const n2 = await startEndpoint('n2', endless, undefined, `127.0.0.1:${port}`);
     n1.dial({ n2: n2.transport.address });
     n2.dial({ n1: n1.transport.address });
     await until('both', () => n1.count('connected n2') + n2.count('connected n1') === 2);
     using pending = dialRaw(n2.transport.address);
-    const began = performance.now();
     await n2.transport.stop();
-    expect(performance.now() - began).toBeLessThan(500);
     await until('the client without a hello to be dropped', () => pending.ended.length === 1);
     await using again = await startEndpoint('n2', {}, undefined, n2.transport.address);
     expect(again.transport.address).toBe(n2.transport.address);
@@ -210,7 +211,7 @@ describe('a transport', () => {
 
   test('delivers the frames that it accepted before stopping', async () => {
     await using n2 = await startEndpoint('n2');
-    const n1 = await startEndpoint('n1');
+    const n1 = await startEndpoint('n1', endless);
     await n1.connect('n2', n2.transport.address);
     const peer = sampleHello('n2', 'n2').nodeId;
     const expected = Array.from({ length: 1000 }, (_, id) => id);

@@ -12,9 +12,9 @@ test('a node keeps answering without a quorum, and reports a failure while stopp
   const { node } = dns.env;
   // A follower can acknowledge a forwarded write before it has applied it.
   const isApplied = (): boolean => node.registry.get('default', 'a') !== undefined;
-  await pollUntil(isApplied, { what: 'n1 to apply the registration', timeoutMs: 10_000 });
+  await pollUntil(isApplied, { what: 'n1 to apply the registration' });
   dns.env.network.partition('n1 | n2 n3');
-  await pollUntil(() => node.status().leaderId === '', { what: 'no leader', timeoutMs: 10_000 });
+  await pollUntil(() => node.status().leaderId === '', { what: 'no leader' });
   expect((await dns.query(PAYMENT, 'A')).answers).toMatchObject([{ data: '10.0.0.1' }]);
 
   await node.stop({ graceMs: 0 });
@@ -31,7 +31,7 @@ test('a crashed thread is restarted on the same port', async () => {
   await dns.register('a', { host: '10.0.0.1' });
   dns.crashThread();
   const restarted = (): boolean => dns.logged.some(({ event }) => event === 'dns_thread_restarted');
-  await pollUntil(restarted, { what: 'another thread', timeoutMs: 10_000 });
+  await pollUntil(restarted, { what: 'another thread' });
   expect(dns.logged).toMatchObject([{ event: 'dns_thread_ended' }, {}]);
   expect((await dns.query(PAYMENT, 'A')).answers).toMatchObject([{ data: '10.0.0.1' }]);
 });

@@ -85,7 +85,6 @@ const resolve = async (name: string, type: string): Promise<string> =>
 const becomes = (name: string, type: string, expected: string): Promise<unknown> =>
   pollUntil(async () => (await resolve(name, type)) === expected, {
     what: `${name} to return ${expected}`,
-    timeoutMs: 5000,
   });
 
 const V6_NAME = `${'1'.padStart(32, '0')}.addr.dc1.consul`;
@@ -213,7 +212,7 @@ test('a response that omits records has TC set, over UDP and TCP', async () => {
   await Promise.all(Array.from({ length: 260 }, (_, index) => register(4 + index)));
   const isTruncated = async (): Promise<boolean> =>
     (await queryOverTcp(server, query, 5000)).flag_tc;
-  await pollUntil(isTruncated, { what: 'TC over TCP', timeoutMs: 5000 });
+  await pollUntil(isTruncated, { what: 'TC over TCP' });
   // This node is listed after several pages of the scan.
   await dns.register('last', { serviceName: 'last', host: '127.0.0.41' });
   await becomes('ip-127-0-0-41.node.consul', 'A', 'A 127.0.0.41');

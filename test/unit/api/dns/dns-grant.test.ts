@@ -37,7 +37,7 @@ test('a dns grant resolves the names it covers, and gRPC still needs a token', a
     return queryOverUdp({ host: '127.0.0.1', port: dns.port }, [message], 5000);
   };
   const isHidden = async (): Promise<boolean> => (await query('ledger')).rcode === 'NXDOMAIN';
-  await pollUntil(isHidden, { what: 'the grant to take effect', timeoutMs: 5000 });
+  await pollUntil(isHidden, { what: 'the grant to take effect' });
   expect((await query('payment')).answers).toHaveLength(1);
   const denied = await failure(rpc(dns.env.registry(), 'listInstances', {}));
   expect(JSON.stringify(denied)).toContain('office permits only DNS queries');

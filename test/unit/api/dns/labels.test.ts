@@ -47,7 +47,7 @@ beforeAll(async () => {
   await allow('unrestricted', 'read:*', UNRESTRICTED);
   await pollUntil(
     async () => (await query(['ledger', 'bank', ...SVC], UNRESTRICTED)).records === 1,
-    { what: 'the grants to take effect', timeoutMs: 5000 },
+    { what: 'the grants to take effect' },
   );
 });
 

@@ -98,7 +98,7 @@ test.for(['127.0.0.1', '::ffff:127.0.0.1'])(
 
     const isApplied = async (): Promise<boolean> =>
       (await queryFrom(dns, '127.0.1.9', 'ledger')).answers?.length === 1;
-    await pollUntil(isApplied, { what: 'the grants to take effect', timeoutMs: 5000 });
+    await pollUntil(isApplied, { what: 'the grants to take effect' });
     expect((await queryFrom(dns, '127.0.1.1', 'payment')).answers).toMatchObject([
       { data: '10.0.0.1' },
     ]);

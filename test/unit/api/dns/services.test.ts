@@ -84,7 +84,7 @@ describe('the virtual address of a service', () => {
   test('has its own name and a PTR record, even if a service is called virtual', async () => {
     const admin = new Map([['admin', 9000]]);
     await dns.register('v1', { serviceName: 'steady', port: 80, ports: admin });
-    await pollUntil(() => hasAddress('steady'), { what: 'an address', timeoutMs: 10_000 });
+    await pollUntil(() => hasAddress('steady'), { what: 'an address' });
     const { address = '' } = dns.env.node.registry.virtualIps.of('default', 'steady') ?? {};
     const name = 'steady.virtual.default.svc.cluster.local';
     expect((await dns.query(name, 'A')).answers).toMatchObject([{ data: address }]);
@@ -105,14 +105,14 @@ describe('the virtual address of a service', () => {
     expect(await dns.query(step, 'A')).toMatchObject({ rcode: 'NOERROR', answers: [] });
     await dns.register('v2', { serviceName: 'virtual', host: '10.0.5.1', port: 81, ports: admin });
     const serves = async (): Promise<boolean> => (await dns.query(step, 'A')).answers?.length === 1;
-    await pollUntil(serves, { what: 'the service called virtual', timeoutMs: 5000 });
+    await pollUntil(serves, { what: 'the service called virtual' });
     const own = await dns.query(`_admin._tcp.${step}`, 'SRV');
     expect(own.additionals).toMatchObject([{ data: '10.0.5.1' }]);
   });
 
   test('remains after the last instance deregisters', async () => {
     await dns.register('v3', { serviceName: 'brief' });
-    await pollUntil(() => hasAddress('brief'), { what: 'an address', timeoutMs: 10_000 });
+    await pollUntil(() => hasAddress('brief'), { what: 'an address' });
     await write(deregister('v3'));
     const name = 'brief.virtual.default.svc.cluster.local';
     expect((await dns.query(name, 'A')).answers).toHaveLength(1);
@@ -124,7 +124,6 @@ describe('the virtual address of a service', () => {
     const { virtualIps } = dns.env.node.registry;
     await pollUntil(() => virtualIps.hasAnyIn(namespace), {
       what: 'an address',
-      timeoutMs: 10_000,
     });
     await write({ ...(deregister('v4') as Deregister), namespace });
     const codes = ['payment.virtual.emptied', 'virtual.emptied', 'emptied', 'payment.emptied'].map(
@@ -174,7 +173,7 @@ describe('only healthy instances are listed', () => {
   const name = 'leaving.default.svc.cluster.local';
   const hosts = async (): Promise<number> => (await dns.query(name, 'A')).answers?.length ?? 0;
   const until = (count: number, what: string): Promise<void> =>
-    pollUntil(async () => (await hosts()) === count, { what, timeoutMs: 5000 });
+    pollUntil(async () => (await hosts()) === count, { what });
 
   test('a draining instance is omitted, and the name exists until the last instance deregisters', async () => {
     await dns.register('l1', { serviceName: 'leaving', host: '10.0.4.1' });
@@ -193,7 +192,6 @@ describe('only healthy instances are listed', () => {
     await write(deregister('l2'));
     await pollUntil(async () => (await dns.query(name, 'A')).rcode === 'NXDOMAIN', {
       what: 'the service to be unknown',
-      timeoutMs: 5000,
     });
     await dns.register('l1', { serviceName: 'leaving', host: '10.0.4.1' });
     await until(1, 'the service to be back');

@@ -60,7 +60,7 @@ test('an answer beyond 64 KiB is shortened without TC, and logged', async () => 
   expect(response).toMatchObject({ rcode: 'NOERROR', flag_tc: false });
   expect(response?.answers?.length).toBeGreaterThan(1000);
   const isLogged = (): boolean => dns.logged.some(({ event }) => event === 'dns_answer_cut');
-  await pollUntil(isLogged, { what: 'the log event', timeoutMs: 5000 });
+  await pollUntil(isLogged, { what: 'the log event' });
 });
 
 test('pipelined queries are answered in order', async () => {
@@ -102,6 +102,6 @@ test('connections over the limit are closed immediately and logged', async () =>
   await once(second, 'close');
   const wasLogged = (): boolean =>
     small.logged.some(({ event }) => event === 'dns_connections_full');
-  await pollUntil(wasLogged, { what: 'the log event', timeoutMs: 5000 });
+  await pollUntil(wasLogged, { what: 'the log event' });
   first.destroy();
 });

@@ -82,10 +82,10 @@ describe('a handler', () => {
     await server.start().response;
     const second = server.start();
     const cancelled = failure(second.response);
-    await pollUntil(() => seen.length === 2, { what: 'the second call', timeoutMs: 5000 });
+    await pollUntil(() => seen.length === 2, { what: 'the second call' });
     second.cancel();
     expect((await cancelled).code).toBe(status.CANCELLED);
-    await pollUntil(() => seen[1]?.signal?.aborted === true, { what: 'abort', timeoutMs: 5000 });
+    await pollUntil(() => seen[1]?.signal?.aborted === true, { what: 'abort' });
     expect(seen[0]?.signal?.aborted).toBe(false);
   });
 });

@@ -112,7 +112,7 @@ describe('HeartbeatStream', () => {
     stream.on('error', () => {});
     for (const count of [1, 2]) {
       stream.write({ beats: [] });
-      await pollUntil(() => replies.length === count, { what: 'a response', timeoutMs: 5000 });
+      await pollUntil(() => replies.length === count, { what: 'a response' });
     }
     stream.cancel();
   });

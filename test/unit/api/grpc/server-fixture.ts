@@ -74,7 +74,6 @@ export async function startFixture(options: FixtureOptions = {}): Promise<Server
   if (node === undefined) throw new Error('a fixture needs at least one member');
   await pollUntil(() => node.status().caughtUp && node.status().leaderId !== '', {
     what: 'a leader',
-    timeoutMs: 10_000,
     explain: () => JSON.stringify(node.status()),
   });
   const connections = new ConnectionLimit(limits.connections);

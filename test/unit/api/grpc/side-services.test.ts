@@ -161,7 +161,7 @@ describe('grpc.health.v1', () => {
     for (const stream of open) await stream.first();
     expect(open.map(({ statuses }) => statuses)).toEqual([['SERVING'], ['SERVICE_UNKNOWN']]);
     const third = watchHealth(client, '');
-    await until('a rejection', () => third.error !== undefined, 5000);
+    await until('a rejection', () => third.error !== undefined);
     expect(third.error?.details).toBe(
       'resource_exhausted: too many health watches on this node, limit 2',
     );
@@ -181,7 +181,7 @@ function watchHealth(client: Client & Record<string, unknown>, service: string):
   const watching: HealthStream = {
     statuses: [],
     error: undefined,
-    first: () => until('a state', () => watching.statuses.length > 0, 5000),
+    first: () => until('a state', () => watching.statuses.length > 0),
     cancel: () => stream.cancel(),
   };
   stream.on('data', (message: HealthCheckResponse) => watching.statuses.push(message.status));

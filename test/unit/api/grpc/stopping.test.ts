@@ -6,6 +6,9 @@ import { pollUntil } from '../../../support/poll.ts';
 import { deregistration } from '../../../support/registration.ts';
 import { type ServerFixture, failureOf, instance, startFixture } from './server-fixture.ts';
 
+/** Longer than the test's timeout, so a stop that waits for its grace period fails the test. */
+const ENDLESS = { graceMs: 3_600_000 };
+
 interface Collected {
   readonly messages: unknown[];
   error: ServiceError | undefined;
@@ -48,14 +51,11 @@ describe('a stopping listener', () => {
         streams.watch.messages.length > 0 &&
         streams.beats.messages.length > 0 &&
         streams.health.messages.length > 0,
-      { what: 'the streams to be open', timeoutMs: 5000 },
+      { what: 'the streams to be open' },
     );
-    const started = performance.now();
-    await fixture.listener.stop({ graceMs: 5000 });
-    expect(performance.now() - started).toBeLessThan(1000);
+    await fixture.listener.stop(ENDLESS);
     await pollUntil(() => Object.values(streams).every(({ error }) => error !== undefined), {
       what: 'every stream to end',
-      timeoutMs: 5000,
     });
     for (const { error } of Object.values(streams)) {
       const failure = failureOf(error as ServiceError);
@@ -81,7 +81,7 @@ describe('a stopping listener', () => {
     });
     const other = fixture.registry();
     await rpc(other, 'listServices', {});
-    const stopped = fixture.listener.stop({ graceMs: 5000 });
+    const stopped = fixture.listener.stop(ENDLESS);
     await fixture.node.writes.execute(deregistration('p1'), { requestId: '', actor: '', from: '' });
     await expect(waiting).rejects.toMatchObject({ code: status.NOT_FOUND });
     await stopped;
@@ -98,9 +98,10 @@ describe('a stopping listener', () => {
     await rpc(client, 'listServices', {});
     const started = performance.now();
     await fixture.listener.stop({ graceMs: 300 });
-    const took = performance.now() - started;
-    expect(took).toBeGreaterThan(250);
-    expect(took).toBeLessThan(2000);
+    expect(performance.now() - started).toBeGreaterThan(250);
+    expect(fixture.logged).toContainEqual(
+      expect.objectContaining({ event: 'calls_cut_off', graceMs: 300 }),
+    );
     await rejected;
   });
 

@@ -13,7 +13,6 @@ test('reports the leader history and every documented series', async () => {
     (await http.fetch('/v1/cluster/hour')).json;
   await pollUntil(async () => ((await hour())['leaders'] as readonly unknown[]).length > 0, {
     what: 'a leader in the history',
-    timeoutMs: 10_000,
   });
   const body = await hour();
   expect(body).toMatchObject({

@@ -12,7 +12,6 @@ beforeAll(async () => {
   // Wait for the last command that the node proposes by itself at startup.
   await pollUntil(async () => (await scrape()).get(ADDRESSES) === CAPACITY, {
     what: 'the range of virtual addresses',
-    timeoutMs: 10_000,
   });
 });
 
@@ -113,9 +112,9 @@ test('a node without a leader reports no instance counts, which could be outdate
   await using member = await startHttpFixture({ members: 3 });
   const hasCounts = async (): Promise<boolean> =>
     (await member.fetch('/metrics')).text.includes('rollcall_service_instances');
-  await pollUntil(hasCounts, { what: 'instance counts', timeoutMs: 10_000 });
+  await pollUntil(hasCounts, { what: 'instance counts' });
   member.env.network.partition('n1 | n2 n3');
   // The node may lose its leader more than once, because messages can still be in flight.
-  await pollUntil(async () => !(await hasCounts()), { what: 'no counts', timeoutMs: 10_000 });
+  await pollUntil(async () => !(await hasCounts()), { what: 'no counts' });
   expect(member.env.node.status().caughtUp).toBe(true);
 });

@@ -100,7 +100,6 @@ test('members share their HTTP addresses and allow each other as origins', async
   const headers = { origin: 'http://n3.example:7402' };
   await pollUntil(async () => (await three.fetch('/v1/services', { headers })).status === 200, {
     what: 'n1 to learn the HTTP address of n3',
-    timeoutMs: 10_000,
   });
   const { json } = await three.fetch('/v1/cluster');
   const names = ['n1', 'n2', 'n3'];

@@ -16,6 +16,7 @@ import { fixed, type Rollcall } from '../../../../src/client/sdk.ts';
 import { type TestRegistry, testRegistry } from '../../../../src/client/testing/test-registry.ts';
 import { bindGrpc } from '../../../support/bind-grpc.ts';
 import { deadPort } from './http-instances.ts';
+import { until } from '../../../support/poll.ts';
 
 const asText = { serialize: (text: string) => Buffer.from(text), deserialize: String };
 const ECHO: ServiceDefinition = {
@@ -126,7 +127,7 @@ describe('a gRPC client', () => {
       expect(await ask()).toBe('added');
     }
     // Only the removed instance's server is still running.
-    await expect.poll(state, { timeout: 3000 }).not.toBe(connectivityState.READY);
+    await until('the channel to close', () => state() !== connectivityState.READY);
     close();
   });
 

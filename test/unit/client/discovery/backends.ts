@@ -11,7 +11,7 @@ interface Backend extends AsyncDisposable {
 async function realNode(): Promise<Backend> {
   const env = await startFixture();
   const { node } = env;
-  await pollUntil(() => node.status().commandLevel >= 5, { what: 'level 5', timeoutMs: 10_000 });
+  await pollUntil(() => node.status().commandLevel >= 5, { what: 'level 5' });
   const client = rollcall({ endpoints: env.address });
   const end = async (): Promise<void> => {
     await client.close();

@@ -134,7 +134,7 @@ describe('a registration', () => {
     const named = { instance_id: me.id };
     await rpc(env.registry(), 'setStatus', { ...named, status: 'HEALTHY' });
     await rpc(env.registry(), 'deregister', named);
-    await until('re-registration', () => inRegistry(me.id) !== undefined, 20_000);
+    await until('re-registration', () => inRegistry(me.id) !== undefined);
     expect(inRegistry(me.id)?.status).toBe('healthy');
   });
 
@@ -145,7 +145,7 @@ describe('a registration', () => {
     const kept = await one.register('twin', serve(), { ...options, id: 'twin-2' });
     const rival = instance({ instance_id: 'twin-1', service_name: 'twin', ttl_ms: 60_000 });
     await rpc(env.registry(), 'register', { instance: rival });
-    await until('the abort', () => lost.signal.aborted, 5000);
+    await until('the abort', () => lost.signal.aborted);
     expect(lost.signal.reason).toMatchObject({
       code: 'ROLLCALL_FAILED_PRECONDITION',
       message: 'another process has registered twin-1',
@@ -196,7 +196,6 @@ describe('a process', () => {
     const both = [{ instance_id: 'a1' }, { instance_id: 'b1' }];
     await pollUntil(() => (last()?.['beats'] as unknown[] | undefined)?.length === 2, {
       what: 'a common heartbeat',
-      timeoutMs: 5000,
     });
     expect(last()?.['beats']).toMatchObject(both);
   });
@@ -213,7 +212,7 @@ describe('a process', () => {
     const me = await one.register('a', serve(), { ...LOCAL, id: 'a1' });
     const before = me.generation;
     await me.status('draining');
-    await until('re-registration', () => me.generation !== before, 20_000);
+    await until('re-registration', () => me.generation !== before);
     const registered = registry.calls.findLast(({ method }) => method === 'Register');
     expect(registered?.request['instance']).toMatchObject({ lifecycle: 'DRAINING' });
   });

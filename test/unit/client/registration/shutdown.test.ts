@@ -22,7 +22,7 @@ afterAll(() => client.close());
 const LOCAL = { host: '127.0.0.1', signals: false };
 const GET = 'GET / HTTP/1.1\r\nHost: shop\r\n\r\n';
 const until = (what: string, condition: () => boolean): Promise<void> =>
-  pollUntil(condition, { what, timeoutMs: 20_000 });
+  pollUntil(condition, { what });
 const deregistered = (id: string): Promise<void> =>
   until('the deregistration', () => env.node.registry.get('default', id) === undefined);
 

@@ -50,7 +50,6 @@ async function start() {
   const shows = (expected: string) =>
     pollUntil(() => server.endpoints() === expected, {
       what: expected,
-      timeoutMs: 20_000,
       explain: () => server.endpoints(),
     });
   await shows('198.18.0.1:8080 ready, 198.18.0.2:8080 ready');

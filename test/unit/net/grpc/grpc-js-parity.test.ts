@@ -288,9 +288,9 @@ test('a handler is notified when the client cancels', async () => {
     stream.on('error', () => undefined);
     stream.end(frame('wait for me'));
     const hasArrived = (): boolean => side.calls.at(-1)?.request.toString() === 'wait for me';
-    await pollUntil(hasArrived, { what: 'the call', timeoutMs: 5000 });
+    await pollUntil(hasArrived, { what: 'the call' });
     stream.close(constants.NGHTTP2_CANCEL);
     const isCancelled = (): boolean => side.cancelled.at(-1) === 'wait for me';
-    await pollUntil(isCancelled, { what: 'the cancellation', timeoutMs: 5000 });
+    await pollUntil(isCancelled, { what: 'the cancellation' });
   }
 });

@@ -12,8 +12,7 @@ import { serveMethods } from './serve-methods.ts';
 
 const CHECK_MS = 10_000;
 const PATH = '/a.B/C';
-const until = (what: string, isMet: () => boolean): Promise<void> =>
-  pollUntil(isMet, { what, timeoutMs: 20_000 });
+const until = (what: string, isMet: () => boolean): Promise<void> => pollUntil(isMet, { what });
 
 /** Like nginx: advertises large windows, and then has no reason to send anything. */
 const PROXY_CALL = Buffer.concat([

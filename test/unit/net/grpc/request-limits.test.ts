@@ -143,7 +143,7 @@ describe.for(['builtin', 'grpc-js'] as const)('%s', (stack) => {
     const served = await serveMethods({ [PATH]: { requests: 'many', begin } }, { limits }, stack);
     using client = new RawSession(`127.0.0.1:${served.port}`);
     const kept = client.call(PATH);
-    await pollUntil(() => open !== undefined, { what: 'the stream', timeoutMs: 20_000 });
+    await pollUntil(() => open !== undefined, { what: 'the stream' });
     // A client that gets GOAWAY makes its further calls on another connection.
     for (let round = 0; round < 6 && !client.session.closed; round++) {
       const calls = Array.from({ length: 500 }, () => client.call(PATH));

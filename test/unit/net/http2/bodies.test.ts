@@ -61,7 +61,7 @@ describe('a body', () => {
         const got = recorder();
         const client = connectPair(echo, windowBytes);
         client.begin(REQUEST, got).writeLast(body);
-        await pollUntil(() => isDone(got), { what: 'a response', timeoutMs: 10_000 });
+        await pollUntil(() => isDone(got), { what: 'a response' });
         expect(got.events).toEqual([':status 200', 'done yes', 'end']);
         expect(got.bytes).toBe(size);
         expect(got.hash.digest('hex')).toBe(createHash('sha256').update(body).digest('hex'));
@@ -81,12 +81,12 @@ describe('a body', () => {
     first.pause();
     first.writeLast(Buffer.alloc(1_000_000));
     client.begin(REQUEST, fast).writeLast(Buffer.alloc(500_000));
-    await pollUntil(() => isDone(fast), { what: 'the fast one', timeoutMs: 10_000 });
+    await pollUntil(() => isDone(fast), { what: 'the fast one' });
     expect(isDone(slow)).toBe(false);
     expect(slow.bytes).toBeLessThanOrEqual(100_000);
     expect(streams[0]?.pendingBytes).toBeGreaterThan(0);
     first.resume();
-    await pollUntil(() => isDone(slow), { what: 'the slow one', timeoutMs: 10_000 });
+    await pollUntil(() => isDone(slow), { what: 'the slow one' });
     expect(slow.bytes).toBe(1_000_000);
   });
 
@@ -102,7 +102,7 @@ describe('a body', () => {
     });
     const got = recorder();
     client.begin(REQUEST, got);
-    await pollUntil(() => events.length === 2, { what: 'both calls', timeoutMs: 10_000 });
+    await pollUntil(() => events.length === 2, { what: 'both calls' });
     expect(events).toEqual(['at once', 'after true']);
   });
 });
@@ -116,7 +116,7 @@ describe('a call that ends early', () => {
     const got = recorder();
     const stream = client.begin(REQUEST, got);
     stream.reset(8);
-    await pollUntil(() => gone.length > 0, { what: 'the reset to arrive', timeoutMs: 10_000 });
+    await pollUntil(() => gone.length > 0, { what: 'the reset to arrive' });
     expect(got.events).toEqual(['gone']);
     expect(client.isClosed).toBe(false);
   });
@@ -128,7 +128,7 @@ describe('a call that ends early', () => {
     const got = recorder();
     const stream = client.begin(REQUEST, got);
     stream.writeLast(Buffer.alloc(1_000_000));
-    await pollUntil(() => isDone(got), { what: 'a response', timeoutMs: 10_000 });
+    await pollUntil(() => isDone(got), { what: 'a response' });
     expect(got.events).toEqual([':status 415', 'end']);
     expect(client.streams).toBe(0);
   });
@@ -138,7 +138,7 @@ describe('a call that ends early', () => {
     const got = recorder();
     client.begin(REQUEST, got);
     client.destroy();
-    await pollUntil(() => isDone(got), { what: 'the end', timeoutMs: 10_000 });
+    await pollUntil(() => isDone(got), { what: 'the end' });
     expect(got.events).toEqual(['gone']);
   });
 });

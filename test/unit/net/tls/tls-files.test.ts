@@ -19,9 +19,9 @@ test('warns in the last fifth of the validity period until the certificate is re
     })
     .subscribe(() => undefined);
   try {
-    await pollUntil(() => seen.length > 0, { what: 'a warning', timeoutMs: 10_000 });
+    await pollUntil(() => seen.length > 0, { what: 'a warning' });
     certs.issue('n1', { fromMs: -39 * DAY_MS, validMs: 10 * DAY_MS });
-    await pollUntil(() => seen.includes('changed'), { what: 'a change', timeoutMs: 10_000 });
+    await pollUntil(() => seen.includes('changed'), { what: 'a change' });
     expect(seen).toEqual([expect.stringMatching(/^ends .+ GMT$/), 'changed']);
   } finally {
     stop();

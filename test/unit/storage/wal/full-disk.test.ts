@@ -27,7 +27,7 @@ async function filled(code = 'ENOSPC') {
 }
 
 const untilStarved = (wal: WriteAheadLog, state: 'spare' | 'appends'): Promise<void> =>
-  until(state, () => wal.outOfSpace === state, 5000);
+  until(state, () => wal.outOfSpace === state);
 
 describe('a log without disk space for its next segment', () => {
   test('reports it before the active segment is full, and leaves no partial file', async () => {
