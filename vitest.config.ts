@@ -2,6 +2,7 @@
 // `npm run check` adds.
 import { availableParallelism } from 'node:os';
 import { defineConfig } from 'vitest/config';
+import { skipReporter } from './test/support/skip-reporter.ts';
 
 /** Files that take more than 1.5 s on an idle machine, or that run other programs. */
 const thorough = [
@@ -41,6 +42,7 @@ export default defineConfig({
   test: {
     // Caches modules by content in node_modules, because most are unchanged between runs.
     experimental: { fsModuleCache: true },
+    reporters: ['minimal', skipReporter()],
     coverage: {
       include: ['src/**/*.{ts,tsx}'],
       exclude: ['src/schema/gen/**'],

@@ -3,6 +3,9 @@
 # function stage_NAME for each stage, and calls `main "$@"`.
 
 export PATH=$PATH:/usr/sbin:/sbin
+# A test whose tool is missing fails instead of being skipped, and tools have their pinned versions.
+export TEST_REQUIRE_TOOLS=1
+unset KUBERNETES_TOOLS UPGRADE_TO
 table=()
 skips=()
 failed=()
@@ -33,7 +36,7 @@ step() {
     running=
     wait
   fi
-  while read -r line; do skips+=("$name: $line"); done < <(grep -o 'skipped: .*' "$log" | sort -u)
+  while read -r line; do skips+=("$name: $line"); done < <(grep -ao 'skipped: .*' "$log" | sort -u)
   case $status in
     0) record passed $((SECONDS - began)) "$name" ;;
     124) record TIMEOUT $((SECONDS - began)) "$name" ;;
@@ -49,10 +52,16 @@ suite() { label="suite ${*:2}" step "$1" node --enable-source-maps build/test/su
 debian() {
   local pair missing=()
   for pair; do command -v "${pair%:*}" >/dev/null || missing+=("${pair#*:}"); done
-  ((${#missing[@]} > 0)) || return 0
-  label="install ${missing[*]}" DEBIAN_FRONTEND=noninteractive step 8 sh -c \
-    'apt-get update -qq && apt-get install -y -qq --no-install-recommends "$@"' sh "${missing[@]}"
+  ((${#missing[@]} == 0)) || apt_install "${missing[@]}"
 }
+
+apt_install() {
+  label="install $*" DEBIAN_FRONTEND=noninteractive step 8 sh -c \
+    'apt-get update -qq && apt-get install -y -qq --no-install-recommends "$@"' sh "$@"
+}
+
+# python_venv: installs Python with its venv module, which Debian packages separately.
+python_venv() { python3 -c 'import ensurepip, venv' 2>/dev/null || apt_install python3-venv; }
 
 # conda PROGRAM VERSION: installs the program from conda-forge, and puts it on the PATH.
 conda() {

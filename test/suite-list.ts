@@ -1,13 +1,26 @@
 // The suites of `npm run suite`, by name.
 
-interface Suite {
+interface Program {
   readonly file: string;
   readonly about: string;
   /** The suite parses no options, so it would start even for --help. */
   readonly noOptions?: true;
 }
 
-export const suites: Readonly<Record<string, Suite>> = {
+export interface Scenarios {
+  /** The vitest file, below test/e2e. */
+  readonly scenarios: string;
+  readonly about: string;
+  /** The environment variables that it reads, for --help. */
+  readonly variables?: string;
+  /**
+   * Installs the suite's tools, and returns the command prefix that runs vitest in private
+   * namespaces, which reach no package registry. It is empty if the host allows none.
+   */
+  readonly isolation?: (quick: boolean) => Promise<readonly string[]>;
+}
+
+export const suites: Readonly<Record<string, Program | Scenarios>> = {
   'fault-injection': {
     file: './support/harness/environments/check.js',
     about: 'verifies that each chaos fault affects the servers',
@@ -26,15 +39,18 @@ export const suites: Readonly<Record<string, Suite>> = {
     about: 'cluster tests: kills, pauses, replacements, disk faults',
   },
   compose: { file: './e2e/operations/compose/run.js', about: 'the Docker Compose cluster' },
-  console: { file: './e2e/interop/browser/run.js', about: 'the web console in a real browser' },
+  console: {
+    scenarios: 'interop/browser/console.e2e.ts',
+    about: 'the web console in a real browser',
+    variables: 'SCREENSHOTS, a directory in which to save a picture of every view',
+  },
   'consul-clients': {
-    file: './e2e/interop/consul/run.js',
+    scenarios: 'interop/consul/clients.e2e.ts',
     about: "Consul's clients against the Consul-compatible API, and leader kills",
   },
   'consul-migration': {
-    file: './e2e/interop/consul/migration.js',
+    scenarios: 'interop/consul/migration.e2e.ts',
     about: 'applications move from Consul and back under continuous lookups',
-    noOptions: true,
   },
   damage: {
     file: './e2e/faults/damage/run.js',
@@ -50,20 +66,20 @@ export const suites: Readonly<Record<string, Suite>> = {
     about: 'rolling deploy of an SDK service under load',
   },
   'consul-differential': {
-    file: './e2e/interop/consul/differential.js',
+    scenarios: 'interop/consul/differential.e2e.ts',
     about: 'the same seeded requests to Consul and to the Consul-compatible API',
+    variables: 'SEQUENCES, the number of seeded sequences of 100 steps (30)',
   },
   differential: {
-    file: './e2e/interop/differential/run.js',
+    scenarios: 'interop/differential/proxy.e2e.ts',
     about: 'the same requests directly, through HAProxy and through the proxy',
   },
   examples: {
-    file: './e2e/interop/examples/run.js',
+    scenarios: 'interop/examples/examples.e2e.ts',
     about: 'the Node examples, with their dependencies',
-    noOptions: true,
   },
   federation: {
-    file: './e2e/operations/federation/run.js',
+    scenarios: 'operations/federation/federation.e2e.ts',
     about: 'two clusters and a mirror: failover, drains and outages under load',
   },
   fuzz: {
@@ -84,15 +100,17 @@ export const suites: Readonly<Record<string, Suite>> = {
     noOptions: true,
   },
   helm: {
-    file: './e2e/operations/helm/run.js',
+    scenarios: 'operations/helm/helm.e2e.ts',
     about: 'the Helm chart on a real API server, with its pods as local processes',
+    isolation: async (quick) =>
+      (await import('./e2e/operations/helm/isolation.ts')).isolation(quick),
   },
   install: {
-    file: './e2e/package/install/run.js',
+    scenarios: 'package/install/install.e2e.ts',
     about: 'installs the package in an empty project',
   },
   'kubernetes-sync': {
-    file: './e2e/interop/kubernetes-sync/run.js',
+    scenarios: 'interop/kubernetes-sync/sync.e2e.ts',
     about: 'the Kubernetes mirror on a real API server, with outages on both sides',
   },
   mutants: {
@@ -100,21 +118,19 @@ export const suites: Readonly<Record<string, Suite>> = {
     about: 'mutation testing: every mutant must be detected',
   },
   prometheus: {
-    file: './e2e/interop/prometheus/run.js',
+    scenarios: 'interop/prometheus/prometheus.e2e.ts',
     about: 'metrics, alerts and dashboard on a real Prometheus',
-    noOptions: true,
   },
   python: {
-    file: './e2e/interop/python/run.js',
+    scenarios: 'interop/python/python.e2e.ts',
     about: 'Python clients, over HTTP and gRPC reflection',
-    noOptions: true,
   },
   recovery: {
-    file: './e2e/operations/recovery/run.js',
+    scenarios: 'operations/recovery/recovery.e2e.ts',
     about: 'the commands of docs/operations/recovery.md',
   },
   rollout: {
-    file: './e2e/deploy/rollout/run.js',
+    scenarios: 'deploy/rollout/rollout.e2e.ts',
     about: 'rolling deploy under load without a failed call',
   },
   schedules: {
@@ -137,12 +153,14 @@ export const suites: Readonly<Record<string, Suite>> = {
     about: 'HAProxy, nginx, Prometheus and others that find a service by DNS',
   },
   upgrade: {
-    file: './e2e/operations/upgrade/run.js',
+    scenarios: 'operations/upgrade/upgrade.e2e.ts',
     about: 'released builds upgraded node by node under load',
+    variables: 'UPGRADE_TO, the dist/cli/main.js to upgrade to instead of this build',
   },
   'xds-clients': {
-    file: './e2e/interop/xds/run.js',
+    scenarios: 'interop/xds/xds.e2e.ts',
     about: 'gRPC clients in four languages and Envoy against the xDS server',
+    isolation: async (quick) => (await import('./e2e/interop/xds/isolation.ts')).isolation(quick),
   },
 };
 
@@ -159,7 +177,7 @@ export function usageMessage(
   if (name === '--help') return { text: usage(), isError: false };
   const suite = Object.hasOwn(suites, name) ? suites[name] : undefined;
   if (suite === undefined) return { text: `there is no suite ${name}\n${usage()}`, isError: true };
-  if (suite.noOptions !== true || args.length === 0) return undefined;
+  if (!('noOptions' in suite) || args.length === 0) return undefined;
   const isHelp = args.includes('--help') || args.includes('-h');
   return { text: `${name}: ${suite.about}. It takes no options.`, isError: !isHelp };
 }

@@ -8,9 +8,7 @@ const unsupported = (): never => {
 };
 
 export async function startConsulTarget(): Promise<Target> {
-  const installation = installConsul();
-  if (installation.kind === 'unavailable') throw new Error(installation.reason);
-  const cluster = await startConsul({ binary: installation.binary, servers: 3 });
+  const cluster = await startConsul({ binary: installConsul(), servers: 3 });
   const { agents } = cluster;
   return {
     name: 'consul',

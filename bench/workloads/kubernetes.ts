@@ -189,10 +189,8 @@ export const kubernetes: Workload = {
   inFlight: [5000],
   peers: [],
   run: async (target, { inFlight: total, seconds }) => {
-    const installation = installKubernetes();
-    if (installation.kind === 'unavailable') throw new Error(installation.reason);
     // Both sides are new in each round, so that the first sync starts from the same state.
-    await using cluster = await KubernetesCluster.start(installation.tools);
+    await using cluster = await KubernetesCluster.start(installKubernetes());
     const ca = readFileSync(cluster.caFile);
     using api = closing(
       new KubernetesClient({ url: cluster.url, token: () => cluster.token, tls: () => ({ ca }) }),

@@ -1,5 +1,4 @@
 // Tests a real server's DNS listener with Node's resolver and the commands of docs/guides/dns.md.
-import { spawnSync } from 'node:child_process';
 import { createSocket } from 'node:dgram';
 import { Resolver } from 'node:dns/promises';
 import { once } from 'node:events';
@@ -13,6 +12,7 @@ import { queryOverTcp, queryOf } from '../support/dns-client.ts';
 import { freePorts } from '../support/free-ports.ts';
 import { pollUntil } from '../support/poll.ts';
 import { ProcessCluster } from '../support/process-cluster.ts';
+import { requireProgram } from '../support/required-program.ts';
 
 let cluster: ProcessCluster;
 let dnsAddress: string;
@@ -68,18 +68,14 @@ test('the consul zone lists the members, in the configured datacenter', async ()
   expect(await resolver.resolve4('n1.node.consul')).toEqual(['127.0.0.1']);
 });
 
-const hasDig = spawnSync('dig', ['-v']).status === 0;
-
-test.skipIf(!hasDig)(
-  `the manual’s commands for dig${hasDig ? '' : ' - skipped: there is no dig here'}`,
-  async () => {
-    const commands = commandsOf('dns', 'query');
-    const [, port = ''] = dnsAddress.split(':');
-    const output = await runCommands(commands.replaceAll('7453', port), [], { timeoutMs: 30_000 });
-    expect(output).toMatch(/IN\s+A\s+10\.0\.0\.1/);
-    expect(output).toMatch(/IN\s+SRV\s+0 100 8080 /);
-  },
-);
+test('the manual’s commands for dig', async (context) => {
+  requireProgram(context, 'dig');
+  const commands = commandsOf('dns', 'query');
+  const [, port = ''] = dnsAddress.split(':');
+  const output = await runCommands(commands.replaceAll('7453', port), [], { timeoutMs: 30_000 });
+  expect(output).toMatch(/IN\s+A\s+10\.0\.0\.1/);
+  expect(output).toMatch(/IN\s+SRV\s+0 100 8080 /);
+});
 
 test('DNS is listening as soon as /readyz is 200', async () => {
   const [httpPort = 0, dnsPort = 0] = await freePorts(2);

@@ -1,17 +1,13 @@
 // Runs the curl commands of docs/reference/http.md and the README verbatim against a real server.
-import { spawnSync } from 'node:child_process';
-import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest';
 import { commandsOf, runCommands } from '../support/harness/runbook.ts';
 import { freePorts } from '../support/free-ports.ts';
 import { ProcessCluster } from '../support/process-cluster.ts';
-
-const hasCurl = spawnSync('curl', ['--version']).status === 0;
-const skipNote = hasCurl ? '' : ' - skipped: there is no curl here';
+import { requireProgram } from '../support/required-program.ts';
 
 let cluster: ProcessCluster | undefined;
 let [httpPort = 0, service = 0]: readonly number[] = [];
 beforeAll(async () => {
-  if (!hasCurl) return;
   [httpPort = 0, service = 0] = await freePorts(2);
   cluster = await ProcessCluster.start({
     nodes: 1,
@@ -42,7 +38,9 @@ const runInOneShell = (commands: readonly string[]): Promise<string> =>
 const run = (runbook: string, part: string): Promise<string> =>
   runInOneShell([commandsOf(runbook, part)]);
 
-describe.skipIf(!hasCurl)(`the manual’s commands for curl${skipNote}`, () => {
+describe('the manual’s commands for curl', () => {
+  beforeEach((context) => requireProgram(context, 'curl'));
+
   test('docs/reference/http.md: put, get and delete a definition', async () => {
     expect((await run('http', 'definitions')).match(/"percent":10/g)).toHaveLength(2);
   });

@@ -1,6 +1,5 @@
 // Runs the commands of docs/guides/traffic-management.md against a real server, and sends requests
 // through the SDK and a real proxy.
-import { spawnSync } from 'node:child_process';
 import { Resolver } from 'node:dns/promises';
 import { once } from 'node:events';
 import { Agent, createServer, get, type Server } from 'node:http';
@@ -12,6 +11,7 @@ import { commandsOf, runCommands } from '../support/harness/runbook.ts';
 import { pollUntil } from '../support/poll.ts';
 import { ProcessCluster } from '../support/process-cluster.ts';
 import { ProxyProcess } from '../support/proxy-process.ts';
+import { requireProgram } from '../support/required-program.ts';
 
 const VERSIONS = { '127.0.0.2': 'v1', '127.0.0.3': 'v1', '127.0.0.4': 'v2' };
 const timeoutMs = 30_000;
@@ -70,16 +70,12 @@ async function canaryPercent(total: number, send: () => Promise<string>): Promis
   return (100 * canary) / total;
 }
 
-const hasDig = spawnSync('dig', ['-v']).status === 0;
-
-test.skipIf(!hasDig)(
-  `a manifest resolves with dig${hasDig ? '' : ' - skipped: there is no dig here'}`,
-  async () => {
-    const lines = (await guide('resolve')).trim().split('\n');
-    expect(lines.pop()).toBe(await virtualAddress('payment-service'));
-    expect(lines.toSorted()).toEqual(Object.keys(VERSIONS));
-  },
-);
+test('a manifest resolves with dig', async (context) => {
+  requireProgram(context, 'dig');
+  const lines = (await guide('resolve')).trim().split('\n');
+  expect(lines.pop()).toBe(await virtualAddress('payment-service'));
+  expect(lines.toSorted()).toEqual(Object.keys(VERSIONS));
+});
 
 test('a manifest is served at its virtual address, and a running proxy follows its port', async () => {
   const found = await resolver.resolve4('payment-service.default.svc.cluster.local');

@@ -1,5 +1,5 @@
 // The CI scripts and the workflow leave out no suite and no stage.
-import { readFileSync } from 'node:fs';
+import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { parse } from 'yaml';
@@ -15,6 +15,15 @@ const SCRIPTS = ['.ci/run', '.ci/extended'];
 test('every suite is in a CI script, except the generator of golden files', () => {
   const called = SCRIPTS.flatMap((script) => namesIn(script, /\bsuite \d+ (\S+)/g));
   expect(new Set([...called, 'golden'])).toEqual(new Set(Object.keys(suites)));
+});
+
+test('every scenario file is a suite', () => {
+  const files = readdirSync(join(repositoryRoot(), 'test/e2e'), {
+    recursive: true,
+    encoding: 'utf8',
+  });
+  const named = Object.values(suites).flatMap((suite) => ('file' in suite ? [] : suite.scenarios));
+  expect(new Set(named)).toEqual(new Set(files.filter((file) => file.endsWith('.e2e.ts'))));
 });
 
 test.each(SCRIPTS)('%s runs every stage that it defines', (script) => {

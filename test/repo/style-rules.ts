@@ -49,7 +49,7 @@ function checkSize(file: SourceFile): readonly Finding[] {
 
 function checkName(file: SourceFile): readonly Finding[] {
   return file.path
-    .replace(/((\.thorough|\.long)?\.test)?\.tsx?$/, '')
+    .replace(/((\.thorough|\.long)?\.test|\.e2e)?\.tsx?$/, '')
     .split('/')
     .flatMap((segment) => {
       if (!KEBAB_CASE.test(segment)) {

@@ -4,30 +4,17 @@ import { spawnSync } from 'node:child_process';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { findOrInstall } from './conda.ts';
+import { condaInstall } from './conda.ts';
 import { freePorts } from './free-ports.ts';
 import { SpawnedProgram } from './spawned-program.ts';
 
 export const CONSUL_VERSION = '1.7.3';
 
-export type ConsulInstallation =
-  | { readonly kind: 'installed'; readonly binary: string }
-  | { readonly kind: 'unavailable'; readonly reason: string };
-
-const hasVersion = (binary: string): boolean =>
-  String(spawnSync(binary, ['version']).stdout).includes(`Consul v${CONSUL_VERSION}`);
-
-/** Finds Consul on the PATH or in .tmp, or else installs it there from conda-forge. */
-export function installConsul(): ConsulInstallation {
-  const found = findOrInstall({
-    programs: ['consul'],
-    packages: [`consul=${CONSUL_VERSION}`],
-    prefix: `consul-${CONSUL_VERSION}`,
-    accepts: hasVersion,
-  });
-  if (found.kind === 'installed') return { kind: 'installed', binary: found.files.consul };
-  const reason = `Consul ${CONSUL_VERSION} is not on the PATH, and micromamba failed: ${found.cause}`;
-  return { kind: 'unavailable', reason };
+/** Returns the program: that on the PATH if it has the pinned version, or else one in .tmp. */
+export function installConsul(): string {
+  const version = String(spawnSync('consul', ['version']).stdout);
+  if (version.includes(`Consul v${CONSUL_VERSION}\n`)) return 'consul';
+  return join(condaInstall(`consul=${CONSUL_VERSION}`), 'consul');
 }
 
 export interface ConsulOptions {

@@ -4,9 +4,10 @@ import { spawn } from 'node:child_process';
 import { generateKeyPairSync, randomBytes } from 'node:crypto';
 import { once } from 'node:events';
 import { writeFileSync } from 'node:fs';
+import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { Certificates } from './certificates.ts';
-import { findOrInstall } from './conda.ts';
+import { condaInstall } from './conda.ts';
 import { freePorts } from './free-ports.ts';
 import { pollUntil } from './poll.ts';
 import { SpawnedProgram } from './spawned-program.ts';
@@ -26,21 +27,11 @@ const NODE = { name: 'node-a', zone: 'zone-a' } as const;
 /** The path of each program. */
 export type KubernetesTools = Readonly<Record<(typeof PROGRAMS)[number], string>>;
 
-export type KubernetesInstallation =
-  | { readonly kind: 'installed'; readonly tools: KubernetesTools }
-  | { readonly kind: 'unavailable'; readonly reason: string };
-
-/** Searches the directory KUBERNETES_TOOLS, the PATH and .tmp, or else installs into .tmp. */
-export function installKubernetes(): KubernetesInstallation {
-  const found = findOrInstall({
-    programs: PROGRAMS,
-    packages: PACKAGES,
-    prefix: 'kubernetes',
-    directory: process.env['KUBERNETES_TOOLS'],
-  });
-  if (found.kind === 'installed') return { kind: 'installed', tools: found.files };
-  const missing = `${found.missing.join(', ')} not found in KUBERNETES_TOOLS or on the PATH`;
-  return { kind: 'unavailable', reason: `${missing}, and micromamba failed: ${found.cause}` };
+/** Installs the pinned versions, unless KUBERNETES_TOOLS names a directory with others. */
+export function installKubernetes(): KubernetesTools {
+  const directory = process.env['KUBERNETES_TOOLS'] ?? condaInstall(...PACKAGES);
+  const files = PROGRAMS.map((name) => [name, join(directory, name)]);
+  return Object.fromEntries(files) as KubernetesTools;
 }
 
 export interface ToolOptions {

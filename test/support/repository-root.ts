@@ -12,3 +12,7 @@ export function repositoryRoot(): string {
   }
   return directory;
 }
+
+/** The path of what `npm run build:tools` compiles from `source`, a path below the root. */
+export const compiled = (source: string): string =>
+  join(repositoryRoot(), 'build', source.replace(/\.ts$/, '.js'));

@@ -1,6 +1,5 @@
-// Runs before each test file: fixes the seed of all property tests. TEST_SEED overrides it.
+// Runs before each test file: fixes the seed of all property tests.
 import * as fc from 'fast-check';
+import { TEST_SEED } from './test-variables.ts';
 
-const seed = Number(process.env['TEST_SEED'] || 1);
-if (!Number.isSafeInteger(seed)) throw new Error('TEST_SEED must be a whole number');
-fc.configureGlobal({ seed });
+fc.configureGlobal({ seed: TEST_SEED });

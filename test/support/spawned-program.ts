@@ -103,7 +103,7 @@ export class SpawnedProgram {
   }
 }
 
-function killTree(pid: number): void {
+export function killTree(pid: number): void {
   try {
     // A stopped process cannot start another child before it is killed.
     process.kill(pid, 'SIGSTOP');

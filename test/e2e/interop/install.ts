@@ -5,8 +5,9 @@ import { cpSync, existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } fr
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { messageOf } from '../../../src/lib/errors.ts';
+import { condaInstall } from '../../support/conda.ts';
 import { repositoryRoot } from '../../support/repository-root.ts';
-import { print } from '../../support/trials.ts';
+import { print } from '../../support/print.ts';
 
 export const CACHE = join(repositoryRoot(), '.tmp', 'interop-clients');
 
@@ -77,10 +78,5 @@ export async function goProgram(name: string, source: string): Promise<string> {
 }
 
 /** Returns the path of the program that has the package's name. */
-export async function condaProgram(name: string, version: string): Promise<string> {
-  const directory = await cached(`${name}-${version}`, (cwd) => {
-    const create = 'micromamba create --quiet --yes --override-channels --channel conda-forge';
-    return build(cwd, [...create.split(' '), '--prefix', join(cwd, 'env'), `${name}=${version}`]);
-  });
-  return join(directory, 'env', 'bin', name);
-}
+export const condaProgram = async (name: string, version: string): Promise<string> =>
+  join(condaInstall(`${name}=${version}`), name);

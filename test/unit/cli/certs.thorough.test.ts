@@ -1,6 +1,6 @@
 // `rollcall certs`: Node's TLS and openssl accept the certificates for their hosts, and existing
 // files are never lost.
-import { execFileSync, spawnSync } from 'node:child_process';
+import { execFileSync } from 'node:child_process';
 import { X509Certificate } from 'node:crypto';
 import { chmodSync, mkdirSync, readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -10,6 +10,7 @@ import { writeCertAndKey } from '../../../src/cli/certificate-files.ts';
 import { run } from '../../support/cli-run.ts';
 import { listenLocally } from '../../support/free-ports.ts';
 import { tempDirForEach } from '../../support/hooks.ts';
+import { requireProgram } from '../../support/required-program.ts';
 
 const dir = tempDirForEach('certs');
 
@@ -61,8 +62,8 @@ describe('rollcall certs', () => {
     expect(await handshake('web', 'web', 'n1')).toContain('unsuitable certificate purpose');
   });
 
-  test('passes openssl verification, also with an external RSA key', async ({ skip }) => {
-    if (spawnSync('openssl', ['version']).status !== 0) skip('openssl is not installed');
+  test('passes openssl verification, also with an external RSA key', async (context) => {
+    requireProgram(context, 'openssl');
     await certs('init');
     await certs('issue n1 --host fd00::1');
     const strict = 'verify -x509_strict -purpose sslserver -verify_ip fd00::1 -CAfile ca.crt';

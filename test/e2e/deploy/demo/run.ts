@@ -16,7 +16,7 @@ import { monotonicMs } from '../../../support/monotonic-clock.ts';
 import { pollUntil } from '../../../support/poll.ts';
 import { ProcessCluster, type ProcessNode } from '../../../support/process-cluster.ts';
 import type { SpawnedProgram } from '../../../support/spawned-program.ts';
-import { print } from '../../../support/trials.ts';
+import { print } from '../../../support/print.ts';
 
 const TTL_MS = 3000;
 

@@ -14,7 +14,7 @@ import { whyNoProgram } from '../../../support/harness/environments/command.ts';
 import { monotonicMs } from '../../../support/monotonic-clock.ts';
 import { ProcessCluster } from '../../../support/process-cluster.ts';
 import { ProxyProcess } from '../../../support/proxy-process.ts';
-import { print } from '../../../support/trials.ts';
+import { print } from '../../../support/print.ts';
 import { parseUsage, usageOrExit } from '../../../support/usage.ts';
 import { startHaProxy } from './haproxy.ts';
 import {

@@ -1,6 +1,5 @@
 // npm run suite -- damage [--quick]: damages every file of a node in every way, one at a time, in a
 // cluster that keeps serving, and checks each outcome against the guarantees.
-import { interruption } from '../../../support/trials.ts';
 import { usageOrExit } from '../../../support/usage.ts';
 import { type Outcome, runCell } from './cell.ts';
 import type { Cell } from './cells.ts';
@@ -90,8 +89,12 @@ async function main(
 }
 
 const options = usageOrExit(parseOptions);
+// The first signal starts no further cells, and the next one ends the process.
+const interruption = new AbortController();
+for (const signal of ['SIGINT', 'SIGTERM'] as const)
+  process.once(signal, () => interruption.abort());
 try {
-  process.exitCode = exitCodes[await main(options, interruption())];
+  process.exitCode = exitCodes[await main(options, interruption.signal)];
 } catch (error) {
   console.error(error);
   process.exitCode = exitCodes.failed;

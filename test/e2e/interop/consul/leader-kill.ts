@@ -142,10 +142,7 @@ async function run(cluster: Cluster, kills: number): Promise<string> {
   ].join('; ');
 }
 
-export const leaderKill: Scenario = {
-  name: 'leader-kill',
-  prepare:
-    async ({ quick }) =>
-    (cluster) =>
-      run(cluster, quick ? 1 : 6),
-};
+export const leaderKill = (name: string, kills: number): Scenario => ({
+  name,
+  prepare: async () => (cluster) => run(cluster, kills),
+});

@@ -1,5 +1,5 @@
 // Third-party clients through the proxy: curl and Java with an h2c offer, Socket.IO with affinity.
-import { execFile, spawnSync } from 'node:child_process';
+import { execFile } from 'node:child_process';
 import { createHash } from 'node:crypto';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -14,12 +14,6 @@ const SOCKET_IO = ['socket.io@4.8.1', 'socket.io-client@4.8.1'];
 const JAVA = 'java';
 const SESSIONS = 20;
 const HELLO_HASH = createHash('sha256').update('hello').digest('hex');
-
-/** Running a source file needs the compiler of a JDK. */
-export function hasJava(): boolean {
-  const { status, stdout } = spawnSync(JAVA, ['--list-modules'], { encoding: 'utf8' });
-  return status === 0 && stdout.includes('jdk.compiler');
-}
 
 /** `command` posts `hello` twice to an echoing back end. */
 async function postsTwice([command = '', ...args]: readonly string[]): Promise<string> {

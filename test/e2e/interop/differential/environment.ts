@@ -5,7 +5,6 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { connect } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { fileURLToPath } from 'node:url';
 import { RegistryClient } from '../../../../src/client/index.ts';
 import { processRuntime } from '../../../../src/client/core/process.ts';
 import { closing } from '../../../support/disposable.ts';
@@ -13,7 +12,7 @@ import { freePorts } from '../../../support/free-ports.ts';
 import { pollUntil } from '../../../support/poll.ts';
 import type { ProcessCluster } from '../../../support/process-cluster.ts';
 import { ProxyProcess } from '../../../support/proxy-process.ts';
-import { repositoryRoot } from '../../../support/repository-root.ts';
+import { compiled, repositoryRoot } from '../../../support/repository-root.ts';
 
 const BACKENDS = ['node', 'python-10', 'python-11', 'nginx'] as const;
 export type Backend = (typeof BACKENDS)[number];
@@ -43,7 +42,7 @@ export class Environment implements AsyncDisposable {
     const direct = await freePorts(BACKENDS.length);
     const haproxy = await freePorts(BACKENDS.length);
     const [node = 0, python10 = 0, python11 = 0, nginx = 0] = direct;
-    const nodeProgram = fileURLToPath(new URL('programs/backend.js', import.meta.url));
+    const nodeProgram = compiled('test/e2e/interop/differential/programs/backend.ts');
     const pythonProgram = join(PROGRAMS, 'backend.py');
     const content = Array.from({ length: 40_000 }, (_, line) => `line ${line}\n`).join('');
     writeFileSync(join(this.directory, 'file.txt'), content);

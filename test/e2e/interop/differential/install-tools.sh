@@ -1,9 +1,9 @@
 #!/bin/sh
 # Installs what the differential suite needs, where it is missing: Debian's haproxy, nginx-light,
-# python3 and curl. Needs root. Java is optional: without it, the suite skips its trial by name.
+# python3, curl and a JDK. Needs root.
 set -eu
 wanted=''
-for pair in haproxy:haproxy nginx:nginx-light python3:python3 curl:curl; do
+for pair in haproxy:haproxy nginx:nginx-light python3:python3 curl:curl javac:default-jdk-headless; do
   PATH="$PATH:/usr/sbin:/sbin" command -v "${pair%%:*}" >/dev/null || wanted="$wanted ${pair##*:}"
 done
 [ -n "$wanted" ] || exit 0

@@ -10,7 +10,6 @@ import { freePorts } from '../../../support/free-ports.ts';
 import { pollUntil } from '../../../support/poll.ts';
 import { ProxyProcess } from '../../../support/proxy-process.ts';
 import { bodyOf, SpawnedProgram } from '../../../support/spawned-program.ts';
-import type { Trial } from '../../../support/trials.ts';
 
 export const SHUTDOWN_PACKAGES = [
   '@godaddy/terminus@4.12.1',
@@ -169,24 +168,21 @@ const CASES: Readonly<Record<string, Case>> = {
 };
 
 /** Runs all cases concurrently. Each must leave its service without instances. */
-export function shutdownTrial(home: string, endpoints: readonly string[]): Trial {
-  async function run(): Promise<string> {
-    await using client = rollcall({ endpoints });
-    const ports = [...(await freePorts(2 * Object.keys(CASES).length))];
-    const failures: string[] = [];
-    const running = Object.entries(CASES).map(async ([name, one], index) => {
-      const [port = 0, otherPort = 0] = ports.splice(0, 2);
-      const service = `shutdown-${index}`;
-      try {
-        await one({ home, endpoints, client, service, port, otherPort });
-        deepStrictEqual(await client.instances(service), []);
-      } catch (error) {
-        failures.push(`${name}: ${String(error)}`);
-      }
-    });
-    await Promise.all(running);
-    ok(failures.length === 0, failures.join('\n'));
-    return Object.keys(CASES).join(', ');
-  }
-  return { name: 'graceful shutdown', replay: 'npm run suite -- examples', run };
+export async function shutdownCases(home: string, endpoints: readonly string[]): Promise<string> {
+  await using client = rollcall({ endpoints });
+  const ports = [...(await freePorts(2 * Object.keys(CASES).length))];
+  const failures: string[] = [];
+  const running = Object.entries(CASES).map(async ([name, one], index) => {
+    const [port = 0, otherPort = 0] = ports.splice(0, 2);
+    const service = `shutdown-${index}`;
+    try {
+      await one({ home, endpoints, client, service, port, otherPort });
+      deepStrictEqual(await client.instances(service), []);
+    } catch (error) {
+      failures.push(`${name}: ${String(error)}`);
+    }
+  });
+  await Promise.all(running);
+  ok(failures.length === 0, failures.join('\n'));
+  return Object.keys(CASES).join(', ');
 }

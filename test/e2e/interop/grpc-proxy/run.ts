@@ -16,7 +16,7 @@ import { fetchStatus } from '../../../support/grpc-client.ts';
 import { pollUntil } from '../../../support/poll.ts';
 import { ProcessCluster } from '../../../support/process-cluster.ts';
 import { repositoryRoot } from '../../../support/repository-root.ts';
-import { print } from '../../../support/trials.ts';
+import { print } from '../../../support/print.ts';
 
 const DATA_BYTES = 12_000_000;
 const READ_BYTES_PER_SECOND = 100_000;

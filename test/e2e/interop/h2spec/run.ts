@@ -1,11 +1,28 @@
 // npm run suite -- h2spec: the HTTP/2 conformance tests of h2spec against a node with each gRPC
-// server. Needs the program h2spec (github.com/summerwind/h2spec) on the PATH.
-import { execFile, execFileSync } from 'node:child_process';
+// server. Needs Go, to build h2spec.
+import { execFile } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { defined } from '../../../../src/lib/assert.ts';
 import { ProcessCluster } from '../../../support/process-cluster.ts';
-import { print } from '../../../support/trials.ts';
+import { print } from '../../../support/print.ts';
+import { build, cached } from '../install.ts';
+
+const VERSION = '2.2.1';
+/** h2spec has no go.mod, so this pins the libraries that it imports. */
+const MODULES = [
+  `github.com/summerwind/h2spec@v${VERSION}+incompatible`,
+  'github.com/fatih/color@v1.18.0',
+  'github.com/spf13/cobra@v1.9.1',
+  'golang.org/x/net@v0.40.0',
+];
+
+const directory = await cached(`h2spec-${VERSION}`, async (cwd) => {
+  await build(cwd, ['go', 'mod', 'init', 'tools']);
+  await build(cwd, ['go', 'get', ...MODULES]);
+  await build(cwd, ['go', 'build', '-mod=mod', 'github.com/summerwind/h2spec/cmd/h2spec']);
+});
+const h2spec = join(directory, 'h2spec');
 
 /** Whether each case passed, by section and title. Skipped cases are left out. */
 async function runAgainst(server: string): Promise<ReadonlyMap<string, boolean>> {
@@ -15,7 +32,7 @@ async function runAgainst(server: string): Promise<ReadonlyMap<string, boolean>>
     const report = join(cluster.directory, 'h2spec.xml');
     const args = ['--strict', '--host', host, '--port', port, '--junit-report', report];
     // It exits with 1 whenever a case fails.
-    await new Promise((resolve) => execFile('h2spec', args, resolve));
+    await new Promise((resolve) => execFile(h2spec, args, resolve));
     if (cluster.pids().length === 0) throw new Error(`the node crashed:\n${cluster.logTails()}`);
     const results = new Map<string, boolean>();
     for (const testCase of readFileSync(report, 'utf8').split('<testcase ').slice(1)) {
@@ -33,12 +50,6 @@ async function runAgainst(server: string): Promise<ReadonlyMap<string, boolean>>
   }
 }
 
-try {
-  print(execFileSync('h2spec', ['--version'], { encoding: 'utf8' }).trim());
-} catch {
-  print('h2spec is not on the PATH: get it from github.com/summerwind/h2spec');
-  process.exit(3);
-}
 const builtin = await runAgainst('builtin');
 const grpcJs = await runAgainst('grpc-js');
 let unexplained = 0;

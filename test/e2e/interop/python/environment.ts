@@ -1,15 +1,9 @@
 // Creates a Python virtual environment under .tmp, once per set of packages.
-import { execFileSync, spawnSync } from 'node:child_process';
+import { execFileSync } from 'node:child_process';
 import { createHash } from 'node:crypto';
 import { existsSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { repositoryRoot } from '../../../support/repository-root.ts';
-
-/** Returns undefined if Python can create a virtual environment. */
-export function whyNoPython(): string | undefined {
-  const { status } = spawnSync('python3', ['-c', 'import ensurepip, venv'], { stdio: 'ignore' });
-  return status === 0 ? undefined : 'there is no python3 with venv here (Debian: python3-venv)';
-}
 
 /** The interpreter that has these packages. */
 export function pythonWith(packages: readonly string[]): string {

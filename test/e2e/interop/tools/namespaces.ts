@@ -11,6 +11,9 @@ const ENV_FLAG = 'OWN_HOST';
 const NAMESPACES = ['--net', '--mount', '--pid', '--fork', '--kill-child', '--mount-proc'];
 const LOOPBACK = 'ip link set lo up && exec "$0" "$@"';
 
+/** The command prefix that runs a program in the namespaces. */
+export const ISOLATION = ['env', `${ENV_FLAG}=yes`, 'unshare', ...NAMESPACES, 'sh', '-c', LOOPBACK];
+
 export const isIsolated = process.env[ENV_FLAG] !== undefined;
 
 /** Returns why namespaces are unavailable, or undefined if they are available. */
@@ -27,10 +30,8 @@ export function whyNoNamespaces(): string | undefined {
 /** Runs the script in the namespaces with this process's options; resolves with its exit code. */
 export async function runIsolated(script: string): Promise<number> {
   const command = [process.execPath, ...process.execArgv, script, ...process.argv.slice(2)];
-  const child = spawn('unshare', [...NAMESPACES, 'sh', '-c', LOOPBACK, ...command], {
-    env: { ...process.env, [ENV_FLAG]: 'yes' },
-    stdio: ['pipe', 'inherit', 'inherit'],
-  });
+  const [file = '', ...args] = [...ISOLATION, ...command];
+  const child = spawn(file, args, { stdio: ['pipe', 'inherit', 'inherit'] });
   for (const signal of ['SIGINT', 'SIGTERM'] as const) process.on(signal, () => child.stdin.end());
   const [code] = (await once(child, 'exit')) as [number | null];
   return code ?? 1;

@@ -12,7 +12,7 @@ import { tempDir } from '../../../support/disposable.ts';
 import { whyNoProgram } from '../../../support/harness/environments/command.ts';
 import { monotonicMs } from '../../../support/monotonic-clock.ts';
 import { pollUntil } from '../../../support/poll.ts';
-import { print } from '../../../support/trials.ts';
+import { print } from '../../../support/print.ts';
 import { parseUsage, usageOrExit } from '../../../support/usage.ts';
 import { addInBulk, launch, TTL_MS } from './instances.ts';
 import { type Phase, judge } from './judge.ts';
@@ -51,24 +51,18 @@ function versionOf([program, ...args]: readonly [string, ...string[]]): string {
   return `${stdout}${stderr}`.trim().split('\n')[0] ?? '';
 }
 
-function skipReason({ version, package: name, test }: Tool): string | undefined {
-  const missing = whyNoProgram(version[0]);
-  if (missing !== undefined) return `${missing} (Debian: apt-get install ${name})`;
-  if (test === undefined) return undefined;
-  const [program, ...args] = test;
-  return spawnSync(program, args).status === 0 ? undefined : `${versionOf(version)} is too old`;
-}
-
-/** Reports which tools are skipped, and why. */
+/** @throws if a tool is missing, or too old for its example. */
 function chooseTools(only: string | undefined): readonly [string, Tool][] {
   const chosen = Object.entries(tools).filter(([name]) => only === undefined || name === only);
-  return chosen.filter(([name, tool]) => {
-    const reason = skipReason(tool);
-    print(
-      `${name}${reason === undefined ? `: ${versionOf(tool.version)}` : ` is left out: ${reason}`}`,
-    );
-    return reason === undefined;
-  });
+  for (const [name, { version, package: debian, test }] of chosen) {
+    const missing = whyNoProgram(version[0]);
+    if (missing !== undefined) throw new Error(`${missing} (Debian: apt-get install ${debian})`);
+    if (test !== undefined && spawnSync(test[0], test.slice(1)).status !== 0) {
+      throw new Error(`${name}: ${versionOf(version)} is too old`);
+    }
+    print(`${name}: ${versionOf(version)}`);
+  }
+  return chosen;
 }
 
 async function replaceAll(deployment: Deployment, count: number): Promise<Phase> {
@@ -165,7 +159,6 @@ async function runPhases(
 
 async function runTools({ only, quick = false }: Options): Promise<number> {
   const chosen = chooseTools(only);
-  if (chosen.length === 0) return 3;
   await useResolvConf(join(examples, 'resolv.conf'));
   using temp = tempDir('tools');
   const runs: ToolRun[] = [];

@@ -1,7 +1,7 @@
 // Names, weights, splits, failover, and records that a client would reject.
 import assert from 'node:assert/strict';
 import type { Instance } from '../../../../src/schema/gen/rollcall/v1/Instance.ts';
-import { print } from '../../../support/trials.ts';
+import { print } from '../../../support/print.ts';
 import { Backend } from './backend.ts';
 import { Clients, sample } from './clients.ts';
 import { Cluster } from './cluster.ts';

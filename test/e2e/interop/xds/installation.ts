@@ -1,8 +1,7 @@
 // The pinned versions of the xDS clients, and their installation.
 import { cpSync } from 'node:fs';
 import { delimiter, join } from 'node:path';
-import { fileURLToPath } from 'node:url';
-import { repositoryRoot } from '../../../support/repository-root.ts';
+import { compiled, repositoryRoot } from '../../../support/repository-root.ts';
 import { build, CACHE, cached, digestOf, goProgram, pipInstall } from '../install.ts';
 import { installExamples } from './examples.ts';
 
@@ -26,7 +25,7 @@ export interface Installation {
 
 export const nodeProgram = (name: string): Command => [
   process.execPath,
-  fileURLToPath(new URL(`programs/${name}.js`, import.meta.url)),
+  compiled(`test/e2e/interop/xds/programs/${name}.ts`),
 ];
 
 async function python(): Promise<Command> {

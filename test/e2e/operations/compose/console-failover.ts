@@ -9,7 +9,7 @@ import type { Trial } from './trial.ts';
 /** Needs a running cluster with the instance `first`, and leaves both as they were. */
 export async function failOverConsole({ cluster, print }: Trial): Promise<void> {
   const executablePath = findBrowser();
-  if (executablePath === undefined) return print('console failover skipped: no browser found');
+  if (executablePath === undefined) throw new Error('no browser found: install chromium');
   const node = defined(cluster.nodes[0], 'there is a node');
   await using browser = await chromium.launch({ executablePath, args: quiet });
   const page = await browser.newPage();

@@ -1,72 +1,55 @@
 // Builds earlier commits, each in its own temporary directory.
 import { execFileSync, spawnSync } from 'node:child_process';
-import {
-  existsSync,
-  mkdirSync,
-  mkdtempSync,
-  readFileSync,
-  rmSync,
-  symlinkSync,
-  writeFileSync,
-} from 'node:fs';
+import { existsSync, mkdtempSync, readFileSync, rmSync, symlinkSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { repositoryRoot } from '../../../support/repository-root.ts';
 
 const buildTimeoutMs = 300_000;
 
-/**
- * `unknown`: the commit is not in this clone's history. `broken`: the build failed unexpectedly.
- */
-export type EarlierBuild =
-  | { readonly kind: 'built'; readonly main: string }
-  | { readonly kind: 'unknown' | 'broken'; readonly reason: string };
-
 export class Builds {
-  readonly #scratch = mkdtempSync(join(tmpdir(), 'rollcall-builds-'));
+  readonly #built = new Map<string, string>();
+  #scratch: string | undefined;
 
-  /** Needs the commit in this clone, and a package registry only if its dependencies differ. */
-  build(commit: string): EarlierBuild {
-    const root = repositoryRoot();
-    const known = spawnSync('git', ['cat-file', '-e', `${commit}^{commit}`], { cwd: root });
-    if (known.status !== 0) {
-      return { kind: 'unknown', reason: `the history of this clone does not have ${commit}` };
-    }
-    const directory = join(this.#scratch, commit);
-    mkdirSync(directory);
-    const archive = join(this.#scratch, `${commit}.tar`);
-    execFileSync('git', ['archive', '-o', archive, commit], { cwd: root });
-    execFileSync('tar', ['-xf', archive, '-C', directory]);
-    const problem =
-      installAt(directory, root) ?? run('npm', ['run', '--silent', 'build'], directory);
-    if (problem !== undefined) return { kind: 'broken', reason: problem };
-    return { kind: 'built', main: join(directory, 'dist/cli/main.js') };
+  /**
+   * Returns the path of the commit's dist/cli/main.js, building it on first use. Needs the commit in
+   * this clone, and a package registry only if its dependencies differ.
+   */
+  mainOf(commit: string): string {
+    const main = this.#built.get(commit) ?? this.#build(commit);
+    this.#built.set(commit, main);
+    return main;
   }
 
   remove(): void {
-    rmSync(this.#scratch, { recursive: true, force: true });
+    if (this.#scratch !== undefined) rmSync(this.#scratch, { recursive: true, force: true });
+  }
+
+  #build(commit: string): string {
+    const root = repositoryRoot();
+    if (spawnSync('git', ['cat-file', '-e', `${commit}^{commit}`], { cwd: root }).status !== 0) {
+      throw new Error(`this clone lacks the commit ${commit}: run git fetch --unshallow`);
+    }
+    this.#scratch ??= mkdtempSync(join(tmpdir(), 'rollcall-builds-'));
+    const directory = mkdtempSync(join(this.#scratch, `${commit}-`));
+    run('git', ['archive', '-o', `${directory}.tar`, commit], root);
+    run('tar', ['-xf', `${directory}.tar`], directory);
+    installAt(directory, root);
+    run('npm', ['run', '--silent', 'build'], directory);
+    return join(directory, 'dist/cli/main.js');
   }
 }
 
 const lockOf = (path: string): string => readFileSync(join(path, 'package-lock.json'), 'utf8');
 
 /** Reuses this checkout's dependencies if the lock file is the same; otherwise installs them. */
-function installAt(directory: string, root: string): string | undefined {
+function installAt(directory: string, root: string): void {
   if (lockOf(directory) === lockOf(root) && existsSync(join(root, 'node_modules'))) {
     symlinkSync(join(root, 'node_modules'), join(directory, 'node_modules'));
-    return undefined;
-  }
-  return run('npm', ['ci', '--prefer-offline', '--no-audit', '--no-fund'], directory);
+  } else run('npm', ['ci', '--prefer-offline', '--no-audit', '--no-fund'], directory);
 }
 
-/** Returns a one-line reason on failure. */
-function run(program: string, args: readonly string[], cwd: string): string | undefined {
-  const { status, stderr } = spawnSync(program, args, {
-    cwd,
-    encoding: 'utf8',
-    timeout: buildTimeoutMs,
-  });
-  if (status === 0) return undefined;
-  writeFileSync(join(cwd, 'build.log'), stderr);
-  return `${program} ${args.join(' ')} exited with ${status}: ${stderr.trim().split('\n').at(-1) ?? ''}`;
+/** A failure throws with the program's standard error. */
+function run(program: string, args: readonly string[], cwd: string): void {
+  execFileSync(program, args, { cwd, stdio: 'pipe', timeout: buildTimeoutMs });
 }

@@ -1,7 +1,7 @@
 // The harness's handle on a client process: starts it, sends commands and receives progress.
 import { type ChildProcess, fork } from 'node:child_process';
-import { fileURLToPath } from 'node:url';
 import { type Deferred, deferred } from '../../../../src/lib/deferred.ts';
+import { compiled } from '../../repository-root.ts';
 import type { ClientResponse, ClientCommand, ClientProgress, ProcessSettings } from './event.ts';
 
 export interface ClientHandle {
@@ -55,7 +55,7 @@ class ClientProcess implements ClientHandle {
 
   constructor(settings: ProcessSettings) {
     this.#name = settings.name;
-    const program = fileURLToPath(new URL('./program.js', import.meta.url));
+    const program = compiled('test/support/harness/clients/program.ts');
     this.#child = fork(program, [JSON.stringify(settings)], {
       stdio: ['ignore', 'inherit', 'inherit', 'ipc'],
       execArgv: ['--enable-source-maps'],

@@ -6,7 +6,7 @@ import { tmpdir } from 'node:os';
 import { delimiter, join } from 'node:path';
 import { promisify } from 'node:util';
 
-const programs = ['chromium', 'chromium-browser', 'google-chrome'];
+export const BROWSERS = ['chromium', 'chromium-browser', 'google-chrome'];
 const TIMEOUT_MS = 60_000;
 const MAX_BYTES = 64 << 20;
 
@@ -25,7 +25,7 @@ export const quiet = [
 /** The browser's path; undefined if none is installed. */
 export function findBrowser(): string | undefined {
   const folders = (process.env['PATH'] ?? '').split(delimiter);
-  const paths = folders.flatMap((folder) => programs.map((program) => join(folder, program)));
+  const paths = folders.flatMap((folder) => BROWSERS.map((program) => join(folder, program)));
   return paths.find((path) => {
     try {
       accessSync(path, constants.X_OK);

@@ -8,10 +8,12 @@ import { judge } from '../verdict/judge.ts';
 import { loadHistory, type LoadedRun } from '../verdict/load-history.ts';
 import { writeSyntheticRun } from '../verdict/synthetic-run.ts';
 import { bandsOf } from './bands.ts';
-import { documentOf, findBrowser } from './browser.ts';
+import { BROWSERS, documentOf, findBrowser } from './browser.ts';
 import { clock, formatCount, duration, scriptJson, escapeHtml } from './markup.ts';
 import { secondsOf } from './series.ts';
 import { writeReport } from './write-report.ts';
+import { requireProgram } from '../../required-program.ts';
+import { defined } from '../../../../src/lib/assert.ts';
 
 let loaded: LoadedRun;
 let html = '';
@@ -63,12 +65,8 @@ describe('the report', () => {
   });
 
   test('runs in a browser without an error, and follows the pointer', async (context) => {
-    const browser = findBrowser();
-    if (browser === undefined) {
-      const reason = 'no chromium here: test/e2e/faults/chaos/install-browser.sh installs it';
-      process.stderr.write(`${reason}\n`);
-      return context.skip(reason);
-    }
+    requireProgram(context, ...BROWSERS);
+    const browser = defined(findBrowser(), 'a browser is installed');
     const file = join(directory, 'looked-at.html');
     await writeFile(file, html.replace('<head>', `<head>${listener}`).concat(pointer));
     const page = await documentOf(browser, file);

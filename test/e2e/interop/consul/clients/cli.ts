@@ -82,8 +82,7 @@ export const consulCli: Scenario = {
   name: 'cli',
   leavesClusterEmpty: true,
   async prepare() {
-    const installation = installConsul();
-    if (installation.kind === 'unavailable') throw new Error(installation.reason);
-    return (cluster) => run(cluster, installation.binary);
+    const binary = installConsul();
+    return (cluster) => run(cluster, binary);
   },
 };

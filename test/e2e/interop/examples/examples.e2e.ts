@@ -6,13 +6,14 @@ import { cpSync, mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
+import { aroundAll } from 'vitest';
 import { rollcall } from '../../../../src/client/sdk.ts';
 import { assert } from '../../../../src/lib/assert.ts';
 import { pollUntil } from '../../../support/poll.ts';
 import { ProcessCluster } from '../../../support/process-cluster.ts';
 import { repositoryRoot } from '../../../support/repository-root.ts';
-import { summarize, interruption, print, runTrials, type Trial } from '../../../support/trials.ts';
-import { SHUTDOWN_PACKAGES, shutdownTrial } from './shutdown.ts';
+import { scenario } from '../../../support/scenario.ts';
+import { SHUTDOWN_PACKAGES, shutdownCases } from './shutdown.ts';
 
 const run = promisify(execFile);
 const MAX_LINES = 30;
@@ -87,23 +88,20 @@ async function stop(server: ChildProcess): Promise<number | null> {
   return code;
 }
 
-try {
-  await install();
-  await using cluster = await ProcessCluster.start({ nodes: 1, startWithinMs: TIMEOUT_MS });
-  const env = { ...process.env, ROLLCALL_ENDPOINTS: cluster.endpoints.join(',') };
-  const trials = filesOf('servers').map(
-    (file): Trial => ({
-      name: file,
-      replay: 'npm run suite -- examples',
-      run: () => tryServer(file, env),
-    }),
-  );
-  // The examples mostly wait, so this trial runs beside them.
-  const shutdown = shutdownTrial(home, cluster.endpoints);
-  const outcome = shutdown.run();
-  outcome.catch(() => undefined);
-  trials.push({ ...shutdown, run: () => outcome });
-  process.exitCode = summarize(await runTrials(trials, print, interruption()), 0, print);
-} finally {
-  rmSync(home, { recursive: true, force: true });
+let endpoints: readonly string[];
+
+aroundAll(async (runScenarios) => {
+  try {
+    await install();
+    await using cluster = await ProcessCluster.start({ nodes: 1, startWithinMs: TIMEOUT_MS });
+    endpoints = cluster.endpoints;
+    await runScenarios();
+  } finally {
+    rmSync(home, { recursive: true, force: true });
+  }
+});
+
+for (const file of readdirSync(join(root, 'examples/node/servers')).toSorted()) {
+  scenario(file, () => tryServer(file, { ...process.env, ROLLCALL_ENDPOINTS: endpoints.join() }));
 }
+scenario('graceful shutdown', () => shutdownCases(home, endpoints));

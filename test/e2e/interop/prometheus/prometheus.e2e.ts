@@ -13,7 +13,7 @@ import { freePorts } from '../../../support/free-ports.ts';
 import { ProcessCluster } from '../../../support/process-cluster.ts';
 import { repositoryRoot } from '../../../support/repository-root.ts';
 import { SpawnedProgram } from '../../../support/spawned-program.ts';
-import { summarize, interruption, runTrials } from '../../../support/trials.ts';
+import { scenario } from '../../../support/scenario.ts';
 import { dashboardQueries, ruleQueries, untestedAlerts } from './queries.ts';
 import { Prometheus } from './server.ts';
 
@@ -27,9 +27,6 @@ interface Settings {
 }
 
 const folder = join(repositoryRoot(), 'cluster', 'prometheus');
-const print = (text: string): void => {
-  process.stdout.write(`${text}\n`);
-};
 
 /** The repository's configuration, adapted to the local nodes and with short intervals. */
 function settingsFor(addresses: readonly string[]): string {
@@ -125,5 +122,4 @@ async function checkAll(): Promise<string> {
   return `${queries.length} queries of alerts and dashboard have data, and alerts fire`;
 }
 
-const trial = { name: 'prometheus', replay: 'npm run suite -- prometheus', run: checkAll };
-process.exitCode = summarize(await runTrials([trial], print, interruption()), 0, print);
+scenario('metrics, alerts and dashboard', checkAll);

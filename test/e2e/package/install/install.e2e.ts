@@ -5,29 +5,27 @@ import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
+import { aroundAll } from 'vitest';
 import { assert, defined } from '../../../../src/lib/assert.ts';
+import { tempDir } from '../../../support/disposable.ts';
 import { pollUntil } from '../../../support/poll.ts';
 import { freeBasePort } from '../../../support/free-ports.ts';
-import { summarize, interruption, runTrials, type Trial } from '../../../support/trials.ts';
-import { usageOrExit } from '../../../support/usage.ts';
+import { scenario } from '../../../support/scenario.ts';
 import { makeClient, checkClient } from './client.ts';
 import { checkLinkedFiles, checkNpxInCheckout } from './contents.ts';
 import { lintPackage, checkExports } from './exports.ts';
 import { emptyProject, freshClone, installTimeoutMs } from './project.ts';
-import { parseOptions, type InstallMethod, installMethods } from './options.ts';
 
 const run = promisify(execFile);
 const timeoutMs = 60_000;
 /** Matches the command that `dev` prints once the cluster accepts writes. */
 const REGISTER_HINT = /^ {2}(.* register .*)\n/m;
-const print = (text: string): void => {
-  process.stdout.write(`${text}\n`);
-};
 
 /** Not the version that the package depends on, so the project has two copies of grpc-js. */
 const OLDER_GRPC = '@grpc/grpc-js@1.14.4';
 
 type FullPackage = 'pack' | 'git';
+type InstallMethod = FullPackage | 'client' | 'client-git';
 
 /** Produces the argument of `npm install` from an unbuilt clone. */
 const packages: Readonly<Record<FullPackage, (clone: string) => Promise<string>>> = {
@@ -128,33 +126,19 @@ async function checkPackage(
   }
 }
 
-const NAMES: Readonly<Record<InstallMethod, string>> = {
-  pack: 'npm pack',
-  git: 'git URL',
-  client: 'npm pack of the client',
-  'client-git': 'git URL of the client',
-};
+let sharedClone: string;
+let sharedClient: Promise<string> | undefined;
 
-async function install(): Promise<number> {
-  const { only } = usageOrExit(parseOptions);
-  const cloneHome = await newHome();
-  const clone = await freshClone(cloneHome);
-  let clientFolder: Promise<string> | undefined;
-  const client = (): Promise<string> => (clientFolder ??= makeClient(clone));
-  const trials = installMethods
-    .filter((method) => only === undefined || method === only)
-    .map(
-      (method): Trial => ({
-        name: NAMES[method],
-        replay: `npm run suite -- install --only ${method}`,
-        run: () => checkPackage(method, clone, client),
-      }),
-    );
-  try {
-    return summarize(await runTrials(trials, print, interruption()), 0, print);
-  } finally {
-    await rm(cloneHome, { recursive: true, force: true });
-  }
-}
+aroundAll(async (runScenarios) => {
+  using home = tempDir('install');
+  sharedClone = await freshClone(home.path);
+  await runScenarios();
+});
 
-process.exitCode = await install();
+const check = (method: InstallMethod): Promise<string> =>
+  checkPackage(method, sharedClone, () => (sharedClient ??= makeClient(sharedClone)));
+
+scenario('npm pack', () => check('pack'));
+scenario('git URL', () => check('git'));
+scenario('npm pack of the client', () => check('client'));
+scenario('git URL of the client', () => check('client-git'));

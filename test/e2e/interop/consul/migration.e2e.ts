@@ -3,6 +3,7 @@
 import { deepStrictEqual } from 'node:assert';
 import { execFile } from 'node:child_process';
 import { promisify } from 'node:util';
+import { aroundAll, test } from 'vitest';
 import { assert, defined } from '../../../../src/lib/assert.ts';
 import type { MirrorStatus } from '../../../../src/lib/mirror-status.ts';
 import { listMirrors } from '../../../../src/mirror/administration.ts';
@@ -13,9 +14,10 @@ import { installConsul, startConsul } from '../../../support/consul-agent.ts';
 import { cliCommand } from '../../../support/deployment/deployment.ts';
 import { freePorts } from '../../../support/free-ports.ts';
 import { pollUntil } from '../../../support/poll.ts';
+import { print } from '../../../support/print.ts';
 import { ProcessCluster } from '../../../support/process-cluster.ts';
 import { SpawnedProgram } from '../../../support/spawned-program.ts';
-import { print } from '../../../support/trials.ts';
+import { FULL, stopAtFirstFailure } from '../../../support/scenario.ts';
 import { Application, call, Lookups, lookUp } from './migration-traffic.ts';
 
 /** Longer than a mirror trusts its last proof of freshness, and than the TTL of `mirror rollcall`. */
@@ -23,9 +25,6 @@ const OUTAGE_MS = 35_000;
 /** The bound on how long a handover may show an instance twice or not at all. */
 const HANDOVER_MS = 3000;
 const BULK_SERVICES = 1000;
-
-const installation = installConsul();
-if (installation.kind === 'unavailable') throw new Error(installation.reason);
 
 const applications = [1, 2].flatMap((replica) => [
   new Application('web', replica, 'http'),
@@ -39,22 +38,18 @@ const overlapping = applications.filter(({ id }) => id.endsWith('-2'));
 const ports = await freePorts(3);
 const rollcallUrls = ports.map((port) => `http://127.0.0.1:${port}`);
 const rollcallUrl = defined(rollcallUrls[0], 'there are three nodes');
-const config = { enable_script_checks: true };
-await using consul = await startConsul({ binary: installation.binary, servers: 3, config });
-await using cluster = await ProcessCluster.start({
-  nodeFlags: [],
-  ownFlags: (id) => ['--listen-consul', `127.0.0.1:${ports[Number(id.slice(1)) - 1]}`],
-});
-using client = clientFor(cluster.endpoints);
-// The mirror uses the first server, and the applications use the last one as their agent.
-const agentUrl = defined(consul.agents[2], 'there are three servers').url;
+let consul: Awaited<ReturnType<typeof startConsul>>;
+let cluster: ProcessCluster;
+let client: ReturnType<typeof clientFor>;
+/** The mirror uses the first server, and the applications use the last one as their agent. */
+let agentUrl: string;
 const mirrorCommand = (flags: string) =>
   cliCommand(
     `mirror consul ${consul.agents[0]?.address} ${flags} --endpoints`,
     cluster.endpoints.join(','),
   );
 const mirrors: SpawnedProgram[] = [];
-const onConsul = new Lookups([agentUrl], applications);
+let onConsul: Lookups;
 const onRollcall = new Lookups(rollcallUrls, applications);
 
 const explain = (): string => mirrors.map(({ output }) => output).join('---\n');
@@ -201,17 +196,23 @@ async function stopConsul(): Promise<void> {
   );
 }
 
-async function migrate(): Promise<void> {
-  const active = await startMirror('synced');
-  const standby = await startMirror('standby');
+async function startMirrors(): Promise<void> {
+  await startMirror('synced');
+  await startMirror('standby');
   for (const application of applications) await untilSettled(application, 'consul');
   onConsul.start();
   onRollcall.start();
-  await move(applications.slice(0, 3), 'rollcall');
-  await stopConsul();
+}
+
+async function moveRest(): Promise<void> {
   await move(applications.slice(3), 'rollcall');
   deepStrictEqual(await copies(), []);
   reportHandovers('to Rollcall', 0);
+}
+
+async function killMirrorAndMoveBack(): Promise<void> {
+  const active = defined(mirrors[0], 'a mirror runs');
+  const standby = defined(mirrors[1], 'a second mirror runs');
   // Either process may be the active one after the outage.
   const isFirst = (await mirrorStatus())?.process.includes(`/${active.pid}/`);
   const [victim, survivor] = isFirst ? [active, standby] : [standby, active];
@@ -233,6 +234,8 @@ async function migrate(): Promise<void> {
   survivor.kill('SIGTERM');
   deepStrictEqual(await survivor.exited(), 0);
 }
+
+let bulkCopies = 0;
 
 const bulkEntry = (n: number, Status: string) => ({
   Node: 'bulk',
@@ -262,11 +265,12 @@ async function mirrorManyServices(): Promise<void> {
   await mirror.prints(`keeping ${BULK_SERVICES} of`);
   mirror.kill('SIGTERM');
   await mirror.exited();
+  bulkCopies = BULK_SERVICES;
 }
 
 async function remove(): Promise<void> {
   const removed = await runMirrorCommand<object>('--remove');
-  const expected = { copies: BULK_SERVICES + applications.length - 1, nodes: 1, dry_run: false };
+  const expected = { copies: bulkCopies + applications.length - 1, nodes: 1, dry_run: false };
   deepStrictEqual(removed, expected);
   const nodes = await call<readonly { Node: string }[]>(agentUrl, 'catalog/nodes?consistent');
   deepStrictEqual(
@@ -281,19 +285,37 @@ async function remove(): Promise<void> {
   print(`--remove deleted ${expected.copies} copies and 1 node, and left only the applications`);
 }
 
-try {
-  await until('the newest command level', async () => {
-    const statuses = await Promise.all(cluster.nodes.map((node) => node.status()));
-    return statuses.every((status) => status.command_level === NEWEST_LEVEL);
+aroundAll(async (runSteps) => {
+  const config = { enable_script_checks: true };
+  await using servers = await startConsul({ binary: installConsul(), servers: 3, config });
+  await using nodes = await ProcessCluster.start({
+    nodeFlags: [],
+    ownFlags: (id) => ['--listen-consul', `127.0.0.1:${ports[Number(id.slice(1)) - 1]}`],
   });
-  for (const application of applications) await application.register(agentUrl);
-  await dryRun();
-  await migrate();
-  await mirrorManyServices();
-  await remove();
-  print('passed');
-} finally {
-  await Promise.all([onConsul.stop(), onRollcall.stop()]);
-  for (const mirror of mirrors) mirror[Symbol.dispose]();
-  for (const application of applications) application.close();
-}
+  using connection = clientFor(nodes.endpoints);
+  [consul, cluster, client] = [servers, nodes, connection];
+  agentUrl = defined(consul.agents[2], 'there are three servers').url;
+  onConsul = new Lookups([agentUrl], applications);
+  try {
+    await until('the newest command level', async () => {
+      const statuses = await Promise.all(cluster.nodes.map((node) => node.status()));
+      return statuses.every((status) => status.command_level === NEWEST_LEVEL);
+    });
+    for (const application of applications) await application.register(agentUrl);
+    await runSteps();
+  } finally {
+    await Promise.all([onConsul.stop(), onRollcall.stop()]);
+    for (const mirror of mirrors) mirror[Symbol.dispose]();
+    for (const application of applications) application.close();
+  }
+});
+
+stopAtFirstFailure();
+test('a dry run reports findings and writes nothing', dryRun);
+test('two mirrors copy the applications to Rollcall', startMirrors);
+test('three applications move to Rollcall', () => move(applications.slice(0, 3), 'rollcall'));
+test('the copies outlast an outage of Consul', FULL, stopConsul);
+test('the other applications move to Rollcall', moveRest);
+test('the standby replaces a killed mirror, and all move back', killMirrorAndMoveBack);
+test('a mirror copies many services', FULL, mirrorManyServices);
+test('--remove leaves only the applications', remove);

@@ -1,6 +1,5 @@
 // npm run suite -- rollout: a rolling deployment under 300 calls per second. No call may fail, even
 // if the leader dies meanwhile. As a control, some calls must fail without draining.
-import { Command } from 'commander';
 import { systemRuntime } from '../../../../src/server/system-clock.ts';
 import { ClientError, RegistryClient } from '../../../../src/client/index.ts';
 import { describeFailure } from '../../../support/deployment/calls.ts';
@@ -12,8 +11,7 @@ import {
 } from '../../../support/deployment/deployment.ts';
 import { pollUntil } from '../../../support/poll.ts';
 import { ProcessCluster } from '../../../support/process-cluster.ts';
-import { summarize, interruption, print, runTrials, type Trial } from '../../../support/trials.ts';
-import { parseUsage, usageOrExit } from '../../../support/usage.ts';
+import { FULL, scenario } from '../../../support/scenario.ts';
 import { rollFrameworks } from './frameworks.ts';
 
 const REPLACEMENTS = 20;
@@ -119,38 +117,14 @@ async function withoutDrain({ endpoints }: ProcessCluster): Promise<string> {
   throw new Error(`inconclusive: no call failed: ${await deployment.finish()}`);
 }
 
-const trials = {
-  replaced,
-  'leader-killed': leaderKilled,
-  'not-waited-for': withoutDrain,
-  frameworks: (cluster: ProcessCluster) => rollFrameworks(cluster, false),
-  'frameworks-sdk': (cluster: ProcessCluster) => rollFrameworks(cluster, true),
-} as const;
+const onCluster = (run: (cluster: ProcessCluster) => Promise<string>) => async () => {
+  await using cluster = await ProcessCluster.start();
+  return await run(cluster);
+};
+const frameworks = (withSdk: boolean) => onCluster((cluster) => rollFrameworks(cluster, withSdk));
 
-function parseOptions(args: readonly string[]): { readonly only?: string; readonly quick?: true } {
-  const command = new Command('npm run suite -- rollout')
-    .description('replaces a service under load, with and without waiting for its clients')
-    .option('--quick', 'leave out the frameworks, which take minutes')
-    .option('--only <trial>', Object.keys(trials).join(', '));
-  return parseUsage(command, args).opts();
-}
-
-const { only, quick = false } = usageOrExit(parseOptions);
-const chosen = Object.entries(trials).filter(([name]) =>
-  only === undefined ? !(quick && name.startsWith('frameworks')) : name === only,
-);
-const results = await runTrials(
-  chosen.map(
-    ([name, run]): Trial => ({
-      name,
-      replay: `npm run suite -- rollout --only ${name}`,
-      run: async () => {
-        await using cluster = await ProcessCluster.start();
-        return await run(cluster);
-      },
-    }),
-  ),
-  print,
-  interruption(),
-);
-process.exitCode = summarize(results, 0, print);
+scenario('replaced', onCluster(replaced));
+scenario('leader-killed', onCluster(leaderKilled));
+scenario('not-waited-for', onCluster(withoutDrain));
+scenario('frameworks', frameworks(false), FULL);
+scenario('frameworks-sdk', frameworks(true), FULL);
