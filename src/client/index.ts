@@ -15,6 +15,7 @@ export {
   type UpdateResult,
 } from './core/definitions.ts';
 export { awaitDrain } from './core/drain.ts';
+export { parseEndpointOrder, randomSpread } from './core/endpoint-list.ts';
 export { watchGrantExpiry, otherExpiringGrants } from './core/grant-expiry.ts';
 export { allGrants } from './core/grants.ts';
 export { createRegistryApi } from './core/registry-api.ts';

@@ -1,4 +1,5 @@
 // The SDK's entry point: the default client `rollcall`, and all public types.
+import { type EndpointOrder, parseEndpointOrder, randomSpread } from './core/endpoint-list.ts';
 import { parseEndpoints } from './core/names.ts';
 import { readEnv, processRuntime } from './core/process.ts';
 import { type Logger, type EmitEvent, createEventEmitter } from './core/events.ts';
@@ -53,10 +54,16 @@ export interface TlsOptions {
 
 export interface RollcallOptions {
   /**
-   * The `host:port` addresses of the registry's nodes, as an array or comma-separated. Default:
-   * ROLLCALL_ENDPOINTS, or the addresses of `rollcall dev`.
+   * The `host:port` addresses of the registry's nodes, as an array or comma-separated. A name with
+   * several addresses stands for all of them. Default: ROLLCALL_ENDPOINTS, or the addresses of
+   * `rollcall dev`.
    */
   readonly endpoints?: string | readonly string[];
+  /**
+   * `random` spreads clients over the nodes. `listed` uses the first endpoint that works, and
+   * returns to an earlier one when it works again. Default: ROLLCALL_ENDPOINT_ORDER, or `random`.
+   */
+  readonly endpointOrder?: EndpointOrder;
   /**
    * The default namespace for discovery and registration. Default: ROLLCALL_NAMESPACE, or
    * `default`.
@@ -83,14 +90,18 @@ export interface RollcallOptions {
 /** The client addresses of `rollcall dev`. */
 const DEV_ENDPOINTS = '127.0.0.1:7400,127.0.0.1:7410,127.0.0.1:7420';
 
-/**
- * A random first endpoint spreads processes over the nodes. All clients in one process start with
- * the same node, so they share one connection.
- */
-const firstEndpointPosition = processRuntime.random();
+/** Random, so that processes spread over the nodes. Each further client takes the next node. */
+let nextSpread = randomSpread(processRuntime);
 
 const TLS_OPTIONS = { ca: true, cert: true, key: true } as const;
-const OPTIONS = { endpoints: true, namespace: true, tls: true, token: true, logger: true } as const;
+const OPTIONS = {
+  endpoints: true,
+  endpointOrder: true,
+  namespace: true,
+  tls: true,
+  token: true,
+  logger: true,
+} as const;
 
 function connect(options: RollcallOptions = {}): Rollcall {
   checkOptions(options, OPTIONS);
@@ -99,15 +110,19 @@ function connect(options: RollcallOptions = {}): Rollcall {
     given === undefined
       ? parseEndpoints('ROLLCALL_ENDPOINTS', readEnv('ENDPOINTS') ?? DEV_ENDPOINTS)
       : parseEndpoints('endpoints', given);
+  const order =
+    options.endpointOrder === undefined
+      ? parseEndpointOrder('ROLLCALL_ENDPOINT_ORDER', readEnv('ENDPOINT_ORDER') ?? 'random')
+      : parseEndpointOrder('endpointOrder', options.endpointOrder);
   const emit = createEventEmitter(logger);
   const client = new RegistryClient({
     endpoints,
+    spread: order === 'random' ? nextSpread++ : undefined,
     runtime: processRuntime,
     background: true,
     tls: loadTls(options.tls, (sentence) => emit({ kind: 'certificate', sentence })),
     token: loadToken(options.token),
   });
-  client.prefer(Math.floor(firstEndpointPosition * endpoints.length));
   if (client.hasCredentials) void warnBeforeExpiry(client, emit);
   return new Rollcall({ api: createRegistryApi(client), namespace, logger });
 }

@@ -4,8 +4,10 @@ import { type Command, InvalidArgumentError, Option } from 'commander';
 import {
   createRegistryApi,
   validNamespace,
+  parseEndpointOrder,
   type PolicyName,
   policyNames,
+  randomSpread,
   type RegistryClient,
   Rollcall,
   validService,
@@ -13,6 +15,8 @@ import {
 import { addressProblem, parseAddress } from '../../config/address.ts';
 import { ConfigError } from '../../config/config-error.ts';
 import type { Address } from '../../lib/address.ts';
+import { messageOf } from '../../lib/errors.ts';
+import { unquote } from '../../lib/unquote.ts';
 import { type Affinity, parseAffinity } from '../../proxy/affinity.ts';
 import { Proxy } from '../../proxy/proxy.ts';
 import type { RouteName } from '../../proxy/events.ts';
@@ -43,6 +47,7 @@ interface ProxyFlags extends ClientFlags {
   readonly maxConnections: number;
   readonly drainMs?: number;
   readonly metrics?: string;
+  readonly endpointOrder?: string;
 }
 
 const CONNECT_TIMEOUT_MS = 2000;
@@ -115,6 +120,10 @@ export function addProxy(program: Command, context: CliContext): void {
     '--metrics <address>',
     'host:port on which to serve Prometheus metrics at /metrics',
   );
+  command.option(
+    '--endpoint-order <order>',
+    'random spreads proxies over the nodes; listed prefers the first (variable ROLLCALL_ENDPOINT_ORDER, default random)',
+  );
   addClientOptions(command, { namespace: true }).action((flags: ProxyFlags) => run(flags, context));
 }
 
@@ -136,7 +145,7 @@ async function run(flags: ProxyFlags, context: CliContext): Promise<void> {
   const logger = clientLogger(log, stop);
   const setReloadTarget = reloadOnHangup(context, log);
   await withClient(
-    flags,
+    { ...flags, spread: spreadOf(flags, context) },
     context,
     'idempotent',
     async (registry) => {
@@ -188,6 +197,17 @@ async function run(flags: ProxyFlags, context: CliContext): Promise<void> {
     },
     (line, category) => log.write('warn', category, line),
   );
+}
+
+function spreadOf({ endpointOrder }: ProxyFlags, context: CliContext): number | undefined {
+  const inVariable = unquote(context.environment['ROLLCALL_ENDPOINT_ORDER'] ?? '');
+  const field = endpointOrder === undefined ? 'ROLLCALL_ENDPOINT_ORDER' : '--endpoint-order';
+  try {
+    const order = parseEndpointOrder(field, endpointOrder ?? (inVariable || 'random'));
+    return order === 'random' ? randomSpread(context.runtime) : undefined;
+  } catch (error) {
+    throw new ConfigError(messageOf(error));
+  }
 }
 
 function clientLogger(log: ProxyLog, stop: AbortSignal): Record<Level, (line: string) => void> {

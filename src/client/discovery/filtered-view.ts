@@ -91,7 +91,9 @@ export class FilteredView implements ServiceView {
     const { live, ageMs } = this.freshness;
     if (!live)
       allRemarks.push(
-        `the registry is unavailable, last updated ${Math.round(ageMs / 1000)} s ago`,
+        Number.isFinite(ageMs)
+          ? `the registry is unavailable, last updated ${Math.round(ageMs / 1000)} s ago`
+          : 'the registry is unavailable, and the age of this list is unknown',
       );
     return trafficSummary({
       service: name,
