@@ -63,7 +63,9 @@ export interface NodeConfig {
   readonly holdCommandLevel: boolean;
   readonly replica: boolean;
   /** Undefined unless --autopilot is set. */
-  readonly autopilot: { readonly stableMs: number; readonly deadMs: number } | undefined;
+  readonly autopilot:
+    | { readonly stableMs: number; readonly deadMs: number; readonly voters: number | undefined }
+    | undefined;
   /** Remove instances gradually when many miss their heartbeats at once. */
   readonly expiryBrake: boolean;
   /** Allow-list for health check targets. If undefined, all but reserved addresses are allowed. */
@@ -343,7 +345,11 @@ const consulSettingsOf = (parsed: ParsedConfig): ConsulSettings => ({
 
 const autopilotOf = (parsed: ParsedConfig): NodeConfig['autopilot'] =>
   parsed.autopilot
-    ? { stableMs: parsed.autopilot_stable_ms, deadMs: parsed.autopilot_dead_ms }
+    ? {
+        stableMs: parsed.autopilot_stable_ms,
+        deadMs: parsed.autopilot_dead_ms,
+        voters: parsed.autopilot_voters,
+      }
     : undefined;
 
 const limitsOf = ({ limits }: ParsedConfig): Limits =>

@@ -239,6 +239,13 @@ export const configSchema = z.strictObject({
     '2000 to 604800000',
     'how long a member must stay unreachable before autopilot may remove it; choose more than a reboot takes',
   ),
+  autopilot_voters: withHelp(
+    integer(3, 31).optional(),
+    'N',
+    'voters',
+    '3 to 31',
+    'the number of voters that autopilot maintains; by default, the number that the cluster last had for 5 minutes',
+  ),
   ...backupFields,
   shutdown_ms: withHelp(
     integer(100, 600_000, parseDuration).prefault(5000),

@@ -24,6 +24,7 @@ import { QuorumRounds } from './runtime/rounds.ts';
 import { Ticker } from './loop/ticker.ts';
 import { Writes } from './loop/writes.ts';
 import { CommandLevels } from './members/command-levels.ts';
+import { MemberLabels } from './members/member-labels.ts';
 import { Members } from './members/members.ts';
 import { MembershipMarker } from './members/membership-marker.ts';
 import type { AutopilotFactory } from './members/autopilot.ts';
@@ -181,6 +182,7 @@ function withServices(base: ReturnType<typeof withConsensus>, { autopilot }: Ass
     reachability: new Reachability(base),
     readmission: new Readmission(base),
     autopilot: autopilot?.(base),
+    labels: new MemberLabels(base),
     levels: new CommandLevels(base),
     lastHour: new LastHour({ ...base, hub }),
   };
@@ -261,6 +263,7 @@ function componentOrder(node: ReturnType<typeof withRequests>): readonly Compone
     node.reachability,
     node.readmission,
     node.levels,
+    node.labels,
     node.autopilot ?? {},
     node.allocations,
     node.streams,

@@ -38,7 +38,7 @@ export interface Member extends MemberIdentity {
   readonly learner: boolean;
   /** host:port of its HTTP listener, from its hello. Never persisted; absent if disconnected. */
   readonly httpAddress?: string;
-  /** From its last hello. Never persisted. */
+  /** A read replica, according to its last hello or to the label in the cluster record. */
   readonly replica?: true;
 }
 
@@ -53,6 +53,8 @@ export interface ClusterRecord {
   readonly pendingRejoins?: readonly PendingRejoin[];
   /** The command level, which every member supports. Absent means level 1. */
   readonly level?: number;
+  /** The number of voters that autopilot maintains (docs/adr/0051). Absent until it records one. */
+  readonly intendedVoters?: number;
 }
 
 /**

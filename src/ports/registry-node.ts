@@ -108,6 +108,8 @@ export interface AutopilotOptions {
   readonly stableMs: number;
   /** How long a member must stay unresponsive before it may be removed. */
   readonly deadMs: number;
+  /** The intended number of voters. Default: inferred from the membership. */
+  readonly voters?: number | undefined;
 }
 
 /** Limits for log retention and snapshot transfer. */

@@ -307,8 +307,7 @@ export class Peers {
       const same = seen?.incarnation === member.incarnation || membership.record === undefined;
       if (seen === undefined || !same) return this.#withLastHello(member);
       const { nodeId, incarnation, peerAddress, clientAddress } = seen;
-      const current = { nodeId, incarnation, peerAddress, clientAddress, learner: member.learner };
-      return { ...current, ...advertisedIn(seen) };
+      return { ...member, nodeId, incarnation, peerAddress, clientAddress, ...advertisedIn(seen) };
     });
   }
 

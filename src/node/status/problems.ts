@@ -6,6 +6,7 @@ import type { Health } from '../runtime/health.ts';
 import type { AddressAllocator } from '../requests/allocations.ts';
 import type { MembershipMarker } from '../members/membership-marker.ts';
 import type { Autopilot } from '../members/autopilot.ts';
+import type { MemberLabels } from '../members/member-labels.ts';
 import type { Reachability } from '../members/reachability.ts';
 import type { Readmission } from '../members/readmission.ts';
 import type { Peers } from '../peers/peers.ts';
@@ -30,6 +31,7 @@ interface Context
   readonly health: Health;
   readonly peers: Peers;
   readonly allocations: AddressAllocator;
+  readonly labels: MemberLabels;
   readonly reachability: Reachability;
   readonly autopilot: Autopilot | undefined;
 }
@@ -58,6 +60,7 @@ export class Problems {
       leaderless ? 'no leader is known: writes and linearizable reads wait for one' : undefined,
       health.outdated ? OUTDATED : undefined,
       ...this.#votingReplicas(),
+      ...this.#node.labels.problems(),
       stateStore.quarantineReason,
       marker.problem,
       hashes.problem,
