@@ -28,8 +28,9 @@ const MEMBERSHIP = 2;
 const WITH_LEVEL = 3;
 const LEARNER = 'learner';
 const VOTER = 'voter';
-/** A label, which follows the role in a member's row. */
+/** Labels, which follow the role in a member's row. */
 const REPLICA = 'replica';
+const STOPPED = 'stopped';
 
 function memberRow(member: MemberIdentity): readonly string[] {
   return [member.nodeId, member.incarnation, member.peerAddress, member.clientAddress];
@@ -99,6 +100,7 @@ export function encodeMembership(record: ClusterRecord): Uint8Array {
     ...memberRow(member),
     member.learner ? LEARNER : VOTER,
     ...(member.replica === true ? [REPLICA] : []),
+    ...(member.stopped === true ? [STOPPED] : []),
   ]);
   const { clusterId, clusterUuid, pendingRejoins, level, intendedVoters } = record;
   const base = [clusterId, clusterUuid, rows];
@@ -170,7 +172,7 @@ const decodeLevel = (part: unknown): number =>
 
 function decodeLabelledMember(row: unknown): Member {
   const labels: readonly unknown[] = Array.isArray(row) ? row.slice(5) : [];
-  return { ...decodeMember(row, 5), ...(labels.includes(REPLICA) && { replica: true }) };
+  return { ...decodeMember(row, 5), ...(labels.includes(REPLICA) && { replica: true }), ...(labels.includes(STOPPED) && { stopped: true }) };
 }
 
 function decodeRejoin(row: unknown): PendingRejoin {

@@ -9,13 +9,14 @@ import type {
   Authentication,
   CheckResultItem,
 } from '../registry/index.ts';
+import type { ProbeOutcome } from './prober.ts';
 
 /**
  * Incremented for every incompatible change. A node supports one version and rejects all others.
  */
 export const PROTOCOL_VERSION = 1;
 /** The highest frame type number in this protocol version (transport/frame-wire.ts). */
-export const NEWEST_FRAME = 22;
+export const NEWEST_FRAME = 25;
 
 /**
  * Identifies a member by node id and incarnation, so that a node whose data directory was wiped is
@@ -40,6 +41,8 @@ export interface Member extends MemberIdentity {
   readonly httpAddress?: string;
   /** A read replica, according to its last hello or to the label in the cluster record. */
   readonly replica?: true;
+  /** A label in the cluster record: its process has ended, and its clients have had time to move. */
+  readonly stopped?: true;
 }
 
 /** Cluster identity and membership: the payload of bootstrap and membership entries. */
@@ -426,6 +429,29 @@ export interface DrainResponse {
   readonly pending: number;
 }
 
+/** The sender has ended its watches and is about to exit. Sent only to peers that support it. */
+interface ShutdownNotice {
+  readonly kind: 'shutdownNotice';
+}
+
+/**
+ * Asks a member to run a registered check once (docs/adr/0058). Sent only to peers that support this
+ * frame.
+ */
+export interface ProbeRequest {
+  readonly kind: 'probeRequest';
+  readonly id: number;
+  readonly namespace: string;
+  readonly instanceId: string;
+  readonly generation: Revision;
+  /** The name of the check. */
+  readonly check: string;
+}
+export interface ProbeResponse extends Pick<ProbeOutcome, 'result' | 'output'> {
+  readonly kind: 'probeResponse';
+  readonly id: number;
+}
+
 export type PeerFrame =
   | { readonly kind: 'raft'; readonly message: Message }
   | FormationFrame
@@ -449,4 +475,7 @@ export type PeerFrame =
   | DrainResponse
   | CheckerStatus
   | CheckAssignment
-  | CheckResults;
+  | CheckResults
+  | ShutdownNotice
+  | ProbeRequest
+  | ProbeResponse;

@@ -101,7 +101,12 @@ export interface NodeOptions {
   readonly virtualRange?: Ipv4Range;
   /** Pause between scrubs of the state store. Default 600 000 ms. */
   readonly scrubPauseMs?: number;
+  /** Opens and closes a TCP connection to host:port. Without it, a crash looks like a partition. */
+  readonly tryConnect?: (address: string) => Promise<ConnectResult>;
 }
+
+/** `failed`: a timeout or any other error, which says nothing about the port. */
+export type ConnectResult = 'accepted' | 'refused' | 'failed';
 
 export interface AutopilotOptions {
   /** How long a learner must stay responsive and caught up before it is promoted. */
@@ -344,7 +349,12 @@ export interface DrainBarrier {
    */
   wait(
     target: DrainTarget,
-    options: { readonly untilMs: number; readonly signal?: AbortSignal },
+    options: {
+      readonly untilMs: number;
+      readonly signal?: AbortSignal;
+      /** Called before the result, with the members that never responded, if there are any. */
+      readonly onUnresponsive?: (members: readonly NodeId[]) => void;
+    },
   ): Promise<number>;
 }
 

@@ -18,6 +18,7 @@ import { writeFailureMarker } from '../storage/data-dir/disk-failure-marker.ts';
 import { freeSpaceReader } from '../storage/data-dir/free-space.ts';
 import { readIdentity } from '../storage/data-dir/identity.ts';
 import { createGrpcPeerTransport } from '../transport/grpc-peer-transport.ts';
+import { tryConnect } from '../transport/try-connect.ts';
 import type { NodeTls } from '../net/tls/acceptor.ts';
 import type { ReadyNotice } from './child-channel.ts';
 import { EXIT } from '../lib/exit-codes.ts';
@@ -200,6 +201,7 @@ async function startNode(
     transport,
     markFormed: (uuid) => dataDir.markFormed(uuid),
     freeSpace: freeSpaceReader(config.dataDir),
+    tryConnect,
     certificates: trackValidity(tls),
     backupState: () => backups?.state(),
     prober: createWorkerProber({

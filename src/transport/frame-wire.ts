@@ -74,6 +74,9 @@ const frameKinds = enumCodec<PeerFrame['kind']>({
   authResponse: 20,
   logHold: 21,
   freshnessReport: 22,
+  shutdownNotice: 23,
+  probeRequest: 24,
+  probeResponse: 25,
 });
 const writeOutcomes = enumCodec<WriteOutcome['kind'] | 'lacksDiskSpace'>({
   applied: 0,
@@ -111,6 +114,8 @@ export function frameToArray(frame: PeerFrame): readonly unknown[] {
       return [tag, frame.index, frame.hash];
     case 'logHold':
       return [tag, frame.index];
+    case 'shutdownNotice':
+      return [tag];
     case 'freshnessReport':
       return [tag, frame.term, frame.sentMs, frame.echoMs, frame.index, frame.ageMs];
     case 'snapshotRequest':
@@ -134,6 +139,8 @@ export function frameToArray(frame: PeerFrame): readonly unknown[] {
     case 'checkerStatus':
     case 'checkAssignment':
     case 'checkResults':
+    case 'probeRequest':
+    case 'probeResponse':
       return [tag, ...checkFrameToFields(frame)];
   }
 }
@@ -152,21 +159,11 @@ export function frameFromArray(value: unknown): PeerFrame {
         asFields(fields, Math.min(Math.max(fields.length, 6), 8), kind),
       );
     case 'writeResponse':
-      asFields(fields, 3, kind);
-      return {
-        kind,
-        id: uintAt(fields, 1, `${kind}.id`),
-        outcome: writeOutcomeFromFields(asList(fields[2], `${kind}.outcome`)),
-      };
+      return { kind, ...responseAt(fields, kind, writeOutcomeFromFields) };
     case 'heartbeatRelay':
       return heartbeatRelayFromFields(asFields(fields, 3, kind));
     case 'heartbeatRelayResponse':
-      asFields(fields, 3, kind);
-      return {
-        kind,
-        id: uintAt(fields, 1, `${kind}.id`),
-        outcome: heartbeatOutcomeFromFields(asList(fields[2], `${kind}.outcome`)),
-      };
+      return { kind, ...responseAt(fields, kind, heartbeatOutcomeFromFields) };
     case 'lastHeartbeatRequest':
     case 'lastHeartbeatResponse':
     case 'authRequest':
@@ -186,12 +183,7 @@ export function frameFromArray(value: unknown): PeerFrame {
         change: memberChangeFromFields(asList(fields[2], `${kind}.change`)),
       };
     case 'memberResponse':
-      asFields(fields, 3, kind);
-      return {
-        kind,
-        id: uintAt(fields, 1, `${kind}.id`),
-        outcome: memberOutcomeFromFields(asList(fields[2], `${kind}.outcome`)),
-      };
+      return { kind, ...responseAt(fields, kind, memberOutcomeFromFields) };
     case 'logHold':
       return { kind, index: indexAt(asFields(fields, 2, kind), 1, `${kind}.index`) };
     case 'freshnessReport':
@@ -205,7 +197,12 @@ export function frameFromArray(value: unknown): PeerFrame {
     case 'checkerStatus':
     case 'checkAssignment':
     case 'checkResults':
+    case 'probeRequest':
+    case 'probeResponse':
       return checkFrameFromFields(kind, fields);
+    case 'shutdownNotice':
+      asFields(fields, 1, kind);
+      return { kind };
   }
 }
 
@@ -213,6 +210,17 @@ function stateHashFromFields(fields: Fields): PeerFrame {
   const kind = 'stateHash';
   const index = indexAt(fields, 1, `${kind}.index`);
   return { kind, index, hash: textAt(fields, 2, `${kind}.hash`) };
+}
+
+/** Reads a response that consists of an id and an outcome. */
+function responseAt<Outcome>(
+  fields: Fields,
+  kind: string,
+  decode: (outcome: Fields) => Outcome,
+): { readonly id: number; readonly outcome: Outcome } {
+  asFields(fields, 3, kind);
+  const id = uintAt(fields, 1, `${kind}.id`);
+  return { id, outcome: decode(asList(fields[2], `${kind}.outcome`)) };
 }
 
 function freshnessReportFromFields(fields: Fields): FreshnessReport {

@@ -380,4 +380,7 @@ export const sampleFrames: readonly PeerFrame[] = [
     index: logIndex(300),
     ageMs: 250,
   },
+  { kind: 'shutdownNotice' },
+  { kind: 'probeRequest', id: 25, namespace: 'default', instanceId: 'pay-1', generation: revision(7), check: 'http' },
+  { kind: 'probeResponse', id: 25, result: 'failed', output: 'connection refused' },
 ];

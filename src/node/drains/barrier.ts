@@ -1,6 +1,6 @@
 // The drain barrier: waits until no watcher on any node can still consider a drained instance
 // healthy. Each member counts its own watchers (pending-watchers.ts). Nothing is written to the
-// log, and nothing depends on which node leads.
+// log, and a leader change does not affect a drain.
 import type { NodeId } from '../../lib/ids.ts';
 import { RegistryError } from '../../lib/registry-error.ts';
 import type { DrainResponse } from '../../ports/peer-protocol.ts';
@@ -30,7 +30,7 @@ interface PendingDrain {
   readonly untilMs: number;
   /** The latest count of pending watchers from each member. */
   readonly counts: Map<NodeId, number>;
-  readonly done: (pending: number) => void;
+  readonly done: (pending: number, unresponsive: readonly NodeId[]) => void;
   resendAtMs: number;
 }
 
@@ -91,7 +91,7 @@ export class Barrier implements DrainBarrier, Component {
    */
   wait(
     target: DrainTarget,
-    { untilMs, signal }: Parameters<DrainBarrier['wait']>[1],
+    { untilMs, signal, onUnresponsive }: Parameters<DrainBarrier['wait']>[1],
   ): Promise<number> {
     return new Promise((resolve) => {
       const id = this.#nextId++;
@@ -102,8 +102,9 @@ export class Barrier implements DrainBarrier, Component {
         untilMs,
         counts: new Map(),
         resendAtMs: 0,
-        done(pending) {
+        done(pending, unresponsive) {
           signal?.removeEventListener('abort', finish);
+          if (unresponsive.length > 0) onUnresponsive?.(unresponsive);
           resolve(pending);
         },
       };
@@ -155,13 +156,17 @@ export class Barrier implements DrainBarrier, Component {
   }
 
   /**
-   * The members that may have watchers, including this node. Excludes removed members and those
-   * that an operator added but that have not joined.
+   * The members that may have watchers, including this node. Excludes removed members, those that
+   * an operator added but that have not joined, and those that have stopped (member-labels.ts).
    */
   #members(): readonly NodeId[] {
-    const { membership, self } = this.#node;
-    const members = membership.record?.members ?? [self];
-    return members.filter(({ incarnation }) => incarnation !== '').map(({ nodeId }) => nodeId);
+    const { membership, self, peers } = this.#node;
+    const members = membership.record?.members.filter(({ nodeId, incarnation, stopped }) =>
+      stopped === true
+        ? nodeId === self.nodeId || peers.isCurrentMember(nodeId)
+        : incarnation !== '',
+    );
+    return (members ?? [self]).map(({ nodeId }) => nodeId);
   }
 
   #queryAll(drain: PendingDrain): void {
@@ -198,6 +203,7 @@ export class Barrier implements DrainBarrier, Component {
   #finish(drain: PendingDrain): void {
     if (!this.#waiting.delete(drain.id)) return;
     for (const member of this.#members()) this.#query(drain, member, 0);
-    drain.done(this.#pendingCount(drain));
+    const unresponsive = this.#members().filter((member) => !drain.counts.has(member));
+    drain.done(this.#pendingCount(drain), unresponsive);
   }
 }

@@ -102,6 +102,9 @@ function laneOf(frame: PeerFrame): Lane {
     case 'snapshotRequest':
     case 'logHold':
     case 'freshnessReport':
+    case 'shutdownNotice':
+    case 'probeRequest':
+    case 'probeResponse':
     case 'memberRequest':
     case 'memberResponse':
     case 'drainRequest':
@@ -138,7 +141,11 @@ export function frameBytes(frame: PeerFrame): number {
     case 'logHold':
     case 'freshnessReport':
     case 'drainResponse':
+    case 'shutdownNotice':
       return 128;
+    case 'probeRequest':
+    case 'probeResponse':
+      return 1024;
     case 'checkResults':
       return bodyBytes({ kind: 'recordChecks', items: frame.items });
     case 'snapshotChunk':
