@@ -14,6 +14,7 @@ import { nodeMetrics } from './status/metrics.ts';
 import type { NodeMetrics, HourStats } from '../ports/node-metrics.ts';
 import type { Beat, Member, MemberChange } from '../ports/peer-protocol.ts';
 import type {
+  BackupOptions,
   CallOptions,
   DrainBarrier,
   HeartbeatResult,
@@ -139,7 +140,7 @@ class Node implements RegistryNode {
     });
   }
 
-  async *backup(options: CallOptions): AsyncGenerator<Uint8Array, void, undefined> {
+  async *backup(options: BackupOptions): AsyncGenerator<Uint8Array, void, undefined> {
     throwIfStopping(this.#parts);
     yield* this.#parts.backups.save(options);
   }

@@ -205,6 +205,12 @@ export interface WriteOptions extends CallOptions {
 }
 
 export type Consistency = 'linearizable' | 'bounded' | 'stale';
+
+export interface BackupOptions extends CallOptions {
+  /** With `stale`, the backup is of the local state and needs no quorum. Default: linearizable. */
+  readonly consistency?: Consistency;
+}
+
 export interface ReadOptions extends CallOptions {
   readonly consistency: Consistency;
   /**
@@ -417,7 +423,7 @@ export interface RegistryNode {
    * the consumer's pace. Fails with noQuorum or behind, or with resourceExhausted if another backup
    * is running or the consumer stalls.
    */
-  backup(options: CallOptions): AsyncGenerator<Uint8Array, void, undefined>;
+  backup(options: BackupOptions): AsyncGenerator<Uint8Array, void, undefined>;
   readonly registry: Registry;
   readonly writes: Writer;
   readonly watches: WatchHub;

@@ -8,6 +8,7 @@ import {
   type RegistryClient,
   watch,
 } from '../client/index.ts';
+import type { Consistency } from '../schema/gen/rollcall/v1/Consistency.ts';
 import type { ServiceSummary__Output } from '../schema/gen/rollcall/v1/ServiceSummary.ts';
 
 export interface TrackerParts {
@@ -33,6 +34,8 @@ const MIN_INTERVAL_MS = 1000;
 const REFRESH_MS = 60_000;
 /** Refresh interval while the registry is unavailable or a service has no address yet. */
 const RETRY_MS = 5000;
+/** How long the first list waits for a quorum. A node reports a missing one within 2 s. */
+const FIRST_LIST_MS = 3000;
 const DEFINITION_POLL_MS = 3000;
 
 interface ServiceId {
@@ -152,7 +155,9 @@ export class ServiceTracker {
     const { runtime, services, onList } = this.#parts;
     while (!signal.aborted) {
       this.#changeSignal = new AbortController();
-      const all = await this.#fetchServices();
+      const current = await this.#fetchServices('LINEARIZABLE');
+      // A stale list is better than no listeners, but must not replace a newer list.
+      const all = current ?? (this.#hasListed ? undefined : await this.#fetchServices('STALE'));
       const wanted = all?.filter(
         (one) => services.length === 0 || services.includes(one.service_name),
       );
@@ -164,7 +169,8 @@ export class ServiceTracker {
         );
         onList(wanted);
       }
-      const isComplete = wanted?.every((one) => one.virtual_address !== '') ?? false;
+      const isComplete =
+        current !== undefined && wanted?.every((one) => one.virtual_address !== '');
       await runtime.sleep(MIN_INTERVAL_MS, signal);
       const wake = AbortSignal.any([signal, this.#changeSignal.signal]);
       await runtime.sleep((isComplete ? REFRESH_MS : RETRY_MS) - MIN_INTERVAL_MS, wake);
@@ -172,13 +178,20 @@ export class ServiceTracker {
   }
 
   /** Fetches all pages of the service list. Returns undefined on failure. */
-  async #fetchServices(): Promise<readonly ServiceSummary__Output[] | undefined> {
+  async #fetchServices(
+    consistency: Consistency,
+  ): Promise<readonly ServiceSummary__Output[] | undefined> {
     const { registry, namespace } = this.#parts;
     const all: ServiceSummary__Output[] = [];
+    const mayFallBack = consistency === 'LINEARIZABLE' && !this.#hasListed;
+    const context = mayFallBack ? { timeoutMs: FIRST_LIST_MS } : {};
     try {
       let token = '';
       do {
-        const page = await registry.listServices({ namespace, page_token: token });
+        const page = await registry.listServices(
+          { namespace, page_token: token, read: { consistency } },
+          context,
+        );
         all.push(...page.services);
         token = page.next_page_token;
       } while (token !== '');

@@ -99,5 +99,5 @@ export const REASON = {
 
 const convertRead = converterOf('ReadOptions');
 
-export const readInput = (query: Parsed<typeof READ_OPTIONS>): ReadInput =>
+export const readInput = (query: Partial<Parsed<typeof READ_OPTIONS>>): ReadInput =>
   runSteps(convertRead(query));

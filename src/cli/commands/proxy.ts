@@ -231,7 +231,7 @@ async function missingWarnings(
   for (const [service, namespace] of services) {
     const ports = names.flatMap((name) => (name.service === service ? (name.port ?? []) : []));
     const reason =
-      (await explainEmptyList(registry, { namespace, service, read: {} })) ||
+      (await explainEmptyList(registry, { namespace, service, read: { consistency: 'STALE' } })) ||
       (await explainNoPort(registry, { namespace, service, ports }));
     if (reason !== '') reasons.push(reason);
   }

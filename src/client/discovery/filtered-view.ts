@@ -169,8 +169,8 @@ export class FilteredView implements ServiceView {
     for (const { instance } of this.#service.records) {
       if (instance.status === 'healthy' && this.#matches(instance)) healthy.push(instance);
     }
-    const chosen =
-      healthy.length > 0 ? healthy : this.#service.onProbation.filter((one) => this.#matches(one));
+    const others = healthy.length > 0 ? this.#service.forgotten : this.#service.onProbation;
+    const chosen = [...healthy, ...others.filter((one) => this.#matches(one))];
     return chosen.map((one) => this.#withPort(one));
   }
 

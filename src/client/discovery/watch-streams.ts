@@ -189,7 +189,12 @@ export class WatchStreams {
     const ageMs = message.age_ms === UNKNOWN_AGE_MS ? Number.POSITIVE_INFINITY : message.age_ms;
     const confirmedMs = this.#api.runtime.now() - ageMs;
     stream.lastMessageMs = isSnapshot ? confirmedMs : Math.max(stream.lastMessageMs, confirmedMs);
-    this.#dispatch(stream, Number(message.revision), changes, isSnapshot ? { isFirst } : undefined);
+    this.#dispatch(
+      stream,
+      Number(message.revision),
+      changes,
+      isSnapshot ? { isFirst, token: message.resume_token } : undefined,
+    );
     if (isFirst) this.#onFirstSnapshot(stream);
   }
 
@@ -197,7 +202,7 @@ export class WatchStreams {
     stream: Stream,
     revision: number,
     changes: readonly Change__Output[],
-    snapshot: { readonly isFirst: boolean } | undefined,
+    snapshot: { readonly isFirst: boolean; readonly token: string } | undefined,
   ): void {
     const byName = new Map<string, Change__Output[]>();
     for (const change of changes) {
@@ -217,7 +222,7 @@ export class WatchStreams {
       if (isStale) continue;
       if (service.rejection !== undefined)
         this.#emit({ kind: 'told-again', service: service.name });
-      if (snapshot !== undefined) service.applySnapshot(revision, serviceChanges);
+      if (snapshot !== undefined) service.applySnapshot(revision, serviceChanges, snapshot.token);
       else if (serviceChanges.length > 0 && revision > service.revision)
         service.apply(revision, serviceChanges);
       else service.revision = revision;
