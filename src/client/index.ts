@@ -1,6 +1,7 @@
 // The client's exports for the rest of Rollcall. It depends on schema/, not on server code.
 export type { InstancesInUse } from './core/acknowledger.ts';
 export { runBounded } from './core/bounded-concurrency.ts';
+export { CacheFile, type CacheSource, isDenied } from './cache/cache-file.ts';
 export { takeBackup } from './core/backup.ts';
 export type { ServiceCaller } from './adapters/caller.ts';
 export { isIdempotent, isUnavailable } from './adapters/attempts.ts';

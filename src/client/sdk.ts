@@ -1,4 +1,5 @@
 // The SDK's entry point: the default client `rollcall`, and all public types.
+import { CacheFile } from './cache/cache-file.ts';
 import { type EndpointOrder, parseEndpointOrder, randomSpread } from './core/endpoint-list.ts';
 import { parseEndpoints } from './core/names.ts';
 import { readEnv, processRuntime } from './core/process.ts';
@@ -81,6 +82,11 @@ export interface RollcallOptions {
    */
   readonly token?: TextOrBytes;
   /**
+   * A file in which the client keeps the instances of its services, so that it can start while the
+   * registry is unavailable. Default: ROLLCALL_CACHE_FILE, or none.
+   */
+  readonly cacheFile?: string;
+  /**
    * Receives outages, lost registrations and shutdown problems, which are also published on
    * `rollcall:client:*`. Default: the first warning of each kind goes to `process.emitWarning`.
    */
@@ -100,6 +106,7 @@ const OPTIONS = {
   namespace: true,
   tls: true,
   token: true,
+  cacheFile: true,
   logger: true,
 } as const;
 
@@ -115,6 +122,7 @@ function connect(options: RollcallOptions = {}): Rollcall {
       ? parseEndpointOrder('ROLLCALL_ENDPOINT_ORDER', readEnv('ENDPOINT_ORDER') ?? 'random')
       : parseEndpointOrder('endpointOrder', options.endpointOrder);
   const emit = createEventEmitter(logger);
+  const cacheFile = openCacheFile(options.cacheFile, emit);
   const client = new RegistryClient({
     endpoints,
     spread: order === 'random' ? nextSpread++ : undefined,
@@ -124,7 +132,7 @@ function connect(options: RollcallOptions = {}): Rollcall {
     token: loadToken(options.token),
   });
   if (client.hasCredentials) void warnBeforeExpiry(client, emit);
-  return new Rollcall({ api: createRegistryApi(client), namespace, logger });
+  return new Rollcall({ api: createRegistryApi(client), namespace, logger, cacheFile });
 }
 
 /**
@@ -138,6 +146,13 @@ async function warnBeforeExpiry(client: RegistryClient, emit: EmitEvent): Promis
   if (!client.closed.aborted) {
     await watchGrantExpiry(client, (expiry) => emit({ kind: 'grant-ends', ...expiry }));
   }
+}
+
+function openCacheFile(given: string | undefined, emit: EmitEvent): CacheFile | undefined {
+  const path = given ?? readEnv('CACHE_FILE') ?? '';
+  if (typeof path !== 'string') throw new TypeError('cacheFile: must be a file path');
+  if (path === '') return undefined;
+  return new CacheFile(path, processRuntime, (reason) => emit({ kind: 'cache-file', reason }));
 }
 
 /** Throws a TypeError for inconsistent settings, and an Error that names an unusable file. */

@@ -104,7 +104,7 @@ export interface LoadedConfig {
 
 /** ROLLCALL_* variables that are not node settings and cause no warning. */
 const OTHER_VARIABLES = new Set(
-  ['CONFIG', 'ENDPOINTS', 'NAMESPACE', 'TOKEN', 'TOKEN_FILE', 'USE_PROXY'].map(
+  ['CACHE_FILE', 'CONFIG', 'ENDPOINTS', 'NAMESPACE', 'TOKEN', 'TOKEN_FILE', 'USE_PROXY'].map(
     (name) => `ROLLCALL_${name}`,
   ),
 );

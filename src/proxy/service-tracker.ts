@@ -2,24 +2,30 @@
 // unknown service or a definition's ports change, and also periodically: an address may be assigned
 // after its service appears, and no event reports the removal of a service without instances.
 import {
+  type CacheFile,
+  type CacheSource,
   ClientError,
   type ClientRuntime,
   fetchAllPages,
+  isDenied,
   type RegistryClient,
   watch,
 } from '../client/index.ts';
 import type { Consistency } from '../schema/gen/rollcall/v1/Consistency.ts';
 import type { ServiceSummary__Output } from '../schema/gen/rollcall/v1/ServiceSummary.ts';
+import type { VirtualService } from './virtual-listeners.ts';
 
 export interface TrackerParts {
   readonly registry: RegistryClient;
   readonly runtime: ClientRuntime;
+  /** Keeps the list for a start while the registry is unavailable. */
+  readonly cacheFile?: CacheFile | undefined;
   /** `*` selects all namespaces. */
   readonly namespace: string;
   /** The services to track. Empty selects all. */
   readonly services: readonly string[];
   /** Called with each list, at most once a second. */
-  readonly onList: (services: readonly ServiceSummary__Output[]) => void;
+  readonly onList: (services: readonly VirtualService[]) => void;
   /**
    * Called with the reason if no registry node responds before the first list. Later outages are
    * reported by the per-service watches.
@@ -44,6 +50,11 @@ interface ServiceId {
 }
 const keyOf = ({ namespace, service_name: name }: ServiceId): string => `${namespace}/${name}`;
 
+function addressesOf(summary: ServiceSummary__Output): VirtualService {
+  const { namespace, service_name, virtual_address, virtual_port, virtual_ports } = summary;
+  return { namespace, service_name, virtual_address, virtual_port, virtual_ports };
+}
+
 export class ServiceTracker {
   readonly #parts: TrackerParts;
   /** Port names by service. */
@@ -52,9 +63,19 @@ export class ServiceTracker {
   #hasListed = false;
   /** Aborted when the watch reports an unknown service or port, or a definition's ports change. */
   #changeSignal = new AbortController();
+  readonly #cacheKey: string;
+  readonly #save: (entry: ReturnType<CacheSource>) => void;
+  #triedCache = false;
 
   constructor(parts: TrackerParts) {
     this.#parts = parts;
+    this.#cacheKey = `addresses ${parts.namespace}/${parts.services.toSorted().join()}`;
+    let latest: ReturnType<CacheSource>;
+    const changed = parts.cacheFile?.track(this.#cacheKey, () => latest);
+    this.#save = (entry) => {
+      latest = entry;
+      changed?.();
+    };
   }
 
   /**
@@ -123,6 +144,7 @@ export class ServiceTracker {
    * handling here, because the per-service watches report it.
    */
   #throwIfFatal(error: unknown): void {
+    if (error instanceof ClientError && isDenied(error)) this.#save('delete');
     if (!(error instanceof ClientError) || !this.#hasListed) throw error;
   }
 
@@ -137,6 +159,7 @@ export class ServiceTracker {
       onReconnect: (reason, _endpoint, allFailed) => {
         if (allFailed && !this.#skipOutageReport) this.#parts.onOutage(reason);
         this.#skipOutageReport ||= allFailed;
+        if (allFailed) void this.#listFromCache(signal);
       },
     })) {
       const isNew = changes.some(
@@ -156,6 +179,7 @@ export class ServiceTracker {
     while (!signal.aborted) {
       this.#changeSignal = new AbortController();
       const current = await this.#fetchServices('LINEARIZABLE');
+      if (current === undefined) await this.#listFromCache(signal);
       // A stale list is better than no listeners, but must not replace a newer list.
       const all = current ?? (this.#hasListed ? undefined : await this.#fetchServices('STALE'));
       const wanted = all?.filter(
@@ -168,6 +192,7 @@ export class ServiceTracker {
           wanted.map((one) => [keyOf(one), new Set(Object.keys(one.virtual_ports))]),
         );
         onList(wanted);
+        this.#save({ confirmedMs: runtime.now(), value: wanted.map(addressesOf) });
       }
       const isComplete =
         current !== undefined && wanted?.every((one) => one.virtual_address !== '');
@@ -175,6 +200,14 @@ export class ServiceTracker {
       const wake = AbortSignal.any([signal, this.#changeSignal.signal]);
       await runtime.sleep((isComplete ? REFRESH_MS : RETRY_MS) - MIN_INTERVAL_MS, wake);
     }
+  }
+
+  /** Reports the saved list once, unless the registry has supplied one. */
+  async #listFromCache(signal: AbortSignal): Promise<void> {
+    if (this.#triedCache || this.#hasListed) return;
+    this.#triedCache = true;
+    const saved = await this.#parts.cacheFile?.read<readonly VirtualService[]>(this.#cacheKey);
+    if (saved !== undefined && !this.#hasListed && !signal.aborted) this.#parts.onList(saved.value);
   }
 
   /** Fetches all pages of the service list. Returns undefined on failure. */

@@ -2,6 +2,7 @@
 import { isIP } from 'node:net';
 import { type Command, InvalidArgumentError, Option } from 'commander';
 import {
+  CacheFile,
   createRegistryApi,
   validNamespace,
   parseEndpointOrder,
@@ -30,6 +31,7 @@ import {
   integerArg,
   withClient,
 } from '../options/client-options.ts';
+import { expandPath } from '../options/home-expansion.ts';
 import type { CliContext } from '../context.ts';
 import { explainNoPort, explainEmptyList } from '../output/empty-list-hint.ts';
 import { checkListeners } from '../../server/listen-check.ts';
@@ -48,6 +50,7 @@ interface ProxyFlags extends ClientFlags {
   readonly drainMs?: number;
   readonly metrics?: string;
   readonly endpointOrder?: string;
+  readonly cacheFile?: string;
 }
 
 const CONNECT_TIMEOUT_MS = 2000;
@@ -124,6 +127,10 @@ export function addProxy(program: Command, context: CliContext): void {
     '--endpoint-order <order>',
     'random spreads proxies over the nodes; listed prefers the first (variable ROLLCALL_ENDPOINT_ORDER, default random)',
   );
+  command.option(
+    '--cache-file <file>',
+    'keep the instances in this file, to start while the registry is down (variable ROLLCALL_CACHE_FILE)',
+  );
   addClientOptions(command, { namespace: true }).action((flags: ProxyFlags) => run(flags, context));
 }
 
@@ -143,6 +150,7 @@ async function run(flags: ProxyFlags, context: CliContext): Promise<void> {
   const stop = context.interruption();
   const log = proxyLog(context, json);
   const logger = clientLogger(log, stop);
+  const cacheFile = cacheFileOf(flags, context, log);
   const setReloadTarget = reloadOnHangup(context, log);
   await withClient(
     { ...flags, spread: spreadOf(flags, context) },
@@ -151,7 +159,7 @@ async function run(flags: ProxyFlags, context: CliContext): Promise<void> {
     async (registry) => {
       setReloadTarget(registry);
       const api = createRegistryApi(registry);
-      const client = new Rollcall({ api, namespace: 'default', logger });
+      const client = new Rollcall({ api, namespace: 'default', logger, cacheFile });
       try {
         const { runtime } = context;
         const http = flags.http === true;
@@ -171,7 +179,7 @@ async function run(flags: ProxyFlags, context: CliContext): Promise<void> {
             const onOutage = (reason: string): void =>
               log.write('warn', 'registry', `the registry is unavailable, retrying: ${reason}`);
             const serveOptions = { registry, runtime, namespace, only: names, onOutage, ready };
-            return serveAll(proxy, serveOptions, stop);
+            return serveAll(proxy, { ...serveOptions, cacheFile }, stop);
           }
           for (const [position, at] of addresses.entries()) {
             const name = names[position];
@@ -208,6 +216,17 @@ function spreadOf({ endpointOrder }: ProxyFlags, context: CliContext): number | 
   } catch (error) {
     throw new ConfigError(messageOf(error));
   }
+}
+
+function cacheFileOf(
+  { cacheFile }: ProxyFlags,
+  { environment, runtime }: CliContext,
+  log: ProxyLog,
+): CacheFile | undefined {
+  const given = cacheFile ?? unquote(environment['ROLLCALL_CACHE_FILE'] ?? '');
+  if (given === '') return undefined;
+  const path = expandPath('--cache-file', given, environment['HOME']);
+  return new CacheFile(path, runtime, (message) => log.write('warn', 'cache-file', message));
 }
 
 function clientLogger(log: ProxyLog, stop: AbortSignal): Record<Level, (line: string) => void> {

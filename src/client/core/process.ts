@@ -26,6 +26,7 @@ export const randomHex = (bytes: number): string => randomBytes(bytes).toString(
 /** Reads the variable `ROLLCALL_<name>`; undefined if it is unset or empty. */
 export const readEnv = (
   name:
+    | 'CACHE_FILE'
     | 'ENDPOINTS'
     | 'ENDPOINT_ORDER'
     | 'NAMESPACE'

@@ -48,7 +48,7 @@ export class FilteredView implements ServiceView {
     if (watchStatus === undefined)
       return { live: false, revision: '', ageMs: Number.POSITIVE_INFINITY };
     const ageMs = Math.max(0, Math.round(this.#runtime.now() - watchStatus.lastMessageMs));
-    return { live: watchStatus.live, revision: String(revision), ageMs };
+    return { live: watchStatus.live, revision: revision < 0 ? '' : String(revision), ageMs };
   }
 
   async ready({ signal, min = 1 }: ReadyOptions = {}): Promise<void> {

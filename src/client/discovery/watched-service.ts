@@ -75,7 +75,7 @@ export class WatchedService {
   readonly name: string;
   /** Undefined before the first response. */
   watchStatus: WatchStatus | undefined;
-  /** The revision of the cached records. */
+  /** The revision of the cached records; -1 until the registry has sent a snapshot. */
   revision = -1;
   /** The error with which the registry rejected the watch, if any. */
   rejection: ClientError | undefined;
@@ -151,6 +151,8 @@ export class WatchedService {
 
   /** Applies a full snapshot. Unchanged instances keep their object identity. */
   applySnapshot(revision: number, changes: readonly Change__Output[], resumeToken = ''): void {
+    // Records from the cache file have no influence on the first snapshot.
+    if (this.revision < 0) this.#records.clear();
     const gone = new Map(this.#records);
     for (const { instance, reason } of changes) {
       if (instance === null) continue;
@@ -177,8 +179,27 @@ export class WatchedService {
     this.#notifyListeners();
   }
 
+  /** Whether the registry has sent a snapshot or rejected the watch. */
+  get hasResponse(): boolean {
+    return this.revision >= 0 || this.rejection !== undefined;
+  }
+
+  /** Uses instances from the cache file until the registry responds, unless it already has. */
+  restore(instances: readonly Instance[], confirmedMs: number): void {
+    if (this.hasResponse) return;
+    for (const instance of instances)
+      this.#records.set(instance.id, { instance, exclusion: undefined });
+    this.watchStatus = { live: false, lastMessageMs: confirmedMs };
+    this.#notifyListeners();
+  }
+
   reject(rejection: ClientError): void {
     this.rejection = rejection;
+    if (this.revision < 0) {
+      // This client was never allowed to read what the cache file has supplied.
+      this.#records.clear();
+      this.watchStatus = undefined;
+    }
     this.#notifyListeners();
   }
 
