@@ -129,7 +129,7 @@ export class CacheFile {
       return result;
     } catch (error) {
       // The message of a file error may name a temporary file, which differs each time.
-      const reason = errorCode(error) ?? messageOf(error);
+      const reason = errorCode(error) || messageOf(error);
       if (this.#problems.get(effect) !== reason)
         this.#onProblem(`the cache file ${this.#path} ${effect}: ${reason}`);
       this.#problems.set(effect, reason);

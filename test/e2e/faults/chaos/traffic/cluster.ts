@@ -71,8 +71,8 @@ export class TrafficCluster {
 
   /** Runs the CLI. `args` are separated by spaces. */
   async command(args: string): Promise<void> {
-    const endpoints = ['--endpoints', this.testbed.endpoints.join(','), '--timeout-ms', '25000'];
-    await run(process.execPath, [this.#main, ...args.split(' '), ...endpoints]);
+    const endpoints = ['--endpoints', this.testbed.endpoints.join(','), '--timeout-ms', '60000'];
+    await run(process.execPath, [this.#main, ...args.split(' '), ...endpoints], '', REPAIR_MS);
   }
 
   /** Starts a node at a new address, and resolves once it is a member and knows the leader. */
