@@ -196,9 +196,7 @@ async function run(flags: ProxyFlags, context: CliContext): Promise<void> {
         }
         const forced = await proxy.shutDown(flags.drainMs ?? (http ? HTTP_DRAIN_MS : TCP_DRAIN_MS));
         metrics?.close();
-        const subject = forced === 1 ? '1 connection was' : `${forced} connections were`;
-        const end = forced === 0 ? 'ended' : `ended, ${subject} closed forcibly`;
-        log.write('info', 'ended', end, { cut: forced });
+        log.write('info', 'ended', endMessage(forced), { cut: forced });
       } finally {
         await client.close();
       }
@@ -216,6 +214,11 @@ function spreadOf({ endpointOrder }: ProxyFlags, context: CliContext): number | 
   } catch (error) {
     throw new ConfigError(messageOf(error));
   }
+}
+
+function endMessage(forced: number): string {
+  const subject = forced === 1 ? '1 connection was' : `${forced} connections were`;
+  return forced === 0 ? 'ended' : `ended, ${subject} closed forcibly`;
 }
 
 function cacheFileOf(
