@@ -8,8 +8,8 @@ import { join, resolve } from 'node:path';
 import { Command, Option } from 'commander';
 import { integerArg } from '../../../../../src/cli/options/client-options.ts';
 import { seededRandom } from '../../../../../src/lib/random.ts';
+import { print } from '../../../../support/print.ts';
 import { repositoryRoot } from '../../../../support/repository-root.ts';
-import { print } from '../../../../support/trials.ts';
 import { parseUsage, usageOrExit } from '../../../../support/usage.ts';
 import { Builds } from '../../../operations/upgrade/builds.ts';
 import { FAULT_NAMES, type FaultName } from './faults.ts';
@@ -84,10 +84,7 @@ async function forkSeed(seed: number, main: string): Promise<Verdict | undefined
 
 function mainOf(builds: Builds): string {
   const { commit, main = join(repositoryRoot(), 'dist/cli/main.js') } = options;
-  if (commit === undefined) return resolve(main);
-  const build = builds.build(commit);
-  if (build.kind !== 'built') throw new Error(build.reason);
-  return build.main;
+  return commit === undefined ? resolve(main) : builds.mainOf(commit);
 }
 
 const builds = new Builds();

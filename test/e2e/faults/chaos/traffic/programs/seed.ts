@@ -1,6 +1,6 @@
 // Runs one seed of the traffic suite and sends the verdict to its parent. A process can have only
 // one testbed.
-import { print } from '../../../../../support/trials.ts';
+import { print } from '../../../../../support/print.ts';
 import { runSeed, type SeedOptions } from '../rounds.ts';
 
 const options = JSON.parse(process.argv[2] ?? '') as SeedOptions;
