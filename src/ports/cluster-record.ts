@@ -65,9 +65,10 @@ export function withMembers(record: ClusterRecord, members: readonly Member[]): 
 
 /** Returns a copy with the given list of rejoining members. */
 export function withRejoins(
-  { pendingRejoins: _, ...record }: ClusterRecord,
+  before: ClusterRecord,
   pendingRejoins: readonly PendingRejoin[],
 ): ClusterRecord {
+  const { pendingRejoins: _, ...record } = before;
   if (pendingRejoins.length === 0) return record;
   const sorted = pendingRejoins.toSorted((a, b) => (a.member.nodeId < b.member.nodeId ? -1 : 1));
   return { ...record, pendingRejoins: sorted };
@@ -172,7 +173,11 @@ const decodeLevel = (part: unknown): number =>
 
 function decodeLabelledMember(row: unknown): Member {
   const labels: readonly unknown[] = Array.isArray(row) ? row.slice(5) : [];
-  return { ...decodeMember(row, 5), ...(labels.includes(REPLICA) && { replica: true }), ...(labels.includes(STOPPED) && { stopped: true }) };
+  return {
+    ...decodeMember(row, 5),
+    ...(labels.includes(REPLICA) && { replica: true }),
+    ...(labels.includes(STOPPED) && { stopped: true }),
+  };
 }
 
 function decodeRejoin(row: unknown): PendingRejoin {

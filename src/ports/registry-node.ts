@@ -355,12 +355,7 @@ export interface DrainBarrier {
    */
   wait(
     target: DrainTarget,
-    options: {
-      readonly untilMs: number;
-      readonly signal?: AbortSignal;
-      /** Called before the result, with the members that never responded, if there are any. */
-      readonly onUnresponsive?: (members: readonly NodeId[]) => void;
-    },
+    options: { readonly untilMs: number; readonly signal?: AbortSignal },
   ): Promise<number>;
 }
 

@@ -9,13 +9,24 @@ import {
   MalformedArrayError,
   textAt,
 } from '../lib/positional.ts';
-import type { CheckResults, CheckerStatus, CheckAssignment, ProbeRequest, ProbeResponse } from '../ports/peer-protocol.ts';
+import type {
+  CheckResults,
+  CheckerStatus,
+  CheckAssignment,
+  ProbeRequest,
+  ProbeResponse,
+} from '../ports/peer-protocol.ts';
 import { commandBodyFromArray, commandBodyToArray } from '../registry/index.ts';
 import { enumCodec, nodeIdAt, revisionAt } from './fields.ts';
 
 type CheckFrame = CheckerStatus | CheckAssignment | CheckResults | ProbeRequest | ProbeResponse;
 
-const results = enumCodec<ProbeResponse['result']>({ passed: 0, warning: 1, failed: 2, unknown: 3 });
+const results = enumCodec<ProbeResponse['result']>({
+  passed: 0,
+  warning: 1,
+  failed: 2,
+  unknown: 3,
+});
 
 /** Returns the fields that follow the frame kind. */
 export function checkFrameToFields(frame: CheckFrame): Fields {

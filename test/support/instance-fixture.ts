@@ -59,7 +59,9 @@ export class InstanceFixture {
   }
 
   #respond(by: string, address: string, probe: Probe, clock: Clock): Promise<ProbeOutcome> {
-    const condition = this.cutOff.has(by) ? 'dead' : (this.fault(by, address) ?? this.conditionOf(address));
+    const condition = this.cutOff.has(by)
+      ? 'dead'
+      : (this.fault(by, address) ?? this.conditionOf(address));
     if (condition === 'gone') return outcomeOf('failed', 'connection refused');
     if (condition === 'hangs' || condition === 'dead') {
       const output = `timed out after ${probe.timeoutMs} ms`;

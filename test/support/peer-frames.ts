@@ -381,6 +381,13 @@ export const sampleFrames: readonly PeerFrame[] = [
     ageMs: 250,
   },
   { kind: 'shutdownNotice' },
-  { kind: 'probeRequest', id: 25, namespace: 'default', instanceId: 'pay-1', generation: revision(7), check: 'http' },
+  {
+    kind: 'probeRequest',
+    id: 25,
+    namespace: 'default',
+    instanceId: 'pay-1',
+    generation: revision(7),
+    check: 'http',
+  },
   { kind: 'probeResponse', id: 25, result: 'failed', output: 'connection refused' },
 ];

@@ -50,9 +50,8 @@ export async function withDrain<Result extends { readonly revision: Revision }>(
   { command, drainMs }: DrainRequest,
   caller: Caller,
   change: () => Promise<Result>,
-): Promise<Result & { readonly watchersPending: number; readonly unresponsiveMembers: string[] }> {
-  const unresponsiveMembers: string[] = [];
-  if (drainMs === undefined) return { ...(await change()), watchersPending: 0, unresponsiveMembers };
+): Promise<Result & { readonly watchersPending: number }> {
+  if (drainMs === undefined) return { ...(await change()), watchersPending: 0 };
   const { node, clock } = context;
   node.drains.admit();
   const view = viewOf(await resolvePrincipal(context, caller));
@@ -63,7 +62,7 @@ export async function withDrain<Result extends { readonly revision: Revision }>(
   const untilMs = Math.min(clock.now() + drainMs, deadline);
   const watchersPending = await node.drains.wait(
     { namespace, instanceId, revision, view },
-    { ...options, untilMs, onUnresponsive: (members) => unresponsiveMembers.push(...members) },
+    { ...options, untilMs },
   );
-  return { ...result, watchersPending, unresponsiveMembers };
+  return { ...result, watchersPending };
 }

@@ -30,12 +30,11 @@ export function callWithDrain<Result extends { readonly watchers_pending: number
 export function withDrainResult(
   summary: string,
   { drainMs }: DrainFlags,
-  { watchers_pending: pending, unresponsive_members: members = [] }: { readonly watchers_pending: number; readonly unresponsive_members?: readonly string[] },
+  { watchers_pending: pending }: { readonly watchers_pending: number },
 ): string {
   if (drainMs === undefined) return summary;
   const waited = pending === 0 ? '' : `after ${drainMs} ms `;
-  const cause = members.length === 0 ? '' : `: ${members.join(', ')} did not respond`;
-  return `${summary}; ${waited}${pendingText(pending)}${cause}`;
+  return `${summary}; ${waited}${pendingText(pending)}`;
 }
 
 /** `pending` is undefined if the count is unknown. */

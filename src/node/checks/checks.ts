@@ -47,7 +47,8 @@ import type { PeerOutbox } from '../peers/peer-outbox.ts';
 import type { Peers } from '../peers/peers.ts';
 import type { RaftHandle } from '../runtime/raft-handle.ts';
 
-interface Context extends Pick<Environment, 'options' | 'clock' | 'log' | 'self' | 'registry' | 'firstId'> {
+interface Context
+  extends Pick<Environment, 'options' | 'clock' | 'log' | 'self' | 'registry' | 'firstId'> {
   readonly core: RaftHandle;
   readonly proposals: Proposals;
   readonly membership: MembershipView;
@@ -105,7 +106,11 @@ export class Checks implements Component {
     this.#connectivity = new Connectivity(node, schedule, probe, seededRandom(options.seed));
     this.#results = new CheckResultQueue(node, this.#dispatcher);
     this.#peerProbes = new PeerProbes(node, probe);
-    this.#confirmation = new Confirmation(node, { probe, peerProbes: this.#peerProbes, connectivity: this.#connectivity });
+    this.#confirmation = new Confirmation(node, {
+      probe,
+      peerProbes: this.#peerProbes,
+      connectivity: this.#connectivity,
+    });
     this.#removals = new Removals(node, (instance) => this.#confirmRemoval(instance));
     this.#runner = new ProbeRunner(node, {
       schedule,

@@ -196,7 +196,10 @@ export class ProbeRunner {
     const status = nextStatus(task) ?? (hasNewReason(task, nowMs) ? 'unhealthy' : undefined);
     if (status === undefined) return;
     const isCertain =
-      result !== 'failed' || reached || assignment.spec.allPartitioned || connectivity.isHostDown(hostOf(task), beganMs);
+      result !== 'failed' ||
+      reached ||
+      assignment.spec.allPartitioned ||
+      connectivity.isHostDown(hostOf(task), beganMs);
     if (isCertain) report({ task, status, output, assignment });
   }
 }

@@ -66,7 +66,10 @@ export class Removals {
   readonly #confirm: Confirm;
   readonly #confirming = new Set<CheckedInstance>();
   /** The latest response for each instance that is due, on the `#activeMs` clock. */
-  readonly #confirmations = new WeakMap<CheckedInstance, { readonly isConfirmed: boolean; readonly untilMs: number }>();
+  readonly #confirmations = new WeakMap<
+    CheckedInstance,
+    { readonly isConfirmed: boolean; readonly untilMs: number }
+  >();
 
   constructor(node: Context, confirm: Confirm) {
     this.#node = node;

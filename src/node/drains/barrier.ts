@@ -30,7 +30,7 @@ interface PendingDrain {
   readonly untilMs: number;
   /** The latest count of pending watchers from each member. */
   readonly counts: Map<NodeId, number>;
-  readonly done: (pending: number, unresponsive: readonly NodeId[]) => void;
+  readonly done: (pending: number) => void;
   resendAtMs: number;
 }
 
@@ -91,7 +91,7 @@ export class Barrier implements DrainBarrier, Component {
    */
   wait(
     target: DrainTarget,
-    { untilMs, signal, onUnresponsive }: Parameters<DrainBarrier['wait']>[1],
+    { untilMs, signal }: Parameters<DrainBarrier['wait']>[1],
   ): Promise<number> {
     return new Promise((resolve) => {
       const id = this.#nextId++;
@@ -102,9 +102,8 @@ export class Barrier implements DrainBarrier, Component {
         untilMs,
         counts: new Map(),
         resendAtMs: 0,
-        done(pending, unresponsive) {
+        done(pending) {
           signal?.removeEventListener('abort', finish);
-          if (unresponsive.length > 0) onUnresponsive?.(unresponsive);
           resolve(pending);
         },
       };
@@ -203,7 +202,6 @@ export class Barrier implements DrainBarrier, Component {
   #finish(drain: PendingDrain): void {
     if (!this.#waiting.delete(drain.id)) return;
     for (const member of this.#members()) this.#query(drain, member, 0);
-    const unresponsive = this.#members().filter((member) => !drain.counts.has(member));
-    drain.done(this.#pendingCount(drain), unresponsive);
+    drain.done(this.#pendingCount(drain));
   }
 }

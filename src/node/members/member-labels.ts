@@ -40,7 +40,9 @@ export class MemberLabels implements Component {
     this.stops.prune(record.members, nowMs);
     if (!core.isReadyLeader) return;
     if (raftStatus.configurationIndex > raftStatus.commitIndex) return;
-    const members = record.members.map((member) => this.#withStopped(this.#withReplica(member), nowMs));
+    const members = record.members.map((member) =>
+      this.#withStopped(this.#withReplica(member), nowMs),
+    );
     if (members.every((member, at) => member === record.members[at])) return;
     proposals.proposeMembership(encodeMembership(withMembers(record, members)), () => undefined);
   }

@@ -87,6 +87,7 @@ export class StopDetector {
     absence.refusedUntilMs = isRefused
       ? Math.min(absence.refusedUntilMs, nowMs + REFUSED_MS)
       : Infinity;
-    absence.nextDialMs = nowMs + (peerPort === 'accepted' ? ACCEPTED_INTERVAL_MS : DIAL_INTERVAL_MS);
+    absence.nextDialMs =
+      nowMs + (peerPort === 'accepted' ? ACCEPTED_INTERVAL_MS : DIAL_INTERVAL_MS);
   }
 }

@@ -252,8 +252,18 @@ export const peerFrame: fc.Arbitrary<PeerFrame> = fc.oneof(
   }),
   tagged('logHold', { index }),
   tagged('shutdownNotice', {}),
-  tagged('probeRequest', { id: count, namespace: fc.string(), instanceId: fc.string(), generation: count.map(revision), check: fc.string() }),
-  tagged('probeResponse', { id: count, result: fc.constantFrom('passed', 'warning', 'failed', 'unknown'), output: fc.string() }),
+  tagged('probeRequest', {
+    id: count,
+    namespace: fc.string(),
+    instanceId: fc.string(),
+    generation: count.map(revision),
+    check: fc.string(),
+  }),
+  tagged('probeResponse', {
+    id: count,
+    result: fc.constantFrom('passed', 'warning', 'failed', 'unknown'),
+    output: fc.string(),
+  }),
   tagged('freshnessReport', {
     term: termNumber,
     sentMs: count,

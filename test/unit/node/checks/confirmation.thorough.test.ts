@@ -23,24 +23,28 @@ test.for([
   ['drops packets to one subnet', ['n3'], 'dead', isInSubnet, /cannot (connect|reach)/],
   ['rejects all probes', ['n3'], 'gone', () => true, /other members take over/],
   ['of two nodes rejects one subnet', ['n2', 'n3'], 'gone', isInSubnet, /cannot (connect|reach)/],
-] as const)('G21: a firewall that %s changes no instance', async ([, nodes, how, hits, problem]) => {
-  const checks = await checkCluster();
-  const { cluster, targets } = checks;
-  const ids = await addHealthy(checks, { ...CHECK, failuresToUnhealthy: 1 });
-  const { revision } = cluster.node('n1').registry;
-  targets.fault = (by, address) => (nodes.some((id) => id === by) && hits(address) ? how : undefined);
-  await cluster.clock.advance(7000);
-  expect(cluster.node('n1').registry.revision).toBe(revision);
-  expect(problemsOf(checks, 'n3')).toMatch(problem);
-  expect(problemsOf(checks, 'n1')).toBe('');
-  // Instances behind the fault are still checked.
-  const dying = ids.slice(0, 8);
-  for (const id of dying) targets.set(addressOf(id), 'gone');
-  for (const id of dying) await checks.until(id, 'gone', 8000);
-  targets.fault = () => undefined;
-  await cluster.clock.advance(4000);
-  expect(problemsOf(checks, 'n3')).toBe('');
-});
+] as const)(
+  'G21: a firewall that %s changes no instance',
+  async ([, nodes, how, hits, problem]) => {
+    const checks = await checkCluster();
+    const { cluster, targets } = checks;
+    const ids = await addHealthy(checks, { ...CHECK, failuresToUnhealthy: 1 });
+    const { revision } = cluster.node('n1').registry;
+    targets.fault = (by, address) =>
+      nodes.some((id) => id === by) && hits(address) ? how : undefined;
+    await cluster.clock.advance(7000);
+    expect(cluster.node('n1').registry.revision).toBe(revision);
+    expect(problemsOf(checks, 'n3')).toMatch(problem);
+    expect(problemsOf(checks, 'n1')).toBe('');
+    // Instances behind the fault are still checked.
+    const dying = ids.slice(0, 8);
+    for (const id of dying) targets.set(addressOf(id), 'gone');
+    for (const id of dying) await checks.until(id, 'gone', 8000);
+    targets.fault = () => undefined;
+    await cluster.clock.advance(4000);
+    expect(problemsOf(checks, 'n3')).toBe('');
+  },
+);
 
 test.for([
   ['three nodes', undefined, ''],

@@ -1,6 +1,6 @@
 // A member that has stopped delays drains only while its watchers move. An unreachable one always does.
 import { expect, test } from 'vitest';
-import { type NodeId, revision } from '../../../../src/lib/ids.ts';
+import { revision } from '../../../../src/lib/ids.ts';
 import { MemoryCluster } from '../../../support/memory-cluster.ts';
 
 async function withReplica(): Promise<MemoryCluster> {
@@ -25,20 +25,18 @@ async function drain(cluster: MemoryCluster, at: string, timeoutMs: number) {
   const removal = { kind: 'deregister', ...instance, generation: revision(0), reason: '' } as const;
   const removed = await cluster.finish(cluster.write(at, removal));
   const fromMs = cluster.clock.now();
-  const unresponsive: NodeId[] = [];
   const pending = await cluster.finish(
-    cluster.node(at).drains.wait(
-      { ...instance, revision: removed.revision },
-      { untilMs: fromMs + timeoutMs, onUnresponsive: (members) => unresponsive.push(...members) },
-    ),
+    cluster
+      .node(at)
+      .drains.wait({ ...instance, revision: removed.revision }, { untilMs: fromMs + timeoutMs }),
   );
-  return { pending, unresponsive, seconds: Math.round((cluster.clock.now() - fromMs) / 1000) };
+  return { pending, seconds: Math.round((cluster.clock.now() - fromMs) / 1000) };
 }
 
 test('after a graceful shutdown, drains wait for 5 s, even if all other nodes restart', async () => {
   const cluster = await withReplica();
   await shutDown(cluster, 'r1');
-  expect(await drain(cluster, 'n1', 15_000)).toEqual({ pending: 0, unresponsive: [], seconds: 5 });
+  expect(await drain(cluster, 'n1', 15_000)).toEqual({ pending: 0, seconds: 5 });
   expect(await drain(cluster, 'n2', 15_000)).toMatchObject({ pending: 0, seconds: 0 });
   for (const id of ['n1', 'n2', 'n3']) await cluster.crash(id);
   for (const id of ['n1', 'n2', 'n3']) await cluster.startNode(id);
@@ -58,11 +56,11 @@ test.for([
   ['drops connections', 'failed', 'failed'],
   ['is frozen', 'accepted', 'accepted'],
   ['refuses its peers but accepts clients', 'refused', 'accepted'],
-] as const)('G20: a member that %s is waited for, and named', async ([, peer, client]) => {
+] as const)('G20: a member that %s is waited for', async ([, peer, client]) => {
   const cluster = await withReplica();
   cluster.ports.set('memory:r1', peer).set('client:r1', client);
   await cluster.crash('r1');
-  expect(await drain(cluster, 'n1', 12_000)).toMatchObject({ pending: 1, unresponsive: ['r1'] });
+  expect(await drain(cluster, 'n1', 12_000)).toMatchObject({ pending: 1 });
 });
 
 test('a stopped member that has returned is waited for again', async () => {
@@ -72,5 +70,5 @@ test('a stopped member that has returned is waited for again', async () => {
   await cluster.startNode('r1');
   await cluster.clock.advance(1500);
   await cluster.crash('r1');
-  expect(await drain(cluster, 'n1', 7000)).toMatchObject({ pending: 1, unresponsive: ['r1'] });
+  expect(await drain(cluster, 'n1', 7000)).toMatchObject({ pending: 1 });
 });
