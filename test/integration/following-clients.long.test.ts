@@ -1,7 +1,12 @@
 // Clients spread over the nodes, and follow restarts and replacements (docs/adr/0057).
 import { rmSync } from 'node:fs';
 import { expect, test } from 'vitest';
-import { type ClientRuntime, type RegistryClient, watch } from '../../src/client/index.ts';
+import {
+  type ClientRuntime,
+  type RegistryClient,
+  TokenSource,
+  watch,
+} from '../../src/client/index.ts';
 import { rollcall } from '../../src/client/sdk.ts';
 import { systemRuntime } from '../../src/server/system-clock.ts';
 import { clientFor } from '../support/client-for.ts';
@@ -103,7 +108,7 @@ test('G5: after a rolling restart, watches return to their nodes and miss nothin
   }
 });
 
-test('G20: watches and heartbeats continue when every node is replaced at a new address', async () => {
+test('G25: watches and heartbeats continue when every node is replaced at a new address', async () => {
   await using cluster = await ProcessCluster.start();
   using watcher = clientFor(cluster.endpoints);
   using provider = clientFor(cluster.endpoints, { timeoutMs: DEADLINE_MS });
@@ -128,19 +133,22 @@ test('G20: watches and heartbeats continue when every node is replaced at a new 
   await watching;
 });
 
-test("a member's address is not used once another cluster has it", async () => {
+test("any token reveals a member's address, which is dropped once another cluster has it", async () => {
   await using cluster = await ProcessCluster.start({ nodes: 1 });
   const voter = await cluster.waitForLeader();
   const replica = await join(cluster, 'r1', ['--replica']);
-  using client = clientFor([voter.clientAddress]);
+  using admin = clientFor([voter.clientAddress], { timeoutMs: DEADLINE_MS });
+  const grant = { name: 'pay', allow: ['register:default/pay'], request_id: 'grant' };
+  const { token: from } = await admin.access.create(grant);
+  await admin.access.bootstrap({ request_id: 'bootstrap' });
+  const token = new TokenSource({ sourceName: 'token', from }, () => 0);
+  using client = clientFor([voter.clientAddress], { token });
   const beat = () => client.heartbeat({ beats: [] }, { timeoutMs: 3000 });
-  await until('a heartbeat', async () => Boolean(await beat()));
-  await voter.kill();
   await until('the client knows the replica', async () => {
-    await beat().catch(() => undefined);
-    return client.endpoints.includes(replica.clientAddress);
+    await beat();
+    return (await client.nodes.findCurrent(voter.clientAddress)) === replica.clientAddress;
   });
-  await replica.kill();
+  await Promise.all([voter.kill(), replica.kill()]);
   await expect(beat()).rejects.toThrow();
   rmSync(replica.dataDir, { recursive: true });
   const command = [...serverCommand(replica), '--initial-members', `r1=${replica.peerAddress}`];

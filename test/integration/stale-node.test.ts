@@ -10,6 +10,7 @@ import { AdsClient } from '../support/ads-client.ts';
 import { clientFor } from '../support/client-for.ts';
 import { queryOf, queryOverUdp } from '../support/dns-client.ts';
 import { freePorts } from '../support/free-ports.ts';
+import { startFullListener } from '../support/full-listener.ts';
 import { until } from '../support/poll.ts';
 import { ProcessCluster, type ProcessNode } from '../support/process-cluster.ts';
 import { startSocketRelay } from '../support/socket-relay.ts';
@@ -55,7 +56,7 @@ async function start() {
 
 const eventually = <T>(read: () => T | Promise<T>) => expect.poll(read, { timeout: DEADLINE_MS });
 
-test('G19: clients leave an isolated node, and its probes fail until it has caught up', async () => {
+test('G24: clients leave an isolated node, and its probes fail until it has caught up', async () => {
   await using env = await start();
   const { cluster, first } = env;
   const lines: string[] = [];
@@ -102,7 +103,7 @@ test('G19: clients leave an isolated node, and its probes fail until it has caug
   });
 });
 
-test('G19: a gRPC xDS client that returns to its first address is sent on to the next', async () => {
+test('G24: a gRPC xDS client that returns to its first address is sent on to the next', async () => {
   await using env = await start();
   const target = `ipv4:${env.cluster.endpoints.join(',')}`;
   using before = new AdsClient(target);
@@ -116,7 +117,7 @@ test('G19: a gRPC xDS client that returns to its first address is sent on to the
   expect((await after.accept('eds')).endpoints['pay']).toHaveLength(2);
 });
 
-test('G19: a watch leaves a frozen node without a gap or a duplicate', async () => {
+test('G24: a watch leaves a frozen node without a gap or a duplicate', async () => {
   await using env = await start();
   using client = clientFor(env.cluster.endpoints, { timeoutMs: DEADLINE_MS });
   const ids: string[] = [];
@@ -135,7 +136,26 @@ test('G19: a watch leaves a frozen node without a gap or a duplicate', async () 
   expect(reconnects).toEqual([]);
 });
 
-test('G19: a client behind a load balancer reconnects until it reaches a current node', async () => {
+test('G24: advertised addresses that drop packets do not keep a client from moving', async () => {
+  await using unreachable = await startFullListener();
+  const flags = ['--advertise-client', unreachable.address];
+  await using cluster = await ProcessCluster.start({ relaysPeers: true, flags });
+  const [first, second] = cluster.nodes as readonly [ProcessNode, ProcessNode];
+  await using sdk = rollcall({
+    endpoints: cluster.endpoints,
+    endpointOrder: 'listed',
+    logger: quiet,
+  });
+  const service = sdk.service('pay');
+  await until('the list is live', () => service.freshness.live);
+  cluster.relayTo(first).partition();
+  using majority = clientFor([second.clientAddress], { timeoutMs: DEADLINE_MS });
+  const instance = { service_name: 'pay', instance_id: 'a', host: '127.0.0.1', port: 1 };
+  await majority.register({ instance: { ...instance, ttl_ms: 600_000 }, request_id: 'a' });
+  await eventually(() => service.instances).toHaveLength(1);
+});
+
+test('G24: a client behind a load balancer reconnects until it reaches a current node', async () => {
   await using env = await start();
   const targets = [env.first.clientAddress, env.first.clientAddress];
   await using balancer = await startSocketRelay(() => targets.shift() ?? env.second.clientAddress);
@@ -155,7 +175,7 @@ test('G19: a client behind a load balancer reconnects until it reaches a current
   expect(balancer.accepted()).toBeGreaterThanOrEqual(3);
 });
 
-test('G20: without a quorum, the last node stays ready and clients know the age of their lists', async () => {
+test('G25: without a quorum, the last node stays ready and clients know the age of their lists', async () => {
   await using env = await start();
   const options = { endpoints: env.cluster.endpoints, logger: quiet };
   await using sdk = rollcall(options);

@@ -10,7 +10,7 @@ export interface Evictable {
 
 /** Enough for a new client to receive its listeners, clusters and endpoints. */
 const FIRST_STAY_MS = 1000;
-/** Below the 10 s in which an xDS client learns of a change (guarantee G19). */
+/** Below the 10 s in which an xDS client learns of a change (guarantee G24). */
 const MAX_STAY_MS = 8000;
 /** Spreads the reconnections of a node's streams. */
 const SPREAD_MS = 500;

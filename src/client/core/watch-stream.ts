@@ -25,7 +25,7 @@ export type StreamEvent =
 
 /** A node sends progress up to 1 s later than this. */
 const PROGRESS_MS = 2000;
-/** Leaves time to find another node within 5 s (guarantee G19). */
+/** Leaves time to find another node within 5 s (guarantee G24). */
 const SUSPECT_AFTER_MS = 3500;
 /** The highest age of a list that counts as live. */
 const MAX_LIVE_AGE_MS = 5000;

@@ -50,7 +50,7 @@ test('nodes stay current beside a version that sends no reports', async () => {
   expect(await highestAge(cluster, cluster.ids, 10_000)).toBeLessThan(STALE_AFTER_MS);
 });
 
-test.for([0, 130, 260, 390])('G19: an election leaves the others current (%i ms)', async (ms) => {
+test.for([0, 130, 260, 390])('G24: an election leaves the others current (%i ms)', async (ms) => {
   const { cluster, leader, follower, other } = await electedCluster({ seed: 1 + ms });
   await cluster.clock.advance(10_000 + ms);
   cluster.running(leader).clock.pause();
@@ -58,7 +58,7 @@ test.for([0, 130, 260, 390])('G19: an election leaves the others current (%i ms)
 });
 
 test.for(['leader', 'follower'] as const)(
-  'G19: an isolated %s reports its true age until the partition heals',
+  'G24: an isolated %s reports its true age until the partition heals',
   async (role) => {
     const { cluster, ...ids } = await electedCluster();
     const others = cluster.ids.filter((id) => id !== ids[role]);

@@ -257,7 +257,7 @@ describe('progress marks', () => {
     expect([full.received.length, pending.received.length]).toEqual([1, 2]);
   });
 
-  test('on request, come at the start, at an interval, and when the node becomes stale (G19)', () => {
+  test('on request, come at the start, at an interval, and when the node becomes stale (G24)', () => {
     const env = new WatchFixture();
     const resumeToken = env.watch().last?.resumeToken ?? '';
     env.hub.tick(env.clock.now());
@@ -279,7 +279,7 @@ describe('progress marks', () => {
   });
 });
 
-test('a change that is sent again later states the age at that time (G19)', () => {
+test('a change that is sent again later states the age at that time (G24)', () => {
   const env = new WatchFixture();
   const first = env.watch();
   const resumeToken = first.last?.resumeToken ?? '';
