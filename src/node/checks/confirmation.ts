@@ -73,7 +73,7 @@ export class Confirmation {
 
   /**
    * Whether one of the checks that call for the instance's removal also fails on a member other than
-   * its owner, and passes on none. True if the owner is the only checker, or the check is reported.
+   * its owner, and passes on none. True if no such member can be asked, or the check is reported.
    */
   async confirmRemoval(
     { record, hash, deregisterAfterMs }: CheckedInstance,
@@ -81,7 +81,9 @@ export class Confirmation {
     assignment: Assignment,
   ): Promise<boolean> {
     const { peerProbes } = this.#parts;
-    const others = assignment.spec.checkers.filter((one) => one !== assignment.ownerOf(hash));
+    const others = assignment.spec.checkers.filter(
+      (one) => one !== assignment.ownerOf(hash) && peerProbes.canAsk(one),
+    );
     const failing = (record.health?.checks ?? [])
       .filter(({ result, removal }) =>
         deregisterAfterMs > 0
@@ -91,8 +93,7 @@ export class Confirmation {
       .map(({ name }) => tasks.find(({ check }) => check.name === name));
     const active = failing.filter((task) => task !== undefined);
     if (others.length === 0 || active.length === 0 || active.length < failing.length) return true;
-    const members = others.filter((one) => peerProbes.canAsk(one));
-    const verdicts = await Promise.all(active.map((task) => peerProbes.ask(members, task)));
+    const verdicts = await Promise.all(active.map((task) => peerProbes.ask(others, task)));
     return verdicts.some(({ result }) => result === 'failed');
   }
 

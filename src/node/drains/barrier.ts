@@ -159,10 +159,10 @@ export class Barrier implements DrainBarrier, Component {
    * an operator added but that have not joined, and those that have stopped (member-labels.ts).
    */
   #members(): readonly NodeId[] {
-    const { membership, self, peers } = this.#node;
+    const { membership, self } = this.#node;
     const members = membership.record?.members.filter(({ nodeId, incarnation, stopped }) =>
       stopped === true
-        ? nodeId === self.nodeId || peers.isCurrentMember(nodeId)
+        ? nodeId === self.nodeId || this.#node.peers.isCurrentMember(nodeId)
         : incarnation !== '',
     );
     return (members ?? [self]).map(({ nodeId }) => nodeId);

@@ -1,15 +1,16 @@
 // Tells a member whose process has ended from one that is only unreachable, and which may still
 // serve its clients (docs/adr/0021).
 import type { NodeId } from '../../lib/ids.ts';
-import type { Member } from '../../ports/peer-protocol.ts';
+import type { Hello, Member } from '../../ports/peer-protocol.ts';
 import type { Peers } from '../peers/peers.ts';
 import type { Environment } from '../runtime/environment.ts';
-import { GRACE_MS } from '../watches/holders.ts';
 
 interface Context extends Pick<Environment, 'clock' | 'options'> {
   readonly peers: Peers;
 }
 
+/** After a shutdown, watchers reconnect within 5 s, and DNS responses expire within 6 s. */
+const ANNOUNCED_MS = 6000;
 /**
  * A firewall can refuse connections too. After this long, Rollcall and xDS clients have left a node
  * that is not current, even if it still runs.
@@ -25,6 +26,8 @@ interface Absence {
   /** The same, if it has refused every connection since some time. */
   refusedUntilMs: number;
   nextDialMs: number;
+  /** The handshake of the stream on which the member announced its shutdown. */
+  closing?: Hello | undefined;
 }
 
 export class StopDetector {
@@ -37,14 +40,16 @@ export class StopDetector {
 
   /** The member has ended its watches and is about to exit. */
   onShutdownNotice(from: NodeId): void {
-    this.#absenceOf(from).announcedUntilMs = this.#node.clock.now() + GRACE_MS;
+    const absence = this.#absenceOf(from);
+    absence.announcedUntilMs = this.#node.clock.now() + ANNOUNCED_MS;
+    absence.closing = this.#node.peers.helloOf(from);
   }
 
   /** Forgets the members that are connected or gone. A notice arrives before its stream closes. */
   prune(members: readonly Member[], nowMs: number): void {
-    for (const [peer, { announcedUntilMs }] of this.#absences) {
-      const isClosing = Number.isFinite(announcedUntilMs) && nowMs < announcedUntilMs;
-      const isBack = this.#node.peers.isConnected(peer) && !isClosing;
+    for (const [peer, { announcedUntilMs, closing }] of this.#absences) {
+      const hello = this.#node.peers.helloOf(peer);
+      const isBack = hello !== undefined && (hello !== closing || nowMs >= announcedUntilMs);
       if (isBack || !members.some(({ nodeId }) => nodeId === peer)) this.#absences.delete(peer);
     }
   }

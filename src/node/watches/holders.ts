@@ -25,7 +25,7 @@ export interface StateHolder {
  * The grace period. After this long, a watcher that lost its connection has either reconnected to
  * another node or exited.
  */
-export const GRACE_MS = 5000;
+const GRACE_MS = 5000;
 
 /** Stands in for the watchers from before a restart, whose selectors and states are unknown. */
 const FORMER_WATCHERS: StateHolder = {

@@ -204,15 +204,8 @@ describe('the wire format', () => {
 
   test('announces the highest frame number, so that peers know what they may send', () => {
     // A new frame kind does not compile without its own number, and this is the last sample.
-    const newest = encodeOne({
-      kind: 'freshnessReport',
-      term: term(1),
-      sentMs: 2,
-      echoMs: 3,
-      index: logIndex(4),
-      ageMs: 5,
-    });
-    expect(newest.subarray(2)).toEqual(Buffer.from([0x92, 2, 0x96, NEWEST_FRAME, 1, 2, 3, 4, 5]));
+    const newest = encodeOne({ kind: 'probeResponse', id: 1, result: 'failed', output: '' });
+    expect(newest.subarray(2)).toEqual(Buffer.from([0x92, 2, 0x94, NEWEST_FRAME, 1, 2, 0xa0]));
     expect(() => decodeMessage(messageOf([2, [NEWEST_FRAME + 1]]))).toThrow('unknown enum value');
   });
 

@@ -24,7 +24,7 @@ test.for([
   ['rejects all probes', ['n3'], 'gone', () => true, /other members take over/],
   ['of two nodes rejects one subnet', ['n2', 'n3'], 'gone', isInSubnet, /cannot (connect|reach)/],
 ] as const)(
-  'G21: a firewall that %s changes no instance',
+  'G26: a firewall that %s changes no instance',
   async ([, nodes, how, hits, problem]) => {
     const checks = await checkCluster();
     const { cluster, targets } = checks;
@@ -67,10 +67,9 @@ test.for([
   for (const id of dying) expect(checks.status(id)).toMatch(/^unhealthy: timed out/);
 });
 
-test('a failure that no member could confirm removes nothing', async () => {
+test('members of 0.3.0, which cannot confirm, do not block a removal', async () => {
   const checks = await checkCluster();
   const { cluster, targets } = checks;
-  const leader = cluster.leader() ?? '';
   for (const id of cluster.followers()) {
     await cluster.crash(id);
     cluster.releasedNodes.add(id);
@@ -78,9 +77,7 @@ test('a failure that no member could confirm removes nothing', async () => {
     await cluster.settled();
   }
   const ids = await addHealthy(checks);
-  targets.fault = (by) => (by === leader ? 'gone' : undefined);
+  targets.fault = () => 'gone';
   await cluster.clock.advance(8000);
-  const statuses = ids.map((id) => checks.status(id));
-  expect(statuses).toContain(`unhealthy: connection refused by ${leader}`);
-  expect(statuses).not.toContain('gone');
+  expect(ids.filter((id) => checks.status(id) !== 'gone')).toEqual([]);
 });

@@ -33,10 +33,10 @@ async function drain(cluster: MemoryCluster, at: string, timeoutMs: number) {
   return { pending, seconds: Math.round((cluster.clock.now() - fromMs) / 1000) };
 }
 
-test('after a graceful shutdown, drains wait for 5 s, even if all other nodes restart', async () => {
+test('after a graceful shutdown, drains wait for 6 s, even if all other nodes restart', async () => {
   const cluster = await withReplica();
   await shutDown(cluster, 'r1');
-  expect(await drain(cluster, 'n1', 15_000)).toEqual({ pending: 0, seconds: 5 });
+  expect(await drain(cluster, 'n1', 15_000)).toEqual({ pending: 0, seconds: 6 });
   expect(await drain(cluster, 'n2', 15_000)).toMatchObject({ pending: 0, seconds: 0 });
   for (const id of ['n1', 'n2', 'n3']) await cluster.crash(id);
   for (const id of ['n1', 'n2', 'n3']) await cluster.startNode(id);
@@ -56,7 +56,7 @@ test.for([
   ['drops connections', 'failed', 'failed'],
   ['is frozen', 'accepted', 'accepted'],
   ['refuses its peers but accepts clients', 'refused', 'accepted'],
-] as const)('G20: a member that %s is waited for', async ([, peer, client]) => {
+] as const)('G25: a member that %s is waited for', async ([, peer, client]) => {
   const cluster = await withReplica();
   cluster.ports.set('memory:r1', peer).set('client:r1', client);
   await cluster.crash('r1');
@@ -66,7 +66,16 @@ test.for([
 test('a stopped member that has returned is waited for again', async () => {
   const cluster = await withReplica();
   await shutDown(cluster, 'r1');
-  await cluster.clock.advance(6000);
+  await cluster.clock.advance(7000);
+  await cluster.startNode('r1');
+  await cluster.clock.advance(1500);
+  await cluster.crash('r1');
+  expect(await drain(cluster, 'n1', 7000)).toMatchObject({ pending: 1 });
+});
+
+test('a shutdown notice does not outlast a quick restart', async () => {
+  const cluster = await withReplica();
+  await shutDown(cluster, 'r1');
   await cluster.startNode('r1');
   await cluster.clock.advance(1500);
   await cluster.crash('r1');
