@@ -16,7 +16,7 @@ type Options<Route> = CallerOptions & { readonly route: Route };
 type Send = (method: string, signal: AbortSignal) => Promise<string>;
 
 const PATH = '/charge';
-/** The concurrency limit of `balanced`. On an overloaded host, more calls would only queue up. */
+/** For `balanced` and `all-clients`. On an overloaded host, more calls would only queue up. */
 const MAX_IN_FLIGHT = 24;
 /** The timeout of the first call to a proxy: after a connection reset, fetch may never settle. */
 const PROBE_TIMEOUT_MS = 1000;
@@ -165,12 +165,14 @@ async function allClients(options: Options<'all-clients'>): Promise<void> {
     xdsCaller(xdsEndpoints, 'grpc.payment.default', timeoutMs),
   ]);
   const viaSdk = byFetch(service.fetch);
-  atRate(callsPerSecond, () => {
+  // Unlike `atRate`, this neither catches up nor queues calls: either overloads a busy host.
+  setInterval(() => {
+    if (stopped || inFlight.size >= MAX_IN_FLIGHT) return;
     const { ageMs } = service.freshness;
     start('SDK', () => viaSdk('POST', AbortSignal.timeout(timeoutMs)), { ageMs });
     start('proxy', () => viaProxy('POST', AbortSignal.timeout(timeoutMs)));
     start('xDS', viaXds);
-  });
+  }, 1000 / callsPerSecond);
 }
 
 process.stdin.on('data', () => {

@@ -69,6 +69,16 @@ export class TrafficCluster {
     return [...endpoints.slice(position), ...endpoints.slice(0, position)];
   }
 
+  async leader(): Promise<TestbedNode> {
+    let leader: TestbedNode | undefined;
+    const isFound = async (): Promise<boolean> => {
+      leader = await findLeader(this.testbed);
+      return true;
+    };
+    await pollUntil(isFound, { what: 'a leader', timeoutMs: REPAIR_MS });
+    return defined(leader, 'it was found');
+  }
+
   /** Runs the CLI. `args` are separated by spaces. */
   async command(args: string): Promise<void> {
     const endpoints = ['--endpoints', this.testbed.endpoints.join(','), '--timeout-ms', '60000'];

@@ -3,7 +3,6 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import { defined } from '../../../../../src/lib/assert.ts';
 import { type Random, seededRandom } from '../../../../../src/lib/random.ts';
-import { findLeader } from '../../../../support/harness/cluster-view.ts';
 import type { TestbedNode } from '../../../../support/harness/environments/testbed.ts';
 import { ViolationError } from '../../../../support/harness/faults/fault.ts';
 import { monotonicMs } from '../../../../support/monotonic-clock.ts';
@@ -11,13 +10,14 @@ import { TrafficCluster } from './cluster.ts';
 import { CpuWaits } from './cpu-waits.ts';
 import { FAULTS, type FaultName, type TrafficFault } from './faults.ts';
 import { judge, summaryOf, type Verdict } from './verdict.ts';
-import { Workload } from './workload.ts';
+import { type CallerGroup, Workload } from './workload.ts';
 import { XdsFrontends } from './xds-frontends.ts';
 
 /** More than the SDK's default drain timeout of 15 s. */
 const FAULT_MS = 17_000;
 /** How long a fault outlasts the replaced instances at least, so that stale callers fail. */
 const AFTER_EXIT_MS = 1500;
+const MAX_PLACEMENTS = 10;
 
 export interface SeedOptions {
   readonly seed: number;
@@ -32,8 +32,6 @@ interface Fixture {
   readonly frontends: XdsFrontends;
   readonly workload: Workload;
   readonly random: Random;
-  /** The nodes whose first callers have had no reason to leave. */
-  readonly undisturbed: Set<TestbedNode>;
 }
 
 /** Rejects only if the harness fails. */
@@ -46,8 +44,7 @@ export async function runSeed(options: SeedOptions, log: (line: string) => void)
     ...cluster.nodes.filter(({ running }) => running).map(({ pid }) => pid),
     ...workload.callerPids,
   ]);
-  const undisturbed = new Set(cluster.nodes);
-  const fixture = { cluster, frontends, workload, random: seededRandom(seed), undisturbed };
+  const fixture = { cluster, frontends, workload, random: seededRandom(seed) };
   const judgeSince = (sinceMs: number): Verdict =>
     judge({
       calls: workload.calls.filter(({ endMs }) => endMs >= sinceMs),
@@ -80,18 +77,18 @@ export async function runSeed(options: SeedOptions, log: (line: string) => void)
   return { ...verdict, violations: [...verdict.violations, ...violations] };
 }
 
-async function deploy({ cluster, workload }: Fixture): Promise<void> {
+/** The first group of callers runs throughout, so it also shows the effects on other nodes. */
+async function deploy({ cluster, workload, random }: Fixture): Promise<void> {
   workload.log.follow(cluster.nodes);
   await Promise.all(cluster.nodes.slice(0, 2).map((node) => workload.addInstance(node)));
   await cluster.command('split payment v2=40');
-  await Promise.all(cluster.nodes.map((node) => workload.addCallers(node)));
+  await workload.addCallers(pick(cluster.nodes, random));
 }
 
 /** Returns the target and the time of the fault. */
 async function runRound(fault: TrafficFault, fixture: Fixture): Promise<string> {
-  const { cluster, frontends, workload, random, undisturbed } = fixture;
-  const target = await targetOf(fault, fixture);
-  const extra = undisturbed.delete(target) ? undefined : await workload.addCallers(target);
+  const { cluster, frontends, workload, random } = fixture;
+  const { target, extra } = await targetWithCallers(fault, fixture);
   const heal = await fault.inject(target, cluster);
   const startMs = monotonicMs();
   const anyNode = (): TestbedNode => pick(cluster.nodes, random);
@@ -107,7 +104,6 @@ async function runRound(fault: TrafficFault, fixture: Fixture): Promise<string> 
   const when = `${target.id}, from ${startMs.toFixed(0)} to ${monotonicMs().toFixed(0)} ms`;
   await heal?.();
   if (fault.isOutage) {
-    undisturbed.clear();
     await cluster.repair();
     // G25 does not cover a drain while the callers are still reconnecting after an outage.
     await workload.untilAllUse(await workload.addInstance(anyNode()));
@@ -125,9 +121,28 @@ async function runRound(fault: TrafficFault, fixture: Fixture): Promise<string> 
   return `(${when})`;
 }
 
+/**
+ * A fault proves nothing about clients that use another node, so this starts an `extra` group if
+ * none is on the target. On a busy host, a new client may pass over its first endpoint.
+ */
+async function targetWithCallers(
+  fault: TrafficFault,
+  fixture: Fixture,
+): Promise<{ readonly target: TestbedNode; readonly extra?: CallerGroup }> {
+  const { workload } = fixture;
+  for (let attempt = 0; attempt < MAX_PLACEMENTS; attempt++) {
+    const target = await targetOf(fault, fixture);
+    if (workload.hasCallersOn(target)) return { target };
+    const extra = await workload.addCallers(target);
+    if (workload.hasCallersOn(target)) return { target, extra };
+    await workload.removeCallers(extra);
+  }
+  throw new Error('the callers do not connect to their first endpoint');
+}
+
 async function targetOf({ target }: TrafficFault, fixture: Fixture): Promise<TestbedNode> {
-  const { voters, replicas, testbed } = fixture.cluster;
-  const leader = await findLeader(testbed);
+  const { voters, replicas } = fixture.cluster;
+  const leader = await fixture.cluster.leader();
   const follower = voters.filter((node) => node !== leader);
   const candidates = { leader: [leader], follower, voter: voters, replica: replicas };
   return pick(candidates[target], fixture.random);

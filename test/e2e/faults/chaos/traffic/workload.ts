@@ -18,11 +18,12 @@ import { ViolationError } from '../../../../support/harness/faults/fault.ts';
 import { pollUntil } from '../../../../support/poll.ts';
 import type { SpawnedProgram } from '../../../../support/spawned-program.ts';
 import type { TrafficCluster } from './cluster.ts';
+import { peersOf } from './connections.ts';
 import { ServiceLog } from './service-log.ts';
 import type { XdsFrontends } from './xds-frontends.ts';
 
 /** For each client. Staleness is measured with a resolution of a few calls. */
-const CALLS_PER_SECOND = 8;
+const CALLS_PER_SECOND = 5;
 /** Keeps calls in flight when an instance leaves. */
 const WORK_MS = 30;
 /** Only catches hangs. */
@@ -88,6 +89,20 @@ export class Workload {
     this.#active.add(group);
     await caller.until('the first calls', () => this.#isServed(group), 2 * TIMEOUT_MS);
     return group;
+  }
+
+  /** Whether all three clients of some group are connected to this node, and to no other. */
+  hasCallersOn(node: TestbedNode): boolean {
+    const direct = this.#cluster.endpointsFrom(node);
+    const xds = this.#frontends.addressesFrom(node);
+    const usesFirst = ({ pid }: SpawnedProgram, addresses: readonly string[]): boolean => {
+      const used = peersOf(pid).filter((peer) => addresses.includes(peer));
+      return used.length > 0 && used.every((peer) => peer === addresses[0]);
+    };
+    return [...this.#active].some(
+      ({ caller, proxy }) =>
+        usesFirst(caller, direct) && usesFirst(proxy, direct) && usesFirst(caller, xds),
+    );
   }
 
   async removeCallers(group: CallerGroup): Promise<void> {
