@@ -4,7 +4,7 @@ import type { Logger } from 'pino';
 import type { Address } from '../../lib/address.ts';
 import type { Clock } from '../../ports/ports.ts';
 import type { RegistryNode } from '../../ports/registry-node.ts';
-import { isReady, isServing } from '../handlers/health.ts';
+import { isServing } from '../handlers/health.ts';
 import { networkViews } from './client-access.ts';
 import { ANSWER_LIFETIME_MS } from './service-cache.ts';
 import { ServiceFeed } from './service-feed.ts';
@@ -24,8 +24,6 @@ export interface DnsListenerOptions {
   readonly clock: Clock;
   readonly log: Logger;
   readonly zone: string;
-  /** Responds with SERVFAIL while only other members are current. Default: false. */
-  readonly failsWhenOutdated?: boolean;
   /** The datacenter of the `consul.` zone. Undefined disables that zone. */
   readonly consulDatacenter?: string | undefined;
   /** The maximum number of concurrent TCP connections per listening address. */
@@ -188,8 +186,7 @@ class DnsServer implements DnsListener {
   }
 
   #sendHealth(): void {
-    const { node, failsWhenOutdated } = this.#options;
-    const serving = (failsWhenOutdated === true ? isReady : isServing)(node.status());
+    const serving = isServing(this.#options.node.status());
     this.#thread?.postMessage({ kind: 'serving', serving }, []);
   }
 }

@@ -74,7 +74,6 @@ export function encodeHeartbeatResponse(
     });
   }
   putNumber(writer, 3, result.heartbeatIntervalMs);
-  putLong(writer, 4, result.membershipIndex);
   return finish(writer);
 }
 

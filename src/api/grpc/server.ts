@@ -27,7 +27,6 @@ import { HealthService } from './health-service.ts';
 import { heartbeatHandlers } from './heartbeat-service.ts';
 import { lazyMethod } from './lazy-method.ts';
 import { listHandlers } from './list-service.ts';
-import { Redirects } from './redirects.ts';
 import { reflectionMethods } from './reflection-methods.ts';
 import { tableMethods } from './table-methods.ts';
 import { watchMethod } from './watch-service.ts';
@@ -86,13 +85,9 @@ export function createGrpcServer(options: GrpcListenerOptions): Listener {
   const { stack = builtinStack } = options;
   const streams = new OpenStreams();
   const health = new HealthService(options, streams);
-  const redirects = new Redirects(options.clock);
-  const serverOptions = serverOptionsOf(options, allMethods(options, streams, health, redirects));
+  const serverOptions = serverOptionsOf(options, allMethods(options, streams, health));
   const server = stack.serve(serverOptions);
-  const accept = (socket: Socket): void => {
-    if (!options.node.isCurrent && redirects.take(socket)) socket.destroy();
-    else server.accept(socket);
-  };
+  const accept = (socket: Socket): void => server.accept(socket);
   return createListener(options, {
     createServer: () => createServer(accept),
     createTlsServer: (files, needsCertificate) =>
@@ -141,16 +136,11 @@ function allMethods(
   context: GrpcListenerOptions,
   streams: OpenStreams,
   health: HealthService,
-  redirects: Redirects,
 ): ReadonlyMap<string, Method> {
   const connections = new ConnectionWatches(context.limits.watchesPerConnection);
   const ads = lazyMethod('xDS', async () => {
     const { adsHandler } = await import('../xds/ads-service.ts');
-    return adsHandler(
-      { context, connections, streams },
-      context.xds ?? new XdsCounters(),
-      redirects,
-    );
+    return adsHandler({ context, connections, streams }, context.xds ?? new XdsCounters());
   });
   return new Map([
     ...reflectionMethods(),

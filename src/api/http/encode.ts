@@ -15,9 +15,8 @@ import type { PageMeta } from '../handlers/list-responses.ts';
 export const encodeHeartbeatResponse = ({
   revision,
   heartbeatIntervalMs,
-  membershipIndex,
 }: HeartbeatResult): string =>
-  `{"revision":"${revision}","failures":[],"heartbeat_interval_ms":${heartbeatIntervalMs},"membership_index":"${membershipIndex}"}`;
+  `{"revision":"${revision}","failures":[],"heartbeat_interval_ms":${heartbeatIntervalMs}}`;
 
 /** Makes compilation fail if a field added to the proto message is missing here. */
 type EveryField = Readonly<Record<keyof Protos['Instance'], unknown>>;

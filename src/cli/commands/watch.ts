@@ -15,7 +15,6 @@ import type { CliContext } from '../context.ts';
 import { instanceAddress } from '../options/instance-input.ts';
 import { warnOfEmptyList } from '../output/empty-list-hint.ts';
 import { jsonLine } from '../output/json-output.ts';
-import { STALE_AFTER_MS } from '../../lib/freshness.ts';
 import { plural } from '../../lib/plural.ts';
 import { printable } from '../../lib/printable.ts';
 import { commandWords } from '../watch/command-words.ts';
@@ -38,8 +37,8 @@ export function addWatch(program: Command, context: CliContext): void {
     .command('watch')
     .summary('stream changes as they happen')
     .description(
-      'Print the current state, then every change. If a node fails or is not current, the stream ' +
-        'resumes on another node without gaps or duplicates. With --json, print one line per message, ' +
+      'Print the current state, then every change. If a node fails, the stream resumes on ' +
+        'another node without gaps or duplicates. With --json, print one line per message, ' +
         'including progress messages.\n' +
         'With --exec, print nothing, but run a program at the start and after changes, with the current list as JSON on its ' +
         'standard input. The command is split into words and run without a shell. Runs never overlap, and a failed run is retried.',
@@ -135,12 +134,6 @@ async function follow(
       },
       resumeToken,
       signal,
-      acceptsStale: true,
-      onStale: (reason, allFailed) => {
-        if (allFailed) outage.markDown(outage, reason);
-        else if (!hasFailedOver) context.warn(`${reason}; looking for another node`);
-        hasFailedOver = true;
-      },
       onReconnect: (reason, endpoint, allFailed) => {
         if (allFailed) outage.markDown(outage, reason);
         else if (!hasFailedOver) context.warn(`${reason}; resuming on ${endpoint}`);
@@ -152,12 +145,9 @@ async function follow(
       },
     });
     for await (const message of messages) {
-      if (message.age_ms <= STALE_AFTER_MS) {
-        outage.markUp(outage);
-        hasFailedOver = false;
-      }
+      outage.markUp(outage);
       if (rejection !== '') context.warn('the watch has resumed');
-      rejection = '';
+      [hasFailedOver, rejection] = [false, ''];
       onMessage(message);
       if (isFirst && message.changes.length === 0) {
         for (const service of services) {

@@ -7,8 +7,8 @@ import { type RetryOptions, withFailover } from './retry.ts';
 
 export type Attempt<T> = (endpoint: string, timeoutMs: number) => Promise<T>;
 
-export interface ChangeOptions extends Pick<RetryOptions, 'timeoutMs' | 'runtime' | 'signal'> {
-  readonly endpoints: readonly string[];
+export interface ChangeOptions
+  extends Pick<RetryOptions, 'endpoints' | 'timeoutMs' | 'runtime' | 'signal'> {
   /** Allows a retry after an unknown outcome. Default: false. */
   readonly isIdempotent?: boolean;
   readonly status: (endpoint: string, timeoutMs: number) => Promise<StatusResponse__Output>;
@@ -27,9 +27,10 @@ export async function changeCluster<T>(options: ChangeOptions, attempt: Attempt<
   const endpoints = await responsiveEndpoints(options);
   const remainingMs = Math.max(1, timeoutMs - (runtime.now() - startedAt));
   const denied = new Map<string, ClientError>();
-  return withFailover<T>(
+  const { value } = await withFailover<T>(
     {
-      route: () => endpoints,
+      endpoints,
+      first: 0,
       timeoutMs: remainingMs,
       attemptMs: remainingMs,
       isIdempotent: options.isIdempotent ?? false,
@@ -48,6 +49,7 @@ export async function changeCluster<T>(options: ChangeOptions, attempt: Attempt<
       }
     },
   );
+  return value;
 }
 
 const asRetry = (error: ClientError): ClientError =>

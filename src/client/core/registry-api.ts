@@ -39,13 +39,11 @@ export interface RegistryApi extends RegistryCalls {
 }
 
 export function createRegistryApi(client: RegistryClient): RegistryApi {
-  const { timeoutMs, runtime } = client;
+  const { endpoints, timeoutMs, runtime } = client;
   const { register, registerBatch, deregister, heartbeat, setStatus, reportCheck } = client;
   const { getInstance, listInstances, listServices, explain, history } = client;
   return {
-    get endpoints() {
-      return client.endpoints;
-    },
+    endpoints,
     timeoutMs,
     runtime,
     register,

@@ -1,7 +1,6 @@
 // The local cache of one watched service: all its records, and the instances on probation (recently
 // failed, but usable as a last resort).
 import { noTrafficReason } from '../../lib/no-traffic-reason.ts';
-import { clusterOfToken } from '../../lib/token-cluster.ts';
 import type { Change__Output } from '../../schema/gen/rollcall/v1/Change.ts';
 import type { CheckResult__Output } from '../../schema/gen/rollcall/v1/CheckResult.ts';
 import type { Instance__Output } from '../../schema/gen/rollcall/v1/Instance.ts';
@@ -29,8 +28,6 @@ interface Probation {
   /** The last healthy record, with `probation` set. */
   readonly instance: Instance;
   readonly untilMs: number;
-  /** The registry lost the record. That says nothing about the instance's health. */
-  readonly isForgotten: boolean;
 }
 
 /**
@@ -46,8 +43,8 @@ const FAILURE_REASONS = new Set(['ttl_expired', 'checks_failed', 'silent', 'forg
 const NO_REASON = '';
 /**
  * Reasons for an instance that is missing from a new snapshot. Normally it has drained and left
- * (GONE). If the cluster is another one, as after a restore, or the revision went backwards, the
- * registry lost its state and the instance will re-register (FORGOTTEN).
+ * (GONE). If the revision went backwards, the registry lost its state and the instance will
+ * re-register (FORGOTTEN).
  */
 const GONE = 'gone';
 const FORGOTTEN = 'forgotten';
@@ -75,7 +72,7 @@ export class WatchedService {
   readonly name: string;
   /** Undefined before the first response. */
   watchStatus: WatchStatus | undefined;
-  /** The revision of the cached records; -1 until the registry has sent a snapshot. */
+  /** The revision of the cached records. */
   revision = -1;
   /** The error with which the registry rejected the watch, if any. */
   rejection: ClientError | undefined;
@@ -91,8 +88,6 @@ export class WatchedService {
   #offlineAtMs: number | undefined;
   #isExpiring = false;
   #lookups = 0;
-  /** The cluster that sent the last snapshot; undefined before the first. */
-  #cluster: string | undefined;
 
   constructor({ namespace, name, runtime, closed, fetchChecks }: WatchedServiceParts) {
     this.namespace = namespace;
@@ -111,20 +106,10 @@ export class WatchedService {
    * watch does not count.
    */
   get onProbation(): readonly Instance[] {
-    return this.#activeProbations.map((one) => one.instance);
-  }
-
-  /**
-   * Those on probation that the registry has lost. They are used even beside healthy instances,
-   * which a restore may have brought back although they have stopped.
-   */
-  get forgotten(): readonly Instance[] {
-    return this.#activeProbations.flatMap((one) => (one.isForgotten ? one.instance : []));
-  }
-
-  get #activeProbations(): readonly Probation[] {
     const nowMs = this.#offlineAtMs ?? this.#runtime.now();
-    return [...this.#probations.values()].filter((one) => one.untilMs > nowMs);
+    return [...this.#probations.values()]
+      .filter((one) => one.untilMs > nowMs)
+      .map((one) => one.instance);
   }
 
   /** Subscribes to changes. Returns a function that unsubscribes. */
@@ -150,19 +135,14 @@ export class WatchedService {
   }
 
   /** Applies a full snapshot. Unchanged instances keep their object identity. */
-  applySnapshot(revision: number, changes: readonly Change__Output[], resumeToken = ''): void {
-    // Records from the cache file have no influence on the first snapshot.
-    if (this.revision < 0) this.#records.clear();
+  applySnapshot(revision: number, changes: readonly Change__Output[]): void {
     const gone = new Map(this.#records);
     for (const { instance, reason } of changes) {
       if (instance === null) continue;
       gone.delete(instance.instance_id);
       this.#put(instance, reason);
     }
-    const cluster = clusterOfToken(resumeToken);
-    const hasLostState = revision < this.revision || cluster !== (this.#cluster ?? cluster);
-    this.#cluster = cluster;
-    const why = hasLostState ? FORGOTTEN : GONE;
+    const why = revision < this.revision ? FORGOTTEN : GONE;
     for (const { instance } of gone.values()) this.#remove(instance.id, why);
     this.revision = revision;
     this.rejection = undefined;
@@ -179,27 +159,8 @@ export class WatchedService {
     this.#notifyListeners();
   }
 
-  /** Whether the registry has sent a snapshot or rejected the watch. */
-  get hasResponse(): boolean {
-    return this.revision >= 0 || this.rejection !== undefined;
-  }
-
-  /** Uses instances from the cache file until the registry responds, unless it already has. */
-  restore(instances: readonly Instance[], confirmedMs: number): void {
-    if (this.hasResponse) return;
-    for (const instance of instances)
-      this.#records.set(instance.id, { instance, exclusion: undefined });
-    this.watchStatus = { live: false, lastMessageMs: confirmedMs };
-    this.#notifyListeners();
-  }
-
   reject(rejection: ClientError): void {
     this.rejection = rejection;
-    if (this.revision < 0) {
-      // This client was never allowed to read what the cache file has supplied.
-      this.#records.clear();
-      this.watchStatus = undefined;
-    }
     this.#notifyListeners();
   }
 
@@ -250,17 +211,12 @@ export class WatchedService {
     this.#records.delete(id);
     const hasFailed = FAILURE_REASONS.has(reason);
     if (!hasFailed) this.#probations.delete(id);
-    else if (before?.instance.status === 'healthy')
-      this.#startProbation(before.instance, reason === FORGOTTEN);
+    else if (before?.instance.status === 'healthy') this.#startProbation(before.instance);
   }
 
-  #startProbation(instance: Instance, isForgotten = false): void {
+  #startProbation(instance: Instance): void {
     const untilMs = this.#runtime.now() + PROBATION_MS;
-    this.#probations.set(instance.id, {
-      instance: { ...instance, probation: true },
-      untilMs,
-      isForgotten,
-    });
+    this.#probations.set(instance.id, { instance: { ...instance, probation: true }, untilMs });
     if (!this.#isExpiring) void this.#expireProbations();
   }
 

@@ -1,6 +1,5 @@
 // The console's single watch stream. After a failure it resumes on another member with the last
 // resume token, so no change is missed and the state is not reloaded.
-import { STALE_AFTER_MS, UNKNOWN_AGE_MS } from '../../lib/freshness.ts';
 import type { WatchMessage } from '../model/messages.ts';
 import { ApiError, toApiError, headersOf } from './request.ts';
 import { readEvents } from './events.ts';
@@ -9,9 +8,7 @@ import type { NodeEndpoints } from './node-endpoints.ts';
 export type Liveness =
   | { readonly kind: 'connecting' }
   | { readonly kind: 'live' }
-  /** Connected to a node that has not been current since `sinceMs`; 0 if that is unknown. */
-  | { readonly kind: 'stale'; readonly sinceMs: number }
-  /** Disconnected. `sinceMs` is when the state was last current, or 0 if that is unknown. */
+  /** Disconnected. `sinceMs` is the time of the last message, or 0 if there was none. */
   | {
       readonly kind: 'disconnected';
       readonly sinceMs: number;
@@ -45,7 +42,7 @@ const BACKOFF_MS = [250, 1000, 2000, 4000] as const;
 export class LiveStream {
   readonly #options: StreamOptions;
   #resumeToken = '';
-  #currentAtMs = 0;
+  #lastMessageMs = 0;
   #failures = 0;
   #stop = new AbortController();
   #isActive = true;
@@ -70,7 +67,7 @@ export class LiveStream {
   /** Discards the resume token and reloads the full state. */
   reset(): void {
     this.#resumeToken = '';
-    this.#currentAtMs = 0;
+    this.#lastMessageMs = 0;
     this.restart();
   }
 
@@ -94,7 +91,7 @@ export class LiveStream {
       this.#stop = new AbortController();
       const { signal } = this.#stop;
       if (!this.#isActive) {
-        onState({ kind: 'paused', sinceMs: this.#currentAtMs });
+        onState({ kind: 'paused', sinceMs: this.#lastMessageMs });
         await pause(Number.POSITIVE_INFINITY, signal);
         continue;
       }
@@ -111,7 +108,7 @@ export class LiveStream {
       this.#failures++;
       nodes.failOver();
       const allFailed = this.#failures >= nodes.all.length;
-      onState({ kind: 'disconnected', sinceMs: this.#currentAtMs, problem: reason, allFailed });
+      onState({ kind: 'disconnected', sinceMs: this.#lastMessageMs, problem: reason, allFailed });
       if (this.#failures % nodes.all.length > 0) continue;
       const backoffStep = this.#failures / nodes.all.length - 1;
       await pause(BACKOFF_MS[Math.min(backoffStep, BACKOFF_MS.length - 1)] ?? 0, signal);
@@ -144,12 +141,9 @@ export class LiveStream {
         const message = JSON.parse(data) as WatchMessage;
         onMessage(message);
         this.#resumeToken = message.resume_token;
-        const { age_ms: ageMs = 0 } = message;
-        if (ageMs < UNKNOWN_AGE_MS) this.#currentAtMs = Date.now() - ageMs;
+        this.#lastMessageMs = Date.now();
         this.#failures = 0;
-        onState(
-          ageMs > STALE_AFTER_MS ? { kind: 'stale', sinceMs: this.#currentAtMs } : { kind: 'live' },
-        );
+        onState({ kind: 'live' });
       }
     } catch (error) {
       if (idle.signal.aborted) throw new ApiError(0, 'the node stopped responding');

@@ -23,7 +23,7 @@ export interface ProbeRunnerParts {
   readonly schedule: CheckSchedule<CheckTask>;
   readonly lease: LeasedAssignment;
   readonly connectivity: Connectivity;
-  readonly probe: (task: CheckTask, assignment: Assignment) => Promise<ProbeOutcome>;
+  readonly probe: (task: CheckTask) => Promise<ProbeOutcome>;
   readonly report: (result: CheckResult) => void;
 }
 
@@ -172,14 +172,14 @@ export class ProbeRunner {
     const beganMs = this.#node.clock.now();
     task.inFlight = true;
     this.#inFlight++;
-    const outcome = await this.#parts.probe(task, assignment);
+    const outcome = await this.#parts.probe(task);
     this.#inFlight--;
     task.inFlight = false;
     if (outcome.result === 'unknown') return;
     const { kind } = task.check.target;
     this.#run[kind]++;
     if (outcome.result === 'failed') this.#failed[kind]++;
-    this.#parts.connectivity.observe(outcome, beganMs);
+    if (outcome.reached) this.#parts.connectivity.reachedHost(beganMs);
     // The instance may have been removed by now, or re-registered with other checks.
     if (this.#parts.schedule.has(task)) this.#evaluate(task, outcome, { assignment, beganMs });
   }
@@ -196,10 +196,7 @@ export class ProbeRunner {
     const status = nextStatus(task) ?? (hasNewReason(task, nowMs) ? 'unhealthy' : undefined);
     if (status === undefined) return;
     const isCertain =
-      result !== 'failed' ||
-      reached ||
-      assignment.spec.allPartitioned ||
-      connectivity.isHostDown(hostOf(task), beganMs);
+      reached || assignment.spec.allPartitioned || connectivity.isHostDown(hostOf(task), beganMs);
     if (isCertain) report({ task, status, output, assignment });
   }
 }

@@ -81,7 +81,6 @@ export function* readStatePart(
     revision: at,
     reset: after === undefined,
     more,
-    ...messages.restamp(),
   });
   return { message, more, last: records.at(-1) };
 }

@@ -35,16 +35,11 @@ async function run(
     if (typeof result === 'string') return result;
     throw result;
   };
-  const options = {
-    route: () => [...endpoints.slice(first), ...endpoints.slice(0, first)],
-    timeoutMs,
-    runtime,
-    signal: undefined,
-  };
+  const options = { endpoints, first, timeoutMs, runtime, signal: undefined };
   let value: string | undefined;
   let error: ClientError | undefined;
   try {
-    value = await withFailover(options, attempt);
+    value = (await withFailover(options, attempt)).value;
   } catch (thrown) {
     if (!(thrown instanceof ClientError)) throw thrown;
     error = thrown;
