@@ -152,6 +152,10 @@ export const suites: Readonly<Record<string, Program | Scenarios>> = {
     file: './e2e/interop/tools/run.js',
     about: 'HAProxy, nginx, Prometheus and others that find a service by DNS',
   },
+  traffic: {
+    file: './e2e/faults/chaos/traffic/run.js',
+    about: 'seeded faults while services are replaced: no request of a caller may fail',
+  },
   upgrade: {
     scenarios: 'operations/upgrade/upgrade.e2e.ts',
     about: 'released builds upgraded node by node under load',

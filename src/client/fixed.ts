@@ -116,7 +116,7 @@ function staticRegistry(records: ReadonlyMap<string, readonly Instance__Output[]
     registerBatch: () =>
       Promise.resolve({ ...registered, generations: [], replaced: [], replaced_count: 0 }),
     deregister: () => Promise.resolve({ revision: '1', existed: true, watchers_pending: 0 }),
-    heartbeat: () => Promise.resolve({ ...registered, failures: [] }),
+    heartbeat: () => Promise.resolve({ ...registered, failures: [], membership_index: '0' }),
     setStatus: () => Promise.resolve({ revision: '1', watchers_pending: 0 }),
     reportCheck: () => Promise.resolve({ revision: '1' }),
     getInstance: ({ instance_id: id, read }) =>
@@ -143,7 +143,8 @@ function staticRegistry(records: ReadonlyMap<string, readonly Instance__Output[]
     close: () => undefined,
     async *watch({ selector, signal }) {
       const changes = all.filter((one) => isSelected(one, selector)).map(putOf);
-      yield { revision: '1', resume_token: 'fixed', reset: true, more: false, changes };
+      const node = { age_ms: 0, membership_index: '0' };
+      yield { revision: '1', resume_token: 'fixed', reset: true, more: false, changes, ...node };
       await new Promise<void>((resolve) => {
         if (signal.aborted) resolve();
         signal.addEventListener('abort', () => resolve(), { once: true });

@@ -1,6 +1,7 @@
 // The client's exports for the rest of Rollcall. It depends on schema/, not on server code.
 export type { InstancesInUse } from './core/acknowledger.ts';
 export { runBounded } from './core/bounded-concurrency.ts';
+export { CacheFile, type CacheSource, isDenied } from './cache/cache-file.ts';
 export { takeBackup } from './core/backup.ts';
 export type { ServiceCaller } from './adapters/caller.ts';
 export { isIdempotent, isUnavailable } from './adapters/attempts.ts';
@@ -15,6 +16,7 @@ export {
   type UpdateResult,
 } from './core/definitions.ts';
 export { awaitDrain } from './core/drain.ts';
+export { parseEndpointOrder, randomSpread } from './core/endpoint-list.ts';
 export { watchGrantExpiry, otherExpiringGrants } from './core/grant-expiry.ts';
 export { allGrants } from './core/grants.ts';
 export { createRegistryApi } from './core/registry-api.ts';

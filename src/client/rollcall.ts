@@ -7,6 +7,8 @@ import { AGENT_OPTIONS, ServiceAgent } from './adapters/http-agent.ts';
 import { ServiceChannel } from './adapters/service-channel.ts';
 import { parseAffinity } from './balancer/affinity.ts';
 import { parsePolicyName } from './balancer/policies.ts';
+import type { CacheFile } from './cache/cache-file.ts';
+import { ServiceCache } from './cache/service-cache.ts';
 import { READ_OPTIONS, type AskOptions } from './discovery/read-once.ts';
 import { type Explanation, fetchExplanation } from './discovery/explanation.ts';
 import { FilteredView } from './discovery/filtered-view.ts';
@@ -51,6 +53,8 @@ export interface ClientParts {
   readonly api: RegistryApi;
   readonly namespace: string;
   readonly logger: Logger | undefined;
+  /** Closed with the client. */
+  readonly cacheFile?: CacheFile | undefined;
 }
 
 interface ServiceEntry {
@@ -74,17 +78,25 @@ export class Rollcall {
   readonly #api: RegistryApi;
   readonly #namespace: string;
   readonly #streams: WatchStreams;
+  readonly #cache: ServiceCache | undefined;
   readonly #provider: Provider;
   readonly #services = new Map<string, ServiceEntry>();
   readonly #closed = new AbortController();
 
-  constructor({ api, namespace, logger }: ClientParts) {
+  constructor({ api, namespace, logger, cacheFile }: ClientParts) {
     this.#api = api;
     this.#namespace = namespace;
     const emit = createEventEmitter(logger);
+    this.#cache = cacheFile && new ServiceCache(cacheFile, api.runtime);
     const outage = new Outage({
-      onStart: (reason) => emit({ kind: 'outage', reason }),
-      onEnd: () => emit({ kind: 'outage-over' }),
+      onStart: (reason) => {
+        this.#cache?.setOutage(true);
+        emit({ kind: 'outage', reason });
+      },
+      onEnd: () => {
+        this.#cache?.setOutage(false);
+        emit({ kind: 'outage-over' });
+      },
     });
     this.#streams = new WatchStreams(api, outage, emit);
     this.#provider = new Provider({ api, namespace, outage, emit, closed: this.#closed.signal });
@@ -198,6 +210,7 @@ export class Rollcall {
     const known = this.#services.get(key);
     if (known !== undefined) return known;
     const watched = this.#streams.service(validNamespace(namespace), validService(name));
+    this.#cache?.add(watched);
     const { runtime } = this.#api;
     const view = new FilteredView(watched, { tags, port }, runtime);
     const caller = new ServiceCaller({ view, runtime, policy, affinity, zone, protocol });
@@ -232,7 +245,7 @@ export class Rollcall {
     this.#streams.close();
     const release = this.#api.runtime.keepAlive?.();
     try {
-      await this.#provider.close();
+      await Promise.all([this.#provider.close(), this.#cache?.close()]);
     } finally {
       this.#api.close();
       release?.();

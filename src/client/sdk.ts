@@ -1,4 +1,6 @@
 // The SDK's entry point: the default client `rollcall`, and all public types.
+import { CacheFile } from './cache/cache-file.ts';
+import { type EndpointOrder, parseEndpointOrder, randomSpread } from './core/endpoint-list.ts';
 import { parseEndpoints } from './core/names.ts';
 import { readEnv, processRuntime } from './core/process.ts';
 import { type Logger, type EmitEvent, createEventEmitter } from './core/events.ts';
@@ -53,10 +55,16 @@ export interface TlsOptions {
 
 export interface RollcallOptions {
   /**
-   * The `host:port` addresses of the registry's nodes, as an array or comma-separated. Default:
-   * ROLLCALL_ENDPOINTS, or the addresses of `rollcall dev`.
+   * The `host:port` addresses of the registry's nodes, as an array or comma-separated. A name with
+   * several addresses stands for all of them. Default: ROLLCALL_ENDPOINTS, or the addresses of
+   * `rollcall dev`.
    */
   readonly endpoints?: string | readonly string[];
+  /**
+   * `random` spreads clients over the nodes. `listed` uses the first endpoint that works, and
+   * returns to an earlier one when it works again. Default: ROLLCALL_ENDPOINT_ORDER, or `random`.
+   */
+  readonly endpointOrder?: EndpointOrder;
   /**
    * The default namespace for discovery and registration. Default: ROLLCALL_NAMESPACE, or
    * `default`.
@@ -74,6 +82,11 @@ export interface RollcallOptions {
    */
   readonly token?: TextOrBytes;
   /**
+   * A file in which the client keeps the instances of its services, so that it can start while the
+   * registry is unavailable. Default: ROLLCALL_CACHE_FILE, or none.
+   */
+  readonly cacheFile?: string;
+  /**
    * Receives outages, lost registrations and shutdown problems, which are also published on
    * `rollcall:client:*`. Default: the first warning of each kind goes to `process.emitWarning`.
    */
@@ -83,14 +96,19 @@ export interface RollcallOptions {
 /** The client addresses of `rollcall dev`. */
 const DEV_ENDPOINTS = '127.0.0.1:7400,127.0.0.1:7410,127.0.0.1:7420';
 
-/**
- * A random first endpoint spreads processes over the nodes. All clients in one process start with
- * the same node, so they share one connection.
- */
-const firstEndpointPosition = processRuntime.random();
+/** Random, so that processes spread over the nodes. Each further client takes the next node. */
+let nextSpread = randomSpread(processRuntime);
 
 const TLS_OPTIONS = { ca: true, cert: true, key: true } as const;
-const OPTIONS = { endpoints: true, namespace: true, tls: true, token: true, logger: true } as const;
+const OPTIONS = {
+  endpoints: true,
+  endpointOrder: true,
+  namespace: true,
+  tls: true,
+  token: true,
+  cacheFile: true,
+  logger: true,
+} as const;
 
 function connect(options: RollcallOptions = {}): Rollcall {
   checkOptions(options, OPTIONS);
@@ -99,17 +117,22 @@ function connect(options: RollcallOptions = {}): Rollcall {
     given === undefined
       ? parseEndpoints('ROLLCALL_ENDPOINTS', readEnv('ENDPOINTS') ?? DEV_ENDPOINTS)
       : parseEndpoints('endpoints', given);
+  const order =
+    options.endpointOrder === undefined
+      ? parseEndpointOrder('ROLLCALL_ENDPOINT_ORDER', readEnv('ENDPOINT_ORDER') ?? 'random')
+      : parseEndpointOrder('endpointOrder', options.endpointOrder);
   const emit = createEventEmitter(logger);
+  const cacheFile = openCacheFile(options.cacheFile, emit);
   const client = new RegistryClient({
     endpoints,
+    spread: order === 'random' ? nextSpread++ : undefined,
     runtime: processRuntime,
     background: true,
     tls: loadTls(options.tls, (sentence) => emit({ kind: 'certificate', sentence })),
     token: loadToken(options.token),
   });
-  client.prefer(Math.floor(firstEndpointPosition * endpoints.length));
   if (client.hasCredentials) void warnBeforeExpiry(client, emit);
-  return new Rollcall({ api: createRegistryApi(client), namespace, logger });
+  return new Rollcall({ api: createRegistryApi(client), namespace, logger, cacheFile });
 }
 
 /**
@@ -123,6 +146,13 @@ async function warnBeforeExpiry(client: RegistryClient, emit: EmitEvent): Promis
   if (!client.closed.aborted) {
     await watchGrantExpiry(client, (expiry) => emit({ kind: 'grant-ends', ...expiry }));
   }
+}
+
+function openCacheFile(given: string | undefined, emit: EmitEvent): CacheFile | undefined {
+  const path = given ?? readEnv('CACHE_FILE') ?? '';
+  if (typeof path !== 'string') throw new TypeError('cacheFile: must be a file path');
+  if (path === '') return undefined;
+  return new CacheFile(path, processRuntime, (reason) => emit({ kind: 'cache-file', reason }));
 }
 
 /** Throws a TypeError for inconsistent settings, and an Error that names an unusable file. */

@@ -36,6 +36,7 @@ export interface NodeConfig {
   readonly listenDns: Address | undefined;
   /** DNS domain suffix, such as cluster.local. */
   readonly dnsZone: string;
+  readonly dnsWhenOutdated: 'serve' | 'fail';
   /** Undefined if the Consul-compatible API is disabled. */
   readonly listenConsul: Address | undefined;
   readonly consul: ConsulSettings;
@@ -62,7 +63,9 @@ export interface NodeConfig {
   readonly holdCommandLevel: boolean;
   readonly replica: boolean;
   /** Undefined unless --autopilot is set. */
-  readonly autopilot: { readonly stableMs: number; readonly deadMs: number } | undefined;
+  readonly autopilot:
+    | { readonly stableMs: number; readonly deadMs: number; readonly voters: number | undefined }
+    | undefined;
   /** Remove instances gradually when many miss their heartbeats at once. */
   readonly expiryBrake: boolean;
   /** Allow-list for health check targets. If undefined, all but reserved addresses are allowed. */
@@ -101,7 +104,7 @@ export interface LoadedConfig {
 
 /** ROLLCALL_* variables that are not node settings and cause no warning. */
 const OTHER_VARIABLES = new Set(
-  ['CONFIG', 'ENDPOINTS', 'NAMESPACE', 'TOKEN', 'TOKEN_FILE', 'USE_PROXY'].map(
+  ['CACHE_FILE', 'CONFIG', 'ENDPOINTS', 'NAMESPACE', 'TOKEN', 'TOKEN_FILE', 'USE_PROXY'].map(
     (name) => `ROLLCALL_${name}`,
   ),
 );
@@ -281,6 +284,7 @@ function buildConfig(
     advertiseHttp: canonical(parsed.advertise_http),
     listenDns: parsed.listen_dns === OFF ? undefined : listenAddress(parsed.listen_dns),
     dnsZone: parsed.dns_zone,
+    dnsWhenOutdated: parsed.dns_when_outdated,
     listenConsul: parsed.listen_consul === OFF ? undefined : listenAddress(parsed.listen_consul),
     consul: consulSettingsOf(parsed),
     listenProbes: parsed.listen_probes === OFF ? undefined : listenAddress(parsed.listen_probes),
@@ -341,7 +345,11 @@ const consulSettingsOf = (parsed: ParsedConfig): ConsulSettings => ({
 
 const autopilotOf = (parsed: ParsedConfig): NodeConfig['autopilot'] =>
   parsed.autopilot
-    ? { stableMs: parsed.autopilot_stable_ms, deadMs: parsed.autopilot_dead_ms }
+    ? {
+        stableMs: parsed.autopilot_stable_ms,
+        deadMs: parsed.autopilot_dead_ms,
+        voters: parsed.autopilot_voters,
+      }
     : undefined;
 
 const limitsOf = ({ limits }: ParsedConfig): Limits =>

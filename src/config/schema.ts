@@ -239,6 +239,13 @@ export const configSchema = z.strictObject({
     '2000 to 604800000',
     'how long a member must stay unreachable before autopilot may remove it; choose more than a reboot takes',
   ),
+  autopilot_voters: withHelp(
+    integer(3, 31).optional(),
+    'N',
+    'voters',
+    '3 to 31',
+    'the number of voters that autopilot maintains; by default, the number that the cluster last had for 5 minutes',
+  ),
   ...backupFields,
   shutdown_ms: withHelp(
     integer(100, 600_000, parseDuration).prefault(5000),
@@ -289,6 +296,14 @@ export const configSchema = z.strictObject({
     'domain',
     `at most ${MAX_ZONE_LENGTH} characters`,
     'DNS domain of service names, as in payment.default.svc.cluster.local; use the same value on all nodes',
+  ),
+  dns_when_outdated: withHelp(
+    oneOf(['serve', 'fail']).prefault('serve'),
+    'WORD',
+    'word',
+    'serve, fail',
+    'what DNS does while other members are current and this node is not: serve the local state, ' +
+      'or respond with SERVFAIL so that a resolver that knows several nodes tries the next',
   ),
   ...consulFields,
   virtual_cidr: withHelp(

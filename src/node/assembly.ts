@@ -7,6 +7,7 @@ import { Barrier } from './drains/barrier.ts';
 import { StateHolders } from './watches/holders.ts';
 import { PendingWatchers } from './drains/pending-watchers.ts';
 import { createEnvironment, type Environment } from './runtime/environment.ts';
+import { Freshness } from './runtime/freshness.ts';
 import { GrantEvents } from './runtime/grant-events.ts';
 import { Health } from './runtime/health.ts';
 import { LastHour } from './history/last-hour.ts';
@@ -23,6 +24,7 @@ import { QuorumRounds } from './runtime/rounds.ts';
 import { Ticker } from './loop/ticker.ts';
 import { Writes } from './loop/writes.ts';
 import { CommandLevels } from './members/command-levels.ts';
+import { MemberLabels } from './members/member-labels.ts';
 import { Members } from './members/members.ts';
 import { MembershipMarker } from './members/membership-marker.ts';
 import type { AutopilotFactory } from './members/autopilot.ts';
@@ -141,7 +143,8 @@ function withConsensus(environment: Environment, up: Upcalls) {
   );
   const proposals = new Proposals({ ...base, registryTime, writes: up.writes });
   const rounds = new QuorumRounds(base);
-  const health = new Health({ ...base, rounds, reads: up.reads });
+  const freshness = new Freshness({ ...base, rounds, applier, peers, outbox, reads: up.reads });
+  const health = new Health({ ...base, rounds, freshness, peers, reads: up.reads });
   const reads = new Reads({ ...base, rounds, health, quorumDiagnosis: up.quorumDiagnosis });
   return {
     ...base,
@@ -153,6 +156,7 @@ function withConsensus(environment: Environment, up: Upcalls) {
     applier,
     proposals,
     rounds,
+    freshness,
     health,
     reads,
   };
@@ -178,6 +182,7 @@ function withServices(base: ReturnType<typeof withConsensus>, { autopilot }: Ass
     reachability: new Reachability(base),
     readmission: new Readmission(base),
     autopilot: autopilot?.(base),
+    labels: new MemberLabels(base),
     levels: new CommandLevels(base),
     lastHour: new LastHour({ ...base, hub }),
   };
@@ -258,9 +263,11 @@ function componentOrder(node: ReturnType<typeof withRequests>): readonly Compone
     node.reachability,
     node.readmission,
     node.levels,
+    node.labels,
     node.autopilot ?? {},
     node.allocations,
     node.streams,
+    node.freshness,
     node.health,
     node.disk,
     node.reserve,

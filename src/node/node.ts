@@ -14,6 +14,7 @@ import { nodeMetrics } from './status/metrics.ts';
 import type { NodeMetrics, HourStats } from '../ports/node-metrics.ts';
 import type { Beat, Member, MemberChange } from '../ports/peer-protocol.ts';
 import type {
+  BackupOptions,
   CallOptions,
   DrainBarrier,
   HeartbeatResult,
@@ -74,7 +75,8 @@ class Node implements RegistryNode {
         if (outcome.kind === 'failed') reject(requestError(outcome));
         else {
           const { revision, failures, heartbeatIntervalMs } = outcome;
-          resolve({ revision, failures, heartbeatIntervalMs });
+          const membershipIndex = this.#parts.membership.index;
+          resolve({ revision, failures, heartbeatIntervalMs, membershipIndex });
         }
       });
     });
@@ -138,7 +140,7 @@ class Node implements RegistryNode {
     });
   }
 
-  async *backup(options: CallOptions): AsyncGenerator<Uint8Array, void, undefined> {
+  async *backup(options: BackupOptions): AsyncGenerator<Uint8Array, void, undefined> {
     throwIfStopping(this.#parts);
     yield* this.#parts.backups.save(options);
   }
@@ -153,6 +155,14 @@ class Node implements RegistryNode {
 
   lastHour(): HourStats {
     return this.#parts.lastHour.read();
+  }
+
+  get isCurrent(): boolean {
+    return this.#parts.health.current;
+  }
+
+  markOutdated(): void {
+    this.#parts.health.markOutdated();
   }
 
   onHealthChange(listener: () => void): () => void {

@@ -28,6 +28,9 @@ const MEMBERSHIP = 2;
 const WITH_LEVEL = 3;
 const LEARNER = 'learner';
 const VOTER = 'voter';
+/** Labels, which follow the role in a member's row. */
+const REPLICA = 'replica';
+const STOPPED = 'stopped';
 
 function memberRow(member: MemberIdentity): readonly string[] {
   return [member.nodeId, member.incarnation, member.peerAddress, member.clientAddress];
@@ -62,10 +65,10 @@ export function withMembers(record: ClusterRecord, members: readonly Member[]): 
 
 /** Returns a copy with the given list of rejoining members. */
 export function withRejoins(
-  { clusterId, clusterUuid, members, level }: ClusterRecord,
+  before: ClusterRecord,
   pendingRejoins: readonly PendingRejoin[],
 ): ClusterRecord {
-  const record = withLevel({ clusterId, clusterUuid, members }, clusterLevel({ level }));
+  const { pendingRejoins: _, ...record } = before;
   if (pendingRejoins.length === 0) return record;
   const sorted = pendingRejoins.toSorted((a, b) => (a.member.nodeId < b.member.nodeId ? -1 : 1));
   return { ...record, pendingRejoins: sorted };
@@ -97,10 +100,19 @@ export function encodeMembership(record: ClusterRecord): Uint8Array {
   const rows = record.members.map((member) => [
     ...memberRow(member),
     member.learner ? LEARNER : VOTER,
+    ...(member.replica === true ? [REPLICA] : []),
+    ...(member.stopped === true ? [STOPPED] : []),
   ]);
-  const { clusterId, clusterUuid, pendingRejoins, level } = record;
+  const { clusterId, clusterUuid, pendingRejoins, level, intendedVoters } = record;
   const base = [clusterId, clusterUuid, rows];
   const rejoinRows = (pendingRejoins ?? []).map(rejoinRow);
+  if (intendedVoters !== undefined) {
+    // Older versions ignore this element and the labels. If one of them leads and changes the
+    // membership, it drops both, and the next leader that knows them records them again.
+    const numbers = [clusterLevel(record), intendedVoters].map(String);
+    const format = level === undefined ? MEMBERSHIP : WITH_LEVEL;
+    return Uint8Array.from(packr.pack([format, ...base, rejoinRows, ...numbers]));
+  }
   if (level !== undefined) {
     return Uint8Array.from(packr.pack([WITH_LEVEL, ...base, rejoinRows, String(level)]));
   }
@@ -120,7 +132,8 @@ function rejoinRow({ member, lost, voter }: PendingRejoin): readonly string[] {
 export function decodeClusterRecord(bytes: Uint8Array): ClusterRecord {
   const row = tryUnpack(bytes);
   assert(Array.isArray(row) && Number.isSafeInteger(row[0]), 'the entry holds a cluster record');
-  const [format, clusterId, clusterUuid, rows, rejoinRows = [], level] = row as readonly unknown[];
+  const [format, clusterId, clusterUuid, rows, rejoinRows = [], level, intended] =
+    row as readonly unknown[];
   if (format !== BOOTSTRAP && format !== MEMBERSHIP && format !== WITH_LEVEL) {
     const found = `cluster record format ${String(format)}`;
     throw new UnknownFormatError(
@@ -140,15 +153,31 @@ export function decodeClusterRecord(bytes: Uint8Array): ClusterRecord {
     return record;
   }
   assert(Array.isArray(rejoinRows), 'rejoining members are a list');
-  const members = rows.map((member: unknown) => decodeMember(member, 5));
-  const record = withRejoins({ clusterId, clusterUuid, members }, rejoinRows.map(decodeRejoin));
+  const members = rows.map(decodeLabelledMember);
+  const size = intended === undefined ? {} : { intendedVoters: decodeNumber(intended) };
+  const record = withRejoins(
+    { clusterId, clusterUuid, members, ...size },
+    rejoinRows.map(decodeRejoin),
+  );
   return format === WITH_LEVEL ? withLevel(record, decodeLevel(level)) : record;
 }
 
-function decodeLevel(part: unknown): number {
-  const level = Number(part);
-  assert(typeof part === 'string' && Number.isSafeInteger(level), 'a level is a number');
-  return requireKnownLevel(level, 'an entry of the log');
+function decodeNumber(part: unknown): number {
+  const value = Number(part);
+  assert(typeof part === 'string' && Number.isSafeInteger(value), 'a level or size is a number');
+  return value;
+}
+
+const decodeLevel = (part: unknown): number =>
+  requireKnownLevel(decodeNumber(part), 'an entry of the log');
+
+function decodeLabelledMember(row: unknown): Member {
+  const labels: readonly unknown[] = Array.isArray(row) ? row.slice(5) : [];
+  return {
+    ...decodeMember(row, 5),
+    ...(labels.includes(REPLICA) && { replica: true }),
+    ...(labels.includes(STOPPED) && { stopped: true }),
+  };
 }
 
 function decodeRejoin(row: unknown): PendingRejoin {

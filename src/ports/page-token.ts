@@ -4,7 +4,8 @@
 import { crc32 } from 'node:zlib';
 import { type Revision, revision } from '../lib/ids.ts';
 import { invalidArgument, RegistryError } from '../lib/registry-error.ts';
-import { CLUSTER_BYTES, DIGEST_BYTES, versionError } from './watch-token.ts';
+import { CLUSTER_BYTES } from '../lib/token-cluster.ts';
+import { DIGEST_BYTES, versionError } from './watch-token.ts';
 
 /**
  * Identifies a paginated list. `selectorDigest` is `selectorDigest(selector)` for instances and

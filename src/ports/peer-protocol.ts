@@ -9,13 +9,14 @@ import type {
   Authentication,
   CheckResultItem,
 } from '../registry/index.ts';
+import type { ProbeOutcome } from './prober.ts';
 
 /**
  * Incremented for every incompatible change. A node supports one version and rejects all others.
  */
 export const PROTOCOL_VERSION = 1;
 /** The highest frame type number in this protocol version (transport/frame-wire.ts). */
-export const NEWEST_FRAME = 21;
+export const NEWEST_FRAME = 25;
 
 /**
  * Identifies a member by node id and incarnation, so that a node whose data directory was wiped is
@@ -38,8 +39,10 @@ export interface Member extends MemberIdentity {
   readonly learner: boolean;
   /** host:port of its HTTP listener, from its hello. Never persisted; absent if disconnected. */
   readonly httpAddress?: string;
-  /** From its last hello. Never persisted. */
+  /** A read replica, according to its last hello or to the label in the cluster record. */
   readonly replica?: true;
+  /** A label in the cluster record: its process has ended, and its clients have had time to move. */
+  readonly stopped?: true;
 }
 
 /** Cluster identity and membership: the payload of bootstrap and membership entries. */
@@ -53,6 +56,8 @@ export interface ClusterRecord {
   readonly pendingRejoins?: readonly PendingRejoin[];
   /** The command level, which every member supports. Absent means level 1. */
   readonly level?: number;
+  /** The number of voters that autopilot maintains (docs/adr/0051). Absent until it records one. */
+  readonly intendedVoters?: number;
 }
 
 /**
@@ -356,6 +361,22 @@ interface LogHold {
   readonly index: LogIndex;
 }
 
+/**
+ * Exchanged by the leader and each follower, beside Raft messages (docs/adr/0057). Times are
+ * monotonic milliseconds. Sent only to peers that support this frame.
+ */
+export interface FreshnessReport {
+  readonly kind: 'freshnessReport';
+  readonly term: Term;
+  /** The sender's clock. */
+  readonly sentMs: number;
+  /** A lower bound for the receiver's clock when this report was sent; 0 if unknown. */
+  readonly echoMs: number;
+  /** Every write that was acknowledged more than `ageMs` ago is at or below this index. */
+  readonly index: LogIndex;
+  readonly ageMs: number;
+}
+
 /** A request from an operator or a (re)joining node. Followers forward it to the leader. */
 export type MemberChange =
   | { readonly kind: 'add'; readonly member: Member }
@@ -408,6 +429,29 @@ export interface DrainResponse {
   readonly pending: number;
 }
 
+/** The sender has ended its watches and is about to exit. Sent only to peers that support it. */
+interface ShutdownNotice {
+  readonly kind: 'shutdownNotice';
+}
+
+/**
+ * Asks a member to run a registered check once (docs/adr/0058). Sent only to peers that support this
+ * frame.
+ */
+export interface ProbeRequest {
+  readonly kind: 'probeRequest';
+  readonly id: number;
+  readonly namespace: string;
+  readonly instanceId: string;
+  readonly generation: Revision;
+  /** The name of the check. */
+  readonly check: string;
+}
+export interface ProbeResponse extends Pick<ProbeOutcome, 'result' | 'output'> {
+  readonly kind: 'probeResponse';
+  readonly id: number;
+}
+
 export type PeerFrame =
   | { readonly kind: 'raft'; readonly message: Message }
   | FormationFrame
@@ -423,6 +467,7 @@ export type PeerFrame =
   | SnapshotRequest
   | SnapshotChunk
   | LogHold
+  | FreshnessReport
   | MemberRequest
   | MemberResponse
   | DiskReport
@@ -430,4 +475,7 @@ export type PeerFrame =
   | DrainResponse
   | CheckerStatus
   | CheckAssignment
-  | CheckResults;
+  | CheckResults
+  | ShutdownNotice
+  | ProbeRequest
+  | ProbeResponse;

@@ -22,6 +22,13 @@ export interface ProbeOutcome {
   readonly reached: boolean;
 }
 
+/** The output of a probe whose connection was refused, by the host or by a firewall on the way. */
+export const CONNECTION_REFUSED = 'connection refused';
+
+/** Whether the probe established no connection, which the prober's own network may have caused. */
+export const isConnectionFailure = ({ result, output, reached }: ProbeOutcome): boolean =>
+  result === 'failed' && (!reached || output === CONNECTION_REFUSED);
+
 export interface Prober {
   /** Never rejects. Resolves within the timeout, or soon after if this process was delayed. */
   probe(probe: Probe): Promise<ProbeOutcome>;

@@ -101,13 +101,20 @@ export interface NodeOptions {
   readonly virtualRange?: Ipv4Range;
   /** Pause between scrubs of the state store. Default 600 000 ms. */
   readonly scrubPauseMs?: number;
+  /** Opens and closes a TCP connection to host:port. Without it, a crash looks like a partition. */
+  readonly tryConnect?: (address: string) => Promise<ConnectResult>;
 }
+
+/** `failed`: a timeout or any other error, which says nothing about the port. */
+export type ConnectResult = 'accepted' | 'refused' | 'failed';
 
 export interface AutopilotOptions {
   /** How long a learner must stay responsive and caught up before it is promoted. */
   readonly stableMs: number;
   /** How long a member must stay unresponsive before it may be removed. */
   readonly deadMs: number;
+  /** The intended number of voters. Default: inferred from the membership. */
+  readonly voters?: number | undefined;
 }
 
 /** Limits for log retention and snapshot transfer. */
@@ -198,6 +205,12 @@ export interface WriteOptions extends CallOptions {
 }
 
 export type Consistency = 'linearizable' | 'bounded' | 'stale';
+
+export interface BackupOptions extends CallOptions {
+  /** With `stale`, the backup is of the local state and needs no quorum. Default: linearizable. */
+  readonly consistency?: Consistency;
+}
+
 export interface ReadOptions extends CallOptions {
   readonly consistency: Consistency;
   /**
@@ -231,6 +244,8 @@ export interface HeartbeatResult {
   readonly revision: Revision;
   readonly failures: readonly BeatFailure[];
   readonly heartbeatIntervalMs: number;
+  /** See NodeStatus. */
+  readonly membershipIndex: number;
 }
 
 /** Instances that missed their heartbeats but are retained for now by the expiry brake. */
@@ -302,6 +317,16 @@ export interface NodeStatus {
    */
   readonly caughtUp: boolean;
   readonly stopping: boolean;
+  /** Why this node serves no clients: it was removed, or its cluster was replaced. */
+  readonly retirement: string | undefined;
+  /** How long ago this node's state was known to include every acknowledged write. */
+  readonly ageMs: number;
+  /** The age is no more than an election explains, and this node is not retired. */
+  readonly current: boolean;
+  /** This node is not current, and another member is known to be. */
+  readonly outdated: boolean;
+  /** The log index of `members`. */
+  readonly membershipIndex: number;
 }
 
 /** An instance that is out of rotation. */
@@ -393,7 +418,7 @@ export interface RegistryNode {
    * the consumer's pace. Fails with noQuorum or behind, or with resourceExhausted if another backup
    * is running or the consumer stalls.
    */
-  backup(options: CallOptions): AsyncGenerator<Uint8Array, void, undefined>;
+  backup(options: BackupOptions): AsyncGenerator<Uint8Array, void, undefined>;
   readonly registry: Registry;
   readonly writes: Writer;
   readonly watches: WatchHub;
@@ -403,7 +428,14 @@ export interface RegistryNode {
   status(): NodeStatus;
   metrics(): NodeMetrics;
   lastHour(): HourStats;
-  /** Called at each change of caughtUp, stopping or leaderId; returns the unsubscribe function. */
+  /** `status().current`, without the cost of the whole status. */
+  readonly isCurrent: boolean;
+  /** Reports that another member is current. Makes this node `outdated` for a few seconds. */
+  markOutdated(): void;
+  /**
+   * Called at each change of caughtUp, stopping, retirement, current, outdated or leaderId. Returns
+   * the unsubscribe function.
+   */
   onHealthChange(listener: () => void): () => void;
   /**
    * Calls the listener in the loop iteration in which grants change, before watchers receive later

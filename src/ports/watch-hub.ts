@@ -36,6 +36,10 @@ export interface WatchMessage<Change = EncodedChange> {
   readonly reset: boolean;
   /** Further parts of the full state follow. */
   readonly more: boolean;
+  /** How long ago this node was known to be current, at most. Never 0. */
+  readonly ageMs: number;
+  /** The log index of the cluster's membership. */
+  readonly membershipIndex: number;
   /** Encoded by WatchFormat.encodeChange, in order. */
   readonly changes: readonly Change[];
 }
@@ -75,6 +79,8 @@ export interface WatchOpenOptions {
   readonly sink: WatchSink;
   /** The watcher acknowledges the revisions that it has applied, and drains wait for it. */
   readonly acknowledges: boolean;
+  /** The watcher also gets a progress notification at the start, and after this idle time. */
+  readonly progressMs?: number | undefined;
 }
 
 export interface WatchCursor {
@@ -184,7 +190,7 @@ export interface WatchPublisher {
    * receives the full state with `reset`. Does nothing if the revision is unchanged.
    */
   restart(): void;
-  /** Sends progress notifications. Called about once a second. */
+  /** Sends progress notifications. Called about twice a second. */
   tick(nowMs: number): void;
   /**
    * Ends every watch with the error, which is shuttingDown. Each watcher can resume from its last

@@ -6,6 +6,7 @@ import { createHash } from 'node:crypto';
 import { crc32 } from 'node:zlib';
 import { type Revision, revision } from '../lib/ids.ts';
 import { invalidArgument } from '../lib/registry-error.ts';
+import { CLUSTER_AT, CLUSTER_BYTES } from '../lib/token-cluster.ts';
 import { canonicalSelector, type Selector } from '../registry/index.ts';
 
 /** A decoded token. `more` is set if it was issued partway through a full state transfer. */
@@ -19,13 +20,11 @@ export interface ResumePoint {
 }
 
 export const DIGEST_BYTES = 8;
-export const CLUSTER_BYTES = 16;
 const PLAIN_VERSION = 1;
 const VIEW_VERSION = 2;
 /** Higher versions are reserved for page tokens. */
 const LAST_VERSION = 100;
 const FLAG_MORE = 1;
-const CLUSTER_AT = 1;
 const DIGEST_AT = CLUSTER_AT + CLUSTER_BYTES;
 const FLAGS_AT = DIGEST_AT + DIGEST_BYTES;
 const REVISION_AT = FLAGS_AT + 1;

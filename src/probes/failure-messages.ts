@@ -1,9 +1,10 @@
 // Maps probe errors to the check output that users see on an instance.
 import { isIPv6 } from 'node:net';
+import { CONNECTION_REFUSED } from '../ports/prober.ts';
 
 /** Check output for each socket, name resolution, TLS and HTTP parser error code. */
 const MESSAGES: Readonly<Record<string, string>> = {
-  ECONNREFUSED: 'connection refused',
+  ECONNREFUSED: CONNECTION_REFUSED,
   ECONNRESET: 'connection closed without an answer',
   EPIPE: 'connection closed without an answer',
   ETIMEDOUT: 'timed out',

@@ -1,5 +1,5 @@
 // Serves every service at its virtual address, for as long as it has one.
-import type { ClientRuntime, RegistryClient } from '../client/index.ts';
+import type { CacheFile, ClientRuntime, RegistryClient } from '../client/index.ts';
 import { deferred } from '../lib/deferred.ts';
 import { ServiceTracker } from './service-tracker.ts';
 import type { Proxy } from './proxy.ts';
@@ -9,6 +9,7 @@ import { VirtualListeners } from './virtual-listeners.ts';
 export interface ServeAllOptions {
   readonly registry: RegistryClient;
   readonly runtime: ClientRuntime;
+  readonly cacheFile?: CacheFile | undefined;
   /** `*` selects all namespaces. */
   readonly namespace: string;
   /** The services to serve; empty selects all. An entry without a port selects all its ports. */
@@ -22,7 +23,7 @@ export interface ServeAllOptions {
 /** Runs until the signal is aborted. Rejects with a ClientError if the registry denies access. */
 export async function serveAll(
   proxy: Proxy,
-  { registry, runtime, namespace, only, onOutage, ready }: ServeAllOptions,
+  { registry, runtime, cacheFile, namespace, only, onOutage, ready }: ServeAllOptions,
   signal: AbortSignal,
 ): Promise<void> {
   const listeners = new VirtualListeners({
@@ -36,6 +37,7 @@ export async function serveAll(
   const tracker = new ServiceTracker({
     registry,
     runtime,
+    cacheFile,
     namespace,
     onOutage,
     services: [...new Set(only.map(({ service }) => service))],

@@ -2,23 +2,30 @@
 // unknown service or a definition's ports change, and also periodically: an address may be assigned
 // after its service appears, and no event reports the removal of a service without instances.
 import {
+  type CacheFile,
+  type CacheSource,
   ClientError,
   type ClientRuntime,
   fetchAllPages,
+  isDenied,
   type RegistryClient,
   watch,
 } from '../client/index.ts';
+import type { Consistency } from '../schema/gen/rollcall/v1/Consistency.ts';
 import type { ServiceSummary__Output } from '../schema/gen/rollcall/v1/ServiceSummary.ts';
+import type { VirtualService } from './virtual-listeners.ts';
 
 export interface TrackerParts {
   readonly registry: RegistryClient;
   readonly runtime: ClientRuntime;
+  /** Keeps the list for a start while the registry is unavailable. */
+  readonly cacheFile?: CacheFile | undefined;
   /** `*` selects all namespaces. */
   readonly namespace: string;
   /** The services to track. Empty selects all. */
   readonly services: readonly string[];
   /** Called with each list, at most once a second. */
-  readonly onList: (services: readonly ServiceSummary__Output[]) => void;
+  readonly onList: (services: readonly VirtualService[]) => void;
   /**
    * Called with the reason if no registry node responds before the first list. Later outages are
    * reported by the per-service watches.
@@ -33,6 +40,8 @@ const MIN_INTERVAL_MS = 1000;
 const REFRESH_MS = 60_000;
 /** Refresh interval while the registry is unavailable or a service has no address yet. */
 const RETRY_MS = 5000;
+/** How long the first list waits for a quorum. A node reports a missing one within 2 s. */
+const FIRST_LIST_MS = 3000;
 const DEFINITION_POLL_MS = 3000;
 
 interface ServiceId {
@@ -40,6 +49,11 @@ interface ServiceId {
   readonly service_name: string;
 }
 const keyOf = ({ namespace, service_name: name }: ServiceId): string => `${namespace}/${name}`;
+
+function addressesOf(summary: ServiceSummary__Output): VirtualService {
+  const { namespace, service_name, virtual_address, virtual_port, virtual_ports } = summary;
+  return { namespace, service_name, virtual_address, virtual_port, virtual_ports };
+}
 
 export class ServiceTracker {
   readonly #parts: TrackerParts;
@@ -49,9 +63,19 @@ export class ServiceTracker {
   #hasListed = false;
   /** Aborted when the watch reports an unknown service or port, or a definition's ports change. */
   #changeSignal = new AbortController();
+  readonly #cacheKey: string;
+  readonly #save: (entry: ReturnType<CacheSource>) => void;
+  #triedCache = false;
 
   constructor(parts: TrackerParts) {
     this.#parts = parts;
+    this.#cacheKey = `addresses ${parts.namespace}/${parts.services.toSorted().join()}`;
+    let latest: ReturnType<CacheSource>;
+    const changed = parts.cacheFile?.track(this.#cacheKey, () => latest);
+    this.#save = (entry) => {
+      latest = entry;
+      changed?.();
+    };
   }
 
   /**
@@ -120,6 +144,7 @@ export class ServiceTracker {
    * handling here, because the per-service watches report it.
    */
   #throwIfFatal(error: unknown): void {
+    if (error instanceof ClientError && isDenied(error)) this.#save('delete');
     if (!(error instanceof ClientError) || !this.#hasListed) throw error;
   }
 
@@ -134,6 +159,7 @@ export class ServiceTracker {
       onReconnect: (reason, _endpoint, allFailed) => {
         if (allFailed && !this.#skipOutageReport) this.#parts.onOutage(reason);
         this.#skipOutageReport ||= allFailed;
+        if (allFailed) void this.#listFromCache(signal);
       },
     })) {
       const isNew = changes.some(
@@ -152,7 +178,10 @@ export class ServiceTracker {
     const { runtime, services, onList } = this.#parts;
     while (!signal.aborted) {
       this.#changeSignal = new AbortController();
-      const all = await this.#fetchServices();
+      const current = await this.#fetchServices('LINEARIZABLE');
+      if (current === undefined) await this.#listFromCache(signal);
+      // A stale list is better than no listeners, but must not replace a newer list.
+      const all = current ?? (this.#hasListed ? undefined : await this.#fetchServices('STALE'));
       const wanted = all?.filter(
         (one) => services.length === 0 || services.includes(one.service_name),
       );
@@ -163,22 +192,39 @@ export class ServiceTracker {
           wanted.map((one) => [keyOf(one), new Set(Object.keys(one.virtual_ports))]),
         );
         onList(wanted);
+        this.#save({ confirmedMs: runtime.now(), value: wanted.map(addressesOf) });
       }
-      const isComplete = wanted?.every((one) => one.virtual_address !== '') ?? false;
+      const isComplete =
+        current !== undefined && wanted?.every((one) => one.virtual_address !== '');
       await runtime.sleep(MIN_INTERVAL_MS, signal);
       const wake = AbortSignal.any([signal, this.#changeSignal.signal]);
       await runtime.sleep((isComplete ? REFRESH_MS : RETRY_MS) - MIN_INTERVAL_MS, wake);
     }
   }
 
+  /** Reports the saved list once, unless the registry has supplied one. */
+  async #listFromCache(signal: AbortSignal): Promise<void> {
+    if (this.#triedCache || this.#hasListed) return;
+    this.#triedCache = true;
+    const saved = await this.#parts.cacheFile?.read<readonly VirtualService[]>(this.#cacheKey);
+    if (saved !== undefined && !this.#hasListed && !signal.aborted) this.#parts.onList(saved.value);
+  }
+
   /** Fetches all pages of the service list. Returns undefined on failure. */
-  async #fetchServices(): Promise<readonly ServiceSummary__Output[] | undefined> {
+  async #fetchServices(
+    consistency: Consistency,
+  ): Promise<readonly ServiceSummary__Output[] | undefined> {
     const { registry, namespace } = this.#parts;
     const all: ServiceSummary__Output[] = [];
+    const mayFallBack = consistency === 'LINEARIZABLE' && !this.#hasListed;
+    const context = mayFallBack ? { timeoutMs: FIRST_LIST_MS } : {};
     try {
       let token = '';
       do {
-        const page = await registry.listServices({ namespace, page_token: token });
+        const page = await registry.listServices(
+          { namespace, page_token: token, read: { consistency } },
+          context,
+        );
         all.push(...page.services);
         token = page.next_page_token;
       } while (token !== '');

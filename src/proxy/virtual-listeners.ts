@@ -3,6 +3,11 @@
 import type { ServiceSummary__Output } from '../schema/gen/rollcall/v1/ServiceSummary.ts';
 import type { ListenAddress, RouteName } from './events.ts';
 
+export type VirtualService = Pick<
+  ServiceSummary__Output,
+  'namespace' | 'service_name' | 'virtual_address' | 'virtual_port' | 'virtual_ports'
+>;
+
 interface Closable {
   close(): void;
 }
@@ -35,7 +40,7 @@ export class VirtualListeners {
   }
 
   /** `services` is the complete list of services that have instances. */
-  update(services: readonly ServiceSummary__Output[]): void {
+  update(services: readonly VirtualService[]): void {
     const nowMs = this.#parts.now();
     const wanted = new Map(
       services.flatMap(listenAddresses).filter(([, { name }]) => this.#parts.isWanted(name)),
@@ -71,9 +76,7 @@ interface RouteAddress {
  * Returns the service's listen addresses. If several named ports have the same number, the first
  * one wins.
  */
-function listenAddresses(
-  service: ServiceSummary__Output,
-): readonly (readonly [string, RouteAddress])[] {
+function listenAddresses(service: VirtualService): readonly (readonly [string, RouteAddress])[] {
   const { namespace, service_name, virtual_address: host, virtual_port } = service;
   if (host === '') return [];
   const ports = new Map<number, string | undefined>([[virtual_port, undefined]]);

@@ -95,6 +95,7 @@ export const LISTENERS = {
           clock: context.clock,
           log: componentLogger(context.log, 'dns'),
           zone: config.dnsZone,
+          failsWhenOutdated: config.dnsWhenOutdated === 'fail',
           consulDatacenter: config.listenConsul && config.consul.datacenter,
           connections: context.dnsConnections,
           counters: context.dnsCounters,

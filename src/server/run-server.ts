@@ -18,6 +18,7 @@ import { writeFailureMarker } from '../storage/data-dir/disk-failure-marker.ts';
 import { freeSpaceReader } from '../storage/data-dir/free-space.ts';
 import { readIdentity } from '../storage/data-dir/identity.ts';
 import { createGrpcPeerTransport } from '../transport/grpc-peer-transport.ts';
+import { tryConnect } from '../transport/try-connect.ts';
 import type { NodeTls } from '../net/tls/acceptor.ts';
 import type { ReadyNotice } from './child-channel.ts';
 import { EXIT } from '../lib/exit-codes.ts';
@@ -31,6 +32,7 @@ import {
   resolveEndpoints,
 } from './listeners.ts';
 import { logGrantExpiry } from './grant-expiry.ts';
+import { pollMembersWhileStale } from './member-poll.ts';
 import { trackValidity, openNodeTls, warnOfPlaintextListeners } from './node-tls.ts';
 import type { BackupSchedule } from './backup-schedule.ts';
 import { openBackups } from './open-backups.ts';
@@ -105,7 +107,9 @@ export async function runServer(
     announceReady(running, config, log);
     warnOfPlaintextListeners(running.endpoints, config, log);
     const stopExpiryLog = logGrantExpiry({ node: running.node, clock: systemClock, log });
+    const stopPolling = pollMembersWhileStale(running.node, tls);
     await ended;
+    stopPolling();
     stopExpiryLog();
     await stop(running, config, log);
     return EXIT.done;
@@ -197,6 +201,7 @@ async function startNode(
     transport,
     markFormed: (uuid) => dataDir.markFormed(uuid),
     freeSpace: freeSpaceReader(config.dataDir),
+    tryConnect,
     certificates: trackValidity(tls),
     backupState: () => backups?.state(),
     prober: createWorkerProber({

@@ -7,12 +7,26 @@ import {
   flagAt,
   asList,
   MalformedArrayError,
+  textAt,
 } from '../lib/positional.ts';
-import type { CheckResults, CheckerStatus, CheckAssignment } from '../ports/peer-protocol.ts';
+import type {
+  CheckResults,
+  CheckerStatus,
+  CheckAssignment,
+  ProbeRequest,
+  ProbeResponse,
+} from '../ports/peer-protocol.ts';
 import { commandBodyFromArray, commandBodyToArray } from '../registry/index.ts';
-import { nodeIdAt } from './fields.ts';
+import { enumCodec, nodeIdAt, revisionAt } from './fields.ts';
 
-type CheckFrame = CheckerStatus | CheckAssignment | CheckResults;
+type CheckFrame = CheckerStatus | CheckAssignment | CheckResults | ProbeRequest | ProbeResponse;
+
+const results = enumCodec<ProbeResponse['result']>({
+  passed: 0,
+  warning: 1,
+  failed: 2,
+  unknown: 3,
+});
 
 /** Returns the fields that follow the frame kind. */
 export function checkFrameToFields(frame: CheckFrame): Fields {
@@ -27,6 +41,10 @@ export function checkFrameToFields(frame: CheckFrame): Fields {
       const { term, number, items } = frame;
       return [term, number, commandBodyToArray({ kind: 'recordChecks', items })];
     }
+    case 'probeRequest':
+      return [frame.id, frame.namespace, frame.instanceId, frame.generation, frame.check];
+    case 'probeResponse':
+      return [frame.id, results.numberOf(frame.result), frame.output];
   }
 }
 
@@ -64,5 +82,23 @@ export function checkFrameFromFields(kind: CheckFrame['kind'], fields: Fields): 
         items: body.items,
       };
     }
+    case 'probeRequest':
+      asFields(fields, 6, kind);
+      return {
+        kind,
+        id: uintAt(fields, 1, `${kind}.id`),
+        namespace: textAt(fields, 2, `${kind}.namespace`),
+        instanceId: textAt(fields, 3, `${kind}.instanceId`),
+        generation: revisionAt(fields, 4, `${kind}.generation`),
+        check: textAt(fields, 5, `${kind}.check`),
+      };
+    case 'probeResponse':
+      asFields(fields, 4, kind);
+      return {
+        kind,
+        id: uintAt(fields, 1, `${kind}.id`),
+        result: results.nameAt(fields, 2, `${kind}.result`),
+        output: textAt(fields, 3, `${kind}.output`),
+      };
   }
 }

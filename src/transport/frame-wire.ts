@@ -17,6 +17,7 @@ import type {
   DrainRequest,
   DrainResponse,
   FormationFrame,
+  FreshnessReport,
   HeartbeatOutcome,
   HeartbeatRelay,
   PeerFrame,
@@ -33,7 +34,7 @@ import {
 } from '../registry/index.ts';
 import { checkFrameFromFields, checkFrameToFields } from './check-wire.ts';
 import { errorCodes, failureFromFields } from './failure-wire.ts';
-import { indexAt, enumCodec, revisionAt } from './fields.ts';
+import { indexAt, enumCodec, revisionAt, termAt } from './fields.ts';
 import {
   memberAt,
   memberChangeFromFields,
@@ -72,6 +73,10 @@ const frameKinds = enumCodec<PeerFrame['kind']>({
   authRequest: 19,
   authResponse: 20,
   logHold: 21,
+  freshnessReport: 22,
+  shutdownNotice: 23,
+  probeRequest: 24,
+  probeResponse: 25,
 });
 const writeOutcomes = enumCodec<WriteOutcome['kind'] | 'lacksDiskSpace'>({
   applied: 0,
@@ -109,6 +114,10 @@ export function frameToArray(frame: PeerFrame): readonly unknown[] {
       return [tag, frame.index, frame.hash];
     case 'logHold':
       return [tag, frame.index];
+    case 'shutdownNotice':
+      return [tag];
+    case 'freshnessReport':
+      return [tag, frame.term, frame.sentMs, frame.echoMs, frame.index, frame.ageMs];
     case 'snapshotRequest':
       return [tag, frame.id, frame.snapshotId, frame.chunk];
     case 'snapshotChunk': {
@@ -130,6 +139,8 @@ export function frameToArray(frame: PeerFrame): readonly unknown[] {
     case 'checkerStatus':
     case 'checkAssignment':
     case 'checkResults':
+    case 'probeRequest':
+    case 'probeResponse':
       return [tag, ...checkFrameToFields(frame)];
   }
 }
@@ -148,31 +159,18 @@ export function frameFromArray(value: unknown): PeerFrame {
         asFields(fields, Math.min(Math.max(fields.length, 6), 8), kind),
       );
     case 'writeResponse':
-      asFields(fields, 3, kind);
-      return {
-        kind,
-        id: uintAt(fields, 1, `${kind}.id`),
-        outcome: writeOutcomeFromFields(asList(fields[2], `${kind}.outcome`)),
-      };
+      return { kind, ...responseAt(fields, kind, writeOutcomeFromFields) };
     case 'heartbeatRelay':
       return heartbeatRelayFromFields(asFields(fields, 3, kind));
     case 'heartbeatRelayResponse':
-      asFields(fields, 3, kind);
-      return {
-        kind,
-        id: uintAt(fields, 1, `${kind}.id`),
-        outcome: heartbeatOutcomeFromFields(asList(fields[2], `${kind}.outcome`)),
-      };
+      return { kind, ...responseAt(fields, kind, heartbeatOutcomeFromFields) };
     case 'lastHeartbeatRequest':
     case 'lastHeartbeatResponse':
     case 'authRequest':
     case 'authResponse':
       return requestFromFields(kind, fields);
-    case 'stateHash': {
-      asFields(fields, 3, kind);
-      const index = indexAt(fields, 1, `${kind}.index`);
-      return { kind, index, hash: textAt(fields, 2, `${kind}.hash`) };
-    }
+    case 'stateHash':
+      return stateHashFromFields(asFields(fields, 3, kind));
     case 'snapshotRequest':
       return snapshotRequestFromFields(asFields(fields, 4, kind));
     case 'snapshotChunk':
@@ -185,14 +183,11 @@ export function frameFromArray(value: unknown): PeerFrame {
         change: memberChangeFromFields(asList(fields[2], `${kind}.change`)),
       };
     case 'memberResponse':
-      asFields(fields, 3, kind);
-      return {
-        kind,
-        id: uintAt(fields, 1, `${kind}.id`),
-        outcome: memberOutcomeFromFields(asList(fields[2], `${kind}.outcome`)),
-      };
+      return { kind, ...responseAt(fields, kind, memberOutcomeFromFields) };
     case 'logHold':
       return { kind, index: indexAt(asFields(fields, 2, kind), 1, `${kind}.index`) };
+    case 'freshnessReport':
+      return freshnessReportFromFields(asFields(fields, 6, kind));
     case 'diskReport':
       return diskReportFromFields(asFields(fields, 3, kind));
     case 'drainRequest':
@@ -202,8 +197,42 @@ export function frameFromArray(value: unknown): PeerFrame {
     case 'checkerStatus':
     case 'checkAssignment':
     case 'checkResults':
+    case 'probeRequest':
+    case 'probeResponse':
       return checkFrameFromFields(kind, fields);
+    case 'shutdownNotice':
+      asFields(fields, 1, kind);
+      return { kind };
   }
+}
+
+function stateHashFromFields(fields: Fields): PeerFrame {
+  const kind = 'stateHash';
+  const index = indexAt(fields, 1, `${kind}.index`);
+  return { kind, index, hash: textAt(fields, 2, `${kind}.hash`) };
+}
+
+/** Reads a response that consists of an id and an outcome. */
+function responseAt<Outcome>(
+  fields: Fields,
+  kind: string,
+  decode: (outcome: Fields) => Outcome,
+): { readonly id: number; readonly outcome: Outcome } {
+  asFields(fields, 3, kind);
+  const id = uintAt(fields, 1, `${kind}.id`);
+  return { id, outcome: decode(asList(fields[2], `${kind}.outcome`)) };
+}
+
+function freshnessReportFromFields(fields: Fields): FreshnessReport {
+  const kind = 'freshnessReport';
+  return {
+    kind,
+    term: termAt(fields, 1, `${kind}.term`),
+    sentMs: uintAt(fields, 2, `${kind}.sentMs`),
+    echoMs: uintAt(fields, 3, `${kind}.echoMs`),
+    index: indexAt(fields, 4, `${kind}.index`),
+    ageMs: uintAt(fields, 5, `${kind}.ageMs`),
+  };
 }
 
 function diskReportFromFields(fields: Fields): DiskReport {

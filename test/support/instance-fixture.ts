@@ -20,6 +20,8 @@ export class InstanceFixture {
   readonly #conditions = new Map<string, Condition>();
   /** Nodes that cannot reach any instance. */
   readonly cutOff = new Set<string>();
+  /** A fault on the path from a node to an address: it drops or refuses connections. */
+  fault: (by: string, address: string) => 'dead' | 'gone' | undefined = () => undefined;
   /** Every probe, in order. */
   readonly probes: ProbeRecord[] = [];
   /** The number of probes in flight per instance. */
@@ -57,7 +59,9 @@ export class InstanceFixture {
   }
 
   #respond(by: string, address: string, probe: Probe, clock: Clock): Promise<ProbeOutcome> {
-    const condition = this.cutOff.has(by) ? 'dead' : this.conditionOf(address);
+    const condition = this.cutOff.has(by)
+      ? 'dead'
+      : (this.fault(by, address) ?? this.conditionOf(address));
     if (condition === 'gone') return outcomeOf('failed', 'connection refused');
     if (condition === 'hangs' || condition === 'dead') {
       const output = `timed out after ${probe.timeoutMs} ms`;

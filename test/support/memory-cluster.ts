@@ -18,6 +18,7 @@ import type { Clock } from '../../src/ports/ports.ts';
 import type { Prober } from '../../src/ports/prober.ts';
 import type {
   AutopilotOptions,
+  ConnectResult,
   NodeLimits,
   NodeOptions,
   RaftLimits,
@@ -105,6 +106,10 @@ export class MemoryCluster {
   readonly corruptLogs = new Set<string>();
   /** Nodes that identify as a version that predates command levels. */
   readonly legacyNodes = new Set<string>();
+  /** Nodes that identify as 0.3.0, whose newest peer frame is 21. */
+  readonly releasedNodes = new Set<string>();
+  /** Overrides what a TCP connection to an address gets. By default, a stopped node refuses it. */
+  readonly ports = new Map<string, ConnectResult>();
   /** Nodes that start with --replica. */
   readonly replicas = new Set<string>();
   readonly #options: MemoryClusterOptions;
@@ -185,6 +190,7 @@ export class MemoryCluster {
         disk.restored = true;
       },
       ...this.#freeSpaceOption(id),
+      tryConnect: async (address) => this.#connectTo(address),
       ...(prober === undefined ? {} : { prober: prober(id, clock) }),
       clock,
       log: pino({ level: process.env['TEST_LOG'] ?? 'silent', name: id }),
@@ -203,7 +209,13 @@ export class MemoryCluster {
     return node;
   }
 
+  #connectTo(address: string): ConnectResult {
+    const isRunning = this.#running.has(address.slice(address.indexOf(':') + 1));
+    return this.ports.get(address) ?? (isRunning ? 'accepted' : 'refused');
+  }
+
   #asVersion(id: string, hello: Hello): Hello {
+    if (this.releasedNodes.has(id)) return { ...hello, newestFrame: 21 };
     const { commandLevel: _, newestFrame: __, ...known } = hello;
     return this.legacyNodes.has(id) ? known : hello;
   }

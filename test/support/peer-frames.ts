@@ -372,4 +372,22 @@ export const sampleFrames: readonly PeerFrame[] = [
   { kind: 'authResponse', id: 23, authentication: { enabled: false, grant: undefined } },
   { kind: 'authResponse', id: 24, authentication: undefined },
   { kind: 'logHold', index: logIndex(300) },
+  {
+    kind: 'freshnessReport',
+    term: term(3),
+    sentMs: 70_000,
+    echoMs: 9000,
+    index: logIndex(300),
+    ageMs: 250,
+  },
+  { kind: 'shutdownNotice' },
+  {
+    kind: 'probeRequest',
+    id: 25,
+    namespace: 'default',
+    instanceId: 'pay-1',
+    generation: revision(7),
+    check: 'http',
+  },
+  { kind: 'probeResponse', id: 25, result: 'failed', output: 'connection refused' },
 ];

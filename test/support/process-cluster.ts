@@ -13,6 +13,7 @@ import { pollUntil } from './poll.ts';
 import { freePorts } from './free-ports.ts';
 import { fetchStatus } from './grpc-client.ts';
 import { repositoryRoot } from './repository-root.ts';
+import { type SocketRelay, startSocketRelay } from './socket-relay.ts';
 import type { StatusResponse__Output } from '../../src/schema/gen/rollcall/v1/StatusResponse.ts';
 
 /** A host that is busy with other tests starts three processes slowly. */
@@ -32,6 +33,8 @@ export interface ProcessClusterOptions {
   readonly certificates?: Certificates;
   /** Further flags for one node. */
   readonly ownFlags?: (nodeId: string) => readonly string[];
+  /** Peers reach each node through a relay, which can cut the node off. Default: false. */
+  readonly relaysPeers?: boolean;
   /** Further variables for every server. */
   readonly environment?: Readonly<Record<string, string>>;
   /** The timeout for the first election, in milliseconds. Default 60 000. */
@@ -162,6 +165,7 @@ export class ProcessCluster {
   /** Every node that ever belonged to the cluster, so that none outlives it. */
   readonly #all: Set<ProcessNode>;
   readonly #temporary: boolean;
+  #relays: ReadonlyMap<string, SocketRelay> = new Map();
 
   private constructor(nodes: readonly ProcessNode[], directory: string, temporary: boolean) {
     this.#nodes = [...nodes];
@@ -179,7 +183,12 @@ export class ProcessCluster {
     const ports = await freePorts(2 * count);
     const ids = Array.from({ length: count }, (_, position) => `n${position + 1}`);
     const address = (position: number): string => `127.0.0.1:${ports[position] ?? 0}`;
-    const members = ids.map((id, position) => `${id}=${address(count + position)}`).join(',');
+    const relays = new Map<string, SocketRelay>();
+    for (const [position, id] of options.relaysPeers === true ? ids.entries() : [])
+      relays.set(id, await startSocketRelay(address(count + position)));
+    const members = ids
+      .map((id, position) => `${id}=${relays.get(id)?.address ?? address(count + position)}`)
+      .join(',');
     const { main, nodeFlags, flags = [], environment = {}, certificates } = options;
     const nodes = ids.map((id, position) => {
       const addresses = {
@@ -192,12 +201,15 @@ export class ProcessCluster {
       const wrap = options.wrap?.(id, directory) ?? [];
       const tls = certificates?.serverFlags(id) ?? [];
       const own = options.ownFlags?.(id) ?? [];
-      const args = ['--initial-members', members, ...tls, ...flags, ...own];
+      const relay = relays.get(id);
+      const advertised = relay === undefined ? [] : ['--advertise-peer', relay.address];
+      const args = ['--initial-members', members, ...advertised, ...tls, ...flags, ...own];
       const server = [...serverCommand(addresses, main, nodeFlags), ...args];
       const command = [...wrap, ...server];
       return new ProcessNode(addresses, { command, wrapped: wrap.length > 0, environment });
     });
     const cluster = new ProcessCluster(nodes, directory, temporary);
+    cluster.#relays = relays;
     if (certificates !== undefined) {
       certificates.issue('caller', { kind: 'client' });
       setClientCertFor(cluster.endpoints, certificates.directory, 'caller');
@@ -214,6 +226,11 @@ export class ProcessCluster {
 
   get nodes(): readonly ProcessNode[] {
     return this.#nodes;
+  }
+
+  /** The relay that carries all peer traffic to the node. */
+  relayTo({ id }: ProcessNode): SocketRelay {
+    return defined(this.#relays.get(id), 'the cluster was started with relaysPeers');
   }
 
   /** Adds the node, replacing any node with the same name. */
@@ -278,6 +295,7 @@ export class ProcessCluster {
   async stop(signal: NodeJS.Signals = 'SIGTERM'): Promise<void> {
     for (const node of this.#all) node.signal('SIGCONT');
     await Promise.all([...this.#all].map((node) => node.kill(signal)));
+    for (const relay of this.#relays.values()) await relay[Symbol.asyncDispose]();
     if (this.#temporary) rmSync(this.directory, { recursive: true, force: true });
   }
 

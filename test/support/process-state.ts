@@ -27,3 +27,13 @@ export function childrenOf(pid: number): readonly number[] {
     return [];
   }
 }
+
+/** The total time that a process's main thread has waited for a CPU (proc(5), schedstat). */
+export function runDelayMs(pid: number): number | undefined {
+  try {
+    const nanoseconds = Number(readFileSync(`/proc/${pid}/schedstat`, 'utf8').split(' ')[1]);
+    return Number.isFinite(nanoseconds) ? nanoseconds / 1e6 : undefined;
+  } catch {
+    return undefined;
+  }
+}

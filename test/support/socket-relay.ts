@@ -20,9 +20,12 @@ export interface SocketRelay extends AsyncDisposable {
   heal(): void;
 }
 
-/** `target` is host:port. If it is undefined, connections are accepted but get no response. */
+/**
+ * `target` is host:port, or returns it for each connection. If it is undefined, connections are
+ * accepted but get no response.
+ */
 export async function startSocketRelay(
-  target: string | undefined,
+  target: string | (() => string) | undefined,
   { delayMs = 0, bytesPerMs = Number.POSITIVE_INFINITY }: Partial<Link> = {},
 ): Promise<SocketRelay> {
   const address = await freeAddress();
@@ -44,7 +47,9 @@ export async function startSocketRelay(
     newest = inbound;
     track(inbound);
     if (target === undefined || isPartitioned) return;
-    const [targetHost = '', targetPort = ''] = target.split(':');
+    const [targetHost = '', targetPort = ''] = (
+      typeof target === 'string' ? target : target()
+    ).split(':');
     const outbound = track(connect({ port: Number(targetPort), host: targetHost, noDelay: true }));
     const directions = [forward(inbound, outbound, line), forward(outbound, inbound, line)];
     for (const stop of directions) stops.add(stop);

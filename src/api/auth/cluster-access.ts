@@ -5,6 +5,7 @@
 // own node certificate.
 import { revision } from '../../lib/ids.ts';
 import type { Member, MemberChange } from '../../ports/peer-protocol.ts';
+import type { Consistency } from '../../ports/registry-node.ts';
 import { allowsAllOf } from '../../registry/index.ts';
 import { AccessError } from './access-error.ts';
 import type { CallContext, Caller } from '../handlers/caller.ts';
@@ -68,10 +69,11 @@ export async function authorizeOperator(context: CallContext, caller: Caller): P
 export async function authorizeBackup(
   context: CallContext,
   client: Caller,
+  consistency: Consistency,
   onLost: (error: unknown) => void,
 ): Promise<() => void> {
   const caller: Caller = { ...client, acceptsBackupOnly: true };
-  const principal = await currentPrincipal(context, caller);
+  const principal = await currentPrincipal(context, caller, consistency);
   if (!mayBackUp(principal)) throw noBackupError(principal);
   return reauthorizeStream(context, caller, {
     onChanged(changed) {
@@ -81,8 +83,12 @@ export async function authorizeBackup(
   });
 }
 
-async function currentPrincipal(context: CallContext, caller: Caller): Promise<Principal> {
-  const options = { ...LINEARIZABLE, ...caller.shortWaitOptions };
+async function currentPrincipal(
+  context: CallContext,
+  caller: Caller,
+  consistency: Consistency = 'linearizable',
+): Promise<Principal> {
+  const options = { ...LINEARIZABLE, ...caller.shortWaitOptions, consistency };
   return (await authorizeRead(context, options, caller)).principal;
 }
 

@@ -69,7 +69,7 @@ export class BlockingQueries {
     if (index === 0 || (changedAt ?? 0) >= index || this.#waiting.isClosed) {
       this.#respond(request, query, {}, hasQuorum);
     } else {
-      this.#block(request, query, view, expiresAtMs, changedAt !== undefined);
+      this.#block(request, query, view, expiresAtMs, changedAt);
     }
     return undefined;
   }
@@ -98,7 +98,7 @@ export class BlockingQueries {
     query: CatalogQuery,
     view: View | undefined,
     expiresAtMs: number,
-    isPresent: boolean,
+    changedAt: number | undefined,
   ): void {
     const { node, clock } = this.#context;
     const { index, caller, response } = request;
@@ -121,7 +121,8 @@ export class BlockingQueries {
         }
       },
     });
-    if (isPresent || seen >= node.registry.revision) return;
+    // An index above the service's may come from before a restore, which has undone its changes.
+    if (changedAt === seen || seen >= node.registry.revision) return;
     // The subscription reports later changes, so the search may take its time.
     const onResult = (hasChanged: boolean): void => (hasChanged ? wake() : undefined);
     node.slicer.run(this.#hasChanged(scope, seen)).then(onResult, wake);
@@ -175,7 +176,8 @@ export class BlockingQueries {
   ): void {
     const knownLeader = hasQuorum && this.barrier.knownLeader;
     // Makes the client reconnect, so that its next request goes to another node.
-    if (this.#waiting.isClosed) response.setHeader('connection', 'close');
+    if (this.#waiting.isClosed || !this.#context.node.isCurrent)
+      response.setHeader('connection', 'close');
     response.writeHead(statusCode, {
       'Content-Type': 'application/json',
       'Content-Length': body.sizeBytes,

@@ -100,7 +100,9 @@ export class ReadBarrier {
       return true;
     } catch (error) {
       if (!isUnavailable(error)) throw error;
-      if (consistency === 'consistent' || !this.#isCaughtUp || isBehind()) throw noLeader();
+      // A node that has a leader will catch up. Without one, its state is the best that it can get.
+      const mayServe = this.#isCaughtUp || (consistency === 'stale' && !this.knownLeader);
+      if (consistency === 'consistent' || !mayServe || isBehind()) throw noLeader();
     }
     await this.#read('stale', clock.now());
     return false;

@@ -33,6 +33,9 @@ interface Waiting<Shared> {
   readonly release: () => void;
 }
 
+/** The longest wait on a node that is not current, where no change may ever arrive. */
+const STALE_WAIT_MS = 3000;
+
 export class WaitingQueries<Shared> {
   readonly #context: CallContext;
   readonly #groups = new Map<string, Group<Shared>>();
@@ -40,6 +43,7 @@ export class WaitingQueries<Shared> {
   /** Queued work, oldest first. Each `next` handles one query. */
   readonly #queue = new Set<Iterator<void>>();
   readonly #unsubscribe: () => void;
+  readonly #stopWaking: () => void;
   #recheck: Iterator<void> | undefined;
   #isClosed = false;
 
@@ -50,6 +54,10 @@ export class WaitingQueries<Shared> {
       if (this.#recheck !== undefined) this.#queue.delete(this.#recheck);
       this.#recheck = this.#resumeEach(this.#all, ({ waiter }) => waiter.isOutdated());
       this.#enqueue(this.#recheck);
+    });
+    // A load balancer can send only a client's next request to another node.
+    this.#stopWaking = context.node.onHealthChange(() => {
+      if (!context.node.isCurrent) this.#wakeAll();
     });
   }
 
@@ -72,7 +80,8 @@ export class WaitingQueries<Shared> {
     const release = node.watches.reserve();
     const group = this.#groups.get(key) ?? this.#createGroup(key, scope);
     const wake = (): void => this.#enqueue(this.#resumeEach([waiting]));
-    const waiting = { waiter, group, release, cancelTimer: clock.after(waitMs, wake) };
+    const limitMs = node.isCurrent ? waitMs : Math.min(waitMs, STALE_WAIT_MS);
+    const waiting = { waiter, group, release, cancelTimer: clock.after(limitMs, wake) };
     group.members.add(waiting);
     this.#all.add(waiting);
     if (waiter.response.destroyed) this.#remove(waiting);
@@ -89,6 +98,11 @@ export class WaitingQueries<Shared> {
   close(): void {
     this.#isClosed = true;
     this.#unsubscribe();
+    this.#stopWaking();
+    this.#wakeAll();
+  }
+
+  #wakeAll(): void {
     for (const group of this.#groups.values()) this.#wake(group);
   }
 

@@ -4,7 +4,7 @@ import type { Logger } from 'pino';
 import type { Address } from '../../lib/address.ts';
 import type { Clock } from '../../ports/ports.ts';
 import type { RegistryNode } from '../../ports/registry-node.ts';
-import { isServing } from '../handlers/health.ts';
+import { isReady, isServing } from '../handlers/health.ts';
 import { networkViews } from './client-access.ts';
 import { ANSWER_LIFETIME_MS } from './service-cache.ts';
 import { ServiceFeed } from './service-feed.ts';
@@ -24,6 +24,8 @@ export interface DnsListenerOptions {
   readonly clock: Clock;
   readonly log: Logger;
   readonly zone: string;
+  /** Responds with SERVFAIL while only other members are current. Default: false. */
+  readonly failsWhenOutdated?: boolean;
   /** The datacenter of the `consul.` zone. Undefined disables that zone. */
   readonly consulDatacenter?: string | undefined;
   /** The maximum number of concurrent TCP connections per listening address. */
@@ -186,7 +188,8 @@ class DnsServer implements DnsListener {
   }
 
   #sendHealth(): void {
-    const serving = isServing(this.#options.node.status());
+    const { node, failsWhenOutdated } = this.#options;
+    const serving = (failsWhenOutdated === true ? isReady : isServing)(node.status());
     this.#thread?.postMessage({ kind: 'serving', serving }, []);
   }
 }

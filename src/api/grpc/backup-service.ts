@@ -3,9 +3,11 @@
 import type { Call, Method } from '../../net/grpc/call.ts';
 import { type HandlerContext, checkMessageSize, failCall, streamCaller } from './call.ts';
 import { authorizeBackup } from '../auth/cluster-access.ts';
+import { decoderOf } from './request-decoder.ts';
 import { encoderOf } from './response-encoder.ts';
 import type { OpenStreams } from '../handlers/open-streams.ts';
 
+const decodeRequest = decoderOf('SaveSnapshotRequest');
 const encodeChunk = encoderOf('SnapshotChunk');
 
 export const backupMethod = (context: HandlerContext, streams: OpenStreams): Method => ({
@@ -33,10 +35,11 @@ async function sendBackup(
   const caller = streamCaller(call, context.clock, signal);
   let unsubscribe: (() => void) | undefined;
   try {
-    checkMessageSize(context, request);
-    unsubscribe = await authorizeBackup(context, caller, fail);
+    const { stale } = decodeRequest(checkMessageSize(context, request), context.limits);
+    const consistency = stale ? 'stale' : 'linearizable';
+    unsubscribe = await authorizeBackup(context, caller, consistency, fail);
     const maxBytes = context.limits.messageOutBytes;
-    for await (const part of context.node.backup(caller.cancellable())) {
+    for await (const part of context.node.backup({ ...caller.cancellable(), consistency })) {
       for (let at = 0; at < part.length; at += maxBytes) {
         if (signal.aborted) return;
         await writeChunk(call, encodeChunk({ data: part.subarray(at, at + maxBytes) }), signal);

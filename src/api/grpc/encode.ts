@@ -74,6 +74,7 @@ export function encodeHeartbeatResponse(
     });
   }
   putNumber(writer, 3, result.heartbeatIntervalMs);
+  putLong(writer, 4, result.membershipIndex);
   return finish(writer);
 }
 

@@ -1,10 +1,10 @@
-// The grpc.health.v1 service. The overall status (service name "") is SERVING once this node has
-// caught up and until it stops, since stale reads and watches need no leader. The Registry service
-// is SERVING only if a leader is also known.
+// The grpc.health.v1 service. The overall status (service name "") is SERVING while this node is
+// ready, which needs no leader, like stale reads and watches. The Registry service is SERVING only
+// if a leader is also known.
 import type { Call, Method } from '../../net/grpc/call.ts';
 import { RegistryError } from '../../lib/registry-error.ts';
 import { serviceNames } from '../../schema/service-names.ts';
-import { isServing } from '../handlers/health.ts';
+import { isReady } from '../handlers/health.ts';
 import { type HandlerContext, checkMessageSize, failCall, unary } from './call.ts';
 import { decoderOf } from './request-decoder.ts';
 import { encoderOf } from './response-encoder.ts';
@@ -60,7 +60,7 @@ export class HealthService {
 
   #stateOf(name: string): ServingStatus {
     const status = this.#context.node.status();
-    const isUp = isServing(status) && !this.#stopping;
+    const isUp = isReady(status) && !this.#stopping;
     if (name === '') return isUp ? 'serving' : 'not_serving';
     if (name === serviceNames.registry) {
       return isUp && status.leaderId !== '' ? 'serving' : 'not_serving';

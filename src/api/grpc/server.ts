@@ -27,6 +27,7 @@ import { HealthService } from './health-service.ts';
 import { heartbeatHandlers } from './heartbeat-service.ts';
 import { lazyMethod } from './lazy-method.ts';
 import { listHandlers } from './list-service.ts';
+import { Redirects } from './redirects.ts';
 import { reflectionMethods } from './reflection-methods.ts';
 import { tableMethods } from './table-methods.ts';
 import { watchMethod } from './watch-service.ts';
@@ -85,9 +86,13 @@ export function createGrpcServer(options: GrpcListenerOptions): Listener {
   const { stack = builtinStack } = options;
   const streams = new OpenStreams();
   const health = new HealthService(options, streams);
-  const serverOptions = serverOptionsOf(options, allMethods(options, streams, health));
+  const redirects = new Redirects(options.clock);
+  const serverOptions = serverOptionsOf(options, allMethods(options, streams, health, redirects));
   const server = stack.serve(serverOptions);
-  const accept = (socket: Socket): void => server.accept(socket);
+  const accept = (socket: Socket): void => {
+    if (!options.node.isCurrent && redirects.take(socket)) socket.destroy();
+    else server.accept(socket);
+  };
   return createListener(options, {
     createServer: () => createServer(accept),
     createTlsServer: (files, needsCertificate) =>
@@ -136,11 +141,16 @@ function allMethods(
   context: GrpcListenerOptions,
   streams: OpenStreams,
   health: HealthService,
+  redirects: Redirects,
 ): ReadonlyMap<string, Method> {
   const connections = new ConnectionWatches(context.limits.watchesPerConnection);
   const ads = lazyMethod('xDS', async () => {
     const { adsHandler } = await import('../xds/ads-service.ts');
-    return adsHandler({ context, connections, streams }, context.xds ?? new XdsCounters());
+    return adsHandler(
+      { context, connections, streams },
+      context.xds ?? new XdsCounters(),
+      redirects,
+    );
   });
   return new Map([
     ...reflectionMethods(),

@@ -49,6 +49,8 @@ function encodeMessage(message: WatchMessage<Uint8Array>): Uint8Array {
   head.uint32(bytesTag(2)).string(message.resumeToken);
   if (message.reset) head.uint32(varintTag(3)).bool(true);
   if (message.more) head.uint32(varintTag(4)).bool(true);
+  head.uint32(varintTag(6)).uint32(message.ageMs);
+  head.uint32(varintTag(7)).uint64(message.membershipIndex);
   return frameParts([head.finish(), ...message.changes]);
 }
 

@@ -1,8 +1,16 @@
 // Node readiness, shared by all APIs.
+import { RegistryError } from '../../lib/registry-error.ts';
 import type { NodeStatus } from '../../ports/registry-node.ts';
 
 /**
- * True if the node has caught up and is not stopping. It can then serve stale reads and watches,
- * even without a leader.
+ * True if the node has caught up, and is neither stopping nor retired. It can then serve stale
+ * reads and watches, even without a leader.
  */
-export const isServing = ({ caughtUp, stopping }: NodeStatus): boolean => caughtUp && !stopping;
+export const isServing = ({ caughtUp, stopping, retirement }: NodeStatus): boolean =>
+  caughtUp && !stopping && retirement === undefined;
+
+/** True if load balancers should use the node. Without a quorum, every node that serves is ready. */
+export const isReady = (status: NodeStatus): boolean => isServing(status) && !status.outdated;
+
+export const notCurrent = (): RegistryError =>
+  new RegistryError('behind', 'this node is not known to be current: use another node');

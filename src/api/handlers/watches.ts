@@ -6,6 +6,7 @@ import { secretScope } from '../../registry/index.ts';
 import type { CallContext, Caller } from './caller.ts';
 import { type Principal, authorizeRead, viewOf } from '../auth/principal.ts';
 import type { ApiLimits } from '../validation/limits.ts';
+import { notCurrent } from './health.ts';
 import { redactingFormat } from './redacting-format.ts';
 import { defaultSelector, type WatchInput } from '../validation/request-types.ts';
 import { parseCurrentRead, parseSelector, staleRead } from '../validation/request.ts';
@@ -29,6 +30,9 @@ export function parseAcknowledgement(
   return [partial.revision > acknowledge ? partial.revision : acknowledge, partial.inUse];
 }
 
+const MIN_PROGRESS_MS = 1000;
+const MAX_PROGRESS_MS = 4000;
+
 /** Resolves with undefined if the client disconnected while the watch was opening. */
 export async function openWatch(
   context: CallContext,
@@ -37,7 +41,7 @@ export async function openWatch(
   watcher: Pick<WatchOpenOptions, 'format' | 'sink'>,
 ): Promise<WatchCursor | undefined> {
   const { node, limits } = context;
-  const { resumeToken, acknowledges } = input;
+  const { resumeToken, acknowledges, requireCurrent = false, progressIntervalMs = 0 } = input;
   const acknowledgement = parseAcknowledgement(input, limits);
   const selector = parseSelector(input.selector ?? defaultSelector, limits);
   const requested = parseCurrentRead(input.read);
@@ -47,6 +51,7 @@ export async function openWatch(
   const options = caller.cancellable();
   const { principal } = await authorizeRead(context, { ...read, ...options }, caller);
   if (options.signal.aborted) return undefined;
+  if (requireCurrent && !node.isCurrent) throw notCurrent();
   const view = viewOf(principal);
   const scoped = { ...selector, view };
   const formatFor = ({ grant }: Principal): WatchFormat =>
@@ -57,17 +62,25 @@ export async function openWatch(
     selector: scoped,
     resumeToken,
     acknowledges,
+    progressMs:
+      progressIntervalMs === 0
+        ? undefined
+        : Math.min(MAX_PROGRESS_MS, Math.max(MIN_PROGRESS_MS, progressIntervalMs)),
   });
   cursor.acknowledge(...acknowledgement);
+  const end = (error: Error): void => {
+    cursor.close('broken');
+    watcher.sink.end(error);
+  };
+  const stopChecking = requireCurrent
+    ? node.onHealthChange(() => node.isCurrent || end(notCurrent()))
+    : undefined;
   const unsubscribe = reauthorizeStream(context, caller, {
     onChanged(current) {
       cursor.setFormat(formatFor(current));
       cursor.setView(viewOf(current));
     },
-    onLost(error) {
-      cursor.close('broken');
-      watcher.sink.end(error);
-    },
+    onLost: end,
   });
   return {
     drained: () => cursor.drained(),
@@ -77,6 +90,7 @@ export async function openWatch(
     stopAcking: () => cursor.stopAcking(),
     close(cause) {
       unsubscribe();
+      stopChecking?.();
       cursor.close(cause);
     },
   };

@@ -15,8 +15,9 @@ import type { PageMeta } from '../handlers/list-responses.ts';
 export const encodeHeartbeatResponse = ({
   revision,
   heartbeatIntervalMs,
+  membershipIndex,
 }: HeartbeatResult): string =>
-  `{"revision":"${revision}","failures":[],"heartbeat_interval_ms":${heartbeatIntervalMs}}`;
+  `{"revision":"${revision}","failures":[],"heartbeat_interval_ms":${heartbeatIntervalMs},"membership_index":"${membershipIndex}"}`;
 
 /** Makes compilation fail if a field added to the proto message is missing here. */
 type EveryField = Readonly<Record<keyof Protos['Instance'], unknown>>;

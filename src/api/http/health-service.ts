@@ -1,15 +1,9 @@
 // Liveness and readiness probes for supervisors and load balancers.
-import { readBoolean, reader } from '../../input/fields.ts';
 import { RegistryError } from '../../lib/registry-error.ts';
-import { isServing } from '../handlers/health.ts';
+import { isServing, notCurrent } from '../handlers/health.ts';
 import { type HandlerContext, type Route, route } from './call.ts';
+import { readFlag } from './parameters.ts';
 import { objectSchema } from './schema.ts';
-
-/** A boolean that is true if it has no value, as in `?voter`. */
-const readFlag = reader(
-  { type: 'boolean' },
-  (path, value) => value === '' || readBoolean(path, value),
-);
 
 export const healthRoutes = (context: HandlerContext): readonly Route[] => [
   route({
@@ -23,13 +17,20 @@ export const healthRoutes = (context: HandlerContext): readonly Route[] => [
   route({
     method: 'GET',
     path: '/readyz',
-    summary: 'Readiness probe: returns 503 until the node has caught up, and during shutdown.',
-    query: objectSchema({ voter: [readFlag, 'Also return 503 unless the node is a voter.'] }),
+    summary:
+      'Readiness probe: returns 503 until the node has caught up, while only other members are current, after its removal, and during shutdown.',
+    query: objectSchema({
+      voter: [readFlag, 'Also return 503 unless the node is a voter.'],
+      current: [readFlag, 'Also return 503 unless the node is current, even if no other is.'],
+    }),
     responseType: {},
     async handle({ query }) {
       const status = context.node.status();
       if (status.stopping) throw new RegistryError('shuttingDown', 'this node is shutting down');
+      if (status.retirement !== undefined)
+        throw new RegistryError('shuttingDown', status.retirement);
       if (!isServing(status)) throw new RegistryError('behind', 'this node has not caught up yet');
+      if (status.outdated || (query.current === true && !status.current)) throw notCurrent();
       if (query.voter === true && !status.voter) {
         throw new RegistryError('behind', 'this node is not a voter: see rollcall members');
       }

@@ -5,7 +5,7 @@ import { expiresSoon } from '../../lib/grant-expiry.ts';
 import { type ErrorCode, RegistryError } from '../../lib/registry-error.ts';
 import type { DnsCounts } from '../handlers/dns-counts.ts';
 import { toFailure } from '../handlers/failure.ts';
-import { isServing } from '../handlers/health.ts';
+import { isReady } from '../handlers/health.ts';
 import type { DurationHistogram, NodeMetrics } from '../../ports/node-metrics.ts';
 import type { NodeStatus } from '../../ports/registry-node.ts';
 import { XdsCounters } from '../xds/counters.ts';
@@ -30,7 +30,12 @@ const byType = (counts: Readonly<Record<string, number>>): Labelled =>
   Object.entries(counts).map(([type, count]) => [{ type }, count]);
 
 const GAUGES: readonly Row[] = [
-  ['ready', '1 if the node is ready to serve requests', ({ status }) => Number(isServing(status))],
+  ['ready', '1 if the node is ready to serve requests', ({ status }) => Number(isReady(status))],
+  [
+    'state_age_seconds',
+    'Time since the node was last known to have every acknowledged write',
+    ({ status }) => status.ageMs / 1000,
+  ],
   [
     'problems',
     'Number of problems that the node reports in its status',

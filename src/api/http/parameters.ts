@@ -1,5 +1,13 @@
 // Request parameters shared by several routes.
-import { integerReader, oneOf, readInt64, readName, reader, readText } from '../../input/fields.ts';
+import {
+  integerReader,
+  oneOf,
+  readBoolean,
+  readInt64,
+  readName,
+  reader,
+  readText,
+} from '../../input/fields.ts';
 import { InputError } from '../../input/input-error.ts';
 import { readMilliseconds } from '../../input/duration.ts';
 import { type Timestamp, readTimestamp, unixTimeOf } from '../../input/timestamp.ts';
@@ -22,6 +30,12 @@ export const readRevision = reader<Revision>(
 
 /** Accepts any uint32; the handlers enforce the actual limits. */
 export const readCount = integerReader(0, 2 ** 32 - 1);
+
+/** A boolean that is true if it has no value, as in `?voter`. */
+export const readFlag = reader(
+  { type: 'boolean' },
+  (path, value) => value === '' || readBoolean(path, value),
+);
 
 export const NAMESPACE = {
   namespace: [readName, 'The namespace. Default: "default".'],
@@ -85,5 +99,5 @@ export const REASON = {
 
 const convertRead = converterOf('ReadOptions');
 
-export const readInput = (query: Parsed<typeof READ_OPTIONS>): ReadInput =>
+export const readInput = (query: Partial<Parsed<typeof READ_OPTIONS>>): ReadInput =>
   runSteps(convertRead(query));

@@ -9,11 +9,12 @@ import { decodeInstance, type InstanceRecord } from '../../registry/index.ts';
 import type { Caller } from '../handlers/caller.ts';
 import { openInstanceList } from '../handlers/lists.ts';
 import { authorizeStats } from '../handlers/node-status.ts';
-import { defaultRead, defaultSelector } from '../validation/request-types.ts';
+import { defaultSelector, type ReadInput } from '../validation/request-types.ts';
 import { readName } from '../../input/fields.ts';
 import { type HandlerContext, type Route, route } from './call.ts';
 import { createMetrics } from './metrics.ts';
 import { serviceMetrics } from './metrics-services.ts';
+import { READ_OPTIONS, readInput } from './parameters.ts';
 import { objectSchema } from './schema.ts';
 
 /** Matches the default timeout of Prometheus. */
@@ -33,6 +34,8 @@ export const prometheusRoutes = (context: HandlerContext): readonly Route[] => [
         readName,
         'Default: all services, without the copies that service definitions make.',
       ],
+      consistency: READ_OPTIONS.consistency,
+      max_staleness_ms: READ_OPTIONS.max_staleness_ms,
     }),
     responseType: {
       type: 'array',
@@ -45,9 +48,10 @@ export const prometheusRoutes = (context: HandlerContext): readonly Route[] => [
       },
     },
     extraTimeoutMs: () => TIMEOUT_MS,
-    async handle({ query: { namespace = '*', service }, caller }) {
+    async handle({ query: { namespace = '*', service, ...read }, caller }) {
       const services = service === undefined ? [] : [service];
-      const chunks = targetChunks(context, { ...defaultSelector, namespace, services }, caller);
+      const selector = { ...defaultSelector, namespace, services };
+      const chunks = targetChunks(context, selector, readInput(read), caller);
       // A failure on the first page gets an error response. A later failure truncates the body,
       // leaving invalid JSON.
       const first = await chunks.next();
@@ -85,12 +89,13 @@ async function* prepend(first: string, others: AsyncIterable<string>): AsyncGene
 async function* targetChunks(
   context: HandlerContext,
   selector: typeof defaultSelector,
+  read: ReadInput,
   caller: Caller,
 ): AsyncGenerator<string, undefined, undefined> {
   const { slicer } = context.node;
   let pageToken = '';
   do {
-    const input = { selector, read: defaultRead, pageSize: 0, pageToken };
+    const input = { selector, read, pageSize: 0, pageToken };
     const page = await slicer.run((await openInstanceList(context, input, caller)).read());
     // When listing all services, skip the copies that service definitions make: Prometheus would
     // scrape the same instance twice.

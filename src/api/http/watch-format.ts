@@ -15,9 +15,9 @@ function encodeChange(change: ProjectedChange): string {
 }
 
 function encodeMessage(message: WatchMessage<string>): Buffer {
-  const { revision, resumeToken, reset, more, changes } = message;
+  const { revision, resumeToken, reset, more, changes, ageMs, membershipIndex } = message;
   const event = reset ? 'reset' : changes.length > 0 ? 'change' : 'progress';
-  const data = `{"revision":"${revision}","resume_token":"${resumeToken}","reset":${reset},"more":${more},"changes":[${changes.join(',')}]}`;
+  const data = `{"revision":"${revision}","resume_token":"${resumeToken}","reset":${reset},"more":${more},"changes":[${changes.join(',')}],"age_ms":${ageMs},"membership_index":"${membershipIndex}"}`;
   return Buffer.from(`event: ${event}\nid: ${resumeToken}\ndata: ${data}\n\n`);
 }
 

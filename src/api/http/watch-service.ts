@@ -1,12 +1,13 @@
 // The watch route, which streams changes as server-sent events.
 import { invalidArgument, RegistryError } from '../../lib/registry-error.ts';
+import { readMilliseconds } from '../../input/duration.ts';
 import { readText } from '../../input/fields.ts';
 import type { OpenStreams } from '../handlers/open-streams.ts';
 import { openWatch } from '../handlers/watches.ts';
 import { type HandlerContext, headerOf, type Route, route } from './call.ts';
 import { parseRevision } from './decode.ts';
 import { EventStream } from './event-stream.ts';
-import { readInput } from './parameters.ts';
+import { readFlag, readInput } from './parameters.ts';
 import { selectorInput, selectorQuery } from './selector-query.ts';
 import { eventWatchFormat } from './watch-format.ts';
 
@@ -17,7 +18,11 @@ export const watchRoutes = (context: HandlerContext, streams: OpenStreams): read
     operationId: 'watch',
     summary:
       'Streams the changes of a service as server-sent events (reset, change, progress); the name * selects all services. Send Last-Event-ID to resume.',
-    query: selectorQuery({ resume_token: [readText, 'Alternative to the Last-Event-ID header.'] }),
+    query: selectorQuery({
+      resume_token: [readText, 'Alternative to the Last-Event-ID header.'],
+      require_current: [readFlag, 'End the stream, or reject it, while the node is not current.'],
+      progress_interval_ms: [readMilliseconds, 'The idle time before a progress event.'],
+    }),
     responseType: 'WatchResponse',
     streams: true,
     async handle({ path, query, caller, request, response }) {
@@ -28,6 +33,8 @@ export const watchRoutes = (context: HandlerContext, streams: OpenStreams): read
         acknowledge: parseRevision(undefined),
         read: readInput(query),
         acknowledges: false,
+        requireCurrent: query.require_current ?? false,
+        progressIntervalMs: query.progress_interval_ms ?? 0,
       };
       const stream = new EventStream(response);
       const watcher = { format: eventWatchFormat, sink: stream };

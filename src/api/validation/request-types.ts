@@ -83,7 +83,10 @@ export type SetStatusInput = InputOf<'SetStatusRequest'>;
 export type BeatInput = InputOf<'Beat'>;
 export type ReadInput = InputOf<'ReadOptions'>;
 export type SelectorInput = InputOf<'Selector'>;
-export type WatchInput = Optional<InputOf<'WatchRequest'>, 'partial'>;
+export type WatchInput = Optional<
+  InputOf<'WatchRequest'>,
+  'partial' | 'requireCurrent' | 'progressIntervalMs'
+>;
 export type CreateGrantInput = Optional<
   InputOf<'CreateGrantRequest'>,
   'expiresAtMs' | 'adoptedSecret'

@@ -1,7 +1,7 @@
 // The gRPC method of Envoy's Aggregated Discovery Service. A stream waits for its first request and
 // for the node to catch up, is authorized like a watch, and is then served by an XdsSession.
 import { revision } from '../../lib/ids.ts';
-import { RegistryError } from '../../lib/registry-error.ts';
+import { type ErrorCode, RegistryError } from '../../lib/registry-error.ts';
 import { maskTokens } from '../../lib/token-text.ts';
 import type { Call } from '../../net/grpc/call.ts';
 import { createThrottledLog, type ThrottledLog } from '../../telemetry/throttled-log.ts';
@@ -11,14 +11,17 @@ import { authorizeRead, viewOf } from '../auth/principal.ts';
 import { reauthorizeStream } from '../auth/stream-reauthorization.ts';
 import { isAuthenticated } from '../grpc/authenticate.ts';
 import { checkMessageSize, failCall, streamCaller } from '../grpc/call.ts';
+import type { Redirects } from '../grpc/redirects.ts';
 import { firstMessageTimeout } from '../grpc/status.ts';
 import type { WatchServices } from '../grpc/watch-service.ts';
 import type { Caller } from '../handlers/caller.ts';
+import { notCurrent } from '../handlers/health.ts';
 import { staleRead } from '../validation/request.ts';
 import { ClusterFeeds } from './cluster-feed.ts';
 import type { XdsCounters } from './counters.ts';
 import { loadSchema } from './encode.ts';
 import { EndpointFeeds } from './endpoint-feed.ts';
+import { Evictions } from './evictions.ts';
 import { decodeRequest, type DiscoveryRequest } from './request.ts';
 import type { ResourceType } from './resource-types.ts';
 import { type XdsServices, XdsSession } from './session.ts';
@@ -35,11 +38,16 @@ const LINEARIZABLE = {
   maxStalenessMs: 0,
 } as const;
 
-type Services = WatchServices & Omit<XdsServices, 'context'> & { readonly warn: ThrottledLog };
+interface Services extends WatchServices, Omit<XdsServices, 'context'> {
+  readonly warn: ThrottledLog;
+  readonly evictions: Evictions;
+  readonly redirects: Redirects;
+}
 
 export function adsHandler(
   watchServices: WatchServices,
   counters: XdsCounters,
+  redirects: Redirects,
 ): (call: Call) => void {
   const { context } = watchServices;
   const queue = new WorkQueue(context.node.slicer);
@@ -47,6 +55,8 @@ export function adsHandler(
     ...watchServices,
     queue,
     counters,
+    redirects,
+    evictions: new Evictions(context),
     endpoints: new EndpointFeeds(context, queue),
     clusters: new ClusterFeeds(context, queue),
     warn: createThrottledLog(context.log, context.clock),
@@ -119,8 +129,10 @@ class AdsStream {
   }
 
   async #open(first: DiscoveryRequest): Promise<void> {
-    const { context, counters } = this.#services;
+    const { context, counters, evictions } = this.#services;
     this.#nodeId = forLog(first.nodeId);
+    const clientKey = `${this.#call.connection.socket.remoteAddress} ${this.#nodeId}`;
+    this.#cleanups.push(evictions.add({ clientKey, evict: () => this.#fail(notCurrent()) }));
     const caller = this.#callerWith(first.token);
     await this.#untilCaughtUp();
     const { principal } = await authorizeRead(
@@ -214,6 +226,8 @@ class AdsStream {
       this.#services.warn('xds_rejected', this.#call.connection.socket.remoteAddress ?? '', fields);
     }
     failCall(this.#services.context, this.#call, error);
+    const isUnavailable = error instanceof RegistryError && NODE_FAULTS.has(error.code);
+    if (isUnavailable) this.#services.redirects.add(this.#call.connection);
   };
 
   #close(): void {
@@ -225,6 +239,8 @@ class AdsStream {
     for (const cleanup of this.#cleanups) cleanup();
   }
 }
+
+const NODE_FAULTS: ReadonlySet<ErrorCode> = new Set(['behind', 'shuttingDown']);
 
 const isClientFault = ({ code }: RegistryError): boolean =>
   code === 'invalidArgument' || code === 'resourceExhausted';

@@ -126,7 +126,10 @@ export class XdsSession {
     this.#wake();
   }
 
-  /** While paused, the session tracks subscriptions but sends nothing. */
+  /**
+   * While paused, the session tracks subscriptions but sends only listeners, which do not depend on
+   * the state. A gRPC client backs off for ever longer from streams that end without any response.
+   */
   setPaused(isPaused: boolean): void {
     this.#isPaused = isPaused;
     this.#wake();
@@ -213,7 +216,8 @@ export class XdsSession {
     }
     for (const type of RESOURCE_TYPES) {
       const state = this.#types[type];
-      if (this.#isPaused || this.#isClosed || !isAuthorized()) return;
+      if (this.#isClosed || !isAuthorized()) return;
+      if (this.#isPaused && type !== 'lds') continue;
       if (state.names === undefined || state.unacknowledged !== undefined) continue;
       if (this.#call.pendingBytes > 0) return this.#call.whenFlushed(this.#wake);
       const resources = yield* type === 'eds'

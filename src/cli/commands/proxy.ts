@@ -2,10 +2,13 @@
 import { isIP } from 'node:net';
 import { type Command, InvalidArgumentError, Option } from 'commander';
 import {
+  CacheFile,
   createRegistryApi,
   validNamespace,
+  parseEndpointOrder,
   type PolicyName,
   policyNames,
+  randomSpread,
   type RegistryClient,
   Rollcall,
   validService,
@@ -13,6 +16,8 @@ import {
 import { addressProblem, parseAddress } from '../../config/address.ts';
 import { ConfigError } from '../../config/config-error.ts';
 import type { Address } from '../../lib/address.ts';
+import { messageOf } from '../../lib/errors.ts';
+import { unquote } from '../../lib/unquote.ts';
 import { type Affinity, parseAffinity } from '../../proxy/affinity.ts';
 import { Proxy } from '../../proxy/proxy.ts';
 import type { RouteName } from '../../proxy/events.ts';
@@ -26,6 +31,7 @@ import {
   integerArg,
   withClient,
 } from '../options/client-options.ts';
+import { expandPath } from '../options/home-expansion.ts';
 import type { CliContext } from '../context.ts';
 import { explainNoPort, explainEmptyList } from '../output/empty-list-hint.ts';
 import { checkListeners } from '../../server/listen-check.ts';
@@ -43,6 +49,8 @@ interface ProxyFlags extends ClientFlags {
   readonly maxConnections: number;
   readonly drainMs?: number;
   readonly metrics?: string;
+  readonly endpointOrder?: string;
+  readonly cacheFile?: string;
 }
 
 const CONNECT_TIMEOUT_MS = 2000;
@@ -115,6 +123,14 @@ export function addProxy(program: Command, context: CliContext): void {
     '--metrics <address>',
     'host:port on which to serve Prometheus metrics at /metrics',
   );
+  command.option(
+    '--endpoint-order <order>',
+    'random spreads proxies over the nodes; listed prefers the first (variable ROLLCALL_ENDPOINT_ORDER, default random)',
+  );
+  command.option(
+    '--cache-file <file>',
+    'keep the instances in this file, to start while the registry is down (variable ROLLCALL_CACHE_FILE)',
+  );
   addClientOptions(command, { namespace: true }).action((flags: ProxyFlags) => run(flags, context));
 }
 
@@ -134,15 +150,16 @@ async function run(flags: ProxyFlags, context: CliContext): Promise<void> {
   const stop = context.interruption();
   const log = proxyLog(context, json);
   const logger = clientLogger(log, stop);
+  const cacheFile = cacheFileOf(flags, context, log);
   const setReloadTarget = reloadOnHangup(context, log);
   await withClient(
-    flags,
+    { ...flags, spread: spreadOf(flags, context) },
     context,
     'idempotent',
     async (registry) => {
       setReloadTarget(registry);
       const api = createRegistryApi(registry);
-      const client = new Rollcall({ api, namespace: 'default', logger });
+      const client = new Rollcall({ api, namespace: 'default', logger, cacheFile });
       try {
         const { runtime } = context;
         const http = flags.http === true;
@@ -162,7 +179,7 @@ async function run(flags: ProxyFlags, context: CliContext): Promise<void> {
             const onOutage = (reason: string): void =>
               log.write('warn', 'registry', `the registry is unavailable, retrying: ${reason}`);
             const serveOptions = { registry, runtime, namespace, only: names, onOutage, ready };
-            return serveAll(proxy, serveOptions, stop);
+            return serveAll(proxy, { ...serveOptions, cacheFile }, stop);
           }
           for (const [position, at] of addresses.entries()) {
             const name = names[position];
@@ -179,15 +196,40 @@ async function run(flags: ProxyFlags, context: CliContext): Promise<void> {
         }
         const forced = await proxy.shutDown(flags.drainMs ?? (http ? HTTP_DRAIN_MS : TCP_DRAIN_MS));
         metrics?.close();
-        const subject = forced === 1 ? '1 connection was' : `${forced} connections were`;
-        const end = forced === 0 ? 'ended' : `ended, ${subject} closed forcibly`;
-        log.write('info', 'ended', end, { cut: forced });
+        log.write('info', 'ended', endMessage(forced), { cut: forced });
       } finally {
         await client.close();
       }
     },
     (line, category) => log.write('warn', category, line),
   );
+}
+
+function spreadOf({ endpointOrder }: ProxyFlags, context: CliContext): number | undefined {
+  const inVariable = unquote(context.environment['ROLLCALL_ENDPOINT_ORDER'] ?? '');
+  const field = endpointOrder === undefined ? 'ROLLCALL_ENDPOINT_ORDER' : '--endpoint-order';
+  try {
+    const order = parseEndpointOrder(field, endpointOrder ?? (inVariable || 'random'));
+    return order === 'random' ? randomSpread(context.runtime) : undefined;
+  } catch (error) {
+    throw new ConfigError(messageOf(error));
+  }
+}
+
+function endMessage(forced: number): string {
+  const subject = forced === 1 ? '1 connection was' : `${forced} connections were`;
+  return forced === 0 ? 'ended' : `ended, ${subject} closed forcibly`;
+}
+
+function cacheFileOf(
+  { cacheFile }: ProxyFlags,
+  { environment, runtime }: CliContext,
+  log: ProxyLog,
+): CacheFile | undefined {
+  const given = cacheFile ?? unquote(environment['ROLLCALL_CACHE_FILE'] ?? '');
+  if (given === '') return undefined;
+  const path = expandPath('--cache-file', given, environment['HOME']);
+  return new CacheFile(path, runtime, (message) => log.write('warn', 'cache-file', message));
 }
 
 function clientLogger(log: ProxyLog, stop: AbortSignal): Record<Level, (line: string) => void> {
@@ -211,7 +253,7 @@ async function missingWarnings(
   for (const [service, namespace] of services) {
     const ports = names.flatMap((name) => (name.service === service ? (name.port ?? []) : []));
     const reason =
-      (await explainEmptyList(registry, { namespace, service, read: {} })) ||
+      (await explainEmptyList(registry, { namespace, service, read: { consistency: 'STALE' } })) ||
       (await explainNoPort(registry, { namespace, service, ports }));
     if (reason !== '') reasons.push(reason);
   }

@@ -18,6 +18,10 @@ import { withBinaryOutput } from '../options/output-option.ts';
 import { formatBytes } from '../output/table.ts';
 import { printable } from '../../lib/printable.ts';
 
+interface SaveFlags extends ClientFlags {
+  readonly stale?: true;
+}
+
 export function addSnapshot(program: Command, context: CliContext): void {
   const snapshot = program
     .command('snapshot')
@@ -34,8 +38,12 @@ export function addSnapshot(program: Command, context: CliContext): void {
         'With -, the backup goes to standard output and the summary to standard error; the ' +
         'output is complete only if the exit code is 0.',
     )
-    .argument('<file>', 'output file; its directory must exist. - is standard output');
-  addClientOptions(save, { namespace: false }).action((file: string, flags: ClientFlags) =>
+    .argument('<file>', 'output file; its directory must exist. - is standard output')
+    .option(
+      '--stale',
+      'save the local state of the first endpoint that responds; needs no quorum, but may lack acknowledged writes',
+    );
+  addClientOptions(save, { namespace: false }).action((file: string, flags: SaveFlags) =>
     file === '-' ? streamSnapshot(flags, context) : saveSnapshot(file, flags, context),
   );
   snapshot
@@ -117,14 +125,20 @@ async function restoreSnapshot(
   context.print(lines.map(printable).join('\n'));
 }
 
-async function saveSnapshot(file: string, flags: ClientFlags, context: CliContext): Promise<void> {
+async function saveSnapshot(file: string, flags: SaveFlags, context: CliContext): Promise<void> {
   const path = expandPath('file', file, context.environment['HOME']);
   // Imported lazily: no other client command needs the storage code.
   const { identifyFile, writeBackup } = await import('../../storage/offline/backup-file.ts');
   const signal = context.interruption();
   const existing = await identifyFile(path);
   const summary = await withClient(flags, context, 'idempotent', (client) =>
-    runOffline(() => writeBackup(path, takeBackup(client, signal), context.randomHex(4))),
+    runOffline(() =>
+      writeBackup(
+        path,
+        takeBackup(client, signal, { stale: flags.stale === true }),
+        context.randomHex(4),
+      ),
+    ),
   );
   if (flags.json === true) {
     const output = { file: path, ...summaryJson(summary), replaced: existing.kind !== 'nothing' };
@@ -135,12 +149,17 @@ async function saveSnapshot(file: string, flags: ClientFlags, context: CliContex
   context.print(printable(message + replacedNote(existing)));
 }
 
-async function streamSnapshot(flags: ClientFlags, context: CliContext): Promise<void> {
+async function streamSnapshot(flags: SaveFlags, context: CliContext): Promise<void> {
   const report = await withBinaryOutput('a backup', flags, context);
   const { verifyStream } = await import('../../storage/offline/backup-file.ts');
   const signal = context.interruption();
   const summary = await withClient(flags, context, 'idempotent', (client) =>
-    runOffline(() => verifyStream('the output', tee(takeBackup(client, signal), context))),
+    runOffline(() =>
+      verifyStream(
+        'the output',
+        tee(takeBackup(client, signal, { stale: flags.stale === true }), context),
+      ),
+    ),
   );
   report.print(
     flags.json === true

@@ -11,6 +11,7 @@ import {
   readOptions,
   withReadClient,
 } from '../options/read-options.ts';
+import { STALE_AFTER_MS } from '../../lib/freshness.ts';
 import { DEFAULT_NAMESPACE } from '../../lib/label.ts';
 import { printable } from '../../lib/printable.ts';
 import { formatTable } from '../output/table.ts';
@@ -80,6 +81,10 @@ async function top(flags: ReadFlags, context: CliContext): Promise<void> {
             [statusText, isLive] = [`not live: ${reason}`, false];
             draw();
           },
+          onStale(reason) {
+            [statusText, isLive] = [`not live: ${reason}`, false];
+            draw();
+          },
           onReconnect(reason, endpoint) {
             [statusText, isLive] = [`not live: ${reason}; trying ${endpoint}`, false];
             draw();
@@ -87,7 +92,8 @@ async function top(flags: ReadFlags, context: CliContext): Promise<void> {
         });
         for await (const message of messages) {
           tracker.apply(message, context.runtime.unixNow());
-          [statusText, isLive] = [`revision ${message.revision}`, true];
+          if (message.age_ms <= STALE_AFTER_MS)
+            [statusText, isLive] = [`revision ${message.revision}`, true];
           if (printsOnce && tracker.isComplete) return printOnce(tracker, flags, context);
           if (!printsOnce) {
             screen ??= context.openScreen({

@@ -15,6 +15,7 @@ import type { CliContext } from '../context.ts';
 import { instanceAddress } from '../options/instance-input.ts';
 import { warnOfEmptyList } from '../output/empty-list-hint.ts';
 import { jsonLine } from '../output/json-output.ts';
+import { STALE_AFTER_MS } from '../../lib/freshness.ts';
 import { plural } from '../../lib/plural.ts';
 import { printable } from '../../lib/printable.ts';
 import { commandWords } from '../watch/command-words.ts';
@@ -37,8 +38,8 @@ export function addWatch(program: Command, context: CliContext): void {
     .command('watch')
     .summary('stream changes as they happen')
     .description(
-      'Print the current state, then every change. If a node fails, the stream resumes on ' +
-        'another node without gaps or duplicates. With --json, print one line per message, ' +
+      'Print the current state, then every change. If a node fails or is not current, the stream ' +
+        'resumes on another node without gaps or duplicates. With --json, print one line per message, ' +
         'including progress messages.\n' +
         'With --exec, print nothing, but run a program at the start and after changes, with the current list as JSON on its ' +
         'standard input. The command is split into words and run without a shell. Runs never overlap, and a failed run is retried.',
@@ -134,6 +135,12 @@ async function follow(
       },
       resumeToken,
       signal,
+      acceptsStale: true,
+      onStale: (reason, allFailed) => {
+        if (allFailed) outage.markDown(outage, reason);
+        else if (!hasFailedOver) context.warn(`${reason}; looking for another node`);
+        hasFailedOver = true;
+      },
       onReconnect: (reason, endpoint, allFailed) => {
         if (allFailed) outage.markDown(outage, reason);
         else if (!hasFailedOver) context.warn(`${reason}; resuming on ${endpoint}`);
@@ -145,9 +152,12 @@ async function follow(
       },
     });
     for await (const message of messages) {
-      outage.markUp(outage);
+      if (message.age_ms <= STALE_AFTER_MS) {
+        outage.markUp(outage);
+        hasFailedOver = false;
+      }
       if (rejection !== '') context.warn('the watch has resumed');
-      [hasFailedOver, rejection] = [false, ''];
+      rejection = '';
       onMessage(message);
       if (isFirst && message.changes.length === 0) {
         for (const service of services) {

@@ -35,6 +35,8 @@ const TLS_OPTIONS = [
 
 export interface ClientFlags {
   readonly endpoints?: string;
+  /** See RegistryClientOptions. Set by commands that run on many hosts. */
+  readonly spread?: number | undefined;
   readonly namespace?: string;
   /** Also set by `-o json` and `-o yaml`. */
   readonly json?: true;
@@ -294,6 +296,7 @@ export async function withClient<T>(
 ): Promise<T> {
   const client = new RegistryClient({
     endpoints: endpointsOf(flags, context),
+    spread: flags.spread,
     timeoutMs: flags.timeoutMs,
     runtime: context.runtime,
     useProxy: usesHttpProxy(context),

@@ -62,7 +62,7 @@ export function envoyBootstrap(
 function adsCluster(endpoints: readonly Address[], tls: XdsConnection['tls']): object {
   const lbEndpoints = endpoints.map((one) => ({ endpoint: { address: addressOf(one) } }));
   // Detects a node that is frozen or unreachable.
-  const http2 = { connection_keepalive: { interval: '5s', timeout: '5s' } };
+  const http2 = { connection_keepalive: { interval: '2s', timeout: '3s' } };
   return {
     name: ADS_CLUSTER,
     type: 'STRICT_DNS',

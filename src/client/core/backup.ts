@@ -1,5 +1,6 @@
 // Streams a backup from the first node that provides one. A partial backup cannot resume on another
 // node, whose bytes would differ.
+import type { SaveSnapshotRequest } from '../../schema/gen/rollcall/v1/SaveSnapshotRequest.ts';
 import type { SnapshotChunk__Output } from '../../schema/gen/rollcall/v1/SnapshotChunk.ts';
 import { ClientError, isServiceError } from './client-error.ts';
 import type { RegistryClient } from './registry-client.ts';
@@ -12,12 +13,13 @@ const NEXT_CHUNK_MS = 30_000;
 export async function* takeBackup(
   client: RegistryClient,
   signal: AbortSignal,
+  request: SaveSnapshotRequest,
 ): AsyncGenerator<Uint8Array, void, undefined> {
   let failure: ClientError | undefined;
   for (const endpoint of client.endpoints) {
     let hasStarted = false;
     try {
-      for await (const chunk of streamFrom(client, endpoint, signal)) {
+      for await (const chunk of streamFrom(client, endpoint, signal, request)) {
         hasStarted = true;
         yield chunk;
       }
@@ -36,9 +38,10 @@ async function* streamFrom(
   client: RegistryClient,
   endpoint: string,
   signal: AbortSignal,
+  request: SaveSnapshotRequest,
 ): AsyncGenerator<Uint8Array, void, undefined> {
   const sentToken = client.currentToken;
-  const call = client.clusterStub(endpoint).saveSnapshot({});
+  const call = client.clusterStub(endpoint).saveSnapshot(request);
   const cancel = (): void => call.cancel();
   signal.addEventListener('abort', cancel, { once: true });
   const chunks = (call as AsyncIterable<SnapshotChunk__Output>)[Symbol.asyncIterator]();

@@ -84,7 +84,8 @@ export const isServiceError = (error: unknown): error is ServiceError =>
   error instanceof Error && 'code' in error && 'details' in error;
 
 /** The grpc-js messages for a call that was never sent. */
-const NEVER_SENT = /^(No connection established|Name resolution failed)/;
+const NEVER_SENT =
+  /^(No connection established|Name resolution failed|Channel closed before call started)/;
 
 /** Matches a TLS port's response to a plaintext call. */
 const isTlsRequired = ({ code, details }: ServiceError): boolean =>

@@ -7,8 +7,8 @@ import { type RetryOptions, withFailover } from './retry.ts';
 
 export type Attempt<T> = (endpoint: string, timeoutMs: number) => Promise<T>;
 
-export interface ChangeOptions
-  extends Pick<RetryOptions, 'endpoints' | 'timeoutMs' | 'runtime' | 'signal'> {
+export interface ChangeOptions extends Pick<RetryOptions, 'timeoutMs' | 'runtime' | 'signal'> {
+  readonly endpoints: readonly string[];
   /** Allows a retry after an unknown outcome. Default: false. */
   readonly isIdempotent?: boolean;
   readonly status: (endpoint: string, timeoutMs: number) => Promise<StatusResponse__Output>;
@@ -27,10 +27,9 @@ export async function changeCluster<T>(options: ChangeOptions, attempt: Attempt<
   const endpoints = await responsiveEndpoints(options);
   const remainingMs = Math.max(1, timeoutMs - (runtime.now() - startedAt));
   const denied = new Map<string, ClientError>();
-  const { value } = await withFailover<T>(
+  return withFailover<T>(
     {
-      endpoints,
-      first: 0,
+      route: () => endpoints,
       timeoutMs: remainingMs,
       attemptMs: remainingMs,
       isIdempotent: options.isIdempotent ?? false,
@@ -49,7 +48,6 @@ export async function changeCluster<T>(options: ChangeOptions, attempt: Attempt<
       }
     },
   );
-  return value;
 }
 
 const asRetry = (error: ClientError): ClientError =>

@@ -57,6 +57,8 @@ export type ClientEvent =
    * are unusable (emitted once).
    */
   | { readonly kind: 'certificate'; readonly sentence: string }
+  /** The cache file cannot be read or written. The client works without it. */
+  | { readonly kind: 'cache-file'; readonly reason: string }
   /** Deregistration failed; the instance will expire after its TTL. */
   | { readonly kind: 'not-left'; readonly id: string; readonly reason: string };
 
@@ -72,6 +74,7 @@ const WARNINGS: ReadonlySet<ClientEvent['kind']> = new Set([
   'shutdown-failed',
   'forced-exit',
   'shared-id',
+  'cache-file',
 ] as const);
 
 export function createEventEmitter(logger: Logger | undefined): EmitEvent {
@@ -144,6 +147,8 @@ function logLineOf(event: ClientEvent): readonly ['info' | 'warn', string] {
         'warn',
         `the first worker that stops will deregister ${event.id} for all workers (${event.reason}): omit the id option`,
       ];
+    case 'cache-file':
+      return ['warn', event.reason];
     case 'grant-ends':
     case 'certificate':
       return ['warn', event.sentence];

@@ -25,7 +25,16 @@ export const randomHex = (bytes: number): string => randomBytes(bytes).toString(
 
 /** Reads the variable `ROLLCALL_<name>`; undefined if it is unset or empty. */
 export const readEnv = (
-  name: 'ENDPOINTS' | 'NAMESPACE' | 'TLS_CA' | 'TLS_CERT' | 'TLS_KEY' | 'TOKEN' | 'TOKEN_FILE',
+  name:
+    | 'CACHE_FILE'
+    | 'ENDPOINTS'
+    | 'ENDPOINT_ORDER'
+    | 'NAMESPACE'
+    | 'TLS_CA'
+    | 'TLS_CERT'
+    | 'TLS_KEY'
+    | 'TOKEN'
+    | 'TOKEN_FILE',
 ): string | undefined => {
   const text = unquote(process.env[`ROLLCALL_${name}`] ?? '');
   return text === '' ? undefined : text;

@@ -39,11 +39,13 @@ export interface RegistryApi extends RegistryCalls {
 }
 
 export function createRegistryApi(client: RegistryClient): RegistryApi {
-  const { endpoints, timeoutMs, runtime } = client;
+  const { timeoutMs, runtime } = client;
   const { register, registerBatch, deregister, heartbeat, setStatus, reportCheck } = client;
   const { getInstance, listInstances, listServices, explain, history } = client;
   return {
-    endpoints,
+    get endpoints() {
+      return client.endpoints;
+    },
     timeoutMs,
     runtime,
     register,

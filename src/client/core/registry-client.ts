@@ -1,13 +1,6 @@
 // A typed gRPC client of the cluster, with failover between endpoints.
-import {
-  type CallOptions,
-  type Client,
-  type ClientOptions,
-  credentials,
-  type ServiceError,
-} from '@grpc/grpc-js';
+import { type CallOptions, type Client, Metadata, type ServiceError } from '@grpc/grpc-js';
 import { clientConstructors } from '../../schema/clients.ts';
-import { connectUntil, unrefConnections } from '../../schema/grpc-internals.ts';
 import type { AccessDefinition } from '../../schema/gen/rollcall/v1/Access.ts';
 import type { ClusterClient, ClusterDefinition } from '../../schema/gen/rollcall/v1/Cluster.ts';
 import type { DefinitionsDefinition } from '../../schema/gen/rollcall/v1/Definitions.ts';
@@ -19,33 +12,25 @@ import type {
   RegistryClient as RegistryStub,
 } from '../../schema/gen/rollcall/v1/Registry.ts';
 import type { StatusResponse__Output } from '../../schema/gen/rollcall/v1/StatusResponse.ts';
-import type { ExpectedSubject } from '../../net/tls/dial.ts';
-import { type SecureChannel, secureChannel } from '../../net/tls/grpc-credentials.ts';
 import type { TlsFiles } from '../../net/tls/tls-files.ts';
+import { ANONYMOUS, type ChannelSettings, Channels } from './channels.ts';
 import { ClientError, clientErrorFrom } from './client-error.ts';
 import type { TokenSource } from './token-source.ts';
 import { type Attempt, changeCluster } from './cluster-change.ts';
+import { NodeSelector, PROBE_TIMEOUT_MS } from './node-selector.ts';
 import { withFailover } from './retry.ts';
 import type { ClientRuntime } from './runtime.ts';
 
-export interface RegistryClientOptions {
-  /** At least one `host:port`. The first that responds is used until it fails. */
+export interface RegistryClientOptions extends ChannelSettings {
+  /** At least one `host:port`. A name with several addresses stands for all of them. */
   readonly endpoints: readonly string[];
+  /**
+   * Spreads clients over the endpoints: consecutive numbers prefer different ones. Default: the
+   * listed order.
+   */
+  readonly spread?: number | undefined;
   /** The timeout of a call including retries, in milliseconds. Default: 10000. */
   readonly timeoutMs?: number;
-  readonly runtime: ClientRuntime;
-  /** Honours grpc_proxy, https_proxy, http_proxy and no_proxy. Default: false. */
-  readonly useProxy?: boolean;
-  /** Enables TLS with these files. */
-  readonly tls?: TlsFiles | undefined;
-  /** The required subject of node certificates. Default: any that the CA issued for the host. */
-  readonly subject?: ExpectedSubject;
-  /** The access token, if any. */
-  readonly token?: TokenSource | undefined;
-  /** If true, connections do not keep the process alive. Default: false. */
-  readonly background?: boolean;
-  /** The HTTP/2 flow control window in bytes. Default: 64 KiB, which is enough within a site. */
-  readonly windowBytes?: number;
 }
 
 export interface CallContext {
@@ -70,19 +55,6 @@ type Call<Request, Response> = (request: Request, context?: CallContext) => Prom
 const DEFAULT_TIMEOUT_MS = 10_000;
 
 /**
- * Detects dead peers and reconnects quickly, since an election takes well under a second. Ignores
- * service configs in DNS.
- */
-const CHANNEL_OPTIONS = {
-  'grpc.service_config_disable_resolution': 1,
-  'grpc.initial_reconnect_backoff_ms': 100,
-  'grpc.max_reconnect_backoff_ms': 1000,
-  'grpc.keepalive_time_ms': 10_000,
-  'grpc.keepalive_timeout_ms': 5000,
-  'grpc.enable_retries': 0,
-};
-
-/**
  * Open until close(). Calls reject with ClientError. Writes must carry a request_id, or a retry may
  * apply them twice.
  */
@@ -95,7 +67,10 @@ export class RegistryClient {
     requestSerialize: (request: Buffer) => request,
   }));
   readonly deregister = this.#withFailover((service) => service.Deregister);
-  readonly heartbeat = this.#withFailover((service) => service.Heartbeat);
+  readonly heartbeat = this.#withFailover(
+    (service) => service.Heartbeat,
+    (endpoint, response) => this.nodes.onMembership(endpoint, response.membership_index),
+  );
   readonly setStatus = this.#withFailover((service) => service.SetStatus);
   readonly reportCheck = this.#withFailover((service) => service.ReportCheck);
   readonly getInstance = this.#withFailover((service) => service.GetInstance);
@@ -104,46 +79,36 @@ export class RegistryClient {
   readonly listInstances = this.#withFailover((service) => service.ListInstances);
   readonly listServices = this.#withFailover((service) => service.ListServices);
 
-  readonly endpoints: readonly string[];
   readonly timeoutMs: number;
   readonly runtime: ClientRuntime;
-  readonly #channelOptions: ClientOptions;
+  readonly nodes: NodeSelector;
   readonly #tls: TlsFiles | undefined;
-  readonly #subject: ExpectedSubject | undefined;
   readonly #token: TokenSource | undefined;
-  readonly #background: boolean;
-  readonly #channels = new Map<string, SecureChannel>();
-  readonly #stubs = new Map<string, RegistryStub>();
-  readonly #clusterStubs = new Map<string, ClusterClient>();
+  readonly #channels: Channels;
   readonly #closed = new AbortController();
-  #preferred = 0;
 
   constructor(options: RegistryClientOptions) {
-    this.endpoints = options.endpoints;
+    const { endpoints: configured, spread, runtime } = options;
+    const closed = this.#closed.signal;
     this.timeoutMs = options.timeoutMs ?? DEFAULT_TIMEOUT_MS;
-    this.runtime = options.runtime;
+    this.runtime = runtime;
     this.#tls = options.tls;
-    this.#subject = options.subject;
     this.#token = options.token;
-    this.#background = options.background === true;
-    // Off by default: grpc-js would use an HTTP proxy even for loopback addresses.
-    const proxy = { 'grpc.enable_http_proxy': options.useProxy === true ? 1 : 0 };
-    const { token, windowBytes } = options;
-    const window =
-      windowBytes === undefined ? {} : { 'grpc-node.flow_control_window': windowBytes };
-    this.#channelOptions = { ...CHANNEL_OPTIONS, ...proxy, ...window, ...tokenOptions(token) };
+    this.#channels = new Channels(options, closed, (endpoint) => this.nodes.nameOf(endpoint));
+    this.nodes = new NodeSelector({
+      configured,
+      spread,
+      usesProxy: options.useProxy === true,
+      runtime,
+      closed,
+      channels: this.#channels,
+      status: (endpoint, as) => this.#probe(endpoint, as === 'anonymous').catch(() => undefined),
+    });
   }
 
-  /**
-   * The index of the endpoint that responded last. Calls and watches start there, and so share a
-   * connection.
-   */
-  get preferred(): number {
-    return this.#preferred;
-  }
-
-  prefer(position: number): void {
-    this.#preferred = position;
+  /** The configured endpoints, and a member's address while they are of no use. */
+  get endpoints(): readonly string[] {
+    return this.nodes.endpoints;
   }
 
   /** Fetches the status of one node, without failover. */
@@ -203,20 +168,12 @@ export class RegistryClient {
 
   /** The Registry stub of an endpoint, for streaming calls. */
   stub(endpoint: string): RegistryStub {
-    const { Registry } = clientConstructors();
-    return getOrCreate(this.#stubs, endpoint, () => {
-      const channel = this.#channel(endpoint);
-      return new Registry(targetOf(endpoint), channel.credentials, channel.options);
-    });
+    return this.#channels.to(endpoint).registry;
   }
 
   /** The Cluster stub of an endpoint. */
   clusterStub(endpoint: string): ClusterClient {
-    const { Cluster } = clientConstructors();
-    return getOrCreate(this.#clusterStubs, endpoint, () => {
-      const channel = this.#channel(endpoint);
-      return new Cluster(targetOf(endpoint), channel.credentials, channel.options);
-    });
+    return this.#channels.to(endpoint).cluster;
   }
 
   /**
@@ -263,21 +220,14 @@ export class RegistryClient {
 
   close(): void {
     this.#closed.abort();
-    for (const stub of this.#stubs.values()) stub.close();
-    for (const stub of this.#clusterStubs.values()) stub.close();
+    this.#channels.close();
   }
 
-  /** An endpoint's stubs share a connection, which requires the same credentials object. */
-  #channel(endpoint: string): SecureChannel {
-    return getOrCreate(this.#channels, endpoint, () => {
-      const channel =
-        this.#tls === undefined
-          ? { credentials: credentials.createInsecure(), options: {} }
-          : secureChannel(this.#tls, endpoint, this.#subject);
-      connectUntil(this.#closed.signal, channel.credentials);
-      if (this.#background) unrefConnections(channel.credentials);
-      return { ...channel, options: { ...this.#channelOptions, ...channel.options } };
-    });
+  async #probe(endpoint: string, isAnonymous: boolean): Promise<StatusResponse__Output> {
+    this.closed.throwIfAborted();
+    const stub = this.clusterStub(endpoint);
+    const { Status } = clusterMethods();
+    return this.#callOnce(stub, endpoint, Status, {}, PROBE_TIMEOUT_MS, this.closed, isAnonymous);
   }
 
   #grantCall<Request, Response>(
@@ -306,23 +256,33 @@ export class RegistryClient {
   /** Wraps an RPC method with failover. The schema is loaded on the first call. */
   #withFailover<Request, Response>(
     pick: (service: RegistryDefinition) => Method<Request, Response>,
+    onResponse?: (endpoint: string, response: Response) => void,
   ): Call<Request, Response> {
-    return async (request, context = {}) => {
+    return async (request, { timeoutMs = this.timeoutMs, attemptMs, signal, stopRetries } = {}) => {
       const method = pick(clientConstructors().Registry.service);
-      const { value, endpointIndex } = await withFailover<Response>(
-        {
-          endpoints: this.endpoints,
-          first: this.#preferred,
-          timeoutMs: context.timeoutMs ?? this.timeoutMs,
-          runtime: this.runtime,
-          signal: context.stopRetries ?? context.signal,
-          ...(context.attemptMs === undefined ? {} : { attemptMs: context.attemptMs }),
-        },
-        (endpoint, limitMs) =>
-          this.#callOnce(this.stub(endpoint), endpoint, method, request, limitMs, context.signal),
-      );
-      this.#preferred = endpointIndex;
-      return value;
+      const { nodes, runtime } = this;
+      if (nodes.ready !== undefined) await nodes.ready;
+      const options = {
+        route: () => nodes.route,
+        timeoutMs,
+        runtime,
+        signal: stopRetries ?? signal,
+        ...(attemptMs === undefined ? {} : { attemptMs }),
+      };
+      return withFailover(options, async (endpoint, limitMs) => {
+        const [stub, [preferred]] = [this.stub(endpoint), nodes.route];
+        try {
+          const response = await this.#callOnce(stub, endpoint, method, request, limitMs, signal);
+          // A call that began before a move must not undo it.
+          if (endpoint !== preferred) nodes.prefer(endpoint);
+          onResponse?.(endpoint, response);
+          return response;
+        } catch (error) {
+          if (error instanceof ClientError && signal?.aborted !== true)
+            nodes.onFailure(endpoint, error);
+          throw error;
+        }
+      });
     };
   }
 
@@ -333,6 +293,7 @@ export class RegistryClient {
     request: Request,
     timeoutMs: number,
     signal: AbortSignal | undefined,
+    isAnonymous = false,
   ): Promise<Response> {
     const sentToken = this.currentToken;
     return new Promise((resolve, reject) => {
@@ -343,6 +304,7 @@ export class RegistryClient {
         requestSerialize,
         responseDeserialize,
         request,
+        isAnonymous ? ANONYMOUS : new Metadata(),
         options,
         (error, value) => {
           signal?.removeEventListener('abort', cancel);
@@ -357,28 +319,5 @@ export class RegistryClient {
   }
 }
 
-/** Adds the token to every call, streams included. */
-const tokenOptions = (token: TokenSource | undefined): ClientOptions =>
-  token === undefined
-    ? {}
-    : {
-        callInvocationTransformer(properties) {
-          const metadata = properties.metadata.clone();
-          metadata.set('authorization', `Bearer ${token.current}`);
-          return { ...properties, metadata };
-        },
-      };
-
 const clusterMethods = (): ClusterDefinition => clientConstructors().Cluster.service;
 const definitionMethods = (): DefinitionsDefinition => clientConstructors().Definitions.service;
-
-/** The explicit scheme keeps grpc-js from mistaking a host named `dns` or `unix` for a scheme. */
-const targetOf = (endpoint: string): string => `dns:${endpoint}`;
-
-function getOrCreate<T>(stubs: Map<string, T>, endpoint: string, create: () => T): T {
-  const known = stubs.get(endpoint);
-  if (known !== undefined) return known;
-  const created = create();
-  stubs.set(endpoint, created);
-  return created;
-}

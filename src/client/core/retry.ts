@@ -22,10 +22,43 @@ export function backoffMs(round: number, random: () => number): number {
   return random() * Math.min(MAX_DELAY_MS, FIRST_DELAY_MS * 2 ** Math.min(round, 10));
 }
 
+/** Passes over a list of endpoints that may change. Each round tries every endpoint once. */
+export class Rounds {
+  readonly #route: () => readonly string[];
+  readonly #failed = new Set<string>();
+  #completed = 0;
+
+  constructor(route: () => readonly string[]) {
+    this.#route = route;
+  }
+
+  get completed(): number {
+    return this.#completed;
+  }
+
+  get next(): string {
+    const route = this.#route();
+    return route.find((one) => !this.#failed.has(one)) ?? route[0] ?? '';
+  }
+
+  /** Returns true if this failure completes a round. */
+  fail(endpoint: string): boolean {
+    this.#failed.add(endpoint);
+    if (this.#route().some((one) => !this.#failed.has(one))) return false;
+    this.#failed.clear();
+    this.#completed++;
+    return true;
+  }
+
+  reset(): void {
+    this.#failed.clear();
+    this.#completed = 0;
+  }
+}
+
 export interface RetryOptions {
-  readonly endpoints: readonly string[];
-  /** The index in `endpoints` of the first attempt. */
-  readonly first: number;
+  /** The endpoints in the order in which to try them. Called before each attempt. */
+  readonly route: () => readonly string[];
   readonly timeoutMs: number;
   readonly runtime: ClientRuntime;
   readonly signal: AbortSignal | undefined;
@@ -33,12 +66,6 @@ export interface RetryOptions {
   readonly attemptMs?: number;
   /** If false, an attempt with an unknown outcome is not retried. Default: true. */
   readonly isIdempotent?: boolean;
-}
-
-export interface FailoverResult<T> {
-  readonly value: T;
-  /** The index of the endpoint that responded. */
-  readonly endpointIndex: number;
 }
 
 /**
@@ -49,29 +76,24 @@ export interface FailoverResult<T> {
 export async function withFailover<T>(
   options: RetryOptions,
   attempt: (endpoint: string, timeoutMs: number) => Promise<T>,
-): Promise<FailoverResult<T>> {
-  const {
-    endpoints,
-    runtime,
-    signal,
-    attemptMs = ATTEMPT_TIMEOUT_MS,
-    isIdempotent = true,
-  } = options;
+): Promise<T> {
+  const { route, runtime, signal, attemptMs = ATTEMPT_TIMEOUT_MS, isIdempotent = true } = options;
   const startedAt = runtime.now();
   const failures = new Map<string, ClientError>();
   let reachedAt: number | undefined;
   let maybeApplied = false;
-  for (let tried = 0; ; tried++) {
-    const position = (options.first + tried) % endpoints.length;
-    const endpoint = endpoints[position] ?? '';
+  const rounds = new Rounds(route);
+  for (;;) {
+    const endpoint = rounds.next;
     const remainingMs = options.timeoutMs - (runtime.now() - startedAt);
     try {
-      const value = await attempt(endpoint, Math.max(1, Math.min(attemptMs, remainingMs)));
-      return { value, endpointIndex: position };
+      return await attempt(endpoint, Math.max(1, Math.min(attemptMs, remainingMs)));
     } catch (error) {
       if (!(error instanceof ClientError)) throw error;
+      const round = rounds.completed;
+      const roundOver = rounds.fail(endpoint);
       // During a rolling upgrade, another node may implement the method.
-      if (error.unknownCall && tried + 1 < endpoints.length) continue;
+      if (error.unknownCall && rounds.completed === 0) continue;
       // If an earlier attempt may have been applied on another node, a missing method on this node
       // does not decide the outcome, so keep retrying.
       const isInconclusive = error.unknownCall && maybeApplied;
@@ -90,12 +112,9 @@ export async function withFailover<T>(
       maybeApplied ||= error.fate === 'unknown';
       if (!error.unreachable) reachedAt = runtime.now();
       // During a TLS rollout some nodes may still accept plaintext. Fail once all require TLS.
-      const errors = [...failures.values()];
-      const allNeedTls = errors.length === endpoints.length && errors.every((one) => one.needsTls);
+      const allNeedTls = route().every((one) => failures.get(one)?.needsTls === true);
       if (allNeedTls && !maybeApplied) throw error;
       // Back off only after each full pass over the endpoints.
-      const roundOver = (tried + 1) % endpoints.length === 0;
-      const round = Math.floor(tried / endpoints.length);
       const pauseMs = roundOver
         ? Math.max(
             backoffMs(round, () => runtime.random()),
@@ -103,7 +122,7 @@ export async function withFailover<T>(
           )
         : 0;
       const elapsedMs = runtime.now() - startedAt;
-      const allUnreachable = reachedAt === undefined && failures.size === endpoints.length;
+      const allUnreachable = reachedAt === undefined && route().every((one) => failures.has(one));
       const budgetMs = allUnreachable
         ? Math.min(UNREACHABLE_MS, options.timeoutMs)
         : options.timeoutMs;

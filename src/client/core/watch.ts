@@ -1,12 +1,13 @@
-// A watch that reconnects to the next endpoint and continues from its resume token when a stream
-// ends.
+// A watch that continues from its resume token on another node when its stream ends, or when
+// another node should serve it.
 import type { Consistency } from '../../schema/gen/rollcall/v1/Consistency.ts';
 import type { Selector } from '../../schema/gen/rollcall/v1/Selector.ts';
 import type { WatchResponse__Output } from '../../schema/gen/rollcall/v1/WatchResponse.ts';
-import { Acknowledger, type InstancesInUse } from './acknowledger.ts';
-import { ClientError, isServiceError } from './client-error.ts';
+import type { InstancesInUse } from './acknowledger.ts';
+import { ClientError } from './client-error.ts';
 import type { RegistryClient } from './registry-client.ts';
-import { backoffMs } from './retry.ts';
+import { backoffMs, Rounds } from './retry.ts';
+import { WatchStream } from './watch-stream.ts';
 
 export interface WatchOptions {
   readonly selector: Selector;
@@ -21,11 +22,10 @@ export interface WatchOptions {
   /** Instances whose drains wait for this watcher even after it has applied their removal. */
   readonly inUse?: InstancesInUse;
   readonly signal: AbortSignal;
-  /**
-   * Retries indefinitely, even before the first message, and falls back to a stale read once all
-   * endpoints have failed. Default: false.
-   */
+  /** Retries indefinitely, even before the first message. Default: false. */
   readonly retryForever?: boolean;
+  /** Falls back to a stale read once all endpoints have failed. Default: `retryForever`. */
+  readonly acceptsStale?: boolean;
   /**
    * Called when an established watch fails authentication, as after a token revocation; the watch
    * then retries. The watch throws instead if this callback is unset or the access token cannot be
@@ -37,14 +37,17 @@ export interface WatchOptions {
    * endpoints have failed since the last message.
    */
   readonly onReconnect?: (reason: string, endpoint: string, allFailed: boolean) => void;
+  /**
+   * Called when the node is not current or stops responding, and again with `allFailed` whenever no
+   * other node turns out to be current. The stream stays open until another has taken over.
+   */
+  readonly onStale?: (reason: string, allFailed: boolean) => void;
 }
 
-/** Nodes send progress at least every 5 s; three missed messages end the stream. */
-const IDLE_TIMEOUT_MS = 15_000;
-/** A node reports a missing quorum within 2 s, so one that takes longer than this is stuck. */
-const FIRST_MESSAGE_MS = 5000;
 /** The retry delay after an authentication failure: time for the token file to be rotated. */
 const AUTH_BACKOFF_MS = 5000;
+/** A drain must learn of the new stream from one node before it loses the old one on another. */
+const OVERLAP_MS = 500;
 
 /**
  * Yields messages until the signal is aborted. Throws ClientError on a final rejection (but see
@@ -55,33 +58,27 @@ export async function* watch(
   client: RegistryClient,
   options: WatchOptions,
 ): AsyncGenerator<WatchResponse__Output, void, undefined> {
-  const { runtime, endpoints } = client;
-  const { signal, retryForever = false } = options;
+  const { runtime, nodes } = client;
+  const { signal, retryForever = false, acceptsStale = retryForever } = options;
   const startedAt = runtime.now();
-  let resumeToken = options.resumeToken;
-  let retriesIndefinitely = retryForever;
+  const position = { resumeToken: options.resumeToken, endpoint: '' };
   let hasReceivedMessage = false;
-  let failures = 0;
-  for (
-    let position = client.preferred;
-    !signal.aborted;
-    position = (position + 1) % endpoints.length
-  ) {
-    const endpoint = endpoints[position] ?? '';
-    const consistency =
-      retryForever && failures >= endpoints.length ? 'STALE' : options.consistency;
-    const streamOptions = consistency === undefined ? options : { ...options, consistency };
+  await nodes.ready;
+  const rounds = new Rounds(() => nodes.route);
+  while (!signal.aborted) {
+    position.endpoint = rounds.next;
+    const isLate = !retryForever && runtime.now() - startedAt > client.timeoutMs / 2;
+    const isStale = acceptsStale && (rounds.completed > 0 || isLate);
+    const streamOptions: WatchOptions = isStale ? { ...options, consistency: 'STALE' } : options;
     try {
-      for await (const message of streamOnce(client, endpoint, resumeToken, streamOptions)) {
-        resumeToken = message.resume_token;
-        retriesIndefinitely = true;
+      for await (const message of follow(client, position, streamOptions)) {
         hasReceivedMessage = true;
-        failures = 0;
-        client.prefer(position);
+        rounds.reset();
         yield message;
       }
     } catch (error) {
       if (!(error instanceof ClientError)) throw error;
+      if (signal.aborted) return;
       if (error.fate === 'final') {
         const { onAuthFailure } = options;
         const mayRetry =
@@ -91,91 +88,65 @@ export async function* watch(
         await runtime.sleep(AUTH_BACKOFF_MS, signal);
         continue;
       }
-      if (signal.aborted) return;
       // This error is retryable only if the access token was rotated, which is not an outage.
       if (error.status === 'UNAUTHENTICATED') continue;
-      const waitedMs = runtime.now() - startedAt;
-      if (!retriesIndefinitely && waitedMs >= client.timeoutMs) throw error;
-      failures++;
-      if (!retriesIndefinitely && error.unreachable && failures >= 2 * endpoints.length)
-        throw error;
-      const next = endpoints[(position + 1) % endpoints.length] ?? '';
-      options.onReconnect?.(error.message, next, failures >= endpoints.length);
-      if (failures % endpoints.length === 0) {
-        const round = failures / endpoints.length;
-        const pauseMs = Math.max(
-          backoffMs(round, () => runtime.random()),
-          error.retryAfterMs ?? 0,
-        );
-        await runtime.sleep(pauseMs, signal);
-      }
+      const isRoundOver = rounds.fail(position.endpoint);
+      nodes.onFailure(position.endpoint, error);
+      const isTimedOut = runtime.now() - startedAt >= client.timeoutMs;
+      const isHopeless = error.unreachable && rounds.completed >= 2;
+      if (!retryForever && !hasReceivedMessage && (isTimedOut || isHopeless)) throw error;
+      options.onReconnect?.(error.message, rounds.next, rounds.completed > 0);
+      if (!isRoundOver) continue;
+      const pauseMs = backoffMs(rounds.completed, () => runtime.random());
+      await runtime.sleep(Math.max(pauseMs, error.retryAfterMs ?? 0), signal);
     }
   }
 }
 
-/** Runs one stream. Throws a ClientError when it ends, because a watch never ends normally. */
-async function* streamOnce(
+/** Updates `position` with each message. Throws when the stream in use ends. */
+async function* follow(
   client: RegistryClient,
-  endpoint: string,
-  resumeToken: string,
+  position: { resumeToken: string; endpoint: string },
   options: WatchOptions,
-): AsyncGenerator<WatchResponse__Output, void, undefined> {
-  const stopWatchdog = new AbortController();
-  const sentToken = client.currentToken;
-  const call = client.stub(endpoint).watch();
-  const cancel = (): void => call.cancel();
-  options.signal.addEventListener('abort', cancel, { once: true });
-  const openedAt = client.runtime.now();
-  let lastMessageAt: number | undefined;
-  const deadline = (): number =>
-    lastMessageAt === undefined ? openedAt + FIRST_MESSAGE_MS : lastMessageAt + IDLE_TIMEOUT_MS;
-  const watchdog = runWatchdog(client, deadline, cancel, stopWatchdog.signal);
-  const { selector, consistency = 'LINEARIZABLE', acknowledges = false } = options;
-  const acknowledger = new Acknowledger(options.inUse);
-  let isApplying = false;
-  const acknowledge = (): void => {
-    const request = isApplying ? undefined : acknowledger.next();
-    if (request !== undefined) call.write(request);
+): AsyncGenerator<WatchResponse__Output, never, undefined> {
+  const { selector, consistency = 'LINEARIZABLE', acknowledges = false, inUse, onStale } = options;
+  const ended = new AbortController();
+  const end = (): void => ended.abort();
+  options.signal.addEventListener('abort', end, { once: true });
+  const open = (endpoint: string): WatchStream => {
+    const read = { consistency };
+    const request = { selector, resume_token: position.resumeToken, read, acknowledges };
+    return new WatchStream(client, { endpoint, request, inUse, onStale, signal: ended.signal });
   };
-  const unsubscribe = options.inUse?.onChange(acknowledge);
+  let stream = open(position.endpoint);
+  let isFirst = true;
   try {
-    const first = { selector, resume_token: resumeToken, read: { consistency }, acknowledges };
-    call.write({ ...first, ...acknowledger.next() });
-    if (!acknowledges) call.end();
-    for await (const message of call as AsyncIterable<WatchResponse__Output>) {
-      lastMessageAt = client.runtime.now();
-      isApplying = true;
+    for (;;) {
+      let event = await stream.next();
+      if (event.kind === 'move') {
+        // The old stream is not read meanwhile, so the new one continues exactly at its token.
+        const [old, successor] = [stream, open(event.endpoint)];
+        event = await successor.next();
+        if (event.kind !== 'message') {
+          successor.close();
+          continue;
+        }
+        stream = successor;
+        old.markReplaced();
+        void client.runtime.sleep(OVERLAP_MS, ended.signal).then(() => old.close());
+      }
+      if (event.kind === 'ended') throw event.error;
+      const { message } = event;
+      if (isFirst) client.nodes.prefer(stream.endpoint);
+      isFirst = false;
+      position.endpoint = stream.endpoint;
+      position.resumeToken = message.resume_token;
+      client.nodes.onMembership(stream.endpoint, message.membership_index);
       yield message;
-      isApplying = false;
-      if (!acknowledges) continue;
-      if (needsAck(message)) acknowledger.markApplied(message.revision);
-      acknowledge();
+      stream.applied(message);
     }
-    throw new ClientError(`${endpoint} ended the stream`, { fate: 'retry', status: 'OK' });
-  } catch (error) {
-    throw isServiceError(error) ? client.toClientError(error, endpoint, sentToken) : error;
   } finally {
-    stopWatchdog.abort();
-    options.signal.removeEventListener('abort', cancel);
-    unsubscribe?.();
-    call.cancel();
-    await watchdog;
-  }
-}
-
-/** False for progress messages and incomplete snapshots. */
-const needsAck = ({ changes, reset, more }: WatchResponse__Output): boolean =>
-  !more && (reset || changes.length > 0);
-
-async function runWatchdog(
-  client: RegistryClient,
-  deadline: () => number,
-  cancel: () => void,
-  signal: AbortSignal,
-): Promise<void> {
-  while (!signal.aborted) {
-    const remainingMs = deadline() - client.runtime.now();
-    if (remainingMs <= 0) return cancel();
-    await client.runtime.sleep(remainingMs, signal);
+    options.signal.removeEventListener('abort', end);
+    end();
   }
 }

@@ -48,7 +48,7 @@ export class FilteredView implements ServiceView {
     if (watchStatus === undefined)
       return { live: false, revision: '', ageMs: Number.POSITIVE_INFINITY };
     const ageMs = Math.max(0, Math.round(this.#runtime.now() - watchStatus.lastMessageMs));
-    return { live: watchStatus.live, revision: String(revision), ageMs };
+    return { live: watchStatus.live, revision: revision < 0 ? '' : String(revision), ageMs };
   }
 
   async ready({ signal, min = 1 }: ReadyOptions = {}): Promise<void> {
@@ -91,7 +91,9 @@ export class FilteredView implements ServiceView {
     const { live, ageMs } = this.freshness;
     if (!live)
       allRemarks.push(
-        `the registry is unavailable, last updated ${Math.round(ageMs / 1000)} s ago`,
+        Number.isFinite(ageMs)
+          ? `the registry is unavailable, last updated ${Math.round(ageMs / 1000)} s ago`
+          : 'the registry is unavailable, and the age of this list is unknown',
       );
     return trafficSummary({
       service: name,
@@ -167,8 +169,8 @@ export class FilteredView implements ServiceView {
     for (const { instance } of this.#service.records) {
       if (instance.status === 'healthy' && this.#matches(instance)) healthy.push(instance);
     }
-    const chosen =
-      healthy.length > 0 ? healthy : this.#service.onProbation.filter((one) => this.#matches(one));
+    const others = healthy.length > 0 ? this.#service.forgotten : this.#service.onProbation;
+    const chosen = [...healthy, ...others.filter((one) => this.#matches(one))];
     return chosen.map((one) => this.#withPort(one));
   }
 

@@ -46,7 +46,7 @@ export interface Instance {
   readonly registeredAtMs: number;
   /**
    * True if the instance missed heartbeats or failed a health check, but is used temporarily
-   * because no healthy instance remains.
+   * because no healthy instance remains. Also true while it registers again after a restore.
    */
   readonly probation: boolean;
 }

@@ -4,13 +4,13 @@ import type { Exclusion } from '../adapters/exclusions.ts';
 import type { Instance } from './instance.ts';
 
 export interface Freshness {
-  /** True while the watch is connected. If false, the list is the last known state. */
+  /** True while the watch is connected to a node that is current. If false, the list is the last known state. */
   readonly live: boolean;
   /** The registry revision of the list, as a decimal string; '' before the first response. */
   readonly revision: string;
   /**
-   * Milliseconds since a node last confirmed the list: at most 5000 while `live`, and Infinity
-   * before the first response.
+   * Milliseconds since the list was known to be current: at most 5000 while `live`. Infinity before
+   * the first response, and if the node has not been current since it started.
    */
   readonly ageMs: number;
 }

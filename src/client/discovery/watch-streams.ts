@@ -1,6 +1,7 @@
 // Multiplexes services onto watch streams. Services requested in the same tick share a stream, up
 // to 64 each. A later service gets its own stream at once, which is soon merged with others; the
 // merged stream takes over after its first snapshot.
+import { STALE_AFTER_MS, UNKNOWN_AGE_MS } from '../../lib/freshness.ts';
 import type { Change__Output } from '../../schema/gen/rollcall/v1/Change.ts';
 import type { WatchResponse__Output } from '../../schema/gen/rollcall/v1/WatchResponse.ts';
 import type { InstancesInUse } from '../core/acknowledger.ts';
@@ -13,6 +14,8 @@ import { type FetchChecks, type WatchStatus, WatchedService } from './watched-se
 
 interface Stream extends WatchStatus {
   live: boolean;
+  /** Like `live`, but also true on a node that is not current. */
+  isConnected: boolean;
   lastMessageMs: number;
   readonly namespace: string;
   readonly services: readonly WatchedService[];
@@ -119,7 +122,13 @@ export class WatchStreams {
   #open(services: readonly WatchedService[], replaces: readonly Stream[] = []): void {
     const namespace = services[0]?.namespace ?? '';
     const stop = new AbortController();
-    const initial = { live: false, lastMessageMs: 0, isSynced: false, isReplaced: false };
+    const initial = {
+      live: false,
+      isConnected: false,
+      lastMessageMs: 0,
+      isSynced: false,
+      isReplaced: false,
+    };
     const inUse = combineHolds(services.map(({ holds }) => holds));
     const stream: Stream = { ...initial, namespace, services, replaces, inUse, stop, chunks: [] };
     if (this.#closed.signal.aborted) return;
@@ -135,6 +144,10 @@ export class WatchStreams {
 
   async #run(stream: Stream): Promise<void> {
     const { namespace, services, stop } = stream;
+    const onStale = (reason: string, allFailed: boolean): void => {
+      markOffline(stream);
+      if (allFailed) this.#outage.markDown(stream, reason);
+    };
     try {
       const messages = this.#api.watch({
         selector: { namespace, services: services.map(({ name }) => name) },
@@ -144,9 +157,10 @@ export class WatchStreams {
         retryForever: true,
         signal: stop.signal,
         onReconnect: (reason, _endpoint, allFailed) => {
-          markOffline(stream);
-          if (allFailed) this.#outage.markDown(stream, reason);
+          stream.isConnected = false;
+          onStale(reason, allFailed);
         },
+        onStale,
       });
       // Requesting the next message acknowledges this one, which all listeners have applied.
       for await (const message of messages) this.#receive(stream, message);
@@ -157,8 +171,8 @@ export class WatchStreams {
   }
 
   #receive(stream: Stream, message: WatchResponse__Output): void {
-    stream.lastMessageMs = this.#api.runtime.now();
-    this.#outage.markUp(stream);
+    const isCurrent = message.age_ms <= STALE_AFTER_MS;
+    if (isCurrent) this.#outage.markUp(stream);
     if (message.reset) stream.chunks = [];
     if (message.more) {
       stream.chunks.push(...message.changes);
@@ -169,8 +183,18 @@ export class WatchStreams {
     stream.chunks = [];
     const isFirst = !stream.isSynced;
     stream.isSynced = true;
-    stream.live = true;
-    this.#dispatch(stream, Number(message.revision), changes, isSnapshot ? { isFirst } : undefined);
+    stream.isConnected = true;
+    stream.live = isCurrent;
+    // A node that reports an earlier time than the last one has no older state, only less evidence.
+    const ageMs = message.age_ms === UNKNOWN_AGE_MS ? Number.POSITIVE_INFINITY : message.age_ms;
+    const confirmedMs = this.#api.runtime.now() - ageMs;
+    stream.lastMessageMs = isSnapshot ? confirmedMs : Math.max(stream.lastMessageMs, confirmedMs);
+    this.#dispatch(
+      stream,
+      Number(message.revision),
+      changes,
+      isSnapshot ? { isFirst, token: message.resume_token } : undefined,
+    );
     if (isFirst) this.#onFirstSnapshot(stream);
   }
 
@@ -178,7 +202,7 @@ export class WatchStreams {
     stream: Stream,
     revision: number,
     changes: readonly Change__Output[],
-    snapshot: { readonly isFirst: boolean } | undefined,
+    snapshot: { readonly isFirst: boolean; readonly token: string } | undefined,
   ): void {
     const byName = new Map<string, Change__Output[]>();
     for (const change of changes) {
@@ -193,11 +217,12 @@ export class WatchStreams {
       const isStale = revision < service.revision && snapshot?.isFirst !== false;
       const serviceChanges = byName.get(service.name) ?? [];
       service.watchStatus = stream;
-      service.markOnline();
+      if (stream.live) service.markOnline();
+      else service.markOffline();
       if (isStale) continue;
       if (service.rejection !== undefined)
         this.#emit({ kind: 'told-again', service: service.name });
-      if (snapshot !== undefined) service.applySnapshot(revision, serviceChanges);
+      if (snapshot !== undefined) service.applySnapshot(revision, serviceChanges, snapshot.token);
       else if (serviceChanges.length > 0 && revision > service.revision)
         service.apply(revision, serviceChanges);
       else service.revision = revision;
@@ -236,10 +261,10 @@ export class WatchStreams {
     }
   }
 
-  /** The live streams with spare capacity and no drain holds, smallest first. */
+  /** The connected streams with spare capacity and no drain holds, smallest first. */
   #mergeable(namespace: string): readonly Stream[] {
     return [...this.#streams]
-      .filter((one) => one.namespace === namespace && one.live)
+      .filter((one) => one.namespace === namespace && one.isConnected)
       .filter(({ inUse }) => inUse.ids().length === 0)
       .filter(({ services }) => services.length < SERVICES_PER_STREAM)
       .toSorted((left, right) => left.services.length - right.services.length);

@@ -1,6 +1,7 @@
 // The local cache of one watched service: all its records, and the instances on probation (recently
 // failed, but usable as a last resort).
 import { noTrafficReason } from '../../lib/no-traffic-reason.ts';
+import { clusterOfToken } from '../../lib/token-cluster.ts';
 import type { Change__Output } from '../../schema/gen/rollcall/v1/Change.ts';
 import type { CheckResult__Output } from '../../schema/gen/rollcall/v1/CheckResult.ts';
 import type { Instance__Output } from '../../schema/gen/rollcall/v1/Instance.ts';
@@ -28,6 +29,8 @@ interface Probation {
   /** The last healthy record, with `probation` set. */
   readonly instance: Instance;
   readonly untilMs: number;
+  /** The registry lost the record. That says nothing about the instance's health. */
+  readonly isForgotten: boolean;
 }
 
 /**
@@ -43,8 +46,8 @@ const FAILURE_REASONS = new Set(['ttl_expired', 'checks_failed', 'silent', 'forg
 const NO_REASON = '';
 /**
  * Reasons for an instance that is missing from a new snapshot. Normally it has drained and left
- * (GONE). If the revision went backwards, the registry lost its state and the instance will
- * re-register (FORGOTTEN).
+ * (GONE). If the cluster is another one, as after a restore, or the revision went backwards, the
+ * registry lost its state and the instance will re-register (FORGOTTEN).
  */
 const GONE = 'gone';
 const FORGOTTEN = 'forgotten';
@@ -72,7 +75,7 @@ export class WatchedService {
   readonly name: string;
   /** Undefined before the first response. */
   watchStatus: WatchStatus | undefined;
-  /** The revision of the cached records. */
+  /** The revision of the cached records; -1 until the registry has sent a snapshot. */
   revision = -1;
   /** The error with which the registry rejected the watch, if any. */
   rejection: ClientError | undefined;
@@ -88,6 +91,8 @@ export class WatchedService {
   #offlineAtMs: number | undefined;
   #isExpiring = false;
   #lookups = 0;
+  /** The cluster that sent the last snapshot; undefined before the first. */
+  #cluster: string | undefined;
 
   constructor({ namespace, name, runtime, closed, fetchChecks }: WatchedServiceParts) {
     this.namespace = namespace;
@@ -106,10 +111,20 @@ export class WatchedService {
    * watch does not count.
    */
   get onProbation(): readonly Instance[] {
+    return this.#activeProbations.map((one) => one.instance);
+  }
+
+  /**
+   * Those on probation that the registry has lost. They are used even beside healthy instances,
+   * which a restore may have brought back although they have stopped.
+   */
+  get forgotten(): readonly Instance[] {
+    return this.#activeProbations.flatMap((one) => (one.isForgotten ? one.instance : []));
+  }
+
+  get #activeProbations(): readonly Probation[] {
     const nowMs = this.#offlineAtMs ?? this.#runtime.now();
-    return [...this.#probations.values()]
-      .filter((one) => one.untilMs > nowMs)
-      .map((one) => one.instance);
+    return [...this.#probations.values()].filter((one) => one.untilMs > nowMs);
   }
 
   /** Subscribes to changes. Returns a function that unsubscribes. */
@@ -135,14 +150,19 @@ export class WatchedService {
   }
 
   /** Applies a full snapshot. Unchanged instances keep their object identity. */
-  applySnapshot(revision: number, changes: readonly Change__Output[]): void {
+  applySnapshot(revision: number, changes: readonly Change__Output[], resumeToken = ''): void {
+    // Records from the cache file have no influence on the first snapshot.
+    if (this.revision < 0) this.#records.clear();
     const gone = new Map(this.#records);
     for (const { instance, reason } of changes) {
       if (instance === null) continue;
       gone.delete(instance.instance_id);
       this.#put(instance, reason);
     }
-    const why = revision < this.revision ? FORGOTTEN : GONE;
+    const cluster = clusterOfToken(resumeToken);
+    const hasLostState = revision < this.revision || cluster !== (this.#cluster ?? cluster);
+    this.#cluster = cluster;
+    const why = hasLostState ? FORGOTTEN : GONE;
     for (const { instance } of gone.values()) this.#remove(instance.id, why);
     this.revision = revision;
     this.rejection = undefined;
@@ -159,8 +179,27 @@ export class WatchedService {
     this.#notifyListeners();
   }
 
+  /** Whether the registry has sent a snapshot or rejected the watch. */
+  get hasResponse(): boolean {
+    return this.revision >= 0 || this.rejection !== undefined;
+  }
+
+  /** Uses instances from the cache file until the registry responds, unless it already has. */
+  restore(instances: readonly Instance[], confirmedMs: number): void {
+    if (this.hasResponse) return;
+    for (const instance of instances)
+      this.#records.set(instance.id, { instance, exclusion: undefined });
+    this.watchStatus = { live: false, lastMessageMs: confirmedMs };
+    this.#notifyListeners();
+  }
+
   reject(rejection: ClientError): void {
     this.rejection = rejection;
+    if (this.revision < 0) {
+      // This client was never allowed to read what the cache file has supplied.
+      this.#records.clear();
+      this.watchStatus = undefined;
+    }
     this.#notifyListeners();
   }
 
@@ -211,12 +250,17 @@ export class WatchedService {
     this.#records.delete(id);
     const hasFailed = FAILURE_REASONS.has(reason);
     if (!hasFailed) this.#probations.delete(id);
-    else if (before?.instance.status === 'healthy') this.#startProbation(before.instance);
+    else if (before?.instance.status === 'healthy')
+      this.#startProbation(before.instance, reason === FORGOTTEN);
   }
 
-  #startProbation(instance: Instance): void {
+  #startProbation(instance: Instance, isForgotten = false): void {
     const untilMs = this.#runtime.now() + PROBATION_MS;
-    this.#probations.set(instance.id, { instance: { ...instance, probation: true }, untilMs });
+    this.#probations.set(instance.id, {
+      instance: { ...instance, probation: true },
+      untilMs,
+      isForgotten,
+    });
     if (!this.#isExpiring) void this.#expireProbations();
   }
 

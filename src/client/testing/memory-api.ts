@@ -130,5 +130,5 @@ function renew(memory: MemoryRegistry, { beats = [] }: HeartbeatRequest) {
     failures.push({ namespace, instance_id: id, reason: isFenced ? 'FENCED' : 'UNKNOWN' });
   }
   const revision = String(memory.registry.revision);
-  return { revision, failures, heartbeat_interval_ms: sharedInterval(ttls) };
+  return { revision, failures, heartbeat_interval_ms: sharedInterval(ttls), membership_index: '0' };
 }

@@ -266,6 +266,8 @@ const message = (
   reset,
   more: false,
   changes,
+  age_ms: 0,
+  membership_index: '0',
 });
 
 const put = (record: InstanceRecord, reason: string, actor: string): Change__Output => ({

@@ -1,5 +1,6 @@
 // The console's single watch stream. After a failure it resumes on another member with the last
 // resume token, so no change is missed and the state is not reloaded.
+import { STALE_AFTER_MS, UNKNOWN_AGE_MS } from '../../lib/freshness.ts';
 import type { WatchMessage } from '../model/messages.ts';
 import { ApiError, toApiError, headersOf } from './request.ts';
 import { readEvents } from './events.ts';
@@ -8,7 +9,9 @@ import type { NodeEndpoints } from './node-endpoints.ts';
 export type Liveness =
   | { readonly kind: 'connecting' }
   | { readonly kind: 'live' }
-  /** Disconnected. `sinceMs` is the time of the last message, or 0 if there was none. */
+  /** Connected to a node that has not been current since `sinceMs`; 0 if that is unknown. */
+  | { readonly kind: 'stale'; readonly sinceMs: number }
+  /** Disconnected. `sinceMs` is when the state was last current, or 0 if that is unknown. */
   | {
       readonly kind: 'disconnected';
       readonly sinceMs: number;
@@ -42,7 +45,7 @@ const BACKOFF_MS = [250, 1000, 2000, 4000] as const;
 export class LiveStream {
   readonly #options: StreamOptions;
   #resumeToken = '';
-  #lastMessageMs = 0;
+  #currentAtMs = 0;
   #failures = 0;
   #stop = new AbortController();
   #isActive = true;
@@ -67,7 +70,7 @@ export class LiveStream {
   /** Discards the resume token and reloads the full state. */
   reset(): void {
     this.#resumeToken = '';
-    this.#lastMessageMs = 0;
+    this.#currentAtMs = 0;
     this.restart();
   }
 
@@ -91,7 +94,7 @@ export class LiveStream {
       this.#stop = new AbortController();
       const { signal } = this.#stop;
       if (!this.#isActive) {
-        onState({ kind: 'paused', sinceMs: this.#lastMessageMs });
+        onState({ kind: 'paused', sinceMs: this.#currentAtMs });
         await pause(Number.POSITIVE_INFINITY, signal);
         continue;
       }
@@ -108,7 +111,7 @@ export class LiveStream {
       this.#failures++;
       nodes.failOver();
       const allFailed = this.#failures >= nodes.all.length;
-      onState({ kind: 'disconnected', sinceMs: this.#lastMessageMs, problem: reason, allFailed });
+      onState({ kind: 'disconnected', sinceMs: this.#currentAtMs, problem: reason, allFailed });
       if (this.#failures % nodes.all.length > 0) continue;
       const backoffStep = this.#failures / nodes.all.length - 1;
       await pause(BACKOFF_MS[Math.min(backoffStep, BACKOFF_MS.length - 1)] ?? 0, signal);
@@ -141,9 +144,12 @@ export class LiveStream {
         const message = JSON.parse(data) as WatchMessage;
         onMessage(message);
         this.#resumeToken = message.resume_token;
-        this.#lastMessageMs = Date.now();
+        const { age_ms: ageMs = 0 } = message;
+        if (ageMs < UNKNOWN_AGE_MS) this.#currentAtMs = Date.now() - ageMs;
         this.#failures = 0;
-        onState({ kind: 'live' });
+        onState(
+          ageMs > STALE_AFTER_MS ? { kind: 'stale', sinceMs: this.#currentAtMs } : { kind: 'live' },
+        );
       }
     } catch (error) {
       if (idle.signal.aborted) throw new ApiError(0, 'the node stopped responding');

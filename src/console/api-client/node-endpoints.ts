@@ -38,6 +38,10 @@ export class NodeEndpoints {
     if (next !== undefined) this.#all = [next, ...rest];
   }
 
+  select(node: NodeEndpoint): void {
+    this.#all = [node, ...this.#all.filter(({ url }) => url !== node.url)];
+  }
+
   /** Updates the endpoints from the current node's member list. */
   update({ node_id: nodeId, members }: NodeStatus): void {
     const { url } = this.current;

@@ -5,7 +5,7 @@ import type { NodeStatus } from '../model/messages.ts';
 import { type Grants, type AccessRules, rulesOf } from '../model/permissions.ts';
 import { type Call, request, ApiError } from './request.ts';
 import { type Liveness, LiveStream } from './live-stream.ts';
-import { NodeEndpoints } from './node-endpoints.ts';
+import { type NodeEndpoint, NodeEndpoints } from './node-endpoints.ts';
 
 const STATUS_POLL_MS = 5000;
 const TOKEN_KEY = 'rollcall-token';
@@ -39,7 +39,9 @@ export class Session {
       this.liveness = liveness;
       if (wasLive && liveness.kind === 'live') return;
       this.#notify();
-      if (liveness.kind === 'live') this.#refresh();
+      if (liveness.kind === 'live' || liveness.kind === 'stale') this.#refresh();
+      if (liveness.kind === 'stale')
+        for (const node of this.nodes.all) void this.#moveIfCurrent(node);
     },
   });
 
@@ -107,11 +109,23 @@ export class Session {
     });
   }
 
+  /** The first node to report that it is current replaces one that is not. */
+  async #moveIfCurrent(node: NodeEndpoint): Promise<void> {
+    const stale = this.nodes.current.url;
+    if (node.url === stale) return;
+    const status = await this.get<NodeStatus>('cluster', node).catch(() => undefined);
+    const isStillStale = this.liveness.kind === 'stale' && this.nodes.current.url === stale;
+    if (!isStillStale || status?.current !== true) return;
+    this.nodes.select(node);
+    this.#stream.restart();
+  }
+
   async #pollStatus(): Promise<void> {
     const { authEpoch } = this;
     try {
+      const { url } = this.nodes.current;
       const status = await this.get<NodeStatus>('cluster');
-      if (authEpoch !== this.authEpoch) return;
+      if (authEpoch !== this.authEpoch || url !== this.nodes.current.url) return;
       this.nodes.update(status);
       this.status = status;
     } catch {

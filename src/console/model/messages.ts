@@ -77,6 +77,8 @@ export interface WatchMessage {
   /** True if the snapshot continues in the next message. */
   readonly more: boolean;
   readonly changes: readonly Change[];
+  /** How long ago the node was known to be current. Absent from versions before 0.4.0. */
+  readonly age_ms?: number;
 }
 
 export interface CheckResult {
@@ -152,6 +154,8 @@ export interface NodeStatus {
   readonly role: 'follower' | 'candidate' | 'leader' | 'learner';
   readonly term: string;
   readonly leader_id: string;
+  /** Absent from versions before 0.4.0. */
+  readonly current?: boolean;
   readonly last_index: string;
   readonly applied_index: string;
   readonly revision: string;

@@ -20,19 +20,25 @@ export function Liveness({ session }: { readonly session: Session }): VNode {
     case 'disconnected':
       if (!liveness.allFailed)
         return <Indicator variant="waiting">{`reconnecting to ${node}`}</Indicator>;
-      return (
-        <Indicator variant="lost">
-          not live
-          {liveness.sinceMs === 0 ? undefined : (
-            <>
-              {' since '}
-              <Timestamp ms={liveness.sinceMs} />
-            </>
-          )}
-        </Indicator>
-      );
+      return <Outdated text="not live" sinceMs={liveness.sinceMs} />;
+    case 'stale': {
+      const text = status?.leader_id === '' ? 'no leader: not current' : 'not current';
+      return <Outdated text={text} sinceMs={liveness.sinceMs} />;
+    }
   }
 }
+
+const Outdated = (props: { readonly text: string; readonly sinceMs: number }): VNode => (
+  <Indicator variant="lost">
+    {props.text}
+    {props.sinceMs === 0 ? undefined : (
+      <>
+        {' since '}
+        <Timestamp ms={props.sinceMs} />
+      </>
+    )}
+  </Indicator>
+);
 
 interface IndicatorProps {
   readonly variant: 'live' | 'waiting' | 'lost';

@@ -9,6 +9,8 @@ import type {
   CheckerStatus,
   CheckAssignment,
   PeerFrame,
+  ProbeRequest,
+  ProbeResponse,
 } from '../../ports/peer-protocol.ts';
 import type { ProbeOutcome } from '../../ports/prober.ts';
 import {
@@ -26,9 +28,11 @@ import {
   isActive,
   recoveryTimeMs,
 } from './check-task.ts';
+import { Confirmation } from './confirmation.ts';
 import { Connectivity } from './connectivity.ts';
 import { CheckResultQueue } from './check-results.ts';
 import { areOnLoopback } from './loopback.ts';
+import { PeerProbes } from './peer-probes.ts';
 import { type CheckCounts, ProbeRunner } from './probing.ts';
 import { Removals } from './removals.ts';
 import { hashKey, instanceHash, type Assignment } from './assignment.ts';
@@ -43,7 +47,8 @@ import type { PeerOutbox } from '../peers/peer-outbox.ts';
 import type { Peers } from '../peers/peers.ts';
 import type { RaftHandle } from '../runtime/raft-handle.ts';
 
-interface Context extends Pick<Environment, 'options' | 'clock' | 'log' | 'self' | 'registry'> {
+interface Context
+  extends Pick<Environment, 'options' | 'clock' | 'log' | 'self' | 'registry' | 'firstId'> {
   readonly core: RaftHandle;
   readonly proposals: Proposals;
   readonly membership: MembershipView;
@@ -75,6 +80,8 @@ export class Checks implements Component {
   readonly #schedule: CheckSchedule<CheckTask>;
   readonly #dispatcher: AssignmentDispatcher;
   readonly #connectivity: Connectivity;
+  readonly #peerProbes: PeerProbes;
+  readonly #confirmation: Confirmation;
   readonly #runner: ProbeRunner;
   readonly #results: CheckResultQueue;
   readonly #removals: Removals;
@@ -98,12 +105,18 @@ export class Checks implements Component {
     this.#dispatcher = new AssignmentDispatcher(node);
     this.#connectivity = new Connectivity(node, schedule, probe, seededRandom(options.seed));
     this.#results = new CheckResultQueue(node, this.#dispatcher);
-    this.#removals = new Removals(node);
+    this.#peerProbes = new PeerProbes(node, probe);
+    this.#confirmation = new Confirmation(node, {
+      probe,
+      peerProbes: this.#peerProbes,
+      connectivity: this.#connectivity,
+    });
+    this.#removals = new Removals(node, (instance) => this.#confirmRemoval(instance));
     this.#runner = new ProbeRunner(node, {
       schedule,
       lease: this.#dispatcher.lease,
       connectivity: this.#connectivity,
-      probe,
+      probe: (task, assignment) => this.#confirmation.probe(task, assignment),
       report: (result) => {
         this.#results.add(result);
         node.core.wake();
@@ -141,8 +154,10 @@ export class Checks implements Component {
     const { count, ms } = this.#runner.backlog(clock.now());
     const problems: string[] = [];
     const allPartitioned = this.#dispatcher.lease.at(clock.now())?.spec.allPartitioned === true;
+    const { problem } = this.#confirmation;
     if (this.#connectivity.isPartitioned)
       problems.push(allPartitioned ? ALL_PARTITIONED : PARTITIONED);
+    else if (problem !== undefined) problems.push(problem);
     if (ms > BEHIND_MS) {
       problems.push(`this node is behind with its checks: ${plural(count, 'check')} overdue`);
     }
@@ -191,22 +206,44 @@ export class Checks implements Component {
       runsChecks ? !this.#connectivity.isPartitioned && !health.stopping : undefined,
     );
     this.#connectivity.tick(nowMs);
+    this.#peerProbes.tick(nowMs);
     this.#runner.tick(nowMs);
     this.#results.tick(nowMs);
     // Pause removals if no member reaches any instance, because the instances may be healthy.
     this.#removals.tick(nowMs, this.#dispatcher.lease.at(nowMs)?.spec.allPartitioned === false);
   }
 
-  onReport(from: NodeId, report: CheckerStatus, reply: (frame: PeerFrame) => void): void {
-    this.#dispatcher.onReport(from, report, reply);
+  onFrame(
+    from: NodeId,
+    frame: CheckerStatus | CheckAssignment | CheckResults | ProbeRequest | ProbeResponse,
+    reply: (frame: PeerFrame) => void,
+  ): void {
+    switch (frame.kind) {
+      case 'checkerStatus':
+        return this.#dispatcher.onReport(from, frame, reply);
+      case 'checkAssignment':
+        return this.#dispatcher.onAssignment(from, frame);
+      case 'checkResults':
+        return this.#results.onResults(from, frame);
+      case 'probeRequest':
+        return void this.#peerProbes.serve(frame, this.#requestedTask(frame), reply);
+      case 'probeResponse':
+        return this.#peerProbes.onResponse(frame);
+    }
   }
 
-  onAssignment(from: NodeId, assignment: CheckAssignment): void {
-    this.#dispatcher.onAssignment(from, assignment);
+  #requestedTask(request: ProbeRequest): CheckTask | undefined {
+    const entry = this.#entries.get(keyOf(request));
+    if (this.#node.options.prober === undefined) return undefined;
+    if (entry?.instance.record.generation !== request.generation) return undefined;
+    return entry.tasks.find(({ check }) => check.name === request.check);
   }
 
-  onResults(from: NodeId, results: CheckResults): void {
-    this.#results.onResults(from, results);
+  async #confirmRemoval(instance: CheckedInstance): Promise<boolean> {
+    const assignment = this.#dispatcher.lease.at(this.#node.clock.now());
+    const entry = this.#entries.get(keyOf(instance.record));
+    if (assignment === undefined || entry === undefined) return false;
+    return this.#confirmation.confirmRemoval(instance, entry.tasks, assignment);
   }
 
   #scanStep(): void {
@@ -275,6 +312,7 @@ export class Checks implements Component {
     for (const task of entry.tasks) {
       this.#schedule.remove(task);
       this.#runner.removeTask(task);
+      this.#confirmation.forget(task);
     }
   }
 

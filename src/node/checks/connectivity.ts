@@ -3,7 +3,7 @@
 // reports a host as unreachable only after it has reached another host. If necessary, it probes a
 // few other hosts, called witnesses, to find out.
 import type { Random } from '../../lib/random.ts';
-import type { ProbeOutcome } from '../../ports/prober.ts';
+import { isConnectionFailure, type ProbeOutcome } from '../../ports/prober.ts';
 import { type CheckTask, hostOf, recordedStatus } from './check-task.ts';
 import type { CheckSchedule } from './schedule.ts';
 import type { Environment } from '../runtime/environment.ts';
@@ -30,6 +30,8 @@ export class Connectivity {
   #probedMs = Number.NEGATIVE_INFINITY;
   #isProbing = false;
   #isPartitioned = false;
+  /** Another member has connected where this node was refused, so a firewall may be refusing. */
+  #doubtsRefusals = false;
 
   constructor(
     node: Context,
@@ -51,9 +53,20 @@ export class Connectivity {
     return this.#isPartitioned;
   }
 
-  /** Records that a probe started at `beganMs` reached its host, whether or not it passed. */
-  reachedHost(beganMs: number): void {
-    this.#reachedMs = Math.max(this.#reachedMs, beganMs);
+  /** Records whether a probe started at `beganMs` reached its host, whether or not it passed. */
+  observe(outcome: ProbeOutcome, beganMs: number): void {
+    if (!outcome.reached) return;
+    if (!isConnectionFailure(outcome)) this.#doubtsRefusals = false;
+    if (!this.#doubtsRefusals) this.#reachedMs = Math.max(this.#reachedMs, beganMs);
+  }
+
+  /** Called when another member reaches a host that this node does not. `own` is its outcome. */
+  onContradicted(host: string, own: ProbeOutcome): void {
+    if (own.reached) this.#doubtsRefusals = true;
+    const isRecent = this.#node.clock.now() < Math.max(this.#reachedMs, this.#probedMs) + RETRY_MS;
+    if (isRecent || this.#isPartitioned || this.#isProbing) return;
+    const witnesses = this.#witnesses(host);
+    if (witnesses.length >= MIN_WITNESSES) void this.#probeWitnesses(witnesses);
   }
 
   /**
@@ -83,7 +96,7 @@ export class Connectivity {
     this.#isProbing = true;
     const outcomes = await Promise.all(witnesses.map((task) => this.#probe(task)));
     this.#isProbing = false;
-    if (outcomes.some(({ reached }) => reached)) this.reachedHost(beganMs);
+    for (const outcome of outcomes) this.observe(outcome, beganMs);
     // Probes that failed because of a local error prove nothing.
     if (outcomes.every(({ result }) => result === 'unknown')) return;
     this.#setPartitioned(this.#reachedMs < beganMs);

@@ -23,7 +23,7 @@ export interface ProbeRunnerParts {
   readonly schedule: CheckSchedule<CheckTask>;
   readonly lease: LeasedAssignment;
   readonly connectivity: Connectivity;
-  readonly probe: (task: CheckTask) => Promise<ProbeOutcome>;
+  readonly probe: (task: CheckTask, assignment: Assignment) => Promise<ProbeOutcome>;
   readonly report: (result: CheckResult) => void;
 }
 
@@ -172,14 +172,14 @@ export class ProbeRunner {
     const beganMs = this.#node.clock.now();
     task.inFlight = true;
     this.#inFlight++;
-    const outcome = await this.#parts.probe(task);
+    const outcome = await this.#parts.probe(task, assignment);
     this.#inFlight--;
     task.inFlight = false;
     if (outcome.result === 'unknown') return;
     const { kind } = task.check.target;
     this.#run[kind]++;
     if (outcome.result === 'failed') this.#failed[kind]++;
-    if (outcome.reached) this.#parts.connectivity.reachedHost(beganMs);
+    this.#parts.connectivity.observe(outcome, beganMs);
     // The instance may have been removed by now, or re-registered with other checks.
     if (this.#parts.schedule.has(task)) this.#evaluate(task, outcome, { assignment, beganMs });
   }
@@ -196,7 +196,10 @@ export class ProbeRunner {
     const status = nextStatus(task) ?? (hasNewReason(task, nowMs) ? 'unhealthy' : undefined);
     if (status === undefined) return;
     const isCertain =
-      reached || assignment.spec.allPartitioned || connectivity.isHostDown(hostOf(task), beganMs);
+      result !== 'failed' ||
+      reached ||
+      assignment.spec.allPartitioned ||
+      connectivity.isHostDown(hostOf(task), beganMs);
     if (isCertain) report({ task, status, output, assignment });
   }
 }

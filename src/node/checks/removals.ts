@@ -12,7 +12,13 @@ interface Context extends Pick<Environment, 'registry'> {
   readonly proposals: Proposals;
 }
 
+/** Resolves with whether a second member sees the instance fail (docs/adr/0058). */
+type Confirm = (instance: CheckedInstance) => Promise<boolean>;
+
 const INTERVAL_MS = 200;
+/** How long a confirmation counts, and how long after a denial the next one is requested. */
+const CONFIRMATION_MS = 2000;
+const MAX_CONFIRMING = 500;
 /**
  * A longer gap between ticks is a pause of this node. The excess does not count, because the
  * instance may not have been probed.
@@ -57,9 +63,17 @@ export class Removals {
   #proposedTerm: number | undefined;
   /** The instances that the proposal in flight removes, each with its generation. */
   #removing: ReadonlyMap<CheckedInstance, Revision> = new Map();
+  readonly #confirm: Confirm;
+  readonly #confirming = new Set<CheckedInstance>();
+  /** The latest response for each instance that is due, on the `#activeMs` clock. */
+  readonly #confirmations = new WeakMap<
+    CheckedInstance,
+    { readonly isConfirmed: boolean; readonly untilMs: number }
+  >();
 
-  constructor(node: Context) {
+  constructor(node: Context, confirm: Confirm) {
     this.#node = node;
+    this.#confirm = confirm;
   }
 
   /** Called when the instance's record changes. */
@@ -108,9 +122,23 @@ export class Removals {
     const delayMs =
       size >= MASS_FAILURE_MIN && 2 * size > this.#timed.size ? MASS_FAILURE_DELAY_MS : 0;
     const due = [...this.#failing]
-      .filter((one) => this.#isDue(...one, delayMs))
+      .filter((one) => this.#isDue(...one, delayMs) && this.#isConfirmed(one[0]))
       .slice(0, MAX_ITEMS);
     if (due.length > 0) this.#remove(due.map(([instance]) => instance));
+  }
+
+  /** Requests a confirmation if there is no recent one. */
+  #isConfirmed(instance: CheckedInstance): boolean {
+    const known = this.#confirmations.get(instance);
+    if (known !== undefined && this.#activeMs < known.untilMs) return known.isConfirmed;
+    if (this.#confirming.has(instance) || this.#confirming.size >= MAX_CONFIRMING) return false;
+    this.#confirming.add(instance);
+    void this.#confirm(instance).then((isConfirmed) => {
+      this.#confirming.delete(instance);
+      this.#confirmations.set(instance, { isConfirmed, untilMs: this.#activeMs + CONFIRMATION_MS });
+      if (isConfirmed) this.#nextPollMs = Number.NEGATIVE_INFINITY;
+    });
+    return false;
   }
 
   #advanceClock(nowMs: number, isAssigned: boolean): void {

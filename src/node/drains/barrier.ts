@@ -1,6 +1,6 @@
 // The drain barrier: waits until no watcher on any node can still consider a drained instance
 // healthy. Each member counts its own watchers (pending-watchers.ts). Nothing is written to the
-// log, and nothing depends on which node leads.
+// log, and a leader change does not affect a drain.
 import type { NodeId } from '../../lib/ids.ts';
 import { RegistryError } from '../../lib/registry-error.ts';
 import type { DrainResponse } from '../../ports/peer-protocol.ts';
@@ -155,13 +155,17 @@ export class Barrier implements DrainBarrier, Component {
   }
 
   /**
-   * The members that may have watchers, including this node. Excludes removed members and those
-   * that an operator added but that have not joined.
+   * The members that may have watchers, including this node. Excludes removed members, those that
+   * an operator added but that have not joined, and those that have stopped (member-labels.ts).
    */
   #members(): readonly NodeId[] {
     const { membership, self } = this.#node;
-    const members = membership.record?.members ?? [self];
-    return members.filter(({ incarnation }) => incarnation !== '').map(({ nodeId }) => nodeId);
+    const members = membership.record?.members.filter(({ nodeId, incarnation, stopped }) =>
+      stopped === true
+        ? nodeId === self.nodeId || this.#node.peers.isCurrentMember(nodeId)
+        : incarnation !== '',
+    );
+    return (members ?? [self]).map(({ nodeId }) => nodeId);
   }
 
   #queryAll(drain: PendingDrain): void {

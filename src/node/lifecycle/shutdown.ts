@@ -36,6 +36,8 @@ interface Context
 }
 
 const REJECTION = { kind: 'failed', code: 'shuttingDown', message: STOPPING } as const;
+/** The type number of the `shutdownNotice` frame (docs/internals/protocol.md). */
+const SHUTDOWN_NOTICE_FRAME = 23;
 const POLL_INTERVAL_MS = 5;
 /** Retry interval for a leadership transfer that did not succeed. */
 const TRANSFER_RETRY_MS = 50;
@@ -57,6 +59,7 @@ export async function shutDown(
   writes.tracker.rejectWaiting(REJECTION);
   members.tracker.abandonAll(REJECTION);
   await awaitInFlight(node, untilMs);
+  announceShutdown(node);
   supervisor.halt();
   // Stop the transport first: a refused connection lets the peers start an election immediately.
   await transport.stop();
@@ -66,6 +69,14 @@ export async function shutDown(
   await stateStore.close();
   await logStore.close();
   log.info({ event: 'stopped' });
+}
+
+/** Lets drains stop waiting for this node once its watchers have moved (docs/adr/0021). */
+function announceShutdown({ peers, transport }: Context): void {
+  for (const peer of peers.connectedPeers) {
+    if (peers.supports(peer, SHUTDOWN_NOTICE_FRAME))
+      transport.send(peer, [{ kind: 'shutdownNotice' }]);
+  }
 }
 
 /**

@@ -24,11 +24,13 @@ import type { Checks } from '../checks/checks.ts';
 import type { Barrier } from '../drains/barrier.ts';
 import type { PendingWatchers } from '../drains/pending-watchers.ts';
 import type { Environment } from '../runtime/environment.ts';
+import type { Freshness } from '../runtime/freshness.ts';
 import type { Health } from '../runtime/health.ts';
 import type { HeartbeatRouter } from '../leases/heartbeat-router.ts';
 import type { Leases } from '../leases/lease-table.ts';
 import type { QuorumRounds } from '../runtime/rounds.ts';
 import type { Writes } from './writes.ts';
+import type { MemberLabels } from '../members/member-labels.ts';
 import type { Members } from '../members/members.ts';
 import type { PeerOutbox } from '../peers/peer-outbox.ts';
 import type { Peers } from '../peers/peers.ts';
@@ -46,6 +48,7 @@ interface Context
   readonly leases: Leases;
   readonly router: HeartbeatRouter;
   readonly members: Members;
+  readonly labels: MemberLabels;
   readonly pendingWatchers: PendingWatchers;
   readonly barrier: Barrier;
   readonly peers: Peers;
@@ -58,6 +61,7 @@ interface Context
   readonly diskReports: DiskSpaceReports;
   readonly checks: Checks;
   readonly health: Health;
+  readonly freshness: Freshness;
   readonly rounds: QuorumRounds;
 }
 
@@ -215,15 +219,19 @@ export class PeerDispatcher implements Component {
       case 'diskReport':
         if (!peers.isFromMember(from)) return;
         return diskReports.onReport(from, frame.lowOnSpace);
+      case 'freshnessReport':
+        if (!peers.isFromMember(from)) return;
+        return this.#node.freshness.onReport(from, frame);
       case 'checkerStatus':
-        if (!peers.isFromMember(from)) return;
-        return checks.onReport(from, frame, this.#reply(from));
       case 'checkAssignment':
-        if (!peers.isFromMember(from)) return;
-        return checks.onAssignment(from, frame);
       case 'checkResults':
+      case 'probeRequest':
+      case 'probeResponse':
         if (!peers.isFromMember(from)) return;
-        return checks.onResults(from, frame);
+        return checks.onFrame(from, frame, this.#reply(from));
+      case 'shutdownNotice':
+        if (!peers.isFromMember(from)) return;
+        return this.#node.labels.stops.onShutdownNotice(from);
       case 'snapshotRequest':
         if (!this.#isTrusted(from)) return;
         return snapshotSource.serve(from, frame, this.#reply(from));

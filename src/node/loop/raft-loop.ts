@@ -16,6 +16,7 @@ import { isRequest } from '../peers/raft-traffic.ts';
 import type { Checks } from '../checks/checks.ts';
 import type { Components } from '../runtime/component.ts';
 import type { Environment } from '../runtime/environment.ts';
+import type { Freshness } from '../runtime/freshness.ts';
 import type { Leases } from '../leases/lease-table.ts';
 import type { Applier } from '../state/applier.ts';
 import type { IdleSleep } from './idle-sleep.ts';
@@ -46,6 +47,7 @@ interface Context
   readonly peers: Peers;
   readonly outbox: PeerOutbox;
   readonly rounds: QuorumRounds;
+  readonly freshness: Freshness;
   readonly registryTime: RegistryTime;
   readonly applier: Applier;
   readonly proposals: Proposals;
@@ -133,9 +135,11 @@ export class RaftLoop {
    * Requests go only to the configured incarnation: the response of another data directory with
    * the same node id must not count as the member's (guarantee G14).
    */
-  send({ to, message }: Envelope): void {
+  send(envelope: Envelope): void {
+    const { to, message } = envelope;
     if (isRequest(message) && !this.#node.peers.isCurrentMember(to)) return;
     this.#node.outbox.add(to, { kind: 'raft', message });
+    this.#node.freshness.accompany(envelope);
   }
 
   /** Runs one iteration. RaftHandle schedules the calls. */

@@ -1,5 +1,6 @@
 // With --autopilot, the leader observes the members and proposes the changes that autopilot-plan.ts
-// selects. Observations are not replicated: each new leader starts them from zero.
+// selects. Only the intended number of voters is replicated: each new leader starts its
+// observations from zero.
 import type { NodeId } from '../../lib/ids.ts';
 import { durationText } from '../../lib/time-text.ts';
 import { encodeMembership } from '../../ports/cluster-record.ts';
@@ -13,7 +14,7 @@ import type { Environment } from '../runtime/environment.ts';
 import type { MembershipView } from '../runtime/membership.ts';
 import type { RaftHandle } from '../runtime/raft-handle.ts';
 import { type AutopilotStep, type MemberHealth, nextStep } from './autopilot-plan.ts';
-import { planChange } from './member-plan.ts';
+import { countVoters, intendedFor, planChange, planDemotion } from './member-plan.ts';
 
 interface Context extends Pick<Environment, 'self' | 'clock' | 'log' | 'options'> {
   readonly membership: MembershipView;
@@ -38,6 +39,10 @@ const MAX_GAP_MS = 1000;
 const CLAIM_MS = 3000;
 /** How long a vacancy is kept for the node that claimed it. One join attempt can take 5 s. */
 const JOIN_MS = 15_000;
+/** A voter is `down`, and may be demoted, once it has not responded for this long. */
+const DOWN_MS = 2000;
+/** The longest time for which a number of voters must last before it counts as intended. */
+const MAX_SETTLE_MS = 300_000;
 
 export type AutopilotFactory = (node: Context) => Autopilot;
 
@@ -55,6 +60,8 @@ export class Autopilot implements Component {
   readonly #claimedAtMs = new Map<NodeId, number>();
   #observedAtMs = Number.NEGATIVE_INFINITY;
   #step: AutopilotStep | undefined;
+  /** How long the cluster has had this number of voters, all of them responsive. */
+  #settled = { voters: 0, forMs: 0 };
 
   constructor(node: Context, options: AutopilotOptions) {
     this.#node = node;
@@ -69,10 +76,13 @@ export class Autopilot implements Component {
     if (record === undefined || raftStatus === undefined) return;
     this.#observe(record, raftStatus.lastIndex, nowMs);
     if (raftStatus.configurationIndex > raftStatus.commitIndex) return;
+    const intendedVoters = this.#intendedVoters(record);
+    if (intendedVoters !== record.intendedVoters) return this.#recordSize(record, intendedVoters);
     const members = this.#node.peers.members();
     this.#step = nextStep(
       { ...record, members },
       {
+        intendedVoters,
         healthOf: (nodeId) => this.#healthOf(nodeId),
         isClaimed: ({ nodeId }) => nowMs - CLAIM_MS < (this.#claimedAtMs.get(nodeId) ?? -Infinity),
         expectsJoin: [...this.#claimedAtMs.values()].some((atMs) => nowMs - JOIN_MS < atMs),
@@ -85,6 +95,7 @@ export class Autopilot implements Component {
     this.#streaks.clear();
     this.#claimedAtMs.clear();
     this.#step = undefined;
+    this.#settled = { voters: 0, forMs: 0 };
   }
 
   /**
@@ -102,22 +113,37 @@ export class Autopilot implements Component {
     // Removing only one of two owners would not let the node join.
     if (ids.every((id) => this.#healthOf(id) === 'dead'))
       for (const id of ids) this.#claimedAtMs.set(id, clock.now());
-    return `autopilot removes ${ids.join(' and ')} ${this.#deadlineText()}`;
+    return `autopilot removes ${ids.join(' and ')} once it has been unreachable for ${durationText(this.#options.deadMs)}`;
   }
 
   problems(): readonly string[] {
     if (this.#step?.kind !== 'wait') return [];
     const { learner, voter } = this.#step;
     return [
-      `${learner} is ready to vote, but ${voter} is not stable: autopilot promotes ${learner} once ${voter} recovers, or replaces ${voter} ${this.#deadlineText()}`,
+      `${learner} is ready to vote, but ${voter} is not stable: autopilot promotes ${learner} once ${voter} recovers, or replaces ${voter} once it has been unreachable for ${durationText(DOWN_MS)}`,
     ];
   }
 
-  #deadlineText(): string {
-    return `once it has been unreachable for ${durationText(this.#options.deadMs)}`;
+  /**
+   * Growth and the first half of a replacement look the same, so a new number of voters counts only
+   * once it has lasted.
+   */
+  #intendedVoters(record: ClusterRecord): number {
+    const { voters, deadMs } = this.#options;
+    const hasSettled = this.#settled.forMs >= Math.min(deadMs, MAX_SETTLE_MS);
+    const recorded = hasSettled ? undefined : record.intendedVoters;
+    return voters ?? recorded ?? intendedFor(countVoters(record));
   }
 
-  #observe({ members }: ClusterRecord, lastIndex: number, nowMs: number): void {
+  #recordSize(record: ClusterRecord, intendedVoters: number): void {
+    const { proposals, log } = this.#node;
+    proposals.proposeMembership(encodeMembership({ ...record, intendedVoters }), ({ kind }) => {
+      if (kind === 'applied') log.info({ event: 'autopilot_voters', voters: intendedVoters });
+    });
+  }
+
+  #observe(record: ClusterRecord, lastIndex: number, nowMs: number): void {
+    const { members } = record;
     const elapsedMs = Math.min(MAX_GAP_MS, nowMs - this.#observedAtMs);
     this.#observedAtMs = nowMs;
     const peers = this.#node.core.peers();
@@ -130,6 +156,13 @@ export class Autopilot implements Component {
       return { incarnation, condition, forMs: continues ? before.forMs + elapsedMs : 0 };
     };
     this.#streaks = new Map(members.map((member) => [member.nodeId, streakOf(member)]));
+    const voters = countVoters(record);
+    const lasts =
+      voters === this.#settled.voters &&
+      members.every(
+        ({ nodeId, learner }) => learner || this.#streaks.get(nodeId)?.condition !== 'inactive',
+      );
+    this.#settled = { voters, forMs: lasts ? this.#settled.forMs + elapsedMs : 0 };
   }
 
   #conditionOf(view: PeerView | undefined, lastIndex: number): Condition {
@@ -141,7 +174,8 @@ export class Autopilot implements Component {
 
   #healthOf(nodeId: NodeId): MemberHealth {
     const { condition = 'inactive', forMs = 0 } = this.#streaks.get(nodeId) ?? {};
-    if (condition === 'inactive') return forMs >= this.#options.deadMs ? 'dead' : 'unreachable';
+    if (condition === 'inactive' && forMs >= this.#options.deadMs) return 'dead';
+    if (condition === 'inactive') return forMs >= DOWN_MS ? 'down' : 'unreachable';
     return condition === 'caughtUp' && forMs >= this.#options.stableMs ? 'stable' : 'starting';
   }
 
@@ -151,12 +185,18 @@ export class Autopilot implements Component {
    */
   #propose(record: ClusterRecord, step: Exclude<AutopilotStep, { readonly kind: 'wait' }>): void {
     const { proposals, log } = this.#node;
-    const plan = planChange(record, step);
+    const { kind: action, nodeId: member } = step;
+    const plan =
+      action === 'demote'
+        ? planDemotion(record, member)
+        : planChange(record, { kind: action, nodeId: member });
     if (plan.kind !== 'propose') return;
     proposals.proposeMembership(encodeMembership(plan.record), ({ kind }) => {
       if (kind !== 'applied') return;
-      if (step.kind === 'promote') log.info({ event: 'autopilot_promoted', member: step.nodeId });
-      else log.warn({ event: 'autopilot_removed', member: step.nodeId, reason: step.reason });
+      if (step.kind === 'promote') return log.info({ event: 'autopilot_promoted', member });
+      const { reason } = step;
+      if (action === 'demote') log.warn({ event: 'autopilot_demoted', member, reason });
+      else log.warn({ event: 'autopilot_removed', member, reason });
     });
   }
 }

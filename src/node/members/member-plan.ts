@@ -36,6 +36,38 @@ export function planChange(
   }
 }
 
+/**
+ * The intended number of voters for a cluster that has settled at `voters`. It is odd, because an
+ * even number tolerates no more failures than one voter fewer, and at least 3, the smallest number
+ * that tolerates any.
+ */
+export const intendedFor = (voters: number): number => Math.max(3, voters - 1 + (voters % 2));
+
+export const countVoters = ({ members }: ClusterRecord): number =>
+  members.filter(({ learner }) => !learner).length;
+
+/**
+ * Like `planChange`, for a change that an operator requested, which also states how many voters
+ * the cluster should have. A single removal may be the first half of a replacement.
+ */
+export function planOperatorChange(...[record, change]: Parameters<typeof planChange>): MemberPlan {
+  const plan = planChange(record, change);
+  const { intendedVoters: before } = record;
+  if (plan.kind !== 'propose' || before === undefined) return plan;
+  const voters = countVoters(plan.record);
+  let intendedVoters = before;
+  if (change.kind === 'promote') intendedVoters = Math.max(before, intendedFor(voters));
+  if (change.kind === 'remove' && voters < countVoters(record))
+    intendedVoters = Math.min(before, intendedFor(voters + 1));
+  return { kind: 'propose', record: { ...plan.record, intendedVoters } };
+}
+
+/** Makes a voter a learner. Unlike a removed member, it can return with its data directory. */
+export function planDemotion(record: ClusterRecord, nodeId: string): MemberPlan {
+  const member = record.members.find((known) => known.nodeId === nodeId);
+  return member === undefined ? DONE : propose(record, { ...member, learner: true });
+}
+
 /** Plans the next step of a readmission: add the node as a learner, then promote it. */
 export function planReadmission(record: ClusterRecord, { member }: PendingRejoin): MemberPlan {
   return record.members.some(({ nodeId }) => nodeId === member.nodeId)
@@ -55,7 +87,7 @@ function planAdd(record: ClusterRecord, member: Member): MemberPlan {
   if (same && !moved) return DONE;
   // A member that an operator added in advance has joined, or a member reports a new address. Its
   // role does not change.
-  return propose(record, { ...member, learner: existing.learner });
+  return propose(record, { ...existing, ...member, learner: existing.learner });
 }
 
 function planNewMember(record: ClusterRecord, member: Member): MemberPlan {
@@ -90,7 +122,8 @@ function planPromote(record: ClusterRecord, nodeId: string): MemberPlan {
       `${nodeId} was announced but has not joined yet: start it with --join, then promote it`,
     );
   }
-  return propose(dropReadmission(record, nodeId), { ...member, learner: false });
+  const { replica: _, ...unlabelled } = member;
+  return propose(dropReadmission(record, nodeId), { ...unlabelled, learner: false });
 }
 
 function planRemove(record: ClusterRecord, nodeId: string): MemberPlan {

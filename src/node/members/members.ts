@@ -13,7 +13,7 @@ import {
 import { encodeMembership } from '../../ports/cluster-record.ts';
 import type { Autopilot } from './autopilot.ts';
 import { caughtUpTarget, type AppliedProbe } from './catch-up.ts';
-import { planChange } from './member-plan.ts';
+import { planOperatorChange } from './member-plan.ts';
 import type {
   ClusterRecord,
   MemberChange,
@@ -165,7 +165,7 @@ export class Members implements Component {
     if (change.kind === 'transfer') return this.#transfer(request, change.nodeId);
     const { record } = this.#node.membership;
     if (record === undefined) return this.#wait(request, undefined);
-    const plan = planChange(record, change);
+    const plan = planOperatorChange(record, change);
     switch (plan.kind) {
       case 'done':
         return this.#isCommitted() ? this.#succeed(request) : this.#wait(request, CHANGE_PENDING);
@@ -185,8 +185,11 @@ export class Members implements Component {
     }
   }
 
+  /** A running member's own flag overrides its label, so that an operator can promote it. */
   #isReplica(id: NodeId): boolean {
-    return this.#node.peers.members().some(({ nodeId, replica }) => nodeId === id && replica);
+    const { peers } = this.#node;
+    if (peers.isCurrentMember(id)) return peers.helloOf(id)?.replica === true;
+    return peers.members().some(({ nodeId, replica }) => nodeId === id && replica);
   }
 
   /**

@@ -52,9 +52,14 @@ export class Reachability implements Component {
       tolerance === 0
         ? 'failure tolerance is 0, so writes stop if another voter fails'
         : `failure tolerance is ${tolerance}, so the cluster survives the loss of ${plural(tolerance, 'more voter')}`;
+    const { members = [] } = this.#node.membership.record ?? {};
+    const drains = (peer: NodeId): string =>
+      members.some(({ nodeId, stopped }) => nodeId === peer && stopped === true)
+        ? ''
+        : ', but drains can last until their timeout';
     return this.#unreachable().map(({ peer, learner }) =>
       learner
-        ? `the learner ${peer} is unreachable: failure tolerance is ${tolerance} as before, but drains can last until their timeout; restart or remove ${peer}`
+        ? `the learner ${peer} is unreachable: failure tolerance is ${tolerance} as before${drains(peer)}; restart or remove ${peer}`
         : `${peer} is unreachable: ${consequence}; restart, replace or remove ${peer}`,
     );
   }

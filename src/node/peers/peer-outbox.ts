@@ -101,6 +101,10 @@ function laneOf(frame: PeerFrame): Lane {
     case 'checkAssignment':
     case 'snapshotRequest':
     case 'logHold':
+    case 'freshnessReport':
+    case 'shutdownNotice':
+    case 'probeRequest':
+    case 'probeResponse':
     case 'memberRequest':
     case 'memberResponse':
     case 'drainRequest':
@@ -135,8 +139,13 @@ export function frameBytes(frame: PeerFrame): number {
     case 'checkAssignment':
     case 'snapshotRequest':
     case 'logHold':
+    case 'freshnessReport':
     case 'drainResponse':
+    case 'shutdownNotice':
       return 128;
+    case 'probeRequest':
+    case 'probeResponse':
+      return 1024;
     case 'checkResults':
       return bodyBytes({ kind: 'recordChecks', items: frame.items });
     case 'snapshotChunk':

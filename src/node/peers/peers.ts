@@ -307,8 +307,7 @@ export class Peers {
       const same = seen?.incarnation === member.incarnation || membership.record === undefined;
       if (seen === undefined || !same) return this.#withLastHello(member);
       const { nodeId, incarnation, peerAddress, clientAddress } = seen;
-      const current = { nodeId, incarnation, peerAddress, clientAddress, learner: member.learner };
-      return { ...current, ...advertisedIn(seen) };
+      return { ...member, nodeId, incarnation, peerAddress, clientAddress, ...advertisedIn(seen) };
     });
   }
 
@@ -350,19 +349,32 @@ export class Peers {
 
   /** Whether this node was removed from its cluster and will receive no further updates. */
   get isSelfRemoved(): boolean {
-    return this.#node.membership.selfStatus === 'removed' || this.#isReportedRemoved;
+    return (
+      this.#node.membership.selfStatus === 'removed' || this.#isReported('removed', 'majority')
+    );
   }
 
-  /** Whether a majority of the other known voters report that this node was removed. */
-  get #isReportedRemoved(): boolean {
+  /**
+   * Whether the voters now belong to another cluster, as after a restore. One report is enough for
+   * a learner. A voter may hold the last good copy while one peer was set up wrongly.
+   */
+  get isSuperseded(): boolean {
+    if (this.#rejections.size === 0) return false;
+    const { membership, options } = this.#node;
+    const self = membership.member(options.self.nodeId, options.self.incarnation);
+    return this.#isReported('otherCluster', self?.learner === true ? 'any' : 'majority');
+  }
+
+  /** Whether enough of the other known voters reject this node for this reason. */
+  #isReported(wanted: RejectionReason, needs: 'any' | 'majority'): boolean {
     if (this.#rejections.size === 0) return false;
     const voters = (this.#node.membership.record?.members ?? []).filter(({ learner }) => !learner);
     const names = new Set<NodeId>(voters.map(({ nodeId }) => nodeId));
     names.delete(this.#node.options.self.nodeId);
     const reports = this.#recentRejections().filter(
-      ([peer, { reason }]) => reason === 'removed' && names.has(peer),
+      ([peer, { reason }]) => reason === wanted && names.has(peer),
     );
-    return reports.length > names.size / 2;
+    return reports.length > (needs === 'any' ? 0 : names.size / 2);
   }
 
   #recentRejections(): readonly (readonly [NodeId, RecentRejection])[] {

@@ -1,6 +1,7 @@
 // The read barrier (docs/adr/0008): a linearizable read waits for a quorum round, a bounded read
 // proceeds if the last round is recent enough, and a stale read proceeds immediately. The barrier's
 // result is valid only in the event loop iteration that produced it.
+import { UNKNOWN_AGE_MS } from '../../lib/freshness.ts';
 import { type ErrorCode, RegistryError } from '../../lib/registry-error.ts';
 import type { ReadOptions, ReadBarrierResult } from '../../ports/registry-node.ts';
 import { SuspendDetector } from '../runtime/suspend-detector.ts';
@@ -38,8 +39,6 @@ const REFRESH_MS = 500;
 /** How long background rounds continue after the last bounded read, and their minimum interval. */
 const KEEP_FRESH_MS = 5000;
 const MIN_REFRESH_INTERVAL_MS = 20;
-/** The age reported if no quorum round has succeeded yet: the largest uint32. */
-const UNKNOWN_AGE = 4_294_967_295;
 const MAX_PENDING = 100_000;
 const BEHIND_MESSAGE =
   'this node has not yet applied everything that the leader has committed: try another node';
@@ -69,6 +68,9 @@ export class Reads implements Component {
   }
 
   read(options: ReadOptions): Promise<ReadBarrierResult> {
+    const { retirement } = this.#node.health;
+    if (retirement !== undefined)
+      return Promise.reject(new RegistryError('shuttingDown', retirement));
     if (this.#pending.size >= MAX_PENDING) {
       const message = `too many pending reads on this node, limit ${MAX_PENDING}`;
       return Promise.reject(new RegistryError('resourceExhausted', message, { retryAfterMs: 100 }));
@@ -237,7 +239,7 @@ export class Reads implements Component {
       this.#node.rounds.lastConfirmedMs ?? Number.NEGATIVE_INFINITY,
     );
     const ageMs = this.#node.clock.now() - begun + this.#suspendDetector.suspendedMs(begun);
-    return Math.min(UNKNOWN_AGE, Math.ceil(ageMs));
+    return Math.min(UNKNOWN_AGE_MS, Math.ceil(ageMs));
   }
 
   #behindMessage(read: PendingRead): string {

@@ -1,6 +1,8 @@
-// The health that this node reports to load balancers: caught up, leader known, stopping.
+// The health that this node reports to load balancers: caught up, current, leader known, retired,
+// stopping.
 import type { Component } from './component.ts';
 import type { Environment } from './environment.ts';
+import type { Freshness } from './freshness.ts';
 import type { QuorumRounds } from './rounds.ts';
 import type { MembershipView } from './membership.ts';
 import type { RaftHandle } from './raft-handle.ts';
@@ -9,6 +11,8 @@ interface Context extends Pick<Environment, 'clock'> {
   readonly core: RaftHandle;
   readonly membership: MembershipView;
   readonly rounds: QuorumRounds;
+  readonly freshness: Freshness;
+  readonly peers: { readonly isSelfRemoved: boolean; readonly isSuperseded: boolean };
   readonly reads: { refresh(): void };
 }
 
@@ -17,6 +21,12 @@ interface Context extends Pick<Environment, 'clock'> {
  * own log.
  */
 const LEADERLESS_MS = 2000;
+/** How long a report that another member is current holds. It is renewed every second. */
+const OUTDATED_MS = 3000;
+
+const REJOIN = 'start it with an empty data directory and --join';
+const REMOVED = `this node was removed from its cluster and serves no clients: to rejoin, ${REJOIN}`;
+const SUPERSEDED = `the members of this node's cluster now belong to another cluster, as after a restore, so it serves no clients: ${REJOIN}`;
 
 export class Health implements Component {
   readonly #node: Context;
@@ -24,6 +34,8 @@ export class Health implements Component {
   #leaderlessSinceMs: number | undefined;
   #caughtUp = false;
   #stopping = false;
+  #retirement: string | undefined;
+  #outdatedUntilMs = Number.NEGATIVE_INFINITY;
   #lastSummary = '';
 
   constructor(node: Context) {
@@ -48,6 +60,26 @@ export class Health implements Component {
     return this.#stopping;
   }
 
+  /** Why this node will receive no more changes, and so serves no reads; otherwise undefined. */
+  get retirement(): string | undefined {
+    return this.#retirement;
+  }
+
+  get current(): boolean {
+    return this.#retirement === undefined && this.#node.freshness.isCurrent;
+  }
+
+  /** This node is not current, and another member is known to be. */
+  get outdated(): boolean {
+    return this.#node.clock.now() < this.#outdatedUntilMs && !this.current;
+  }
+
+  /** Another member has just reported that it is current. */
+  markOutdated(): void {
+    this.#outdatedUntilMs = this.#node.clock.now() + OUTDATED_MS;
+    this.changed();
+  }
+
   onChange(listener: () => void): () => void {
     this.#listeners.add(listener);
     return () => this.#listeners.delete(listener);
@@ -55,6 +87,7 @@ export class Health implements Component {
 
   tick(): void {
     if (!this.#caughtUp && this.serving) this.#checkCaughtUp();
+    this.#checkRetired();
     this.changed();
   }
 
@@ -72,7 +105,7 @@ export class Health implements Component {
     this.changed();
   }
 
-  /** Notifies the listeners if the leader, `caughtUp` or `stopping` has changed. */
+  /** Notifies the listeners if the leader or the health has changed. */
   changed(): void {
     const summary = this.#summary();
     if (summary === this.#lastSummary) return;
@@ -93,7 +126,17 @@ export class Health implements Component {
     else reads.refresh();
   }
 
+  /** The peers that reported the retirement may go down, so only a quorum can revoke it. */
+  #checkRetired(): void {
+    const { peers, freshness } = this.#node;
+    if (peers.isSelfRemoved) this.#retirement = REMOVED;
+    else if (freshness.isCurrent) this.#retirement = undefined;
+    else if (peers.isSuperseded) this.#retirement = SUPERSEDED;
+  }
+
   #summary(): string {
-    return `${this.#caughtUp} ${this.#stopping} ${this.#node.core.leader ?? ''}`;
+    const { core } = this.#node;
+    const isRetired = this.#retirement !== undefined;
+    return `${this.#caughtUp} ${this.#stopping} ${isRetired} ${this.current} ${this.outdated} ${core.leader ?? ''}`;
   }
 }

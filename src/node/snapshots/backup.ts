@@ -8,7 +8,7 @@ import { RegistryError } from '../../lib/registry-error.ts';
 import { stateHasher } from '../../registry/index.ts';
 import { BackupEncoder } from '../../ports/backup-stream.ts';
 import type { StateSnapshot } from '../../ports/ports.ts';
-import type { CallOptions, RetentionLimits } from '../../ports/registry-node.ts';
+import type { BackupOptions, CallOptions, RetentionLimits } from '../../ports/registry-node.ts';
 import { type StreamHeader } from '../../ports/snapshot-stream.ts';
 import { findCorruption, UNREADABLE } from '../state/state-scrub.ts';
 import type { Environment } from '../runtime/environment.ts';
@@ -46,7 +46,7 @@ export class Backups {
    * Yields the bytes of a backup. Throws `noQuorum` or `behind`, or `resourceExhausted` if another
    * backup is in progress or the client stops reading for too long.
    */
-  async *save(options: CallOptions): AsyncGenerator<Uint8Array, void, undefined> {
+  async *save(options: BackupOptions): AsyncGenerator<Uint8Array, void, undefined> {
     if (this.#current !== undefined) {
       throw new RegistryError('resourceExhausted', 'concurrent backups of this node, limit 1');
     }
@@ -64,8 +64,8 @@ export class Backups {
     }
   }
 
-  /** Waits until this node has applied all previously acknowledged writes. */
-  async #awaitCaughtUp(call: CallOptions): Promise<void> {
+  /** Waits until this node has applied all previously acknowledged writes, unless `stale`. */
+  async #awaitCaughtUp(call: BackupOptions): Promise<void> {
     const read = { minRevision: revision(0), maxStalenessMs: 0, ...call };
     await this.#node.reads.read({ consistency: 'linearizable', ...read });
   }

@@ -5,16 +5,18 @@ import type { Component } from '../runtime/component.ts';
 import type { Environment } from '../runtime/environment.ts';
 import type { Writes } from '../loop/writes.ts';
 import type { Peers } from '../peers/peers.ts';
-import { REMOVED } from './problems.ts';
+import type { Health } from '../runtime/health.ts';
 import type { NodeWatchHub } from '../watches/watch-publisher.ts';
 
 interface Context extends Pick<Environment, 'fatal'> {
   readonly peers: Peers;
+  readonly health: Health;
   readonly hub: NodeWatchHub;
   readonly writes: Writes;
 }
 
-const HUB_TICK_MS = 1000;
+/** Less than the interval at which an idle node wakes, so that every wakeup has a tick. */
+const HUB_TICK_MS = 400;
 
 /**
  * Stops the node with a fatal error once its data directory turns out to be a copy of another
@@ -30,20 +32,20 @@ export function copiedDataDirDetector({ peers, fatal }: Context): Component {
 }
 
 /**
- * Ticks the watch hub once a second. If this node was removed from the cluster, ends the watches
- * and the queued writes.
+ * Ticks the watch hub. If this node is retired, ends the watches and the queued writes.
  */
-export function watchHousekeeping({ peers, hub, writes }: Context): Component {
+export function watchHousekeeping({ health, hub, writes }: Context): Component {
   let tickedMs = Number.NEGATIVE_INFINITY;
   return {
     tick(nowMs) {
       if (nowMs < tickedMs + HUB_TICK_MS) return;
       tickedMs = nowMs;
       hub.tick(nowMs);
-      if (!peers.isSelfRemoved) return;
+      const message = health.retirement;
+      if (message === undefined) return;
       // No more entries will arrive, so watchers would hang (guarantee G6) and writes time out.
-      hub.endAll(new RegistryError('shuttingDown', REMOVED));
-      writes.tracker.rejectWaiting({ kind: 'failed', code: 'shuttingDown', message: REMOVED });
+      hub.endOpen(new RegistryError('shuttingDown', message));
+      writes.tracker.rejectWaiting({ kind: 'failed', code: 'shuttingDown', message });
     },
   };
 }

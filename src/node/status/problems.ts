@@ -6,6 +6,7 @@ import type { Health } from '../runtime/health.ts';
 import type { AddressAllocator } from '../requests/allocations.ts';
 import type { MembershipMarker } from '../members/membership-marker.ts';
 import type { Autopilot } from '../members/autopilot.ts';
+import type { MemberLabels } from '../members/member-labels.ts';
 import type { Reachability } from '../members/reachability.ts';
 import type { Readmission } from '../members/readmission.ts';
 import type { Peers } from '../peers/peers.ts';
@@ -30,12 +31,13 @@ interface Context
   readonly health: Health;
   readonly peers: Peers;
   readonly allocations: AddressAllocator;
+  readonly labels: MemberLabels;
   readonly reachability: Reachability;
   readonly autopilot: Autopilot | undefined;
 }
 
-export const REMOVED =
-  'this node was removed from its cluster and serves only stale reads: to rejoin, start it with an empty data directory and --join';
+const OUTDATED =
+  'other members are current and this node is not, so it is not ready: check its peer connections, disk and CPU';
 
 /** The maximum number of incomplete service definitions listed in the problem message. */
 const MAX_NAMED = 5;
@@ -56,7 +58,9 @@ export class Problems {
     const found = [
       membership,
       leaderless ? 'no leader is known: writes and linearizable reads wait for one' : undefined,
+      health.outdated ? OUTDATED : undefined,
       ...this.#votingReplicas(),
+      ...this.#node.labels.problems(),
       stateStore.quarantineReason,
       marker.problem,
       hashes.problem,
@@ -106,11 +110,11 @@ export class Problems {
 
   /** Explains why this node is not, or not yet, taking part in a cluster. */
   #membership(): string | undefined {
-    const { lifecycle, core, peers } = this.#node;
+    const { lifecycle, core, health } = this.#node;
     if (lifecycle.phase === 'forming') return lifecycle.firstBoot?.problem;
     if (!core.running) return 'this node is replaying its log';
     if (lifecycle.joiner !== undefined) return lifecycle.joiner.problem;
-    if (peers.isSelfRemoved) return REMOVED;
+    if (health.retirement !== undefined) return health.retirement;
     if (core.raftStatus?.awaitsSnapshot === true) {
       return 'the state up to the compaction point is missing: this node is waiting for a snapshot from the leader';
     }

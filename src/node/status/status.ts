@@ -3,6 +3,7 @@
 import type { NodeStatus } from '../../ports/registry-node.ts';
 import type { Checks } from '../checks/checks.ts';
 import type { Environment } from '../runtime/environment.ts';
+import type { Freshness } from '../runtime/freshness.ts';
 import type { Health } from '../runtime/health.ts';
 import type { Leases } from '../leases/lease-table.ts';
 import type { Applier } from '../state/applier.ts';
@@ -29,6 +30,7 @@ interface Context extends Pick<Environment, 'options' | 'self' | 'logStore' | 'r
   readonly stateScrub: StateScrub;
   readonly disk: DiskUse;
   readonly health: Health;
+  readonly freshness: Freshness;
   readonly problems: Problems;
 }
 
@@ -69,6 +71,11 @@ export function nodeStatus(node: Context): NodeStatus {
     held: leases.held,
     caughtUp: health.caughtUp,
     stopping: health.stopping,
+    retirement: health.retirement,
+    ageMs: node.freshness.ageMs,
+    current: health.current,
+    outdated: health.outdated,
+    membershipIndex: membership.index,
   };
 }
 

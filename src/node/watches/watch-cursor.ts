@@ -79,6 +79,8 @@ export interface WatcherOptions {
    * receives a full state.
    */
   readonly hasForeignState: boolean;
+  /** See WatchOpenOptions. */
+  readonly progressMs: number | undefined;
 }
 
 /** Limits one watcher's time slice, so that a long backlog does not block the event loop. */
@@ -90,6 +92,8 @@ const MERGED_CHANGES = 8192;
 
 export class Watcher implements WatchCursor, StateHolder {
   inUse: ReadonlySet<string> | undefined;
+  readonly progressMs: number | undefined;
+  #isProgressDue: boolean;
   #watcherGroup: WatcherGroup<Watcher>;
   readonly #source: WatchSource;
   #format: WatchFormat;
@@ -123,6 +127,8 @@ export class Watcher implements WatchCursor, StateHolder {
     const { resumeAt, hasForeignState } = options;
     const isUnknown = hasForeignState || resumeAt?.more === true;
     this.#acks = new AckTracker(isUnknown ? UNKNOWN_STATE : resumeAt?.revision);
+    this.progressMs = options.progressMs;
+    this.#isProgressDue = options.progressMs !== undefined;
     this.#watcherGroup = options.watcherGroup;
     this.#source = options.source;
     this.#format = options.format;
@@ -245,15 +251,12 @@ export class Watcher implements WatchCursor, StateHolder {
     if (!this.#blocked) this.#source.hub.schedule(this);
   }
 
-  /** Sends a progress notification if the watcher is current and was idle for `idleMs`. */
-  sendProgress(nowMs: number, idleMs: number): void {
+  /** Schedules a progress notification if the watcher is current and was idle for `idleMs`. */
+  requestProgress(nowMs: number, idleMs: number): void {
     if (this.#position.kind !== 'current' || this.#blocked) return;
     if (nowMs - this.#lastSentMs < idleMs) return;
-    const header = { revision: this.#source.ring.last, reset: false, more: false };
-    this.#send(
-      this.#source.messages.encode(this.#watcherGroup, this.#format, [], header),
-      header.revision,
-    );
+    this.#isProgressDue = true;
+    this.#source.hub.schedule(this);
   }
 
   /** Sends until the sink is full or the time slice ends. Returns true if there is more to send. */
@@ -291,7 +294,9 @@ export class Watcher implements WatchCursor, StateHolder {
     }
     switch (this.#position.kind) {
       case 'waiting':
+        return false;
       case 'current':
+        if (this.#isProgressDue) this.#sendProgress();
         return false;
       case 'needsState':
       case 'resetting':
@@ -301,6 +306,12 @@ export class Watcher implements WatchCursor, StateHolder {
       case 'behind':
         return this.#sendChanges(this.#position.from);
     }
+  }
+
+  #sendProgress(): void {
+    const { ring, messages } = this.#source;
+    const header = { revision: ring.last, reset: false, more: false };
+    this.#send(messages.encode(this.#watcherGroup, this.#format, [], header), ring.last);
   }
 
   /** Sends the next part of the state, or starts over if its revision has left the ring. */
@@ -350,7 +361,7 @@ export class Watcher implements WatchCursor, StateHolder {
       return true;
     }
     this.#position = this.#after(upTo);
-    return this.#position.kind === 'behind';
+    return this.#position.kind === 'behind' || this.#isProgressDue;
   }
 
   #resetIfOversized(group: RevisionChanges): boolean {
@@ -399,6 +410,7 @@ export class Watcher implements WatchCursor, StateHolder {
   #send(message: Uint8Array, sentRevision: Revision): void {
     this.#lastSentMs = this.#source.node.clock.now();
     this.#sentRevision = sentRevision;
+    this.#isProgressDue = false;
     this.#guarded(() => {
       if (!this.#sink.write(message)) this.#blocked = true;
     });

@@ -1,16 +1,26 @@
 // Caches the encoded messages of the newest change groups. A change is encoded once per format, and
 // a message once per format and watcher group. The caches are bounded in change groups and bytes;
 // evicted entries are rebuilt on demand.
+import { UNKNOWN_AGE_MS } from '../../lib/freshness.ts';
 import type { Revision } from '../../lib/ids.ts';
 import type { RevisionChanges } from '../../registry/index.ts';
 import type { WatcherGroup } from './watcher-group.ts';
-import type { EncodedChange, ProjectedChange, WatchFormat } from '../../ports/watch-hub.ts';
+import type {
+  EncodedChange,
+  ProjectedChange,
+  WatchFormat,
+  WatchMessage,
+} from '../../ports/watch-hub.ts';
 import { projectChange } from './watch-projection.ts';
 import { encodeResumeToken } from '../../ports/watch-token.ts';
 import type { Peers } from '../peers/peers.ts';
+import type { Freshness } from '../runtime/freshness.ts';
+import type { MembershipView } from '../runtime/membership.ts';
 
 interface Context {
   readonly peers: Peers;
+  readonly freshness: Freshness;
+  readonly membership: MembershipView;
 }
 
 /** The parts of a watcher group that messages depend on. Also the cache key. */
@@ -21,13 +31,21 @@ interface Projection {
   readonly change: ProjectedChange;
   readonly encoding: string;
 }
+/** What every message states about this node. */
+type Stamp = Pick<WatchMessage, 'ageMs' | 'membershipIndex'>;
+interface CachedMessage {
+  readonly bytes: Uint8Array;
+  readonly stamp: Stamp;
+}
 interface GroupCache {
   readonly projections: Map<MessageGroup, readonly Projection[]>;
   readonly changes: Map<WatchFormat, Map<string, EncodedChange>>;
-  readonly messages: Map<WatchFormat, Map<MessageGroup, Uint8Array>>;
+  readonly messages: Map<WatchFormat, Map<MessageGroup, CachedMessage>>;
   bytes: number;
 }
 
+/** Ages are rounded up to a multiple of this, so that watchers share a message for a while. */
+const AGE_STEP_MS = 250;
 const CACHED_GROUPS = 256;
 const CACHED_BYTES = 16 * 1024 * 1024;
 /** Approximate memory cost of a cached projection, and of each change in it. */
@@ -45,9 +63,20 @@ export class WatchMessages {
   readonly #caches = new Map<Revision, GroupCache>();
   #cachedBytes = 0;
   #newest = 0;
+  #stamp: Stamp = { ageMs: UNKNOWN_AGE_MS, membershipIndex: 0 };
 
   constructor(node: Context) {
     this.#node = node;
+  }
+
+  /** Call before each time slice that builds messages. */
+  restamp(): Stamp {
+    const { freshness, membership } = this.#node;
+    const ageMs = Math.min(UNKNOWN_AGE_MS, Math.ceil(freshness.ageMs / AGE_STEP_MS) * AGE_STEP_MS);
+    if (ageMs !== this.#stamp.ageMs || membership.index !== this.#stamp.membershipIndex) {
+      this.#stamp = { ageMs, membershipIndex: membership.index };
+    }
+    return this.#stamp;
   }
 
   /** Whether the change group has a change that the watcher group can see. */
@@ -82,8 +111,9 @@ export class WatchMessages {
     if (projections.length === 0) return undefined;
     const cache = this.#cacheOf(group);
     const cached = cache?.messages.get(format)?.get(watcherGroup);
-    if (cached !== undefined) return cached;
+    if (cached?.stamp === this.#stamp) return cached.bytes;
     const message = format.encodeMessage({
+      ...this.#stamp,
       revision: group.revision,
       resumeToken: this.token(watcherGroup, group.revision, false),
       reset: false,
@@ -91,8 +121,8 @@ export class WatchMessages {
       changes: projections.map((projection) => this.#encode(format, group, projection)),
     });
     if (cache !== undefined) {
-      innerMap(cache.messages, format).set(watcherGroup, message);
-      this.#addBytes(group, message.length);
+      innerMap(cache.messages, format).set(watcherGroup, { bytes: message, stamp: this.#stamp });
+      this.#addBytes(group, message.length - (cached?.bytes.length ?? 0));
     }
     return message;
   }
@@ -108,6 +138,7 @@ export class WatchMessages {
       resumeToken: this.token(watcherGroup, header.revision, header.more),
       changes: changes.map((change) => format.encodeChange(change)),
       ...header,
+      ...this.#stamp,
     });
   }
 

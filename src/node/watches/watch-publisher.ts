@@ -2,6 +2,7 @@
 // run in their own time slices, so that no watcher slows down the apply loop or another watcher
 // (docs/adr/0009).
 import { assert } from '../../lib/assert.ts';
+import { STALE_AFTER_MS } from '../../lib/freshness.ts';
 import type { Revision } from '../../lib/ids.ts';
 import { RegistryError } from '../../lib/registry-error.ts';
 import type { SlicedTask } from '../../lib/time-slicing.ts';
@@ -27,10 +28,14 @@ import { decodeResumeToken } from '../../ports/watch-token.ts';
 import type { StateHolders } from './holders.ts';
 import type { Environment } from '../runtime/environment.ts';
 import type { Peers } from '../peers/peers.ts';
+import type { Freshness } from '../runtime/freshness.ts';
+import type { MembershipView } from '../runtime/membership.ts';
 
 interface Context extends Pick<Environment, 'registry' | 'clock' | 'log' | 'slicer'> {
   readonly peers: Peers;
   readonly holders: StateHolders;
+  readonly freshness: Freshness;
+  readonly membership: MembershipView;
 }
 
 export interface WatchLimits {
@@ -64,8 +69,8 @@ const WATCHERS_PER_SLICE = 256;
 /** Stands in for the view digest of an unrestricted view. */
 const NO_VIEW = Buffer.alloc(0);
 /**
- * With one tick per second, a progress notification follows 3 to 4.9 s after the last message,
- * staggered across watchers.
+ * By default, a progress notification follows 3 to 4.9 s after the last message, staggered across
+ * watchers.
  */
 const PROGRESS_AFTER_MS = 3000;
 const PROGRESS_JITTER_MS = 900;
@@ -86,6 +91,8 @@ export class NodeWatchHub implements WatchHub, WatchPublisher {
   #ready = new Set<Watcher>();
   #endError: RegistryError | undefined;
   #reserved = 0;
+  /** What the last tick found. Watchers learn of a change at once. */
+  #condition = '';
 
   /** Starts at the registry's current revision. */
   constructor(node: Context, limits: WatchLimits) {
@@ -129,7 +136,8 @@ export class NodeWatchHub implements WatchHub, WatchPublisher {
     return this.#ring;
   }
 
-  open({ selector, resumeToken, format, sink, acknowledges }: WatchOpenOptions): WatchCursor {
+  open(options: WatchOpenOptions): WatchCursor {
+    const { selector, resumeToken, format, sink, acknowledges, progressMs } = options;
     if (this.#endError !== undefined) throw this.#endError;
     const watcherGroup = this.#watcherGroups.groupFor(selector);
     const resumeAt = this.#resumeAt(resumeToken, watcherGroup);
@@ -140,6 +148,7 @@ export class NodeWatchHub implements WatchHub, WatchPublisher {
       format,
       sink,
       resumeAt,
+      progressMs,
       hasForeignState: resumeToken !== '' && resumeAt === undefined,
     });
     this.#watchers.add(watcher);
@@ -205,14 +214,28 @@ export class NodeWatchHub implements WatchHub, WatchPublisher {
 
   tick(nowMs: number): void {
     this.pins.evict();
+    const { ageMs, membershipIndex } = this.#messages.restamp();
+    const condition = `${ageMs > STALE_AFTER_MS} ${membershipIndex}`;
+    const hasChanged = condition !== this.#condition;
+    this.#condition = condition;
     let index = 0;
     for (const watcher of this.#watchers) {
-      watcher.sendProgress(nowMs, PROGRESS_AFTER_MS + ((index++ * 37) % PROGRESS_JITTER_MS));
+      const usualMs = PROGRESS_AFTER_MS + ((index++ * 37) % PROGRESS_JITTER_MS);
+      const { progressMs } = watcher;
+      watcher.requestProgress(
+        nowMs,
+        progressMs === undefined ? usualMs : hasChanged ? 0 : progressMs,
+      );
     }
   }
 
   endAll(error: RegistryError): void {
     this.#endError = error;
+    this.endOpen(error);
+  }
+
+  /** Like `endAll`, but later watches are accepted. */
+  endOpen(error: RegistryError): void {
     for (const watcher of this.#watchers) watcher.end(error);
   }
 
@@ -256,6 +279,7 @@ export class NodeWatchHub implements WatchHub, WatchPublisher {
   readonly #pumpReady: SlicedTask = (isOver) => {
     const isUpToDate = this.#node.registry.revision === this.#ring.last;
     assert(isUpToDate, 'every applied change is published in the same event loop iteration');
+    this.#messages.restamp();
     let pumped = 0;
     for (const watcher of this.#ready) {
       if (pumped++ === WATCHERS_PER_SLICE) break;

@@ -98,7 +98,7 @@ export const memberMutants: readonly Mutant[] = [
     'a learner is promoted before the dead voter is removed',
     scenario('autopilot replaces a dead voter under partitions and flapping nodes'),
     'node/members/autopilot-plan.ts',
-    'if (ready !== undefined && isEven)',
+    'if (ready !== undefined && isEven && (surplus < 0 || allRespond))',
     'if (ready !== undefined)',
   ),
   autopilot(
@@ -107,6 +107,27 @@ export const memberMutants: readonly Mutant[] = [
     'node/members/autopilot-plan.ts',
     'dead !== undefined && isEven && !isFilling',
     'dead !== undefined && !isFilling',
+  ),
+  autopilot(
+    'a voter that is down keeps its seat until it is dead',
+    scenario('a rolling replacement keeps the quorum and the number of voters'),
+    'node/members/autopilot-plan.ts',
+    "voters.filter(is('down', 'dead'))",
+    "voters.filter(is('dead'))",
+  ),
+  autopilot(
+    'a number of voters counts as intended at once',
+    scenario('a rolling replacement keeps the quorum and the number of voters'),
+    'node/members/autopilot.ts',
+    'hasSettled ? undefined : record.intendedVoters',
+    'hasSettled ? undefined : undefined',
+  ),
+  autopilot(
+    'a voter is demoted as soon as it is unreachable',
+    scenario('a rolling replacement keeps the quorum and the number of voters'),
+    'node/members/autopilot.ts',
+    'forMs >= DOWN_MS',
+    'forMs >= 0',
   ),
   autopilot(
     'a pause of the leader counts towards the timeout',

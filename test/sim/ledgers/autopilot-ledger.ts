@@ -9,6 +9,8 @@ import type { Simulation } from '../simulation.ts';
 export const NOTICED_MS = 1400;
 /** Covers the intervals at which the leader and this ledger observe. */
 const MARGIN_MS = 300;
+/** A voter keeps its vote until it has been unreachable for this long. */
+const DOWN_MS = 2000;
 
 /** The history of one machine as another machine could experience it. */
 interface Link {
@@ -74,6 +76,8 @@ export class AutopilotLedger {
     const { deadMs, stableMs } = this.#options;
     const isDead = (member: Member): boolean =>
       nowMs - this.#link(leader, member).lastLongUpMs >= deadMs - MARGIN_MS;
+    const isDown = (member: Member): boolean =>
+      nowMs - this.#link(leader, member).lastLongUpMs >= DOWN_MS - MARGIN_MS;
     const isStable = (member: Member): boolean =>
       nowMs - this.#link(leader, member).lastLongDownMs >= stableMs - MARGIN_MS;
     const voters = before.filter(({ learner }) => !learner);
@@ -83,12 +87,16 @@ export class AutopilotLedger {
       if (next === undefined) {
         this.removals++;
         if (!isDead(member)) this.#fail(`${leader.id} removed ${member.nodeId}, which was alive`);
+      }
+      if (!member.learner && next?.learner !== false) {
+        if (!isDown(member)) this.#fail(`${leader.id} unseated ${member.nodeId}, which was up`);
         const isReplaced = before.some((one) => one.learner && isStable(one));
-        if (isOdd && !isReplaced && !this.#isWiped(member))
-          this.#fail(`${leader.id} removed ${member.nodeId} without a replacement`);
-        if (toleranceOf(after, (one) => !isDead(one)) < toleranceOf(before, (one) => !isDead(one)))
-          this.#fail(`removing ${member.nodeId} lowered the failure tolerance`);
-      } else if (member.learner && !next.learner) {
+        const isSurplus = voters.length > this.#sim.plan.parameters.nodes.length;
+        if (isOdd && !isSurplus && !isReplaced && !this.#isWiped(member))
+          this.#fail(`${leader.id} unseated ${member.nodeId} without a replacement`);
+        if (toleranceOf(after, (one) => !isDown(one)) < toleranceOf(before, (one) => !isDown(one)))
+          this.#fail(`unseating ${member.nodeId} lowered the failure tolerance`);
+      } else if (member.learner && next?.learner === false) {
         if (!isStable(member)) this.#fail(`${leader.id} promoted ${member.nodeId} too early`);
         if (isOdd && voters.some((one) => !isStable(one) || this.#isWiped(one)))
           this.#fail(`${leader.id} enlarged the quorum while a voter was down`);

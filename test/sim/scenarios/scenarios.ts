@@ -5,6 +5,7 @@ import { commitScenarios } from './commit-scenarios.ts';
 import { flowScenarios } from './flow-scenarios.ts';
 import { membershipScenarios } from './membership-scenarios.ts';
 import { planScenarios } from './plan-scenarios.ts';
+import { replacementScenarios } from './replacement-scenarios.ts';
 import type { Scenario } from './scenario.ts';
 import { snapshotScenarios } from './snapshot-scenarios.ts';
 import { termScenarios } from './term-scenarios.ts';
@@ -18,4 +19,5 @@ export const scenarios: readonly Scenario[] = [
   ...planScenarios,
   ...bootstrapScenarios,
   ...autopilotScenarios,
+  ...replacementScenarios,
 ];

@@ -16,6 +16,8 @@ export interface Call {
   /** An error code or a status; undefined on success. */
   readonly problem: string | undefined;
   readonly detail?: string;
+  /** The age of the SDK's list when the call began, as `freshness` reported it. */
+  readonly ageMs?: number;
 }
 
 /** Runs `send`, which resolves with the id of the responding instance, and records the outcome. */

@@ -58,6 +58,10 @@ interface DeploymentOptions {
   readonly endpoints?: readonly string[];
   /** Default: payment. */
   readonly service?: string;
+  /** The address of the instances. Default: 127.0.0.1. */
+  readonly host?: string;
+  /** Further variables for every program. */
+  readonly environment?: Readonly<Record<string, string>>;
   /** How an instance may exit after SIGTERM. Default: only with code 0. */
   readonly exitStatuses?: readonly ExitStatus[];
 }
@@ -84,14 +88,15 @@ export class Deployment {
 
   /** Starts a program that ends with the deployment. */
   spawn(command: Command, onLine?: (line: string) => void): SpawnedProgram {
-    const { endpoints } = this.#options;
-    const env = endpoints ? { ROLLCALL_ENDPOINTS: endpoints.join(',') } : {};
+    const { endpoints, environment } = this.#options;
+    const env = { ...environment, ...(endpoints && { ROLLCALL_ENDPOINTS: endpoints.join(',') }) };
     const program = new SpawnedProgram(command, { env, onLine, sharesGroup: true });
     this.#programs.push(program);
     return program;
   }
 
-  addCaller(options: CallerOptions): void {
+  /** Callers are numbered from 0. One exits when its standard input ends. */
+  addCaller(options: CallerOptions): SpawnedProgram {
     const command = [...programCommand('caller', options), String(this.#callers.length)];
     const caller: SpawnedProgram = this.spawn(command, (text) => {
       const line = JSON.parse(text) as CallerLine;
@@ -100,14 +105,15 @@ export class Deployment {
       else this.#settled.add(caller);
     });
     this.#callers.push(caller);
+    return caller;
   }
 
   /** Starts an instance and resolves with its id once it is registered. */
   async add(launch: Launch): Promise<string> {
-    const { service = 'payment' } = this.#options;
+    const { service = 'payment', host = '127.0.0.1' } = this.#options;
     const number = ++this.#started;
     const [port = 0] = await freePorts(1);
-    const placement = { service, id: `${service}-${number}`, number, host: '127.0.0.1', port };
+    const placement = { service, id: `${service}-${number}`, number, host, port };
     const program = this.spawn(launch(placement), (line) => this.logged.push(line));
     this.#instances.push({ ...placement, program });
     await program.prints(`registered ${placement.id} `);

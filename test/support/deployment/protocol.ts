@@ -12,6 +12,11 @@ export interface ServiceOptions {
   readonly workMs?: number;
   /** Registers with the SDK and, on SIGTERM, deregisters with or without draining. */
   readonly sdk?: 'drain' | 'no-drain';
+  /** The URL of another build's SDK module. Default: this build's. */
+  readonly sdkModule?: string;
+  readonly version?: string;
+  /** Also serves gRPC, on a port named `grpc`. Needs `sdk: 'drain'`. */
+  readonly grpc?: boolean;
 }
 
 export type CallerOptions = { readonly endpoints: readonly string[] } & (
@@ -40,7 +45,21 @@ export type CallerOptions = { readonly endpoints: readonly string[] } & (
       readonly service: string;
       readonly proxy: string;
     }
+  | {
+      /** Calls that are not idempotent, through the SDK, `proxy` and grpc-js with xDS. */
+      readonly route: 'all-clients';
+      readonly proxy: string;
+      readonly sdk: string;
+      readonly xdsEndpoints: readonly string[];
+      /** For each of the three clients. */
+      readonly callsPerSecond: number;
+      readonly timeoutMs: number;
+    }
 );
+
+/** The `kind` of the calls of an `all-clients` caller. */
+export const CLIENT_KINDS = ['SDK', 'proxy', 'xDS'] as const;
+export type ClientKind = (typeof CLIENT_KINDS)[number];
 
 /** A JSON line from a caller. */
 export type CallerLine =

@@ -1,8 +1,8 @@
 // Polls every node's status many times per second and detects unexpected process exits.
-import { readFileSync } from 'node:fs';
 import type { Violation } from '../checkers/history.ts';
 import { clusterClient, rpc } from '../grpc-client.ts';
 import { monotonicMs } from '../monotonic-clock.ts';
+import { runDelayMs } from '../process-state.ts';
 import type { ClusterClient } from '../../../src/schema/gen/rollcall/v1/Cluster.ts';
 import type { StatusResponse__Output } from '../../../src/schema/gen/rollcall/v1/StatusResponse.ts';
 import type { Testbed, TestbedNode } from './environments/testbed.ts';
@@ -100,16 +100,6 @@ export class Observer {
     const before = this.#waited.get(node.id);
     this.#waited.set(node.id, { pid, ms });
     return before?.pid === pid ? ms - before.ms : undefined;
-  }
-}
-
-/** The total time that a process's main thread has waited for a CPU (proc(5), schedstat). */
-function runDelayMs(pid: number): number | undefined {
-  try {
-    const nanoseconds = Number(readFileSync(`/proc/${pid}/schedstat`, 'utf8').split(' ')[1]);
-    return Number.isFinite(nanoseconds) ? nanoseconds / 1e6 : undefined;
-  } catch {
-    return undefined;
   }
 }
 

@@ -103,7 +103,15 @@ describe('a size', () => {
 });
 
 describe('a watch message', () => {
-  const message = { revision: '7', resume_token: 't', reset: false, more: false, changes: [] };
+  const message = {
+    revision: '7',
+    resume_token: 't',
+    reset: false,
+    more: false,
+    changes: [],
+    age_ms: 250,
+    membership_index: '1',
+  };
 
   test('that only marks progress prints nothing', () => {
     expect(describeMessage(message)).toEqual([]);

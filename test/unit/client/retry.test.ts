@@ -35,11 +35,16 @@ async function run(
     if (typeof result === 'string') return result;
     throw result;
   };
-  const options = { endpoints, first, timeoutMs, runtime, signal: undefined };
+  const options = {
+    route: () => [...endpoints.slice(first), ...endpoints.slice(0, first)],
+    timeoutMs,
+    runtime,
+    signal: undefined,
+  };
   let value: string | undefined;
   let error: ClientError | undefined;
   try {
-    value = (await withFailover(options, attempt)).value;
+    value = await withFailover(options, attempt);
   } catch (thrown) {
     if (!(thrown instanceof ClientError)) throw thrown;
     error = thrown;

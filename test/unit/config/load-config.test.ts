@@ -52,6 +52,7 @@ describe('a configuration', () => {
       listenHttp: undefined,
       listenDns: undefined,
       dnsZone: 'cluster.local',
+      dnsWhenOutdated: 'serve',
       listenConsul: undefined,
       listenProbes: undefined,
       consul: expect.objectContaining({ datacenter: 'dc1', agents: 'per-address' }),

@@ -28,7 +28,7 @@ test('a watch that does not reach a read moves to the node that served it', asyn
     await until('the snapshot', () => events.length > 0);
     watch.check(revision, 1);
     skippedMs = 7000;
-    client.prefer(1);
+    client.nodes.prefer(current.address);
     watch.check(revision, 2);
     await until('the proof', () => events.length > 2);
     expect(events).toEqual(['0 instances', '1 instances', 'current as of 2']);

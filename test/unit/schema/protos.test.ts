@@ -82,6 +82,8 @@ describe('the proto folder', () => {
       reset: 3,
       more: 4,
       changes: 5,
+      age_ms: 6,
+      membership_index: 7,
     });
     expect(numbersOf('Selector')).toEqual({
       namespace: 1,

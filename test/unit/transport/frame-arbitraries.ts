@@ -251,6 +251,26 @@ export const peerFrame: fc.Arbitrary<PeerFrame> = fc.oneof(
     items: fc.array(verdictItem, { maxLength: 5 }),
   }),
   tagged('logHold', { index }),
+  tagged('shutdownNotice', {}),
+  tagged('probeRequest', {
+    id: count,
+    namespace: fc.string(),
+    instanceId: fc.string(),
+    generation: count.map(revision),
+    check: fc.string(),
+  }),
+  tagged('probeResponse', {
+    id: count,
+    result: fc.constantFrom('passed', 'warning', 'failed', 'unknown'),
+    output: fc.string(),
+  }),
+  tagged('freshnessReport', {
+    term: termNumber,
+    sentMs: count,
+    echoMs: count,
+    index,
+    ageMs: count,
+  }),
   tagged('authRequest', {
     id: count,
     credentials: fc.record({ digest: text, actor: text, from: text }),

@@ -43,7 +43,7 @@ export class ConsoleFixture {
       const port = ports[Number(nodeId.slice(1)) - 1];
       return ['env', `ROLLCALL_LISTEN_HTTP=127.0.0.1:${port}`, ...environment];
     };
-    const cluster = await ProcessCluster.start({ nodes, wrap });
+    const cluster = await ProcessCluster.start({ nodes, wrap, relaysPeers: true });
     try {
       // Blocks name resolution for everything outside this host.
       const args = [...quiet, '--host-resolver-rules=MAP * ~NOTFOUND, EXCLUDE 127.0.0.1'];

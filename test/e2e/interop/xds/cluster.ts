@@ -62,9 +62,13 @@ export class Cluster implements AsyncDisposable {
     await callNode(defined(this.endpoints[0], 'a node'), TIMEOUT_MS, 'register', { instance });
   }
 
+  httpAddressOf(node: ProcessNode): string {
+    return defined(this.#httpAddresses.get(node), 'it is a node of this cluster');
+  }
+
   /** The sum of a metric's series on one node. Needs a cluster without TLS and access control. */
   async metric(node: ProcessNode, name: string): Promise<number> {
-    const text = await (await fetch(`http://${this.#httpAddresses.get(node)}/metrics`)).text();
+    const text = await (await fetch(`http://${this.httpAddressOf(node)}/metrics`)).text();
     const series = [...text.matchAll(new RegExp(`^rollcall_${name}(?:\\{.*\\})? (.+)$`, 'gm'))];
     assert.ok(series.length > 0, `${node.id} has no metric ${name}`);
     return series.reduce((sum, [, value]) => sum + Number(value), 0);

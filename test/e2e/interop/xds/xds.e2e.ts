@@ -1,5 +1,5 @@
 // npm run suite -- xds-clients: unmodified gRPC clients and Envoy against a three-node cluster.
-import { beforeAll, describe } from 'vitest';
+import { beforeAll, beforeEach, describe } from 'vitest';
 import { defined } from '../../../../src/lib/assert.ts';
 import { FULL, scenario } from '../../../support/scenario.ts';
 import { isIsolated } from '../tools/namespaces.ts';
@@ -7,6 +7,7 @@ import { discovery } from './discovery.ts';
 import { runExamples } from './examples.ts';
 import { installAll, nodeProgram } from './installation.ts';
 import { defineClusterName } from './isolation.ts';
+import { behindHaproxy, sdkWithOneName, withoutBalancer } from './node-faults.ts';
 import { rolling } from './rolling.ts';
 import { mtls, tokens } from './security.ts';
 
@@ -23,6 +24,13 @@ describe.for(['builtin', 'grpc-js'] as const)('%s', FULL, (grpcServer) => {
   for (const [name, run] of Object.entries({ discovery, rolling, tokens, mtls })) {
     scenario(name, async () => run({ grpcServer, installation: await installAll(), quick: false }));
   }
+});
+
+describe('node faults', FULL, () => {
+  beforeEach(({ skip }) => skip(!isIsolated, 'node faults need namespaces'));
+  scenario('without a load balancer', async () => withoutBalancer(await installAll()));
+  scenario('behind HAProxy', async () => behindHaproxy(await installAll()));
+  scenario('the SDK with one name for all nodes', sdkWithOneName);
 });
 
 scenario(

@@ -8,7 +8,7 @@ import type * as Sdk from '../../../../src/client/sdk.ts';
 import type { WatchResponse__Output } from '../../../../src/schema/gen/rollcall/v1/WatchResponse.ts';
 import { monotonicMs } from '../../monotonic-clock.ts';
 import { pollUntil } from '../../poll.ts';
-import { callService, instanceOf, measure } from '../calls.ts';
+import { type Call, callService, instanceOf, measure } from '../calls.ts';
 import { type Fetch, MIXED_WORKLOADS } from '../mixed-workloads.ts';
 import type { CallerLine, CallerOptions } from '../protocol.ts';
 
@@ -16,7 +16,7 @@ type Options<Route> = CallerOptions & { readonly route: Route };
 type Send = (method: string, signal: AbortSignal) => Promise<string>;
 
 const PATH = '/charge';
-/** The concurrency limit of `balanced`. On an overloaded host, more calls would only queue up. */
+/** For `balanced` and `all-clients`. On an overloaded host, more calls would only queue up. */
 const MAX_IN_FLIGHT = 24;
 /** The timeout of the first call to a proxy: after a connection reset, fetch may never settle. */
 const PROBE_TIMEOUT_MS = 1000;
@@ -28,9 +28,13 @@ let stopped = false;
 
 const report = (line: CallerLine): void => void process.stdout.write(`${JSON.stringify(line)}\n`);
 
-function start(kind: string, send: () => Promise<string>, target?: string): void {
+function start(
+  kind: string,
+  send: () => Promise<string>,
+  { target, ...details }: Pick<Call, 'ageMs'> & { readonly target?: string } = {},
+): void {
   const done = measure(kind, send, target).then((call) => {
-    report({ kind: 'call', call: { ...call, caller } });
+    report({ kind: 'call', call: { ...call, ...details, caller } });
     inFlight.delete(done);
   });
   inFlight.set(done, target);
@@ -63,7 +67,8 @@ async function byWatch(options: Options<'watch' | 'acknowledging-watch'>): Promi
   atRate(callsPerSecond, (sequence) => {
     const [id, port] = [...ports][sequence % ports.size] ?? [];
     if (id === undefined) return;
-    start('GET', () => callService({ port, signal: AbortSignal.timeout(timeoutMs) }), id);
+    const send = () => callService({ port, signal: AbortSignal.timeout(timeoutMs) });
+    start('GET', send, { target: id });
   });
   if (options.route === 'watch') {
     const { FailoverWatch } = await import('../../harness/clients/failover-watch.ts');
@@ -120,16 +125,18 @@ async function bySdk(
   name: string,
   min: number,
   sdk?: string,
-): Promise<Fetch> {
+): Promise<Sdk.Service> {
   const { rollcall } = (await import(sdk ?? '../../../../src/client/sdk.js')) as typeof Sdk;
   const service = rollcall({ endpoints }).service(name);
   await service.ready({ min });
-  return service.fetch;
+  return service;
 }
 
 async function balanced(options: Options<'balanced'>): Promise<void> {
   const { endpoints, proxy, sdk, callsPerSecond, timeoutMs } = options;
-  const send = proxy ? await byProxy(proxy) : byFetch(await bySdk(endpoints, 'payment', 1, sdk));
+  const send = proxy
+    ? await byProxy(proxy)
+    : byFetch((await bySdk(endpoints, 'payment', 1, sdk)).fetch);
   atRate(callsPerSecond, (sequence) => {
     const method = sequence % 2 === 0 ? 'GET' : 'POST';
     if (inFlight.size >= MAX_IN_FLIGHT) return;
@@ -138,7 +145,7 @@ async function balanced(options: Options<'balanced'>): Promise<void> {
 }
 
 async function mixed({ endpoints, service, proxy }: Options<'mixed'>): Promise<void> {
-  const routes = { SDK: await bySdk(endpoints, service, 2), proxy: fetchThrough(proxy) };
+  const routes = { SDK: (await bySdk(endpoints, service, 2)).fetch, proxy: fetchThrough(proxy) };
   for (const [route, send] of Object.entries(routes)) {
     for (const [name, { perSecond, request }] of Object.entries(MIXED_WORKLOADS)) {
       // No catching up, which would overload a busy host with large transfers.
@@ -147,6 +154,25 @@ async function mixed({ endpoints, service, proxy }: Options<'mixed'>): Promise<v
       }, 1000 / perSecond);
     }
   }
+}
+
+async function allClients(options: Options<'all-clients'>): Promise<void> {
+  const { endpoints, sdk, xdsEndpoints, callsPerSecond, timeoutMs } = options;
+  const { xdsCaller } = await import('../xds-caller.ts');
+  const [service, viaProxy, viaXds] = await Promise.all([
+    bySdk(endpoints, 'payment', 1, sdk),
+    byProxy(options.proxy),
+    xdsCaller(xdsEndpoints, 'grpc.payment.default', timeoutMs),
+  ]);
+  const viaSdk = byFetch(service.fetch);
+  // Unlike `atRate`, this neither catches up nor queues calls: either overloads a busy host.
+  setInterval(() => {
+    if (stopped || inFlight.size >= MAX_IN_FLIGHT) return;
+    const { ageMs } = service.freshness;
+    start('SDK', () => viaSdk('POST', AbortSignal.timeout(timeoutMs)), { ageMs });
+    start('proxy', () => viaProxy('POST', AbortSignal.timeout(timeoutMs)));
+    start('xDS', viaXds);
+  }, 1000 / callsPerSecond);
 }
 
 process.stdin.on('data', () => {
@@ -159,4 +185,5 @@ process.stdin.once('end', () => {
 const options = JSON.parse(process.argv[2] ?? '') as CallerOptions;
 if (options.route === 'balanced') await balanced(options);
 else if (options.route === 'mixed') await mixed(options);
+else if (options.route === 'all-clients') await allClients(options);
 else await byWatch(options);

@@ -1,10 +1,12 @@
 // The service under test: an HTTP server that responds with its instance id.
 import { once } from 'node:events';
 import { createServer } from 'node:http';
+import type * as Sdk from '../../../../src/client/sdk.ts';
+import { serveGrpc } from '../grpc-service.ts';
 import type { ServiceOptions } from '../protocol.ts';
 
 const options = JSON.parse(process.argv[2] ?? '') as ServiceOptions;
-const { id, ports, hosts = ['127.0.0.1'], workMs = 0, sdk } = options;
+const { id, ports, hosts = ['127.0.0.1'], workMs = 0, sdk, sdkModule, version } = options;
 
 const servers = hosts.flatMap((host) =>
   ports.map((port) =>
@@ -29,7 +31,8 @@ if (sdk === undefined || server === undefined) {
   process.stdout.write('listening\n');
 } else {
   // Imported here, so that instances without the SDK start faster.
-  const { rollcall } = await import('../../../../src/client/sdk.ts');
+  const { rollcall } = (await import(sdkModule ?? '../../../../src/client/sdk.js')) as typeof Sdk;
+  const grpc = options.grpc ? await serveGrpc(id, hosts[0], workMs) : undefined;
   const instance = await rollcall({ logger: { info: log, warn: log } }).register(
     'payment',
     server,
@@ -37,6 +40,11 @@ if (sdk === undefined || server === undefined) {
       id,
       check: { http: '/healthz', intervalMs: 1000 },
       signals: sdk === 'drain',
+      ...(version && { version }),
+      ...(grpc && {
+        ports: { grpc: grpc.port },
+        close: () => Promise.all([grpc.close(), once(server.close(), 'close')]),
+      }),
       ...(sdk === 'drain' ? {} : { close: () => process.exit() }),
     },
   );

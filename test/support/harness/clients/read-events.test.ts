@@ -24,6 +24,8 @@ const recorded = recordMessage(
     resume_token: '',
     reset: false,
     more: false,
+    age_ms: 250,
+    membership_index: '1',
     changes: [
       { kind: 'PUT', instance, reason: '', actor: 'ann' },
       { kind: 'REMOVE', instance, reason: 'ttl_expired', actor: '' },

@@ -26,7 +26,7 @@ export async function openTestbed(settings: TestbedSettings): Promise<Testbed> {
   const release = onProcessExit(() => sweep(claim));
   try {
     mkdirSync(disksOf(claim));
-    const tools = await prepareTools(claim);
+    const tools = await prepareTools(claim, settings.partitionsOnly);
     const testbed = new HostTestbed({ ...settings, directory }, claim, tools, release);
     await testbed.bootstrap();
     return testbed;

@@ -19,7 +19,7 @@ export interface Toolbox {
   readonly dieWithParent: readonly string[];
 }
 
-export async function prepareTools(claim: Claim): Promise<Toolbox> {
+export async function prepareTools(claim: Claim, partitionsOnly = false): Promise<Toolbox> {
   const missing = new Map<Capability, string>([
     ['cable', onlyInContainers],
     ['release', onlyInContainers],
@@ -33,16 +33,21 @@ export async function prepareTools(claim: Claim): Promise<Toolbox> {
       return undefined;
     }
   };
+  const prepareExtra = <T>(capabilities: readonly Capability[], attempt: () => Promise<T>) =>
+    prepare(
+      capabilities,
+      partitionsOnly ? Promise.reject(new Error('it was not requested')) : attempt(),
+    );
   const disks = disksOf(claim);
   const findPeers = async (): Promise<PeerNetwork | undefined> => {
     const peers = await prepare(['network', 'distance'], PeerNetwork.create(claim));
-    if (peers !== undefined) await prepare(['distance'], peers.prepareDelays(disks));
+    if (peers !== undefined) await prepareExtra(['distance'], () => peers.prepareDelays(disks));
     return peers;
   };
   const [peers, powerCut, library] = await Promise.all([
     findPeers(),
-    prepare(['power'], preparePowerCut(disks)),
-    prepare(['slowDisk', 'wallClock'], prepareControl(disks)),
+    prepareExtra(['power'], () => preparePowerCut(disks)),
+    prepareExtra(['slowDisk', 'wallClock'], () => prepareControl(disks)),
   ]);
   return { missing, peers, powerCut, library, dieWithParent: dieWithParentPrefix() };
 }

@@ -23,6 +23,7 @@ describe('Heartbeat', () => {
     expect(await heartbeat([])).toEqual({
       revision,
       failures: [],
+      membership_index: expect.stringMatching(/^[1-9]/) as string,
       heartbeat_interval_ms: 10_000,
     });
   });

@@ -93,7 +93,7 @@ describe('HTTP and gRPC return the same response', () => {
     onOneState(async () => {
       const byHttp = await http.fetch('/v1/cluster');
       const byGrpc = await rpc(http.env.cluster(), 'Status', {});
-      expect(byHttp.json).toEqual(toApiJson(byGrpc));
+      expect({ ...(byHttp.json as object), age_ms: 0 }).toEqual(asJson(byGrpc));
     }));
 
   test('to a status change and a deregistration', async () => {

@@ -8,6 +8,7 @@ const HEALTH: Readonly<Record<string, MemberHealth>> = {
   '+': 'stable',
   '~': 'starting',
   '?': 'unreachable',
+  '-': 'down',
   x: 'dead',
 };
 
@@ -22,7 +23,11 @@ const membersOf = (text: string, prefix: string) =>
   }));
 
 /** One character per member. Voters are named v0, v1, and learners l0, l1. */
-function decide(voters: string, learners: string, { claimed = '', rejoining = '' } = {}): string {
+function decide(
+  voters: string,
+  learners: string,
+  { claimed = '', rejoining = '', intendedVoters = voters.length < 4 ? 3 : 5 } = {},
+): string {
   const members = [...membersOf(voters, 'v'), ...membersOf(learners, 'l')];
   const pendingRejoins = members
     .filter((member) => member.nodeId === rejoining)
@@ -30,6 +35,7 @@ function decide(voters: string, learners: string, { claimed = '', rejoining = ''
   const step = nextStep(
     { clusterId: 'c', clusterUuid: 'u', members, pendingRejoins },
     {
+      intendedVoters,
       healthOf: (id) => members.find((member) => member.nodeId === id)?.health ?? 'dead',
       isClaimed: (member) => member.nodeId === claimed,
       expectsJoin: false,
@@ -44,7 +50,11 @@ describe('the next step', () => {
     ['+++', '', 'nothing'],
     ['+++', '~', 'nothing'],
     ['+++', '~+', 'promote l1'],
-    ['+++', 'x', 'nothing'],
+    ['+++', 'x', 'remove l0'],
+    ['+++', '-', 'nothing'],
+    ['++x', 'x', 'nothing'],
+    ['++-', '', 'nothing'],
+    ['++-', '+', 'demote v2'],
     ['++x', '', 'nothing'],
     ['++x', '~', 'nothing'],
     ['++x', '+', 'remove v2'],
@@ -61,6 +71,24 @@ describe('the next step', () => {
   ] as const)('with the voters %s and the learners "%s" is: %s', ([voters, learners, step]) => {
     expect(decide(voters, learners)).toBe(step);
   });
+
+  test.for([
+    ['+++?', '', 'nothing'],
+    ['+++-', '', 'demote v3'],
+    ['+++-', '~', 'demote v3'],
+    ['+++-', '+', 'demote v3'],
+    ['+++?', '+', 'wait for v3'],
+    ['++++', '+', 'promote l0'],
+    ['++++-', '', 'nothing'],
+    ['++++x', '', 'remove v4'],
+    ['+++--', '', 'demote v3'],
+    ['+++xx', '', 'remove v3'],
+  ] as const)(
+    'with 3 voters intended, %s and the learners "%s" is: %s',
+    ([voters, learners, step]) => {
+      expect(decide(voters, learners, { intendedVoters: 3 })).toBe(step);
+    },
+  );
 
   test('removes a member whose id or address a new node needs, but only if it is dead', () => {
     expect(decide('++x', '', { claimed: 'v2' })).toBe('remove v2');
@@ -85,17 +113,19 @@ describe('a cluster', () => {
     expect(cluster.members(other)).toBe('n1 n2 n3 n4?');
   });
 
-  test('reports why a learner waits, and replaces the voter after the timeout', async () => {
+  test('reports why a learner waits, demotes the voter, and removes it after the timeout', async () => {
     const cluster = await MemoryCluster.elected({ autopilot });
     const [dead = ''] = cluster.followers();
     const leader = cluster.leader() ?? '';
     await cluster.crash(dead);
     await cluster.join('n4');
-    await cluster.clock.advance(3000);
+    await cluster.clock.advance(1500);
     expect(cluster.members(leader)).toBe('n1 n2 n3 n4?');
     expect(cluster.node(leader).status().problems).toContain(
-      `n4 is ready to vote, but ${dead} is not stable: autopilot promotes n4 once ${dead} recovers, or replaces ${dead} once it has been unreachable for 5 s`,
+      `n4 is ready to vote, but ${dead} is not stable: autopilot promotes n4 once ${dead} recovers, or replaces ${dead} once it has been unreachable for 2 s`,
     );
+    await cluster.clock.advance(1500);
+    expect(cluster.members(leader)).toBe('n1 n2 n3 n4'.replace(dead, `${dead}?`));
     await cluster.clock.advance(4000);
     expect(cluster.members(leader)).toBe('n1 n2 n3 n4'.replace(`${dead} `, ''));
     expect(cluster.node(leader).status().problems).toEqual([]);
@@ -138,6 +168,6 @@ describe('a cluster', () => {
     await cluster.clock.advance(60_000);
     for (const clock of clocks) clock.resume();
     await cluster.clock.advance(1500);
-    expect(cluster.members('n4')).toBe('n1 n2 n3 n4?');
+    expect(cluster.members('n4')).toContain(dead);
   });
 });

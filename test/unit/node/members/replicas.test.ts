@@ -31,13 +31,31 @@ test('a replica serves linearizable reads, and neither an operator nor autopilot
   expect(cluster.members('r1')).toBe('n1 n2 n3 r1?');
 });
 
-test('a restart without the flag makes it an ordinary learner', async () => {
+test('a dead replica keeps its label when all voters restart, and autopilot removes it', async () => {
+  const { cluster } = await withReplica();
+  await cluster.clock.advance(300);
+  for (const id of ['r1', 'n1', 'n2', 'n3']) await cluster.crash(id);
+  for (const id of ['n1', 'n2', 'n3']) await cluster.startNode(id);
+  await cluster.settled();
+  expect(cluster.node('n1').status().members.at(-1)).toMatchObject({ nodeId: 'r1', replica: true });
+  await cluster.clock.advance(autopilot.deadMs + 1000);
+  expect(cluster.members('n1')).toBe('n1 n2 n3');
+});
+
+test('after a restart without the flag, only an operator promotes it', async () => {
   const { cluster, leader } = await withReplica();
+  await cluster.clock.advance(300);
   await cluster.crash('r1');
   cluster.replicas.delete('r1');
   await cluster.startNode('r1');
   await cluster.clock.advance(2000);
+  expect(cluster.members(leader)).toBe('n1 n2 n3 r1?');
+  expect(cluster.node(leader).status().problems).toEqual([
+    expect.stringMatching(/^r1 is a read replica, but runs without --replica/),
+  ]);
+  await cluster.change(leader, { kind: 'promote', nodeId: nodeId('r1') });
   expect(cluster.members(leader)).toBe('n1 n2 n3 r1');
+  expect(cluster.node(leader).status().problems).toEqual([]);
 });
 
 test('a voter with the flag keeps its vote, and every node reports the conflict', async () => {

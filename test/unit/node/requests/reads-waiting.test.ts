@@ -9,7 +9,7 @@ import { SyncClock } from '../loop/sync-clock.ts';
 
 test('a leader change before the node can serve leaves reads waiting and the node running', async () => {
   const clock = new SyncClock();
-  const health = { serving: false };
+  const health = { serving: false, retirement: undefined };
   const { registry } = createCatalogue();
   const rounds: Partial<QuorumRounds> = {
     join: (done) => done({ kind: 'confirmed', begunMs: clock.now() }),

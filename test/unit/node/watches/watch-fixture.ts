@@ -3,7 +3,7 @@ import { pino } from 'pino';
 import { expect } from 'vitest';
 import type { RegistryError } from '../../../../src/lib/registry-error.ts';
 import { defined } from '../../../../src/lib/assert.ts';
-import { revision } from '../../../../src/lib/ids.ts';
+import { logIndex, revision } from '../../../../src/lib/ids.ts';
 import type {
   ProjectedChange,
   WatchCursor,
@@ -152,6 +152,7 @@ export class WatchFixture {
   readonly holders: StateHolders;
   readonly hub: WatchHub & WatchPublisher;
   readonly format = new CountingFormat();
+  readonly freshness = { ageMs: 1 };
 
   constructor(limits: Partial<WatchLimits> = {}, clusterUuid = CLUSTER, before?: Catalogue) {
     this.catalogue = before ?? createCatalogue();
@@ -160,6 +161,8 @@ export class WatchFixture {
       registry: this.catalogue.registry,
       clock: this.clock,
       peers: { clusterUuid },
+      freshness: this.freshness,
+      membership: { index: logIndex(1) },
       holders: this.holders,
       slicer: new Slicer(this.clock),
       log: pino({ enabled: false }),

@@ -1,6 +1,7 @@
 // The watch hub as watchers see it: which messages they get, when, and at what cost.
 import { describe, expect, test } from 'vitest';
 import { RegistryError } from '../../../../src/lib/registry-error.ts';
+import { selectAll } from '../../../../src/registry/index.ts';
 import { Watcher, WatchFixture } from './watch-fixture.ts';
 
 const ids = (count: number, prefix = 'i') =>
@@ -233,6 +234,7 @@ describe('progress marks', () => {
     for (let second = 1; second <= 5; second++) {
       env.clock.advance(1000);
       env.hub.tick(env.clock.now());
+      env.clock.flush();
       marksAt.push(watchers.filter(({ received }) => received.length === 2).length);
     }
     expect(marksAt.slice(0, 2)).toEqual([0, 0]);
@@ -252,7 +254,40 @@ describe('progress marks', () => {
     expect([full.received.length, pending.received.length]).toEqual([1, 1]);
     env.clock.flush();
     expect(pending.last).toMatchObject({ revision: 1, changes: [{ id: 'a' }] });
+    expect([full.received.length, pending.received.length]).toEqual([1, 2]);
   });
+
+  test('on request, come at the start, at an interval, and when the node becomes stale (G24)', () => {
+    const env = new WatchFixture();
+    const resumeToken = env.watch().last?.resumeToken ?? '';
+    env.hub.tick(env.clock.now());
+    const sink = new Watcher();
+    const options = { selector: selectAll('default'), format: env.format, acknowledges: false };
+    env.hub.open({ ...options, resumeToken, sink, progressMs: 2000 });
+    const agesAfter = (ms: number): readonly number[] => {
+      env.clock.advance(ms);
+      if (ms > 0) env.hub.tick(env.clock.now());
+      env.clock.flush();
+      return sink.received.map(({ ageMs }) => ageMs);
+    };
+    expect(agesAfter(0)).toEqual([250]);
+    expect(agesAfter(1999)).toEqual([250]);
+    expect(agesAfter(1)).toEqual([250, 250]);
+    env.freshness.ageMs = 3001;
+    expect(agesAfter(1)).toEqual([250, 250, 3250]);
+    expect(agesAfter(1)).toHaveLength(3);
+  });
+});
+
+test('a change that is sent again later states the age at that time (G24)', () => {
+  const env = new WatchFixture();
+  const first = env.watch();
+  const resumeToken = first.last?.resumeToken ?? '';
+  env.publish(env.catalogue.register({ id: 'a' }));
+  env.clock.flush();
+  env.freshness.ageMs = 60_000;
+  expect(first.last).toMatchObject({ revision: 1, ageMs: 250 });
+  expect(env.watch({}, resumeToken).last).toMatchObject({ revision: 1, ageMs: 60_000 });
 });
 
 describe('the projection of a change onto a selector', () => {
@@ -316,6 +351,7 @@ describe('the watch lifecycle', () => {
     env.clock.flush();
     env.clock.advance(10_000);
     env.hub.tick(env.clock.now());
+    env.clock.flush();
     expect(watcher.received).toHaveLength(1);
   });
 

@@ -1,5 +1,6 @@
 // Console scenarios with node failures: the page fails over, and reports when no node is left.
 import { assert, defined } from '../../../../../src/lib/assert.ts';
+import type { ProcessNode } from '../../../../support/process-cluster.ts';
 import type { ConsoleFixture } from '../console-fixture.ts';
 import { sees } from '../visibility.ts';
 import type { UseCase } from '../use-case.ts';
@@ -26,6 +27,26 @@ async function leaderKilled(env: ConsoleFixture): Promise<string> {
   return 'the page fails over to another node and keeps its search';
 }
 
+async function nodeIsolated(env: ConsoleFixture): Promise<string> {
+  const [first, second] = env.cluster.nodes as readonly [ProcessNode, ProcessNode];
+  await using page = await env.open('#/services?q=ledger');
+  await sees(page, 'live from n1');
+  env.cluster.relayTo(first).partition();
+  try {
+    await sees(page, /live from n[23]/);
+    const instance = { service_name: 'ledger', instance_id: 'ledger-1' };
+    await env.register([instance], env.addressOf(second));
+    await sees(page, '1 service found');
+    for (const node of env.cluster.nodes) env.cluster.relayTo(node).partition();
+    await sees(page, /not current since \d\d:\d\d:\d\d/);
+  } finally {
+    for (const node of env.cluster.nodes) env.cluster.relayTo(node).heal();
+    await env.untilAllServe();
+  }
+  await sees(page, 'live from');
+  return 'the page leaves an isolated node, and shows when no node is current';
+}
+
 async function allNodesDown(env: ConsoleFixture): Promise<string> {
   const { nodes } = env.cluster;
   await using page = await env.open('#/services/search');
@@ -45,5 +66,6 @@ async function allNodesDown(env: ConsoleFixture): Promise<string> {
 
 export const failing: readonly UseCase[] = [
   { name: 'the leader is killed', run: leaderKilled },
+  { name: 'a node is isolated', run: nodeIsolated },
   { name: 'all nodes are away', run: allNodesDown },
 ];

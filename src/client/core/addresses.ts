@@ -1,0 +1,42 @@
+// The network lookups behind endpoint selection: the addresses of a name, and whether one accepts
+// connections.
+import { lookup } from 'node:dns/promises';
+import { connect, isIP } from 'node:net';
+import { formatAddress, splitAddress } from '../../lib/address.ts';
+
+const MAX_ADDRESSES = 64;
+
+export const hasHostName = (endpoint: string): boolean => isIP(splitAddress(endpoint).host) === 0;
+
+/**
+ * The nodes behind a name: its IPv4 addresses, or else its IPv6 addresses, if there are several.
+ * One address of each family is one node, so the result is empty. Undefined if the lookup fails.
+ */
+export async function nodesBehind(endpoint: string): Promise<readonly string[] | undefined> {
+  const { host, port } = splitAddress(endpoint);
+  const found = await lookup(host, { all: true }).catch(() => undefined);
+  if (found === undefined) return undefined;
+  const families = [4, 6].map((family) => [
+    ...new Set(found.filter((one) => one.family === family).map(({ address }) => address)),
+  ]);
+  const addresses = families.find(({ length }) => length > 1) ?? [];
+  return addresses
+    .toSorted()
+    .slice(0, MAX_ADDRESSES)
+    .map((address) => formatAddress({ host: address, port }));
+}
+
+/**
+ * A gRPC channel would keep dialling an address that drops packets, and keep the process alive
+ * meanwhile. This leaves nothing behind.
+ */
+export function acceptsConnections(endpoint: string, timeoutMs: number): Promise<boolean> {
+  return new Promise((resolve) => {
+    const socket = connect({ ...splitAddress(endpoint), signal: AbortSignal.timeout(timeoutMs) });
+    socket.unref().on('error', () => resolve(false));
+    socket.on('connect', () => {
+      socket.destroy();
+      resolve(true);
+    });
+  });
+}

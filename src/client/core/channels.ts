@@ -1,0 +1,140 @@
+// A client's gRPC channels, one for each endpoint that it uses.
+import { type ClientOptions, connectivityState, credentials, Metadata } from '@grpc/grpc-js';
+import { splitAddress } from '../../lib/address.ts';
+import type { ExpectedSubject } from '../../net/tls/dial.ts';
+import { secureChannel } from '../../net/tls/grpc-credentials.ts';
+import type { TlsFiles } from '../../net/tls/tls-files.ts';
+import { clientConstructors } from '../../schema/clients.ts';
+import type { ClusterClient } from '../../schema/gen/rollcall/v1/Cluster.ts';
+import type { RegistryClient as RegistryStub } from '../../schema/gen/rollcall/v1/Registry.ts';
+import { connectUntil, unrefConnections } from '../../schema/grpc-internals.ts';
+import type { ClientRuntime } from './runtime.ts';
+import type { TokenSource } from './token-source.ts';
+
+export interface ChannelSettings {
+  readonly runtime: ClientRuntime;
+  /** Honours grpc_proxy, https_proxy, http_proxy and no_proxy. Default: false. */
+  readonly useProxy?: boolean;
+  /** Enables TLS with these files. */
+  readonly tls?: TlsFiles | undefined;
+  /** The required subject of node certificates. Default: any that the CA issued for the host. */
+  readonly subject?: ExpectedSubject;
+  /** The access token, if any. */
+  readonly token?: TokenSource | undefined;
+  /** If true, connections do not keep the process alive. Default: false. */
+  readonly background?: boolean;
+  /** The HTTP/2 flow control window in bytes. Default: 64 KiB, which is enough within a site. */
+  readonly windowBytes?: number;
+}
+
+/** Both use the same channel. */
+interface Stubs {
+  readonly registry: RegistryStub;
+  readonly cluster: ClusterClient;
+}
+
+/** A call with this metadata sends no token. */
+export const ANONYMOUS = new Metadata();
+
+/**
+ * Detects dead peers and reconnects quickly, since an election takes well under a second. Closes
+ * the connection to a node that the client has left. Ignores service configs in DNS.
+ */
+const CHANNEL_OPTIONS = {
+  'grpc.service_config_disable_resolution': 1,
+  'grpc.initial_reconnect_backoff_ms': 100,
+  'grpc.max_reconnect_backoff_ms': 1000,
+  'grpc.keepalive_time_ms': 10_000,
+  'grpc.keepalive_timeout_ms': 5000,
+  'grpc.client_idle_timeout_ms': 45_000,
+  'grpc.enable_retries': 0,
+};
+/** Calls that were just made get this long to start on a channel that is being replaced. */
+const RELEASE_DELAY_MS = 1000;
+
+export class Channels {
+  readonly #settings: ChannelSettings;
+  readonly #closed: AbortSignal;
+  readonly #nameOf: (endpoint: string) => string;
+  readonly #open = new Map<string, Stubs>();
+  #released = 0;
+
+  /** `nameOf` returns the `host:port` that an endpoint was resolved from, or else the endpoint. */
+  constructor(
+    settings: ChannelSettings,
+    closed: AbortSignal,
+    nameOf: (endpoint: string) => string,
+  ) {
+    this.#settings = settings;
+    this.#closed = closed;
+    this.#nameOf = nameOf;
+  }
+
+  to(endpoint: string): Stubs {
+    const stubs = this.#open.get(endpoint) ?? this.#create(endpoint);
+    this.#open.set(endpoint, stubs);
+    return stubs;
+  }
+
+  isConnected(endpoint: string): boolean {
+    const channel = this.#open.get(endpoint)?.registry.getChannel();
+    return channel?.getConnectivityState(false) === connectivityState.READY;
+  }
+
+  /** Later calls to the endpoint get a new connection. Open calls continue on the old one. */
+  release(endpoint: string): void {
+    const stubs = this.#open.get(endpoint);
+    if (stubs === undefined) return;
+    this.#open.delete(endpoint);
+    this.#released++;
+    const delay = this.#settings.runtime.sleep(RELEASE_DELAY_MS, this.#closed);
+    void delay.then(() => stubs.registry.close());
+  }
+
+  close(): void {
+    for (const { registry } of this.#open.values()) registry.close();
+  }
+
+  #create(endpoint: string): Stubs {
+    const { tls, subject, token, background, useProxy, windowBytes } = this.#settings;
+    const name = this.#nameOf(endpoint);
+    const secure = tls && secureChannel(tls, name, subject);
+    const security = secure?.credentials ?? credentials.createInsecure();
+    connectUntil(this.#closed, security);
+    if (background === true) unrefConnections(security);
+    const calls = tokenOptions(token);
+    const options: ClientOptions = {
+      ...CHANNEL_OPTIONS,
+      // Off by default: grpc-js would use an HTTP proxy even for loopback addresses.
+      'grpc.enable_http_proxy': useProxy === true ? 1 : 0,
+      // grpc-js shares a connection between channels with equal options.
+      'rollcall.released': this.#released,
+      ...(windowBytes !== undefined && { 'grpc-node.flow_control_window': windowBytes }),
+      ...(name !== endpoint && {
+        'grpc.default_authority': name,
+        'grpc.ssl_target_name_override': splitAddress(name).host,
+      }),
+      ...secure?.options,
+      ...calls,
+    };
+    // The explicit scheme keeps grpc-js from mistaking a host named `dns` or `unix` for a scheme.
+    const target = `dns:${endpoint}`;
+    const { Registry, Cluster } = clientConstructors();
+    const registry = new Registry(target, security, options);
+    const channelOverride = registry.getChannel();
+    return { registry, cluster: new Cluster(target, security, { ...calls, channelOverride }) };
+  }
+}
+
+/** Adds the token to every call, streams included. */
+const tokenOptions = (token: TokenSource | undefined): ClientOptions =>
+  token === undefined
+    ? {}
+    : {
+        callInvocationTransformer(properties) {
+          if (properties.metadata === ANONYMOUS) return properties;
+          const metadata = properties.metadata.clone();
+          metadata.set('authorization', `Bearer ${token.current}`);
+          return { ...properties, metadata };
+        },
+      };

@@ -1,0 +1,52 @@
+// Finds out whether another member is current while this node is not. The peer port cannot show
+// that, because a node that is cut off from its peers sees the same as the last node of a cluster.
+import type { RegistryClient } from '../client/index.ts';
+import type { NodeTls } from '../net/tls/acceptor.ts';
+import type { NodeStatus, RegistryNode } from '../ports/registry-node.ts';
+import { systemRuntime } from './system-clock.ts';
+
+const POLL_MS = 1000;
+
+/** Calls Status on the members' client ports. Returns a function that stops. */
+export function pollMembersWhileStale(node: RegistryNode, tls: NodeTls | undefined): () => void {
+  const stop = new AbortController();
+  let isPolling = false;
+  const poll = async (): Promise<void> => {
+    if (isPolling || !isStale(node.status())) return;
+    isPolling = true;
+    // Imported lazily: a healthy node does not need the client library.
+    const { RegistryClient: Client } = await import('../client/index.ts');
+    const subject = { cluster: node.status().clusterId, kind: 'node' } as const;
+    const client = new Client({ endpoints: [], runtime: systemRuntime, tls: tls?.files, subject });
+    while (!stop.signal.aborted && isStale(node.status())) {
+      askMembers(node, client);
+      await systemRuntime.sleep(POLL_MS, stop.signal);
+    }
+    client.close();
+    isPolling = false;
+  };
+  const unsubscribe = node.onHealthChange(() => void poll());
+  return () => {
+    unsubscribe();
+    stop.abort();
+  };
+}
+
+const isStale = ({ caughtUp, current, retirement }: NodeStatus): boolean =>
+  caughtUp && !current && retirement === undefined;
+
+function askMembers(node: RegistryNode, client: RegistryClient): void {
+  const { members, nodeId, clusterUuid } = node.status();
+  for (const member of members) {
+    if (member.nodeId === nodeId || member.clientAddress === '') continue;
+    client.status(member.clientAddress, POLL_MS).then(
+      (status) => {
+        // Just after a quorum is lost, the nodes stop being current up to a second apart.
+        const hasLeader = status.current && status.leader_id !== '';
+        if (hasLeader && status.cluster_uuid === clusterUuid) node.markOutdated();
+      },
+      // An unreachable member proves nothing.
+      () => undefined,
+    );
+  }
+}

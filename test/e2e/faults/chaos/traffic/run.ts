@@ -1,0 +1,109 @@
+// The traffic suite: SDK, proxy and xDS clients call a service whose instances are replaced while
+// the registry has a fault. It judges the requests (G24 to G26), not the registry's history.
+import { fork } from 'node:child_process';
+import { once } from 'node:events';
+import { mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join, resolve } from 'node:path';
+import { Command, Option } from 'commander';
+import { integerArg } from '../../../../../src/cli/options/client-options.ts';
+import { seededRandom } from '../../../../../src/lib/random.ts';
+import { print } from '../../../../support/print.ts';
+import { repositoryRoot } from '../../../../support/repository-root.ts';
+import { parseUsage, usageOrExit } from '../../../../support/usage.ts';
+import { Builds } from '../../../operations/upgrade/builds.ts';
+import { FAULT_NAMES, type FaultName } from './faults.ts';
+import type { SeedOptions } from './rounds.ts';
+import { combine, summaryOf, type Verdict } from './verdict.ts';
+
+const COMMAND = 'npm run suite -- traffic';
+const QUICK: readonly FaultName[] = ['isolateFollower', 'pauseLeader', 'removeMember', 'outage'];
+
+interface Options {
+  readonly quick?: boolean;
+  readonly faults?: readonly FaultName[];
+  readonly rounds: number;
+  readonly seed: number;
+  readonly seeds: number;
+  readonly parallel: number;
+  readonly commit?: string;
+  readonly main?: string;
+}
+
+const parseOptions = (args: readonly string[]): Options =>
+  parseUsage(
+    new Command(COMMAND)
+      .description('replaces the instances of a service during faults; no request may fail')
+      .option('--quick', QUICK.join(', '))
+      .addOption(new Option('--faults <names...>', 'these faults, in order').choices(FAULT_NAMES))
+      .option('--rounds <n>', 'faults per seed', integerArg(1, FAULT_NAMES.length), 5)
+      .option('--seed <n>', 'the first seed', integerArg(0, Number.MAX_SAFE_INTEGER), 1)
+      .option('--seeds <n>', 'the number of consecutive seeds', integerArg(1, 1000), 1)
+      .option('--parallel <n>', 'how many seeds run at once', integerArg(1, 32), 1)
+      .option('--commit <name>', 'build this commit, and test its servers, SDK and proxy')
+      .option('--main <file>', 'the same for the dist/cli/main.js of an existing build')
+      .addHelpText('after', '\nExit codes: 0 passed, 1 violation, 2 usage error, 4 no verdict.'),
+    args,
+  ).opts();
+
+const options = usageOrExit(parseOptions);
+
+/** Consecutive seeds take consecutive parts of shuffled lists, so a few seeds cover all faults. */
+function faultsOf(seed: number): readonly FaultName[] {
+  const { faults, quick, rounds } = options;
+  if (faults !== undefined || quick) return faults ?? QUICK;
+  return Array.from({ length: rounds }, (_, round) => seed * rounds + round).flatMap((position) => {
+    const random = seededRandom(Math.floor(position / FAULT_NAMES.length));
+    const shuffled = FAULT_NAMES.map((name) => ({ name, rank: random.next() })).toSorted(
+      (one, other) => one.rank - other.rank,
+    );
+    return shuffled[position % shuffled.length]?.name ?? [];
+  });
+}
+
+/** Resolves with undefined if the harness failed. */
+async function forkSeed(seed: number, main: string): Promise<Verdict | undefined> {
+  const directory = mkdtempSync(join(tmpdir(), `rollcall-traffic-${seed}-`));
+  const settings: SeedOptions = { seed, faults: faultsOf(seed), main, directory };
+  const child = fork(new URL('./programs/seed.js', import.meta.url), [JSON.stringify(settings)]);
+  let verdict: Verdict | undefined;
+  child.once('message', (message: Verdict) => {
+    verdict = message;
+  });
+  await once(child, 'close');
+  const log = (line: string): void => print(`seed ${seed}: ${line}`);
+  log(verdict === undefined ? 'FAILED without a verdict' : summaryOf(verdict));
+  for (const one of verdict?.violations ?? []) log(`FAILED ${one.guarantee}: ${one.evidence}`);
+  if (verdict?.violations.length === 0) rmSync(directory, { recursive: true });
+  else {
+    log(`the logs and calls are in ${directory}`);
+    log(`replay: ${COMMAND} --seed ${seed} --faults ${settings.faults.join(' ')}`);
+  }
+  return verdict;
+}
+
+function mainOf(builds: Builds): string {
+  const { commit, main = join(repositoryRoot(), 'dist/cli/main.js') } = options;
+  return commit === undefined ? resolve(main) : builds.mainOf(commit);
+}
+
+const builds = new Builds();
+const results: (Verdict | undefined)[] = [];
+try {
+  const main = mainOf(builds);
+  const seeds = Array.from(
+    { length: options.seeds },
+    (_, offset) => options.seed + offset,
+  ).values();
+  const work = async (): Promise<void> => {
+    for (const seed of seeds) results.push(await forkSeed(seed, main));
+  };
+  await Promise.all(Array.from({ length: options.parallel }, work));
+} finally {
+  builds.remove();
+}
+const total = combine(results.filter((verdict) => verdict !== undefined));
+const passed = results.filter((verdict) => verdict?.violations.length === 0).length;
+print(`traffic: ${passed} of ${results.length} seeds passed; ${summaryOf(total)}`);
+if (total.violations.length > 0) process.exitCode = 1;
+else if (passed < results.length) process.exitCode = 4;

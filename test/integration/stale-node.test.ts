@@ -1,0 +1,228 @@
+// What each kind of client gets from a node that is not current, on server processes
+// (docs/adr/0057).
+import { encode } from 'dns-packet';
+import { expect, test } from 'vitest';
+import { watch } from '../../src/client/index.ts';
+import { rollcall } from '../../src/client/sdk.ts';
+import { defined } from '../../src/lib/assert.ts';
+import { STALE_AFTER_MS } from '../../src/lib/freshness.ts';
+import { AdsClient } from '../support/ads-client.ts';
+import { clientFor } from '../support/client-for.ts';
+import { queryOf, queryOverUdp } from '../support/dns-client.ts';
+import { freePorts } from '../support/free-ports.ts';
+import { startFullListener } from '../support/full-listener.ts';
+import { until } from '../support/poll.ts';
+import { ProcessCluster, type ProcessNode } from '../support/process-cluster.ts';
+import { startSocketRelay } from '../support/socket-relay.ts';
+
+const DEADLINE_MS = 60_000;
+const quiet = { info: (): void => undefined, warn: (): void => undefined };
+
+/** Three nodes. The first also serves HTTP, DNS and the Consul API, and has the instance `a`. */
+async function start() {
+  const [http, consul, dns = 0] = await freePorts(3);
+  const listeners = [
+    ...['--listen-http', `127.0.0.1:${http}`, '--listen-consul', `127.0.0.1:${consul}`],
+    ...['--listen-dns', `127.0.0.1:${dns}`, '--dns-when-outdated', 'fail'],
+  ];
+  const ownFlags = (id: string): readonly string[] => (id === 'n1' ? listeners : []);
+  const cluster = await ProcessCluster.start({ relaysPeers: true, ownFlags });
+  const [first, second, third] = cluster.nodes as readonly [ProcessNode, ProcessNode, ProcessNode];
+  const majority = clientFor([second.clientAddress], { timeoutMs: DEADLINE_MS });
+  const register = async (id: string, port = 1): Promise<void> => {
+    const instance = { service_name: 'pay', instance_id: id, host: '127.0.0.1', port };
+    await majority.register({ instance: { ...instance, ttl_ms: 600_000 }, request_id: id });
+  };
+  await register('a');
+  await until('n1 to have the instance', async () => (await first.status()).instances === '1');
+  const query = encode(queryOf('pay.default.svc.cluster.local', 'A'));
+  const get = (path: string): Promise<Response> => fetch(`http://127.0.0.1:${http}${path}`);
+  const getConsul = (parameters: string): Promise<Response> =>
+    fetch(`http://127.0.0.1:${consul}/v1/health/service/pay?${parameters}`);
+  return {
+    ...{ cluster, first, second, third, majority, register, get, getConsul },
+    responses: async () => ({
+      ready: (await get('/readyz')).status,
+      current: (await get('/readyz?current')).status,
+      dns: (await queryOverUdp({ host: '127.0.0.1', port: dns }, [query], 5000)).rcode,
+      consul: (await getConsul('stale')).status,
+    }),
+    async [Symbol.asyncDispose]() {
+      majority.close();
+      await cluster[Symbol.asyncDispose]();
+    },
+  };
+}
+
+const eventually = <T>(read: () => T | Promise<T>) => expect.poll(read, { timeout: DEADLINE_MS });
+
+test('G24: clients leave an isolated node, and its probes fail until it has caught up', async () => {
+  await using env = await start();
+  const { cluster, first } = env;
+  const lines: string[] = [];
+  const logger = { ...quiet, warn: (line: string) => void lines.push(line) };
+  await using sdk = rollcall({ endpoints: cluster.endpoints, endpointOrder: 'listed', logger });
+  // Knows only the isolated node, so it needs the members' addresses.
+  await using lone = rollcall({ endpoints: first.clientAddress, logger });
+  const services = [sdk.service('pay'), lone.service('pay')];
+  await Promise.all(services.map((service) => service.ready()));
+  const plain = await env.get('/v1/services/pay/watch');
+  const strict = await env.get('/v1/services/pay/watch?require_current');
+  const index = (await env.getConsul('')).headers.get('x-consul-index');
+  const blocked = env.getConsul(`index=${index}&wait=10m`);
+
+  cluster.relayTo(first).partition();
+  await env.register('b');
+  await eventually(() => services.map(({ instances }) => instances.length)).toEqual([2, 2]);
+  expect(services.map(({ freshness }) => freshness.live)).toEqual([true, true]);
+  expect(await strict.text()).toMatch(/event: end\ndata: .*behind: this node is not known/);
+  expect((await blocked).status).toBe(200);
+  await eventually(env.responses).toEqual({
+    ready: 503,
+    current: 503,
+    dns: 'SERVFAIL',
+    consul: 200,
+  });
+  expect((await env.get('/v1/services/pay/watch?require_current&consistency=stale')).status).toBe(
+    503,
+  );
+  let events = '';
+  for await (const chunk of defined(plain.body ?? undefined, 'a stream has a body')) {
+    events += Buffer.from(chunk).toString();
+    const ages = [...events.matchAll(/"age_ms":(\d+)/g)].map(([, ageMs]) => Number(ageMs));
+    if (Math.max(...ages) > 2 * STALE_AFTER_MS) break;
+  }
+  expect(events).not.toContain('event: end');
+
+  cluster.relayTo(first).heal();
+  await eventually(env.responses).toEqual({
+    ready: 200,
+    current: 200,
+    dns: 'NOERROR',
+    consul: 200,
+  });
+});
+
+test('G24: a gRPC xDS client that returns to its first address is sent on to the next', async () => {
+  await using env = await start();
+  const target = `ipv4:${env.cluster.endpoints.join(',')}`;
+  using before = new AdsClient(target);
+  before.subscribe('eds', ['pay']);
+  await before.accept('eds');
+  env.cluster.relayTo(env.first).partition();
+  await env.register('b', 2);
+  expect((await before.ended).details).toMatch(/^behind: /);
+  using after = new AdsClient(target);
+  after.subscribe('eds', ['pay']);
+  expect((await after.accept('eds')).endpoints['pay']).toHaveLength(2);
+});
+
+test('G24: a watch leaves a frozen node without a gap or a duplicate', async () => {
+  await using env = await start();
+  using client = clientFor(env.cluster.endpoints, { timeoutMs: DEADLINE_MS });
+  const ids: string[] = [];
+  const [stop, reconnects] = [new AbortController(), [] as string[]];
+  const onReconnect = (reason: string): void => void reconnects.push(reason);
+  const options = { selector: {}, resumeToken: '', signal: stop.signal, onReconnect };
+  for await (const { changes } of watch(client, options)) {
+    ids.push(...changes.map(({ instance }) => instance?.instance_id ?? ''));
+    if (ids.length === 3) stop.abort();
+    if (ids.length > 1 || changes.length === 0) continue;
+    env.first.signal('SIGSTOP');
+    for (const id of ['b', 'c']) await env.register(id);
+  }
+  expect(ids).toEqual(['a', 'b', 'c']);
+  // The old stream never had to time out.
+  expect(reconnects).toEqual([]);
+});
+
+test('G24: advertised addresses that drop packets do not keep a client from moving', async () => {
+  await using unreachable = await startFullListener();
+  const flags = ['--advertise-client', unreachable.address];
+  await using cluster = await ProcessCluster.start({ relaysPeers: true, flags });
+  const [first, second] = cluster.nodes as readonly [ProcessNode, ProcessNode];
+  await using sdk = rollcall({
+    endpoints: cluster.endpoints,
+    endpointOrder: 'listed',
+    logger: quiet,
+  });
+  const service = sdk.service('pay');
+  await until('the list is live', () => service.freshness.live);
+  cluster.relayTo(first).partition();
+  using majority = clientFor([second.clientAddress], { timeoutMs: DEADLINE_MS });
+  const instance = { service_name: 'pay', instance_id: 'a', host: '127.0.0.1', port: 1 };
+  await majority.register({ instance: { ...instance, ttl_ms: 600_000 }, request_id: 'a' });
+  await eventually(() => service.instances).toHaveLength(1);
+});
+
+test('G24: a client behind a load balancer reconnects until it reaches a current node', async () => {
+  await using env = await start();
+  const targets = [env.first.clientAddress, env.first.clientAddress];
+  await using balancer = await startSocketRelay(() => targets.shift() ?? env.second.clientAddress);
+  // With a proxy setting, the client dials no member directly.
+  using client = clientFor([balancer.address], { useProxy: true, timeoutMs: DEADLINE_MS });
+  const stop = new AbortController();
+  for await (const message of watch(client, {
+    selector: {},
+    resumeToken: '',
+    signal: stop.signal,
+  })) {
+    if (message.reset) {
+      env.cluster.relayTo(env.first).partition();
+      await env.register('b');
+    } else if (message.changes.length > 0) stop.abort();
+  }
+  expect(balancer.accepted()).toBeGreaterThanOrEqual(3);
+});
+
+test('G25: without a quorum, the last node stays ready and clients know the age of their lists', async () => {
+  await using env = await start();
+  const options = { endpoints: env.cluster.endpoints, logger: quiet };
+  await using sdk = rollcall(options);
+  const service = sdk.service('pay');
+  await service.ready();
+  await Promise.all([env.second.kill(), env.third.kill()]);
+  const sinceMs = performance.now();
+  await eventually(env.responses).toEqual({
+    ready: 200,
+    current: 503,
+    dns: 'NOERROR',
+    consul: 200,
+  });
+  await using late = rollcall(options);
+  await late.service('pay').ready();
+  using xds = new AdsClient(env.first.clientAddress);
+  xds.subscribe('eds', ['pay']);
+  expect((await xds.accept('eds')).endpoints['pay']).toHaveLength(1);
+  for (const one of [service, late.service('pay')]) {
+    await until('the list is not live', () => !one.freshness.live);
+    const outageMs = Math.floor(performance.now() - sinceMs);
+    expect(one.freshness.ageMs).toBeGreaterThanOrEqual(outageMs - 1000);
+    expect(one.instances).toHaveLength(1);
+  }
+  env.second.start();
+  await until(
+    'the lists are live',
+    () => service.freshness.live && late.service('pay').freshness.live,
+  );
+});
+
+test('a removed node serves no client', async () => {
+  await using env = await start();
+  using xds = new AdsClient(env.first.clientAddress);
+  xds.subscribe('eds', ['pay']);
+  await xds.accept('eds');
+  await env.majority.removeMember('n1');
+  await eventually(env.responses).toEqual({
+    ready: 503,
+    current: 503,
+    dns: 'SERVFAIL',
+    consul: 500,
+  });
+  await xds.ended;
+  const stale = await env.get('/v1/services/pay/instances?consistency=stale');
+  expect(await stale.text()).toContain('was removed from its cluster');
+  // The nodes that reported the removal are gone.
+  await Promise.all([env.second.kill(), env.third.kill()]);
+  expect((await env.get('/readyz')).status).toBe(503);
+});

@@ -1,0 +1,38 @@
+// The gRPC port of the service under test. Every method responds with the instance id.
+import { once } from 'node:events';
+import { createServer, type ServerHttp2Session } from 'node:http2';
+import type { AddressInfo } from 'node:net';
+
+export interface GrpcService {
+  readonly port: number;
+  /** Resolves once the calls in flight have completed. */
+  close(): Promise<unknown>;
+}
+
+export async function serveGrpc(
+  id: string,
+  host: string | undefined,
+  workMs: number,
+): Promise<GrpcService> {
+  const message = Buffer.from([0, 0, 0, 0, id.length, ...Buffer.from(id)]);
+  const sessions = new Set<ServerHttp2Session>();
+  const server = createServer().on('session', (session) => sessions.add(session));
+  server.on('stream', (stream) => {
+    stream.on('error', () => undefined).resume();
+    setTimeout(() => {
+      if (stream.destroyed) return;
+      stream.respond({ 'content-type': 'application/grpc' }, { waitForTrailers: true });
+      stream.once('wantTrailers', () => stream.sendTrailers({ 'grpc-status': '0' }));
+      stream.end(message);
+    }, workMs);
+  });
+  await once(server.listen(0, host), 'listening');
+  return {
+    port: (server.address() as AddressInfo).port,
+    close() {
+      const closed = once(server.close(), 'close');
+      for (const session of sessions) session.close();
+      return closed;
+    },
+  };
+}

@@ -1,0 +1,83 @@
+// One node's network fault neither fails nor removes an instance that other nodes reach.
+import { expect, test } from 'vitest';
+import { addressOf, type CheckCluster, checkCluster } from './check-cluster.ts';
+
+const CHECK = { intervalMs: 1000, timeoutMs: 500, failuresToUnhealthy: 2 };
+const REMOVAL = { deregisterAfterMs: 3000 };
+const isInSubnet = (address: string): boolean => Number(address.split(':')[1]) % 2 === 0;
+
+async function addHealthy(checks: CheckCluster, check = CHECK): Promise<readonly string[]> {
+  const ids: string[] = [];
+  for (let port = 8001; port <= 8016; port++) {
+    checks.targets.set(addressOf(`i${port}`), 200);
+    ids.push(await checks.add(port, REMOVAL, check));
+  }
+  for (const id of ids) await checks.until(id, 'healthy');
+  return ids;
+}
+
+const problemsOf = ({ cluster }: CheckCluster, id: string): string =>
+  cluster.node(id).status().problems.join();
+
+test.for([
+  ['drops packets to one subnet', ['n3'], 'dead', isInSubnet, /cannot (connect|reach)/],
+  ['rejects all probes', ['n3'], 'gone', () => true, /other members take over/],
+  ['of two nodes rejects one subnet', ['n2', 'n3'], 'gone', isInSubnet, /cannot (connect|reach)/],
+] as const)(
+  'G26: a firewall that %s changes no instance',
+  async ([, nodes, how, hits, problem]) => {
+    const checks = await checkCluster();
+    const { cluster, targets } = checks;
+    const ids = await addHealthy(checks, { ...CHECK, failuresToUnhealthy: 1 });
+    const { revision } = cluster.node('n1').registry;
+    targets.fault = (by, address) =>
+      nodes.some((id) => id === by) && hits(address) ? how : undefined;
+    await cluster.clock.advance(7000);
+    expect(cluster.node('n1').registry.revision).toBe(revision);
+    expect(problemsOf(checks, 'n3')).toMatch(problem);
+    expect(problemsOf(checks, 'n1')).toBe('');
+    // Instances behind the fault are still checked.
+    const dying = ids.slice(0, 8);
+    for (const id of dying) targets.set(addressOf(id), 'gone');
+    for (const id of dying) await checks.until(id, 'gone', 8000);
+    targets.fault = () => undefined;
+    await cluster.clock.advance(4000);
+    expect(problemsOf(checks, 'n3')).toBe('');
+  },
+);
+
+test.for([
+  ['three nodes', undefined, ''],
+  ['a single node', ['n1'], ''],
+  ['a node down', undefined, 'down'],
+  ['two nodes of 0.3.0', undefined, 'released'],
+] as const)('with %s, dead instances are detected in time', async ([, nodes, change]) => {
+  const checks = await checkCluster(nodes === undefined ? {} : { ids: nodes });
+  const { cluster, targets } = checks;
+  for (const id of change === 'released' ? cluster.followers() : []) {
+    await cluster.crash(id);
+    cluster.releasedNodes.add(id);
+    await cluster.startNode(id);
+    await cluster.settled();
+  }
+  if (change === 'down') await cluster.crash(cluster.followers()[0] ?? '');
+  const dying = (await addHealthy(checks)).slice(0, 6);
+  for (const id of dying) targets.set(addressOf(id), 'dead');
+  await cluster.clock.advance(2 * CHECK.intervalMs + CHECK.timeoutMs + 200);
+  for (const id of dying) expect(checks.status(id)).toMatch(/^unhealthy: timed out/);
+});
+
+test('members of 0.3.0, which cannot confirm, do not block a removal', async () => {
+  const checks = await checkCluster();
+  const { cluster, targets } = checks;
+  for (const id of cluster.followers()) {
+    await cluster.crash(id);
+    cluster.releasedNodes.add(id);
+    await cluster.startNode(id);
+    await cluster.settled();
+  }
+  const ids = await addHealthy(checks);
+  targets.fault = () => 'gone';
+  await cluster.clock.advance(8000);
+  expect(ids.filter((id) => checks.status(id) !== 'gone')).toEqual([]);
+});
