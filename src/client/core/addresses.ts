@@ -1,6 +1,7 @@
 // The network lookups behind endpoint selection: the addresses of a name, and whether one accepts
 // connections.
 import { lookup } from 'node:dns/promises';
+import { once } from 'node:events';
 import { connect, isIP } from 'node:net';
 import { formatAddress, splitAddress } from '../../lib/address.ts';
 
@@ -30,13 +31,14 @@ export async function nodesBehind(endpoint: string): Promise<readonly string[] |
  * A gRPC channel would keep dialling an address that drops packets, and keep the process alive
  * meanwhile. This leaves nothing behind.
  */
-export function acceptsConnections(endpoint: string, timeoutMs: number): Promise<boolean> {
-  return new Promise((resolve) => {
+export async function acceptsConnections(endpoint: string, timeoutMs: number): Promise<boolean> {
+  try {
     const socket = connect({ ...splitAddress(endpoint), signal: AbortSignal.timeout(timeoutMs) });
-    socket.unref().on('error', () => resolve(false));
-    socket.on('connect', () => {
-      socket.destroy();
-      resolve(true);
-    });
-  });
+    await once(socket.unref(), 'connect');
+    socket.destroy();
+    return true;
+  } catch {
+    // Also covers an advertised address that is malformed.
+    return false;
+  }
 }

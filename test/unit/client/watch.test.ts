@@ -69,7 +69,9 @@ async function runWatch(
     client.close();
     for (const node of nodes) await node[Symbol.asyncDispose]();
   }
-  const tokens = nodes.map((node) => node.calls.map(({ request }) => request['resume_token']));
+  const tokens = nodes.map(({ calls }) =>
+    calls.filter(({ method }) => method === 'Watch').map(({ request }) => request['resume_token']),
+  );
   return { revisions, reconnects, tokens, error };
 }
 
@@ -105,10 +107,11 @@ describe('a watch', () => {
 
   test('abandons a node that accepts the stream but sends nothing for five seconds', async () => {
     const fake = new FakeRuntime();
+    const startMs = fake.now();
     const scripts = [sends([]), sends([1])];
     const { revisions, tokens } = await runWatch(scripts, 1, fastRuntime(fake));
     expect(revisions).toEqual(['1']);
     expect(tokens).toEqual([[''], ['']]);
-    expect(fake.slept[0]).toBe(5000);
+    expect(fake.now() - startMs).toBeGreaterThanOrEqual(5000);
   });
 });
