@@ -161,6 +161,10 @@ class Node implements RegistryNode {
     return this.#parts.health.current;
   }
 
+  get isOutdated(): boolean {
+    return this.#parts.health.outdated;
+  }
+
   markOutdated(): void {
     this.#parts.health.markOutdated();
   }

@@ -430,6 +430,8 @@ export interface RegistryNode {
   lastHour(): HourStats;
   /** `status().current`, without the cost of the whole status. */
   readonly isCurrent: boolean;
+  /** The same for `status().outdated`. */
+  readonly isOutdated: boolean;
   /** Reports that another member is current. Makes this node `outdated` for a few seconds. */
   markOutdated(): void;
   /**

@@ -56,7 +56,7 @@ export function adsHandler(
     queue,
     counters,
     redirects,
-    evictions: new Evictions(context),
+    evictions: new Evictions(context.node, context.clock),
     endpoints: new EndpointFeeds(context, queue),
     clusters: new ClusterFeeds(context, queue),
     warn: createThrottledLog(context.log, context.clock),

@@ -1,6 +1,7 @@
-// Decides when a node that is not current ends an xDS stream. The node cannot know whether another
-// is current, so it still serves every client, and keeps one that returns for longer each time.
-import type { CallContext } from '../handlers/caller.ts';
+// Decides when a node that is not current ends an xDS stream. A client that keeps returning has no
+// better node, and each stream that ends early lengthens its backoff, so the node then keeps it.
+import type { Clock } from '../../ports/ports.ts';
+import type { RegistryNode } from '../../ports/registry-node.ts';
 
 export interface Evictable {
   /** The same on each of a client's streams. */
@@ -8,55 +9,73 @@ export interface Evictable {
   evict(): void;
 }
 
+type NodeHealth = Pick<RegistryNode, 'isCurrent' | 'isOutdated' | 'onHealthChange'>;
+
 /** Enough for a new client to receive its listeners, clusters and endpoints. */
-const FIRST_STAY_MS = 1000;
-/** Below the 10 s in which an xDS client learns of a change (guarantee G24). */
-const MAX_STAY_MS = 8000;
+const SHORT_STAY_MS = 1000;
+/** Longer than gRPC's longest backoff, so that the client reconnects at once. */
+const LONG_STAY_MS = 150_000;
+/** The short stays of a client while another member is known to be current, and while none is. */
+const SHORT_STAYS = { outdated: 5, notCurrent: 2 };
 /** Spreads the reconnections of a node's streams. */
 const SPREAD_MS = 500;
 const MAX_CLIENTS = 10_000;
 
 export class Evictions {
-  readonly #context: CallContext;
+  readonly #node: NodeHealth;
+  readonly #clock: Clock;
   /** Each stream, with a function that cancels its eviction if one is scheduled. */
   readonly #streams = new Map<Evictable, (() => void) | undefined>();
-  /** The next stay of each client that was evicted since this node was last current. */
-  readonly #staysMs = new Map<string, number>();
+  /** How often each client was evicted since this node was last current. */
+  readonly #counts = new Map<string, number>();
+  #scheduledFor: keyof typeof SHORT_STAYS | 'current';
 
-  constructor(context: CallContext) {
-    this.#context = context;
-    context.node.onHealthChange(() => this.#onHealthChange());
+  constructor(node: NodeHealth, clock: Clock) {
+    this.#node = node;
+    this.#clock = clock;
+    this.#scheduledFor = this.#health;
+    node.onHealthChange(() => this.#reschedule());
   }
 
   /** Returns a function to call when the stream ends. */
   add(stream: Evictable): () => void {
-    const stayMs = this.#staysMs.get(stream.clientKey) ?? FIRST_STAY_MS;
-    const { isCurrent } = this.#context.node;
-    this.#streams.set(stream, isCurrent ? undefined : this.#schedule(stream, stayMs));
+    this.#reschedule();
+    this.#schedule(stream, SHORT_STAY_MS);
     return () => {
       this.#streams.get(stream)?.();
       this.#streams.delete(stream);
     };
   }
 
-  #onHealthChange(): void {
-    const isStale = !this.#context.node.isCurrent;
-    if (!isStale) this.#staysMs.clear();
+  get #health(): keyof typeof SHORT_STAYS | 'current' {
+    if (this.#node.isCurrent) return 'current';
+    return this.#node.isOutdated ? 'outdated' : 'notCurrent';
+  }
+
+  #reschedule(): void {
+    const [before, health] = [this.#scheduledFor, this.#health];
+    if (health === before) return;
+    this.#scheduledFor = health;
+    if (health === 'current') this.#counts.clear();
+    // The streams of a node that was current have had their resources.
+    const stayMs = before === 'current' ? 0 : SHORT_STAY_MS;
     let position = 0;
     for (const [stream, cancel] of this.#streams) {
-      if (isStale === (cancel !== undefined)) continue;
       cancel?.();
-      const delayMs = position++ % SPREAD_MS;
-      this.#streams.set(stream, isStale ? this.#schedule(stream, delayMs) : undefined);
+      this.#schedule(stream, stayMs + (position++ % SPREAD_MS));
     }
   }
 
-  #schedule(stream: Evictable, stayMs: number): () => void {
-    return this.#context.clock.after(stayMs, () => {
-      if (this.#staysMs.size >= MAX_CLIENTS) this.#staysMs.clear();
-      const nextMs = Math.min(MAX_STAY_MS, Math.max(FIRST_STAY_MS, 2 * stayMs));
-      this.#staysMs.set(stream.clientKey, nextMs);
+  #schedule(stream: Evictable, shortStayMs: number): void {
+    const health = this.#scheduledFor;
+    if (health === 'current') return void this.#streams.set(stream, undefined);
+    const count = this.#counts.get(stream.clientKey) ?? 0;
+    const stayMs = count < SHORT_STAYS[health] ? shortStayMs : LONG_STAY_MS;
+    const cancel = this.#clock.after(stayMs, () => {
+      if (this.#counts.size >= MAX_CLIENTS) this.#counts.clear();
+      this.#counts.set(stream.clientKey, count + 1);
       stream.evict();
     });
+    this.#streams.set(stream, cancel);
   }
 }

@@ -53,7 +53,7 @@ const stop = (target: TrafficFault['target'], signal: NodeJS.Signals): TrafficFa
 
 /** A firewall rejects the connections that the node opens to instances. */
 async function rejectProbes(node: TestbedNode, { hostAddress }: TrafficCluster): Promise<Heal> {
-  const rule = `OUTPUT -d ${hostAddress} -p tcp -m conntrack --ctdir ORIGINAL -j REJECT`.split(' ');
+  const rule = `OUTPUT -d ${hostAddress} -p tcp --syn -j REJECT`.split(' ');
   const iptables = async (action: string): Promise<void> => {
     await run('nsenter', [`--net=/proc/${node.pid}/ns/net`, 'iptables', '-w', action, ...rule]);
   };

@@ -104,9 +104,11 @@ async function runRound(fault: TrafficFault, fixture: Fixture): Promise<string> 
   const when = `${target.id}, from ${startMs.toFixed(0)} to ${monotonicMs().toFixed(0)} ms`;
   await heal?.();
   if (fault.isOutage) {
+    const hadSurvivor = target.running;
     await cluster.repair();
-    // G25 does not cover a drain while the callers are still reconnecting after an outage.
-    await workload.untilAllUse(await workload.addInstance(anyNode()));
+    const added = await workload.addInstance(anyNode());
+    // G25 does not cover a drain while the callers are still reconnecting after all nodes were down.
+    if (!hadSurvivor) await workload.untilAllUse(added);
     await workload.drainOldest();
   } else {
     const first = pick(
