@@ -247,10 +247,7 @@ export class Members implements Component {
           ? this.tracker.fail(change, CHANGE_PENDING)
           : this.#wait(change, CHANGE_PENDING);
       case 'notCaughtUp':
-        return this.#reject(
-          change,
-          failed('failedPrecondition', this.#lagMessage(change.call.change)),
-        );
+        return this.#onLagging(change);
       case 'wouldLoseQuorum':
         return this.#wait(change, WOULD_LOSE_QUORUM);
       case 'invalidChange':
@@ -265,14 +262,18 @@ export class Members implements Component {
     return [...this.tracker.all()].some((one) => one !== except && one.stage === 'appended');
   }
 
-  #lagMessage(change: MemberChange): string {
+  /** A learner that responds may lack only an entry in flight, such as a label, so it gets time. */
+  #onLagging(request: Change): void {
+    const { change } = request.call;
     const name = change.kind === 'promote' ? change.nodeId : 'the member';
     const lastIndex = this.#node.core.raftStatus?.lastIndex ?? 0;
     const peer = this.#node.core.peers().find((raftStatus) => raftStatus.peer === name);
     if (peer === undefined || !peer.active) {
-      return `${name} is not responding: check that it is running, and promote it once it has caught up`;
+      const message = `${name} is not responding: check that it is running, and promote it once it has caught up`;
+      return this.#reject(request, failed('failedPrecondition', message));
     }
-    return `${name} has the log up to ${peer.matchIndex} of ${lastIndex}: promote it once it has caught up`;
+    const message = `${name} has the log up to ${peer.matchIndex} of ${lastIndex}: promote it once it has caught up`;
+    this.#wait(request, failed('failedPrecondition', message));
   }
 
   #transfer(request: Change, target: NodeId | ''): void {

@@ -125,6 +125,16 @@ describe('a node that joins', () => {
     expect('error' in outcome && outcome.error.code).toBe('noQuorum');
   });
 
+  test('is promoted although the entry before the promotion has not reached it yet', async () => {
+    const cluster = await MemoryCluster.elected();
+    const [leader] = roles(cluster);
+    await cluster.join('n4');
+    cluster.network.setRoundTrip(leader, 'n4', 100);
+    await cluster.change(leader, { kind: 'add', member: announced('n5') });
+    await cluster.change(leader, promote('n4'));
+    expect(cluster.members(leader)).toBe('n1 n2 n3 n4 n5?');
+  });
+
   test('can be announced first, and is bound to the data directory that joins', async () => {
     const cluster = await MemoryCluster.elected();
     const add = { kind: 'add', member: announced('n4') } as const;
@@ -146,7 +156,7 @@ describe('a node that joins', () => {
 });
 
 describe('a removed member', () => {
-  test('that is a follower is notified, does not disrupt the cluster, and serves only stale reads', async () => {
+  test('that is a follower is notified, does not disrupt the cluster, and serves no reads', async () => {
     const cluster = await MemoryCluster.elected();
     await cluster.register('n1', 'kept');
     const [leader, gone, other = ''] = roles(cluster);
@@ -173,9 +183,10 @@ describe('a removed member', () => {
     expect(cluster.node(leader).status()).toMatchObject({ role: 'leader', term });
     await cluster.register(other, 'without it');
     expect(removed.registry.get('default', 'kept')).toBeDefined();
-    await cluster.read(gone ?? '', { consistency: 'stale' });
-    const read = await cluster.outcome(cluster.read(gone ?? ''));
-    expect('error' in read && read.error.message).toContain('was removed');
+    for (const consistency of ['stale', 'linearizable'] as const) {
+      const read = await cluster.outcome(cluster.read(gone ?? '', { consistency }));
+      expect('error' in read && read.error.message).toContain('was removed');
+    }
     // Writes fail immediately instead of waiting for a leader.
     const sentMs = cluster.clock.now();
     const write = await cluster.outcome(cluster.write(gone ?? '', registration('there')));
