@@ -169,6 +169,7 @@ function withServices(base: ReturnType<typeof withConsensus>, { autopilot }: Ass
   const holders = new StateHolders(base, base.logStore.atOpen.lastIndex > 0);
   const hub = new NodeWatchHub({ ...base, holders }, base.limits);
   const pendingWatchers = new PendingWatchers({ ...base, holders, hub });
+  const labels = new MemberLabels(base);
   return {
     ...base,
     leases,
@@ -176,13 +177,13 @@ function withServices(base: ReturnType<typeof withConsensus>, { autopilot }: Ass
     holders,
     hub,
     pendingWatchers,
-    barrier: new Barrier({ ...base, holders, hub, pendingWatchers }),
+    barrier: new Barrier({ ...base, holders, hub, pendingWatchers, labels }),
     checks: new Checks(base),
     allocations: new AddressAllocator(base),
     reachability: new Reachability(base),
     readmission: new Readmission(base),
     autopilot: autopilot?.(base),
-    labels: new MemberLabels(base),
+    labels,
     levels: new CommandLevels(base),
     lastHour: new LastHour({ ...base, hub }),
   };

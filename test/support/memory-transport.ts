@@ -21,7 +21,8 @@ export interface MemoryNetworkOptions {
 interface Stream {
   readonly to: MemoryTransport;
   open: boolean;
-  queued: number;
+  /** Each function delivers one message that is in flight. */
+  readonly queued: Set<() => void>;
   /** A frame was lost, so the stream breaks when the path heals. */
   lossy: boolean;
 }
@@ -163,22 +164,27 @@ export class MemoryTransport implements PeerTransport {
   send(to: NodeId, frames: readonly PeerFrame[]): boolean {
     const stream = this.#streams.get(to);
     if (this.#stopped || stream === undefined || !stream.open) return false;
-    if (stream.queued >= this.#options.maxQueued) return false;
+    if (stream.queued.size >= this.#options.maxQueued) return false;
     this.sent++;
-    stream.queued++;
-    this.#options.clock.after(this.#network.delayMs(this.nodeId, to), () => {
-      stream.queued--;
+    const deliver = (): void => {
+      stream.queued.delete(deliver);
       if (!stream.open) return;
       if (this.#network.isReachable(this.nodeId, to)) stream.to.receive(this, frames);
       else stream.lossy = true;
-    });
+    };
+    stream.queued.add(deliver);
+    this.#options.clock.after(this.#network.delayMs(this.nodeId, to), deliver);
     return true;
   }
 
+  /** Flushes the streams, unless the process has crashed, which pauses its clock. */
   stop(): Promise<void> {
     this.#stopped = true;
     for (const cancel of this.#cancelDials.values()) cancel();
-    for (const stream of this.#streams.values()) stream.open = false;
+    for (const stream of this.#streams.values()) {
+      if (!this.paused) for (const deliver of stream.queued) deliver();
+      stream.open = false;
+    }
     this.#network.leave(this);
     return Promise.resolve();
   }
@@ -254,7 +260,7 @@ export class MemoryTransport implements PeerTransport {
       this.#dialAfter(peer, this.#options.redialMs);
     } else if ('nodeId' in reply) {
       const connected = (): void => {
-        this.#streams.set(peer, { to: listener, open: true, queued: 0, lossy: false });
+        this.#streams.set(peer, { to: listener, open: true, queued: new Set(), lossy: false });
         handlers.onConnected(peer, reply);
       };
       const { handshakeMs } = this.#network;

@@ -11,6 +11,7 @@ import type { Component } from '../runtime/component.ts';
 import type { StateHolders } from '../watches/holders.ts';
 import type { Environment } from '../runtime/environment.ts';
 import type { MembershipView } from '../runtime/membership.ts';
+import type { MemberLabels } from '../members/member-labels.ts';
 import type { PeerOutbox } from '../peers/peer-outbox.ts';
 import type { Peers } from '../peers/peers.ts';
 import type { NodeWatchHub } from '../watches/watch-publisher.ts';
@@ -18,6 +19,7 @@ import type { NodeWatchHub } from '../watches/watch-publisher.ts';
 interface Context extends Pick<Environment, 'clock' | 'self' | 'firstId' | 'registry'> {
   readonly hub: NodeWatchHub;
   readonly membership: MembershipView;
+  readonly labels: MemberLabels;
   readonly peers: Peers;
   readonly outbox: PeerOutbox;
   readonly pendingWatchers: PendingWatchers;
@@ -159,11 +161,9 @@ export class Barrier implements DrainBarrier, Component {
    * an operator added but that have not joined, and those that have stopped (member-labels.ts).
    */
   #members(): readonly NodeId[] {
-    const { membership, self } = this.#node;
-    const members = membership.record?.members.filter(({ nodeId, incarnation, stopped }) =>
-      stopped === true
-        ? nodeId === self.nodeId || this.#node.peers.isCurrentMember(nodeId)
-        : incarnation !== '',
+    const { membership, labels, self } = this.#node;
+    const members = membership.record?.members.filter(
+      (member) => member.incarnation !== '' && !labels.isStopped(member),
     );
     return (members ?? [self]).map(({ nodeId }) => nodeId);
   }

@@ -1,5 +1,6 @@
 // The leader records in the membership what it has learned about a member, so that the knowledge
 // survives restarts and leader changes: that the member is a read replica, or has stopped.
+import type { NodeId } from '../../lib/ids.ts';
 import { encodeMembership, withMembers } from '../../ports/cluster-record.ts';
 import type { Member } from '../../ports/peer-protocol.ts';
 import type { Peers } from '../peers/peers.ts';
@@ -22,6 +23,8 @@ const INTERVAL_MS = 100;
 export class MemberLabels implements Component {
   readonly stops: StopDetector;
   readonly #node: Context;
+  /** The members that have been connected since their `stopped` label, which 0.3.0 never clears. */
+  #returned: ReadonlySet<NodeId> = new Set();
   #nextMs = Number.NEGATIVE_INFINITY;
 
   constructor(node: Context) {
@@ -38,6 +41,8 @@ export class MemberLabels implements Component {
     const { raftStatus } = core;
     if (record === undefined || raftStatus === undefined) return;
     this.stops.prune(record.members, nowMs);
+    const returned = record.members.filter((one) => one.stopped === true && !this.isStopped(one));
+    this.#returned = new Set(returned.map(({ nodeId }) => nodeId));
     if (!core.isReadyLeader) return;
     if (raftStatus.configurationIndex > raftStatus.commitIndex) return;
     const members = record.members.map((member) =>
@@ -45,6 +50,13 @@ export class MemberLabels implements Component {
     );
     if (members.every((member, at) => member === record.members[at])) return;
     proposals.proposeMembership(encodeMembership(withMembers(record, members)), () => undefined);
+  }
+
+  /** Whether the member has the `stopped` label, and this node has seen nothing to the contrary. */
+  isStopped({ nodeId, stopped }: Member): boolean {
+    const { self, peers } = this.#node;
+    if (stopped !== true || nodeId === self.nodeId) return false;
+    return !peers.isCurrentMember(nodeId) && !this.#returned.has(nodeId);
   }
 
   onStepDown(): void {
@@ -68,9 +80,9 @@ export class MemberLabels implements Component {
   #withStopped(member: Member, nowMs: number): Member {
     const { self, peers } = this.#node;
     const { stopped, ...running } = member;
-    if (member.nodeId === self.nodeId || peers.isCurrentMember(member.nodeId))
-      return stopped === true ? running : member;
-    if (stopped === true || member.incarnation === '') return member;
+    if (stopped === true) return this.isStopped(member) ? member : running;
+    const isRunning = member.nodeId === self.nodeId || peers.isCurrentMember(member.nodeId);
+    if (isRunning || member.incarnation === '') return member;
     return this.stops.hasStopped(member, nowMs) ? { ...member, stopped: true } : member;
   }
 

@@ -81,3 +81,15 @@ test('a shutdown notice does not outlast a quick restart', async () => {
   await cluster.crash('r1');
   expect(await drain(cluster, 'n1', 7000)).toMatchObject({ pending: 1 });
 });
+
+test('a member that has returned is waited for, although no leader has cleared its label', async () => {
+  const cluster = await withReplica();
+  await shutDown(cluster, 'r1');
+  await cluster.clock.advance(7000);
+  const [follower = ''] = cluster.followers();
+  cluster.network.partition(`r1 | ${cluster.leader()}`);
+  await cluster.startNode('r1');
+  await cluster.clock.advance(1500);
+  await cluster.crash('r1');
+  expect(await drain(cluster, follower, 7000)).toMatchObject({ pending: 1 });
+});
