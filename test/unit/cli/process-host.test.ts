@@ -68,7 +68,7 @@ describe('a program', () => {
   test('is stopped together with its descendants, and ends when they have exited', async () => {
     const file = join(directory, 'server');
     // As with npx, the intermediate shell forwards no signals.
-    const server = `trap 'sleep 0.3; echo stopped >> ${file}; exit 0' TERM; echo up > ${file}; while :; do sleep 0.05; done`;
+    const server = `trap 'command -p sleep 0.3; echo stopped >> ${file}; exit 0' TERM; echo up > ${file}; while :; do command -p sleep 0.05; done`;
     const program = await shell(`sh -c "${server}"; true`);
     await waitForText(file, 'up');
     expect(program.kill('SIGTERM')).toBe(true);
@@ -80,7 +80,7 @@ describe('a program', () => {
   test('receives other signals without its descendants', async () => {
     const file = join(directory, 'reloaded');
     const program = await shell(
-      `trap 'echo reloaded >> ${file}; exit 3' HUP; echo up > ${file}; sleep 0.2 & while :; do wait $! || true; sleep 0.05; done`,
+      `trap 'echo reloaded >> ${file}; exit 3' HUP; echo up > ${file}; command -p sleep 0.2 & while :; do wait $! || true; command -p sleep 0.05; done`,
     );
     await waitForText(file, 'up');
     program.kill('SIGHUP');
