@@ -88,7 +88,7 @@ class Replacement {
   }
 
   #fail(evidence: string): void {
-    this.sim.violations.push({ guarantee: 'G21', evidence });
+    this.sim.violations.push({ guarantee: 'G26', evidence });
   }
 }
 

@@ -28,7 +28,7 @@ async function loseTwo(cluster: MemoryCluster, forMs = 2 * autopilot.deadMs): Pr
   return cluster.members('n4');
 }
 
-test('G21: five voters that have not lasted shrink to three, even after a restart of all', async () => {
+test('G26: five voters that have not lasted shrink to three, even after a restart of all', async () => {
   const cluster = await grownToFive();
   await restartAll(cluster);
   expect(await loseTwo(cluster)).toBe('n3 n4 n5');
