@@ -147,6 +147,7 @@ export class Members implements Component {
   tick(nowMs: number): void {
     for (const change of this.tracker.all()) {
       if (change.stage === 'handling') this.#checkTransfer(change, nowMs);
+      else this.#checkOwnRemoval(change);
     }
     for (const change of this.tracker.due()) this.#route(change);
     this.tracker.tick();
@@ -212,8 +213,21 @@ export class Members implements Component {
   #reject(request: Change, failure: Failure): void {
     const { change } = request.call;
     const isGone = failure.code === 'notFound' && request.uncertain && change.kind === 'remove';
-    if (!isGone) return this.tracker.settle(request, failure);
-    const members = this.#node.peers.members().filter(({ nodeId }) => nodeId !== change.nodeId);
+    if (isGone) this.#succeedWithout(request, change.nodeId);
+    else this.tracker.settle(request, failure);
+  }
+
+  /** The leader closes its streams to a removed member, so the response may never arrive. */
+  #checkOwnRemoval(request: Change): void {
+    const { self, peers } = this.#node;
+    const { change } = request.call;
+    if (change.kind !== 'remove' || change.nodeId !== self.nodeId) return;
+    const wasSent = request.uncertain || request.stage === 'forwarded';
+    if (wasSent && peers.isReportedRemoved) this.#succeedWithout(request, self.nodeId);
+  }
+
+  #succeedWithout(request: Change, removed: NodeId): void {
+    const members = this.#node.peers.members().filter(({ nodeId }) => nodeId !== removed);
     this.tracker.settle(request, { kind: 'done', members });
   }
 

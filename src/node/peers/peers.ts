@@ -349,9 +349,12 @@ export class Peers {
 
   /** Whether this node was removed from its cluster and will receive no further updates. */
   get isSelfRemoved(): boolean {
-    return (
-      this.#node.membership.selfStatus === 'removed' || this.#isReported('removed', 'majority')
-    );
+    return this.#node.membership.selfStatus === 'removed' || this.isReportedRemoved;
+  }
+
+  /** Unlike this node's own log, the other voters report a removal only once it is committed. */
+  get isReportedRemoved(): boolean {
+    return this.#isReported('removed', 'majority');
   }
 
   /**

@@ -206,6 +206,16 @@ describe('a removed member', () => {
     ).toContain('was removed');
   });
 
+  test('that forwarded its own removal reports success although the response is lost', async () => {
+    const cluster = await MemoryCluster.elected();
+    const [leader, gone = ''] = roles(cluster);
+    cluster.network.cut(leader, gone);
+    const removal = cluster.node(gone).changeMembers(remove(gone), {});
+    await cluster.clock.advance(50);
+    cluster.network.heal();
+    expect(await cluster.finish(removal)).toHaveLength(2);
+  });
+
   test('that is the leader transfers leadership once the removal commits, and the rest continue', async () => {
     const cluster = await MemoryCluster.elected();
     await cluster.register('n1', 'kept');
