@@ -17,7 +17,7 @@ import type { SeedOptions } from './rounds.ts';
 import { combine, summaryOf, type Verdict } from './verdict.ts';
 
 const COMMAND = 'npm run suite -- traffic';
-const QUICK: readonly FaultName[] = ['isolateFollower', 'pauseLeader', 'removeMember', 'outage'];
+const QUICK: readonly FaultName[] = ['isolateFollower', 'removeMember'];
 
 interface Options {
   readonly quick?: boolean;
