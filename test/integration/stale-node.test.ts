@@ -21,11 +21,11 @@ const quiet = { info: (): void => undefined, warn: (): void => undefined };
 /** Three nodes. The first also serves HTTP, DNS and the Consul API, and has the instance `a`. */
 async function start() {
   const [http, consul, dns = 0] = await freePorts(3);
-  const listeners = [
-    ...['--listen-http', `127.0.0.1:${http}`, '--listen-consul', `127.0.0.1:${consul}`],
-    ...['--listen-dns', `127.0.0.1:${dns}`, '--dns-when-outdated', 'fail'],
-  ];
-  const ownFlags = (id: string): readonly string[] => (id === 'n1' ? listeners : []);
+  const listeners = Object.entries({ http, consul, dns }).map(
+    ([name, port]) => `--listen-${name}=127.0.0.1:${port}`,
+  );
+  const ownFlags = (id: string): readonly string[] =>
+    id === 'n1' ? [...listeners, '--dns-when-outdated=fail'] : [];
   const cluster = await ProcessCluster.start({ relaysPeers: true, ownFlags });
   const [first, second, third] = cluster.nodes as readonly [ProcessNode, ProcessNode, ProcessNode];
   const majority = clientFor([second.clientAddress], { timeoutMs: DEADLINE_MS });
@@ -40,7 +40,14 @@ async function start() {
   const getConsul = (parameters: string): Promise<Response> =>
     fetch(`http://127.0.0.1:${consul}/v1/health/service/pay?${parameters}`);
   return {
-    ...{ cluster, first, second, third, majority, register, get, getConsul },
+    cluster,
+    first,
+    second,
+    third,
+    majority,
+    register,
+    get,
+    getConsul,
     responses: async () => ({
       ready: (await get('/readyz')).status,
       current: (await get('/readyz?current')).status,

@@ -66,6 +66,10 @@ async function top(flags: ReadFlags, context: CliContext): Promise<void> {
     state = next;
     draw();
   };
+  const showOutage = (reason: string): void => {
+    [statusText, isLive] = [`not live: ${reason}`, false];
+    draw();
+  };
   const printsOnce = flags.json === true || !context.isTerminal;
   try {
     await withReadClient(
@@ -77,18 +81,9 @@ async function top(flags: ReadFlags, context: CliContext): Promise<void> {
           resumeToken: '',
           consistency: readOptions(flags).consistency,
           signal: AbortSignal.any([context.interruption(), end.signal]),
-          onAuthFailure(reason) {
-            [statusText, isLive] = [`not live: ${reason}`, false];
-            draw();
-          },
-          onStale(reason) {
-            [statusText, isLive] = [`not live: ${reason}`, false];
-            draw();
-          },
-          onReconnect(reason, endpoint) {
-            [statusText, isLive] = [`not live: ${reason}; trying ${endpoint}`, false];
-            draw();
-          },
+          onAuthFailure: showOutage,
+          onStale: showOutage,
+          onReconnect: (reason, endpoint) => showOutage(`${reason}; trying ${endpoint}`),
         });
         for await (const message of messages) {
           tracker.apply(message, context.runtime.unixNow());

@@ -4,10 +4,10 @@ import type { ClientRuntime } from './runtime.ts';
 export type EndpointOrder = 'random' | 'listed';
 
 /** Throws a TypeError that names `field`. */
-export function parseEndpointOrder(field: string, given: string): EndpointOrder {
+export function parseEndpointOrder(field: string, given: unknown): EndpointOrder {
   const order = String(given).trim().toLowerCase();
   if (order === 'random' || order === 'listed') return order;
-  throw new TypeError(`${field}: invalid order "${given}": use random or listed`);
+  throw new TypeError(`${field}: invalid order "${String(given)}": use random or listed`);
 }
 
 export const randomSpread = (runtime: ClientRuntime): number =>

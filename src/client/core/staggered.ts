@@ -14,7 +14,7 @@ export async function firstToPass<T>(
 ): Promise<T | undefined> {
   const passed: T[] = [];
   let running = 0;
-  let wake = (): void => undefined;
+  let wake: (() => void) | undefined;
   for (const candidate of candidates) {
     const settled = new AbortController();
     wake = () => settled.abort();
@@ -22,7 +22,7 @@ export async function firstToPass<T>(
     void test(candidate).then((passes) => {
       if (passes) passed.push(candidate);
       running--;
-      wake();
+      wake?.();
     });
     await runtime.sleep(STAGGER_MS, settled.signal);
     if (passed.length > 0) return passed[0];

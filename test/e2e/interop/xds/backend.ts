@@ -12,19 +12,19 @@ interface Options {
 }
 
 export class Backend implements Disposable {
-  readonly #name: string;
+  readonly name: string;
   readonly #latencyMs: number;
   readonly #server = createServer({ noDelay: true }, (socket) => this.#accept(socket));
   readonly #grpc = createHttp2Server().on('stream', (stream) => this.#serveGrpc(stream));
   readonly #http = createHttpServer({ keepAliveTimeout: 0 }, (_, response) =>
-    this.#serve(response, () => response.end(this.#name)),
+    this.#serve(response, () => response.end(this.name)),
   );
   readonly #sockets = new Set<Socket>();
   readonly #inFlight = new Set<Promise<void>>();
   #isFinishing = false;
 
   private constructor(name: string, latencyMs: number) {
-    this.#name = name;
+    this.name = name;
     this.#latencyMs = latencyMs;
   }
 
@@ -66,11 +66,11 @@ export class Backend implements Disposable {
   #serveGrpc(stream: ServerHttp2Stream): void {
     stream.on('error', () => undefined).resume();
     this.#serve(stream, () => {
-      const { length } = this.#name;
+      const { length } = this.name;
       stream.respond({ 'content-type': 'application/grpc' }, { waitForTrailers: true });
       stream.once('wantTrailers', () => stream.sendTrailers({ 'grpc-status': '0' }));
       // A gRPC frame with a StringValue.
-      stream.end(Buffer.from([0, 0, 0, 0, length + 2, 0x0a, length, ...Buffer.from(this.#name)]));
+      stream.end(Buffer.from([0, 0, 0, 0, length + 2, 0x0a, length, ...Buffer.from(this.name)]));
     });
   }
 

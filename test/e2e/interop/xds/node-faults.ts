@@ -74,9 +74,9 @@ async function delaysUnder(
 export async function withoutBalancer(installation: Installation): Promise<string> {
   await using cluster = await Cluster.start('builtin');
   using clients = new Clients(cluster, { targets: [SERVICE], withAddressList: true });
-  using _first = await replace(cluster, 'first');
+  using first = await replace(cluster, 'first');
   await clients.start(installation);
-  await clients.reach(SERVICE, 'first');
+  await clients.reach(SERVICE, first.name);
   const isolated = await delaysUnder(isolate, cluster, clients.all);
   const envoys = clients.envoys.flatMap((envoy) => envoy.clients);
   return `${isolated}; ${await delaysUnder(freeze, cluster, envoys)}`;
@@ -100,27 +100,27 @@ function startHaproxy(cluster: Cluster): SpawnedProgram {
 
 export async function behindHaproxy(installation: Installation): Promise<string> {
   await using cluster = await Cluster.start('builtin');
-  using _haproxy = startHaproxy(cluster);
+  using _ = startHaproxy(cluster);
   const options = {
     targets: [SERVICE],
     flags: ['--endpoints', `${BALANCER_HOST}:${cluster.port}`],
   };
   using clients = new Clients(cluster, options);
-  using _first = await replace(cluster, 'first');
+  using first = await replace(cluster, 'first');
   await clients.start(installation);
-  await clients.reach(SERVICE, 'first');
+  await clients.reach(SERVICE, first.name);
   const isolated = await delaysUnder(isolate, cluster, clients.all);
   const frozen = await delaysUnder(freeze, cluster, clients.all);
 
-  using _last = await replace(cluster, 'last');
-  await clients.reach(SERVICE, 'last');
+  using last = await replace(cluster, 'last');
+  await clients.reach(SERVICE, last.name);
   const [survivor, ...others] = cluster.nodes as [ProcessNode, ...ProcessNode[]];
   await eventually(survivor.id, async () => (await survivor.status()).current, true);
   await Promise.all(others.map((node) => node.kill()));
   await eventually(survivor.id, async () => (await survivor.status()).current, false);
   using late = new Clients(cluster, options);
   await late.start(installation);
-  await Promise.all([clients, late].map((group) => group.reach(SERVICE, 'last')));
+  await Promise.all([clients, late].map((group) => group.reach(SERVICE, last.name)));
   return `${isolated}; ${frozen}; clients start without a quorum`;
 }
 

@@ -37,6 +37,11 @@ export interface CallerGroup {
   readonly proxy: SpawnedProgram;
 }
 
+function usesFirst({ pid }: SpawnedProgram, addresses: readonly string[]): boolean {
+  const used = peersOf(pid).filter((peer) => addresses.includes(peer));
+  return used.length > 0 && used.every((peer) => peer === addresses[0]);
+}
+
 export class Workload {
   readonly log = new ServiceLog();
   readonly #cluster: TrafficCluster;
@@ -95,10 +100,6 @@ export class Workload {
   hasCallersOn(node: TestbedNode): boolean {
     const direct = this.#cluster.endpointsFrom(node);
     const xds = this.#frontends.addressesFrom(node);
-    const usesFirst = ({ pid }: SpawnedProgram, addresses: readonly string[]): boolean => {
-      const used = peersOf(pid).filter((peer) => addresses.includes(peer));
-      return used.length > 0 && used.every((peer) => peer === addresses[0]);
-    };
     return [...this.#active].some(
       ({ caller, proxy }) =>
         usesFirst(caller, direct) && usesFirst(proxy, direct) && usesFirst(caller, xds),
