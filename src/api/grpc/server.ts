@@ -90,7 +90,8 @@ export function createGrpcServer(options: GrpcListenerOptions): Listener {
   const serverOptions = serverOptionsOf(options, allMethods(options, streams, health, redirects));
   const server = stack.serve(serverOptions);
   const accept = (socket: Socket): void => {
-    if (!options.node.isCurrent && redirects.take(socket)) socket.destroy();
+    const { isCurrent, isOutdated } = options.node;
+    if (!isCurrent && redirects.take(socket.remoteAddress ?? '', isOutdated)) socket.destroy();
     else server.accept(socket);
   };
   return createListener(options, {

@@ -226,8 +226,10 @@ class AdsStream {
       this.#services.warn('xds_rejected', this.#call.connection.socket.remoteAddress ?? '', fields);
     }
     failCall(this.#services.context, this.#call, error);
-    const isUnavailable = error instanceof RegistryError && NODE_FAULTS.has(error.code);
-    if (isUnavailable) this.#services.redirects.add(this.#call.connection);
+    if (!(error instanceof RegistryError && NODE_FAULTS.has(error.code))) return;
+    const { connection } = this.#call;
+    this.#services.redirects.add(connection.socket.remoteAddress ?? '');
+    connection.shutdown();
   };
 
   #close(): void {
