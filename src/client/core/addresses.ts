@@ -1,7 +1,6 @@
 // The network lookups behind endpoint selection: the addresses of a name, and whether one accepts
 // connections.
 import { lookup } from 'node:dns/promises';
-import { once } from 'node:events';
 import { connect, isIP } from 'node:net';
 import { formatAddress, splitAddress } from '../../lib/address.ts';
 
@@ -31,14 +30,15 @@ export async function nodesBehind(endpoint: string): Promise<readonly string[] |
  * A gRPC channel would keep dialling an address that drops packets, and keep the process alive
  * meanwhile. This leaves nothing behind.
  */
-export async function acceptsConnections(endpoint: string, timeoutMs: number): Promise<boolean> {
-  try {
+export function acceptsConnections(endpoint: string, timeoutMs: number): Promise<boolean> {
+  const connected = new Promise<boolean>((resolve, reject) => {
     const socket = connect({ ...splitAddress(endpoint), signal: AbortSignal.timeout(timeoutMs) });
-    await once(socket.unref(), 'connect');
-    socket.destroy();
-    return true;
-  } catch {
-    // Also covers an advertised address that is malformed.
-    return false;
-  }
+    socket.unref().on('error', reject);
+    socket.on('connect', () => {
+      socket.destroy();
+      resolve(true);
+    });
+  });
+  // Also covers an advertised address that is malformed.
+  return connected.catch(() => false);
 }

@@ -3,7 +3,7 @@
 // log, and a leader change does not affect a drain.
 import type { NodeId } from '../../lib/ids.ts';
 import { RegistryError } from '../../lib/registry-error.ts';
-import type { DrainResponse } from '../../ports/peer-protocol.ts';
+import type { DrainResponse, Member } from '../../ports/peer-protocol.ts';
 import type { DrainTarget, DrainBarrier } from '../../ports/registry-node.ts';
 import type { DrainQuery, PendingWatchers } from './pending-watchers.ts';
 import { buildHistory } from './instance-history.ts';
@@ -11,7 +11,6 @@ import type { Component } from '../runtime/component.ts';
 import type { StateHolders } from '../watches/holders.ts';
 import type { Environment } from '../runtime/environment.ts';
 import type { MembershipView } from '../runtime/membership.ts';
-import type { MemberLabels } from '../members/member-labels.ts';
 import type { PeerOutbox } from '../peers/peer-outbox.ts';
 import type { Peers } from '../peers/peers.ts';
 import type { NodeWatchHub } from '../watches/watch-publisher.ts';
@@ -19,7 +18,7 @@ import type { NodeWatchHub } from '../watches/watch-publisher.ts';
 interface Context extends Pick<Environment, 'clock' | 'self' | 'firstId' | 'registry'> {
   readonly hub: NodeWatchHub;
   readonly membership: MembershipView;
-  readonly labels: MemberLabels;
+  readonly labels: { isStopped(member: Member): boolean };
   readonly peers: Peers;
   readonly outbox: PeerOutbox;
   readonly pendingWatchers: PendingWatchers;

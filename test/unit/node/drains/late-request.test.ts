@@ -17,6 +17,7 @@ test.for([-1500.25, -0.5, 0])('with %d ms left, the peers still get one request'
       clock,
       self: { nodeId: nodeId('n1') },
       firstId: 1,
+      labels: { isStopped: () => false },
       membership: { record: { clusterId: 'c', clusterUuid: '', members } },
       outbox: { add: (_to, frame) => void sent.push(frame) },
       pendingWatchers: { query: () => undefined },
