@@ -271,10 +271,10 @@ test.concurrent('a standby takes over from a mirror that is cut off, which then 
   await first.logs('synced');
   await using second = startMirror(west, east, { staleAfterMs: 6000 });
   await second.logs('standby');
-  link.stall();
+  link.partition();
   await second.logs('synced');
   await first.logs('no longer active');
-  link.cut();
+  link.heal();
   await first.logs('standby');
   expect(await historyOf(east)).toEqual(['PUT west:a']);
 });
