@@ -48,6 +48,8 @@ const CHANNEL_OPTIONS = {
   'grpc.keepalive_timeout_ms': 5000,
   'grpc.client_idle_timeout_ms': 45_000,
   'grpc.enable_retries': 0,
+  // Otherwise the clients of a process would share a connection, and its limit on watches.
+  'grpc.use_local_subchannel_pool': 1,
 };
 /** Calls that were just made get this long to start on a channel that is being replaced. */
 const RELEASE_DELAY_MS = 1000;
@@ -57,7 +59,6 @@ export class Channels {
   readonly #closed: AbortSignal;
   readonly #nameOf: (endpoint: string) => string;
   readonly #open = new Map<string, Stubs>();
-  #released = 0;
 
   /** `nameOf` returns the `host:port` that an endpoint was resolved from, or else the endpoint. */
   constructor(
@@ -86,7 +87,6 @@ export class Channels {
     const stubs = this.#open.get(endpoint);
     if (stubs === undefined) return;
     this.#open.delete(endpoint);
-    this.#released++;
     const delay = this.#settings.runtime.sleep(RELEASE_DELAY_MS, this.#closed);
     void delay.then(() => stubs.registry.close());
   }
@@ -107,8 +107,6 @@ export class Channels {
       ...CHANNEL_OPTIONS,
       // Off by default: grpc-js would use an HTTP proxy even for loopback addresses.
       'grpc.enable_http_proxy': useProxy === true ? 1 : 0,
-      // grpc-js shares a connection between channels with equal options.
-      'rollcall.released': this.#released,
       ...(windowBytes !== undefined && { 'grpc-node.flow_control_window': windowBytes }),
       ...(name !== endpoint && {
         'grpc.default_authority': name,
