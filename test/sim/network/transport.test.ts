@@ -1,12 +1,15 @@
 // Runs the transport conformance suite against the simulated network.
 import { seededRandom } from '../../../src/lib/random.ts';
-import { peerTransportConformance } from '../../unit/conformance/peer-transport.ts';
+import {
+  type PeerTransportHarness,
+  peerTransportConformance,
+} from '../../unit/conformance/peer-transport.ts';
 import { SimNetwork } from './network.ts';
 import { createNodeClock } from '../machines/node-clock.ts';
 import { type Process, Timeline } from '../timeline.ts';
 import { SimTransport } from './transport.ts';
 
-peerTransportConformance('SimTransport', () => {
+function createHarness(): PeerTransportHarness {
   const timeline = new Timeline();
   const parameters = {
     minDelayMs: 0.5,
@@ -35,4 +38,7 @@ peerTransportConformance('SimTransport', () => {
       });
     },
   };
-});
+}
+
+// The simulator takes the worse case, in which the flush times out and the last frames are lost.
+peerTransportConformance('SimTransport', createHarness, { flushesAtStop: false });

@@ -58,6 +58,7 @@ const rejections: readonly Rejection[] = [
 export function peerTransportConformance(
   name: string,
   factory: () => PeerTransportHarness | Promise<PeerTransportHarness>,
+  { flushesAtStop = true } = {},
 ): void {
   describe(`${name} as a PeerTransport`, () => {
     let harness: PeerTransportHarness;
@@ -298,13 +299,15 @@ export function peerTransportConformance(
       await until('the new stream', () => n1.seen('connected', n2) === 2);
     });
 
-    test('delivers the frames that were sent just before it stopped', async () => {
-      const [n1, n2] = await pair();
-      n1.transport.send(n2.id, [numbered(1)]);
-      await n1.transport.stop();
-      await until('the frame', () => n2.received.length === 1);
-      expect(n2.received).toEqual([{ from: 'n1', frame: numbered(1) }]);
-    });
+    if (flushesAtStop) {
+      test('delivers the frames that were sent just before it stopped', async () => {
+        const [n1, n2] = await pair();
+        n1.transport.send(n2.id, [numbered(1)]);
+        await n1.transport.stop();
+        await until('the frame', () => n2.received.length === 1);
+        expect(n2.received).toEqual([{ from: 'n1', frame: numbered(1) }]);
+      });
+    }
 
     test('calls no handlers once stopped', async () => {
       const [n1, n2] = await pair();
