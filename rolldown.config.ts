@@ -4,14 +4,16 @@ import { readFileSync } from 'node:fs';
 import { defineConfig, type Plugin } from 'rolldown';
 import { sdkBundle } from './packaging/sdk-bundle.ts';
 
-/** Dependencies stay external, except zod, of which only a small part is used. */
-const outside = /^(?!\.|\/|\0|zod)/;
+/** Dependencies stay external, except those of which only a small part is used. */
+const outside = /^(?!\.|\/|\0|zod|undici)/;
 
 const withLicense: Plugin = {
   name: 'license',
   generateBundle() {
-    const source = readFileSync('node_modules/zod/LICENSE', 'utf8');
-    this.emitFile({ type: 'asset', fileName: 'parts/zod.LICENSE', source });
+    for (const name of ['zod', 'undici']) {
+      const source = readFileSync(`node_modules/${name}/LICENSE`, 'utf8');
+      this.emitFile({ type: 'asset', fileName: `parts/${name}.LICENSE`, source });
+    }
   },
 };
 

@@ -2,7 +2,7 @@
 import type { ServiceCaller, Picked } from '../client/index.ts';
 import type { Affinity } from './affinity.ts';
 import { connectTo, MAX_OTHER_INSTANCES, reportConnectError } from './dial.ts';
-import type { Pool } from './http-pool.ts';
+import type { Pool, PoolClient } from './http-pool.ts';
 import { Upstream } from './http-upstream.ts';
 import type { Route } from './route.ts';
 
@@ -24,6 +24,7 @@ export class Attempts {
   /** Set when no instance accepted a connection. */
   failure: { readonly error: unknown } | undefined;
   readonly #parts: AttemptsParts;
+  readonly #client: PoolClient;
   readonly #isRetryable: boolean;
   readonly #notify: () => void;
   readonly #attempts: ReturnType<ServiceCaller['tries']>;
@@ -36,11 +37,13 @@ export class Attempts {
    */
   constructor(
     parts: AttemptsParts,
+    client: PoolClient,
     key: string | undefined,
     isRetryable: boolean,
     notify: () => void,
   ) {
     this.#parts = parts;
+    this.#client = client;
     this.#isRetryable = isRetryable;
     this.#notify = notify;
     const { balancer } = parts.route;
@@ -105,7 +108,7 @@ export class Attempts {
 
   #begin(picked: Picked): void {
     this.picked = picked;
-    const pooled = this.#parts.pool.take(picked.instance, this.#isRetryable);
+    const pooled = this.#parts.pool.take(picked.instance, this.#client, this.#isRetryable);
     if (pooled === undefined) this.#notifyAfter(this.#connect(picked));
     else this.#use(pooled);
   }
@@ -125,6 +128,7 @@ export class Attempts {
 
   #use(upstream: Upstream): void {
     this.upstream = upstream;
+    upstream.lastClient = this.#client.socket;
     upstream.onActivity = this.#notify;
   }
 

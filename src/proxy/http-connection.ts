@@ -21,6 +21,7 @@ export class HttpConnection implements Downstream {
   readonly address: string;
   readonly parser = new MessageParser('request');
   isDraining = false;
+  isFirstRequest = true;
   readonly #parts: AttemptsParts;
   #exchange: Exchange | undefined;
   /** No further request is served: the connection is closing, or has become a tunnel. */
@@ -34,6 +35,7 @@ export class HttpConnection implements Downstream {
     this.address = clientAddress(socket);
     this.#timer = setTimeout(() => this.#closeIfIdle(), CLIENT_IDLE_MS);
     socket.on('data', this.#onData).on('end', this.advance).on('drain', this.advance);
+    socket.on('timeout', () => this.#onInactivity());
     // The `close` event follows every error, and handles it.
     socket.on('error', () => undefined);
     socket.on('close', () => this.#stop());
@@ -82,6 +84,7 @@ export class HttpConnection implements Downstream {
       if (parser.messages[0]?.isComplete === true) parser.messages.shift();
       if (progress === 'close') return this.#close();
       this.#exchange = undefined;
+      this.isFirstRequest = false;
       if (parser.messages.length === 0) parser.resume();
       this.#timer.refresh();
     }
@@ -106,6 +109,13 @@ export class HttpConnection implements Downstream {
   #reject({ status, reason }: Rejection, request: Message | undefined): void {
     this.socket.write(errorResponse(status, reason, request, false), 'latin1');
     this.#close();
+  }
+
+  #onInactivity(): void {
+    // Between requests, `#timer` applies instead.
+    if (this.#exchange === undefined) return;
+    if (this.#exchange.timeOut()) this.advance();
+    else reset(this.socket);
   }
 
   #closeIfIdle(): void {

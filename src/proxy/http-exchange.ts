@@ -5,6 +5,7 @@ import { messageOf } from '../lib/errors.ts';
 import { type Session, sessionOf } from './affinity.ts';
 import { Attempts, type AttemptsParts } from './http-attempts.ts';
 import type { Message, MessageParser } from './http-parser.ts';
+import type { PoolClient } from './http-pool.ts';
 import { parseRejection, type RequestHead } from './http-request.ts';
 import { errorResponse, responseHead } from './http-response.ts';
 import type { Upstream } from './http-upstream.ts';
@@ -12,8 +13,7 @@ import { MessageWriter } from './http-writer.ts';
 import { afterWrites, splice } from './splice.ts';
 
 /** The client connection, as an exchange sees it. */
-export interface Downstream {
-  readonly socket: Socket;
+export interface Downstream extends PoolClient {
   readonly address: string;
   readonly parser: MessageParser;
   /** The proxy is shutting down, so the connection closes after this response. */
@@ -67,9 +67,9 @@ export class Exchange {
     this.#request = request;
     this.#head = head;
     this.#parts = parts;
-    this.#session = sessionOf(parts.affinity, parts.route.balancer, client.address, head.fields);
+    this.#session = sessionOf(parts.affinity, parts.route.balancer, client.address, request.fields);
     const isRetryable = this.#isRetryable && (request.isComplete || !head.isChunked);
-    this.#attempts = new Attempts(parts, this.#session.key, isRetryable, client.advance);
+    this.#attempts = new Attempts(parts, client, this.#session.key, isRetryable, client.advance);
   }
 
   /** True while the client must not send more of the body. */
@@ -115,6 +115,25 @@ export class Exchange {
   cancel(): void {
     clearTimeout(this.#halfCloseTimer);
     this.#attempts.cancel();
+  }
+
+  /**
+   * Handles the inactivity timeout. Returns false if the response has begun, so that no error
+   * response is possible.
+   */
+  timeOut(): boolean {
+    if (this.#phase !== 'awaiting-response') return false;
+    const waitsForInstance =
+      this.#request.isComplete || this.isBackpressured || this.#isBodyWithheld;
+    if (waitsForInstance) {
+      const error = new Error('the instance did not respond within --inactivity-ms');
+      this.#attempts.picked?.fail(error);
+      this.#attempts.finish();
+      this.#parts.route.recordFailure(error);
+      this.#respond(504, error.message);
+    } else this.#respond(408, 'the request body stalled for longer than --inactivity-ms');
+    this.cancel();
+    return true;
   }
 
   get #isRetryable(): boolean {
@@ -281,7 +300,8 @@ export class Exchange {
         return 'pending';
       }
       clearTimeout(this.#halfCloseTimer);
-      this.#attempts.release(this.#allowsReuse && isIntact && upstream.socket.writable);
+      const isInSync = isIntact && !upstream.parser.hasIrregularFraming;
+      this.#attempts.release(this.#allowsReuse && isInSync && upstream.socket.writable);
     }
     request.body.length = 0;
     if (socket.writableLength > 0) {

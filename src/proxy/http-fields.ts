@@ -40,17 +40,28 @@ export const isToken = (text: string): boolean => TOKEN.test(text);
 export const safeText = (text: string): string =>
   UNSAFE.test(text) ? text.replaceAll(/[\0\r\n]/g, ' ') : text;
 
+const isBlank = (code: number): boolean => code === 0x20 || code === 0x09;
+
+/** Removes surrounding spaces and tabs. `trim` would also remove the byte 0xA0 of UTF-8 text. */
+export function trimBlanks(text: string): string {
+  let start = 0;
+  let end = text.length;
+  while (start < end && isBlank(text.charCodeAt(start))) start += 1;
+  while (start < end && isBlank(text.charCodeAt(end - 1))) end -= 1;
+  return text.slice(start, end);
+}
+
 /** The lower-case members of a comma-separated list. */
-export const listMembers = (value: string): readonly string[] =>
+const listMembers = (value: string): readonly string[] =>
   value
     .toLowerCase()
     .split(/[ \t,]+/)
     .filter((member) => member !== '');
 
 export class Fields {
-  readonly #raw: readonly string[];
+  #raw: readonly string[];
   /** The lower-case name of each field. */
-  readonly #names: string[] = [];
+  #names: string[] = [];
 
   /** `raw` has alternating names and values. */
   constructor(raw: readonly string[]) {
@@ -78,6 +89,16 @@ export class Fields {
       joined = joined === undefined ? value : joined + separator + value;
     }
     return joined;
+  }
+
+  /** Gives the first field with this name the value, if any, and removes the others. */
+  replace(name: string, value: string | undefined): void {
+    const names = this.#names;
+    const first = value === undefined ? -1 : names.indexOf(name);
+    const isKept = (at: number): boolean => at === first || names[at] !== name;
+    const raw = value === undefined ? this.#raw : this.#raw.with(2 * first + 1, value);
+    this.#raw = raw.filter((_, at) => isKept(at >> 1));
+    this.#names = names.filter((_, at) => isKept(at));
   }
 
   /** The header lines to forward: all but hop-by-hop fields and those that `omit` selects. */

@@ -1,6 +1,8 @@
-// Parses HTTP/1.x with llhttp, the parser inside Node.js, without the streams of node:http.
-// This is the only file that uses Node's `_http_common` module (ADR 0027).
-import { createRequire } from 'node:module';
+// Turns the bytes of a connection into HTTP/1.x messages. llhttp parses heads and chunks, and
+// http-framing.ts decides which kind of body follows a head.
+import { Fields, trimBlanks } from './http-fields.ts';
+import { declaredFraming, type Framing, hasContent } from './http-framing.ts';
+import { type Callbacks, Llhttp, type ParseError, type TextKind } from './llhttp.ts';
 
 /** A request or a response. All text is Latin-1, so each character is one byte of the wire. */
 export interface Message {
@@ -13,8 +15,9 @@ export interface Message {
   /** 0 in a request. */
   readonly status: number;
   readonly reason: string;
-  /** Alternating names and values, in their original order and case. */
-  readonly fields: readonly string[];
+  readonly fields: Fields;
+  /** 0 if the message has no body, whatever its fields declare. */
+  readonly framing: Framing;
   /** Parsing stops after this message, because another protocol may follow it. */
   readonly isUpgrade: boolean;
   readonly keepAlive: boolean;
@@ -26,56 +29,20 @@ export interface Message {
   isComplete: boolean;
 }
 
-export interface ParseError {
-  /** An llhttp error name, such as `HPE_HEADER_OVERFLOW`. */
-  readonly code: string;
-  readonly reason: string;
-}
-
 /** Limit for the start line and header fields of a message. */
 export const MAX_HEAD_BYTES = 262_144;
 
-interface NativeParser {
-  [callback: number]: unknown;
-  initialize(type: number, resource: object, maxHeadBytes: number, lenientFlags: number): void;
-  execute(bytes: Buffer): number | ParseError;
-  finish(): ParseError | undefined;
-  close(): void;
-}
-
-type Callback = `kOn${'MessageBegin' | 'Headers' | 'HeadersComplete' | 'Body' | 'MessageComplete'}`;
-type Leniency =
-  `kLenient${'Headers' | 'ChunkedLength' | 'OptionalCRBeforeLF' | 'SpacesAfterChunkSize'}`;
-
-interface Binding {
-  readonly HTTPParser: (new () => NativeParser) &
-    Record<Callback | 'REQUEST' | 'RESPONSE', number> &
-    Partial<Record<Leniency, number>>;
-  readonly methods: readonly string[];
-  readonly allMethods?: readonly string[];
-}
-
-let loaded: Binding | undefined;
-
-/**
- * Loads the module on first use, so that commands other than the HTTP proxy do not depend on it.
- */
-function binding(): Binding {
-  loaded ??= createRequire(import.meta.url)('node:_http_common') as Binding;
-  return loaded;
-}
-
-/** Results of llhttp's `on_headers_complete` callback. */
-const READ_BODY = 0;
-const SKIP_BODY = 1;
-const SWITCH_PROTOCOL = 2;
-
-const METHOD = /^[!#$%&'*+.^`|~\w-]{1,64}(?= )/;
-const METHOD_AND_TARGET = /^[\w-]+ ([!-~\x80-\xff]+) /;
+const HEAD_OVERFLOW = { code: 'HPE_HEADER_OVERFLOW', reason: 'Header overflow' };
+/** Heads that put llhttp into the state in which it expects chunks. */
+const CHUNKED_HEADS = {
+  request: 'PUT / HTTP/1.1\r\nTransfer-Encoding: chunked\r\n\r\n',
+  response: 'HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n',
+} as const;
+const METHOD_AND_TARGET = /^([!#$%&'*+.^`|~\w-]{1,64}) ([!-~\x80-\xff]*)/;
 const NON_ASCII = /[\x80-\xff]/g;
 const NO_FIELDS: readonly string[] = [];
 
-export class MessageParser {
+export class MessageParser implements Callbacks {
   /** Messages whose head has been parsed, oldest first. The consumer removes them. */
   readonly messages: Message[] = [];
   /** Set once the input is invalid. Later input is ignored. */
@@ -84,37 +51,25 @@ export class MessageParser {
   remainder: Buffer | undefined;
   /** The method of the request that the next response belongs to. */
   requestMethod = '';
+  /** The sender may disagree on where a message ended, so the connection must not be reused. */
+  hasIrregularFraming = false;
   readonly #kind: 'request' | 'response';
-  readonly #native = new (binding().HTTPParser)();
+  readonly #llhttp: Llhttp;
+  /** The message whose body is being read. */
   #current: Message | undefined;
   #isIdle = true;
   #isClosed = false;
-  /** Collects the fields of a long head, and all trailers, which llhttp delivers in parts. */
+  /** Alternating names and values of the head or the trailers that are being read. */
   #fields: string[] = [];
-  #target = '';
-  #unknownMethod: string | undefined;
-  #nonAsciiTarget: string | undefined;
+  /** The request target or the reason phrase. */
+  #startLine = '';
+  #headBytes = 0;
+  /** Set if llhttp was given a substitute. */
+  #method: string | undefined;
 
   constructor(kind: 'request' | 'response') {
     this.#kind = kind;
-    const { HTTPParser } = binding();
-    // The callbacks only store what was parsed: an exception in one would bypass the caller's error
-    // handling.
-    this.#native[HTTPParser.kOnMessageBegin] = (): void => {
-      this.#isIdle = false;
-    };
-    this.#native[HTTPParser.kOnHeaders] = (fields: readonly string[], target: string): void => {
-      this.#fields.push(...fields);
-      this.#target += target;
-    };
-    this.#native[HTTPParser.kOnHeadersComplete] = this.#onHead.bind(this);
-    this.#native[HTTPParser.kOnBody] = (bytes: Buffer): void => {
-      if (this.#current === undefined || bytes.length === 0) return;
-      this.#current.body.push(bytes);
-      this.#current.bodyBytes += bytes.length;
-    };
-    this.#native[HTTPParser.kOnMessageComplete] = this.#onComplete.bind(this);
-    this.#initialize();
+    this.#llhttp = new Llhttp(kind, this);
   }
 
   /** True between messages, when all input so far was valid and has been consumed. */
@@ -124,24 +79,15 @@ export class MessageParser {
 
   /** Parses more input. Keeps no reference to `bytes`. */
   feed(bytes: Buffer): void {
-    if (this.error !== undefined || this.#isClosed) return;
-    if (this.remainder !== undefined) {
-      this.remainder = Buffer.concat([this.remainder, bytes]);
-      return;
-    }
-    const wasIdle = this.#isIdle;
-    const count = this.messages.length;
-    const result = this.#native.execute(bytes);
-    if (typeof result !== 'number') {
-      const isFirst = wasIdle && this.messages.length === count;
-      if (isFirst && result.code === 'HPE_INVALID_METHOD' && this.#feedUnknownMethod(bytes)) return;
-      if (isFirst && result.code === 'HPE_INVALID_URL' && this.#feedNonAsciiTarget(bytes)) return;
-      this.error = result;
-    } else if (this.#current?.isUpgrade === true && this.#current.isComplete) {
-      this.remainder = Buffer.from(bytes.subarray(result));
-    } else if (result !== bytes.length) {
-      // Node reports no error for the body of an upgrade request: it only stops early.
-      this.error = { code: 'HPE_INVALID_CHUNK_SIZE', reason: 'Invalid chunked encoding' };
+    for (let at = 0; at < bytes.length && this.error === undefined && !this.#isClosed; ) {
+      const rest = at === 0 ? bytes : bytes.subarray(at);
+      if (this.remainder !== undefined) {
+        this.remainder = Buffer.concat([this.remainder, rest]);
+        return;
+      }
+      const message = this.#current;
+      const isPlainBody = message !== undefined && message.framing !== 'chunked';
+      at += isPlainBody ? this.#readBody(message, rest) : this.#parse(rest);
     }
   }
 
@@ -150,122 +96,161 @@ export class MessageParser {
     const { remainder } = this;
     if (remainder === undefined || this.#isClosed) return;
     this.remainder = undefined;
-    this.#initialize();
-    if (remainder.length > 0) this.feed(remainder);
+    this.feed(remainder);
   }
 
   /** Signals the end of input, which completes a response that has no declared length. */
   finish(): void {
-    if (this.error === undefined && !this.#isClosed) this.#native.finish();
+    if (this.#current?.framing === 'close' && !this.#isClosed) this.#complete(this.#current);
   }
 
-  /** Frees the native parser. */
+  /** Frees llhttp's memory. */
   close(): void {
-    if (!this.#isClosed) this.#native.close();
+    if (!this.#isClosed) this.#llhttp.free();
     this.#isClosed = true;
   }
 
-  #initialize(): void {
-    const { HTTPParser: parser } = binding();
-    this.#current = undefined;
-    this.#isIdle = true;
-    if (this.#kind === 'request') {
-      return this.#native.initialize(parser.REQUEST, {}, MAX_HEAD_BYTES, 0);
+  onBegin(): void {
+    this.#isIdle = false;
+  }
+
+  onText(kind: TextKind, text: string): void {
+    const fields = this.#fields;
+    this.#headBytes += text.length;
+    if (kind === 'start-line') this.#startLine += text;
+    else if (fields.length % 2 === (kind === 'name' ? 0 : 1)) fields.push(text);
+    else fields.push((fields.pop() ?? '') + text);
+  }
+
+  onBody(bytes: Buffer): void {
+    if (this.#current === undefined || bytes.length === 0) return;
+    this.#current.body.push(Buffer.from(bytes));
+    this.#current.bodyBytes += bytes.length;
+  }
+
+  /** Reads a body that has no chunks. Returns the number of bytes consumed. */
+  #readBody(message: Message, bytes: Buffer): number {
+    const { framing, bodyBytes } = message;
+    const missing = typeof framing === 'number' ? framing - bodyBytes : Infinity;
+    const part = bytes.length > missing ? bytes.subarray(0, missing) : bytes;
+    this.onBody(part);
+    if (part.length === missing) this.#complete(message);
+    return part.length;
+  }
+
+  /** Parses a head or chunks. Returns the number of bytes consumed. */
+  #parse(bytes: Buffer): number {
+    const startsRequest = this.#isIdle && this.#kind === 'request';
+    const result = this.#llhttp.execute(bytes);
+    if (this.#headBytes >= MAX_HEAD_BYTES) this.error = HEAD_OVERFLOW;
+    else if (result === 'end') {
+      if (this.#current === undefined) this.#endHead();
+      else this.#complete(this.#current);
+    } else if (result !== 'more') {
+      if (startsRequest) return this.#recoverRequestLine(result, bytes);
+      this.#recoverLength(result);
     }
-    // Clients tolerate these protocol violations in responses, and responseHead() repairs them.
-    const lenient =
-      (parser.kLenientHeaders ?? 0) |
-      (parser.kLenientChunkedLength ?? 0) |
-      (parser.kLenientOptionalCRBeforeLF ?? 0) |
-      (parser.kLenientSpacesAfterChunkSize ?? 0);
-    this.#native.initialize(parser.RESPONSE, {}, MAX_HEAD_BYTES, lenient);
+    return this.#llhttp.consumedBytes;
   }
 
   /**
-   * llhttp has a fixed list of methods. Others, such as Vault's LIST, are parsed as POST, and the
-   * original method is restored.
+   * llhttp has a fixed list of methods, without Vault's LIST for example, and rejects raw UTF-8 in
+   * a target, which curl sends. It is given substitutes. Returns the number of bytes consumed.
    */
-  #feedUnknownMethod(bytes: Buffer): boolean {
-    const [method] = METHOD.exec(bytes.toString('latin1', 0, 65)) ?? [];
-    if (method === undefined || this.#unknownMethod !== undefined) return false;
-    this.#unknownMethod = method;
-    this.#restart('POST', bytes.subarray(method.length));
-    return true;
+  #recoverRequestLine(error: ParseError, bytes: Buffer): number {
+    const line = bytes.toString('latin1', 0, bytes.indexOf('\n') + 1 || bytes.length);
+    const [start = '', method, target = ''] = METHOD_AND_TARGET.exec(line) ?? [];
+    const prefix = `${method === 'CONNECT' ? method : 'POST'} ${target.replaceAll(NON_ASCII, 'x')}`;
+    const applies = error.code === 'HPE_INVALID_METHOD' || error.code === 'HPE_INVALID_URL';
+    if (!applies || method === undefined || !this.#llhttp.restart(prefix)) this.error = error;
+    this.#isIdle = false;
+    this.#method = method;
+    this.#startLine = target;
+    this.#headBytes = target.length;
+    return start.length;
   }
 
   /**
-   * llhttp rejects raw UTF-8 in a target, which curl sends. The request is parsed with an ASCII
-   * placeholder instead, and the original target is restored.
+   * llhttp stops at a repeated Content-Length, even an equal one. In a response it continues as if
+   * in the value of an ordinary field, and `declaredFraming` compares the values.
    */
-  #feedNonAsciiTarget(bytes: Buffer): boolean {
-    const [start = '', target] = METHOD_AND_TARGET.exec(bytes.toString('latin1')) ?? [];
-    const ascii = start.replaceAll(NON_ASCII, 'x');
-    if (ascii === start) return false;
-    this.#nonAsciiTarget = target;
-    this.#restart(ascii, bytes.subarray(start.length));
-    return true;
+  #recoverLength(error: ParseError): void {
+    const isInValue = this.#fields.length % 2 === 0;
+    const code = isInValue ? 'HPE_INVALID_CONTENT_LENGTH' : 'HPE_UNEXPECTED_CONTENT_LENGTH';
+    if (this.#kind === 'response' && this.#current === undefined && error.code === code) {
+      const { version, status } = this.#llhttp;
+      this.hasIrregularFraming = true;
+      if (this.#llhttp.restart(`HTTP/${version} ${status} OK\r\nX: x`)) return;
+    }
+    this.error = error;
   }
 
-  /** Parses the current request again, with a substitute for its first bytes. */
-  #restart(start: string, rest: Buffer): void {
-    this.#initialize();
-    this.feed(Buffer.concat([Buffer.from(start), rest]));
-  }
-
-  #onHead(
-    major: number,
-    minor: number,
-    fields: readonly string[] | undefined,
-    method: number | undefined,
-    target: string | undefined,
-    status = 0,
-    reason = '',
-    isUpgrade = false,
-    keepAlive = false,
-  ): number {
-    const { methods, allMethods = methods } = binding();
-    const action = this.#kind === 'request' ? READ_BODY : this.#afterResponseHead(status);
-    this.#current = {
-      version: major === 1 && minor === 1 ? '1.1' : `${major}.${minor}`,
-      method: this.#unknownMethod ?? (method === undefined ? '' : (allMethods[method] ?? '')),
-      target: this.#nonAsciiTarget ?? target ?? this.#target,
+  #endHead(): void {
+    const llhttp = this.#llhttp;
+    const { status } = llhttp;
+    const isRequest = this.#kind === 'request';
+    const isTunnel = this.requestMethod === 'CONNECT' && status >= 200 && status < 300;
+    const fields = new Fields(this.#takeFields());
+    const framing = this.#framingOf(fields, status, isTunnel);
+    if (framing === undefined) return;
+    const message: Message = {
+      version: llhttp.version,
+      method: isRequest ? (this.#method ?? llhttp.method) : '',
+      target: isRequest ? this.#startLine : '',
       status,
-      reason,
-      fields: fields ?? this.#takeFields(),
-      isUpgrade: isUpgrade || action === SWITCH_PROTOCOL,
-      keepAlive,
+      reason: isRequest ? '' : this.#startLine,
+      fields,
+      framing,
+      isUpgrade: isRequest ? llhttp.isUpgrade : status === 101 || isTunnel,
+      keepAlive: llhttp.keepAlive,
       body: [],
       bodyBytes: 0,
       trailers: NO_FIELDS,
       isComplete: false,
     };
-    this.#unknownMethod = undefined;
-    this.#nonAsciiTarget = undefined;
-    this.messages.push(this.#current);
-    return action;
+    this.#method = undefined;
+    this.#startLine = '';
+    this.#current = message;
+    this.messages.push(message);
+    if (framing === 0) this.#complete(message);
+    else if (framing === 'chunked') llhttp.restart(CHUNKED_HEADS[this.#kind]);
   }
 
-  #afterResponseHead(status: number): number {
-    const isTunnel = this.requestMethod === 'CONNECT' && status >= 200 && status < 300;
-    if (status === 101 || isTunnel) return SWITCH_PROTOCOL;
-    return hasContent(this.requestMethod, status) ? READ_BODY : SKIP_BODY;
+  /** Sets `error` and returns undefined if the framing is invalid. */
+  #framingOf(fields: Fields, status: number, isTunnel: boolean): Framing | undefined {
+    const declared = declaredFraming(fields);
+    if (typeof declared === 'string') return this.#rejectFraming(declared);
+    const { framing, isRepaired } = declared;
+    if (this.#kind === 'request') {
+      const isValid = framing === 'chunked' || (framing !== 'close' && !isRepaired);
+      return isValid
+        ? (framing ?? 0)
+        : this.#rejectFraming('Transfer-Encoding must end with chunked');
+    }
+    // A 304 or a response to HEAD may describe a body without sending it. A 1xx or 204 may not.
+    const maySendBody = (status < 200 || status === 204) && (framing ?? 0) !== 0;
+    this.hasIrregularFraming ||= isRepaired || maySendBody;
+    return !isTunnel && hasContent(this.requestMethod, status) ? (framing ?? 'close') : 0;
   }
 
-  #onComplete(): void {
+  #rejectFraming(reason: string): undefined {
+    this.error = { code: 'HPE_USER', reason };
+  }
+
+  #complete(message: Message): void {
+    if (this.#fields.length > 0) message.trailers = this.#takeFields();
+    message.isComplete = true;
+    if (message.isUpgrade) this.remainder = Buffer.alloc(0);
+    this.#current = undefined;
     this.#isIdle = true;
-    if (this.#current === undefined) return;
-    if (this.#fields.length > 0) this.#current.trailers = this.#takeFields();
-    this.#current.isComplete = true;
+    this.#llhttp.restart();
   }
 
   #takeFields(): readonly string[] {
     const fields = this.#fields;
+    for (let at = 1; at < fields.length; at += 2) fields[at] = trimBlanks(fields[at] ?? '');
     this.#fields = [];
-    this.#target = '';
+    this.#headBytes = 0;
     return fields;
   }
 }
-
-/** Whether a response can have a body (RFC 9112, section 6.3). */
-export const hasContent = (method: string, status: number): boolean =>
-  method !== 'HEAD' && status >= 200 && status !== 204 && status !== 304;

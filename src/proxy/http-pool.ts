@@ -1,4 +1,5 @@
 // Idle keep-alive connections to the instances of one service.
+import type { Socket } from 'node:net';
 import type { ListenAddress } from './events.ts';
 import type { Upstream } from './http-upstream.ts';
 
@@ -18,9 +19,21 @@ const LEARNED_TTL_MS = 60_000;
 const MAX_IDLE_PER_INSTANCE = 256;
 const SWEEP_MS = 100;
 
+/**
+ * When a request may use a connection that has served another client, as with HAProxy's
+ * `http-reuse`. `safe` excludes the first request of each client connection.
+ */
+export const REUSE_MODES = ['always', 'safe', 'never'] as const;
+export type Reuse = (typeof REUSE_MODES)[number];
+
+export interface PoolClient {
+  readonly socket: Socket;
+  readonly isFirstRequest: boolean;
+}
+
 interface Entry {
   /** Most recently used last. */
-  readonly idle: Upstream[];
+  idle: Upstream[];
   /**
    * This instance's SAFE_IDLE_MS. If the instance has closed an idle connection early, it is half
    * of that connection's idle time.
@@ -35,6 +48,7 @@ const addressOf = ({ host, port }: ListenAddress): string => `${host}:${port}`;
 export class Pool {
   readonly #instances: () => readonly ListenAddress[];
   readonly #now: () => number;
+  readonly #reuse: Reuse;
   /** One entry for each current instance that has been used. */
   readonly #entries = new Map<string, Entry>();
   #lastInstances: readonly ListenAddress[] = [];
@@ -46,21 +60,29 @@ export class Pool {
   /**
    * `instances` returns the instances in rotation. It must return the same array until they change.
    */
-  constructor(instances: () => readonly ListenAddress[], now: () => number) {
+  constructor(instances: () => readonly ListenAddress[], now: () => number, reuse: Reuse) {
     this.#instances = instances;
     this.#now = now;
+    this.#reuse = reuse;
   }
 
-  take(instance: ListenAddress, isRetryable: boolean): Upstream | undefined {
+  take(instance: ListenAddress, client: PoolClient, isRetryable: boolean): Upstream | undefined {
     const entry = this.#entryOf(instance);
-    const upstream = entry?.idle.at(-1);
-    if (entry === undefined || upstream === undefined) return undefined;
+    if (entry === undefined || (client.isFirstRequest && this.#reuse !== 'always'))
+      return undefined;
+    const { idle } = entry;
+    const isShared = this.#reuse !== 'never';
+    const at = isShared
+      ? idle.length - 1
+      : idle.findLastIndex(({ lastClient }) => lastClient === client.socket);
+    const upstream = idle.at(at);
+    if (at < 0 || upstream === undefined) return undefined;
     if (!isRetryable) {
       const nowMs = this.#now();
       const limitMs = nowMs - entry.learnedAtMs < LEARNED_TTL_MS ? entry.safeIdleMs : SAFE_IDLE_MS;
       if (nowMs - (upstream.idleSinceMs ?? 0) >= limitMs) return undefined;
     }
-    return entry.idle.pop();
+    return isShared ? idle.pop() : idle.splice(at, 1)[0];
   }
 
   /** Keeps the connection for another request, or closes it. */
@@ -123,10 +145,14 @@ export class Pool {
   #sweep(): void {
     if (!this.#isClosed) this.#removeStale();
     const oldestMs = this.#now() - MAX_IDLE_MS;
+    // Unless new clients take over the connections of closed ones, those would pile up.
+    const isExpired = ({ idleSinceMs = 0, lastClient }: Upstream): boolean =>
+      idleSinceMs <= oldestMs || (this.#reuse !== 'always' && lastClient?.destroyed === true);
     let remaining = 0;
-    for (const { idle } of this.#entries.values()) {
-      while (idle.length > 0 && (idle[0]?.idleSinceMs ?? 0) <= oldestMs) idle.shift()?.destroy();
-      remaining += idle.length;
+    for (const entry of this.#entries.values()) {
+      for (const upstream of entry.idle.filter(isExpired)) upstream.destroy();
+      entry.idle = entry.idle.filter((upstream) => !isExpired(upstream));
+      remaining += entry.idle.length;
     }
     if (remaining > 0) return;
     clearInterval(this.#timer);

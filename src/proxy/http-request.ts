@@ -1,7 +1,8 @@
 // Validates the head of a client's request and builds the head that the instance receives.
 import { isIdempotent } from '../client/index.ts';
-import { Fields, listMembers } from './http-fields.ts';
-import { MAX_HEAD_BYTES, type Message, type ParseError } from './http-parser.ts';
+import type { Fields } from './http-fields.ts';
+import { MAX_HEAD_BYTES, type Message } from './http-parser.ts';
+import type { ParseError } from './llhttp.ts';
 
 /** A request that the proxy does not forward. */
 export interface Rejection {
@@ -14,7 +15,6 @@ export interface RequestHead {
   readonly kind: 'request';
   /** The request line and header section for the instance. */
   readonly text: string;
-  readonly fields: Fields;
   readonly isChunked: boolean;
   /** The declared Content-Length, or 0. */
   readonly contentLength: number;
@@ -43,11 +43,9 @@ export function parseRejection({ code, reason }: ParseError): Rejection {
 }
 
 export function requestHead(request: Message, clientAddress: string): RequestHead | Rejection {
-  const { method, version } = request;
-  const fields = new Fields(request.fields);
+  const { method, version, fields, framing } = request;
   const coding = fields.get('transfer-encoding');
-  const contentLength = Number(fields.get('content-length') ?? 0);
-  const rejected = validate(request, fields, coding, contentLength);
+  const rejected = validate(request);
   if (rejected !== undefined) return rejected;
 
   // An absolute target, as sent to a web proxy, replaces Host (RFC 9112, section 3.2.2).
@@ -77,9 +75,8 @@ export function requestHead(request: Message, clientAddress: string): RequestHea
   return {
     kind: 'request',
     text,
-    fields,
-    isChunked: coding !== undefined,
-    contentLength,
+    isChunked: framing === 'chunked',
+    contentLength: typeof framing === 'number' ? framing : 0,
     mayTunnel,
     expectsContinue: fields.has('expect'),
     isIdempotent: isIdempotent(method, fields.has('idempotency-key')),
@@ -89,28 +86,19 @@ export function requestHead(request: Message, clientAddress: string): RequestHea
 }
 
 /** Checks the rules of RFC 9112 (sections 3.2, 6.1 and 6.3) that llhttp leaves to its caller. */
-function validate(
-  { method, version }: Message,
-  fields: Fields,
-  coding: string | undefined,
-  contentLength: number,
-): Rejection | undefined {
+function validate({ method, version, fields, framing }: Message): Rejection | undefined {
   if (version !== '1.1' && version !== '1.0') {
     return rejection(505, `HTTP/${version} is not supported: use HTTP/1.1`);
   }
-  // The llhttp of Node 20.19.0 accepts a space before the colon.
-  if (!fields.hasValidNames) return rejection(400, 'invalid request: Invalid header token');
   if (fields.isRepeated('host')) return rejection(400, 'the request has more than one Host header');
   if (version === '1.1' && !fields.has('host')) {
     return rejection(400, 'the request has no Host header');
   }
-  if (method === 'CONNECT' && (coding !== undefined || contentLength > 0)) {
+  if (method === 'CONNECT' && framing !== 0) {
     return rejection(400, 'a CONNECT request cannot have a body');
   }
-  if (coding === undefined) return undefined;
-  if (version === '1.0') return rejection(400, 'Transfer-Encoding requires HTTP/1.1');
-  if (listMembers(coding).at(-1) === 'chunked') return undefined;
-  return rejection(400, 'Transfer-Encoding must end with chunked');
+  if (framing !== 'chunked' || version === '1.1') return undefined;
+  return rejection(400, 'Transfer-Encoding requires HTTP/1.1');
 }
 
 function forwardedLines(fields: Fields, address: string, host: string): string {

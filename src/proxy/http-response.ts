@@ -1,7 +1,7 @@
 // Builds the head of a response for the client: from an instance's response, or for an error.
 import { STATUS_CODES } from 'node:http';
-import { Fields, listMembers, safeText } from './http-fields.ts';
-import { hasContent, type Message } from './http-parser.ts';
+import { type Fields, safeText } from './http-fields.ts';
+import type { Message } from './http-parser.ts';
 
 /**
  * The idle timeout of a client connection. Most clients have a shorter one, so the client closes
@@ -39,28 +39,22 @@ export function responseHead(
   mayKeepAlive: boolean,
   extra: string,
 ): ResponseHead | InvalidResponse {
-  const { status, isUpgrade } = response;
+  const { status, isUpgrade, fields, framing } = response;
   if (status < 100) return invalid(`Invalid status code ${status}`);
-  const fields = new Fields(response.fields);
   if (!fields.hasValidNames) return invalid('Invalid header name');
   const coding = fields.get('transfer-encoding') ?? '';
-  const length = fields.get('content-length');
-  if (length !== undefined && !/^\d+$/.test(length)) return invalid('Invalid Content-Length');
   const isHttp10 = request.version === '1.0';
-  const hasBody = !isUpgrade && hasContent(request.method, status);
-  if (isHttp10 && hasBody && coding !== '' && coding.toLowerCase() !== 'chunked') {
+  if (isHttp10 && framing !== 0 && coding !== '' && coding.toLowerCase() !== 'chunked') {
     return invalid(`Transfer-Encoding ${coding} for an HTTP/1.0 request`);
   }
-  const isChunked = hasBody && !isHttp10 && coding !== '' && isChunkedCoding(coding);
-  const isDelimited = !hasBody || isChunked || (coding === '' && length !== undefined);
+  const isChunked = framing === 'chunked' && !isHttp10;
+  const isDelimited = isChunked || typeof framing === 'number';
   const keepAlive = mayKeepAlive && isDelimited;
 
   let text = `HTTP/1.1 ${status} ${safeText(response.reason)}\r\n`;
   text += fields.lines(
     (name) =>
-      // Transfer-Encoding overrides Content-Length (RFC 9112, section 6.3).
-      (name === 'content-length' && coding !== '') ||
-      (name === 'transfer-encoding' && (coding === '' || isHttp10)) ||
+      (name === 'transfer-encoding' && isHttp10) ||
       (name === 'proxy-authenticate' && request.method !== 'CONNECT'),
   );
   const protocol = offeredProtocol(status, fields);
@@ -72,12 +66,9 @@ export function responseHead(
     text += `Connection: Upgrade${option === '' ? '' : `, ${option}`}\r\nUpgrade: ${protocol}\r\n`;
   } else if (option !== '') text += `Connection: ${option}\r\n`;
   if (announcesKeepAlive) text += KEEP_ALIVE_LINE;
-  const allowsReuse = response.keepAlive && isDelimited && (coding === '' || length === undefined);
+  const allowsReuse = response.keepAlive && isDelimited;
   return { kind: 'response', text: `${text}\r\n`, isChunked, keepAlive, allowsReuse };
 }
-
-const isChunkedCoding = (coding: string): boolean =>
-  coding === 'chunked' || listMembers(coding).at(-1) === 'chunked';
 
 /**
  * The Upgrade field of a response. An advertisement of HTTP/2 is dropped, as is a client's request

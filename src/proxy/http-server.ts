@@ -10,14 +10,15 @@ export class HttpServer extends Server {
   readonly #clients = new Set<HttpConnection>();
   readonly #pool: Pool;
 
-  constructor(route: Route, { connections, connectMs, affinity }: ServerParts, now: () => number) {
+  constructor(route: Route, options: ServerParts, now: () => number) {
     super({ allowHalfOpen: true, noDelay: true, ...KEEP_ALIVE });
-    this.#pool = new Pool(() => route.balancer.picker.instances, now);
+    const { connections, connectMs, affinity, inactivityMs = 0, reuse = 'always' } = options;
+    this.#pool = new Pool(() => route.balancer.picker.instances, now, reuse);
     const parts = { route, connectMs, affinity, pool: this.#pool };
     this.on('connection', (socket) => {
       if (!connections.admit(socket)) return;
       route.connections += 1;
-      const client = new HttpConnection(socket, parts);
+      const client = new HttpConnection(socket.setTimeout(inactivityMs), parts);
       this.#clients.add(client);
       socket.once('close', () => this.#clients.delete(client));
     });

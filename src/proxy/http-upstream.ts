@@ -19,6 +19,8 @@ export class Upstream {
   error: Error | undefined;
   /** When it last entered the pool. Undefined for a new connection. */
   idleSinceMs: number | undefined;
+  /** The client connection of the latest request. */
+  lastClient: Socket | undefined;
   #isTunnel = false;
 
   constructor() {

@@ -8,9 +8,9 @@ import type { ListenAddress, RouteName, EmitEvent } from './events.ts';
 import { HttpServer } from './http-server.ts';
 import { Listener } from './listener.ts';
 import { Route } from './route.ts';
-import { tcpServer } from './tcp-server.ts';
+import { type ServerParts, tcpServer } from './tcp-server.ts';
 
-export interface ProxyOptions {
+export interface ProxyOptions extends Pick<ServerParts, 'inactivityMs' | 'reuse'> {
   /** The registry client. The proxy does not close it. */
   readonly client: Rollcall;
   readonly runtime: ClientRuntime;
@@ -108,8 +108,8 @@ export class Proxy {
   }
 
   #serverFor(route: Route): Server {
-    const { http, connectMs, affinity, runtime } = this.#options;
-    const parts = { connections: this.#connections, connectMs, affinity };
+    const { http, runtime } = this.#options;
+    const parts = { ...this.#options, connections: this.#connections };
     return http ? new HttpServer(route, parts, () => runtime.now()) : tcpServer(route, parts);
   }
 }

@@ -4,10 +4,15 @@ import type { Socket } from 'node:net';
 /** How long to wait for pending writes to be sent before resetting a connection. */
 const FLUSH_MS = 30_000;
 
-export function splice(one: Socket, other: Socket): void {
-  one.pipe(other).pipe(one);
-  forwardReset(one, other);
-  forwardReset(other, one);
+/** If `client` has an inactivity timeout, it resets both connections. */
+export function splice(client: Socket, instance: Socket): void {
+  client.pipe(instance).pipe(client);
+  forwardReset(client, instance);
+  forwardReset(instance, client);
+  client.once('timeout', () => {
+    reset(client);
+    reset(instance);
+  });
 }
 
 function forwardReset(from: Socket, to: Socket): void {

@@ -4,6 +4,7 @@ import { createServer, type Server, type Socket } from 'node:net';
 import { type Affinity, clientAddress, sourceKey } from './affinity.ts';
 import type { Connections } from './connections.ts';
 import { dial, KEEP_ALIVE } from './dial.ts';
+import type { Reuse } from './http-pool.ts';
 import type { Route } from './route.ts';
 import { reset, splice } from './splice.ts';
 
@@ -11,7 +12,11 @@ export interface ServerParts {
   readonly connections: Connections;
   /** How long one instance may take to accept a connection. */
   readonly connectMs: number;
-  readonly affinity: Affinity | undefined;
+  readonly affinity?: Affinity | undefined;
+  /** Ends a request or connection that transfers nothing for this long. Default: never. */
+  readonly inactivityMs?: number | undefined;
+  /** HTTP only. Default: `always`. */
+  readonly reuse?: Reuse | undefined;
 }
 
 export function tcpServer(route: Route, parts: ServerParts): Server {
@@ -32,7 +37,7 @@ async function forward(socket: Socket, route: Route, parts: ServerParts): Promis
     instance.once('close', () => picked[Symbol.dispose]());
     route.recordSuccess();
     if (socket.destroyed) reset(instance);
-    else splice(socket, instance);
+    else splice(socket.setTimeout(parts.inactivityMs ?? 0), instance);
   } catch (error) {
     route.recordFailure(error);
     reset(socket);

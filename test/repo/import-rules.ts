@@ -112,6 +112,7 @@ const PACKAGES: Readonly<Record<string, readonly string[]>> = {
   protobufjs: ['registry', 'schema', 'api', 'client/testing'],
   re2js: ['consul'],
   'string-width': ['cli'],
+  undici: ['proxy'],
   yaml: ['input', 'cli'],
   zod: ['config', 'api'],
 };

@@ -19,7 +19,8 @@ import type { Address } from '../../lib/address.ts';
 import { messageOf } from '../../lib/errors.ts';
 import { unquote } from '../../lib/unquote.ts';
 import { type Affinity, parseAffinity } from '../../proxy/affinity.ts';
-import { Proxy } from '../../proxy/proxy.ts';
+import { type Reuse, REUSE_MODES } from '../../proxy/http-pool.ts';
+import { Proxy, type ProxyOptions } from '../../proxy/proxy.ts';
 import type { RouteName } from '../../proxy/events.ts';
 import { serveAll } from '../../proxy/serve-all.ts';
 import {
@@ -42,6 +43,8 @@ interface ProxyFlags extends ClientFlags {
   readonly service?: readonly string[];
   readonly listen?: readonly string[];
   readonly http?: true;
+  readonly httpReuse?: Reuse;
+  readonly inactivityMs?: number;
   readonly policy: PolicyName;
   readonly affinity?: Affinity;
   readonly zone?: string;
@@ -67,6 +70,7 @@ const TCP_DRAIN_MS = 7000;
  * and tunnels.
  */
 const HTTP_DRAIN_MS = 30_000;
+const MAX_INACTIVITY_MS = 86_400_000;
 const MAX_DRAIN_MS = 3_600_000;
 
 export function addProxy(program: Command, context: CliContext): void {
@@ -102,23 +106,8 @@ export function addProxy(program: Command, context: CliContext): void {
       'session affinity: source, or with --http cookie, cookie:NAME or header:NAME',
       affinityFrom,
     )
-    .option('--zone <name>', 'prefer instances in this zone')
-    .addOption(
-      new Option('--connect-ms <n>', 'connect timeout per instance')
-        .argParser(durationArg('milliseconds', 1, MAX_CONNECT_MS))
-        .default(CONNECT_TIMEOUT_MS),
-    )
-    .addOption(
-      new Option('--max-connections <n>', 'maximum concurrent connections')
-        .argParser(integerArg(1, MAX_CONNECTION_LIMIT))
-        .default(DEFAULT_MAX_CONNECTIONS),
-    )
-    .addOption(
-      new Option(
-        '--drain-ms <n>',
-        `time allowed for connections to close after SIGTERM (default: ${TCP_DRAIN_MS}, with --http ${HTTP_DRAIN_MS})`,
-      ).argParser(durationArg('milliseconds', 1, MAX_DRAIN_MS)),
-    );
+    .option('--zone <name>', 'prefer instances in this zone');
+  addConnectionOptions(command);
   command.option(
     '--metrics <address>',
     'host:port on which to serve Prometheus metrics at /metrics',
@@ -134,8 +123,42 @@ export function addProxy(program: Command, context: CliContext): void {
   addClientOptions(command, { namespace: true }).action((flags: ProxyFlags) => run(flags, context));
 }
 
+function addConnectionOptions(command: Command): void {
+  command
+    .addOption(
+      new Option('--connect-ms <n>', 'connect timeout per instance')
+        .argParser(durationArg('milliseconds', 1, MAX_CONNECT_MS))
+        .default(CONNECT_TIMEOUT_MS),
+    )
+    .addOption(
+      new Option('--max-connections <n>', 'maximum concurrent connections')
+        .argParser(integerArg(1, MAX_CONNECTION_LIMIT))
+        .default(DEFAULT_MAX_CONNECTIONS),
+    )
+    .addOption(
+      new Option(
+        '--drain-ms <n>',
+        `time allowed for connections to close after SIGTERM (default: ${TCP_DRAIN_MS}, with --http ${HTTP_DRAIN_MS})`,
+      ).argParser(durationArg('milliseconds', 1, MAX_DRAIN_MS)),
+    )
+    .addOption(
+      new Option(
+        '--inactivity-ms <n>',
+        'end a request, tunnel or TCP connection that transfers no data for this long (default: 0, never)',
+      ).argParser(durationArg('milliseconds', 0, MAX_INACTIVITY_MS)),
+    )
+    .addOption(
+      new Option(
+        '--http-reuse <mode>',
+        'when clients share connections to an instance (default: always)',
+      )
+        .choices(REUSE_MODES)
+        .argParser(choiceArg(REUSE_MODES)),
+    );
+}
+
 async function run(flags: ProxyFlags, context: CliContext): Promise<void> {
-  const { json = false, namespace = 'default', policy, zone, connectMs, maxConnections } = flags;
+  const { json = false, namespace = 'default' } = flags;
   asFlagError(() => namespace === '*' || validNamespace(namespace));
   const names = (flags.service ?? []).map((text) => parseRoute(text, namespace));
   if (namespace === '*' && flags.listen !== undefined) {
@@ -143,7 +166,7 @@ async function run(flags: ProxyFlags, context: CliContext): Promise<void> {
       '--namespace: "*" can match several services: specify one namespace with --listen',
     );
   }
-  const affinity = affinityOf(flags);
+  const options = forwardingOptions(flags);
   const addresses = await listenAddressesOf(flags);
   const [metricsAddr] = await checkBindable([flags.metrics ?? []].flat(), '--metrics');
   context.ignoreClosedOutput();
@@ -162,8 +185,7 @@ async function run(flags: ProxyFlags, context: CliContext): Promise<void> {
       const client = new Rollcall({ api, namespace: 'default', logger, cacheFile });
       try {
         const { runtime } = context;
-        const http = flags.http === true;
-        const options = { http, policy, affinity, zone, connectMs, maxConnections };
+        const { http } = options;
         const proxy = new Proxy({ ...options, client, runtime, emit: log.report });
         // Imported lazily: prom-client costs memory and start-up time.
         const metricsModule = metricsAddr && (await import('../../proxy/metrics.ts'));
@@ -203,6 +225,21 @@ async function run(flags: ProxyFlags, context: CliContext): Promise<void> {
     },
     (line, category) => log.write('warn', category, line),
   );
+}
+
+function forwardingOptions(flags: ProxyFlags): Omit<ProxyOptions, 'client' | 'runtime' | 'emit'> {
+  const {
+    http = false,
+    httpReuse: reuse,
+    policy,
+    zone,
+    connectMs,
+    inactivityMs,
+    maxConnections,
+  } = flags;
+  if (reuse !== undefined && !http) throw new ConfigError('--http-reuse: requires --http: add it');
+  const affinity = affinityOf(flags);
+  return { http, reuse, policy, affinity, zone, connectMs, inactivityMs, maxConnections };
 }
 
 function spreadOf({ endpointOrder }: ProxyFlags, context: CliContext): number | undefined {
