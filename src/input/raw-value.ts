@@ -1,9 +1,8 @@
 // Parses YAML and JSON while keeping each scalar's source text, so that 1.10 stays 1.10 and 0123456
 // keeps its zero. Field readers convert the text.
-import { createRequire } from 'node:module';
 import { parse as parseJson } from 'lossless-json';
-import type { Document } from 'yaml';
 import { messageOf } from '../lib/errors.ts';
+import { parseYamlDocuments } from './yaml-documents.ts';
 
 /**
  * Strings, numbers and booleans are kept as text. Null is an explicit null or an empty YAML value.
@@ -20,12 +19,6 @@ export const isRawMap = (value: RawValue | undefined): value is RawMap =>
 const MAX_CHARACTERS = 8 * 1024 * 1024;
 
 const keepText = (text: string): string => text;
-
-/** Tagged scalars such as `!!int 5` also stay text. */
-const plainTags = ['int', 'float', 'bool'].map((name) => ({
-  tag: `tag:yaml.org,2002:${name}`,
-  resolve: keepText,
-}));
 
 /**
  * Parses all documents in the text, trying JSON first because it is faster. Throws a one-line Error
@@ -70,26 +63,12 @@ export function parseRawJson(text: string, positionOf = (at: number): number => 
   }
 }
 
-/** Loaded lazily: most nodes read no YAML and would keep the parser in memory. */
-const yaml = (): typeof import('yaml') => createRequire(import.meta.url)('yaml');
-
 function yamlDocuments(text: string): readonly RawValue[] {
-  const parsed = yaml().parseAllDocuments(text, {
-    schema: 'failsafe',
-    customTags: ['null', ...plainTags],
-    merge: true,
-    logLevel: 'silent',
-  });
-  const documents: readonly Document[] = Array.isArray(parsed) ? parsed : [];
-  return documents.map((document) => {
-    // Treat warnings, such as an unknown tag, as errors, because the value would be misread.
-    const [problem] = [...document.errors, ...document.warnings];
-    if (problem !== undefined) {
-      const message = problem.message.split('\n')[0]?.replace(/:$/, '') ?? '';
-      throw new Error(likelyCause(text) ?? message, { cause: problem });
-    }
-    return toRaw(document.toJS());
-  });
+  try {
+    return parseYamlDocuments(text);
+  } catch (cause) {
+    throw new Error(likelyCause(text) ?? messageOf(cause), { cause });
+  }
 }
 
 /**

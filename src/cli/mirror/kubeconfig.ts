@@ -2,9 +2,9 @@
 // includes tokens and private keys.
 import { existsSync, readFileSync } from 'node:fs';
 import { dirname, resolve } from 'node:path';
-import { parse, YAMLParseError } from 'yaml';
 import { ConfigError } from '../../config/config-error.ts';
 import { decodeText } from '../../input/decode-text.ts';
+import { parseYamlDocuments, YamlError } from '../../input/yaml-documents.ts';
 import { messageOf } from '../../lib/errors.ts';
 import { fileErrorText } from '../../lib/unquote.ts';
 
@@ -81,11 +81,10 @@ function readFile(path: string): KubeconfigFile {
   let content: unknown;
   try {
     // Every scalar stays text, as in a context named 2024.
-    content =
-      parse(text, { schema: 'failsafe', customTags: ['null'], merge: true, logLevel: 'error' }) ??
-      {};
+    const documents = parseYamlDocuments(text, true);
+    content = documents.length > 1 ? undefined : (documents[0] ?? {});
   } catch (error) {
-    const line = error instanceof YAMLParseError ? error.linePos?.[0].line : undefined;
+    const line = error instanceof YamlError ? error.line : undefined;
     throw new ConfigError(`kubeconfig ${path}: invalid YAML${line ? ` in line ${line}` : ''}`);
   }
   if (isMapping(content)) return { path, content };

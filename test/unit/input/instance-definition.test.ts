@@ -125,7 +125,7 @@ describe('an instance', () => {
       'namspace: is outside the instances: set it in each',
     ],
     ['text', 'is not an instance: specify service_name, host and port'],
-    [`${one}version: !!binary aGk=`, 'it holds binary data'],
+    [`${one}version: !!binary aGk=`, 'binary at line 4, column 10'],
     ['service_name: s\nservice_name: t', 'Map keys must be unique at line 2, column 1'],
     ['{"service_name": "s", "service_name": "t"}', 'Map keys must be unique at line 1'],
     ['a:\n\tb: 1', 'line 2 begins with a tab: indent with spaces'],

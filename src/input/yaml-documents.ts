@@ -1,0 +1,157 @@
+// Reads YAML in linear time, with every scalar as text. The library builds the syntax tree. Aliases
+// and duplicate keys are handled here, because its own handling is quadratic and counts aliases
+// instead of their size.
+import { createRequire } from 'node:module';
+import type { Alias, LineCounter, ParsedNode, YAMLMap } from 'yaml';
+
+export type YamlValue =
+  | string
+  | null
+  | readonly YamlValue[]
+  | { readonly [key: string]: YamlValue };
+
+/** The message may quote the input. */
+export class YamlError extends Error {
+  override readonly name = 'YamlError';
+  readonly line: number;
+
+  constructor(problem: string, { line, col }: ReturnType<LineCounter['linePos']>) {
+    super(`${problem} at line ${line}, column ${col}`);
+    this.line = line;
+  }
+}
+
+/** How many keys and values the aliases of one file may stand for. */
+const MAX_EXPANDED_VALUES = 1_000_000;
+/** Text counts as one further value for this many characters. */
+const CHARACTERS_PER_VALUE = 64;
+
+/** Tagged scalars such as `!!int 5` also stay text. */
+const plainTags = ['int', 'float', 'bool'].map((name) => ({
+  tag: `tag:yaml.org,2002:${name}`,
+  resolve: (text: string): string => text,
+}));
+
+/**
+ * Throws a YamlError. Unless `isLenient`, a warning such as an unknown tag is an error, because the
+ * value would be misread. An alias shares the value of its anchor.
+ */
+export const parseYamlDocuments = (text: string, isLenient = false): readonly YamlValue[] =>
+  new YamlReader(text).documents(isLenient);
+
+interface Anchor {
+  /** Undefined until the end of the anchored node. */
+  value?: YamlValue;
+  size: number;
+}
+
+class YamlReader {
+  /** Loaded lazily: most nodes read no YAML and would keep the parser in memory. */
+  readonly #yaml: typeof import('yaml') = createRequire(import.meta.url)('yaml');
+  readonly #lines = new this.#yaml.LineCounter();
+  readonly #text: string;
+  readonly #anchors = new Map<string, Anchor>();
+  /** The values read so far, with aliases expanded. */
+  #size = 0;
+  /** The part of `#size` that comes from aliases. */
+  #expanded = 0;
+
+  constructor(text: string) {
+    this.#text = text;
+  }
+
+  documents(isLenient: boolean): readonly YamlValue[] {
+    const parsed = this.#yaml.parseAllDocuments(this.#text, {
+      schema: 'failsafe',
+      customTags: ['null', ...plainTags],
+      resolveKnownTags: false,
+      merge: true,
+      uniqueKeys: false,
+      prettyErrors: false,
+      lineCounter: this.#lines,
+      logLevel: 'silent',
+    });
+    return parsed.map(({ errors, warnings, contents }) => {
+      const problem = errors[0] ?? (isLenient ? undefined : warnings[0]);
+      if (problem) throw this.#error(problem.message.split('\n')[0] ?? '', problem.pos[0]);
+      this.#anchors.clear();
+      return this.#read(contents);
+    });
+  }
+
+  #read(node: ParsedNode | null): YamlValue {
+    if (node === null) return null;
+    if (this.#yaml.isAlias(node)) return this.#resolve(node);
+    const anchor: Anchor = { size: 0 };
+    if (node.anchor !== undefined) this.#anchors.set(node.anchor, anchor);
+    const sizeBefore = this.#size;
+    if (this.#yaml.isMap(node)) anchor.value = this.#readMapping(node);
+    else if (this.#yaml.isSeq(node)) anchor.value = node.items.map((item) => this.#read(item));
+    else {
+      anchor.value = node.value === null ? null : node.source;
+      this.#size += Math.floor(node.source.length / CHARACTERS_PER_VALUE);
+    }
+    this.#size += 1;
+    anchor.size = this.#size - sizeBefore;
+    return anchor.value;
+  }
+
+  #resolve({ source, range: [offset] }: Alias.Parsed): YamlValue {
+    const anchor = this.#anchors.get(source);
+    if (anchor?.value === undefined) {
+      throw this.#error(`the alias *${source} needs a complete anchor before it`, offset);
+    }
+    this.#size += anchor.size;
+    this.#expand(anchor.size, offset);
+    return anchor.value;
+  }
+
+  #expand(size: number, offset: number): void {
+    this.#expanded += size;
+    if (this.#expanded <= MAX_EXPANDED_VALUES) return;
+    throw this.#error(
+      `aliases expand to more than ${MAX_EXPANDED_VALUES} values: use fewer, or split the file`,
+      offset,
+    );
+  }
+
+  #readMapping(node: YAMLMap.Parsed): YamlValue {
+    const entries = new Map<string, YamlValue>();
+    const ownKeys = new Set<YamlValue>();
+    for (const { key, value } of node.items) {
+      const [start, end] = key.range;
+      const name = this.#read(key);
+      if (this.#yaml.isScalar(key)) {
+        // The library represents the merge key as a symbol.
+        if (typeof key.value === 'symbol') {
+          this.#merge(entries, value, start);
+          continue;
+        }
+        if (ownKeys.has(name)) throw this.#error('Map keys must be unique', start);
+        ownKeys.add(name);
+      }
+      const isText = name === null || typeof name === 'string';
+      entries.set(isText ? (name ?? '') : this.#text.slice(start, end), this.#read(value));
+    }
+    return Object.fromEntries(entries);
+  }
+
+  /** Adds the keys that `entries` lacks (https://yaml.org/type/merge.html). */
+  #merge(entries: Map<string, YamlValue>, node: ParsedNode | null, offset: number): void {
+    const given = this.#read(node);
+    const sources: readonly YamlValue[] = Array.isArray(given) ? given : [given];
+    for (const source of sources) {
+      if (typeof source !== 'object' || source === null || Array.isArray(source)) {
+        throw this.#error('<< needs a mapping or a list of mappings', offset);
+      }
+      const merged = Object.entries(source);
+      // Nested merges copy the same keys many times, even without an alias.
+      if (!this.#yaml.isAlias(node)) this.#expand(merged.length, offset);
+      for (const [key, value] of merged) if (!entries.has(key)) entries.set(key, value);
+    }
+  }
+
+  #error(problem: string, offset: number): YamlError {
+    return new YamlError(problem, this.#lines.linePos(offset));
+  }
+}
