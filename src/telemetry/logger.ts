@@ -1,6 +1,7 @@
 // The root logger of the process; each component gets a child logger. Events are short messages
 // with searchable fields. raft/ and registry/ do not log.
 import { type Logger, pino } from 'pino';
+import { safeJson } from '../lib/json-text.ts';
 import { LogWriter } from './log-writer.ts';
 
 export type { Logger } from 'pino';
@@ -40,17 +41,27 @@ export async function createLogger({
     maxBufferBytes: MAX_BUFFERED_BYTES,
     onDropped: (lines) => log.warn({ event: 'log_lines_dropped', lines }),
   });
-  const stream = format === 'pretty' ? await prettyPrint(writer) : writer;
+  const output = format === 'pretty' ? await prettyPrint(writer) : writer;
+  const stream = { write: (line: string) => output.write(safeJson(line)) };
   const timestamp = pino.stdTimeFunctions.isoTime;
   const log = pino({ level, base: null, timestamp, serializers: errorSerializer() }, stream);
   return { log, flush: () => writer.flush() };
 }
 
+/**
+ * pino-pretty prints decoded JSON strings. Doubling the backslash keeps each control character
+ * escaped, except the line breaks of a stack trace.
+ */
+const keepEscapes = (json: string): string =>
+  json.replaceAll(/\\(?:(["\\]|n {4}at )|.)/g, (escape, isHarmless) =>
+    isHarmless ? escape : `\\${escape}`,
+  );
+
 /** Imports pino-pretty lazily, because most nodes log JSON. */
 async function prettyPrint(writer: LogWriter): Promise<Pick<LogWriter, 'write'>> {
   const { prettyFactory } = await import('pino-pretty');
   const pretty = prettyFactory(PRETTY);
-  return { write: (line) => writer.write(pretty(line)) };
+  return { write: (line) => writer.write(pretty(keepEscapes(line))) };
 }
 
 /**

@@ -10,7 +10,7 @@ export const FOLDERS: Readonly<Record<string, readonly string[]>> = {
   registry: ['lib'],
   input: ['schema', 'lib'],
   config: ['input', 'net/tls', 'lib'],
-  telemetry: [],
+  telemetry: ['lib'],
   schema: ['lib'],
   'net/http2': [],
   'net/grpc': ['net/http2', 'lib'],

@@ -1,5 +1,6 @@
 // SDK events, which are logged and published on diagnostics channels.
 import { channel } from 'node:diagnostics_channel';
+import { printable } from '../../lib/printable.ts';
 import type { GrantExpiry } from './grant-expiry.ts';
 
 /** Any logger with `info` and `warn`, such as pino or console. */
@@ -83,14 +84,14 @@ export function createEventEmitter(logger: Logger | undefined): EmitEvent {
     const published = channel(`rollcall:client:${event.kind}`);
     if (published.hasSubscribers) published.publish(event);
     const [level, line] = logLineOf(event);
-    if (logger !== undefined) logger[level](`rollcall: ${line}`);
+    if (logger !== undefined) logger[level](`rollcall: ${printable(line)}`);
     else if (unwarned.delete(event.kind)) {
       const code = `ROLLCALL_${event.kind.toUpperCase().replaceAll('-', '_')}`;
       const text =
         event.kind === 'outage'
           ? `the registry is unavailable, retrying (check the endpoints option or ROLLCALL_ENDPOINTS): ${event.reason}`
           : line;
-      process.emitWarning(`rollcall: ${text}`, { code });
+      process.emitWarning(`rollcall: ${printable(text)}`, { code });
     }
   };
 }

@@ -59,6 +59,18 @@ describe('a log', () => {
     expect(plain).toMatch(/^\[[\d:.]+\] INFO: node: ready .*"node_id":"n1"/);
   });
 
+  test.for(['json', 'pretty'] as const)('in %s format escapes user text', async (format) => {
+    const user = 'a\u009b\u001b[2J\u202e\u2028\u007f\r\b\\\nforged';
+    const text = await logged(({ log }) => {
+      log.warn({ event: 'xds_nack', reason: user, [user]: [user], err: new Error(user) }, user);
+    }, format);
+    // oxlint-disable-next-line no-control-regex -- the colours of the pretty format
+    const plain = text.replaceAll(/\u001b\[\d+m/g, '');
+    expect(plain).not.toMatch(/(?!\n)[\p{Cc}\u202e\u2028]|^\s*forged/mu);
+    expect(plain).toContain(String.raw`a\u009b\u001b[2J`);
+    if (format === 'json') expect(JSON.parse(text)).toMatchObject({ reason: user });
+  });
+
   test('applies source maps only to the stacks that it writes', async () => {
     const before = process.sourceMapsEnabled;
     process.setSourceMapsEnabled(true);
