@@ -35,7 +35,7 @@ export function planNodes(
   nodes: number,
   basePort: number,
   directory: string,
-  servesConsul = true,
+  servesConsul: (name: string) => boolean = () => true,
 ): readonly PlannedNode[] {
   const layouts = Array.from({ length: nodes }, (_, position) => {
     const port = basePort + PORTS_PER_NODE * position;
@@ -46,7 +46,7 @@ export function planNodes(
       peerAddress: `${HOST}:${port + PEER_OFFSET}`,
       httpAddress: `${HOST}:${port + HTTP_OFFSET}`,
       dnsAddress: `${HOST}:${port + DNS_OFFSET}`,
-      ...(servesConsul &&
+      ...(servesConsul(name) &&
         position < MAX_CONSUL_NODES && { consulAddress: `${HOST}:${port + CONSUL_OFFSET}` }),
       dataDir: join(directory, name),
     };

@@ -55,9 +55,13 @@ export async function runDev(options: DevOptions, context: CliContext): Promise<
     );
   }
   const { dnsZone, consul } = checkSharedSettings(options.settings, context);
-  const planned = planNodes(nodes, basePort, dataDir, !hidesConsulZone(dnsZone, consul.datacenter));
+  const hasConsul = !hidesConsulZone(dnsZone, consul.datacenter);
+  const wanted = planNodes(nodes, basePort, dataDir, () => hasConsul);
   checkClusterSize(dataDir, nodes);
-  for (const plan of planned) await checkPorts(plan);
+  for (const plan of wanted) await checkPorts(plan);
+  const withConsul = new Set<string>();
+  for (const plan of wanted) if (await canServeConsul(plan, context)) withConsul.add(plan.name);
+  const planned = planNodes(nodes, basePort, dataDir, (name) => withConsul.has(name));
   for (const plan of planned) makeDirectory(plan.dataDir);
   const names = planned.map(({ name }) => name);
   const certificates = options.secure ? await devCertificates(dataDir, names, context) : undefined;
@@ -132,12 +136,25 @@ function makeDirectory(path: string): void {
 }
 
 async function checkPorts(plan: PlannedNode): Promise<void> {
-  const { clientAddress, peerAddress, httpAddress, dnsAddress, consulAddress = '' } = plan;
-  for (const text of [clientAddress, peerAddress, httpAddress, dnsAddress, consulAddress]) {
+  const { clientAddress, peerAddress, httpAddress, dnsAddress } = plan;
+  for (const text of [clientAddress, peerAddress, httpAddress, dnsAddress]) {
     const address = parseAddress(text);
     const udp = text === dnsAddress || undefined;
     if (address === undefined) continue;
     await checkListen(address, `--base-port, node ${plan.name}`, udp);
+  }
+}
+
+/** The cluster works without the Consul API, so a port in use is only a warning. */
+async function canServeConsul(plan: PlannedNode, context: CliContext): Promise<boolean> {
+  const address = parseAddress(plan.consulAddress ?? '');
+  if (address === undefined) return false;
+  try {
+    await checkListen(address, `${plan.name} starts without the Consul API`);
+    return true;
+  } catch (error) {
+    context.warn(`rollcall: warning: ${messageOf(error)}`);
+    return false;
   }
 }
 
@@ -168,7 +185,8 @@ function nextSteps(
     basePort === DEFAULT_BASE_PORT && nodes === 3
       ? ''
       : ` --endpoints ${plans.map(({ clientAddress }) => clientAddress).join(',')}`;
-  const { httpAddress: http = '', dnsAddress = '', consulAddress } = plans[0] ?? {};
+  const { httpAddress: http = '', dnsAddress = '' } = plans[0] ?? {};
+  const consulAddress = plans.find((plan) => plan.consulAddress !== undefined)?.consulAddress;
   const scheme = certificates === undefined ? 'http' : 'https';
   const consul = consulAddress === undefined ? '' : `Consul API: ${scheme}://${consulAddress}  `;
   const bootstrap = `export ROLLCALL_TOKEN=$(${command} token bootstrap${endpoints}); echo $ROLLCALL_TOKEN`;

@@ -4,6 +4,7 @@ import { spawn } from 'node:child_process';
 import { X509Certificate } from 'node:crypto';
 import { once } from 'node:events';
 import { readFileSync, writeFileSync } from 'node:fs';
+import { createServer } from 'node:net';
 import { join } from 'node:path';
 import { connect } from 'node:tls';
 import { test } from 'vitest';
@@ -110,4 +111,19 @@ test.concurrent('dev stops its nodes and exits with 0', async ({ expect }) => {
   expect(await dev.closed).toEqual([0, null]);
   expect(dev.output()).not.toContain('Debugger');
   expect(dev.output()).toContain('All nodes have stopped.');
+});
+
+test.concurrent('dev starts without the Consul API if its port is in use', async ({ expect }) => {
+  using scratch = new Certificates();
+  const port = await freeBasePort();
+  await using other = createServer().listen(port + 3, '127.0.0.1');
+  await once(other, 'listening');
+  const main = join(repositoryRoot(), 'dist/cli/main.js');
+  const flags = ['--nodes=1', `--data-dir=${scratch.path('dev')}`, `--base-port=${port}`];
+  await using dev = start([process.execPath, main, 'dev', ...flags]);
+  await dev.printed('DNS: ');
+  dev.child.kill('SIGTERM');
+  expect(await dev.closed).toEqual([0, null]);
+  expect(dev.output()).toContain(`n1 starts without the Consul API: 127.0.0.1:${port + 3} `);
+  expect(dev.output()).not.toContain('Consul API: http');
 });

@@ -55,5 +55,5 @@ test("dev enables the listener up to n5, because n6's port is n1's DNS port", ()
   const nodes = planNodes(7, 9000, 'data');
   const ports = nodes.map(({ consulAddress }) => consulAddress?.split(':')[1]);
   expect(ports).toEqual(['9003', '9013', '9023', '9033', '9043', undefined, undefined]);
-  expect(planNodes(1, 9000, 'data', false)[0]?.arguments).toContain('--listen-consul=off');
+  expect(planNodes(1, 9000, 'data', () => false)[0]?.arguments).toContain('--listen-consul=off');
 });
