@@ -6,9 +6,9 @@ import {
   type Dispatcher,
   type DispatchRequest as Request,
   globalDispatcher,
-  instanceDispatcher,
   honouringNoProxy,
 } from './dispatcher.ts';
+import { closeWhenIdle } from './idle-connections.ts';
 import { isTimeout } from './is-timeout.ts';
 import { type FetchHandler, observeHandler } from './fetch-handler.ts';
 
@@ -70,9 +70,9 @@ export class Exchange implements Dispatcher {
       servername: service,
       headers: { ...missingHeaders(request.headers, headers), ...request.headers, host: service },
     };
-    return honouringNoProxy(dispatcher, `${protocol}://${service}`, () =>
-      (dispatcher ?? instanceDispatcher(handler)).dispatch(routed, this.#observe(request, handler)),
-    );
+    const given = dispatcher ?? globalDispatcher(handler);
+    const chosen = honouringNoProxy(given, `${protocol}://${service}`, routed.origin);
+    return chosen.dispatch(routed, this.#observe(request, handler));
   }
 
   #observe(request: Request, handler: FetchHandler): FetchHandler {
@@ -80,6 +80,7 @@ export class Exchange implements Dispatcher {
     return observeHandler(handler, {
       onSent: () => {
         this.wasSent = true;
+        if (this.#parts.dispatcher === undefined) closeWhenIdle();
       },
       onStatus: (status) => {
         if (status >= 200) this.#onResponse(picked, status);

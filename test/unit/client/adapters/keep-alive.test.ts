@@ -34,3 +34,15 @@ test.concurrent.for([
   const closed = once(socket, 'close').then(() => 'client');
   expect(await Promise.race([closed, instanceTimeout])).toBe('client');
 });
+
+test.concurrent('the idle timeout does not apply during a slow request of the application', async () => {
+  await using instance = await serve((request, response) => {
+    if (request.url === '/') response.end('ok');
+    else AbortSignal.timeout(1500).addEventListener('abort', () => response.end('slow'));
+  });
+  instance.server.keepAliveTimeout = 0;
+  await using client = fixed({ shop: [instance.address] });
+  await viaFetch(client);
+  await setImmediate();
+  expect(await (await fetch(`http://${instance.address}/slow`)).text()).toBe('slow');
+});
