@@ -1,0 +1,51 @@
+// Fails if Node or a library no longer has an interface of docs/internals/private-interfaces.md.
+import { once } from 'node:events';
+import { Agent, ClientRequest, IncomingMessage, ServerResponse } from 'node:http';
+import { createRequire } from 'node:module';
+import { type AddressInfo, connect, Socket } from 'node:net';
+import { createServer } from 'node:tls';
+import { Channel, ChannelCredentials, experimental, Server } from '@grpc/grpc-js';
+import { expect, test } from 'vitest';
+import { createInjector } from '../../src/net/grpc/grpc-js-session.ts';
+
+const require = createRequire(import.meta.url);
+
+test.for([
+  ['addRequest', Agent.prototype],
+  ['onSocket', ClientRequest.prototype],
+  ['createCall', Channel.prototype],
+  ['_createSecureConnector', ChannelCredentials.createInsecure()],
+  ['createCertificateProviderChannelCredentials', experimental],
+] as const)('%s is a function', ([name, owner]) => {
+  expect(Reflect.get(owner, name)).toBeTypeOf('function');
+});
+
+test('a ServerResponse has _header and shouldKeepAlive', () => {
+  const response = new ServerResponse(new IncomingMessage(new Socket()));
+  expect(response.shouldKeepAlive).toBeTypeOf('boolean');
+  expect(Reflect.get(response.writeHead(200, { A: 'b' }), '_header')).toContain('\r\nA: b\r\n');
+});
+
+test('after a failed handshake, the _parent of a TLSSocket is its TCP socket', async () => {
+  await using server = createServer().listen(0, '127.0.0.1');
+  await once(server, 'listening');
+  const client = connect((server.address() as AddressInfo).port, '127.0.0.1');
+  client.on('error', () => undefined).end('not a handshake');
+  const [[tcp], [, tls]] = await Promise.all([
+    once(server, 'connection'),
+    once(server, 'tlsClientError'),
+  ]);
+  client.destroy();
+  expect(Reflect.get(tls, '_parent')).toBe(tcp);
+});
+
+test('a connection leads to the HTTP/2 server inside grpc-js', () => {
+  const server = new Server();
+  expect(() => createInjector(server)).not.toThrow();
+  server.forceShutdown();
+});
+
+test('grpc-js has its files in build/src', () => {
+  expect(require.resolve('@grpc/grpc-js')).toMatch(/build.src.index\.js$/);
+  expect(() => require.resolve('@grpc/grpc-js/build/src/channelz.js')).not.toThrow();
+});
