@@ -36,6 +36,12 @@ export function* nearestWordInSteps(
   return nearest;
 }
 
+/** Whether `word` is as close to `known` as `nearestWord` requires, if case matters. */
+export function isTypoOf(word: string, known: string): boolean {
+  const edits = editDistance(word, known);
+  return edits <= MAX_EDITS && 2 * edits < word.length;
+}
+
 /** The Levenshtein distance, except that two swapped letters count as one edit. */
 function editDistance(from: string, to: string): number {
   const edits = distance(from, to);

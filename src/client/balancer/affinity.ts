@@ -2,6 +2,7 @@
 // hashing). Only the keys of an instance that joins or leaves move, and all clients agree.
 import { hostname } from 'node:os';
 import { hashText, mix } from '../../lib/text-hash.ts';
+import { warnInvalidOption } from '../core/option-names.ts';
 import type { Endpoint } from './endpoint.ts';
 
 /** The source of the affinity key: the calling host, a request header, or a cookie. */
@@ -13,7 +14,7 @@ export type HeaderLookup = (name: string) => string | undefined;
 /** Header and cookie names are tokens (RFC 9110, section 5.6.2). */
 const TOKEN = /^[\w!#$%&'*+.^`|~-]+$/;
 
-/** Validates the `affinity` option, which may come from untyped code. Throws a TypeError. */
+/** Validates the `affinity` option, which may come from untyped code. Warns if it is invalid. */
 export function parseAffinity(given: Affinity | undefined): Affinity | undefined {
   if (given === undefined || given === 'source') return given;
   const [first, ...others] = Object.entries<unknown>(given ?? {});
@@ -22,7 +23,7 @@ export function parseAffinity(given: Affinity | undefined): Affinity | undefined
     if (kind === 'header') return { header: name.toLowerCase() };
     if (kind === 'cookie') return { cookie: name };
   }
-  throw new TypeError(
+  return warnInvalidOption(
     `affinity: invalid value ${JSON.stringify(given)}: use 'source', { header: NAME } or { cookie: NAME }`,
   );
 }

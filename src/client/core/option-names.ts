@@ -1,5 +1,5 @@
-// Reports unknown options, which TypeScript finds but JavaScript would ignore silently.
-import { nearestWord } from '../../lib/nearest-word.ts';
+// Reports unknown and invalid options, which TypeScript finds but JavaScript would ignore silently.
+import { isTypoOf, nearestWord } from '../../lib/nearest-word.ts';
 import { printable } from '../../lib/printable.ts';
 
 type Known<T> = Readonly<Record<keyof T, true>>;
@@ -11,7 +11,15 @@ const warned = new Set<string>();
  * A name that resembles one of these options causes a warning instead of an error, because earlier
  * versions accepted such names.
  */
-const WARNING_ONLY: ReadonlySet<string> = new Set(['drainMs', 'minDrainMs', 'graceMs', 'affinity']);
+const WARNING_ONLY: ReadonlySet<string> = new Set([
+  'drainMs',
+  'minDrainMs',
+  'graceMs',
+  'affinity',
+  'permanent',
+  'cacheFile',
+  'endpointOrder',
+]);
 
 /** Throws a TypeError for a misspelled option, and warns of any other unknown one. */
 export function checkOptions<T extends object>(given: T, known: Known<T>): void {
@@ -22,6 +30,8 @@ export function checkOptions<T extends object>(given: T, known: Known<T>): void 
       Object.keys(known).filter((one) => !WARNING_ONLY.has(one)),
     );
     if (suggestion === undefined || Object.hasOwn(given, suggestion)) continue;
+    // A settings object may have fields such as PORT.
+    if (!isTypoOf(name, suggestion)) continue;
     throw new TypeError(`${name}: unknown option: did you mean ${suggestion}?`);
   }
   warnUnknownOptions(given, known);
@@ -32,13 +42,31 @@ export function warnUnknownOptions<T extends object>(given: T, known: Known<T>):
   for (const [name, value] of Object.entries(given)) {
     if (value === undefined || Object.hasOwn(known, name)) continue;
     const names = Object.keys(known).join(', ');
-    warnIgnoredOption(`unknown option "${printable(name)}" is ignored; valid options are ${names}`);
+    warnIgnoredOption(`unknown option "${name}" is ignored; valid options are ${names}`);
   }
+}
+
+/**
+ * Parses an option that version 0.2.0 ignored, so that its programs may pass any value. A TypeError
+ * becomes a warning, and the result is then undefined.
+ */
+export function ignoreIfInvalid<T>(parse: () => T): T | undefined {
+  try {
+    return parse();
+  } catch (error) {
+    if (!(error instanceof TypeError)) throw error;
+    return warnInvalidOption(error.message);
+  }
+}
+
+/** `problem` begins with the name of the option. */
+export function warnInvalidOption(problem: string): undefined {
+  warnIgnoredOption(`${problem} (the option is ignored)`);
 }
 
 /** Emits a process warning about an option that has no effect, once for each message. */
 export function warnIgnoredOption(message: string): void {
   if (warned.has(message) || warned.size >= MAX_WARNINGS) return;
   warned.add(message);
-  process.emitWarning(`rollcall: ${message}`, { code: 'ROLLCALL_IGNORED_OPTION' });
+  process.emitWarning(`rollcall: ${printable(message)}`, { code: 'ROLLCALL_IGNORED_OPTION' });
 }

@@ -4,7 +4,7 @@ import type { Affinity } from '../balancer/affinity.ts';
 import type { Picked } from '../balancer/picked.ts';
 import type { PolicyName } from '../balancer/policies.ts';
 import type { RegistryApi } from '../core/registry-api.ts';
-import { warnUnknownOptions } from '../core/option-names.ts';
+import { warnInvalidOption, warnUnknownOptions } from '../core/option-names.ts';
 import { streamChanges, type ChangesOptions, type ServiceChange } from './changes.ts';
 import type { AskOptions } from './read-once.ts';
 import { type Explanation, fetchExplanation } from './explanation.ts';
@@ -107,11 +107,12 @@ export class Service {
    * `it.fail(error)` if the request fails. Throws NoInstanceError if no instance is available.
    */
   pick(options: PickOptions = {}): Picked {
-    warnUnknownOptions(options, { key: true });
+    warnUnknownOptions(options ?? {}, { key: true });
     const { caller } = this.#parts;
-    const { key = caller.keyOf(() => undefined) } = options;
-    if (key !== undefined && typeof key !== 'string') throw new TypeError('key: must be a string');
-    return caller.pick(key);
+    const key = options?.key;
+    if (typeof key === 'string') return caller.pick(key);
+    if (key !== undefined) warnInvalidOption('key: must be a string');
+    return caller.pick(caller.keyOf(() => undefined));
   }
 
   /**

@@ -3,7 +3,12 @@ import type { GrpcCheck } from '../../schema/gen/rollcall/v1/GrpcCheck.ts';
 import type { HealthCheck } from '../../schema/gen/rollcall/v1/HealthCheck.ts';
 import type { HttpCheck } from '../../schema/gen/rollcall/v1/HttpCheck.ts';
 import { parseInteger } from '../core/number-field.ts';
-import { warnIgnoredOption, warnUnknownOptions } from '../core/option-names.ts';
+import {
+  ignoreIfInvalid,
+  warnIgnoredOption,
+  warnInvalidOption,
+  warnUnknownOptions,
+} from '../core/option-names.ts';
 
 /** `warning` keeps the instance in rotation, and `critical` takes it out. */
 export type CheckStatus = 'passing' | 'warning' | 'critical';
@@ -133,7 +138,10 @@ const CHECK_OPTIONS = {
 } as const;
 const MAX_UINT32 = 2 ** 32 - 1;
 
-/** Throws a TypeError that names the field. The registry validates the values. */
+/**
+ * Throws a TypeError that names the field, or warns of an optional one. The registry validates the
+ * values.
+ */
 export function toCheckProto(given: string | Check, target: Target): HealthCheck {
   const check = typeof given === 'string' ? parseCheck(given, target) : given;
   warnUnknownOptions(check, CHECK_OPTIONS);
@@ -141,18 +149,20 @@ export function toCheckProto(given: string | Check, target: Target): HealthCheck
   const numberOf = (field: keyof Check, max = MAX_UINT32): number =>
     parseInteger(`check.${field}`, check[field] ?? 0, 0, max);
   const { initialStatus } = check;
+  const status =
+    initialStatus === undefined
+      ? undefined
+      : ignoreIfInvalid(() => toStatusProto('check.initialStatus', initialStatus));
   const general = {
-    name: stringField(check, 'name'),
-    deregister_after_ms: numberOf('deregisterAfterMs'),
-    ...(initialStatus === undefined
-      ? {}
-      : { initial_status: toStatusProto('check.initialStatus', initialStatus) }),
+    name: optionalString(check, 'name'),
+    deregister_after_ms: ignoreIfInvalid(() => numberOf('deregisterAfterMs')) ?? 0,
+    ...(status === undefined ? {} : { initial_status: status }),
   };
   if (kind === 'reported') return { ...general, reported: { ttl_ms: numberOf('ttlMs') } };
   const port = numberOf('port', 65_535);
   const common = {
     ...general,
-    address: stringField(check, 'address'),
+    address: optionalString(check, 'address'),
     interval_ms: numberOf('intervalMs'),
     timeout_ms: numberOf('timeoutMs'),
     failures_to_unhealthy: numberOf('failuresToUnhealthy'),
@@ -205,25 +215,36 @@ function httpFields(check: Check): HttpCheck {
     Symbol.iterator in Object(headers)
       ? [...(headers as Iterable<[string, unknown]>)]
       : Object.entries(Object(headers));
-  const pairs = entries.map((entry) => {
+  const pairs = entries.flatMap((entry) => {
     const [name, value] = Array.isArray(entry) ? entry : [];
-    if (typeof value === 'string' || typeof value === 'number') return [name, String(value)];
-    throw new TypeError(`check.headers${name === undefined ? '' : `.${name}`}: must be a string`);
+    if (typeof value === 'string' || typeof value === 'number') return [[name, String(value)]];
+    warnInvalidOption(`check.headers${name === undefined ? '' : `.${name}`}: must be a string`);
+    return [];
   });
   return {
     path: stringField(check, 'http'),
-    method: stringField(check, 'method'),
+    method: optionalString(check, 'method'),
     headers: Object.fromEntries(pairs),
-    host: stringField(check, 'host'),
+    host: optionalString(check, 'host'),
     expected_statuses: [check.expectedStatuses ?? []].flat().join(','),
-    body_contains: stringField(check, 'bodyContains'),
+    body_contains: optionalString(check, 'bodyContains'),
     warning_statuses: [check.warningStatuses ?? []].flat().join(','),
-    body: stringField(check, 'body'),
-    max_redirects: parseInteger('check.maxRedirects', check.maxRedirects ?? 0, 0, MAX_UINT32),
+    body: optionalString(check, 'body'),
+    max_redirects:
+      ignoreIfInvalid(() =>
+        parseInteger('check.maxRedirects', check.maxRedirects ?? 0, 0, MAX_UINT32),
+      ) ?? 0,
   };
 }
 
 function tlsFields(check: Check, isTlsServer: boolean): GrpcCheck {
+  if (!(ignoreIfInvalid(() => booleanField(check, 'tls')) ?? isTlsServer)) {
+    for (const field of TLS_ONLY.filter((one) => one !== 'tls' && Boolean(check[one]))) {
+      warnIgnoredOption(`check.${field} is ignored without TLS: set check.tls`);
+    }
+    return { tls: false, tls_verify: false, tls_ca: '', tls_server_name: '' };
+  }
+  // With TLS, invalid values are errors, because ignoring one would turn verification off.
   const ca =
     check.tlsCa instanceof Uint8Array
       ? new TextDecoder().decode(check.tlsCa)
@@ -232,7 +253,7 @@ function tlsFields(check: Check, isTlsServer: boolean): GrpcCheck {
     throw new TypeError('check.tlsCa: turns verification on: remove either it or tlsVerify: false');
   }
   return {
-    tls: booleanField(check, 'tls') ?? isTlsServer,
+    tls: true,
     tls_verify: booleanField(check, 'tlsVerify') ?? false,
     tls_ca: ca,
     tls_server_name: stringField(check, 'tlsServerName'),
@@ -245,10 +266,15 @@ function stringField(check: Check, field: keyof Check): string {
   throw new TypeError(`check.${field}: must be a string`);
 }
 
+const optionalString = (check: Check, field: keyof Check): string =>
+  ignoreIfInvalid(() => stringField(check, field)) ?? '';
+
 function booleanField(check: Check, field: keyof Check): boolean | undefined {
   const value = check[field];
   if (value === undefined || typeof value === 'boolean') return value;
-  throw new TypeError(`check.${field}: must be true or false`);
+  throw new TypeError(
+    `check.${field}: must be true or false, not ${value === null ? 'null' : typeof value}`,
+  );
 }
 
 const LOOPBACK = ['localhost', '127.0.0.1', '[::1]'];
@@ -261,7 +287,11 @@ function parseCheck(text: string, target: Target): Check {
   const [, scheme = '', host, digits, rest = ''] =
     /^(https?|tcp|grpcs?)(?:$|:(?:\/\/(\[.*?\]|[^:/]+):?)?(\d+(?=\/|$))?(.*)$)/i.exec(plain) ?? [];
   if (host !== undefined && ![...LOOPBACK, target.host, `[${target.host}]`].includes(host)) {
-    throw new TypeError(`check: must target the instance's host, ${target.host}: omit ${host}`);
+    const problem = `check: must target the instance's host, ${target.host}: omit ${host}`;
+    if (scheme !== 'http') throw new TypeError(problem);
+    // Version 0.2.0 accepted such a URL, and probed the instance.
+    warnIgnoredOption(`${problem} (the host and port of the URL are ignored)`);
+    return { http: rest || '/' };
   }
   const protocol = scheme.toLowerCase();
   const tls = protocol.endsWith('s') ? { tls: true } : {};

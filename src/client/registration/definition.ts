@@ -4,6 +4,7 @@ import { ZERO_WEIGHT_WARNING } from '../../lib/zero-weight.ts';
 import { validService } from '../core/names.ts';
 import type { InstanceSpec } from './registration.ts';
 import { parseInteger, parsePort } from '../core/number-field.ts';
+import { warnInvalidOption } from '../core/option-names.ts';
 import { type Check, toCheckProto } from './check.ts';
 import type { BoundAddress } from './server-address.ts';
 
@@ -65,11 +66,14 @@ function leaseFields({
   ttlMs,
   id,
 }: Definition): Pick<InstanceSpec, 'ttl_ms' | 'permanent'> {
-  if (typeof permanent !== 'boolean') throw new TypeError('permanent: must be true or false');
-  if (!permanent) return { ttl_ms: parseInteger('ttlMs', ttlMs ?? DEFAULT_TTL_MS, 0, MAX_UINT32) };
-  if (ttlMs) throw new TypeError('ttlMs: cannot be combined with permanent');
-  if (id !== undefined) return { ttl_ms: 0, permanent };
-  throw new TypeError('permanent: requires an id, or each crash would leave an instance behind');
+  if (typeof permanent !== 'boolean') warnInvalidOption('permanent: must be true or false');
+  else if (permanent) {
+    if (ttlMs) warnInvalidOption('permanent: cannot be combined with ttlMs');
+    else if (id !== undefined) return { ttl_ms: 0, permanent };
+    else
+      warnInvalidOption('permanent: requires an id, or each crash would leave an instance behind');
+  }
+  return { ttl_ms: parseInteger('ttlMs', ttlMs ?? DEFAULT_TTL_MS, 0, MAX_UINT32) };
 }
 
 /** `random` ends the default id. Throws a TypeError for an invalid field or check. */

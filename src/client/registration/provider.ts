@@ -4,11 +4,13 @@ import { ClientError } from '../core/client-error.ts';
 import type { EmitEvent } from '../core/events.ts';
 import type { RegistryApi } from '../core/registry-api.ts';
 import { validNamespace, validService } from '../core/names.ts';
-import { checkOptions } from '../core/option-names.ts';
+import { checkOptions, warnInvalidOption } from '../core/option-names.ts';
 import type { Outage } from '../core/outage.ts';
 import { randomHex } from '../core/process.ts';
 import { advertisedHost } from './advertised-host.ts';
 import { CheckReports } from './check-reports.ts';
+import type { InstanceSpec } from './registration.ts';
+import { withoutRejectedField } from './rejected-fields.ts';
 import { type Definition, buildInstance } from './definition.ts';
 import { OwnInstance } from './own-instance.ts';
 import { type ActiveInstance, ActiveInstances } from './active-instances.ts';
@@ -65,6 +67,11 @@ const REGISTER_OPTIONS = {
   ...TIMEOUT_OPTIONS,
 } as const;
 
+const closeOption = ({ close }: RegisterOptions): RegisterOptions['close'] =>
+  close === undefined || typeof close === 'function'
+    ? close
+    : warnInvalidOption('close: must be a function, as in () => app.close()');
+
 export class Provider {
   readonly #api: RegistryApi;
   readonly #namespace: string;
@@ -90,11 +97,9 @@ export class Provider {
   ): Promise<OwnInstance> {
     validService(service);
     checkOptions(options, REGISTER_OPTIONS);
-    const { namespace = this.#namespace, signals = true, signal, close, ...definition } = options;
+    const { namespace = this.#namespace, signals = true, signal, ...definition } = options;
     validNamespace(namespace);
-    if (close !== undefined && typeof close !== 'function') {
-      throw new TypeError('close: must be a function, as in () => app.close()');
-    }
+    const close = closeOption(options);
     const timeouts = parseTimeouts(options);
     const cancelled = AbortSignal.any([this.#closed, ...(signal === undefined ? [] : [signal])]);
     const { runtime } = this.#api;
@@ -105,21 +110,29 @@ export class Provider {
       const bound = await untilListening(server);
       const random = randomHex(4);
       const input = { namespace, service, definition, server };
-      const instanceAt = (host: string): ActiveInstance => {
-        const instance = buildInstance({ ...input, bound: { host, port: bound.port } }, random);
+      const instanceAt = (host: string): InstanceSpec =>
+        buildInstance({ ...input, bound: { host, port: bound.port } }, random);
+      const activate = (instance: InstanceSpec): ActiveInstance => {
         const group = definition.id === undefined ? undefined : workerGroup(instance, emit);
         const reports = new CheckReports(this.#api, instance);
         return { instance, takenOver: new AbortController(), group, reports };
       };
-      let active = instanceAt(bound.host);
+      let active = activate(instanceAt(bound.host));
       // A shutdown may begin while the registration is still waiting for the registry.
       const stopping = new AbortController();
       const stop = AbortSignal.any([cancelled, stopping.signal]);
       const register = async (): Promise<boolean> => {
         const host = definition.host ?? (await this.#resolveHost(bound.host, stop));
         if (host === undefined) return false;
-        active = instanceAt(host);
-        return instances.register(active, stop);
+        active = activate(instanceAt(host));
+        // Ends, because each further attempt has one field less.
+        for (;;) {
+          try {
+            return await instances.register(active, stop);
+          } catch (error) {
+            active = activate(withoutRejectedField(active.instance, error));
+          }
+        }
       };
       const registering = register();
       shutdown = new Shutdown({

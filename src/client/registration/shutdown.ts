@@ -4,7 +4,7 @@ import type { Server } from 'node:net';
 import { deferred } from '../../lib/deferred.ts';
 import { messageOf } from '../../lib/errors.ts';
 import type { ClientEvent, EmitEvent } from '../core/events.ts';
-import { warnUnknownOptions } from '../core/option-names.ts';
+import { warnInvalidOption, warnUnknownOptions } from '../core/option-names.ts';
 import { finishesWithin, processRuntime } from '../core/process.ts';
 import type { ClientRuntime } from '../core/runtime.ts';
 import { isServer, type OtherServer } from './server-address.ts';
@@ -73,8 +73,8 @@ const AFTER_ABORT_MS = 1000;
 const MAX_SETTLE_PASSES = 3;
 const POLL_MS = 10;
 
-/** Returns the timeouts that are set in `options`. Throws a TypeError for an invalid one. */
-export function parseTimeouts(options: ShutdownOptions): ShutdownOptions {
+/** Returns the valid timeouts. Warns of the others, except that `strict` throws a TypeError. */
+export function parseTimeouts(options: ShutdownOptions, strict?: 'drainMs'): ShutdownOptions {
   const names = Object.keys(TIMEOUT_OPTIONS) as readonly (keyof ShutdownOptions)[];
   const entries = names.flatMap((name) => {
     const given: unknown = options[name];
@@ -82,7 +82,11 @@ export function parseTimeouts(options: ShutdownOptions): ShutdownOptions {
     const value = typeof given === 'string' && given.trim() !== '' ? Number(given) : given;
     if (typeof value === 'number' && value >= 0 && value <= MAX_TIMEOUT_MS) return [[name, value]];
     const text = typeof given === 'number' ? given : JSON.stringify(given);
-    throw new TypeError(`${name}: ${text} is not from 0 to ${MAX_TIMEOUT_MS} milliseconds`);
+    const problem = `${name}: ${text} is not from 0 to ${MAX_TIMEOUT_MS} milliseconds`;
+    // Version 0.2.0 accepted null, false and ''.
+    if (name === strict && Number(given) !== 0) throw new TypeError(problem);
+    warnInvalidOption(problem);
+    return [];
   });
   return Object.fromEntries(entries) as ShutdownOptions;
 }
@@ -133,7 +137,7 @@ export class Shutdown implements SignalParticipant, ServerRegistration {
   /** Drains, and closes the server unless it has other registrations. Runs once. */
   leave(options: LeaveOptions = {}): Promise<Left> {
     warnUnknownOptions(options, { ...TIMEOUT_OPTIONS, reason: true });
-    const timeouts = parseTimeouts(options);
+    const timeouts = parseTimeouts(options, 'drainMs');
     if (this.#leaveResult === undefined) {
       this.#timeouts = { ...this.#timeouts, ...timeouts };
       this.#leaveResult = this.#leave(options.reason);

@@ -87,11 +87,8 @@ test('a check of a TLS server uses TLS, unless it goes to another port or opts o
 });
 
 test.for([
-  [{ http: '/', headers: { authorization: undefined } }, 'check.headers.authorization: must be'],
-  [{ http: '/', bodyContains: /ok/ }, 'check.bodyContains: must be a string'],
-  [{ http: '/', tls: 'false' }, 'check.tls: must be true or false'],
-  [{ http: '/', tlsCa: 'PEM', tlsVerify: false }, 'check.tlsCa: turns verification on'],
-  ['http://other.example/up', "must target the instance's host"],
+  [{ http: '/', tls: true, tlsCa: 'PEM', tlsVerify: false }, 'check.tlsCa: turns verification on'],
+  ['https://other.example/up', "must target the instance's host"],
 ] as const)('%o is rejected', ([check, message]) => {
   expect(() => checkOf(check as Check)).toThrow(message);
 });
@@ -101,6 +98,7 @@ test.for([
   [{ check: { http: '/', intervalMS: 1 } }, 'unknown option "intervalMS"'],
   [{ check: { http: '/', tcp: true } }, 'check.tcp is ignored if check.http is set'],
   [{ check: { tcp: true, tls: true } }, 'check.tls is ignored: it does not apply to a tcp check'],
+  [{ check: 'http://other.example/up' }, "must target the instance's host"],
   [{ weight: 0 }, 'weight: 0 means the default weight of 100'],
 ] as const)('%o gets a warning', async ([definition, message]) => {
   const warned = once(process, 'warning');

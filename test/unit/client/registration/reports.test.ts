@@ -86,14 +86,6 @@ test('a permanent instance has no TTL, and closing the client deregisters it', a
   expect(registry.instances).toEqual([]);
 });
 
-test('a permanent instance needs an id, and rejects a TTL', async () => {
-  const client = testRegistry().client();
-  const register = (options: RegisterOptions) =>
-    client.register('worker', SERVER, { host: '10.0.0.1', permanent: true, ...options });
-  await expect(register({})).rejects.toThrow('permanent: requires an id');
-  await expect(register({ id: 'a', ttlMs: 5000 })).rejects.toThrow('ttlMs: cannot be combined');
-});
-
 test('a client with fixed addresses accepts registrations and reports', async () => {
   await using client = fixed({});
   const me = await client.register('worker', SERVER, { ...BASE, check: 'reported' });

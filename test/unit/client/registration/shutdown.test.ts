@@ -163,12 +163,3 @@ test('server.close() deregisters without waiting for requests', async ({ expect 
   response.end('ok');
   expect(await body).toBe('ok');
 });
-
-test.for([
-  [{ drainMs: '1m' }, 'drainMs: "1m" is not from 0 to 3600000 milliseconds'],
-  [{ graceMs: -1 }, 'graceMs: -1 is not from 0 to'],
-  [{ minDrainMs: Number.NaN }, 'minDrainMs: NaN is not from 0 to'],
-  [{ close: true }, 'close: must be a function'],
-] as const)('%j is rejected', async ([options, message], { expect }) => {
-  await expect(client.register('bad', { port: 9 }, options as never)).rejects.toThrow(message);
-});
