@@ -1,4 +1,5 @@
 // Binds the C API of llhttp, compiled to WebAssembly. The build bundles the binary (ADR 0027).
+// @ts-expect-error -- the file has no types; it exports a Buffer
 import wasmBytes from 'undici/lib/llhttp/llhttp-wasm.js';
 
 export interface ParseError {
