@@ -1,6 +1,12 @@
 // Fails if Node or a library no longer has an interface of docs/internals/private-interfaces.md.
 import { once } from 'node:events';
-import { Agent, ClientRequest, IncomingMessage, ServerResponse } from 'node:http';
+import {
+  Agent,
+  ClientRequest,
+  IncomingMessage,
+  Server as HttpServer,
+  ServerResponse,
+} from 'node:http';
 import { createRequire } from 'node:module';
 import { type AddressInfo, connect, Socket } from 'node:net';
 import { createServer } from 'node:tls';
@@ -24,6 +30,19 @@ test('a ServerResponse has _header and shouldKeepAlive', () => {
   const response = new ServerResponse(new IncomingMessage(new Socket()));
   expect(response.shouldKeepAlive).toBeTypeOf('boolean');
   expect(Reflect.get(response.writeHead(200, { A: 'b' }), '_header')).toContain('\r\nA: b\r\n');
+});
+
+test('a pipelined ServerResponse has no socket until its socket event', async () => {
+  const seen: string[] = [];
+  await using server = new HttpServer(({ url }, response) => {
+    if (response.socket === null) response.once('socket', () => seen.push(url ?? ''));
+    setImmediate(() => response.end());
+  }).listen(0, '127.0.0.1');
+  await once(server, 'listening');
+  const client = connect((server.address() as AddressInfo).port, '127.0.0.1');
+  client.write('GET /1 HTTP/1.1\r\nHost: a\r\n\r\nGET /2 HTTP/1.0\r\n\r\n');
+  await once(client.resume(), 'close');
+  expect(seen).toEqual(['/2']);
 });
 
 test('after a failed handshake, the _parent of a TLSSocket is its TCP socket', async () => {
