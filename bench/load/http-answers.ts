@@ -1,6 +1,7 @@
 // Serves heartbeat responses without a registry, through either our HTTP API or bare node:http as
 // the baseline.
 import { createServer } from 'node:http';
+import { UnreadResponses } from '../../src/api/handlers/unread-responses.ts';
 import { ConnectionLimit } from '../../src/net/listener/connection-limit.ts';
 import { createHttpServer } from '../../src/api/http/server.ts';
 import { systemClock } from '../../src/server/system-clock.ts';
@@ -43,6 +44,7 @@ async function listenApi(): Promise<number> {
     clock: systemClock,
     log: (await createLogger({ level: 'info', format: 'json', descriptor: 1 })).log,
     limits: defaultLimits,
+    unread: new UnreadResponses(systemClock),
     connections: new ConnectionLimit(defaultLimits.connections),
     version: '',
     allowRemoteAdmin: false,

@@ -4,6 +4,7 @@ import { parseDuration } from '../input/duration.ts';
 import type { AddressRange } from '../lib/address-range.ts';
 import { addressRanges } from './address-lists.ts';
 import { oneOf, withHelp } from './field-help.ts';
+import { flag } from './value-schemas.ts';
 
 export interface ConsulSettings {
   readonly datacenter: string;
@@ -17,6 +18,8 @@ export interface ConsulSettings {
   readonly reapAfterMs: number;
   /** The origin of a Consul agent that serves the unsupported routes. */
   readonly upstream: string | undefined;
+  /** Also forwards for clients with neither a certificate nor a token, under server-only TLS. */
+  readonly upstreamAnonymous: boolean;
   /** This node's advertised host. It is the agent address of clients that connect over loopback. */
   readonly advertisedHost: string;
 }
@@ -102,5 +105,13 @@ export const consulFields = {
     'URL',
     'http:// or https://',
     'Consul agent to which requests for KV, sessions and other unsupported features are forwarded',
+  ),
+  consul_upstream_anonymous: withHelp(
+    flag().prefault(false),
+    'BOOL',
+    'flag',
+    'true, false',
+    'with --tls-client-auth token, also forward the requests of clients that have neither a ' +
+      'certificate nor a Rollcall token',
   ),
 };

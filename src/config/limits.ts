@@ -115,7 +115,7 @@ export const limitSpecs = {
     min: 1,
     max: 1_000_000,
     unit: 'count',
-    help: 'maximum watches per node; more get RESOURCE_EXHAUSTED',
+    help: 'maximum watches per node, shared fairly; more get RESOURCE_EXHAUSTED',
   },
   watchesPerConnection: {
     default: 64,
@@ -136,7 +136,7 @@ export const limitSpecs = {
     min: 1,
     max: 100_000,
     unit: 'count',
-    help: 'maximum grpc.health.v1 watches per node; more get RESOURCE_EXHAUSTED',
+    help: 'maximum grpc.health.v1 watches per node, shared fairly; more get RESOURCE_EXHAUSTED',
   },
   connections: {
     // Above maxWatches: each blocked Consul query takes a connection, and writes must still get one.
@@ -144,7 +144,7 @@ export const limitSpecs = {
     min: 10,
     max: 1_000_000,
     unit: 'count',
-    help: 'maximum client connections per node, gRPC and HTTP combined; more are closed on arrival',
+    help: 'maximum client connections per node, gRPC and HTTP combined and shared fairly; more are closed',
   },
   streamsPerConnection: {
     default: 1000,

@@ -131,20 +131,42 @@ export interface ConsulIdentity {
 export function identityOf(instance: {
   readonly serviceName: string;
   readonly instanceId: string;
+  readonly tags?: readonly string[];
   readonly origin?: Origin | undefined;
 }): ConsulIdentity | undefined {
   const { origin, serviceName, instanceId } = instance;
   if (origin === undefined || origin.agent === '') return undefined;
   const { source, agent } = origin;
-  if (source !== CONSUL_SOURCE && source !== MIRROR_SOURCE) return undefined;
-  const details = parseDetails(origin.details);
-  if (details === undefined) return undefined;
+  const stored = parseDetails(origin);
+  if (stored === undefined) return undefined;
+  const details = withinTagLimits(stored, instance.tags ?? []);
   const { id = plainServiceId(instanceId, agent), name = serviceName } = details;
   const isOwn = instanceIdOf(id, agent) === instanceId && serviceLabel(name) === serviceName;
   return isOwn ? { source, agent, id, name, details } : undefined;
 }
 
-function parseDetails(text: string): Details | undefined {
+/** A response repeats the tags for each check, so `Details.tags` must not expand without bound. */
+const MAX_TAGS = 64;
+export const MAX_REPEATED_TAG_BYTES = 16_384;
+
+/** The bytes that repetitions add to the instance's distinct tags. */
+export function repeatedTagBytes(positions: readonly number[], tags: readonly string[]): number {
+  const repeated = positions.filter((position, at) => positions.indexOf(position) < at);
+  return repeated.reduce((sum, position) => sum + Buffer.byteLength(tags[position] ?? ''), 0);
+}
+
+/** Drops repetitions of tags that exceed the limits, which earlier versions stored. */
+export function withinTagLimits<T extends Details>(details: T, tags: readonly string[]): T {
+  const { tags: positions } = details;
+  if (positions === undefined) return details;
+  const fits =
+    positions.length <= MAX_TAGS && repeatedTagBytes(positions, tags) <= MAX_REPEATED_TAG_BYTES;
+  return fits ? details : { ...details, tags: undefined };
+}
+
+/** Returns undefined if the origin is not Consul, or its details are malformed. */
+export function parseDetails({ source, details: text }: Origin): Details | undefined {
+  if (source !== CONSUL_SOURCE && source !== MIRROR_SOURCE) return undefined;
   if (text === '') return {};
   try {
     const value: unknown = JSON.parse(text);

@@ -16,6 +16,7 @@ import {
   type ConsulIdentity,
   type Details,
   encodeDetails,
+  withinTagLimits,
 } from './details.ts';
 import { impliedNodeAddress, impliedWeights, WEIGHT_SCALE } from './entries.ts';
 import { impliedCheckType, maintenanceReason } from './entry-checks.ts';
@@ -23,6 +24,7 @@ import {
   checkLabel,
   defaultCheckName,
   instanceIdOf,
+  MIRROR_SOURCE,
   nodeName,
   plainCheckId,
   plainServiceId,
@@ -121,7 +123,9 @@ export function registrationOf(
     node: undefined,
   };
   const state = { checks: [], lifecycle: 'serving', maintenance: undefined } as const;
-  const registration = { source, agent, id, name, body, details, ...state };
+  // Consul has accepted the original of a copy, so repeated tags must not get the copy rejected.
+  const kept = source === MIRROR_SOURCE ? withinTagLimits(details, tags) : details;
+  const registration = { source, agent, id, name, body, details: kept, ...state };
   return node === undefined ? registration : withNode(registration, node);
 }
 

@@ -1,6 +1,7 @@
 // The watch hub: a ring buffer of recent change groups shared by all watchers, with one cursor per
 // watcher. Watchers have no queues. A slow watcher falls behind and later receives only the latest
 // state of each changed instance.
+import type { Owner } from '../lib/fair-limit.ts';
 import type { Revision } from '../lib/ids.ts';
 import type { RegistryError } from '../lib/registry-error.ts';
 import type {
@@ -77,6 +78,8 @@ export interface WatchOpenOptions {
   readonly resumeToken: string;
   readonly format: WatchFormat;
   readonly sink: WatchSink;
+  /** The client that the watch limit counts the watch for. Default: an anonymous one. */
+  readonly owner?: Owner;
   /** The watcher acknowledges the revisions that it has applied, and drains wait for it. */
   readonly acknowledges: boolean;
   /** The watcher also gets a progress notification at the start, and after this idle time. */
@@ -150,9 +153,10 @@ export interface WatchHub {
   open(options: WatchOpenOptions): WatchCursor;
   /**
    * Counts a request that waits on a subscription, such as a blocking query, as a watch. Call the
-   * result once, when the wait ends. Throws resourceExhausted at the watch limit.
+   * result once, when the wait ends. Throws resourceExhausted at the watch limit. `evict` must end
+   * the request, whose slot has gone to another client.
    */
-  reserve(): () => void;
+  reserve(owner: Owner, evict: (error: RegistryError) => void): () => void;
   readonly count: number;
   /**
    * Returns the changes after `revision`, oldest first, as an undo list for reading the state at

@@ -1,6 +1,7 @@
 // Resolves, opens and stops the listeners in listener-table.ts.
 import { randomBytes } from 'node:crypto';
 import { DnsCounters } from '../api/dns/counters.ts';
+import { UnreadResponses } from '../api/handlers/unread-responses.ts';
 import { XdsCounters } from '../api/xds/counters.ts';
 import { ConfigError } from '../config/config-error.ts';
 import type { NodeConfig } from '../config/load-config.ts';
@@ -119,7 +120,8 @@ async function listenerContext(
     allowRemoteAdmin: config.allowRemoteAdmin,
     admitsCertifiedNodes: config.autopilot !== undefined,
     secrets: { random: randomBytes, bootstrapSecret: () => readSecretFile(config.dataDir) },
-    connections: new ConnectionLimit(connections),
+    connections: new ConnectionLimit(connections, () => node.registry.grants.enabled),
+    unread: new UnreadResponses(systemClock),
     listen: listenAtHost,
     tls,
     requiresTokens:

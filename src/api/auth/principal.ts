@@ -2,6 +2,7 @@
 // loop iteration that produced it, since grants may change afterwards. Writes are authorized by the
 // state machine (registry/access/authorize.ts).
 import type { ReadOptions, WriteOptions } from '../../ports/registry-node.ts';
+import { anonymousOwner, type Owner } from '../../lib/fair-limit.ts';
 import { type Revision, revision } from '../../lib/ids.ts';
 import {
   type ApplyResult,
@@ -41,7 +42,7 @@ function credentialsOf(caller: Caller): PresentedCredentials {
 }
 
 function toPrincipal(
-  { clock }: CallContext,
+  { clock, connections }: CallContext,
   caller: Caller,
   { enabled, grant }: Authentication,
 ): Principal {
@@ -65,7 +66,16 @@ function toPrincipal(
     const problem = `the grant ${grant.name} permits only backups: send a token with other permissions`;
     throw new AccessError('permission_denied', problem);
   }
+  if (caller.socket !== undefined) connections.identify(caller.socket, grant.name);
   return { name: grant.name, grant };
+}
+
+/** The owner that shared limits count a call for: its valid grant, or else its address. */
+export function ownerOf({ node, clock }: CallContext, caller: Caller): Owner {
+  const nowMs = clock.unixNow();
+  const { enabled, grant } = resolveGrant(node.registry.grants, credentialsOf(caller), nowMs);
+  const isValid = enabled && grant !== undefined && !isDnsOnly(grant) && !isExpired(grant, nowMs);
+  return isValid ? { name: grant.name, isAnonymous: false } : anonymousOwner(caller.origin().from);
 }
 
 function unauthenticatedError(caller: Caller): AccessError {

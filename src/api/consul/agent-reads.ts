@@ -1,6 +1,5 @@
 // The GET routes of Consul's Agent API. They show only the instances that the client's own agent
 // registered through this API, which are those that the agent's writes can change.
-import { Readable } from 'node:stream';
 import { agentService } from '../../consul/entries.ts';
 import { consulCheck, nodeMaintenanceCheck } from '../../consul/entry-checks.ts';
 import type { ConsulCheck, ConsulStatus, HealthEntry } from '../../consul/entry-types.ts';
@@ -24,13 +23,7 @@ import { consulError, PLAIN_TEXT } from './errors.ts';
 import { type JsonBody, memberRow, Rows, textBody } from './json-body.ts';
 import { Filters } from './list-filters.ts';
 import { accessOf, viewKey } from './read-barrier.ts';
-import {
-  type ConsulCall,
-  type ConsulContext,
-  type ConsulRoute,
-  JSON_TYPE,
-  jsonResponse,
-} from './route.ts';
+import { type ConsulCall, type ConsulContext, type ConsulRoute, jsonResponse } from './route.ts';
 import { isRegisteredThroughApi } from './writes/lookup.ts';
 
 /** The version of Consul whose behaviour the API follows. */
@@ -48,7 +41,8 @@ interface Agent {
   forEach(visit: (entry: HealthEntry) => Steps<void>, service?: string): Steps<void>;
 }
 
-type AgentRead = (agent: Agent) => Steps<RouteResponse>;
+type AgentResponse = Omit<RouteResponse, 'body'> & { readonly body: JsonBody };
+type AgentRead = (agent: Agent) => Steps<AgentResponse>;
 
 const agentNameOf = ({ settings }: ConsulContext, call: ConsulCall): string =>
   settings.agents === 'one' ? SHARED_AGENT : call.agentAddress();
@@ -74,7 +68,10 @@ export function agentReadRoutes(
         const { view } = accessOf(context, call.caller);
         const response = await context.node.slicer.run(read(agentOf(context, queries, call, view)));
         // The client's permissions may have changed between slices.
-        if (viewKey(accessOf(context, call.caller).view) === viewKey(view)) return response;
+        if (viewKey(accessOf(context, call.caller).view) !== viewKey(view)) continue;
+        const { statusCode = 200, headers = {}, body } = response;
+        queries.send(call, statusCode, headers, body);
+        return undefined;
       }
     },
   });
@@ -152,12 +149,6 @@ function describeSelf(context: ConsulContext, call: ConsulCall): RouteResponse {
   });
 }
 
-function toResponse({ chunks }: JsonBody): RouteResponse {
-  const [first] = chunks;
-  const body = chunks.length === 1 && first !== undefined ? first : Readable.from(chunks);
-  return { body, headers: JSON_TYPE };
-}
-
 async function listServices({ query }: ConsulCall, filters: Filters): Promise<AgentRead> {
   const filter = await filters.of(query);
   return function* (agent) {
@@ -166,7 +157,7 @@ async function listServices({ query }: ConsulCall, filters: Filters): Promise<Ag
     yield* agent.forEach(function* ({ Service: service }) {
       if (yield* test(service)) rows.push(memberRow(service.ID, agentService(service)));
     });
-    return toResponse(yield* rows.join('{', '}'));
+    return { body: yield* rows.join('{', '}') };
   };
 }
 
@@ -190,7 +181,7 @@ async function listChecks({ query }: ConsulCall, filters: Filters): Promise<Agen
       const node = { Node: nodeName(agent.name), CreateIndex: 0, ModifyIndex: 0 };
       yield* add({ Checks: [consulCheck(nodeMaintenanceCheck(agent.maintenance), node)] });
     }
-    return toResponse(yield* rows.join('{', '}'));
+    return { body: yield* rows.join('{', '}') };
   };
 }
 
@@ -200,7 +191,7 @@ const getService =
     singleStep(() => {
       const entry = agent.get(id);
       if (entry === undefined) throw consulError(404, `unknown service ID: ${id}`);
-      return jsonResponse(agentService(entry.Service));
+      return { body: textBody(JSON.stringify(agentService(entry.Service))) };
     });
 
 type AggregatedStatus = ConsulStatus | 'maintenance';
@@ -224,17 +215,15 @@ function healthResponse(
   { query, request }: ConsulCall,
   status: AggregatedStatus | undefined,
   body: JsonBody,
-): RouteResponse {
+): AgentResponse {
   const statusCode = status === undefined ? 404 : STATUS_CODES[status];
   const reason = status ?? 'Service not found';
   const { accept = '' } = request.headers;
   const isText = query.has('format')
     ? query.get('format') === 'text'
     : accept.startsWith('text/plain');
-  const { body: content, headers } = isText
-    ? { body: Buffer.from(reason), headers: { 'content-type': PLAIN_TEXT } }
-    : toResponse(body);
-  return { statusCode, body: content, headers: { ...headers, 'x-consul-reason': reason } };
+  const headers = { 'x-consul-reason': reason, ...(isText && { 'Content-Type': PLAIN_TEXT }) };
+  return { statusCode, headers, body: isText ? textBody(reason) : body };
 }
 
 const healthById =

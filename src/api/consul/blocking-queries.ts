@@ -1,11 +1,13 @@
 // Serves reads that support Consul's consistency modes and blocking queries. An index is 1 + a
 // revision, so it means the same on every node.
+import type { OutgoingHttpHeaders } from 'node:http';
 import { parseGoDuration } from '../../consul/go-duration.ts';
 import { revision as toRevision } from '../../lib/ids.ts';
 import type { Steps } from '../../lib/time-slicing.ts';
 import type { ServiceScope } from '../../ports/watch-hub.ts';
 import { isInScope, type View } from '../../registry/index.ts';
 import { isExpected } from '../handlers/failure.ts';
+import { countUnread } from '../http/call.ts';
 import { HttpError } from '../http/status.ts';
 import { type CatalogQuery, CatalogReader, type CatalogResult, scopeOf } from './catalog-reader.ts';
 import { badRequest, toConsulFailure } from './errors.ts';
@@ -81,10 +83,29 @@ export class BlockingQueries {
     await this.barrier.pass(caller, request.consistency);
     accessOf(this.#context, caller);
     const resume = (): void => this.#write(request, statusCode, body, CONSTANT_INDEX, true);
+    const fail = (error: Error): void => this.#fail(request, error);
+    const waiter = { caller, response, resume, fail, isOutdated: () => false };
     const limitMs = index > CONSTANT_INDEX ? Math.min(waitMs, FUTURE_WAIT_MS) : waitMs;
     if (index === 0 || this.#waiting.isClosed) resume();
-    else this.#waiting.add('', undefined, limitMs, { response, resume, isOutdated: () => false });
+    else this.#waiting.add('', undefined, limitMs, waiter);
     return undefined;
+  }
+
+  /** Throws resourceExhausted, before anything is written, at the limit on unread responses. */
+  send(
+    call: Pick<ConsulCall, 'caller' | 'response'>,
+    statusCode: number,
+    headers: OutgoingHttpHeaders,
+    body: JsonBody,
+  ): void {
+    countUnread(this.#context, call, body.chunks, body.retainedBytes);
+    call.response.writeHead(statusCode, {
+      'Content-Type': 'application/json',
+      'Content-Length': body.sizeBytes,
+      'X-Content-Type-Options': 'nosniff',
+      ...headers,
+    });
+    writeBody(call.response, body, (work) => this.#waiting.enqueue(work));
   }
 
   /** Responds to all blocked queries, and blocks no further ones. */
@@ -111,7 +132,9 @@ export class BlockingQueries {
     );
     const scope = scopeOf(query, view);
     const wake = this.#waiting.add(`${viewKey(view)}\n${query.key}`, scope, waitMs, {
+      caller,
       response,
+      fail: (error) => this.#fail(request, error),
       resume: (batch) => this.#respond(request, query, batch, true),
       isOutdated: () => {
         try {
@@ -168,26 +191,24 @@ export class BlockingQueries {
   }
 
   #write(
-    { response, consistency }: Request,
+    request: Request,
     statusCode: number,
     body: JsonBody,
     index: number,
     hasQuorum: boolean,
   ): void {
+    const { response, consistency } = request;
     const knownLeader = hasQuorum && this.barrier.knownLeader;
     // Makes the client reconnect, so that its next request goes to another node.
     if (this.#waiting.isClosed || !this.#context.node.isCurrent)
       response.setHeader('connection', 'close');
-    response.writeHead(statusCode, {
-      'Content-Type': 'application/json',
-      'Content-Length': body.sizeBytes,
-      'X-Content-Type-Options': 'nosniff',
+    const headers = {
       'X-Consul-Index': index,
       'X-Consul-KnownLeader': String(knownLeader),
       'X-Consul-LastContact': this.barrier.lastContactMs,
       'X-Consul-Effective-Consistency': knownLeader ? consistency : 'stale',
-    });
-    writeBody(response, body, this.#context.clock);
+    };
+    this.send(request, statusCode, headers, body);
   }
 
   #fail({ caller, response }: Request, error: unknown): void {

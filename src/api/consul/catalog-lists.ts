@@ -5,6 +5,7 @@ import type { ItemTest } from '../../consul/filter/filter.ts';
 import { serviceLabel } from '../../consul/names.ts';
 import type { Steps } from '../../lib/time-slicing.ts';
 import type { CatalogSource } from './catalog-reader.ts';
+import { type EntrySource, jsonOf } from './entry-cache.ts';
 import { type JsonBody, memberRow, Rows, textBody } from './json-body.ts';
 
 /** What narrows a list. */
@@ -19,23 +20,36 @@ export type ListBuilder = (source: CatalogSource, criteria: Criteria) => Steps<J
 /** Consul orders by node, then by id, ignoring case. Ids that differ only in case stay distinct. */
 const sortKey = (node: string, id: string): string => `${`${node}\0${id}`.toLowerCase()}\0${id}`;
 
+// The encoders outlive a build, so they are created where they capture nothing else of it.
+const entryRows = (
+  { entryOf }: CatalogSource,
+  encode: (entry: HealthEntry) => string,
+): Rows<EntrySource> => new Rows((source) => encode(entryOf(source)));
+const checkRows = ({ entryOf }: CatalogSource): Rows<{ from: EntrySource; at: number }> =>
+  new Rows(({ from, at }) => JSON.stringify(entryOf(from).Checks[at]));
+const ENCODERS = {
+  catalog: (entry) => JSON.stringify(catalogEntry(entry)),
+  node: (entry) => JSON.stringify(entry.Node),
+  map: ({ Service: service }) => memberRow(service.ID, service).json,
+  list: (entry) => JSON.stringify(entry.Service),
+} satisfies Record<string, (entry: HealthEntry) => string>;
+
 export const healthEntries: ListBuilder = function* (source, { accepts, test }) {
-  const rows = new Rows();
+  const rows = entryRows(source, JSON.stringify);
   yield* source.forEach(function* (item) {
     const { entry } = item;
     if (!accepts(entry) || !(yield* test(entry))) return;
-    item.json ??= JSON.stringify(entry);
-    rows.push({ key: sortKey(entry.Node.Node, entry.Service.ID), json: item.json });
+    rows.push({ key: sortKey(entry.Node.Node, entry.Service.ID), json: jsonOf(item) }, item.source);
   });
   return yield* rows.join('[', ']');
 };
 
 export const catalogEntries: ListBuilder = function* (source, { accepts, test }) {
-  const rows = new Rows();
-  yield* source.forEach(function* ({ entry }) {
+  const rows = entryRows(source, ENCODERS.catalog);
+  yield* source.forEach(function* ({ entry, source: from }) {
     const flat = catalogEntry(entry);
     if (!accepts(entry) || !(yield* test(flat))) return;
-    rows.push({ key: sortKey(flat.Node, flat.ServiceID), json: JSON.stringify(flat) });
+    rows.push({ key: sortKey(flat.Node, flat.ServiceID), json: JSON.stringify(flat) }, from);
   });
   return yield* rows.join('[', ']');
 };
@@ -43,28 +57,28 @@ export const catalogEntries: ListBuilder = function* (source, { accepts, test })
 /** Lists the checks that `isWanted` selects. A node's check appears once, not once per instance. */
 export const checkList = (isWanted: (check: ConsulCheck) => boolean): ListBuilder =>
   function* (source, { accepts, test }) {
-    const rows = new Rows();
+    const rows = checkRows(source);
     const nodeChecks = new Set<string>();
-    yield* source.forEach(function* ({ entry }) {
+    yield* source.forEach(function* ({ entry, source: from }) {
       if (!accepts(entry)) return;
-      for (const check of entry.Checks) {
+      for (const [at, check] of entry.Checks.entries()) {
         const key = sortKey(check.Node, check.CheckID);
         if (!isWanted(check) || (check.ServiceID === '' && nodeChecks.has(key))) continue;
         if (check.ServiceID === '') nodeChecks.add(key);
-        if (yield* test(check)) rows.push({ key, json: JSON.stringify(check) });
+        if (yield* test(check)) rows.push({ key, json: JSON.stringify(check) }, { from, at });
       }
     });
     return yield* rows.join('[', ']');
   };
 
 export const nodeList: ListBuilder = function* (source, { accepts, test }) {
-  const rows = new Rows();
+  const rows = entryRows(source, ENCODERS.node);
   const listed = new Set<string>();
-  yield* source.forEach(function* ({ entry }) {
+  yield* source.forEach(function* ({ entry, source: from }) {
     const key = entry.Node.Node.toLowerCase();
     if (listed.has(key) || !accepts(entry) || !(yield* test(entry.Node))) return;
     listed.add(key);
-    rows.push({ key, json: JSON.stringify(entry.Node) });
+    rows.push({ key, json: ENCODERS.node(entry) }, from);
   });
   return yield* rows.join('[', ']');
 };
@@ -72,17 +86,15 @@ export const nodeList: ListBuilder = function* (source, { accepts, test }) {
 /** A node with its services, which are a map by ID in catalog/node and a list in node-services. */
 export const nodeServices = (form: 'map' | 'list'): ListBuilder =>
   function* (source, { accepts, test }) {
-    const rows = new Rows();
+    const rows = entryRows(source, ENCODERS[form]);
     const found: { node?: ConsulNode } = {};
-    yield* source.forEach(function* ({ entry }) {
+    yield* source.forEach(function* ({ entry, source: from }) {
       if (!accepts(entry)) return;
       found.node ??= entry.Node;
       const { Service: service } = entry;
       if (!(yield* test(service))) return;
-      const key = sortKey('', service.ID);
-      rows.push(
-        form === 'map' ? memberRow(service.ID, service) : { key, json: JSON.stringify(service) },
-      );
+      const key = form === 'map' ? service.ID : sortKey('', service.ID);
+      rows.push({ key, json: ENCODERS[form](entry) }, from);
     });
     if (found.node === undefined) {
       return textBody(form === 'map' ? 'null' : '{"Node":null,"Services":null}');

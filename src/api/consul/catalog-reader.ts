@@ -6,10 +6,17 @@ import type { Revision } from '../../lib/ids.ts';
 import type { Steps } from '../../lib/time-slicing.ts';
 import type { Member } from '../../ports/peer-protocol.ts';
 import type { ServiceScope } from '../../ports/watch-hub.ts';
-import { canSee, type InstanceRecord, selectAll, type View } from '../../registry/index.ts';
+import {
+  canSee,
+  canSeeAnyIn,
+  type InstanceRecord,
+  selectAll,
+  type View,
+} from '../../registry/index.ts';
 import { ListCache } from '../handlers/list-cache.ts';
 import { parseNamespace } from '../validation/text.ts';
 import { type CachedEntry, EntryCache } from './entry-cache.ts';
+import { EntryIndex } from './entry-index.ts';
 import type { JsonBody } from './json-body.ts';
 import { MEMBER_SERVICE, memberEntry } from './members.ts';
 import { viewKey } from './read-barrier.ts';
@@ -22,11 +29,14 @@ export interface CatalogQuery {
   readonly namespace: string;
   /** The label of the only service that the result depends on; undefined for all services. */
   readonly service: string | undefined;
+  /** Set if only the instances with this term in the EntryIndex can be in the result. */
+  readonly term?: string | undefined;
   build(source: CatalogSource): Steps<JsonBody>;
 }
 
 /** The part of the registry that a query covers and its client may see, at one revision. */
 export interface CatalogSource {
+  readonly entryOf: EntryCache['entryOf'];
   /** Visits the instances and the members. */
   forEach(visit: (item: CachedEntry) => Steps<void>): Steps<void>;
   /** One entry of each service, with the tags of all its instances. */
@@ -60,6 +70,8 @@ export class CatalogReader {
   readonly #context: ConsulContext;
   readonly #defaultNamespace: string;
   readonly #cache: ListCache<JsonBody & { readonly items: { readonly length: number } }>;
+  /** By namespace. */
+  readonly #indexes = new Map<string, EntryIndex>();
   readonly #building = new Map<string, { revision: Revision; result: Promise<CatalogResult> }>();
 
   constructor(context: ConsulContext) {
@@ -96,7 +108,7 @@ export class CatalogReader {
       finish(body && { ...body, items: { length: body.sizeBytes } });
       if (this.#building.get(key)?.result === result) this.#building.delete(key);
     };
-    const source = this.#source(scopeOf(query, view), members);
+    const source = this.#source(scopeOf(query, view), members, query.term);
     const result: Promise<CatalogResult> = node.slicer.run(query.build(source)).then(
       (body) => {
         end(body);
@@ -116,17 +128,36 @@ export class CatalogReader {
     return isCovered && canSee(view, namespace, service) ? this.#context.node.status().members : [];
   }
 
-  #source(scope: ServiceScope, members: readonly Member[]): CatalogSource {
+  #indexOf(namespace: string): EntryIndex {
+    const indexes = this.#indexes;
+    const index =
+      indexes.get(namespace) ??
+      new EntryIndex(this.#context.node, namespace, () => indexes.delete(namespace));
+    indexes.set(namespace, index);
+    return index;
+  }
+
+  #source(scope: ServiceScope, members: readonly Member[], term?: string): CatalogSource {
     const { node, settings } = this.#context;
     const { entries } = this;
-    const pinned = node.watches.pin(node.registry.revision, scope);
-    const queries = node.registry.at(defined(pinned, 'the current revision must be pinnable'));
+    const pinned = defined(
+      node.watches.pin(node.registry.revision, scope),
+      'the current revision must be pinnable',
+    );
+    const queries = node.registry.at(pinned);
+    const isIndexed = term !== undefined && canSeeAnyIn(scope.view, scope.namespace);
+    const lookUp = () =>
+      isIndexed ? this.#indexOf(scope.namespace).find(term, pinned, scope.view) : undefined;
     const selector = { ...selectAll(scope.namespace), ...scope };
     const memberEntries = members.map((member) => memberEntry(member, settings.datacenter));
     return {
+      entryOf: entries.entryOf,
       *forEach(visit) {
-        for (const entry of memberEntries) yield* visit({ entry, json: undefined });
-        const { records } = yield* queries.list(selector, undefined, NO_LIMIT);
+        for (const entry of memberEntries) yield* visit({ source: entry, entry, json: undefined });
+        const search = lookUp();
+        const records =
+          (search && (yield* search)) ??
+          (yield* queries.list(selector, undefined, NO_LIMIT)).records;
         // A long list would only evict the other entries, and slow down garbage collection.
         const isCached = records.length <= MAX_CACHED_RECORDS;
         yield* forEachRecord(records, (record) =>

@@ -131,6 +131,7 @@ function listRoute(list: ListRoute, queries: BlockingQueries, filters: Filters):
         key: JSON.stringify([path, namespace, subject, tags, nodeMeta, onlyPassing, filterText]),
         namespace,
         service,
+        term: list.id === 'check state' && id !== 'any' && id !== 'passing' ? id : node,
         build: (source) => build(source, { accepts, test: filter() }),
       });
     },

@@ -4,7 +4,11 @@ import { recordEntry } from '../../consul/entries.ts';
 import type { HealthEntry } from '../../consul/entry-types.ts';
 import type { InstanceRecord } from '../../registry/index.ts';
 
+/** What an entry is made from. A member has no record. */
+export type EntrySource = InstanceRecord | HealthEntry;
+
 export interface CachedEntry {
+  readonly source: EntrySource;
   readonly entry: HealthEntry;
   /** The entry as JSON, once a response has needed it. */
   json: string | undefined;
@@ -13,6 +17,16 @@ export interface CachedEntry {
 /** Estimated memory of an entry and its JSON: a fixed part, and a multiple of the record's size. */
 const ENTRY_BYTES = 2048;
 const BYTES_PER_RECORD_BYTE = 6;
+
+const estimatedBytes = (source: EntrySource): number =>
+  ENTRY_BYTES + ('encoded' in source ? BYTES_PER_RECORD_BYTE * source.encoded.length : 0);
+
+/** Keeps the JSON unless it exceeds the estimate, as it can when many checks repeat long tags. */
+export function jsonOf(item: CachedEntry): string {
+  const json = item.json ?? JSON.stringify(item.entry);
+  if (json.length <= estimatedBytes(item.source)) item.json = json;
+  return json;
+}
 
 /** Holds two generations. When the newer one is full, the older one is dropped. */
 export class EntryCache {
@@ -27,15 +41,19 @@ export class EntryCache {
     this.#maxBytes = maxBytes;
   }
 
+  /** Adds nothing to the cache. */
+  readonly entryOf = (source: EntrySource): HealthEntry =>
+    'encoded' in source ? (this.#newer.get(source) ?? this.uncached(source)).entry : source;
+
   uncached(record: InstanceRecord): CachedEntry {
-    return { entry: recordEntry(record, this.#datacenter), json: undefined };
+    return { source: record, entry: recordEntry(record, this.#datacenter), json: undefined };
   }
 
   get(record: InstanceRecord): CachedEntry {
     const known = this.#newer.get(record);
     if (known !== undefined) return known;
     const cached = this.#older.get(record) ?? this.uncached(record);
-    this.#bytes += ENTRY_BYTES + BYTES_PER_RECORD_BYTE * record.encoded.length;
+    this.#bytes += estimatedBytes(record);
     this.#newer.set(record, cached);
     if (this.#bytes > this.#maxBytes / 2) {
       this.#older = this.#newer;

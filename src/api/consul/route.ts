@@ -54,7 +54,7 @@ export interface ConsulRoute {
   handle(this: void, call: ConsulCall): Promise<RouteResponse | undefined>;
 }
 
-export const JSON_TYPE = { 'content-type': 'application/json' } as const;
+const JSON_TYPE = { 'content-type': 'application/json' } as const;
 
 /** The response to a successful write through the agent routes. */
 export const EMPTY_RESPONSE: RouteResponse = { body: Buffer.alloc(0), headers: JSON_TYPE };

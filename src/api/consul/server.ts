@@ -1,5 +1,7 @@
 // The node's Consul-compatible HTTP API: its routes, router options and listener.
 import type { RequestListener } from 'node:http';
+import type { Socket } from 'node:net';
+import { TLSSocket } from 'node:tls';
 import { LISTENER_HEADER, MIRROR_HEADER } from '../../consul/mirror-headers.ts';
 import { singleStep } from '../../lib/time-slicing.ts';
 import { httpProtocol } from '../../net/listener/http-protocol.ts';
@@ -24,9 +26,16 @@ export interface ConsulListenerOptions extends ConsulContext, HttpListenerOption
 
 const MISDIRECTED_REQUEST = 421;
 
+/** The listener has verified any certificate that a client presented. */
+const hasCertificate = (socket: Socket): boolean =>
+  socket instanceof TLSSocket && socket.getPeerX509Certificate() !== undefined;
+
 export async function createConsulServer(options: ConsulListenerOptions): Promise<Listener> {
   const streams = new OpenStreams();
-  const { upstream } = options.settings;
+  const { upstream, upstreamAnonymous } = options.settings;
+  // With mTLS, the handshake has already authenticated the client.
+  const protectsUpstream =
+    upstream !== undefined && !upstreamAnonymous && options.requiresTokens !== undefined;
   const queries = new BlockingQueries(options);
   streams.add(() => queries.close());
   const routes = [
@@ -50,6 +59,7 @@ export async function createConsulServer(options: ConsulListenerOptions): Promis
     timeoutMs: 10_000,
     routes: toHttpRoutes(options, routes),
     rootRoutes: [],
+    protectsFallback: ({ socket }) => protectsUpstream && !hasCertificate(socket),
     fallback: unsupportedHandler(
       upstream === undefined ? undefined : upstreamForwarder(upstream, streams),
     ),

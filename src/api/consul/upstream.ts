@@ -16,6 +16,7 @@ import { PLAIN_TEXT } from './errors.ts';
 
 /** Longer than Consul's longest blocking query. */
 const IDLE_TIMEOUT_MS = 660_000;
+const MALFORMED = 'The upstream Consul agent sent a malformed response';
 
 /** Hop-by-hop headers (RFC 9110, section 7.6.1), and those that this node has already handled. */
 const NOT_FORWARDED = `connection keep-alive proxy-authorization proxy-connection te trailer upgrade
@@ -60,10 +61,21 @@ export function upstreamForwarder(origin: string, streams: OpenStreams): Request
     upstream.on('error', ({ code = 'error' }: NodeJS.ErrnoException) =>
       fail(`The upstream Consul agent is unavailable: ${code}`),
     );
+    upstream.on('upgrade', (_reply, socket) => {
+      socket.destroy();
+      fail(MALFORMED);
+    });
     upstream.on('response', (reply) => {
+      const { statusCode = 0 } = reply;
+      if (statusCode < 200) return fail(MALFORMED);
       // Node chooses the framing for the client's HTTP version: HTTP/1.0 has no chunked encoding.
       const headers = forwardedHeaders({ ...reply.headers, 'transfer-encoding': undefined });
-      response.writeHead(reply.statusCode ?? 500, headers);
+      try {
+        response.writeHead(statusCode, headers);
+      } catch {
+        // Node's parser accepts some headers that its writer rejects.
+        return void response.destroy();
+      }
       // After an error, pipeline has destroyed both streams, which is all that can be done.
       pipeline(reply, response, () => undefined);
     });

@@ -3,10 +3,14 @@
 import type { ServerResponse } from 'node:http';
 import type { SlicedTask } from '../../lib/time-slicing.ts';
 import type { ServiceScope, Subscription } from '../../ports/watch-hub.ts';
-import type { CallContext } from '../handlers/caller.ts';
+import { ownerOf } from '../auth/principal.ts';
+import type { CallContext, Caller } from '../handlers/caller.ts';
 
 export interface Waiter<Shared> {
   readonly response: ServerResponse;
+  readonly caller: Caller;
+  /** Called instead of `resume` if the query's slot goes to another client. Must not throw. */
+  fail(error: Error): void;
   /** Whether the client's permissions have changed. Called after any change to the grants. */
   isOutdated(): boolean;
   /**
@@ -41,7 +45,7 @@ export class WaitingQueries<Shared> {
   readonly #groups = new Map<string, Group<Shared>>();
   readonly #all = new Set<Waiting<Shared>>();
   /** Queued work, oldest first. Each `next` handles one query. */
-  readonly #queue = new Set<Iterator<void>>();
+  readonly #queue = new Set<Iterator<unknown>>();
   readonly #unsubscribe: () => void;
   readonly #stopWaking: () => void;
   #recheck: Iterator<void> | undefined;
@@ -53,7 +57,7 @@ export class WaitingQueries<Shared> {
       if (this.#all.size === 0) return;
       if (this.#recheck !== undefined) this.#queue.delete(this.#recheck);
       this.#recheck = this.#resumeEach(this.#all, ({ waiter }) => waiter.isOutdated());
-      this.#enqueue(this.#recheck);
+      this.enqueue(this.#recheck);
     });
     // A load balancer can send only a client's next request to another node.
     this.#stopWaking = context.node.onHealthChange(() => {
@@ -77,11 +81,18 @@ export class WaitingQueries<Shared> {
     waiter: Waiter<Shared>,
   ): () => void {
     const { node, clock } = this.#context;
-    const release = node.watches.reserve();
+    const release = node.watches.reserve(ownerOf(this.#context, waiter.caller), (error) => {
+      if (this.#remove(waiting)) waiter.fail(error);
+    });
     const group = this.#groups.get(key) ?? this.#createGroup(key, scope);
-    const wake = (): void => this.#enqueue(this.#resumeEach([waiting]));
+    const wake = (): void => this.enqueue(this.#resumeEach([waiting]));
     const limitMs = node.isCurrent ? waitMs : Math.min(waitMs, STALE_WAIT_MS);
-    const waiting = { waiter, group, release, cancelTimer: clock.after(limitMs, wake) };
+    const waiting: Waiting<Shared> = {
+      waiter,
+      group,
+      release,
+      cancelTimer: clock.after(limitMs, wake),
+    };
     group.members.add(waiting);
     this.#all.add(waiting);
     if (waiter.response.destroyed) this.#remove(waiting);
@@ -91,7 +102,7 @@ export class WaitingQueries<Shared> {
 
   /** Runs `work` in a later time slice, in turn with the queries that are being resumed. */
   defer(work: () => void): void {
-    this.#enqueue({ next: () => ({ done: true, value: work() }) });
+    this.enqueue({ next: () => ({ done: true, value: work() }) });
   }
 
   /** Wakes every query, for shutdown. */
@@ -117,7 +128,7 @@ export class WaitingQueries<Shared> {
 
   #wake(group: Group<Shared>): void {
     this.#closeGroup(group);
-    this.#enqueue(this.#resumeEach(group.members, undefined, {}));
+    this.enqueue(this.#resumeEach(group.members, undefined, {}));
   }
 
   #closeGroup(group: Group<Shared>): void {
@@ -147,7 +158,8 @@ export class WaitingQueries<Shared> {
     }
   }
 
-  #enqueue(work: Iterator<void>): void {
+  /** Runs `work` in time slices, after the work that is already queued. It must not throw. */
+  enqueue(work: Iterator<unknown>): void {
     this.#queue.add(work);
     this.#context.node.slicer.schedule(this.#run);
   }

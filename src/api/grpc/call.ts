@@ -9,6 +9,8 @@ import { Credentials } from '../auth/credentials.ts';
 import { isExpected } from '../handlers/failure.ts';
 import { clientOriginOf } from '../auth/origin.ts';
 import { toCallFailure } from './status.ts';
+import { SMALL_RESPONSE_BYTES } from '../handlers/unread-responses.ts';
+import { ownerOf } from '../auth/principal.ts';
 
 /** Handler dependencies; one per server. */
 export interface HandlerContext extends CallContext {
@@ -38,17 +40,20 @@ export function deadlineOf(
 
 /**
  * Creates a unary method from a handler of encoded messages. With `isFramed`, the handler's
- * response already has its length prefix, which saves a copy of a cached response.
+ * response already has its length prefix, which saves a copy of a cached response. With `isRead`,
+ * the call changes nothing, so it may fail at the limit on unread responses.
  */
 export function unary(
   context: HandlerContext,
   handler: UnaryHandler,
-  { isFramed = false } = {},
+  { isFramed = false, isRead = false } = {},
 ): Method {
   async function run(call: Call, request: Buffer): Promise<void> {
     let response: Buffer;
     try {
-      response = await handler(checkMessageSize(context, request), callerOf(call, context.clock));
+      const caller = callerOf(call, context.clock);
+      response = await handler(checkMessageSize(context, request), caller);
+      if (isRead && !call.hasEnded) countUnread(context, caller, call, response);
     } catch (error) {
       return failCall(context, call, error);
     }
@@ -59,6 +64,19 @@ export function unary(
   return { requests: 'one', begin: (call, request) => void run(call, request) };
 }
 
+function countUnread(context: HandlerContext, caller: Caller, call: Call, body: Buffer): void {
+  if (body.length <= SMALL_RESPONSE_BYTES) return;
+  const { socket } = call.connection;
+  context.unread.add({
+    owner: ownerOf(context, caller),
+    body,
+    sizeBytes: body.length,
+    // A response may be waiting behind others that the client is reading.
+    progress: () => (socket.destroyed || call.pendingBytes === 0 ? undefined : socket.bytesWritten),
+    evict: () => void socket.destroy(),
+  });
+}
+
 /** Creates the Caller of a stream. `signal` is aborted when the stream ends. */
 export function streamCaller(call: Call, clock: Clock, signal: AbortSignal): Caller {
   const deadline = deadlineOf(call, clock);
@@ -67,6 +85,7 @@ export function streamCaller(call: Call, clock: Clock, signal: AbortSignal): Cal
   return {
     origin,
     credentials,
+    socket: call.connection.socket,
     shortWaitOptions: options,
     peer: () => call.connection.peer,
     cancellable: () => options,
@@ -95,6 +114,7 @@ export function callerOf(call: Call, clock: Clock): Caller {
   return {
     origin,
     credentials,
+    socket: call.connection.socket,
     shortWaitOptions,
     peer: () => call.connection.peer,
     cancellable() {

@@ -2,10 +2,12 @@
 // ready, which needs no leader, like stale reads and watches. The Registry service is SERVING only
 // if a leader is also known.
 import type { Call, Method } from '../../net/grpc/call.ts';
+import { FairLimit } from '../../lib/fair-limit.ts';
 import { RegistryError } from '../../lib/registry-error.ts';
 import { serviceNames } from '../../schema/service-names.ts';
+import { ownerOf } from '../auth/principal.ts';
 import { isReady } from '../handlers/health.ts';
-import { type HandlerContext, checkMessageSize, failCall, unary } from './call.ts';
+import { type HandlerContext, callerOf, checkMessageSize, failCall, unary } from './call.ts';
 import { decoderOf } from './request-decoder.ts';
 import { encoderOf } from './response-encoder.ts';
 import type { OpenStreams } from '../handlers/open-streams.ts';
@@ -27,11 +29,13 @@ export class HealthService {
    * if the status is the same as before.
    */
   readonly #watches = new Set<() => void>();
+  readonly #slots: FairLimit;
   #stopping = false;
 
   constructor(context: HandlerContext, streams: OpenStreams) {
     this.#context = context;
     this.#streams = streams;
+    this.#slots = new FairLimit(context.limits.healthWatches);
     context.node.onHealthChange(() => this.#notifyWatchers());
   }
 
@@ -88,13 +92,16 @@ export class HealthService {
         lastSent = state;
         call.write(encodeHealth({ status: state }));
       };
+      const owner = ownerOf(this.#context, callerOf(call, this.#context.clock));
+      const claim = { owner, evict: () => fail(this.#limitError()) };
       const cleanUp = (): void => {
+        this.#slots.release(claim);
         this.#watches.delete(sendStatus);
         this.#streams.remove(fail);
       };
       try {
         name = decodeCheck(checkMessageSize(this.#context, request), this.#context.limits).service;
-        this.#checkWatchLimit();
+        if (!this.#slots.acquire(claim)) throw this.#limitError();
       } catch (error) {
         fail(error);
         return;
@@ -107,13 +114,8 @@ export class HealthService {
     return { requests: 'one', begin };
   }
 
-  #checkWatchLimit(): void {
-    const limit = this.#context.limits.healthWatches;
-    if (this.#watches.size >= limit) {
-      throw new RegistryError(
-        'resourceExhausted',
-        `too many health watches on this node, limit ${limit}`,
-      );
-    }
+  #limitError(): RegistryError {
+    const problem = `too many health watches on this node, limit ${this.#context.limits.healthWatches}`;
+    return new RegistryError('resourceExhausted', problem);
   }
 }

@@ -24,7 +24,8 @@ export function listHandlers(context: HandlerContext) {
   const { limits } = context;
   const responses = new ListResponses(context);
   const format = { encodePage };
-  const framed = (handler: UnaryHandler): Method => unary(context, handler, { isFramed: true });
+  const framed = (handler: UnaryHandler): Method =>
+    unary(context, handler, { isFramed: true, isRead: true });
   return {
     ListInstances: framed(async (bytes, caller) => {
       const list = await openInstanceList(context, decodeListInstances(bytes, limits), caller);

@@ -2,7 +2,7 @@
 import type { Method } from '../../net/grpc/call.ts';
 import type { ServiceName } from '../../schema/service-names.ts';
 import { type UnaryCall, unaryCalls } from '../call-table.ts';
-import { type HandlerContext, unary } from './call.ts';
+import { type HandlerContext, unary, type UnaryHandler } from './call.ts';
 import { encodeRegisterResponse } from './encode.ts';
 import { decoderOf, slicedDecoderOf } from './request-decoder.ts';
 import { encoderOf } from './response-encoder.ts';
@@ -16,16 +16,21 @@ export function tableMethods(
   return Object.fromEntries(calls.map((call) => [call.rpc, methodOf(context, call)]));
 }
 
-function methodOf(context: HandlerContext, { rpc, request, response, handler }: UnaryCall): Method {
+function methodOf(
+  context: HandlerContext,
+  { rpc, request, response, handler, routes }: UnaryCall,
+): Method {
   const { limits, node } = context;
   const decode = decoderOf(request);
   // Only a batch is large enough to need time slicing.
   const decodeInSteps = rpc === 'RegisterBatch' ? slicedDecoderOf(request) : undefined;
   const encode = rpc === 'Register' ? encodeRegisterResponse : encoderOf(response);
-  return unary(context, async (bytes, caller) => {
+  const isRead = Object.keys(routes).some((route) => route.startsWith('GET '));
+  const handle: UnaryHandler = async (bytes, caller) => {
     const input = decodeInSteps
       ? await node.slicer.run(decodeInSteps(bytes, limits))
       : decode(bytes, limits);
     return encode((await handler(context, input as never, caller)) as never);
-  });
+  };
+  return unary(context, handle, { isRead });
 }

@@ -1,15 +1,21 @@
 // The protocol-independent context of a call: the node that serves it and the client that made it.
+import type { Socket } from 'node:net';
+import type { ConnectionLimit } from '../../net/listener/connection-limit.ts';
 import type { Clock } from '../../ports/ports.ts';
 import type { CallOptions, RegistryNode } from '../../ports/registry-node.ts';
 import type { MessageOf } from '../../schema/messages.ts';
 import type { ApiLimits } from '../validation/limits.ts';
 import type { Credentials } from '../auth/credentials.ts';
 import type { ClientOrigin } from '../auth/origin.ts';
+import type { UnreadResponses } from './unread-responses.ts';
 
 export interface CallContext {
   readonly node: RegistryNode;
   readonly clock: Clock;
   readonly limits: ApiLimits;
+  /** The limits that the node's listeners share. */
+  readonly connections: ConnectionLimit;
+  readonly unread: UnreadResponses;
   /** Accepts cluster administration calls from remote hosts while access control is off. */
   readonly allowRemoteAdmin: boolean;
   /** Lets a node join under the name in its node certificate, without `member add`. */
@@ -36,6 +42,8 @@ export interface Caller {
   readonly acceptsBackupOnly?: true;
   /** The credentials that the client presented. */
   readonly credentials: Credentials;
+  /** The connection of the call, if it has one. */
+  readonly socket?: Socket;
   /** The client's certificate name and address. */
   origin(): ClientOrigin;
   /**

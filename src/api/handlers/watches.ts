@@ -4,7 +4,7 @@ import type { Revision } from '../../lib/ids.ts';
 import type { WatchCursor, WatchFormat, WatchOpenOptions } from '../../ports/watch-hub.ts';
 import { secretScope } from '../../registry/index.ts';
 import type { CallContext, Caller } from './caller.ts';
-import { type Principal, authorizeRead, viewOf } from '../auth/principal.ts';
+import { type Principal, authorizeRead, ownerOf, viewOf } from '../auth/principal.ts';
 import type { ApiLimits } from '../validation/limits.ts';
 import { notCurrent } from './health.ts';
 import { redactingFormat } from './redacting-format.ts';
@@ -58,6 +58,7 @@ export async function openWatch(
     redactingFormat(watcher.format, secretScope(grant, selector));
   const cursor = node.watches.open({
     sink: watcher.sink,
+    owner: ownerOf(context, caller),
     format: formatFor(principal),
     selector: scoped,
     resumeToken,

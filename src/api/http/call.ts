@@ -1,7 +1,7 @@
 // The wrapper around every route: parses path, query and body into a call, and turns handler errors
 // into responses.
 import type { IncomingMessage, ServerResponse } from 'node:http';
-import type { Readable } from 'node:stream';
+import { Readable } from 'node:stream';
 import type { FastifyReply, FastifyRequest } from 'fastify';
 import type { Logger } from 'pino';
 import type { Steps } from '../../lib/time-slicing.ts';
@@ -11,7 +11,8 @@ import type { DnsCounts } from '../handlers/dns-counts.ts';
 import type { XdsCounters } from '../xds/counters.ts';
 import { Credentials } from '../auth/credentials.ts';
 import { isExpected } from '../handlers/failure.ts';
-import { resolvePrincipal } from '../auth/principal.ts';
+import { SMALL_RESPONSE_BYTES } from '../handlers/unread-responses.ts';
+import { ownerOf, resolvePrincipal } from '../auth/principal.ts';
 import { clientOriginOf } from '../auth/origin.ts';
 import { InputError } from '../../input/input-error.ts';
 import type { RawValue } from '../../input/raw-value.ts';
@@ -122,17 +123,37 @@ export async function serve(
     const bytes = request.body as Buffer | undefined;
     const rawBody =
       bytes && (await options.context.node.slicer.run(options.parseBody(bytes, request.raw)));
-    const result = await target.handle(
-      readCall(options, { route: target, bareLists, rawBody }, request, reply.raw),
-    );
+    const call = readCall(options, { route: target, bareLists, rawBody }, request, reply.raw);
+    const result = await target.handle(call);
     if (result === undefined) return;
     const { statusCode = 200, body, headers } = result;
+    if (target.method === 'GET' && !(body instanceof Readable)) {
+      countUnread(options.context, call, typeof body === 'string' ? result : body, body.length);
+    }
     reply.code(statusCode).headers({ ...COMMON_HEADERS, ...headers, ...closeHeader(request.raw) });
     // The trailing newline keeps terminal output readable.
     reply.send(typeof body === 'string' ? `${body}\n` : body);
   } catch (error) {
     sendError(options, request, reply, error);
   }
+}
+
+/** Counts the memory that a read holds until it is sent. Throws resourceExhausted at the limit. */
+export function countUnread(
+  context: CallContext,
+  { caller, response }: Pick<Call<unknown, unknown>, 'caller' | 'response'>,
+  body: object,
+  sizeBytes: number,
+): void {
+  if (sizeBytes <= SMALL_RESPONSE_BYTES || response.destroyed) return;
+  context.unread.add({
+    owner: ownerOf(context, caller),
+    body,
+    sizeBytes,
+    progress: () =>
+      response.destroyed || response.writableFinished ? undefined : response.socket?.bytesWritten,
+    evict: () => void response.destroy(),
+  });
 }
 
 export function sendError(
@@ -225,6 +246,7 @@ function callerOf(
   return {
     origin: () => clientOriginOf(request.socket),
     credentials: new Credentials(() => tokenOf(request)),
+    socket: request.socket,
     shortWaitOptions,
     peer: () => `${request.socket.remoteAddress ?? ''}:${request.socket.remotePort ?? 0}`,
     cancellable() {

@@ -11,7 +11,7 @@ import { openInstanceList } from '../handlers/lists.ts';
 import { authorizeStats } from '../handlers/node-status.ts';
 import { defaultSelector, type ReadInput } from '../validation/request-types.ts';
 import { readName } from '../../input/fields.ts';
-import { type HandlerContext, type Route, route } from './call.ts';
+import { countUnread, type HandlerContext, type Route, route } from './call.ts';
 import { createMetrics } from './metrics.ts';
 import { serviceMetrics } from './metrics-services.ts';
 import { READ_OPTIONS, readInput } from './parameters.ts';
@@ -48,13 +48,15 @@ export const prometheusRoutes = (context: HandlerContext): readonly Route[] => [
       },
     },
     extraTimeoutMs: () => TIMEOUT_MS,
-    async handle({ query: { namespace = '*', service, ...read }, caller }) {
+    async handle({ query: { namespace = '*', service, ...read }, caller, response }) {
       const services = service === undefined ? [] : [service];
       const selector = { ...defaultSelector, namespace, services };
       const chunks = targetChunks(context, selector, readInput(read), caller);
       // A failure on the first page gets an error response. A later failure truncates the body,
       // leaving invalid JSON.
       const first = await chunks.next();
+      // The socket and the stream each buffer a page.
+      countUnread(context, { caller, response }, chunks, 2 * (first.value?.length ?? 0));
       return { body: Readable.from(jsonArray(first.value ?? '', chunks), { objectMode: false }) };
     },
   }),

@@ -1,6 +1,6 @@
 // The Fastify router of an HTTP API: path prefixes, raw bodies, the Host check, CORS, and errors
 // for requests that reach no route.
-import type { RequestListener } from 'node:http';
+import type { IncomingMessage, RequestListener } from 'node:http';
 import {
   fastify,
   type FastifyError,
@@ -38,6 +38,8 @@ export interface RoutingOptions extends HttpApiOptions {
    * read. It may throw an error to be sent instead. Default: 404.
    */
   readonly fallback?: RequestListener;
+  /** Whether the client must authenticate before `fallback` serves the request. */
+  readonly protectsFallback?: (request: IncomingMessage) => boolean;
 }
 
 function noSchemas(): never {
@@ -82,8 +84,14 @@ export async function createRouting(options: RoutingOptions): Promise<RequestLis
       if (request.method === 'OPTIONS') return void reply.code(204).send();
     }
     if (fallback === undefined || !request.is404) return done();
-    fallback(request.raw, reply.raw);
-    reply.hijack();
+    const serveFallback = (): void => {
+      if (!reply.raw.destroyed) fallback(request.raw, reply.raw);
+      reply.hijack();
+    };
+    if (options.protectsFallback?.(request.raw) !== true) return serveFallback();
+    authenticate(options, request.raw, reply.raw)
+      .then(serveFallback)
+      .catch((error: unknown) => sendError(options, request, reply, error));
   });
   mount(app, options);
   await app.ready();

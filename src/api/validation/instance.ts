@@ -10,6 +10,7 @@ import {
   type RegisterItem,
 } from '../../registry/index.ts';
 import { encodeBody } from '../../registry/codec/instance-codec.ts';
+import { MAX_REPEATED_TAG_BYTES, parseDetails, repeatedTagBytes } from '../../consul/details.ts';
 import { invalidCharacter } from '../../input/invalid-character.ts';
 import type { ApiLimits } from './limits.ts';
 import type { InstanceInput } from './request-types.ts';
@@ -58,9 +59,24 @@ export function parseInstance(path: string, input: InstanceInput, limits: ApiLim
   }
   const { namespace, serviceName, instanceId, ttlMs } = body;
   // Hot path: most instances have a TTL and nothing else to summarize.
+  checkRepeatedTags(`${path}.tags`, body, limits.recordBytes - encoded.length, limits);
   const isPlain = ttlMs > 0 && body.checks.length === 0 && body.origin === undefined;
   const summary = isPlain ? undefined : summarizeBody(body);
   return { namespace, serviceName, instanceId, lifecycle, ttlMs, body: encoded, ...summary };
+}
+
+/** The Consul-compatible API lists tags as `origin.details` repeats them, so those count too. */
+function checkRepeatedTags(
+  field: string,
+  { origin, tags }: InstanceBody,
+  freeBytes: number,
+  limits: ApiLimits,
+): void {
+  const positions = origin?.agent ? parseDetails(origin)?.tags : undefined;
+  if (positions === undefined) return;
+  checkCount(field, positions.length, 'tags including repeated ones', limits.tags);
+  const maxBytes = Math.min(freeBytes, MAX_REPEATED_TAG_BYTES);
+  checkCount(field, repeatedTagBytes(positions, tags), 'bytes of repeated tags', maxBytes);
 }
 
 function parseBody(path: string, input: InstanceInput, limits: ApiLimits): InstanceBody {

@@ -1,5 +1,6 @@
 // The gRPC method of Envoy's Aggregated Discovery Service. A stream waits for its first request and
 // for the node to catch up, is authorized like a watch, and is then served by an XdsSession.
+import { FairLimit } from '../../lib/fair-limit.ts';
 import { revision } from '../../lib/ids.ts';
 import { type ErrorCode, RegistryError } from '../../lib/registry-error.ts';
 import { maskTokens } from '../../lib/token-text.ts';
@@ -7,7 +8,7 @@ import type { Call } from '../../net/grpc/call.ts';
 import { createThrottledLog, type ThrottledLog } from '../../telemetry/throttled-log.ts';
 import { AccessError } from '../auth/access-error.ts';
 import { Credentials } from '../auth/credentials.ts';
-import { authorizeRead, viewOf } from '../auth/principal.ts';
+import { authorizeRead, ownerOf, viewOf } from '../auth/principal.ts';
 import { reauthorizeStream } from '../auth/stream-reauthorization.ts';
 import { isAuthenticated } from '../grpc/authenticate.ts';
 import { checkMessageSize, failCall, streamCaller } from '../grpc/call.ts';
@@ -23,7 +24,7 @@ import { loadSchema } from './encode.ts';
 import { EndpointFeeds } from './endpoint-feed.ts';
 import { Evictions } from './evictions.ts';
 import { decodeRequest, type DiscoveryRequest } from './request.ts';
-import type { ResourceType } from './resource-types.ts';
+import { MAX_NAMES_PER_NODE, type ResourceType } from './resource-types.ts';
 import { type XdsServices, XdsSession } from './session.ts';
 import { parseVersion } from './version.ts';
 import { WorkQueue } from './work-queue.ts';
@@ -57,6 +58,7 @@ export function adsHandler(
     counters,
     redirects,
     evictions: new Evictions(context.node, context.clock),
+    names: new FairLimit(MAX_NAMES_PER_NODE),
     endpoints: new EndpointFeeds(context, queue),
     clusters: new ClusterFeeds(context, queue),
     warn: createThrottledLog(context.log, context.clock),
@@ -143,9 +145,10 @@ class AdsStream {
     if (this.#isClosed) return;
     // A failure here ends only this stream; in a feed's step it would end the process.
     loadSchema();
-    this.#cleanups.push(context.node.watches.reserve());
+    const owner = ownerOf(context, caller);
+    this.#cleanups.push(context.node.watches.reserve(owner, this.#fail));
     const events = { onNack: this.#onNack, onError: this.#fail };
-    const client = { view: viewOf(principal), userAgent: first.userAgent };
+    const client = { owner, view: viewOf(principal), userAgent: first.userAgent };
     const session = new XdsSession(this.#services, this.#call, events, client);
     this.#session = session;
     counters.streams++;

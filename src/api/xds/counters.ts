@@ -4,8 +4,6 @@ import type { ResourceType } from './resource-types.ts';
 
 export class XdsCounters {
   streams = 0;
-  /** The resource names that all streams subscribe to. */
-  names = 0;
   readonly responses: Record<ResourceType, number> = { cds: 0, eds: 0, lds: 0 };
   readonly nacks: Record<ResourceType, number> = { cds: 0, eds: 0, lds: 0 };
   /** The time from a response to its ACK. */

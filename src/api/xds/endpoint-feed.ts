@@ -1,10 +1,13 @@
 // Follows the endpoints of services for all xDS streams. A service is encoded once for each change,
 // however many streams subscribe to it.
+import { type Claim, FairLimit } from '../../lib/fair-limit.ts';
 import { RegistryError } from '../../lib/registry-error.ts';
+import { SetMap } from '../../lib/set-map.ts';
 import type { XdsTarget } from '../../lib/xds-name.ts';
 import type { Subscription } from '../../ports/watch-hub.ts';
 import { type ListPosition, selectAll } from '../../registry/index.ts';
 import type { CallContext } from '../handlers/caller.ts';
+import { AbsentServices } from './absent-services.ts';
 import { EndpointTable } from './endpoint-table.ts';
 import { SharedHold } from './shared-hold.ts';
 import { ITEMS_PER_STEP, type WorkQueue } from './work-queue.ts';
@@ -12,10 +15,15 @@ import { ITEMS_PER_STEP, type WorkQueue } from './work-queue.ts';
 /** One state of a service. Drains wait while a stream retains its hold. */
 export interface Assignment {
   readonly endpoints: Buffer;
-  readonly hold: SharedHold;
+  readonly hold: SharedHold | undefined;
 }
 
+/** No drain has to wait for a client that has never been sent an endpoint. */
+const ABSENT: Assignment = { endpoints: Buffer.alloc(0), hold: undefined };
+
 export interface FeedListener {
+  /** Its stream's part of the limit on targets. A feed is counted for its oldest listener. */
+  readonly claim: Claim;
   /** The feed has become current, with the same or a new assignment. */
   onCurrent(): void;
 }
@@ -25,96 +33,91 @@ const MAX_FEEDS = 50_000;
 const LISTENERS_PER_STEP = 1024;
 const PAGE = { count: ITEMS_PER_STEP, bytes: Number.POSITIVE_INFINITY };
 
-export class EndpointFeeds {
-  readonly #context: CallContext;
-  readonly #queue: WorkQueue;
-  readonly #feeds = new Map<string, EndpointFeed>();
+export const tooManyTargets = (): RegistryError =>
+  new RegistryError('resourceExhausted', `too many xDS targets on this node, limit ${MAX_FEEDS}`);
+
+/** What all feeds share. */
+interface FeedContext extends Pick<CallContext, 'node' | 'clock'> {
+  readonly queue: WorkQueue;
+  readonly absent: AbsentServices;
   /** Feeds that have changes to publish, or listeners to notify. */
-  readonly #behind = new Set<EndpointFeed>();
+  readonly behind: Set<EndpointFeed>;
+  /** The listeners of each feed, oldest first. */
+  readonly listeners: SetMap<EndpointFeed, FeedListener>;
+}
+
+export class EndpointFeeds {
+  readonly #context: FeedContext;
+  readonly #feeds = new Map<string, EndpointFeed>();
+  readonly #limit = new FairLimit(MAX_FEEDS);
   #publishedRevision = 0;
 
-  constructor(context: CallContext, queue: WorkQueue) {
-    this.#context = context;
-    this.#queue = queue;
+  constructor({ node, clock }: CallContext, queue: WorkQueue) {
+    const absent = new AbsentServices(node.watches);
+    this.#context = { node, clock, queue, absent, behind: new Set(), listeners: new SetMap() };
   }
 
   /** Listeners have been notified of every change up to this revision. */
   get publishedRevision(): number {
-    if (this.#behind.size === 0) this.#publishedRevision = this.#context.node.registry.revision;
+    const { behind, node } = this.#context;
+    if (behind.size === 0) this.#publishedRevision = node.registry.revision;
     return this.#publishedRevision;
   }
 
-  /** Throws resourceExhausted at the limit. */
-  subscribe(target: XdsTarget, listener: FeedListener): EndpointFeed {
-    const key = `${target.portName}.${target.service}.${target.namespace}`;
+  /** Throws resourceExhausted at the limit. The stream has `wanted` names left to subscribe to. */
+  subscribe(target: XdsTarget, listener: FeedListener, wanted: number): EndpointFeed {
+    const key = [target.portName, target.service, target.namespace].join('.');
     const known = this.#feeds.get(key);
-    if (!known && this.#feeds.size >= MAX_FEEDS) {
-      throw new RegistryError(
-        'resourceExhausted',
-        `too many xDS targets on this node, limit ${MAX_FEEDS}`,
-      );
-    }
-    const feed = known ?? new EndpointFeed(this.#context, this.#queue, this.#behind, key, target);
+    if (!known && !this.#limit.acquire(listener.claim, 1, wanted)) throw tooManyTargets();
+    const feed = known ?? new EndpointFeed(this.#context, key, target);
     this.#feeds.set(key, feed);
-    feed.listeners.add(listener);
+    this.#context.listeners.add(feed, listener);
     return feed;
   }
 
   unsubscribe(feed: EndpointFeed, listener: FeedListener): void {
-    feed.listeners.delete(listener);
-    if (feed.listeners.size > 0) return;
+    const { listeners } = this.#context;
+    const [oldest, next] = listeners.get(feed);
+    listeners.delete(feed, listener);
+    if (listener !== oldest) return;
+    this.#limit.adjust(listener.claim, -1);
+    if (next !== undefined) return this.#limit.adjust(next.claim, 1);
     this.#feeds.delete(feed.key);
     feed.close();
   }
 }
 
+/** The feed of an absent service allocates no subscription, table or hold. */
 export class EndpointFeed {
   readonly key: string;
-  readonly listeners = new Set<FeedListener>();
   /** Undefined until the service is loaded. */
   current: Assignment | undefined;
-  readonly #context: CallContext;
-  readonly #queue: WorkQueue;
-  readonly #behind: Set<EndpointFeed>;
+  readonly #context: FeedContext;
   readonly #target: XdsTarget;
-  readonly #subscription: Subscription;
-  readonly #changedIds = new Set<string>();
-  #table: EndpointTable;
+  #subscription: Subscription | undefined;
+  #changedIds: Set<string> | undefined;
+  #table: EndpointTable | undefined;
   /** Progress of the load; undefined once it is complete. */
-  #load: { readonly after: ListPosition | undefined } | undefined = { after: undefined };
+  #load: { readonly after: ListPosition | undefined } | undefined;
   #unnotified: Iterator<FeedListener> | undefined;
   #unknownState: SharedHold | undefined;
   #isClosed = false;
 
-  constructor(
-    context: CallContext,
-    queue: WorkQueue,
-    behind: Set<EndpointFeed>,
-    key: string,
-    target: XdsTarget,
-  ) {
-    this.#behind = behind;
+  constructor(context: FeedContext, key: string, target: XdsTarget) {
     this.key = key;
     this.#context = context;
-    this.#queue = queue;
     this.#target = target;
-    this.#table = new EndpointTable(target.portName);
-    this.#subscription = context.node.watches.subscribe(
-      { namespace: target.namespace, services: [target.service] },
-      {
-        changed: ({ instanceId }) => {
-          this.#changedIds.add(instanceId);
-          this.#schedule();
-        },
-        reset: () => this.#reload(),
-      },
-    );
-    this.#schedule();
+    if (context.node.registry.revisionOf(target.namespace, target.service) === undefined) {
+      this.current = ABSENT;
+      context.absent.add(target, this);
+    } else {
+      this.reload();
+    }
   }
 
   /** Whether `current` reflects the registry. */
   get isCurrent(): boolean {
-    return this.#load === undefined && this.#changedIds.size === 0;
+    return this.#load === undefined && this.#changedIds === undefined;
   }
 
   /** For a client that has every change up to this revision from an earlier stream. */
@@ -123,46 +126,71 @@ export class EndpointFeed {
     const changedAt = node.registry.revisionOf(this.#target.namespace, this.#target.service);
     if (changedAt !== undefined && changedAt <= revision && revision <= node.registry.revision) {
       const current = this.isCurrent ? this.current : undefined;
-      return current?.hold.retain() ?? new SharedHold(clock, this.#subscription.hold());
+      return current?.hold?.retain() ?? new SharedHold(clock, this.#subscribe().hold());
     }
     if (this.#unknownState?.isReleased === false) return this.#unknownState.retain();
-    this.#unknownState = new SharedHold(clock, this.#subscription.hold('unknown'));
+    const wasSubscribed = this.#subscription !== undefined;
+    this.#unknownState = new SharedHold(clock, this.#subscribe().hold('unknown'));
+    if (!wasSubscribed) this.#unsubscribe();
     return this.#unknownState;
   }
 
   close(): void {
     this.#isClosed = true;
-    this.#behind.delete(this);
-    this.#subscription.close();
-    this.current?.hold.release(0);
+    this.#context.behind.delete(this);
+    this.#context.absent.delete(this.#target, this);
+    this.#unsubscribe();
+    this.current?.hold?.release(0);
   }
 
-  #reload(): void {
-    this.#table = new EndpointTable(this.#target.portName);
+  reload(): void {
+    this.#table = undefined;
     this.#load = { after: undefined };
     this.#schedule();
   }
 
-  #schedule(): void {
-    this.#behind.add(this);
-    this.#queue.add(this.#step);
+  #subscribe(): Subscription {
+    return (this.#subscription ??= this.#context.node.watches.subscribe(
+      { namespace: this.#target.namespace, services: [this.#target.service] },
+      {
+        changed: ({ instanceId }) => {
+          (this.#changedIds ??= new Set()).add(instanceId);
+          this.#schedule();
+        },
+        reset: () => this.reload(),
+      },
+    ));
   }
 
-  readonly #step = (): boolean => {
+  #unsubscribe(): void {
+    this.#subscription?.close();
+    this.#subscription = undefined;
+  }
+
+  #schedule(): void {
+    const { behind, queue } = this.#context;
+    if (behind.has(this)) return;
+    behind.add(this);
+    queue.add(() => this.#step());
+  }
+
+  #step(): boolean {
     if (this.#isClosed) return false;
     if (this.#unnotified === undefined) {
-      this.#update();
+      const subscription = this.#subscribe();
+      const table = (this.#table ??= new EndpointTable(this.#target.portName));
+      this.#update(table);
       if (!this.isCurrent) return true;
-      this.#publish();
+      this.#publish(table.encoded, subscription);
     }
     this.#notify();
     if (this.#unnotified !== undefined || !this.isCurrent) return true;
-    this.#behind.delete(this);
+    this.#context.behind.delete(this);
     return false;
-  };
+  }
 
   #notify(): void {
-    this.#unnotified ??= this.listeners.values();
+    this.#unnotified ??= this.#context.listeners.get(this)[Symbol.iterator]();
     for (let count = 0; count < LISTENERS_PER_STEP; count++) {
       const next = this.#unnotified.next();
       if (next.done === true) {
@@ -174,31 +202,31 @@ export class EndpointFeed {
   }
 
   /** Pages and changed instances both read current records, so their order does not matter. */
-  #update(): void {
+  #update(table: EndpointTable): void {
     const { registry } = this.#context.node;
     const { namespace, service } = this.#target;
     if (this.#load !== undefined) {
       const selector = { ...selectAll(namespace), services: [service] };
       const { records, more } = registry.list(selector, this.#load.after, PAGE);
-      for (const record of records) this.#table.update(record.instanceId, record);
+      for (const record of records) table.update(record.instanceId, record);
       this.#load = more ? { after: records.at(-1) } : undefined;
     }
     let count = 0;
-    for (const id of this.#changedIds) {
+    for (const id of this.#changedIds ?? []) {
       if (count++ === ITEMS_PER_STEP) return;
-      this.#changedIds.delete(id);
+      this.#changedIds?.delete(id);
       const record = registry.get(namespace, id);
-      this.#table.update(id, record?.serviceName === service ? record : undefined);
+      table.update(id, record?.serviceName === service ? record : undefined);
     }
+    this.#changedIds = undefined;
   }
 
   /** Runs only while the table equals the registry, so the hold has the table's revision. */
-  #publish(): void {
-    const endpoints = this.#table.encoded;
-    const hold = this.#subscription.hold();
+  #publish(endpoints: Buffer, subscription: Subscription): void {
     const previous = this.current;
-    if (previous?.endpoints.equals(endpoints) === true) return previous.hold.renew(hold);
-    this.current = { endpoints, hold: new SharedHold(this.#context.clock, hold) };
-    previous?.hold.release(0);
+    if (previous?.endpoints.equals(endpoints) === true)
+      return previous.hold?.renew(subscription.hold());
+    this.current = { endpoints, hold: new SharedHold(this.#context.clock, subscription.hold()) };
+    previous?.hold?.release(0);
   }
 }

@@ -1,5 +1,6 @@
 // The EDS state of one stream: which services it subscribes to, which of them it must be sent, and
 // which of their states its client may still use.
+import type { Claim } from '../../lib/fair-limit.ts';
 import type { Steps } from '../../lib/time-slicing.ts';
 import { parseXdsName } from '../../lib/xds-name.ts';
 import { canSee, type View } from '../../registry/index.ts';
@@ -25,6 +26,7 @@ interface Entry extends FeedListener {
 
 export class EndpointSubscriptions {
   readonly #feeds: EndpointFeeds;
+  readonly #claim: Claim;
   readonly #noEndpoints: Buffer;
   readonly #onChange: () => void;
   readonly #entries = new Map<string, Entry>();
@@ -36,8 +38,9 @@ export class EndpointSubscriptions {
   #unacknowledged: Entry[] = [];
   #completeRevision = 0;
 
-  constructor(feeds: EndpointFeeds, userAgent: string, onChange: () => void) {
+  constructor(feeds: EndpointFeeds, claim: Claim, userAgent: string, onChange: () => void) {
     this.#feeds = feeds;
+    this.#claim = claim;
     this.#noEndpoints = encodeNoEndpoints(userAgent);
     this.#onChange = onChange;
   }
@@ -56,7 +59,7 @@ export class EndpointSubscriptions {
     }
     for (const name of names) {
       const entry = this.#entries.get(name) ?? this.#add(name);
-      this.#bind(entry, view);
+      this.#bind(entry, view, 1 + names.size - this.#entries.size);
       if (resumedAt !== undefined) entry.oldest ??= entry.feed?.holdResumed(resumedAt);
       if (++count % ITEMS_PER_STEP === 0) yield ITEMS_PER_STEP;
     }
@@ -145,6 +148,7 @@ export class EndpointSubscriptions {
     };
     const entry: Entry = {
       name,
+      claim: this.#claim,
       feed: undefined,
       assignment: undefined,
       oldest: undefined,
@@ -157,12 +161,12 @@ export class EndpointSubscriptions {
   }
 
   /** Attaches the entry to its feed if the service is visible, and detaches it otherwise. */
-  #bind(entry: Entry, view: View | undefined): void {
+  #bind(entry: Entry, view: View | undefined, wanted: number): void {
     const target = parseXdsName(entry.name);
     const isVisible = target !== undefined && canSee(view, target.namespace, target.service);
     if (isVisible === (entry.feed !== undefined)) return;
     if (entry.feed !== undefined) this.#feeds.unsubscribe(entry.feed, entry);
-    entry.feed = isVisible ? this.#feeds.subscribe(target, entry) : undefined;
+    entry.feed = isVisible ? this.#feeds.subscribe(target, entry, wanted) : undefined;
     entry.assignment = undefined;
     this.#waiting.delete(entry);
     this.#unsent.add(entry);
@@ -183,5 +187,5 @@ function recordSent(entry: Entry, assignment: Assignment | undefined): void {
   if (entry.oldest === undefined) entry.oldest = entry.sent;
   else entry.sent?.release(0);
   entry.assignment = assignment;
-  entry.sent = assignment?.hold.retain();
+  entry.sent = assignment?.hold?.retain();
 }

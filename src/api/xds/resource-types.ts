@@ -18,3 +18,6 @@ export const RESOURCE_TYPES = Object.keys(TYPE_URLS) as readonly ResourceType[];
 
 /** The most names of one type that a stream may subscribe to. */
 export const MAX_NAMES = 10_000;
+
+/** The names of all streams of a node. */
+export const MAX_NAMES_PER_NODE = 1_000_000;

@@ -1,5 +1,6 @@
 // The state-of-the-world protocol of one authorized ADS stream. Each resource type has at most one
 // unacknowledged response; changes that arrive in the meantime are coalesced.
+import type { Claim, FairLimit, Owner } from '../../lib/fair-limit.ts';
 import { RegistryError } from '../../lib/registry-error.ts';
 import type { Steps } from '../../lib/time-slicing.ts';
 import type { Call } from '../../net/grpc/call.ts';
@@ -14,10 +15,15 @@ import {
   type Resource,
   sizeOf,
 } from './encode.ts';
-import type { EndpointFeeds } from './endpoint-feed.ts';
+import { type EndpointFeeds, tooManyTargets } from './endpoint-feed.ts';
 import { EndpointSubscriptions } from './endpoint-subscriptions.ts';
 import type { DiscoveryRequest } from './request.ts';
-import { MAX_NAMES, RESOURCE_TYPES, type ResourceType } from './resource-types.ts';
+import {
+  MAX_NAMES,
+  MAX_NAMES_PER_NODE,
+  RESOURCE_TYPES,
+  type ResourceType,
+} from './resource-types.ts';
 import { formatVersion, parseVersion } from './version.ts';
 import { ITEMS_PER_STEP, type WorkQueue } from './work-queue.ts';
 
@@ -25,12 +31,14 @@ import { ITEMS_PER_STEP, type WorkQueue } from './work-queue.ts';
 export interface XdsServices {
   readonly context: CallContext;
   readonly queue: WorkQueue;
+  readonly names: FairLimit;
   readonly endpoints: EndpointFeeds;
   readonly clusters: ClusterFeeds;
   readonly counters: XdsCounters;
 }
 
 interface SessionClient {
+  readonly owner: Owner;
   readonly view: View | undefined;
   readonly userAgent: string;
 }
@@ -44,7 +52,6 @@ export interface SessionEvents {
 /** A client whose stream has ended keeps its endpoints, and needs this long to reconnect. */
 const RECONNECT_MS = 5000;
 const WILDCARD = '*';
-const MAX_NAMES_PER_NODE = 1_000_000;
 /** A response that cannot be split may be this multiple of `message_out_bytes`. */
 const UNSPLIT_FACTOR = 2;
 
@@ -76,12 +83,19 @@ const isWildcard = ({ names, hasNamed }: TypeState): boolean =>
 const isSameList = (a: readonly string[], b: readonly string[] | undefined): boolean =>
   a.length === b?.length && a.every((name, at) => name === b[at]);
 
+const tooManyNames = (): RegistryError =>
+  new RegistryError(
+    'resourceExhausted',
+    `too many xDS subscriptions on this node, limit ${MAX_NAMES_PER_NODE}`,
+  );
+
 export class XdsSession {
   readonly #services: XdsServices;
   readonly #call: Call;
   readonly #events: SessionEvents;
   readonly #types = { cds: initialState(), eds: initialState(), lds: initialState() };
   readonly #endpoints: EndpointSubscriptions;
+  readonly #namesClaim: Claim;
   #view: View | undefined;
   #allClusters: ClusterSubscription | undefined;
   #resumedAt: number | undefined;
@@ -95,13 +109,15 @@ export class XdsSession {
     services: XdsServices,
     call: Call,
     events: SessionEvents,
-    { view, userAgent }: SessionClient,
+    { owner, view, userAgent }: SessionClient,
   ) {
     this.#services = services;
     this.#call = call;
     this.#events = events;
     this.#view = view;
-    this.#endpoints = new EndpointSubscriptions(services.endpoints, userAgent, this.#wake);
+    this.#namesClaim = { owner, evict: () => events.onError(tooManyNames()) };
+    const claim = { owner, evict: () => events.onError(tooManyTargets()) };
+    this.#endpoints = new EndpointSubscriptions(services.endpoints, claim, userAgent, this.#wake);
   }
 
   receive(type: ResourceType, request: DiscoveryRequest): void {
@@ -137,9 +153,7 @@ export class XdsSession {
 
   close(): void {
     this.#isClosed = true;
-    for (const { names } of Object.values(this.#types)) {
-      this.#services.counters.names -= names?.length ?? 0;
-    }
+    this.#services.names.release(this.#namesClaim);
     this.#allClusters?.close();
     this.#work = this.#endpoints.close(RECONNECT_MS);
     this.#wake();
@@ -161,13 +175,8 @@ export class XdsSession {
 
   #subscribe(type: ResourceType, names: readonly string[]): void {
     const state = this.#types[type];
-    const { counters } = this.#services;
-    const total = counters.names + names.length - (state.names?.length ?? 0);
-    if (total > MAX_NAMES_PER_NODE) {
-      const problem = `too many xDS subscriptions on this node, limit ${MAX_NAMES_PER_NODE}`;
-      throw new RegistryError('resourceExhausted', problem);
-    }
-    counters.names = total;
+    const added = names.length - (state.names?.length ?? 0);
+    if (!this.#services.names.acquire(this.#namesClaim, added)) throw tooManyNames();
     const before = new Set(state.names);
     for (const name of names) {
       if (before.has(name)) continue;

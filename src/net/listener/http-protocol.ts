@@ -5,6 +5,7 @@ import type { Socket } from 'node:net';
 import { endWith } from '../tls/acceptor.ts';
 import { clientAuthOptions, syncCertificate } from '../tls/secure-server.ts';
 import { HANDSHAKE_MS, type Protocol } from './listener.ts';
+import { Pipelines } from './pipelining.ts';
 
 export interface HttpProtocolOptions {
   readonly onRequest: RequestListener;
@@ -13,6 +14,9 @@ export interface HttpProtocolOptions {
   /** Ends streaming responses when shutdown begins. */
   readonly endStreams: () => void;
 }
+
+/** How long a client has to read the response to a malformed request. */
+const LINGER_MS = 2000;
 
 const SERVER_OPTIONS = {
   noDelay: true,
@@ -30,17 +34,22 @@ export function httpProtocol(options: HttpProtocolOptions): Protocol {
   /** Plaintext servers that share a port with the TLS servers when TLS is optional. */
   const unbound: Server[] = [];
   let draining = false;
-  const handle: RequestListener = (request, response) => {
+  const pipelines = new Pipelines((request, response) => {
     // Makes the client reconnect, so that its next request goes to another node.
     if (draining) response.setHeader('connection', 'close');
     onRequest(request, response);
-  };
+  });
   const serve = (server: Server): Server => {
-    server.on('request', handle);
-    server.on('checkContinue', handle);
+    server.on('request', pipelines.onRequest);
+    server.on('checkContinue', pipelines.onRequest);
     server.on('clientError', (error: NodeJS.ErrnoException, socket: Socket) => {
-      if (socket.writable) socket.end(malformedResponse(error.code));
-      else socket.destroy();
+      // The request is incomplete because the node has stopped reading.
+      if (error.code === 'ERR_HTTP_REQUEST_TIMEOUT' && pipelines.isPaused(socket)) return;
+      if (!socket.writable) return void socket.destroy();
+      socket.end(malformedResponse(error.code));
+      // The client may never close its side, or its close may be behind an unread body.
+      const timer = setTimeout(() => socket.destroy(), LINGER_MS);
+      socket.once('close', () => clearTimeout(timer));
     });
     servers.push(server);
     return server;

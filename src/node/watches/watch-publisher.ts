@@ -2,6 +2,7 @@
 // run in their own time slices, so that no watcher slows down the apply loop or another watcher
 // (docs/adr/0009).
 import { assert } from '../../lib/assert.ts';
+import { anonymousOwner, FairLimit, type Owner } from '../../lib/fair-limit.ts';
 import { STALE_AFTER_MS } from '../../lib/freshness.ts';
 import type { Revision } from '../../lib/ids.ts';
 import { RegistryError } from '../../lib/registry-error.ts';
@@ -41,7 +42,7 @@ interface Context extends Pick<Environment, 'registry' | 'clock' | 'log' | 'slic
 export interface WatchLimits {
   /** The number of changes that the ring buffer keeps. */
   readonly ringChanges: number;
-  /** Maximum open watches. Further ones are rejected with resourceExhausted. */
+  /** Maximum open watches. Clients share them fairly. */
   readonly maxWatches: number;
   /**
    * Maximum encoded size of a message. A message exceeds it only if one revision alone is larger,
@@ -84,13 +85,14 @@ export class NodeWatchHub implements WatchHub, WatchPublisher {
   readonly #watcherGroups = new WatcherGroupIndex<Watcher>();
   readonly #subscriptions: Subscriptions;
   readonly #source: WatchSource;
-  readonly #watchers = new Set<Watcher>();
+  readonly #slots: FairLimit;
+  /** Each watcher, with the function that releases its slot. */
+  readonly #watchers = new Map<Watcher, () => void>();
   /** Watchers whose resume token is ahead of this node's revision. */
   readonly #waiting = new Set<Watcher>();
   /** Watchers that have something to send. */
   #ready = new Set<Watcher>();
   #endError: RegistryError | undefined;
-  #reserved = 0;
   /** What the last tick found. Watchers learn of a change at once. */
   #condition = '';
 
@@ -98,6 +100,7 @@ export class NodeWatchHub implements WatchHub, WatchPublisher {
   constructor(node: Context, limits: WatchLimits) {
     this.#node = node;
     this.#limits = limits;
+    this.#slots = new FairLimit(limits.maxWatches);
     this.#ring = new WatchRing({
       evictedRevision: node.registry.revision,
       maxChanges: limits.ringChanges,
@@ -118,13 +121,13 @@ export class NodeWatchHub implements WatchHub, WatchPublisher {
   }
 
   get count(): number {
-    return this.#watchers.size + this.#reserved;
+    return this.#slots.total;
   }
 
   get lag(): NodeMetrics['watches'] {
     let behind = 0;
     let lagRevisions = 0;
-    for (const { lag } of this.#watchers) {
+    for (const { lag } of this.#watchers.keys()) {
       if (lag === undefined) continue;
       behind++;
       lagRevisions = Math.max(lagRevisions, lag);
@@ -139,10 +142,11 @@ export class NodeWatchHub implements WatchHub, WatchPublisher {
   open(options: WatchOpenOptions): WatchCursor {
     const { selector, resumeToken, format, sink, acknowledges, progressMs } = options;
     if (this.#endError !== undefined) throw this.#endError;
+    const resumeAt = this.#resumeAt(resumeToken, selector);
+    const release = this.reserve(options.owner ?? anonymousOwner(), (error) => watcher.end(error));
+    // After the reservation, which may evict the group's last watcher.
     const watcherGroup = this.#watcherGroups.groupFor(selector);
-    const resumeAt = this.#resumeAt(resumeToken, watcherGroup);
-    this.#checkCapacity();
-    const watcher = new Watcher({
+    const watcher: Watcher = new Watcher({
       source: this.#source,
       watcherGroup,
       format,
@@ -151,7 +155,7 @@ export class NodeWatchHub implements WatchHub, WatchPublisher {
       progressMs,
       hasForeignState: resumeToken !== '' && resumeAt === undefined,
     });
-    this.#watchers.add(watcher);
+    this.#watchers.set(watcher, release);
     if (acknowledges) this.#node.holders.joined(watcher);
     this.#watcherGroups.join(watcherGroup, watcher);
     if (watcher.waiting) this.#waiting.add(watcher);
@@ -159,19 +163,15 @@ export class NodeWatchHub implements WatchHub, WatchPublisher {
     return watcher;
   }
 
-  reserve(): () => void {
-    this.#checkCapacity();
-    this.#reserved++;
-    return this.#release;
+  reserve(owner: Owner, evict: (error: RegistryError) => void): () => void {
+    const claim = { owner, evict: () => evict(this.#limitError()) };
+    if (!this.#slots.acquire(claim)) throw this.#limitError();
+    return () => this.#slots.release(claim);
   }
 
-  readonly #release = (): void => void this.#reserved--;
-
-  #checkCapacity(): void {
-    const { maxWatches } = this.#limits;
-    if (this.count < maxWatches) return;
-    const message = `too many watches on this node, limit ${maxWatches}`;
-    throw new RegistryError('resourceExhausted', message, { retryAfterMs: 1000 });
+  #limitError(): RegistryError {
+    const message = `too many watches on this node, limit ${this.#limits.maxWatches}`;
+    return new RegistryError('resourceExhausted', message, { retryAfterMs: 1000 });
   }
 
   subscribe(scope: ServiceScope, subscriber: Subscriber): Subscription {
@@ -207,7 +207,7 @@ export class NodeWatchHub implements WatchHub, WatchPublisher {
     this.#ring.restart(revision);
     this.#subscriptions.reset();
     this.#messages.clear();
-    for (const watcher of this.#watchers) watcher.restart();
+    for (const watcher of this.#watchers.keys()) watcher.restart();
     for (const watcher of this.#waiting) if (!watcher.waiting) this.#waiting.delete(watcher);
     this.#node.holders.changed();
   }
@@ -219,7 +219,7 @@ export class NodeWatchHub implements WatchHub, WatchPublisher {
     const hasChanged = condition !== this.#condition;
     this.#condition = condition;
     let index = 0;
-    for (const watcher of this.#watchers) {
+    for (const watcher of this.#watchers.keys()) {
       const usualMs = PROGRESS_AFTER_MS + ((index++ * 37) % PROGRESS_JITTER_MS);
       const { progressMs } = watcher;
       watcher.requestProgress(
@@ -236,15 +236,16 @@ export class NodeWatchHub implements WatchHub, WatchPublisher {
 
   /** Like `endAll`, but later watches are accepted. */
   endOpen(error: RegistryError): void {
-    for (const watcher of this.#watchers) watcher.end(error);
+    for (const watcher of this.#watchers.keys()) watcher.end(error);
   }
 
   /**
    * The position in a resume token, or undefined if it is empty or from another cluster. Throws if
    * it is invalid.
    */
-  #resumeAt(token: string, watcherGroup: WatcherGroup<Watcher>): ResumeFrom | undefined {
+  #resumeAt(token: string, selector: Selector): ResumeFrom | undefined {
     if (token === '') return undefined;
+    const watcherGroup = this.#watcherGroups.groupFor(selector);
     const point = decodeResumeToken(token, watcherGroup.digest);
     // Another cluster's revisions mean nothing here.
     if (point.clusterUuid !== this.#node.peers.clusterUuid) return undefined;
@@ -270,6 +271,7 @@ export class NodeWatchHub implements WatchHub, WatchPublisher {
 
   /** Removes a closed watcher. */
   leave(watcher: Watcher): void {
+    this.#watchers.get(watcher)?.();
     this.#watchers.delete(watcher);
     this.#waiting.delete(watcher);
     this.#ready.delete(watcher);

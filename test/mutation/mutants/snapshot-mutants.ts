@@ -35,7 +35,7 @@ export const snapshotMutants: readonly Mutant[] = [
     'watchers are not reset after a snapshot is installed',
     simulation,
     'node/watches/watch-publisher.ts',
-    'for (const watcher of this.#watchers) watcher.restart();',
+    'for (const watcher of this.#watchers.keys()) watcher.restart();',
     '',
   ),
   snapshots(

@@ -31,6 +31,8 @@ import { clockOf } from '../machines/boot.ts';
 import type { Coverage } from '../coverage.ts';
 import type { Timeline } from '../timeline.ts';
 import { observedPermissions } from './observed-permissions.ts';
+import { UnreadResponses } from '../../../src/api/handlers/unread-responses.ts';
+import { ConnectionLimit } from '../../../src/net/listener/connection-limit.ts';
 
 /**
  * A client's credentials, and the checker's name for the grant. A recreated grant gets a new name.
@@ -84,6 +86,8 @@ export class Guard {
       node,
       clock: clockOf(node),
       limits: defaultLimits,
+      connections: new ConnectionLimit(defaultLimits.connections),
+      unread: new UnreadResponses(clockOf(node)),
       allowRemoteAdmin: true,
       secrets: {
         random: (bytes) => Uint8Array.from({ length: bytes }, () => random.integer(0, 256)),

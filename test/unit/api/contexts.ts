@@ -1,6 +1,8 @@
 // The contexts that the API's handlers run in, with default limits.
 import { pino } from 'pino';
 import type { CallContext } from '../../../src/api/handlers/caller.ts';
+import { UnreadResponses } from '../../../src/api/handlers/unread-responses.ts';
+import { ConnectionLimit } from '../../../src/net/listener/connection-limit.ts';
 import type { RegistryNode } from '../../../src/ports/registry-node.ts';
 import { systemClock } from '../../../src/server/system-clock.ts';
 import { defaultLimits } from '../../support/default-limits.ts';
@@ -10,7 +12,17 @@ type Host = Pick<CallContext, 'node'> & Partial<Pick<CallContext, 'clock'>>;
 
 /** For a client that may administer the cluster. */
 export function adminContext({ node, clock = systemClock }: Host): CallContext {
-  return { node, clock, limits: defaultLimits, allowRemoteAdmin: true, secrets };
+  const connections = new ConnectionLimit(defaultLimits.connections);
+  const unread = new UnreadResponses(clock);
+  return {
+    node,
+    clock,
+    connections,
+    unread,
+    limits: defaultLimits,
+    allowRemoteAdmin: true,
+    secrets,
+  };
 }
 
 /** For a listener. Its log lines are passed to `write`. */

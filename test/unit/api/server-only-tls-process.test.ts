@@ -1,6 +1,8 @@
 // --tls-client-auth token on a server process: which clients each port admits, before and after
 // access control is enabled.
 import { once } from 'node:events';
+import { createServer } from 'node:http';
+import type { AddressInfo } from 'node:net';
 import { connect } from 'node:tls';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { defined } from '../../../src/lib/assert.ts';
@@ -8,7 +10,7 @@ import { TlsFiles } from '../../../src/net/tls/tls-files.ts';
 import { Certificates } from '../../support/certificates.ts';
 import { freePorts } from '../../support/free-ports.ts';
 import { runCommands } from '../../support/harness/runbook.ts';
-import { pollUntil } from '../../support/poll.ts';
+import { pollUntil, until } from '../../support/poll.ts';
 import { ProcessCluster, type ProcessNode } from '../../support/process-cluster.ts';
 import { callGrpc, clientWith, getHttps } from '../../support/secure-calls.ts';
 
@@ -16,13 +18,21 @@ const file = (from: string) => ({ sourceName: 'tls', from });
 const ours = new Certificates();
 let cluster: ProcessCluster;
 let node: ProcessNode;
+const upstream = createServer((_request, response) => response.end('forwarded'));
 let http = 0;
 let consul = 0;
 
 beforeAll(async () => {
   [http = 0, consul = 0] = await freePorts(2);
   const listeners = [`--listen-http=127.0.0.1:${http}`, `--listen-consul=127.0.0.1:${consul}`];
-  const flags = ['--tls-client-auth=token', ...listeners];
+  await once(upstream.listen(0, '127.0.0.1'), 'listening');
+  const { port } = upstream.address() as AddressInfo;
+  const flags = [
+    '--tls-client-auth=token',
+    '--limit-connections=16',
+    `--consul-upstream=127.0.0.1:${port}`,
+    ...listeners,
+  ];
   cluster = await ProcessCluster.start({ nodes: 1, certificates: ours, flags });
   node = defined(cluster.nodes[0], 'one node');
   await pollUntil(
@@ -32,6 +42,7 @@ beforeAll(async () => {
 });
 afterAll(async () => {
   await cluster.stop('SIGKILL');
+  upstream.close();
   ours[Symbol.dispose]();
 });
 
@@ -74,6 +85,13 @@ test('afterwards, a token replaces the certificate, except on the peer port', as
   expect(await getHttps(ours.files(), http, '/')).toBe('200');
   expect(await getHttps(ours.files(), http, '/v1/services')).toBe('401');
   expect(await callGrpc(ours.files(), node.clientAddress, 5000)).toContain('no token was sent');
+  const forward = (query: string, files = ours.files()) =>
+    getHttps(files, consul, `/v1/snapshot${query}`);
+  expect([await forward(''), await forward('?token=guess')]).toEqual(['403', '403']);
+  expect([await forward(`?token=${token}`), await forward('', ours.files('caller'))]).toEqual([
+    '200',
+    '200',
+  ]);
   const environment = { ROLLCALL_TLS_CA: ours.path('ca.crt'), ROLLCALL_TOKEN: token };
   const commands = `rollcall register --service s --host h --port 1
     curl -sf --cacert "$ROLLCALL_TLS_CA" -H "Authorization: Bearer $ROLLCALL_TOKEN" https://127.0.0.1:${http}/v1/services`;
@@ -82,6 +100,20 @@ test('afterwards, a token replaces the certificate, except on the peer port', as
   );
   const peer = await exchange(Number(node.peerAddress.split(':')[1]));
   expect(peer.text).toContain('certificate required');
+  // The connection limit recognizes the grant behind TLS, so it ends this loop.
+  const sockets = [];
+  const request = `GET /v1/services HTTP/1.1\r\nhost: 127.0.0.1\r\nauthorization: ${token}\r\n\r\n`;
+  while (sockets.length < 20 && sockets.at(-1)?.destroyed !== true) {
+    const socket = connect({ host: '127.0.0.1', port: http, ca: ours.files().content.ca });
+    let text = '';
+    sockets.push(
+      socket.on('error', () => undefined).on('data', (bytes) => (text += String(bytes))),
+    );
+    socket.write(request.repeat(3));
+    await until('three responses', () => socket.destroyed || text.split('200 OK').length === 4);
+  }
+  expect(sockets.length).toBeLessThanOrEqual(17);
+  await Promise.all(sockets.slice(0, -1).map((socket) => once(socket.end(), 'close')));
 });
 
 test('an invalid certificate is rejected, not treated as absent', async () => {

@@ -16,6 +16,7 @@ export const consulSettings: ConsulSettings = {
   defaultCheck: 'off',
   reapAfterMs: 0,
   upstream: undefined,
+  upstreamAnonymous: false,
   advertisedHost: '127.0.0.1',
 };
 

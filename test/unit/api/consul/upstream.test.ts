@@ -4,14 +4,20 @@ import { createServer, type ServerResponse } from 'node:http';
 import { type AddressInfo, connect } from 'node:net';
 import { text } from 'node:stream/consumers';
 import { afterAll, beforeAll, expect, test } from 'vitest';
+import { createConsulServer } from '../../../../src/api/consul/server.ts';
+import { clientFor } from '../../../support/client-for.ts';
 import { until } from '../../../support/poll.ts';
-import type { HttpFixture } from '../http/http-fixture.ts';
-import { startConsulFixture } from './consul-fixture.ts';
+import { type HttpFixture, startHttpFixture } from '../http/http-fixture.ts';
+import { consulSettings, startConsulFixture } from './consul-fixture.ts';
 
 const held: ServerResponse[] = [];
 const consul = createServer((request, response) => {
   const { method, url = '', headers } = request;
   if (url.includes('index=')) return void held.push(response);
+  if (url.includes('status='))
+    return void request.socket.write(
+      `HTTP/1.1 ${decodeURIComponent(url.split('=')[1] ?? '')}\r\n\r\n`,
+    );
   void text(request).then((body) => {
     response.writeHead(409, { 'content-type': 'application/json', 'x-consul-index': '7' });
     return response.end(JSON.stringify({ method, url, headers, body }));
@@ -62,6 +68,36 @@ test('a client that disconnects ends its upstream request', async () => {
   await until('its end', () => held[0]?.destroyed === true);
   expect(held).toHaveLength(1);
 });
+
+test.for([
+  '000 x',
+  '099 x',
+  '101 x',
+  '101 x\r\nconnection: upgrade\r\nupgrade: x',
+  '200 x\r\na b: c',
+])('the malformed response %j fails one request', async (head) => {
+  expect((await api.fetch(`/v1/kv/a?status=${encodeURIComponent(head)}`)).status).toBe(500);
+});
+
+test.for([
+  [false, 403],
+  [true, 409],
+] as const)(
+  'where tokens are required and upstreamAnonymous is %s, a request without one gets %i',
+  async ([upstreamAnonymous, status]) => {
+    const upstream = `http://127.0.0.1:${(consul.address() as AddressInfo).port}`;
+    const settings = { ...consulSettings, upstream, upstreamAnonymous };
+    await using own = await startHttpFixture({}, (options) =>
+      createConsulServer({ ...options, settings, requiresTokens: () => true }),
+    );
+    using client = clientFor([own.env.address], {});
+    const { token } = await client.access.bootstrap({ request_id: 'first' });
+    expect((await own.send('PUT', '/v1/kv/a', 'x')).status).toBe(status);
+    expect((await own.send('PUT', `/v1/kv/a?token=${token}`, 'x')).json).toMatchObject({
+      body: 'x',
+    });
+  },
+);
 
 test('an unreachable upstream is reported, and discovery is still served locally', async () => {
   await once(consul.close(), 'close');

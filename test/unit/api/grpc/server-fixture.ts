@@ -4,6 +4,7 @@ import { type ClientOptions, credentials, loadPackageDefinition } from '@grpc/gr
 import type { Client, ServiceError, ServiceClientConstructor } from '@grpc/grpc-js';
 import { pino } from 'pino';
 import type { Secrets } from '../../../../src/api/handlers/caller.ts';
+import { UnreadResponses } from '../../../../src/api/handlers/unread-responses.ts';
 import { ConnectionLimit } from '../../../../src/net/listener/connection-limit.ts';
 import { createGrpcServer, loadGrpcStack } from '../../../../src/api/grpc/server.ts';
 import type { Listener } from '../../../../src/net/listener/listener.ts';
@@ -34,6 +35,7 @@ export interface FixtureOptions {
   readonly limits?: Partial<Limits>;
   /** Cluster size; the listener belongs to n1. Default: 1. */
   readonly members?: number;
+  readonly unread?: UnreadResponses;
   readonly tls?: NodeTls;
   readonly secrets?: Secrets;
   /** Keeps the cluster at the first command level. */
@@ -76,9 +78,10 @@ export async function startFixture(options: FixtureOptions = {}): Promise<Server
     what: 'a leader',
     explain: () => JSON.stringify(node.status()),
   });
-  const connections = new ConnectionLimit(limits.connections);
+  const connections = new ConnectionLimit(limits.connections, () => node.registry.grants.enabled);
   const listener = createGrpcServer({
     connections,
+    unread: options.unread ?? new UnreadResponses(systemClock),
     node,
     clock: options.clock ?? systemClock,
     log,

@@ -48,6 +48,7 @@ export async function startHttpFixture(
     ...listenerContext(env.node, (line) => logged.push(JSON.parse(line))),
     limits: { ...defaultLimits, ...options.limits },
     connections: env.connections,
+    ...(options.unread && { unread: options.unread }),
     origins: options.origins ?? [],
     hosts: options.hosts,
     listen: listenAtHost,

@@ -10,8 +10,7 @@ import { httpProtocol } from '../../../../src/net/listener/http-protocol.ts';
 import { createListener } from '../../../../src/net/listener/listener.ts';
 import { systemClock } from '../../../../src/server/system-clock.ts';
 import { listenAtHost } from '../../../../src/transport/host-listener.ts';
-import { defaultLimits } from '../../../support/default-limits.ts';
-import { secrets } from '../../../support/secrets.ts';
+import { listenerContext } from '../contexts.ts';
 import { startFixture } from '../grpc/server-fixture.ts';
 
 const echo = route({
@@ -38,14 +37,7 @@ test('a router uses its own prefix, body parser, errors, token header and timeou
   const { node, connections } = fixture;
   const shared = { clock: systemClock, log: pino({ level: 'silent' }) };
   const onRequest = await createRouting({
-    context: {
-      ...shared,
-      node,
-      limits: defaultLimits,
-      version: '',
-      allowRemoteAdmin: false,
-      secrets,
-    },
+    context: listenerContext(node, () => undefined),
     origins: { allowed: [], members: () => [] },
     prefixes: [{ path: '/v2', bareLists: false }],
     ignoreContentType: false,
