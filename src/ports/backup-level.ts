@@ -1,18 +1,21 @@
-// Lets `snapshot save` of releases 0.1.0 and 0.2.0 save backups of later command levels. These
+// Lets `snapshot save` of releases 0.1.0 to 0.3.0 save backups of later command levels. These
 // releases verify the header, the record count and the hash, and reject a level that they do not
 // know. A backup of a later level therefore has no level in its header, and stores the level in an
 // extra record, the marker. The marker also keeps these releases from restoring content that they
 // would misread.
-import { stateHasher, requireKnownLevel, type StoredRecord } from '../registry/index.ts';
+import { stateHasher, type StoredRecord } from '../registry/index.ts';
 import { type ChunkContent, SnapshotFormatError, type StreamHeader } from './snapshot-stream.ts';
 
 /** Release 0.2.0 can restore backups up to this command level, so they are written unchanged. */
 const MAX_HEADER_LEVEL = 8;
 /** The key is a message to the operator: the old releases print it when they reject the record. */
 const MARKER_KEY = '#/restore this backup with a version of rollcall later than 0.2.0';
+/** Release 0.3.0 rejects MARKER_KEY with a higher level than this, even when it saves. */
+const MAX_MARKER_LEVEL = 13;
+const LATER_MARKER_KEY = '#/restore this backup with a version of rollcall later than 0.3.0';
 
 const markerOf = (level: number): StoredRecord => ({
-  key: MARKER_KEY,
+  key: level > MAX_MARKER_LEVEL ? LATER_MARKER_KEY : MARKER_KEY,
   value: Buffer.from(String(level)),
 });
 
@@ -39,15 +42,15 @@ export class LevelMarker {
     return this.#adjustTotal(marked, 1);
   }
 
-  /**
-   * The inverse of `add`. Throws UnknownFormatError for a level that this version does not read.
-   */
+  /** The inverse of `add`. The level may be one that this version does not read. */
   remove(chunk: ChunkContent): ChunkContent {
     const { header, records } = chunk;
-    if (header === undefined || records[0]?.key !== MARKER_KEY) return this.#adjustTotal(chunk, -1);
-    const text = Buffer.from(records[0].value ?? []).toString();
+    const [first] = records;
+    const isMarker = first?.key === MARKER_KEY || first?.key === LATER_MARKER_KEY;
+    if (header === undefined || !isMarker) return this.#adjustTotal(chunk, -1);
+    const text = Buffer.from(first.value ?? []).toString();
     if (!/^[1-9]\d{0,8}$/.test(text)) throw new SnapshotFormatError('invalid command level');
-    const level = requireKnownLevel(Number(text), 'the snapshot');
+    const level = Number(text);
     this.#markers = 1;
     const hash = addLanes(header.meta.hash, hashShift(header, level), -1);
     const meta = { ...header.meta, hash, level };

@@ -7,6 +7,7 @@ import { EXIT } from '../../lib/exit-codes.ts';
 import { inputName } from '../../lib/input-name.ts';
 import { fileErrorText } from '../../lib/unquote.ts';
 import { plural } from '../../lib/plural.ts';
+import { NEWEST_LEVEL } from '../../registry/command-level.ts';
 import type { BackupSummary, ExistingFile } from '../../storage/offline/backup-file.ts';
 import { accessJson, accessReport } from '../output/access-report.ts';
 import { addClientOptions, type ClientFlags, withClient } from '../options/client-options.ts';
@@ -50,7 +51,8 @@ export function addSnapshot(program: Command, context: CliContext): void {
     .command('inspect')
     .summary('verify a backup and show what it contains')
     .description(
-      'Verify the checksums, record count and state hash of a backup, and show what it contains. ' +
+      'Verify the checksums, record count and state hash of a backup, load it as a node does, ' +
+        'and show what it contains. ' +
         'Needs no cluster. Exits with code 11 if the backup is corrupt or truncated.',
     )
     .argument('<file>', 'backup file, or - for standard input')
@@ -145,7 +147,7 @@ async function saveSnapshot(file: string, flags: SaveFlags, context: CliContext)
     context.print(JSON.stringify(output));
     return;
   }
-  const message = `${path}: ${describeBackup(summary)}; written and verified`;
+  const message = `${path}: ${describeBackup(summary)}; ${verifiedText(summary)}`;
   context.print(printable(message + replacedNote(existing)));
 }
 
@@ -158,13 +160,15 @@ async function streamSnapshot(flags: SaveFlags, context: CliContext): Promise<vo
       verifyStream(
         'the output',
         tee(takeBackup(client, signal, { stale: flags.stale === true }), context),
+        undefined,
+        'save',
       ),
     ),
   );
   report.print(
     flags.json === true
       ? JSON.stringify({ file: '-', ...summaryJson(summary), replaced: false })
-      : printable(`standard output: ${describeBackup(summary)}; written and verified`),
+      : printable(`standard output: ${describeBackup(summary)}; ${verifiedText(summary)}`),
   );
 }
 
@@ -241,6 +245,11 @@ async function inspectSnapshot(file: string, json: boolean, context: CliContext)
   const lines = rows.map(([label, value]) => `${label.padEnd(16)}${value}`);
   context.print([...lines, `${inputName(path)} is intact.`].map(printable).join('\n'));
 }
+
+const verifiedText = ({ header }: BackupSummary): string =>
+  (header.meta.level ?? 0) > NEWEST_LEVEL
+    ? 'written, but only its checksums were verified: the cluster is newer, so upgrade this CLI'
+    : 'written and verified';
 
 function replacedNote(existing: ExistingFile): string {
   if (existing.kind === 'nothing') return '';

@@ -8,8 +8,23 @@ import { EXIT } from '../../lib/exit-codes.ts';
 import { UnknownFormatError } from '../../lib/unknown-format.ts';
 import { type BackupPart, type BackupFileInfo, decodeBackup } from '../../ports/backup-stream.ts';
 import { SnapshotFormatError, type StreamHeader } from '../../ports/snapshot-stream.ts';
-import { stateHasher, type StoredRecord } from '../../registry/index.ts';
+import {
+  FIRST_LEVEL,
+  NEWEST_LEVEL,
+  requireKnownLevel,
+  stateHasher,
+  type StoredRecord,
+} from '../../registry/index.ts';
 import { diskFiles } from '../wal/wal-files.ts';
+import { TrialLoad } from './trial-load.ts';
+
+/**
+ * `save` verifies in bounded memory, and accepts a backup of a newer cluster without loading it, so
+ * that an upgrade of the nodes does not stop a backup job.
+ */
+type Purpose = 'save' | 'restore';
+
+const RETAINED_BYTES = { save: 4 << 20, restore: Number.POSITIVE_INFINITY } as const;
 
 /** Summary of a verified backup. */
 export interface BackupSummary {
@@ -90,7 +105,7 @@ export async function writeBackup(
     } finally {
       await file.close();
     }
-    const summary = await verifyBackup(tempPath, signal);
+    const summary = await verifyBackup(tempPath, signal, 'save');
     await rename(tempPath, target);
     await diskFiles.syncDirectory(dirname(target));
     return summary;
@@ -118,13 +133,17 @@ async function requireDirectory(target: string): Promise<void> {
 }
 
 /**
- * Reads the whole file and verifies checksums, record count and state hash. Throws
- * CorruptBackupError or UnknownFormatError.
+ * Reads the whole file and verifies checksums, record count and state hash, and that a node can
+ * load the records. Throws CorruptBackupError or UnknownFormatError.
  */
-export async function verifyBackup(path: string, signal?: AbortSignal): Promise<BackupSummary> {
+export async function verifyBackup(
+  path: string,
+  signal?: AbortSignal,
+  purpose: Purpose = 'restore',
+): Promise<BackupSummary> {
   const file = await open(path, 'r');
   try {
-    return await verifyContents(path, fileReader(file), () => signal?.throwIfAborted());
+    return await verifyContents(path, fileReader(file), () => signal?.throwIfAborted(), purpose);
   } finally {
     await file.close();
   }
@@ -138,6 +157,7 @@ export async function verifyStream(
   name: string,
   stream: AsyncIterable<Uint8Array>,
   onRecords?: OnRecords,
+  purpose?: Purpose,
 ): Promise<BackupSummary> {
   const chunks = stream[Symbol.asyncIterator]();
   let rest: Uint8Array = new Uint8Array(0);
@@ -154,7 +174,7 @@ export async function verifyStream(
     return bytes.subarray(0, count);
   };
   try {
-    return await verifyContents(name, read, onRecords);
+    return await verifyContents(name, read, onRecords, purpose);
   } finally {
     await chunks.return?.();
   }
@@ -205,6 +225,7 @@ async function verifyContents(
   path: string,
   read: Read,
   onRecords?: OnRecords,
+  purpose: Purpose = 'restore',
 ): Promise<BackupSummary> {
   let bytes = 0;
   const countingRead: Read = async (count) => {
@@ -215,16 +236,22 @@ async function verifyContents(
   const hasher = stateHasher();
   let fileInfo: BackupFileInfo | undefined;
   let header: StreamHeader | undefined;
+  let trial: TrialLoad | undefined;
   let records = 0;
   let total = 0;
   for await (const part of readSections(path, countingRead)) {
     if (part.kind === 'fileInfo') fileInfo = part.fileInfo;
-    else if (part.kind === 'header') header = part.header;
-    else if (part.kind === 'end') total = part.total;
+    else if (part.kind === 'header') {
+      header = part.header;
+      const { level = FIRST_LEVEL } = header.meta;
+      if (purpose === 'restore') requireKnownLevel(level, path);
+      if (level <= NEWEST_LEVEL) trial = new TrialLoad(header.meta, RETAINED_BYTES[purpose]);
+    } else if (part.kind === 'end') total = part.total;
     else {
       for (const record of part.records) hasher.add(record);
       records += part.records.length;
       onRecords?.(part.records);
+      await trial?.add(part.records);
     }
   }
   if (fileInfo === undefined || header === undefined) {
@@ -239,6 +266,9 @@ async function verifyContents(
     const detail = `its records have the hash ${hash} instead of ${expected}`;
     throw new CorruptBackupError(path, `${detail}: the state store it was taken from is corrupt`);
   }
+  const problem = await trial?.finish();
+  if (problem !== undefined)
+    throw new CorruptBackupError(path, `a node cannot load it: ${problem}`);
   return { fileInfo, header, records, bytes };
 }
 

@@ -55,7 +55,7 @@ export class BackupSeries {
   ): Promise<StoredBackup | undefined> {
     for (const { path } of (await this.#list()).filter(({ isPartial }) => !isPartial)) {
       try {
-        return { ...(await verifyBackup(path, signal)), path };
+        return { ...(await verifyBackup(path, signal, 'save')), path };
       } catch (error) {
         signal.throwIfAborted();
         if (error instanceof CorruptBackupError) this.#corrupt.add(path);

@@ -51,15 +51,21 @@ describe('the command level of a backup', () => {
     expect(summary.records).toBe(content.records.length);
   });
 
+  test('is hidden from release 0.3.0 if it would reject it', async () => {
+    expect((await asOldReleasesRead(13))[0]?.records[0]?.key).toContain('later than 0.2.0');
+    expect((await asOldReleasesRead(14))[0]?.records[0]?.key).toContain('later than 0.3.0');
+  });
+
   test('stays in the header while release 0.2.0 can restore it', async () => {
     const chunks = await asOldReleasesRead(8);
     expect(chunks[0]?.header?.meta).toEqual(atLevel(8).meta);
     expect(chunks[1]?.total).toBe(content.records.length);
   });
 
-  test('is rejected with a clear error if this version does not support it', async () => {
+  test('is saved, but rejected for a restore, if this version does not support it', async () => {
     const later = backupParts(atLevel(NEWEST_LEVEL + 1));
-    await expect(writeBackup(path, later, 'x')).rejects.toThrow(`level ${NEWEST_LEVEL + 1}`);
+    await writeBackup(path, later, 'x');
+    await expect(verifyBackup(path)).rejects.toThrow(`level ${NEWEST_LEVEL + 1}`);
   });
 });
 

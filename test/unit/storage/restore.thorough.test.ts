@@ -8,6 +8,7 @@ import {
   rmSync,
   writeFileSync,
 } from 'node:fs';
+import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { beforeEach, describe, expect, test } from 'vitest';
 import { decodeClusterRecord } from '../../../src/ports/cluster-record.ts';
@@ -15,6 +16,7 @@ import { stateHasher } from '../../../src/registry/index.ts';
 import { writeBackup } from '../../../src/storage/offline/backup-file.ts';
 import { checkData, isIntact } from '../../../src/storage/offline/data-check.ts';
 import { openDataDir } from '../../../src/storage/data-dir/data-dir.ts';
+import { buildEpoch } from '../../../src/storage/offline/epoch.ts';
 import { restoreBackup } from '../../../src/storage/offline/restore.ts';
 import { openStateStore } from '../../../src/storage/state/state-store.ts';
 import { openWal } from '../../../src/storage/wal/open-wal.ts';
@@ -149,8 +151,16 @@ describe('restore', () => {
     const records = [invalid, ...others];
     for (const record of records) hasher.add(record);
     const meta = { ...content.meta, hash: hasher.hash(content.meta) };
-    await writeBackup(file, backupParts({ records, meta }), 'x');
+    await writeFile(file, backupParts({ records, meta }));
     const directory = join(root, 'n1');
+    mkdirSync(directory);
+    const source = {
+      meta,
+      async *records() {
+        yield records;
+      },
+    };
+    await expect(buildEpoch(directory, { ...plan, source })).rejects.toThrow('failed verification');
     await expect(restoreBackup(file, directory, plan)).rejects.toMatchObject({ exitCode: 11 });
     expect(readdirSync(directory)).toEqual([]);
   });
