@@ -1,5 +1,5 @@
 // `rollcall recover`: restarts a cluster from one surviving node after permanent quorum loss.
-import type { Command } from 'commander';
+import { type Command, InvalidArgumentError } from 'commander';
 import { plural } from '../../lib/plural.ts';
 import type { RecoverResult, Survivor } from '../../storage/offline/recover.ts';
 import { accessJson, accessReport } from '../output/access-report.ts';
@@ -15,6 +15,7 @@ interface Flags {
   readonly advertiseClient?: string;
   readonly advertisePeer?: string;
   readonly aboveRevision: number;
+  readonly stopBefore?: number;
   readonly yesIAcceptDataLoss?: true;
   readonly json?: true;
 }
@@ -34,9 +35,19 @@ export function addRecover(program: Command, context: CliContext): void {
     .option('--advertise-client <addr>', 'new client address, if it has changed')
     .option('--advertise-peer <addr>', 'new peer address, if it has changed')
     .option(...aboveRevisionOption)
+    .option(
+      '--stop-before <index>',
+      'drop the log entry that cannot be applied, and all later ones',
+      indexArg,
+    )
     .option('--yes-i-accept-data-loss', 'skip the confirmation prompt')
     .option('--json', 'print the new cluster as JSON')
     .action((flags: Flags) => recover(flags, context));
+}
+
+function indexArg(text: string): number {
+  if (/^[1-9]\d{0,14}$/.test(text)) return Number(text);
+  throw new InvalidArgumentError('use the index of the entry, as check-data prints it');
 }
 
 async function recover(flags: Flags, context: CliContext): Promise<void> {
@@ -44,6 +55,7 @@ async function recover(flags: Flags, context: CliContext): Promise<void> {
     peerAddress: parseAddr('--advertise-peer', flags.advertisePeer),
     clientAddress: parseAddr('--advertise-client', flags.advertiseClient),
     aboveRevision: flags.aboveRevision,
+    stopBefore: flags.stopBefore,
     unixNowMs: context.runtime.unixNow(),
     confirm: (survivor: Survivor) => confirm(survivor, flags, context),
   };
@@ -91,6 +103,7 @@ function describePlan(survivor: Survivor): readonly string[] {
     `It has ${plural(survivor.instances, 'instance')} at revision ${revision}, entry ${lastIndex} of term ${lastTerm}${lastWrite}.`,
     uncommittedNote(uncommitted),
     ...fencingWarning(survivor),
+    ...droppedWarning(survivor),
     'Writes that the other members acknowledged without this node will be lost. Their number is unknown.',
     ...roleWarning,
     ...(others.length === 0 ? [] : splitBrainWarning(others)),
@@ -103,6 +116,16 @@ function uncommittedNote(count: number): string {
   if (count === 1)
     return `Its last entry is ${unknown}; it is kept because it may have been acknowledged.`;
   return `${count} of its last entries are ${unknown}; they are kept because they may have been acknowledged.`;
+}
+
+function droppedWarning({ dropped, droppedCount }: Survivor): readonly string[] {
+  if (droppedCount === 0) return [];
+  const more = droppedCount - dropped.length;
+  return [
+    'These entries will be dropped. If another node applied them, they may have been acknowledged:',
+    ...dropped.map((entry) => `  ${entry}`),
+    ...(more === 0 ? [] : [`  and ${more} more`]),
+  ];
 }
 
 function fencingWarning({ uncommitted, uncommittedCount }: Survivor): readonly string[] {
@@ -165,6 +188,7 @@ function toJson(recovered: Completed, dataDir: string, nowMs: number): object {
     former_revision: String(survivor.revision),
     last_index: String(survivor.lastIndex),
     commit_index: String(survivor.commitIndex),
+    dropped_entries: String(survivor.droppedCount),
     instances: String(survivor.instances),
     access_control: accessJson(survivor.access, nowMs),
   };

@@ -10,6 +10,7 @@ import { MARKER_WRITE_FAILED, type MembershipMarker } from '../members/membershi
 import { BootstrapOrJoin } from './bootstrap-or-join.ts';
 import { findLogIdentityMismatch, createJoiner, mayBootstrap } from './joiner.ts';
 import { encodeClusterRecord } from '../../ports/cluster-record.ts';
+import { ApplyError } from '../../ports/entry-content.ts';
 import type { ClusterRecord } from '../../ports/peer-protocol.ts';
 import type { StoredLog } from '../../ports/ports.ts';
 import { STOPPED } from '../runtime/request-error.ts';
@@ -176,7 +177,8 @@ export class Supervisor {
       lifecycle.phase = 'running';
       log.info({ event: 'running', applied_index: start.appliedIndex });
     } catch (error) {
-      fatal(readFailureCode(error), 'the log could not be replayed', error);
+      const detail = error instanceof ApplyError ? `: ${error.message}` : '';
+      fatal(readFailureCode(error), `the log could not be replayed${detail}`, error);
     }
   }
 }

@@ -6,7 +6,12 @@ import { type Configuration, type LogEntry, UNCOMPACTED } from '../../raft/index
 import type { RevisionChanges, ApplyOutcome, CommandBody } from '../../registry/index.ts';
 import { EntryQueue } from './entry-queue.ts';
 import { HASH_INTERVAL } from './hash-comparison.ts';
-import { entryCommand, isConfiguration, entryLevel } from '../../ports/entry-content.ts';
+import {
+  applyFailure,
+  entryCommand,
+  isConfiguration,
+  entryLevel,
+} from '../../ports/entry-content.ts';
 import type { StoredState } from '../../ports/ports.ts';
 import type { Environment } from '../runtime/environment.ts';
 import type { GrantEvents } from '../runtime/grant-events.ts';
@@ -162,7 +167,11 @@ export class Applier {
     for (let left = count; left > 0; left--) {
       const entry = this.#queue.take();
       if (entry === undefined) return false;
-      this.#apply(entry);
+      try {
+        this.#apply(entry);
+      } catch (error) {
+        throw applyFailure(entry, error);
+      }
     }
     return this.#queue.ready > 0;
   }

@@ -7,13 +7,20 @@ import { plural } from '../../lib/plural.ts';
 import { messageOf } from '../../lib/errors.ts';
 import { logIndex } from '../../lib/ids.ts';
 import { UnknownFormatError } from '../../lib/unknown-format.ts';
+import { ApplyError } from '../../ports/entry-content.ts';
+import { scrubFully } from './trial-load.ts';
 import { checkIdentity, checkNames, checkQuarantine } from './data-check-directory.ts';
 import { checkLog } from './data-check-log.ts';
 import { checkState } from './data-check-state.ts';
 import { lockToRead } from '../data-dir/lock.ts';
 import { isNewDataDir } from '../data-dir/data-dir.ts';
 import { findingAdder, advice, type Finding } from './data-finding.ts';
-import { type RebuiltState, rebuildState, type InspectedState } from './inspect-state.ts';
+import {
+  type RebuiltState,
+  rebuildState,
+  type InspectedState,
+  inspectState,
+} from './inspect-state.ts';
 import { lostLogReason } from '../data-dir/disk-failure-marker.ts';
 import { DiskError } from '../errors.ts';
 import { type Identity, IDENTITY_FILE } from '../data-dir/identity.ts';
@@ -122,7 +129,8 @@ export async function checkLocked(directory: string): Promise<DataCheck> {
   }
   const owner = identity?.incarnation ?? (await ownerOfLog(walPath)) ?? '';
   const state = await checkState(directory, owner, log, found);
-  const rebuilt = log === undefined ? undefined : await checkContent(log, state, found);
+  const rebuilt =
+    log === undefined ? undefined : await checkContent({ directory, owner }, log, state, found);
   const findings = wasQuarantineEdited ? found.map(withManualAdvice) : found;
   return { directory, identity, findings, log, state, rebuilt };
 }
@@ -134,24 +142,30 @@ export async function checkLocked(directory: string): Promise<DataCheck> {
 const withManualAdvice = (finding: Finding): Finding =>
   finding.advice === advice.autoRejoin ? { ...finding, advice: advice.manualRestore } : finding;
 
-/** Checks that this version can apply all committed entries. */
+/** Checks that this version can apply all entries. */
 async function checkContent(
+  { directory, owner }: { readonly directory: string; readonly owner: string },
   log: InspectedLog,
   state: InspectedState,
   found: Finding[],
 ): Promise<RebuiltState | undefined> {
   const add = findingAdder(found, 'content');
-  const atOpen = state.kind === 'verified' ? state.atOpen : undefined;
+  let atOpen = state.kind === 'verified' ? state.atOpen : undefined;
   const { compacted, lastIndex, hardState } = log.atOpen;
   const from = atOpen?.appliedIndex ?? logIndex(0);
   if (from < compacted.index || from > lastIndex || lastIndex === 0) return undefined;
   try {
-    const rebuilt = await rebuildState(
-      log,
-      atOpen,
-      logIndex(Math.max(from, hardState.commitIndex)),
-    );
+    const committed = logIndex(Math.max(from, hardState.commitIndex));
+    if (committed < lastIndex) {
+      // A node that an entry stops has often not recorded that the entry is committed.
+      await rebuildState(log, atOpen, lastIndex);
+      // That replay has consumed the loaded state.
+      const again = await inspectState(join(directory, 'state'), owner, compacted.index);
+      atOpen = again.state.kind === 'verified' ? again.state.atOpen : undefined;
+    }
+    const rebuilt = await rebuildState(log, atOpen, committed);
     const { registry, applied } = rebuilt;
+    await scrubFully(registry);
     const pendingText =
       applied === 0
         ? 'No committed entry is'
@@ -170,7 +184,7 @@ async function checkContent(
     add(
       'damaged',
       `The log cannot be applied to the state: ${messageOf(error)}.`,
-      advice.replaceNode,
+      error instanceof ApplyError ? advice.stopBefore(error.index) : advice.replaceNode,
     );
     return undefined;
   }

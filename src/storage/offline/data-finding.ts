@@ -33,6 +33,8 @@ export const advice = {
   replaceNode:
     'Do not delete anything. If the other members are a majority, keep these files and replace this node ("Replace a dead node" in ' +
     'docs/operations/membership.md); otherwise see docs/operations/recovery.md.',
+  stopBefore: (index: number) =>
+    `Do not delete anything. If a majority of the nodes stops at this entry, use a version that can apply it, or drop it and all later entries with rollcall recover --stop-before ${index}.`,
   useNewerVersion: 'No data is lost. Leave it unchanged, and use the version that wrote it.',
   autoRejoin:
     'Do not delete anything. Start the node: if the other members form a majority, it ' +

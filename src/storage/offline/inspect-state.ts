@@ -2,9 +2,9 @@
 // use. It reaches the same decision as startup without acting on it.
 import { type LogIndex, logIndex, type Revision } from '../../lib/ids.ts';
 import { UnknownFormatError } from '../../lib/unknown-format.ts';
-import { entryCommand, entryLevel } from '../../ports/entry-content.ts';
+import { applyFailure, entryCommand, entryLevel } from '../../ports/entry-content.ts';
 import type { StoredState } from '../../ports/ports.ts';
-import type { Configuration } from '../../raft/index.ts';
+import type { Configuration, LogEntry } from '../../raft/index.ts';
 import {
   createRegistry,
   createRegistryLoader,
@@ -125,10 +125,24 @@ export interface RebuiltState {
 
 const CHUNK_BYTES = 4 << 20;
 
+/** Yields the entries after the index `after`, up to and including `upTo`. */
+export async function* entriesBetween(
+  log: InspectedLog,
+  after: number,
+  upTo: LogIndex,
+): AsyncGenerator<LogEntry> {
+  for (let done = after; done < upTo; ) {
+    for (const entry of await log.read(logIndex(done + 1), upTo, CHUNK_BYTES)) {
+      done = entry.index;
+      yield entry;
+    }
+  }
+}
+
 /**
  * Applies the entries after the state, up to `upTo`, including those not known to be committed.
- * `atOpen` is undefined if there is no state and the log is uncompacted. Propagates errors from
- * reading or applying entries.
+ * `atOpen` is undefined if there is no state and the log is uncompacted. Throws ApplyError,
+ * UnknownFormatError and errors from reading the log.
  */
 export async function rebuildState(
   log: InspectedLog,
@@ -141,14 +155,15 @@ export async function rebuildState(
   const from = atOpen?.appliedIndex ?? logIndex(0);
   const { compacted, configurations, hardState } = log.atOpen;
   let committedRevision = registry.revision;
-  for (let done: number = from; done < upTo; ) {
-    for (const entry of await log.read(logIndex(done + 1), upTo, CHUNK_BYTES)) {
-      done = entry.index;
+  for await (const entry of entriesBetween(log, from, upTo)) {
+    try {
       registry.raiseLevel(entryLevel(entry));
       const command = entryCommand(entry);
       if (command !== undefined) registry.apply(command);
-      if (done <= hardState.commitIndex) committedRevision = registry.revision;
+    } catch (error) {
+      throw applyFailure(entry, error);
     }
+    if (entry.index <= hardState.commitIndex) committedRevision = registry.revision;
   }
   const newest = configurations.findLast(({ index }) => index <= upTo);
   return {

@@ -1,16 +1,19 @@
 // `rollcall recover`: turns a stopped surviving node into the only voter of a new cluster epoch,
-// keeping everything in its log and state.
+// keeping everything in its log and state, or everything before a given entry.
 import { randomBytes } from 'node:crypto';
 import { stat } from 'node:fs/promises';
 import { join, resolve } from 'node:path';
 import { EXIT } from '../../lib/exit-codes.ts';
-import { logIndex } from '../../lib/ids.ts';
+import { type LogIndex, logIndex } from '../../lib/ids.ts';
 import { decodeClusterRecord } from '../../ports/cluster-record.ts';
+import { ApplyError, describeEntry } from '../../ports/entry-content.ts';
 import type { Member } from '../../ports/peer-protocol.ts';
 import { decodeCommand, type StoredRecord } from '../../registry/index.ts';
 import type { AccessSummary } from './access-summary.ts';
+import { advice } from './data-finding.ts';
 import { lockDataDir } from '../data-dir/lock.ts';
 import {
+  entriesBetween,
   type RebuiltState,
   rebuildState,
   type InspectedState,
@@ -38,6 +41,7 @@ export interface Survivor {
   /** Membership at the end of the log. `self` is undefined if this node is not a member. */
   readonly members: readonly Member[];
   readonly self: Member | undefined;
+  /** The last entry that is kept. */
   readonly lastIndex: number;
   readonly lastTerm: number;
   /**
@@ -60,6 +64,9 @@ export interface Survivor {
    * none.
    */
   readonly lastWriteMs: number | undefined;
+  /** Describes the first MAX_LISTED entries that `RecoverPlan.stopBefore` drops. */
+  readonly dropped: readonly string[];
+  readonly droppedCount: number;
 }
 
 export interface RecoverPlan {
@@ -69,6 +76,8 @@ export interface RecoverPlan {
   /** A revision that all revisions of the new epoch must exceed; 0 if none is known. */
   readonly aboveRevision: number;
   readonly unixNowMs: number;
+  /** Drops the entry with this index and all later ones. Default: keeps all. */
+  readonly stopBefore?: number | undefined;
   /** Called once before any change. Returning false cancels the recovery. */
   readonly confirm: (survivor: Survivor) => Promise<boolean>;
 }
@@ -112,9 +121,18 @@ async function recoverLocked(directory: string, plan: RecoverPlan): Promise<Reco
   const identity = await requireIdentity(directory);
   const log = await requireIntactLog(directory, identity);
   const { state, atOpen } = await requireState(directory, identity, log);
-  const rebuilt = await rebuildState(log, atOpen, log.atOpen.lastIndex);
+  const lastIndex = lastKeptIndex(log, atOpen?.appliedIndex ?? 1, plan);
+  const rebuilt = await rebuildState(log, atOpen, lastIndex).catch((error: unknown) => {
+    if (!(error instanceof ApplyError)) throw error;
+    const message = `Nothing was changed: ${error.message}. ${advice.stopBefore(error.index)}`;
+    throw new Error(message, { cause: error });
+  });
   const committed = Math.max(log.atOpen.hardState.commitIndex, atOpen?.appliedIndex ?? 0);
-  const survivor = await describeSurvivor(directory, identity, log, { ...rebuilt, committed });
+  const survivor = await describeSurvivor(directory, identity, log, {
+    ...rebuilt,
+    committed,
+    lastIndex,
+  });
   if (!(await plan.confirm(survivor))) return { kind: 'cancelled' };
   const { self } = survivor;
   const peerAddress = plan.peerAddress ?? self?.peerAddress;
@@ -139,6 +157,20 @@ async function recoverLocked(directory: string, plan: RecoverPlan): Promise<Reco
   return { kind: 'recovered', archiveDir, survivor, epoch };
 }
 
+function lastKeptIndex(
+  { atOpen: { lastIndex } }: InspectedLog,
+  appliedIndex: number,
+  { stopBefore }: RecoverPlan,
+): LogIndex {
+  if (stopBefore === undefined) return lastIndex;
+  if (stopBefore > appliedIndex && stopBefore <= lastIndex) return logIndex(stopBefore - 1);
+  const problem =
+    stopBefore > lastIndex
+      ? `this log ends at entry ${lastIndex}: use a node that has entry ${stopBefore}, or omit the flag`
+      : `the state already includes the entries up to ${appliedIndex}: use another node or a backup`;
+  throw new Error(`--stop-before: ${problem}`);
+}
+
 /** Replaces the usual advice for a corrupt log, because no cluster is left to readmit the node. */
 async function requireIntactLog(
   directory: string,
@@ -148,9 +180,9 @@ async function requireIntactLog(
     return await inspectLog(join(directory, 'wal'), incarnation);
   } catch (error) {
     if (!(error instanceof DamagedLogError)) throw error;
-    const advice =
+    const remedy =
       'This node cannot be recovered, and nothing was changed. Use another survivor or a backup.';
-    throw new DataDirError(EXIT.damagedData, `${error.damage}. ${advice}`, error);
+    throw new DataDirError(EXIT.damagedData, `${error.damage}. ${remedy}`, error);
   }
 }
 
@@ -207,7 +239,8 @@ async function describeSurvivor(
     committedRevision,
     configuration,
     committed,
-  }: RebuiltState & { readonly committed: number },
+    lastIndex,
+  }: RebuiltState & { readonly committed: number; readonly lastIndex: LogIndex },
 ): Promise<Survivor> {
   const uncommitted: string[] = [];
   let uncommittedCount = 0;
@@ -218,25 +251,31 @@ async function describeSurvivor(
   }
   const { members } = decodeClusterRecord(configuration.payload);
   const { nodeId, incarnation } = identity;
-  const { lastIndex, runs, compacted } = log.atOpen;
+  const { runs, compacted } = log.atOpen;
+  const dropped: string[] = [];
+  for await (const entry of entriesBetween(log, lastIndex, log.atOpen.lastIndex)) {
+    if (dropped.push(describeEntry(entry)) === MAX_LISTED) break;
+  }
   return {
     directory,
     identity,
     members,
     self: members.find((one) => one.nodeId === nodeId && one.incarnation === incarnation),
     lastIndex,
-    lastTerm: runs.at(-1)?.term ?? compacted.term,
-    commitIndex: Math.max(committed, compacted.index),
+    lastTerm: runs.findLast(({ firstIndex }) => firstIndex <= lastIndex)?.term ?? compacted.term,
+    commitIndex: Math.min(Math.max(committed, compacted.index), lastIndex),
     revision: registry.revision,
     instances: registry.instanceCount,
     access: { enabled: registry.grants.enabled, grants: registry.grants.all() },
     uncommitted,
     uncommittedCount,
-    lastWriteMs: await lastWriteTime(log),
+    lastWriteMs: await lastWriteTime(log, lastIndex),
+    dropped,
+    droppedCount: log.atOpen.lastIndex - lastIndex,
   };
 }
 
-/** Maximum number of instances listed in `uncommitted`. */
+/** Maximum number of items in `uncommitted` and `dropped`. */
 const MAX_LISTED = 50;
 
 /**
@@ -245,8 +284,8 @@ const MAX_LISTED = 50;
  */
 const LOOKBACK_ENTRIES = 64;
 
-async function lastWriteTime(log: InspectedLog): Promise<number | undefined> {
-  const { compacted, lastIndex } = log.atOpen;
+async function lastWriteTime(log: InspectedLog, lastIndex: LogIndex): Promise<number | undefined> {
+  const { compacted } = log.atOpen;
   const from = Math.max(compacted.index + 1, lastIndex - LOOKBACK_ENTRIES);
   if (from > lastIndex) return undefined;
   const entries = await log.read(logIndex(from), lastIndex, Number.MAX_SAFE_INTEGER);
