@@ -4,6 +4,7 @@ import { defined } from '../lib/assert.ts';
 import type { Message, Protos, Rpcs } from '../schema/messages.ts';
 import { publicSchema } from '../schema/protos.ts';
 import { type ServiceName, serviceNames } from '../schema/service-names.ts';
+import { endAgentMaintenance, listAgentMaintenance } from './handlers/agents.ts';
 import type { Caller } from './handlers/caller.ts';
 import {
   deleteDefinition,
@@ -80,6 +81,12 @@ export const unaryCalls: readonly UnaryCall[] = [
     'GET /explain/:instance_id': 'Explains why an instance does or does not get traffic.',
     'GET /services/:service_name/explain':
       'Explains which instances of a service get no traffic, and why.',
+  }),
+  row(registry, 'ListAgentMaintenance', listAgentMaintenance, {
+    'GET /agents/maintenance': 'Lists the agents that are in maintenance mode.',
+  }),
+  row(registry, 'EndAgentMaintenance', endAgentMaintenance, {
+    'DELETE /agents/:agent/maintenance': 'Ends the maintenance mode of an agent.',
   }),
   row(definitions, 'PutDefinition', putDefinition, {
     'PUT /definitions/:name': 'Creates or replaces a service definition.',

@@ -145,6 +145,10 @@ export function identityOf(instance: {
   return isOwn ? { source, agent, id, name, details } : undefined;
 }
 
+/** Release 0.3.0 stored lone surrogates, for which requests now have U+FFFD. */
+const wellFormed = (_key: string, value: unknown): unknown =>
+  typeof value === 'string' ? value.toWellFormed() : value;
+
 /** A response repeats the tags for each check, so `Details.tags` must not expand without bound. */
 const MAX_TAGS = 64;
 export const MAX_REPEATED_TAG_BYTES = 16_384;
@@ -169,7 +173,7 @@ export function parseDetails({ source, details: text }: Origin): Details | undef
   if (source !== CONSUL_SOURCE && source !== MIRROR_SOURCE) return undefined;
   if (text === '') return {};
   try {
-    const value: unknown = JSON.parse(text);
+    const value: unknown = JSON.parse(text, text.includes('\\ud') ? wellFormed : undefined);
     return isDetails(value) ? value : undefined;
   } catch {
     return undefined;

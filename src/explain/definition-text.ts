@@ -79,7 +79,9 @@ export function definitionChangeText({ definition, version, isDeleted }: Definit
     ports.length > 0 && `ports ${ports.map(portFields).map(portText).join(', ')}`,
   ].filter((rule) => typeof rule === 'string');
   const text = printable(`definition ${version}: ${rules.join('; ') || 'no rules'}`);
-  return text.length > MAX_CHANGE_LENGTH ? `${text.slice(0, MAX_CHANGE_LENGTH)}…` : text;
+  return text.length > MAX_CHANGE_LENGTH
+    ? `${text.slice(0, MAX_CHANGE_LENGTH).toWellFormed()}…`
+    : text;
 }
 
 /** Whether the instance is healthy, but gets no traffic because its subset's share is 0%. */

@@ -154,4 +154,4 @@ function resultText(result: RecordedResult, isReported: boolean): string {
 const display = (text: string): string => (text === '' ? 'none' : truncate(text, MAX_VALUE_LENGTH));
 
 const truncate = (text: string, max: number): string =>
-  text.length > max ? `${text.slice(0, max)}…` : text;
+  text.length > max ? `${text.slice(0, max).toWellFormed()}…` : text;

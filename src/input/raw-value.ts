@@ -94,11 +94,14 @@ function likelyCause(text: string): string | undefined {
 /** Converts in place: copying a mapping with thousands of keys is slower than parsing it. */
 function toRaw(value: unknown): RawValue {
   if (value === null || value === undefined) return null;
-  if (typeof value === 'string') return value;
+  if (typeof value === 'string') return value.toWellFormed();
   if (typeof value === 'boolean') return String(value);
   if (Array.isArray(value)) return value.map(toRaw);
   if (Object.getPrototypeOf(value) !== Object.prototype) throw new Error('it holds binary data');
   const mapping = value as Record<string, RawValue>;
-  for (const key of Object.keys(mapping)) mapping[key] = toRaw(mapping[key]);
+  for (const key of Object.keys(mapping)) {
+    mapping[key.toWellFormed()] = toRaw(mapping[key]);
+    if (!key.isWellFormed()) delete mapping[key];
+  }
   return mapping;
 }

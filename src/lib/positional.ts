@@ -2,7 +2,12 @@
 // is not used, because its structure definitions would be hidden state that all replicas must
 // share.
 import { Packr, RESET_BUFFER_MODE, Unpackr } from 'msgpackr/pack';
-import { checkShape, MsgpackShapeError } from './msgpack-shape.ts';
+import {
+  checkShape,
+  type MarkedString,
+  MAX_EXACT_BYTES,
+  MsgpackShapeError,
+} from './msgpack-shape.ts';
 
 // msgpackr/pack omits the native addon, which is slower to load and returns slices of a larger
 // string. Any surviving slice would keep that whole string in memory.
@@ -22,24 +27,49 @@ export class MalformedArrayError extends Error {
   override readonly name = 'MalformedArrayError';
 }
 
-/** Encodes into a shared buffer. Hash or copy the result before the next call overwrites it. */
-export function packView(fields: readonly unknown[]): Uint8Array {
+type MapText = (text: string) => string;
+
+const wellFormed: MapText = (text) => text.toWellFormed();
+
+/** Maps the strings of nested arrays, and copies only the arrays that change. */
+function mapTexts(fields: Fields, map: MapText): Fields {
+  let copy: unknown[] | undefined;
+  for (let at = 0; at < fields.length; at++) {
+    const value = fields[at];
+    if (typeof value !== 'string' && !Array.isArray(value)) continue;
+    const mapped = typeof value === 'string' ? map(value) : mapTexts(value, map);
+    if (mapped !== value) (copy ??= [...fields])[at] = mapped;
+  }
+  return copy ?? fields;
+}
+
+/** Whether msgpackr would drop a byte order mark from the text. */
+export const isMarked = (text: string): boolean =>
+  text.charCodeAt(0) === 0xfeff && Buffer.byteLength(text) > MAX_EXACT_BYTES;
+
+/**
+ * Encodes into a shared buffer. Hash or copy the result before the next call overwrites it. `map`
+ * must return well-formed strings; by default, a lone surrogate becomes U+FFFD.
+ */
+export function packView(fields: Fields, map = wellFormed): Uint8Array {
   // Otherwise msgpackr keeps allocating buffers as large as its largest message, and the growth of
   // off-heap memory causes major garbage collections.
-  return packr.pack(fields, RESET_BUFFER_MODE);
+  return packr.pack(mapTexts(fields, map), RESET_BUFFER_MODE);
 }
 
 /** Encodes into a new buffer of the exact size. */
-export function pack(fields: readonly unknown[]): Uint8Array {
-  return new Uint8Array(packView(fields));
+export function pack(fields: Fields, map?: MapText): Uint8Array {
+  return new Uint8Array(packView(fields, map));
 }
 
 /**
  * Throws MalformedArrayError unless the bytes are exactly one msgpack value of the allowed types.
+ * Strings are decoded exactly; `mapMarked` then converts those for which `isMarked` holds.
  */
-export function unpack(bytes: Uint8Array): unknown {
+export function unpack(bytes: Uint8Array, mapMarked: MapText = String): unknown {
   try {
-    checkShape(bytes);
+    const marked = checkShape(bytes);
+    if (marked.length > 0) return unpackMarked(bytes, marked, mapMarked);
     // Pass a new view, because msgpackr attaches a DataView to its input.
     return unpackr.unpack(bytes.subarray(0));
   } catch (cause) {
@@ -48,6 +78,22 @@ export function unpack(bytes: Uint8Array): unknown {
       cause,
     });
   }
+}
+
+/** The difference between the type bytes of a string and a binary with the same header size. */
+const STRING_TO_BINARY = 0xc4 - 0xd9;
+
+/** Has msgpackr read the marked strings as binaries, and decodes them itself. */
+function unpackMarked(bytes: Uint8Array, marked: readonly MarkedString[], map: MapText): unknown {
+  const copy = new Uint8Array(bytes);
+  for (const { typeAt } of marked) copy[typeAt] = (copy[typeAt] ?? 0) + STRING_TO_BINARY;
+  const starts = new Set(marked.map(({ start }) => start));
+  const decode = (value: unknown): unknown => {
+    if (Array.isArray(value)) return value.map(decode);
+    const isText = value instanceof Uint8Array && starts.has(value.byteOffset);
+    return isText ? map(Buffer.from(value).toString()) : value;
+  };
+  return decode(unpackr.unpack(copy));
 }
 
 export type Fields = readonly unknown[];

@@ -1,10 +1,10 @@
 // Agents, the hosts that own instances (rollcall.v1.Origin), and their maintenance flags. While an
 // agent's flag is set, each of its instances has the additional failing check AGENT_MAINTENANCE,
 // including instances that register later.
-import { agentKey, loadAgentMaintenance, storeAgentMaintenance } from './codec/record-codec.ts';
+import { findFlag, storeFlag } from './agent-flags.ts';
+import { agentKey, parseKey } from './codec/record-codec.ts';
 import type { ApplyResult, SetAgentMaintenance } from './command.ts';
 import { type HealthChanges, withChecks } from './health.ts';
-import { addRecord, deleteRecord, hashLoadedRecord } from './record-tracker.ts';
 import type { RegistryState } from './registry-state.ts';
 import { cursorFrom, lastItem } from './sorted-list.ts';
 import type { CheckState, Health, InstanceRecord } from './types.ts';
@@ -16,6 +16,13 @@ export const AGENT_BATCH = 100;
 /** The number of agents in maintenance mode. Changing it requires a new command level. */
 const MAX_FLAGS = 10_000;
 
+interface AgentInMaintenance {
+  readonly namespace: string;
+  readonly agent: string;
+  readonly reason: string;
+  readonly instances: number;
+}
+
 /** Read access to agents. Iterators are live: consume them before yielding to the event loop. */
 export interface AgentTable {
   /** The agents that own an instance in the namespace, unordered. */
@@ -24,16 +31,27 @@ export interface AgentTable {
   instances(namespace: string, agent: string, afterId?: string): Iterable<InstanceRecord>;
   /** The reason if the agent is in maintenance mode, otherwise undefined. */
   maintenanceOf(namespace: string, agent: string): string | undefined;
+  /** The agents in maintenance mode in key order, optionally only those after the given one. */
+  inMaintenance(afterNamespace?: string, afterAgent?: string): Iterable<AgentInMaintenance>;
 }
 
 export const agentTable = (state: RegistryState): AgentTable => ({
   names: (namespace) => state.catalog.namespaces.get(namespace)?.agents.keys() ?? [],
   instances: (namespace, agent, afterId) => instancesOf(state, namespace, agent, afterId),
   maintenanceOf: (namespace, agent) => reasonOf(state, namespace, agent),
+  *inMaintenance(afterNamespace = '', afterAgent = '') {
+    const after = agentKey(afterNamespace, afterAgent);
+    for (const key of [...state.agentMaintenance.keys()].filter((one) => one > after).toSorted()) {
+      const { scope: namespace, name: agent } = parseKey(key);
+      const reason = findFlag(state, key)?.reason;
+      const instances = state.catalog.namespaces.get(namespace)?.agents.get(agent)?.size ?? 0;
+      if (reason !== undefined) yield { namespace, agent, reason, instances };
+    }
+  },
 });
 
 const reasonOf = (state: RegistryState, namespace: string, agent: string): string | undefined =>
-  state.agentMaintenance.get(agentKey(namespace, agent))?.reason;
+  findFlag(state, agentKey(namespace, agent))?.reason;
 
 function* instancesOf(
   { catalog }: RegistryState,
@@ -65,11 +83,12 @@ function isOutdated({ health }: InstanceRecord, reason: string | undefined): boo
   return (last?.name === AGENT_MAINTENANCE ? last.result?.output : undefined) !== reason;
 }
 
-/** The first AGENT_BATCH instances that do not reflect the command yet. */
+/** The first AGENT_BATCH instances that do not reflect the flag yet. */
 function outdatedInstances(
   state: RegistryState,
-  { namespace, agent, reason }: SetAgentMaintenance,
+  { namespace, agent }: SetAgentMaintenance,
 ): readonly InstanceRecord[] {
+  const reason = reasonOf(state, namespace, agent);
   const records: InstanceRecord[] = [];
   for (const record of instancesOf(state, namespace, agent)) {
     if (isOutdated(record, reason) && records.push(record) === AGENT_BATCH) break;
@@ -83,12 +102,14 @@ export function checkAgentMaintenance(
   body: SetAgentMaintenance,
 ): ApplyResult | undefined {
   const { revision } = state;
-  const current = reasonOf(state, body.namespace, body.agent);
-  if (current === body.reason) {
+  const flag = findFlag(state, agentKey(body.namespace, body.agent));
+  const current = flag?.reason;
+  // Setting a flag again restarts its expiry.
+  if (body.keepsFlag || (current === body.reason && flag?.emptySinceMs === undefined)) {
     // Commands work in id order, so the last instance usually spares a scan of all the others.
     const list = state.catalog.namespaces.get(body.namespace)?.agents.get(body.agent);
     const last = list && lastItem(list);
-    if (last !== undefined && isOutdated(last.record, body.reason)) return undefined;
+    if (last !== undefined && isOutdated(last.record, current)) return undefined;
     const isDone = outdatedInstances(state, body).length === 0;
     return isDone ? { kind: 'updated', revision, count: 0 } : undefined;
   }
@@ -102,7 +123,7 @@ export function setAgentMaintenance(
   body: SetAgentMaintenance,
   unixTimeMs: number,
 ): HealthChanges {
-  storeFlag(state, body);
+  if (!body.keepsFlag) storeFlag(state, agentKey(body.namespace, body.agent), body.reason);
   const check = agentMaintenanceCheck(state, body.namespace, body.agent, unixTimeMs);
   const changes = new Map<InstanceRecord, Health | undefined>();
   for (const record of outdatedInstances(state, body)) {
@@ -111,19 +132,4 @@ export function setAgentMaintenance(
     changes.set(record, withChecks(record.health, checks, state.registryTimeMs));
   }
   return changes;
-}
-
-function storeFlag(state: RegistryState, { namespace, agent, reason }: SetAgentMaintenance): void {
-  const { agentMaintenance: flags, tracker } = state;
-  const key = agentKey(namespace, agent);
-  const old = flags.get(key);
-  if (old?.reason === reason) return;
-  if (old !== undefined) deleteRecord(tracker, key, old, storeAgentMaintenance(old.reason));
-  if (reason === undefined) flags.delete(key);
-  else flags.set(key, { ...addRecord(tracker, key, storeAgentMaintenance(reason)), reason });
-}
-
-export function loadFlag(state: RegistryState, key: string, value: Uint8Array): void {
-  const hash = hashLoadedRecord(state.tracker, key, value);
-  state.agentMaintenance.set(key, { ...hash, reason: loadAgentMaintenance(value) });
 }

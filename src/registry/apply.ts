@@ -3,6 +3,7 @@
 // revision, and its changes form one atomic group.
 import { assert } from '../lib/assert.ts';
 import { nextRevision, type Revision } from '../lib/ids.ts';
+import { sweepFlags, updateFlags } from './agent-flags.ts';
 import { setAgentMaintenance } from './agents.ts';
 import { findInstance, type InstanceEntry } from './catalog.ts';
 import type {
@@ -101,6 +102,7 @@ export function applyCommand(state: RegistryState, command: Command): ApplyOutco
   const { dedup, tracker, registryTimeMs } = state;
   evictExpired(dedup, tracker, limits, registryTimeMs);
   evictOldOverrides(state);
+  sweepFlags(state);
   freeAddresses(state);
   if (requestId === '') return applyBody(state, header, body);
 
@@ -168,6 +170,7 @@ function commit(
 ): RevisionChanges {
   const { revision, changes } = group;
   updateAddresses(state, changes, revision);
+  updateFlags(state, changes);
   if (state.level >= JOURNAL_LEVEL) appendToJournal(state, header, changes, revision);
   state.revision = revision;
   return group;

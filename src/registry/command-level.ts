@@ -10,7 +10,7 @@ import type { HealthCheck, InstanceBody } from './types.ts';
 /** The level of a new cluster, and of versions that predate levels. */
 export const FIRST_LEVEL = 1;
 /** The highest level that this version supports. */
-export const NEWEST_LEVEL = 13;
+export const NEWEST_LEVEL = 14;
 /** From this level on, commands carry the client's address and changes are journaled. */
 export const JOURNAL_LEVEL = 5;
 
@@ -38,6 +38,18 @@ export const REPORTED_CHECKS_LEVEL = 12;
 /** From this level on, an access rule can have the `backup` permission. */
 const BACKUP_RULE_LEVEL = 13;
 
+/** From this level on, every member can load a record with text that starts with U+FEFF. */
+export const EXACT_TEXT_LEVEL = 14;
+
+/**
+ * From this level on, the maintenance flag of an agent without instances expires, a command can
+ * leave the flag as it is, and the `operate` permission can end it.
+ */
+export const AGENT_EXPIRY_LEVEL = 14;
+
+/** From this level on, a definition never reuses a version of a deleted one with its name. */
+export const UNIQUE_VERSIONS_LEVEL = 14;
+
 /** From this level on, grants exist and a command carries the grant that requested it. */
 const GRANTS_LEVEL = 6;
 
@@ -60,8 +72,9 @@ export function requiredLevel(body: CommandBody): number {
       return body.items.some(({ status }) => status === 'warning') ? REPORTED_CHECKS_LEVEL : 3;
     case 'markMissedTtl':
       return 3;
-    case 'reportCheck':
     case 'setAgentMaintenance':
+      return body.keepsFlag ? AGENT_EXPIRY_LEVEL : REPORTED_CHECKS_LEVEL;
+    case 'reportCheck':
       return REPORTED_CHECKS_LEVEL;
     case 'allocateVirtualAddresses':
       return 4;

@@ -117,7 +117,7 @@ export interface ReportCheck {
 }
 /**
  * Sets an agent's maintenance flag, and updates up to AGENT_BATCH (agents.ts) of its instances.
- * Repeat the command until its result counts fewer. Since level 12.
+ * Continue with `keepsFlag` until the result counts fewer. Since level 12.
  */
 export interface SetAgentMaintenance {
   readonly kind: 'setAgentMaintenance';
@@ -125,6 +125,8 @@ export interface SetAgentMaintenance {
   readonly agent: string;
   /** Undefined ends maintenance mode. */
   readonly reason: string | undefined;
+  /** Only updates instances, to match the current flag. Has no `reason`. Since level 14. */
+  readonly keepsFlag?: true;
 }
 /** Identifies one registration. A reference to a generation that is not current is ignored. */
 export interface RegistrationRef {

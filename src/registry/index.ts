@@ -10,6 +10,7 @@ export {
 } from './codec/check-codec.ts';
 export {
   summarizeBody,
+  AGENT_EXPIRY_LEVEL,
   DEFINITIONS_LEVEL,
   FIRST_LEVEL,
   GRANT_CHANGES_LEVEL,
@@ -66,6 +67,7 @@ export {
   type EndpointFields,
   withLastHeartbeat,
 } from './codec/instance-codec.ts';
+export { withValidText } from './codec/valid-text.ts';
 export { BLOCK_CHANGES } from './journal.ts';
 export { instanceBefore, type JournalEntry, loadBlockEntries } from './codec/journal-codec.ts';
 export { createRegistry, type Registry, registryDefaults } from './registry.ts';

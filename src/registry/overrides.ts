@@ -13,7 +13,7 @@ import {
 } from './record-tracker.ts';
 
 /** All nodes must apply the same limits, so changing any requires a new command level. */
-const RETENTION_MS = 24 * 60 * 60 * 1000;
+export const RETENTION_MS = 24 * 60 * 60 * 1000;
 const MAX_OVERRIDES = 10_000;
 /**
  * The limit per address keeps an instance in a crash loop, which gets a new id each time, from

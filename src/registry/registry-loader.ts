@@ -2,7 +2,7 @@
 // does not block the event loop. Used both at startup and to install a snapshot.
 import { assert } from '../lib/assert.ts';
 import { revision } from '../lib/ids.ts';
-import { loadFlag } from './agents.ts';
+import { loadFlag } from './agent-flags.ts';
 import { deduplicationLoader, emptyDeduplicationTable } from './deduplication.ts';
 import { addInstance, emptyCatalog, findService, type InstanceEntry } from './catalog.ts';
 import { FIRST_LEVEL } from './command-level.ts';
@@ -41,6 +41,7 @@ export function emptyState(): RegistryState {
     dedup: emptyDeduplicationTable(),
     overrides: emptyOverrides(),
     agentMaintenance: new Map(),
+    agentSweepMs: 0,
     addresses: emptyAddresses(),
     grants: emptyGrants(),
     definitions: emptyDefinitions(),

@@ -20,6 +20,7 @@ import {
   instanceKey,
   type RecordFields,
   serviceKey,
+  type StoredAgentFlag,
   storeInstance,
   storeService,
 } from './codec/record-codec.ts';
@@ -44,8 +45,10 @@ export interface RegistryState {
   catalog: Catalog;
   dedup: DeduplicationTable;
   overrides: Overrides;
-  /** The maintenance flags of agents (agents.ts), by record key. */
-  agentMaintenance: Map<string, RecordHash & { readonly reason: string }>;
+  /** The maintenance flags of agents (agent-flags.ts), by record key. */
+  agentMaintenance: Map<string, RecordHash & StoredAgentFlag>;
+  /** No flag needs a sweep before this registry time. A cache that is not replicated. */
+  agentSweepMs: number;
   addresses: VirtualAddresses;
   grants: Grants;
   definitions: Definitions;

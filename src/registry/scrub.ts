@@ -49,7 +49,7 @@ function* memoryRecords(state: RegistryState): Generator<MemoryRecord> {
     yield { key: override.key, hash: override, stored: override.stored };
   }
   for (const [key, flag] of state.agentMaintenance) {
-    yield { key, hash: flag, stored: storeAgentMaintenance(flag.reason) };
+    yield { key, hash: flag, stored: storeAgentMaintenance(flag) };
   }
   yield* addressRecords(state.addresses);
   yield* grantRecords(state.grants);

@@ -2,7 +2,7 @@
 import { defined } from '../../lib/assert.ts';
 import { singleStep, type Steps } from '../../lib/time-slicing.ts';
 import type { Method } from '../../net/grpc/call.ts';
-import type { InstanceRecord, ServiceSummary } from '../../registry/index.ts';
+import { type InstanceRecord, type ServiceSummary, withValidText } from '../../registry/index.ts';
 import { ListResponses } from '../handlers/list-responses.ts';
 import { openInstanceList, openServiceList } from '../handlers/lists.ts';
 import { type HandlerContext, unary, type UnaryHandler } from './call.ts';
@@ -18,7 +18,7 @@ const listEncoder =
   (items: readonly T[]): Steps<Buffer> =>
     singleStep(() => encodeItems(items.map(encoded)));
 
-const encodeInstances = listEncoder(({ encoded }: InstanceRecord) => encoded);
+const encodeInstances = listEncoder(({ encoded }: InstanceRecord) => withValidText(encoded));
 
 export function listHandlers(context: HandlerContext) {
   const { limits } = context;

@@ -3,6 +3,7 @@
 import protobuf from 'protobufjs/minimal.js';
 import type { ProjectedChange, WatchFormat, WatchMessage } from '../../ports/watch-hub.ts';
 import { frameParts } from '../../net/grpc/message-reader.ts';
+import { withValidText } from '../../registry/index.ts';
 import { putVarint, varintSize } from './encode.ts';
 import { bytesTag, varintTag } from './wire-reader.ts';
 
@@ -18,7 +19,7 @@ function encodeChange(change: ProjectedChange): Uint8Array {
   const content = protobuf.Writer.create();
   content.uint32(varintTag(1)).uint32(change.kind === 'put' ? PUT : REMOVE);
   content.uint32(bytesTag(2));
-  if (change.kind === 'put') content.bytes(change.record.encoded);
+  if (change.kind === 'put') content.bytes(withValidText(change.record.encoded));
   else writeIdentity(content, change);
   if (change.reason !== '') content.uint32(bytesTag(3)).string(change.reason);
   if (change.actor !== '') content.uint32(bytesTag(4)).string(change.actor);

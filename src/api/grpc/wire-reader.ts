@@ -1,8 +1,9 @@
 // Readers for protobuf wire values. They reject invalid UTF-8, which would otherwise be stored and
-// sent to every client that lists the instance.
+// sent to every client that lists the instance. Lone surrogates become U+FFFD, as in JSON.
 import { isUtf8 } from 'node:buffer';
 import protobuf from 'protobufjs/minimal.js';
 import { type Revision, revision } from '../../lib/ids.ts';
+import { replaceSurrogates } from '../../lib/surrogates.ts';
 
 export type Reader = protobuf.Reader;
 
@@ -51,10 +52,11 @@ export function readText(reader: Reader, protoName: string): string {
   const bytes = reader.buf as Buffer;
   const text = bytes.toString('utf8', from, end);
   reader.pos = end;
-  if (text.includes(REPLACEMENT_CHARACTER) && !isUtf8(bytes.subarray(from, end))) {
-    throw new FieldError(protoName, 'is not valid UTF-8');
-  }
-  return text;
+  if (!text.includes(REPLACEMENT_CHARACTER)) return text;
+  const repaired = Buffer.from(bytes.subarray(from, end));
+  replaceSurrogates(repaired);
+  if (!isUtf8(repaired)) throw new FieldError(protoName, 'is not valid UTF-8');
+  return repaired.toString();
 }
 
 /**

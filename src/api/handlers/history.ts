@@ -14,6 +14,7 @@ import {
   type PastChange,
   redact,
   secretScope,
+  withValidText,
 } from '../../registry/index.ts';
 import type { MessageOf } from '../../schema/messages.ts';
 import type { CallContext, Caller } from './caller.ts';
@@ -164,7 +165,8 @@ function definitionChangeOf(
 function entryOf(entry: PastChange & { readonly what: string }): MessageOf<'HistoryEntry'> {
   const { revision, atMs, actor, from, reason, what, before, after } = entry;
   const kind = after === undefined ? 'remove' : 'put';
-  const instance = (after ?? before)?.encoded;
+  const record = after ?? before;
+  const instance = record && withValidText(record.encoded);
   return { revision, atMs, actor, from, reason, what, change: { kind, instance, reason, actor } };
 }
 

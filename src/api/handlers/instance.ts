@@ -10,6 +10,7 @@ import {
   canSee,
   visibleRegistry,
   withLastHeartbeat,
+  withValidText,
 } from '../../registry/index.ts';
 import type { MessageOf } from '../../schema/messages.ts';
 import type { CallContext, Caller } from './caller.ts';
@@ -46,7 +47,7 @@ export async function getInstance(
     read.consistency === 'linearizable'
       ? await withExactHeartbeat(context, record, caller.shortWaitOptions)
       : record.encoded;
-  return { revision, ageMs, instance, checks: checkResults(record) };
+  return { revision, ageMs, instance: withValidText(instance), checks: checkResults(record) };
 }
 
 const NOT_CHECKED = {
@@ -96,7 +97,12 @@ async function getAtRevision(
     throw new RegistryError('notFound', `no such instance at revision ${at}`);
   }
   const redacted = redact(record, secretScope(principal.grant));
-  return { revision: at, ageMs, instance: redacted.encoded, checks: checkResults(redacted) };
+  return {
+    revision: at,
+    ageMs,
+    instance: withValidText(redacted.encoded),
+    checks: checkResults(redacted),
+  };
 }
 
 /**

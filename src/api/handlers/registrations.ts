@@ -4,12 +4,10 @@ import { formatAddress } from '../../lib/address.ts';
 import { revision } from '../../lib/ids.ts';
 import { RegistryError, invalidArgument } from '../../lib/registry-error.ts';
 import {
-  AGENT_BATCH,
   type ApplyResult,
   type CommandBody,
   findReportedCheck,
   type ReportCheck,
-  type SetAgentMaintenance,
   sharedInterval,
   visibleRegistry,
 } from '../../registry/index.ts';
@@ -33,8 +31,6 @@ import {
   parseReportCheck,
   parseSetStatus,
 } from '../validation/request.ts';
-import { checkAgent } from '../validation/instance.ts';
-import { checkText, parseNamespace } from '../validation/text.ts';
 
 type ResultOf<Kind extends ApplyResult['kind']> = Extract<ApplyResult, { readonly kind: Kind }>;
 
@@ -144,32 +140,6 @@ function noSuchCheck({ node }: CallContext, command: ReportCheck, principal: Pri
       );
 }
 
-/**
- * Takes all present and future instances of an agent out of rotation, or ends that if `reason` is
- * undefined. Many instances take several log entries; after a failure, repeat the call.
- */
-export async function setAgentMaintenance(
-  context: CallContext,
-  input: Omit<SetAgentMaintenance, 'kind'>,
-  caller: Caller,
-): Promise<void> {
-  const { limits } = context;
-  const { agent, reason } = input;
-  const namespace = parseNamespace('namespace', input.namespace, limits.labelBytes);
-  checkAgent('agent', agent, limits);
-  checkText('reason', reason ?? '', limits.reasonBytes);
-  const command = { kind: 'setAgentMaintenance', namespace, agent, reason } as const;
-  for (;;) {
-    const { result, principal } = await submit(context, command, '', caller);
-    if (result.kind === 'tooManyInstances') {
-      const problem = `too many agents in maintenance mode, limit ${result.limit}`;
-      throw new RegistryError('resourceExhausted', problem);
-    }
-    if (result.kind !== 'updated') throw toError(result, principal);
-    if (result.count < AGENT_BATCH) return;
-  }
-}
-
 /** The request specified a generation, but the instance does not exist. */
 class UnknownInstanceError extends RegistryError {
   constructor() {
@@ -190,7 +160,7 @@ async function write<Kind extends ApplyResult['kind']>(
   throw toError(result, principal);
 }
 
-const submit = (
+export const submit = (
   context: CallContext,
   command: CommandBody,
   requestId: string,
@@ -209,7 +179,7 @@ const hasKind = <Kind extends ApplyResult['kind']>(
  * Converts a rejection by the state machine to an error. Rejections are deduplicated by request_id
  * like any other result.
  */
-function toError(result: ApplyResult, principal: Principal): Error {
+export function toError(result: ApplyResult, principal: Principal): Error {
   switch (result.kind) {
     case 'notFound':
       return noSuchInstance();

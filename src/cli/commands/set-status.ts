@@ -19,6 +19,7 @@ import {
   drainOption,
   withDrainResult,
 } from '../options/drain-option.ts';
+import { printAgentFlags } from '../maintenance/agent-flags.ts';
 import {
   addHostOptions,
   type HostFlags,
@@ -136,14 +137,20 @@ export function addMaintenance(program: Command, context: CliContext): void {
       'Take an instance out of rotation, or put it back.\n' +
         'With --host, do so for all instances on a machine, in all namespaces unless --namespace ' +
         'is set. on exits with 0 only once no watcher uses them, and waits for at most --drain-ms ' +
-        '(default: 60s). off ends only the maintenance that on --host started.',
+        '(default: 60s). off ends only the maintenance that on --host started.\n' +
+        'list shows the agents that are in maintenance mode through the Consul API; ' +
+        'off --host AGENT --force ends it.',
     )
-    .addArgument(choice('<switch>', 'on or off', SWITCHES))
+    .addArgument(choice('<switch>', 'on, off or list', { ...SWITCHES, list: '' }))
     .argument('[id]', ID_HELP, normalizeName)
     .option('--reason <text>', 'reason reported to watchers')
     .addOption(drainOption());
   addClientOptions(addHostOptions(command), { namespace: 'all' }).action(
     (first: string, second: string | undefined, flags: HostFlags) => {
+      if (first === 'list' && second === undefined) {
+        if (flags.host !== undefined) throw new ConfigError('--host: applies only to on and off');
+        return printAgentFlags(flags, context);
+      }
       const [mode, id] = keywordAndId('switch', SWITCHES, first, second ?? '');
       if (flags.host !== undefined) {
         if (id !== '') throw new ConfigError(`${id}: cannot be combined with --host`);

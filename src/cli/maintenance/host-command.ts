@@ -15,6 +15,7 @@ import { type CliContext, CommandFailed } from '../context.ts';
 import { type ClientFlags, normalizeNames, withClient } from '../options/client-options.ts';
 import { type DrainFlags, pendingText } from '../options/drain-option.ts';
 import { jsonLine } from '../output/json-output.ts';
+import { endAgentFlags } from './agent-flags.ts';
 import { endMaintenance, type HostJob, type HostResult, startMaintenance } from './host-steps.ts';
 import { Machine } from './machine.ts';
 
@@ -28,6 +29,7 @@ export interface HostFlags extends ClientFlags, DrainFlags {
 }
 
 type Mode = 'on' | 'off';
+type Result = HostResult & { readonly agents: readonly Outcome[] };
 
 const DEFAULT_DRAIN_MS = 60_000;
 
@@ -69,10 +71,11 @@ export async function maintainHost(
   await withClient(flags, context, 'idempotent', async (client) => {
     await requireVisibility(client, namespace);
     const job = { client, context, machine, namespace, reason };
+    const agents = mode === 'on' ? [] : await endAgentFlags(job, force);
     const result = await (mode === 'on'
       ? startMaintenance(job, drainMs)
       : endMaintenance(job, force));
-    report(mode, job, result, flags);
+    report(mode, job, { ...result, agents }, flags);
   });
 }
 
@@ -100,14 +103,28 @@ async function requireVisibility(client: RegistryClient, namespace: string): Pro
   );
 }
 
-function report(mode: Mode, job: HostJob, result: HostResult, flags: HostFlags): void {
+function report(mode: Mode, job: HostJob, result: Result, flags: HostFlags): void {
   const { context, machine } = job;
   const outcomes = result.outcomes.toSorted((a, b) => compareBytewise(keyOf(a), keyOf(b)));
-  const failure = failureOf(mode, job, result, flags);
+  const failure = failureOf(
+    mode,
+    job,
+    { ...result, outcomes: [...result.agents, ...result.outcomes] },
+    flags,
+  );
   if (flags.json === true) {
     const summary = { hosts: flags.host, namespace: job.namespace, maintenance: mode === 'on' };
-    context.print(jsonLine({ ...summary, complete: failure === undefined, results: outcomes }));
+    const agents = result.agents.map(({ namespace, instance_id: agent, outcome, detail }) => ({
+      namespace,
+      agent,
+      outcome,
+      detail,
+    }));
+    context.print(
+      jsonLine({ ...summary, complete: failure === undefined, results: outcomes, agents }),
+    );
   } else {
+    for (const one of result.agents) context.print(printable(`agent ${describe(one)}`));
     for (const one of outcomes) context.print(printable(describe(one)));
   }
   for (const line of [

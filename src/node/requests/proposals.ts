@@ -35,7 +35,7 @@ interface AppendedProposal {
   readonly proposed: PendingProposal;
 }
 
-interface Context extends Pick<Environment, 'clock' | 'self' | 'limits' | 'counters'> {
+interface Context extends Pick<Environment, 'clock' | 'self' | 'registry' | 'limits' | 'counters'> {
   readonly core: RaftHandle;
   readonly registryTime: RegistryTime;
   readonly writes: { onOutcome(write: Write, outcome: WriteResult): void };
@@ -151,7 +151,7 @@ export class Proposals {
     token: Token,
     call: Pick<WriteCall, 'body' | 'requestId' | 'fingerprint' | 'actor' | 'from' | 'grant'>,
   ): void {
-    const { core, registryTime, clock, limits } = this.#node;
+    const { core, registry, registryTime, clock, limits } = this.#node;
     const { body, fingerprint, requestId, actor, from, grant } = call;
     const { maxInstances, maxRememberedAnswers, rememberAnswersMs } = limits;
     const header = {
@@ -163,7 +163,10 @@ export class Proposals {
       requestId,
       limits: { maxInstances, maxRememberedAnswers, rememberAnswersMs },
     };
-    this.#batch.push({ token, payload: encodeCommand({ header, fingerprint, body }) });
+    this.#batch.push({
+      token,
+      payload: encodeCommand({ header, fingerprint, body }, registry.level),
+    });
     core.wake();
   }
 

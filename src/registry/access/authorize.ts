@@ -3,7 +3,15 @@
 // regardless of what the namespace contains.
 import type { Revision } from '../../lib/ids.ts';
 import { ALL_SERVICES, type Permission } from './access-rule.ts';
-import type { ApplyResult, CommandBody, Deregister, RegisterItem, SetStatus } from '../command.ts';
+import type {
+  ApplyResult,
+  CommandBody,
+  Deregister,
+  RegisterItem,
+  SetAgentMaintenance,
+  SetStatus,
+} from '../command.ts';
+import { AGENT_EXPIRY_LEVEL } from '../command-level.ts';
 import { allows, allowsAllOf, allowsSomeIn, type Grant } from './grant.ts';
 import type { RegistryState } from '../registry-state.ts';
 import type { InstanceRecord } from '../types.ts';
@@ -41,10 +49,7 @@ export function checkAccess(
         body.namespace,
       );
     case 'setAgentMaintenance':
-      // An agent may own instances of any service, now or later.
-      return allowsAllOf(grant, 'register', { namespace: body.namespace, service: '*' })
-        ? undefined
-        : deniedResult(state, 'register', `${body.namespace}/*`);
+      return denyAgent(state, grant, body);
     case 'putDefinition':
       return denyDefinition(state, grant, body.definition, body.definition);
     case 'deleteDefinition': {
@@ -168,6 +173,18 @@ function denyStatus(
   return isOutOfScope || isHidden(grant, record)
     ? { kind: 'notFound', revision: state.revision }
     : undefined;
+}
+
+/** An agent may own instances of any service, now or later. */
+function denyAgent(
+  state: RegistryState,
+  grant: Grant,
+  { namespace, reason }: SetAgentMaintenance,
+): ApplyResult | undefined {
+  const scope = { namespace, service: '*' };
+  const mayEnd = state.level >= AGENT_EXPIRY_LEVEL && allowsAllOf(grant, 'operate', scope);
+  if (allowsAllOf(grant, 'register', scope) || (mayEnd && reason === undefined)) return undefined;
+  return deniedResult(state, 'register', `${namespace}/*`);
 }
 
 function denyReport(

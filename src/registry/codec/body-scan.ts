@@ -48,7 +48,8 @@ const TAGS = 8;
 export function tagsOf(record: InstanceRecord): readonly string[] {
   const tags: string[] = [];
   scanBody(record, (field, start, end) => {
-    if (field === TAGS) tags.push(protobuf.util.utf8.read(record.encoded, start, end));
+    if (field === TAGS)
+      tags.push(protobuf.util.utf8.read(record.encoded, start, end).toWellFormed());
     return field <= TAGS;
   });
   return tags;
@@ -112,7 +113,7 @@ export function portsOf({ encoded, bodyLength }: InstanceRecord): Ports {
 /** UTF-8 bytes of a string, as encodeBody writes them. */
 export function utf8(text: string): Uint8Array {
   const bytes = new Uint8Array(protobuf.util.utf8.length(text));
-  protobuf.util.utf8.write(text, bytes, 0);
+  protobuf.util.utf8.write(text.toWellFormed(), bytes, 0);
   return bytes;
 }
 

@@ -1,16 +1,9 @@
 // A protobuf writer that writes directly into a buffer. The protobufjs writer first allocates an
 // object per operation, which accounts for a third of a node's work under heavy registration load.
-// This writer supports only what the canonical encodings need and produces identical bytes.
-import protobuf from 'protobufjs/minimal.js';
+// This writer supports only what the canonical encodings need and produces identical bytes,
+// except that a lone surrogate always becomes U+FFFD.
 import { assert } from '../../lib/assert.ts';
 
-const { utf8 } = protobuf.util;
-
-/**
- * For strings of at least this length, protobufjs uses Node's UTF-8 encoder instead of its own. The
- * two differ on invalid input such as lone surrogates.
- */
-const NATIVE_UTF8_MIN_LENGTH = 40;
 const MAX_VARINT_BYTES = 5;
 
 const allocateNew = (length: number): Uint8Array => new Uint8Array(length);
@@ -59,8 +52,7 @@ export class ByteWriter {
   #nonAsciiText(text: string): this {
     const length = Buffer.byteLength(text);
     const start = writeVarint(this.#bytes, this.#end, length);
-    if (text.length < NATIVE_UTF8_MIN_LENGTH) utf8.write(text, this.#bytes, start);
-    else this.#bytes.write(text, start);
+    this.#bytes.write(text, start);
     this.#end = start + length;
     return this;
   }

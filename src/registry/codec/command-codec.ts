@@ -11,6 +11,7 @@ import {
   asFields,
   flagAt,
   asList,
+  isMarked,
   MalformedArrayError,
   pack,
   packView,
@@ -18,7 +19,13 @@ import {
   unknownKind,
   unpack,
 } from '../../lib/positional.ts';
-import { levelOfCommand, JOURNAL_LEVEL, requireKnownLevel } from '../command-level.ts';
+import {
+  EXACT_TEXT_LEVEL,
+  levelOfCommand,
+  JOURNAL_LEVEL,
+  NEWEST_LEVEL,
+  requireKnownLevel,
+} from '../command-level.ts';
 import type { Command, CommandBody, Expire, RegisterItem } from '../command.ts';
 import { deleteFromFields, putFromFields, putToFields } from './definition-codec.ts';
 import { accessCommandFromFields, accessCommandToFields } from './grant-command-codec.ts';
@@ -59,15 +66,27 @@ const MAINTENANCE_ON = 1;
 const MAINTENANCE_OFF = 2;
 
 /**
- * Encodes the payload of a log entry. Throws InvariantError if a header time is not a whole number
- * of milliseconds.
+ * Releases up to 0.3.0 drop a byte order mark from a long string when they decode an entry. Every
+ * version must apply an entry alike, so that is part of the format, and the encoder adds a mark.
  */
-export function encodeCommand(command: Command): Uint8Array {
+const unescapeMark = (text: string): string => text.slice(1);
+const escapeMark = (text: string): string =>
+  (isMarked(text) ? `\ufeff${text}` : text).toWellFormed();
+
+/** Those releases cannot load a record with such a string, so they must not be given one. */
+const dropMarks = (text: string): string =>
+  (isMarked(text) ? text.replace(/^\ufeff+/, '') || '\ufeff' : text).toWellFormed();
+
+/**
+ * Encodes the payload of a log entry for a cluster at `level`. Throws InvariantError if a header
+ * time is not a whole number of milliseconds.
+ */
+export function encodeCommand(command: Command, level = NEWEST_LEVEL): Uint8Array {
   const { registryTimeMs, unixTimeMs, actor, from, grant, requestId, limits } = command.header;
   assert(Number.isSafeInteger(registryTimeMs), 'registry time is not a whole number');
   assert(Number.isSafeInteger(unixTimeMs), 'unix time is not a whole number');
   const body = commandBodyToArray(command.body);
-  return pack([
+  const fields = [
     levelOfCommand(command),
     registryTimeMs,
     unixTimeMs,
@@ -80,7 +99,8 @@ export function encodeCommand(command: Command): Uint8Array {
     limits.rememberAnswersMs,
     ...(from === '' && grant === undefined ? [] : [from]),
     ...(grant === undefined ? [] : [grant]),
-  ]);
+  ];
+  return pack(fields, level < EXACT_TEXT_LEVEL ? dropMarks : escapeMark);
 }
 
 /**
@@ -89,7 +109,7 @@ export function encodeCommand(command: Command): Uint8Array {
  */
 export function decodeCommand(bytes: Uint8Array): Command {
   try {
-    return commandFromFields(asList(unpack(bytes), 'command'));
+    return commandFromFields(asList(unpack(bytes, unescapeMark), 'command'));
   } catch (cause) {
     if (!(cause instanceof MalformedArrayError)) throw cause;
     const error = new InvariantError(`log entry is not a valid command: ${cause.message}`);
@@ -155,7 +175,12 @@ export function commandBodyToArray(body: CommandBody): readonly unknown[] {
         body.output,
       ];
     case 'setAgentMaintenance':
-      return [KIND.setAgentMaintenance, body.namespace, body.agent, body.reason ?? null];
+      return [
+        KIND.setAgentMaintenance,
+        body.namespace,
+        body.agent,
+        body.keepsFlag ?? body.reason ?? null,
+      ];
     case 'expire':
       return [
         KIND.expire,
@@ -304,7 +329,8 @@ function agentMaintenanceFromFields(fields: Fields): CommandBody {
     kind: 'setAgentMaintenance',
     namespace: textAt(fields, 1, 'namespace'),
     agent: textAt(fields, 2, 'agent'),
-    reason: fields[3] === null ? undefined : textAt(fields, 3, 'reason'),
+    reason: fields[3] === null || fields[3] === true ? undefined : textAt(fields, 3, 'reason'),
+    ...(fields[3] === true && { keepsFlag: true }),
   };
 }
 

@@ -19,6 +19,7 @@ import {
   writeTextValue,
 } from './protobuf-fields.ts';
 import { readRouting, type RoutingFields, STATUS_BY_NUMBER } from './routing-fields.ts';
+import { withValidText } from './valid-text.ts';
 import { allocateTransient } from '../record-memory.ts';
 import type { HealthCheck, InstanceBody, InstanceRecord } from '../types.ts';
 
@@ -95,7 +96,7 @@ export const decodeWithoutMetadata = (encoded: Uint8Array): Omit<DecodedInstance
   decode(encoded, false);
 
 function decode(encoded: Uint8Array, hasMetadata: boolean): DecodedInstance {
-  const reader = protobuf.Reader.create(encoded);
+  const reader = protobuf.Reader.create(withValidText(encoded));
   const draft: Draft = {
     namespace: '',
     serviceName: '',

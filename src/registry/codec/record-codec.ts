@@ -82,10 +82,22 @@ export function agentKey(namespace: string, agent: string): string {
   return `m/${namespace}/${agent}`;
 }
 
-export const storeAgentMaintenance = (reason: string): Uint8Array => pack([FORMAT_VERSION, reason]);
+export interface StoredAgentFlag {
+  readonly reason: string;
+  /** The registry time since which the agent has no instances. Requires command level 14. */
+  readonly emptySinceMs: number | undefined;
+}
 
-export const loadAgentMaintenance = (value: Uint8Array): string =>
-  textAt(unpackVersioned(value, 'agent maintenance', 2), 1, 'reason');
+export const storeAgentMaintenance = ({ reason, emptySinceMs }: StoredAgentFlag): Uint8Array =>
+  pack([FORMAT_VERSION, reason, ...(emptySinceMs === undefined ? [] : [emptySinceMs])]);
+
+export function loadAgentMaintenance(value: Uint8Array): StoredAgentFlag {
+  const array = unpack(value);
+  const isEmpty = Array.isArray(array) && array.length === 3;
+  const fields = versionedArray(array, 'agent maintenance', isEmpty ? 3 : 2);
+  const emptySinceMs = isEmpty ? uintAt(fields, 2, 'registry time') : undefined;
+  return { reason: textAt(fields, 1, 'reason'), emptySinceMs };
+}
 
 /** Key of a service's virtual address. */
 export function addressKey(namespace: string, serviceName: string): string {

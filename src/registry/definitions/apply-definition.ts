@@ -11,6 +11,7 @@ import type {
   DeleteDefinition,
   PutDefinition,
 } from '../command.ts';
+import { UNIQUE_VERSIONS_LEVEL } from '../command-level.ts';
 import { nextPosition } from '../journal.ts';
 import type { RegistryState } from '../registry-state.ts';
 import { STATUSES } from '../selector.ts';
@@ -31,7 +32,7 @@ import {
   MAX_MEMBERS_PER_DEFINITION,
   selects,
 } from './definition.ts';
-import { logChange } from './definition-log.ts';
+import { highestVersion, logChange } from './definition-log.ts';
 import { currentStatus, plannedStatus } from './definition-status.ts';
 import { FailoverSources } from './failover-sources.ts';
 import { countOthers, planService } from './plan.ts';
@@ -90,12 +91,16 @@ function checkPut(
   const usedByOthers = definitions.used - costOfAll(existing?.members.values() ?? []);
   const capacity = memberLimit - usedByOthers - costOfAll(members.values());
   if (capacity < 0) return reject('capacity');
+  const previous =
+    existing === undefined && state.level >= UNIQUE_VERSIONS_LEVEL
+      ? highestVersion(definitions.log, definition.namespace, definition.name)
+      : version;
   const stored =
     existing !== undefined && isSame(existing.stored.definition, definition)
       ? existing.stored
       : {
           definition,
-          version: version + 1,
+          version: previous + 1,
           updatedAtMs: author.unixTimeMs,
           updatedBy: author.actor,
         };

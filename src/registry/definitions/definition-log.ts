@@ -38,6 +38,19 @@ export function logChange(
     deleteRecord(tracker, evicted.key, evicted, storeChange(evicted.change));
 }
 
+/**
+ * An upper bound on the versions that definitions with this name have had. No version exceeds the
+ * sequence number of its change, so the number of evicted changes bounds the versions in those.
+ */
+export function highestVersion(log: DefinitionLog, namespace: string, name: string): number {
+  let highest = (log[0]?.change.sequence ?? 1) - 1;
+  for (const { change } of log) {
+    const isSame = change.definition.name === name && change.definition.namespace === namespace;
+    if (isSame) highest = Math.max(highest, change.version);
+  }
+  return highest;
+}
+
 /** Loads a record from a state store or snapshot, in any order. */
 export function loadLoggedChange(
   log: DefinitionLog,

@@ -79,7 +79,10 @@ test('golden files exist for the first version, the first release and the curren
       'v12',
       'v13',
       'v14',
+      'v15',
       'a6967ec',
+      // Written by 0.3.0 with byte order marks and lone surrogates; that release cannot open it.
+      'a6967ec-text',
     ]),
   );
   expect(dataDirs.length).toBeGreaterThanOrEqual(14);

@@ -20,6 +20,7 @@ import { definitionsClient, registryClient, rpc } from '../../support/grpc-clien
 import { listenerAddress } from '../../support/listener-address.ts';
 import { ProcessCluster } from '../../support/process-cluster.ts';
 import { repositoryRoot } from '../../support/repository-root.ts';
+import { MARKED_TEXT } from '../../support/unusual-text.ts';
 import { readIdentity } from '../../../src/storage/data-dir/identity.ts';
 import type { QuarantinedDir, GoldenManifest } from './manifest.ts';
 import { pack } from './pack.ts';
@@ -193,6 +194,8 @@ async function registerThroughConsul({ nodes }: ProcessCluster): Promise<void> {
   await put('check/pass/up');
   await put('check/warn/db?note=slow');
   await put('maintenance?enable=true&reason=golden');
+  // Level 14: a flag that expires, because the agent has no instances in this namespace.
+  await put(`maintenance?enable=true&ns=empty&reason=${encodeURIComponent(MARKED_TEXT)}`);
 }
 
 /** Enables access control with one grant of each kind. Returns the directory of the tokens. */

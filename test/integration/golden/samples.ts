@@ -39,6 +39,7 @@ import {
 } from '../../unit/registry/fixtures.ts';
 import { fullPut } from '../../unit/registry/definitions/definition-fixture.ts';
 import { sampleHello } from '../../support/peer-frames.ts';
+import { MARKED_TEXT } from '../../support/unusual-text.ts';
 
 interface Sample {
   readonly name: string;
@@ -120,6 +121,16 @@ const levelThirteenCommand = commandOf({
   rules: [{ permissions: ['backup'], namespace: '*', service: '*' }],
   expiresAtMs: undefined,
 });
+const levelFourteenCommand = commandOf(
+  {
+    kind: 'setAgentMaintenance',
+    namespace: 'default',
+    agent: 'a',
+    reason: undefined,
+    keepsFlag: true,
+  },
+  { requestId: MARKED_TEXT },
+);
 const levelElevenCommand = commandOf(fullPut);
 const levelTwelveCommands = {
   registration: register({
@@ -277,6 +288,12 @@ export const samples: readonly Sample[] = [
     encode: () => encodeCommand(levelThirteenCommand),
     decode: (bytes) => decodeCommand(bytes),
     value: levelThirteenCommand,
+  },
+  {
+    name: 'command of level 14',
+    encode: () => encodeCommand(levelFourteenCommand),
+    decode: (bytes) => decodeCommand(bytes),
+    value: levelFourteenCommand,
   },
   {
     name: 'snapshot of one chunk',

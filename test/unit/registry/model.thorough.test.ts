@@ -20,6 +20,8 @@ function plain(record: InstanceRecord): NaiveInstance {
   const { generation, revision, registeredAtMs, health } = record;
   const checks = health?.checks ?? [];
   return {
+    agent: '',
+    agentReason: undefined,
     namespace,
     serviceName,
     instanceId,

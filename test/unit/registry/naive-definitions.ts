@@ -43,6 +43,8 @@ function modelOf(registration: Registration): ModelInstance {
 
 export class NaiveDefinitions {
   readonly #stored = new Map<string, Stored>();
+  /** Versions continue after a delete. */
+  readonly #lastVersions = new Map<string, number>();
 
   get(name: string): Definition | undefined {
     return this.#stored.get(name)?.definition;
@@ -75,7 +77,9 @@ export class NaiveDefinitions {
       if (ifAbsent && known !== undefined) return { ...rejection, why: 'exists' };
       if (ifVersion !== 0 && ifVersion !== version) return { ...rejection, why: 'version' };
       if (!isDeepStrictEqual(known?.definition, definition)) {
-        this.#stored.set(name, { definition, version: version + 1, updatedAtMs, updatedBy });
+        const next = (this.#lastVersions.get(name) ?? 0) + 1;
+        this.#lastVersions.set(name, next);
+        this.#stored.set(name, { definition, version: next, updatedAtMs, updatedBy });
       }
     }
     const stored = this.#stored.get(name);

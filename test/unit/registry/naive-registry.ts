@@ -8,6 +8,8 @@ import {
   type CommandBody,
   decodeInstance,
   type Holder,
+  type ReportCheck,
+  type SetAgentMaintenance,
   type Lifecycle,
   type RegisterItem,
   type RegistrationRef,
@@ -17,7 +19,7 @@ import {
 } from '../../../src/registry/index.ts';
 import { isAccessCommand } from '../../../src/registry/access/apply-access.ts';
 import { deriveStatus } from '../../../src/registry/status.ts';
-import { hex, rev } from './fixtures.ts';
+import { hex, rev, verdict } from './fixtures.ts';
 import { NaiveAccess, type ServiceOf } from './naive-access.ts';
 import { NaiveDefinitions } from './naive-definitions.ts';
 import { type NaiveDeduplicationEntry, NaiveDeduplicationTable } from './naive-deduplication.ts';
@@ -29,6 +31,9 @@ export interface NaiveInstance {
   readonly body: string;
   readonly host: string;
   readonly port: number;
+  readonly agent: string;
+  /** The reason while the agent is in maintenance mode. */
+  readonly agentReason: string | undefined;
   readonly lifecycle: Lifecycle;
   readonly maintenance: boolean;
   readonly removeAtMs: number | undefined;
@@ -52,12 +57,16 @@ export const DAY_MS = 86_400_000;
 
 type StatusInputs = Pick<
   NaiveInstance,
-  'lifecycle' | 'maintenance' | 'removeAtMs' | 'verdicts' | 'failingSinceMs'
+  'lifecycle' | 'maintenance' | 'agentReason' | 'removeAtMs' | 'verdicts' | 'failingSinceMs'
 >;
+
+const resultOf = (status: RecordedResult['status']): RecordedResult => verdict('', 0, status);
 
 function statusOf(inputs: StatusInputs): Status {
   const { lifecycle, maintenance, removeAtMs, verdicts, failingSinceMs } = inputs;
   const checks = Array.from(verdicts, ([name, result]) => ({ name, result }));
+  if (inputs.agentReason !== undefined)
+    checks.push({ name: 'agent', result: resultOf('unhealthy') });
   return deriveStatus(lifecycle, maintenance, { removeAtMs, checks, failingSinceMs });
 }
 
@@ -75,6 +84,8 @@ export class NaiveRegistry {
   services = new Map<string, number>();
   /** Instances removed during maintenance, with the time of removal. From level 2 on. */
   #overrides = new Map<string, number>();
+  /** Agents have one namespace and few instances here, and their flags do not expire. */
+  readonly #agentReasons = new Map<string, string | undefined>();
   readonly #dedup: NaiveDeduplicationTable;
   readonly definitions = new NaiveDefinitions();
   readonly #access = new NaiveAccess(this.definitions);
@@ -209,9 +220,8 @@ export class NaiveRegistry {
       }
       return { kind: 'updated', revision: count > 0 ? next : now, count };
     }
-    if (body.kind === 'reportCheck' || body.kind === 'setAgentMaintenance') {
-      throw new Error(`${body.kind} is modelled in reported-checks.test.ts`);
-    }
+    if (body.kind === 'reportCheck') return this.#report(body);
+    if (body.kind === 'setAgentMaintenance') return this.#maintainAgent(body);
     const key = `${body.namespace}/${body.instanceId}`;
     const instance = this.instances.get(key);
     if (instance === undefined) {
@@ -245,6 +255,30 @@ export class NaiveRegistry {
     const inputs = { ...instance, lifecycle, maintenance, failingSinceMs };
     this.instances.set(key, { ...inputs, status: statusOf(inputs), revision: next });
     return { kind: 'statusSet', revision: next };
+  }
+
+  #update(instance: NaiveInstance): void {
+    const changed = { ...instance, status: statusOf(instance), revision: this.revision + 1 };
+    this.instances.set(`${instance.namespace}/${instance.instanceId}`, changed);
+  }
+
+  #report({ namespace, instanceId, check, status }: ReportCheck): ApplyResult {
+    const instance = this.#find(namespace, instanceId);
+    if (instance === undefined) return { kind: 'notFound', revision: rev(this.revision) };
+    const isChanged = instance.verdicts.get(check)?.status !== status;
+    const verdicts = new Map(instance.verdicts).set(check, resultOf(status));
+    if (isChanged) this.#update({ ...instance, verdicts });
+    return { kind: 'statusSet', revision: rev(this.revision + Number(isChanged)) };
+  }
+
+  #maintainAgent({ agent, reason, keepsFlag }: SetAgentMaintenance): ApplyResult {
+    if (!keepsFlag) this.#agentReasons.set(agent, reason);
+    const agentReason = this.#agentReasons.get(agent);
+    const owned = [...this.instances.values()].filter((one) => one.agent === agent);
+    const outdated = owned.filter((one) => one.agentReason !== agentReason);
+    for (const one of outdated) this.#update({ ...one, agentReason });
+    const count = outdated.length;
+    return { kind: 'updated', revision: rev(this.revision + Math.sign(count)), count };
   }
 
   #registered(ref: RegistrationRef): NaiveInstance | undefined {
@@ -324,12 +358,14 @@ export class NaiveRegistry {
       const before = this.instances.get(key);
       const maintenance = before?.maintenance ?? this.#hasRetainedMaintenance(key);
       this.#overrides.delete(key);
-      const { host, port, checks } = decodeInstance(item.body);
+      const { host, port, checks, origin: { agent = '' } = {} } = decodeInstance(item.body);
       const kept =
         before !== undefined && probedBy(before.body) === probedBy(hex(item.body)) && before;
       const inputs = {
         lifecycle,
         maintenance,
+        agent,
+        agentReason: this.#agentReasons.get(agent),
         removeAtMs: undefined,
         verdicts: kept ? kept.verdicts : new Map(checks.map(({ name }) => [name, undefined])),
         failingSinceMs: kept ? this.#resetTimer(kept) : undefined,

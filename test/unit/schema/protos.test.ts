@@ -43,6 +43,8 @@ describe('the proto folder', () => {
       'stream Watch stream',
       'Explain',
       'History',
+      'ListAgentMaintenance',
+      'EndAgentMaintenance',
     ]);
     expect(Object.keys(rawService(serviceNames.health))).toEqual(['Check', 'List', 'Watch']);
   });

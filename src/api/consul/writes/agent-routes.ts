@@ -22,7 +22,7 @@ import {
 import { readAgentService } from '../../../consul/service-definition.ts';
 import { isRawMap } from '../../../input/raw-value.ts';
 import type { CheckStatus } from '../../../registry/index.ts';
-import { setAgentMaintenance } from '../../handlers/registrations.ts';
+import { setAgentMaintenance } from '../../handlers/agents.ts';
 import { badRequest, consulError } from '../errors.ts';
 import { type ConsulCall, type ConsulContext, type ConsulRoute, EMPTY_RESPONSE } from '../route.ts';
 import type { CheckLocator } from './check-locator.ts';
@@ -136,7 +136,7 @@ function agentMaintenance(context: WriteContext, call: ConsulCall): Promise<void
   return setNodeMaintenance(context, call, clientOwner(context, call), reason);
 }
 
-const setNodeMaintenance = (
+export const setNodeMaintenance = (
   context: WriteContext,
   call: ConsulCall,
   owner: Owner,

@@ -17,10 +17,16 @@ import {
   readCatalogRegistration,
 } from '../../../consul/requests.ts';
 import { decodeInstance, findReportedCheck, type InstanceRecord } from '../../../registry/index.ts';
+import { AccessError } from '../../auth/access-error.ts';
 import type { Principal } from '../../auth/principal.ts';
 import { badRequest, consulError } from '../errors.ts';
 import { type ConsulCall, type ConsulContext, type ConsulRoute, jsonResponse } from '../route.ts';
-import { removeCheck, unknownService, type WriteContext } from './agent-routes.ts';
+import {
+  removeCheck,
+  setNodeMaintenance,
+  unknownService,
+  type WriteContext,
+} from './agent-routes.ts';
 import { putInstance, removeInstance, reportStatus } from './instance-writes.ts';
 import {
   findRecord,
@@ -166,7 +172,7 @@ async function deregister(context: WriteContext, call: ConsulCall): Promise<void
 const REMOVALS_IN_FLIGHT = 32;
 
 /** Not atomic: after a failure, the node may have lost only some of its instances. */
-async function removeNode(context: ConsulContext, call: ConsulCall, owner: Owner): Promise<void> {
+async function removeNode(context: WriteContext, call: ConsulCall, owner: Owner): Promise<void> {
   let records: readonly InstanceRecord[] = [];
   await transact(context, call, async ({ principal, isCurrent }) => {
     if (isCurrent) records = await instancesOf(context, principal, owner, Number.POSITIVE_INFINITY);
@@ -180,4 +186,10 @@ async function removeNode(context: ConsulContext, call: ConsulCall, owner: Owner
   for (let at = 0; at < records.length; at += REMOVALS_IN_FLIGHT) {
     await Promise.all(records.slice(at, at + REMOVALS_IN_FLIGHT).map(remove));
   }
+  if (context.node.registry.agents.maintenanceOf(owner.namespace, owner.agent) === undefined)
+    return;
+  await setNodeMaintenance(context, call, owner, undefined).catch((error: unknown) => {
+    // A client with permissions on only some services may remove those, and leaves the flag.
+    if (!(error instanceof AccessError)) throw error;
+  });
 }

@@ -27,9 +27,11 @@ test('/openapi.json lists every path with its inputs and has no dangling referen
     Object.keys(methods).map((method) => `${method} ${path}`),
   );
   expect(operations.toSorted()).toEqual([
+    'delete /agents/{agent}/maintenance',
     'delete /definitions/{name}',
     'delete /instances/{instance_id}',
     'delete /tokens/{name}',
+    'get /agents/maintenance',
     'get /cluster',
     'get /cluster/hour',
     'get /definitions',

@@ -29,7 +29,8 @@ const { part } = fc.letrec<{ part: Part }>((tie) => ({
 function write(writer: ByteWriter | protobuf.Writer, parts: readonly Part[]): void {
   for (const one of parts) {
     if (typeof one === 'number') writer.uint32(one);
-    else if (typeof one === 'string') writer.string(one);
+    else if (typeof one === 'string')
+      writer.string(writer instanceof ByteWriter ? one : one.toWellFormed());
     else {
       writer.fork();
       write(writer, one);
@@ -38,7 +39,7 @@ function write(writer: ByteWriter | protobuf.Writer, parts: readonly Part[]): vo
   }
 }
 
-test('matches protobufjs when reused for consecutive messages', () => {
+test('matches protobufjs, with U+FFFD for lone surrogates, when reused for consecutive messages', () => {
   const writer = new ByteWriter();
   forAll([fc.array(part, { maxLength: 12 })], { numRuns: 1000 }, (parts) => {
     const expected = protobuf.Writer.create();
