@@ -1,5 +1,7 @@
 // Runs one plan through its phases: faults, healing, convergence and checking.
 import type { RegistryNode } from '../../src/ports/registry-node.ts';
+import { entryCommand } from '../../src/ports/entry-content.ts';
+import { levelOfCommand, requiredLevel } from '../../src/registry/command-level.ts';
 import { checkAccess } from '../support/checkers/access-checker.ts';
 import { checkAvailability, type Successes } from '../support/checkers/availability-checker.ts';
 import { checkHistory } from '../support/checkers/check-history.ts';
@@ -25,6 +27,8 @@ export interface RunReport {
   /** Number of instances whose history was too complex for the checker's search. */
   readonly undecided: number;
   readonly coverage: Coverage;
+  /** The command levels that the committed commands need, with and without their headers. */
+  readonly levels: ReadonlySet<number>;
 }
 
 /** The cluster must converge within this time after the faults end (G6). */
@@ -87,6 +91,7 @@ export async function runPlan(plan: Plan, options: SimulationOptions = {}): Prom
     for (const counter of replayed.counters) sim.coverage.count(counter);
   }
   collectCounts(sim);
+  const commands = sim.ledger.committed.flatMap((entry) => entryCommand(entry) ?? []);
   return {
     seed: plan.seed,
     violations: sim.violations,
@@ -96,6 +101,7 @@ export async function runPlan(plan: Plan, options: SimulationOptions = {}): Prom
     revisions: sim.revision,
     undecided,
     coverage: sim.coverage,
+    levels: new Set(commands.flatMap((one) => [levelOfCommand(one), requiredLevel(one.body)])),
   };
 }
 

@@ -10,6 +10,7 @@ import {
   drawPlan,
   type Plan,
   replayOf,
+  withAgents,
   withDefinitions,
 } from './plan/plan.ts';
 import { readRegressions, writeRegression } from './plan/regression.ts';
@@ -26,6 +27,7 @@ interface Options {
   readonly trace?: boolean;
   readonly shrink?: boolean;
   readonly accessControl?: boolean;
+  readonly agents?: boolean;
   readonly serviceDefinitions?: boolean;
 }
 
@@ -55,7 +57,8 @@ async function runOne(plan: Plan, options: Options): Promise<void> {
 function drawnFor(seed: number, options: Options, otherwise: typeof drawPlan): Plan {
   const draw = options.accessControl === true ? drawGuardedPlan : otherwise;
   const plan = draw(seed, Number(options.chaosMs));
-  return options.serviceDefinitions === true ? withDefinitions(plan) : plan;
+  const extended = options.serviceDefinitions === true ? withDefinitions(plan) : plan;
+  return options.agents === true ? withAgents(extended) : extended;
 }
 
 async function runMany(options: Options): Promise<void> {
@@ -117,6 +120,7 @@ await new Command('npm run sim --')
   .option('--regression <name>', 'replay a file of test/sim/regressions instead')
   .option('--access-control', 'enable access control, with changing grants')
   .option('--service-definitions', 'add service definitions and drains')
+  .option('--agents', 'add agent maintenance and reported checks, except with access control')
   .option('--trace', 'print every event')
   .option('--shrink', 'shrink a failing plan and save it in test/sim/regressions')
   .action(async (options: Options, command: Command) => {

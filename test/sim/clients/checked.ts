@@ -1,10 +1,11 @@
 // Instances with active checks. Each has its own host, whose condition the plan controls and the
 // nodes must detect.
-import type { HealthCheck, InstanceRecord } from '../../../src/registry/index.ts';
+import { EMPTY_HTTP_TARGET, type InstanceRecord } from '../../../src/registry/index.ts';
 import type { Violation } from '../../support/checkers/history.ts';
-import { checkOf } from '../../unit/registry/fixtures.ts';
+import { checkOf, type ItemFields, reportedCheck } from '../../unit/registry/fixtures.ts';
 import type { Condition, InstanceFixture } from '../../support/instance-fixture.ts';
 import type { Machine } from '../machines/machine.ts';
+import { AGENT, EXTENDED, OWNED } from '../plan/agent-plan.ts';
 import { CHECKED } from '../plan/plan.ts';
 
 /** These instances are removed after their check has failed for too long. */
@@ -12,23 +13,23 @@ const REMOVED: readonly string[] = ['k3', 'k4'];
 const REMOVED_AFTER_MS = 2000;
 const PORT = 8080;
 
-const isChecked = (instanceId: string): boolean => CHECKED.includes(instanceId);
+const isChecked = (instanceId: string): boolean =>
+  CHECKED.includes(instanceId) || instanceId === EXTENDED;
 
 /** Whether the registry may remove the instance even though it never missed a heartbeat. */
 export const mayFail = (instanceId: string): boolean => REMOVED.includes(instanceId);
 
 /** The check-related fields of the instance's registration. */
-export function checkedPart(instanceId: string): {
-  readonly host: string;
-  readonly port: number;
-  readonly checks: readonly HealthCheck[];
-  readonly deregisterAfterMs: number;
-} {
-  const times = { intervalMs: 500, timeoutMs: 200 };
+export function checkedPart(instanceId: string): ItemFields {
+  if (OWNED.includes(instanceId)) {
+    return { checks: [reportedCheck('up')], origin: { source: 'sim', agent: AGENT, details: '' } };
+  }
+  const target = { ...EMPTY_HTTP_TARGET, path: '/', expectedStatuses: '200' };
+  const fields = { intervalMs: 500, timeoutMs: 200, ...(instanceId === EXTENDED && { target }) };
   return {
     host: hostOf(instanceId),
     port: isChecked(instanceId) ? PORT : PORT + Number(instanceId.slice(1)),
-    checks: isChecked(instanceId) ? [checkOf('tcp', { ...times, failuresToUnhealthy: 2 })] : [],
+    checks: isChecked(instanceId) ? [checkOf('tcp', { ...fields, failuresToUnhealthy: 2 })] : [],
     deregisterAfterMs: mayFail(instanceId) ? REMOVED_AFTER_MS : 0,
   };
 }
@@ -58,7 +59,7 @@ export function verifyChecks({
   readonly revision: number;
 }): readonly Violation[] {
   const verify = (node: string, record: InstanceRecord): readonly Violation[] => {
-    const found = record.health?.checks[0];
+    const found = isChecked(record.instanceId) ? record.health?.checks[0] : undefined;
     const isHealthy = instances.conditionOf(`${hostOf(record.instanceId)}:${PORT}`) === 200;
     const expected = isHealthy ? 'healthy' : 'unhealthy';
     if (found === undefined || found.result?.status === expected) return [];

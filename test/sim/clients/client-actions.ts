@@ -6,8 +6,10 @@ import { drain } from './drainer.ts';
 import { beatOnce, keep, registerAgain, serve } from './keeper.ts';
 import type { ClientAction } from '../plan/plan.ts';
 import { read, listPages } from './reader.ts';
-import type { ClientContext, Session } from './session.ts';
+import { anyMachine, type ClientContext, type Session } from './session.ts';
 import { write } from './writer.ts';
+
+const SEND_TIMEOUT_MS = 1500;
 
 /** `number` is the action's number in the plan. */
 export async function perform(
@@ -25,6 +27,15 @@ export async function perform(
     case 'define':
     case 'undefine':
       return changeDefinition(env, { session, random, mark: `m${number}` }, action);
+    case 'send': {
+      const mark = `m${number}`;
+      // With a request id, a command that changes nothing also enters the log.
+      const options = { requestId: number % 2 === 0 ? mark : '', actor: mark, from: mark };
+      await env.api.call(anyMachine(env, random), SEND_TIMEOUT_MS, (node) =>
+        node.writes.execute(action.body, options),
+      );
+      return undefined;
+    }
     case 'drain':
       return drain(env, { session, random, mark: `m${number}` }, action.service);
     case 'registerAgain':

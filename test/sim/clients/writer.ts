@@ -7,6 +7,7 @@ import type { WriteEffect, WriteRecord } from '../../support/checkers/history.ts
 import { drawAttributes } from '../../support/definition-draws.ts';
 import { type ItemFields, itemOf } from '../../unit/registry/fixtures.ts';
 import { effectOf, idsOf, type WriteAction } from '../../support/write-action.ts';
+import { EXCLUSIVE } from '../plan/agent-plan.ts';
 import { checkedPart, mayFail } from './checked.ts';
 import { isCertain } from './sim-api.ts';
 import { anyMachine, type ClientContext, type Session } from './session.ts';
@@ -145,6 +146,7 @@ const isRejection = ({ kind }: ApplyResult): boolean =>
   kind === 'unknownCaller' ||
   kind === 'denied' ||
   kind === 'notFound' ||
+  kind === 'taken' ||
   kind === 'generationNotCurrent' ||
   kind === 'requestIdReused' ||
   kind === 'tooManyInstances';
@@ -183,7 +185,12 @@ function bodyOf(
       });
       const [first] = items;
       if (items.length !== 1 || first === undefined) return { kind: 'registerBatch', items };
-      return { kind: 'register', item: first, ifGeneration: generation };
+      return {
+        kind: 'register',
+        item: first,
+        ifGeneration: generation,
+        ...(first.instanceId === EXCLUSIVE && { ifAbsent: true }),
+      };
     }
     case 'deregister':
       return { kind: 'deregister', namespace, instanceId: action.id, generation, reason: mark };

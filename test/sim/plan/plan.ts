@@ -8,6 +8,7 @@ import type { GenerationChoice } from '../../support/known-generations.ts';
 import type { Condition } from '../../support/instance-fixture.ts';
 import type { WriteAction } from '../../support/write-action.ts';
 import { type AccessAction, drawAccess } from './access-plan.ts';
+import { drawAgents, type SendAction } from './agent-plan.ts';
 import { drawDamages } from './damage-plan.ts';
 import { type DefinitionAction, drawDefinitions } from './definition-plan.ts';
 import {
@@ -27,6 +28,7 @@ export type KeepTarget = 'all' | 'any' | 'leader';
 export type ClientAction =
   | WriteAction
   | DefinitionAction
+  | SendAction
   /** Repeats the last acknowledged registration. */
   | { readonly kind: 'registerAgain'; readonly id: string }
   | { readonly kind: 'beat'; readonly id: string; readonly generation: GenerationChoice }
@@ -144,6 +146,28 @@ export function withDefinitions(plan: Plan): Plan {
   const { seed, parameters, actions } = plan;
   if (parameters.definitions === true) return plan;
   const { drawn, holdLevelUntilMs } = drawDefinitions(seed, parameters, isGuarded(plan));
+  return withActions(
+    {
+      seed,
+      parameters: { ...forLargerStates(parameters), definitions: true, holdLevelUntilMs },
+      actions,
+    },
+    drawn,
+  );
+}
+
+const hasAgents = ({ actions }: Plan): boolean => actions.some(({ client }) => client === 'agent');
+
+/** The same plan with an agent, which has no token and so needs a plan without access control. */
+export const withAgents = (plan: Plan): Plan =>
+  hasAgents(plan) || isGuarded(plan)
+    ? plan
+    : withActions(plan, drawAgents(plan.seed, plan.parameters.chaosMs));
+
+function withActions(
+  { seed, parameters, actions }: Plan,
+  drawn: readonly (readonly [atMs: number, client: string, action: Planned['action']])[],
+): Plan {
   const added = drawn.map(
     ([atMs, client, action], position): Planned => ({
       atMs: Math.round(atMs),
@@ -154,7 +178,7 @@ export function withDefinitions(plan: Plan): Plan {
   );
   return {
     seed,
-    parameters: { ...forLargerStates(parameters), definitions: true, holdLevelUntilMs },
+    parameters,
     actions: [...actions, ...added].toSorted((a, b) => a.atMs - b.atMs),
   };
 }
@@ -174,12 +198,16 @@ function forLargerStates(parameters: Parameters): Parameters {
   };
 }
 
-/** In a range of seeds, every sixth has access control, and two of five have definitions. */
+/**
+ * In a range of seeds, every sixth has access control, and two of five have definitions. One of
+ * five has an agent, unless it has access control.
+ */
 const GUARDED_EVERY = 6;
 const hasDefinitions = (seed: number): boolean => seed % 5 === 2 || seed % 5 === 3;
 
 export function drawCampaignPlan(seed: number, chaosMs: number): Plan {
   const plan = (seed % GUARDED_EVERY === 0 ? drawGuardedPlan : drawPlan)(seed, chaosMs);
+  if (seed % 5 === 4) return withAgents(plan);
   return hasDefinitions(seed) ? withDefinitions(plan) : plan;
 }
 
@@ -188,7 +216,7 @@ export const isGuarded = ({ actions }: Plan): boolean =>
 
 /** How to replay a generated plan from the command line. */
 export const replayOf = (plan: Plan): string =>
-  `npm run sim -- --seed ${plan.seed}${isGuarded(plan) ? ' --access-control' : ''}${plan.parameters.definitions ? ' --service-definitions' : ''}`;
+  `npm run sim -- --seed ${plan.seed}${isGuarded(plan) ? ' --access-control' : ''}${plan.parameters.definitions ? ' --service-definitions' : ''}${hasAgents(plan) ? ' --agents' : ''}`;
 
 export function drawPlan(seed: number, chaosMs: number): Plan {
   const drawn = drawParameters(seed, chaosMs);
