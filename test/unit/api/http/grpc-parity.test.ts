@@ -115,7 +115,8 @@ describe('HTTP and gRPC return the same response', () => {
     watch.write({ selector: { services: ['payment'] } });
     for (const reason of ['', 'bye']) {
       const { value } = await messages.next();
-      expect((await events.next())?.data).toEqual(toApiJson(value));
+      const expected = { ...asJson(value), age_ms: expect.any(Number) };
+      expect((await events.next())?.data).toEqual(expected);
       if (reason === '') await http.send('DELETE', '/v1/instances/p1?reason=bye');
       else expect(value).toMatchObject({ changes: [{ kind: 'REMOVE', reason }] });
     }
