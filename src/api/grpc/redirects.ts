@@ -1,49 +1,61 @@
 // Makes a gRPC client try its next address. Such a client returns to the first address that
 // completes the HTTP/2 handshake, whatever happens to its streams afterwards (docs/adr/0057).
 import type { Clock } from '../../ports/ports.ts';
+import type { RegistryNode } from '../../ports/registry-node.ts';
+
+export type NodeHealth = Pick<RegistryNode, 'isCurrent' | 'isOutdated' | 'onHealthChange'>;
 
 /** A client that has not reconnected by then went elsewhere. */
 const EXPIRY_MS = 10_000;
 /** Covers the backoff of a client that has lost a few streams. */
 const CLOSE_ALL_MS = 5000;
+const MAX_HOSTS = 10_000;
 
-interface Due {
-  /** The number of connections to close. */
+interface Host {
+  /** The number of connections to close before `expiresMs`. */
   count: number;
-  readonly closesAllUntilMs: number;
-  readonly cancel: () => void;
+  expiresMs: number;
+  closesAllUntilMs?: number;
 }
 
 export class Redirects {
+  readonly #node: NodeHealth;
   readonly #clock: Clock;
-  /** By client address. */
-  readonly #due = new Map<string, Due>();
+  /** By client address, since this node was last current. */
+  readonly #hosts = new Map<string, Host>();
 
-  constructor(clock: Clock) {
+  constructor(node: NodeHealth, clock: Clock) {
+    this.#node = node;
     this.#clock = clock;
+    node.onHealthChange(() => {
+      if (node.isCurrent) this.#hosts.clear();
+    });
   }
 
   /**
    * Closes one later connection from this address. If that has not kept a client away, another
-   * program made the connection, such as a load balancer's health check, so all are closed.
+   * program made the connection, such as a load balancer's health check, so all are closed. A node
+   * that is not outdated may be the last one, and does that only once.
    */
   add(address: string): void {
-    const before = this.#due.get(address);
-    before?.cancel();
-    this.#due.set(address, {
-      count: (before?.count ?? 0) + 1,
-      closesAllUntilMs:
-        before?.count === 0 ? this.#clock.now() + CLOSE_ALL_MS : (before?.closesAllUntilMs ?? 0),
-      cancel: this.#clock.after(EXPIRY_MS, () => this.#due.delete(address)),
-    });
+    const nowMs = this.#clock.now();
+    const host = this.#hosts.get(address) ?? { count: 0, expiresMs: nowMs };
+    const mayCloseAll = this.#node.isOutdated || host.closesAllUntilMs === undefined;
+    if (nowMs >= host.expiresMs) host.count = 0;
+    else if (host.count === 0 && mayCloseAll) host.closesAllUntilMs = nowMs + CLOSE_ALL_MS;
+    host.count++;
+    host.expiresMs = nowMs + EXPIRY_MS;
+    if (this.#hosts.size >= MAX_HOSTS) this.#hosts.clear();
+    this.#hosts.set(address, host);
   }
 
-  /** Whether to close a new connection. Only an outdated node closes all: it may be the last one. */
-  take(address: string, isOutdated: boolean): boolean {
-    const due = this.#due.get(address);
-    if (due === undefined) return false;
-    if (due.count === 0) return isOutdated && this.#clock.now() < due.closesAllUntilMs;
-    due.count--;
+  /** Whether to close a new connection. */
+  take(address: string): boolean {
+    const host = this.#hosts.get(address);
+    const nowMs = this.#clock.now();
+    if (host === undefined || nowMs >= host.expiresMs || this.#node.isCurrent) return false;
+    if (host.count === 0) return nowMs < (host.closesAllUntilMs ?? nowMs);
+    host.count--;
     return true;
   }
 }

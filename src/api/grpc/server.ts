@@ -86,12 +86,11 @@ export function createGrpcServer(options: GrpcListenerOptions): Listener {
   const { stack = builtinStack } = options;
   const streams = new OpenStreams();
   const health = new HealthService(options, streams);
-  const redirects = new Redirects(options.clock);
+  const redirects = new Redirects(options.node, options.clock);
   const serverOptions = serverOptionsOf(options, allMethods(options, streams, health, redirects));
   const server = stack.serve(serverOptions);
   const accept = (socket: Socket): void => {
-    const { isCurrent, isOutdated } = options.node;
-    if (!isCurrent && redirects.take(socket.remoteAddress ?? '', isOutdated)) socket.destroy();
+    if (redirects.take(socket.remoteAddress ?? '')) socket.destroy();
     else server.accept(socket);
   };
   return createListener(options, {

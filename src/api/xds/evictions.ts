@@ -1,15 +1,13 @@
 // Decides when a node that is not current ends an xDS stream. A client that keeps returning has no
 // better node, and each stream that ends early lengthens its backoff, so the node then keeps it.
 import type { Clock } from '../../ports/ports.ts';
-import type { RegistryNode } from '../../ports/registry-node.ts';
+import type { NodeHealth } from '../grpc/redirects.ts';
 
 export interface Evictable {
   /** The same on each of a client's streams. */
   readonly clientKey: string;
   evict(): void;
 }
-
-type NodeHealth = Pick<RegistryNode, 'isCurrent' | 'isOutdated' | 'onHealthChange'>;
 
 /** Enough for a new client to receive its listeners, clusters and endpoints. */
 const SHORT_STAY_MS = 1000;
