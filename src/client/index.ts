@@ -17,7 +17,7 @@ export {
 } from './core/definitions.ts';
 export { awaitDrain } from './core/drain.ts';
 export { parseEndpointOrder, randomSpread } from './core/endpoint-list.ts';
-export { watchGrantExpiry, otherExpiringGrants } from './core/grant-expiry.ts';
+export { watchGrantExpiry, expiringSoon } from './core/grant-expiry.ts';
 export { allGrants } from './core/grants.ts';
 export { createRegistryApi } from './core/registry-api.ts';
 export { Outage } from './core/outage.ts';

@@ -29,11 +29,14 @@ const names = (table: string): readonly string[] =>
   [...table.matchAll(/^(anyone|bootstrap|payment\S*) /gm)].map(([, name = '']) => name);
 
 test('docs/operations/access.md: enable access control, rotate tokens and replace a lost one', async () => {
+  expect(commandsOf('access', 'enable access control')).not.toContain('--network');
+  await run('keep anonymous access');
   expect(names(await run('enable access control'))).toEqual(['anyone', 'bootstrap', 'payment']);
 
   // Anonymous clients are unaffected until their access is revoked.
   const register = 'rollcall register --service payment --host 127.0.0.1 --port 1 --id p1';
   await shell(register);
+  await expect(shell("rollcall token create mine --allow 'all:*'")).rejects.toThrow(/to operate/);
   await run('revoke anonymous access', 'admin.token');
   await expect(shell(register)).rejects.toThrow(/no token was sent/);
   await shell(register, 'payment.token');

@@ -1,6 +1,6 @@
 // `rollcall status`: shows the status that each node reports, and the problems of mirrors.
 import type { Command } from 'commander';
-import { otherExpiringGrants, type RegistryClient, mergeErrors } from '../../client/index.ts';
+import { allGrants, expiringSoon, type RegistryClient, mergeErrors } from '../../client/index.ts';
 import type { StatusResponse__Output as StatusResponse } from '../../schema/gen/rollcall/v1/StatusResponse.ts';
 import {
   addClientOptions,
@@ -14,6 +14,7 @@ import { type CliContext, CommandFailed } from '../context.ts';
 import { EXIT } from '../../lib/exit-codes.ts';
 import { jsonLine } from '../output/json-output.ts';
 import { mirrorProblems, type MirrorSummary } from '../output/mirror-report.ts';
+import { warnOfAnonymousAdmins } from '../admin-grants.ts';
 import { bestEffort } from '../best-effort.ts';
 import { queryNodes, type NodeResponse } from '../node-responses.ts';
 import { formatBytes, formatTable } from '../output/table.ts';
@@ -84,9 +85,18 @@ async function showStatus(flags: StatusFlags, context: CliContext): Promise<void
         context.warn(printable(`${node.node_id}: ${problem}`));
     }
     for (const { sentence } of mirrors) context.warn(printable(sentence));
-    if (nodes.every(({ leader_id: leader }) => leader === '')) return;
-    for (const { sentence } of await otherExpiringGrants(client)) context.warn(printable(sentence));
+    if (nodes.some(({ leader_id: leader }) => leader !== '')) await warnOfGrants(client, context);
   });
+}
+
+async function warnOfGrants(client: RegistryClient, context: CliContext): Promise<void> {
+  const list = await bestEffort(() => allGrants(client, { timeoutMs: ATTEMPT_TIMEOUT_MS }));
+  if (list === undefined) return;
+  // Every command already warns of the expiry of its own grant.
+  const others = list.grants.filter(({ name }) => name !== list.caller);
+  for (const { sentence } of expiringSoon(others, context.runtime.unixNow()))
+    context.warn(printable(sentence));
+  warnOfAnonymousAdmins(list.grants, context);
 }
 
 /** Uses only nodes that have responded and know a leader, so that an outage causes no more delay. */

@@ -5,7 +5,6 @@ import { allGrants, ClientError, type RegistryClient, requireLevel } from '../..
 import type { Grant__Output } from '../../schema/gen/rollcall/v1/Grant.ts';
 import type { GrantResponse__Output } from '../../schema/gen/rollcall/v1/GrantResponse.ts';
 import { withSecretFile } from '../../storage/data-dir/access-proof.ts';
-import { parseRules } from '../../input/access-rules.ts';
 import { parseExpiry } from '../../input/expiry.ts';
 import { parseAddressRange } from '../../lib/address-range.ts';
 import { unquote } from '../../lib/unquote.ts';
@@ -20,6 +19,7 @@ import {
   collect,
   withClient,
 } from '../options/client-options.ts';
+import { visibleGrants, warnIfNoAdminLeft, warnOfAnonymousAdmins } from '../admin-grants.ts';
 import { type CliContext, CommandFailed } from '../context.ts';
 import { EXIT } from '../../lib/exit-codes.ts';
 import { adoptionFields, adoptOption } from '../options/adopted-secret.ts';
@@ -168,6 +168,7 @@ async function bootstrapToken(flags: BootstrapFlags, context: CliContext): Promi
   // Do not load a token: ROLLCALL_TOKEN may name a token file that was lost, or the file that --out
   // is about to write.
   await createAndPrint({ ...flags, anonymous: true }, context, async (client) => {
+    warnOfAnonymousAdmins(await visibleGrants(client), context);
     if (dataDir === undefined) {
       const response = await client.access.bootstrap(retryKeys);
       return {
@@ -251,6 +252,7 @@ async function createGrant(flags: CreateFlags, context: CliContext): Promise<voi
       .filter((text) => text !== '');
     const request = { name, allow, proof: credential, networks, ...expiry } as const;
     const result = await client.access.create({ ...request, ...adopted, ...retryFields(context) });
+    warnOfAnonymousAdmins(result.grant === null ? [] : [result.grant], context);
     return { result, message: describeGrant(result.grant) };
   });
 }
@@ -308,6 +310,7 @@ async function changeGrant(
       const { grants } = await allGrants(client);
       throw new CommandFailed(notFoundText(name, grants), EXIT.failed);
     });
+    warnOfAnonymousAdmins(result.grant === null ? [] : [result.grant], context);
     const message = printable(describeGrant(result.grant));
     context.print(flags.json === true ? jsonLine(result) : message);
   });
@@ -348,29 +351,6 @@ const grantTable = (grants: readonly Grant__Output[], nowMs: number): string =>
     ]),
   );
 
-/** True if the grant has `operate:*`, which includes creating and revoking tokens. */
-const isAdmin = ({ allow }: Grant__Output): boolean =>
-  parseRules('allow', allow).some(
-    ({ permissions, namespace, service }) =>
-      permissions.includes('operate') && namespace === '*' && service === '*',
-  );
-
-/** Explains how to recover if no remaining grant can create tokens. */
-function warnIfNoAdminLeft(
-  before: readonly Grant__Output[],
-  revoked: readonly string[],
-  context: CliContext,
-): void {
-  const nowMs = context.runtime.unixNow();
-  const isValid = ({ expires_at_ms: expiry }: Grant__Output): boolean =>
-    expiry === '0' || Number(expiry) > nowMs;
-  const admins = before.filter((grant) => isAdmin(grant) && isValid(grant));
-  if (admins.length === 0 || admins.some(({ name }) => !revoked.includes(name))) return;
-  context.warn(
-    `no remaining grant can create tokens: run ${context.command} token bootstrap --data-dir DIR on a node's host to create a new admin token`,
-  );
-}
-
 /** Returns undefined for an invalid name, so that the remaining names are still revoked. */
 async function revokeOne(
   client: RegistryClient,
@@ -391,7 +371,7 @@ async function revokeAll(
 ): Promise<void> {
   await withClient(flags, context, 'write', async (client) => {
     // List the grants first: a client that revokes its own token cannot do so afterwards.
-    const before = await allGrants(client).catch(() => undefined);
+    const before = await visibleGrants(client);
     const unknown: string[] = [];
     for (const name of names) {
       const result = await revokeOne(client, { name, request_id: newRequestId(context) });
@@ -400,11 +380,11 @@ async function revokeAll(
       if (flags.json === true) context.print(jsonLine(result));
       else if (result.existed) context.print(`revoked ${name}`);
     }
-    if (before !== undefined) warnIfNoAdminLeft(before.grants, names, context);
+    warnIfNoAdminLeft(before, names, context);
     if (unknown.length === 0) return;
     // Fail on unknown names, so that a typo does not leave a leaked token valid unnoticed. Listing
     // fails if the client has revoked its own token.
-    const { grants } = await allGrants(client).catch(() => ({ grants: [] }));
+    const grants = await visibleGrants(client);
     throw new CommandFailed(
       unknown.map((name) => notFoundText(name, grants)).join('; '),
       EXIT.failed,

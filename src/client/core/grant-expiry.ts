@@ -2,7 +2,7 @@
 import { expiresSoon, expiryText, warnAtMs, type Validity } from '../../lib/grant-expiry.ts';
 import type { Grant__Output } from '../../schema/gen/rollcall/v1/Grant.ts';
 import { ClientError } from './client-error.ts';
-import { allGrants, ownGrant } from './grants.ts';
+import { ownGrant } from './grants.ts';
 import type { RegistryClient } from './registry-client.ts';
 
 export interface GrantExpiry {
@@ -31,7 +31,10 @@ const validityOf = ({
 });
 
 /** The grants that expire soon, earliest first. */
-function expiringSoon(grants: readonly Grant__Output[], nowMs: number): readonly GrantExpiry[] {
+export function expiringSoon(
+  grants: readonly Grant__Output[],
+  nowMs: number,
+): readonly GrantExpiry[] {
   return grants
     .filter((grant) => expiresSoon(validityOf(grant), nowMs))
     .map((grant) => {
@@ -81,18 +84,6 @@ export function watchGrantExpiry(
   const first = check();
   void first.then(poll);
   return first.then(() => undefined);
-}
-
-/** Returns other principals' visible grants that expire soon; empty if the call fails. */
-export async function otherExpiringGrants(client: RegistryClient): Promise<readonly GrantExpiry[]> {
-  try {
-    const { grants, caller } = await allGrants(client, { timeoutMs: TIMEOUT_MS });
-    const others = grants.filter(({ name }) => name !== caller);
-    return expiringSoon(others, client.runtime.unixNow());
-  } catch (error) {
-    if (error instanceof ClientError) return [];
-    throw error;
-  }
 }
 
 /**

@@ -361,3 +361,21 @@ test('explains how to recover once no grant can create tokens', async () => {
   expect(last).toMatchObject({ exitCode: 0, out: 'revoked bootstrap' });
   expect(last.err).toContain("token bootstrap --data-dir DIR on a node's host");
 });
+
+test('create, change, bootstrap and status warn of a network grant with operate:*', async () => {
+  await using fresh = await startFixture();
+  await newestLevel(fresh.node);
+  const warns = async (line: string): Promise<boolean> => {
+    const { exitCode, err } = await run(line.split(' '), { ROLLCALL_ENDPOINTS: fresh.address });
+    expect(exitCode).toBe(0);
+    return err.includes('gives operate:* to anonymous clients');
+  };
+  expect(await warns('token create ops --allow all:*')).toBe(false);
+  expect(await warns('token create shop --network 10.0.0.0/8 --allow all:shop/*')).toBe(false);
+  expect(await warns('token create anyone --network any --allow all:*')).toBe(true);
+  expect(await warns('token bootstrap')).toBe(true);
+  expect(await warns('token change anyone --allow read,operate,backup:*')).toBe(true);
+  expect(await warns('status')).toBe(true);
+  expect(await warns('token change anyone --allow register,deregister:*')).toBe(false);
+  expect(await warns('status')).toBe(false);
+});
