@@ -30,36 +30,26 @@ export function globalDispatcher(handler: FetchHandler): Dispatcher {
   return found;
 }
 
-/** For each proxying dispatcher, one of the same class that connects directly. */
-const directDispatchers = new WeakMap<Dispatcher, Dispatcher>();
-
-const construct = (like: Dispatcher, argument: object): Dispatcher =>
-  new (like.constructor as new (argument: object) => Dispatcher)(argument);
-
 /**
- * The dispatcher for a request to an instance: `dispatcher` itself, unless it is undici's
- * EnvHttpProxyAgent and `no_proxy` lists the service but not the instance's address, which is all
- * that the agent sees.
+ * The origin of a request to an instance. undici's EnvHttpProxyAgent would not honour a `no_proxy`
+ * entry for the service's name, because it sees only this origin. It reads the origin once to choose
+ * a route, so that read gets the name. The route keeps the agent's options, such as its CA.
  */
 export function honouringNoProxy(
   dispatcher: Dispatcher,
   serviceOrigin: string,
   instanceOrigin: string,
-): Dispatcher {
+): string | URL {
   // undici 8 wraps its global dispatcher for the `fetch` of older Node versions.
   const isWrapper =
     dispatcher.constructor?.name === 'Dispatcher1Wrapper' &&
     dispatcher === dispatcherAt(LEGACY_GLOBAL);
   const agent = isWrapper ? dispatcherAt(CURRENT_GLOBAL) : dispatcher;
-  if (agent?.constructor?.name !== 'EnvHttpProxyAgent' || types.isProxy(agent)) return dispatcher;
-  if (usesProxy(agent, serviceOrigin) || !usesProxy(agent, instanceOrigin)) return dispatcher;
-  let direct = directDispatchers.get(dispatcher);
-  if (direct === undefined) {
-    direct = construct(agent, { httpProxy: '', httpsProxy: '' });
-    if (isWrapper) direct = construct(dispatcher, direct);
-    directDispatchers.set(dispatcher, direct);
-  }
-  return direct;
+  if (agent?.constructor?.name !== 'EnvHttpProxyAgent' || types.isProxy(agent))
+    return instanceOrigin;
+  if (usesProxy(agent, serviceOrigin) || !usesProxy(agent, instanceOrigin)) return instanceOrigin;
+  const first = [serviceOrigin];
+  return Object.assign(new URL(instanceOrigin), { toString: () => first.pop() ?? instanceOrigin });
 }
 
 const ignore = (): void => undefined;

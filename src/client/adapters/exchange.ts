@@ -71,8 +71,8 @@ export class Exchange implements Dispatcher {
       headers: { ...missingHeaders(request.headers, headers), ...request.headers, host: service },
     };
     const given = dispatcher ?? globalDispatcher(handler);
-    const chosen = honouringNoProxy(given, `${protocol}://${service}`, routed.origin);
-    return chosen.dispatch(routed, this.#observe(request, handler));
+    const origin = honouringNoProxy(given, `${protocol}://${service}`, routed.origin);
+    return given.dispatch({ ...routed, origin }, this.#observe(request, handler));
   }
 
   #observe(request: Request, handler: FetchHandler): FetchHandler {

@@ -30,3 +30,24 @@ test.for([
     await agent.destroy();
   }
 });
+
+test("a request that is exempt by name keeps the agent's options, and reaches each instance", async () => {
+  await using small = await serve((_request, response) => response.end('1'));
+  await using large = await serve((_request, response) => response.end('1234'));
+  await using proxy = await serve((_request, response) => response.end());
+  const httpProxy = `http://${proxy.address}`;
+  const agent = new EnvHttpProxyAgent({ httpProxy, noProxy: 'shop', maxResponseSize: 2 });
+  const get = async (address: string): Promise<string> => {
+    await using client = fixed({ shop: [address] });
+    return await (
+      await client.service('shop').fetch('/', { dispatcher: publicPart(agent) })
+    ).text();
+  };
+  try {
+    expect(await get(small.address)).toBe('1');
+    const cause = { code: 'UND_ERR_RES_EXCEEDED_MAX_SIZE' };
+    await expect(get(large.address)).rejects.toMatchObject({ cause });
+  } finally {
+    await agent.destroy();
+  }
+});
