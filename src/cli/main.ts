@@ -1,7 +1,6 @@
 #!/usr/bin/env node
 // The program's entry point. Only the modules in this directory access the process's environment
 // and arguments; lower layers get them injected.
-import { loadCode } from './load-code.ts';
 import { processContext } from './process-context.ts';
 import { softwareVersion } from '../lib/software-version.ts';
 
@@ -10,7 +9,7 @@ import { softwareVersion } from '../lib/software-version.ts';
 // forward them to its program.
 for (const signal of ['SIGUSR1', 'SIGUSR2']) process.on(signal, () => undefined);
 
-const { runProgram } = await loadCode(() => import('./program.ts'));
+const { runProgram } = await import('./program.ts');
 void runProgram(process.argv.slice(2), processContext(), softwareVersion()).then((code) => {
   // Flush stdout and exit without waiting for in-flight work, such as a closing stream.
   process.stdout.write('', () => process.exit(code));

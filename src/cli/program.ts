@@ -7,7 +7,6 @@ import { type CliContext, CommandFailed } from './context.ts';
 import { EXIT } from '../lib/exit-codes.ts';
 import { shellGlobError } from './options/shell-glob.ts';
 import { moveGlobalOptions } from './options/global-options.ts';
-import { loadCode } from './load-code.ts';
 import { expandArgs } from './options/home-expansion.ts';
 import { checkNamespace } from './options/namespace-warning.ts';
 import { separateProgramArguments } from './run/program-arguments.ts';
@@ -90,7 +89,7 @@ export async function runProgram(
  */
 async function commandsFor([first]: readonly string[]): Promise<AddCommands> {
   if (first === 'server') return addServer;
-  return (await loadCode(() => import('./commands/all.ts'))).addAllCommands;
+  return (await import('./commands/all.ts')).addAllCommands;
 }
 
 function withAdvice(error: unknown, program: Command, args: readonly string[]): unknown {

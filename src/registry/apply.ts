@@ -243,7 +243,8 @@ function registerAll(
     const change = registerOrHeartbeat(state, header, item, at);
     if (change !== undefined) changes.push(change);
   }
-  return changes;
+  // The watch ring keeps the array, and a copy has no spare capacity.
+  return changes.slice();
 }
 
 /**

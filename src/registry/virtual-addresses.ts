@@ -9,6 +9,7 @@ import {
   addressKey,
   loadRange,
   loadVirtualService,
+  NO_NAMED_PORTS,
   parseKey,
   RANGE_KEY,
   storeRange,
@@ -193,10 +194,10 @@ function assignAddress(state: AddressState, key: string, instances: readonly Por
   const address = findFreeAddress(addresses, key);
   const first = instances.find(({ port }) => port !== 0) ?? instances[0];
   if (address === undefined || first === undefined) return false;
-  const ports = instances.reduce(mergePorts, new Map<string, number>());
+  const ports = instances.reduce(mergePorts, NO_NAMED_PORTS);
   const service = { address, port: first.port, ports, emptyMs: 0, emptyAt: NO_REVISION };
-  const hash = addRecord(tracker, key, storeVirtualService(service));
-  addAllocation(addresses, { key, service, ...hash });
+  const { hashA, hashB } = addRecord(tracker, key, storeVirtualService(service));
+  addAllocation(addresses, { key, service, hashA, hashB });
   return true;
 }
 

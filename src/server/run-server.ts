@@ -41,7 +41,7 @@ import type { CheckThreadData } from './check-thread.ts';
 import { type ActiveSettings, reload } from './reload.ts';
 import { startThread } from './start-thread.ts';
 import { fatalCode, createFatalHandler, exitCodeOf, exitOnUncaught } from './fatal-handler.ts';
-import { shrinkYoungGenerationWhenIdle } from './young-generation.ts';
+import { boundHeap } from './heap-bound.ts';
 
 /** Range of the 32-bit seeds for this process's random generators. */
 const SEED_RANGE = 2 ** 32;
@@ -98,7 +98,7 @@ export async function runServer(
 
   const ended = shutdownSignal(context, log);
   // The node's timers are unref'd; this timer keeps the process alive from start to stop.
-  const stopShrinking = shrinkYoungGenerationWhenIdle();
+  const stopHeapBound = boundHeap();
   try {
     const tls = openNodeTls(config, log);
     const active: ActiveSettings = new Map(settings.map((one) => [one.name, one]));
@@ -121,7 +121,7 @@ export async function runServer(
     // `fatal` exits the process with its own code.
     return await new Promise<never>(() => undefined);
   } finally {
-    stopShrinking();
+    stopHeapBound();
     logger.flush();
   }
 }

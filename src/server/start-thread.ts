@@ -10,9 +10,15 @@ export interface Thread<Out, In> {
   onEnd(listener: (error: Error | undefined) => void): void;
 }
 
+/** The threads' objects are short-lived, and the default would take 32 MB for each thread. */
+const resourceLimits = { maxYoungGenerationSizeMb: 6 };
+
 /** `file` is the name of an entry point that rolldown.config.ts builds into dist/cli/server. */
 export function startThread<Out, In>(file: string, workerData: unknown): Thread<Out, In> {
-  const worker = new Worker(join(bundleDirectory(), 'server', file), { workerData });
+  const worker = new Worker(join(bundleDirectory(), 'server', file), {
+    workerData,
+    resourceLimits,
+  });
   // The node stops its threads, and they must not keep the process alive.
   worker.unref();
   return {

@@ -1,4 +1,5 @@
 // Fails if Node or a library no longer has an interface of docs/internals/private-interfaces.md.
+import { execFileSync } from 'node:child_process';
 import { once } from 'node:events';
 import {
   Agent,
@@ -67,4 +68,10 @@ test('a connection leads to the HTTP/2 server inside grpc-js', () => {
 test('grpc-js has its files in build/src', () => {
   expect(require.resolve('@grpc/grpc-js')).toMatch(/build.src.index\.js$/);
   expect(() => require.resolve('@grpc/grpc-js/build/src/channelz.js')).not.toThrow();
+});
+
+test.for(['--heap-growing-percent', '--optimize-for-size'])('V8 has the flag %s', (flag) => {
+  expect(execFileSync(process.execPath, ['--v8-options'], { encoding: 'utf8' })).toContain(
+    `${flag} `,
+  );
 });

@@ -16,7 +16,7 @@ import {
 import { ListCache } from '../handlers/list-cache.ts';
 import { parseNamespace } from '../validation/text.ts';
 import { type CachedEntry, EntryCache } from './entry-cache.ts';
-import { EntryIndex } from './entry-index.ts';
+import { indexOf } from './entry-index.ts';
 import type { JsonBody } from './json-body.ts';
 import { MEMBER_SERVICE, memberEntry } from './members.ts';
 import { viewKey } from './read-barrier.ts';
@@ -70,8 +70,6 @@ export class CatalogReader {
   readonly #context: ConsulContext;
   readonly #defaultNamespace: string;
   readonly #cache: ListCache<JsonBody & { readonly items: { readonly length: number } }>;
-  /** By namespace. */
-  readonly #indexes = new Map<string, EntryIndex>();
   readonly #building = new Map<string, { revision: Revision; result: Promise<CatalogResult> }>();
 
   constructor(context: ConsulContext) {
@@ -80,6 +78,10 @@ export class CatalogReader {
     this.#defaultNamespace = parseNamespace('ns', '', limits.labelBytes);
     this.#cache = new ListCache(node.watches, limits.listCacheBytes);
     this.entries = new EntryCache(settings.datacenter, limits.listCacheBytes);
+    node.watches.subscribe(
+      { namespace: '*', services: [] },
+      { changed: (record) => this.entries.delete(record), reset: () => undefined },
+    );
   }
 
   /** Undefined for a query across services, and for a service that is absent or hidden. */
@@ -128,15 +130,6 @@ export class CatalogReader {
     return isCovered && canSee(view, namespace, service) ? this.#context.node.status().members : [];
   }
 
-  #indexOf(namespace: string): EntryIndex {
-    const indexes = this.#indexes;
-    const index =
-      indexes.get(namespace) ??
-      new EntryIndex(this.#context.node, namespace, () => indexes.delete(namespace));
-    indexes.set(namespace, index);
-    return index;
-  }
-
   #source(scope: ServiceScope, members: readonly Member[], term?: string): CatalogSource {
     const { node, settings } = this.#context;
     const { entries } = this;
@@ -147,7 +140,7 @@ export class CatalogReader {
     const queries = node.registry.at(pinned);
     const isIndexed = term !== undefined && canSeeAnyIn(scope.view, scope.namespace);
     const lookUp = () =>
-      isIndexed ? this.#indexOf(scope.namespace).find(term, pinned, scope.view) : undefined;
+      isIndexed ? indexOf(node, scope.namespace).find(term, pinned, scope.view) : undefined;
     const selector = { ...selectAll(scope.namespace), ...scope };
     const memberEntries = members.map((member) => memberEntry(member, settings.datacenter));
     return {

@@ -49,6 +49,12 @@ export class EntryCache {
     return { source: record, entry: recordEntry(record, this.#datacenter), json: undefined };
   }
 
+  /** The watch ring keeps a removed record alive, and would keep its entry too. */
+  delete(record: InstanceRecord): void {
+    this.#newer.delete(record);
+    this.#older.delete(record);
+  }
+
   get(record: InstanceRecord): CachedEntry {
     const known = this.#newer.get(record);
     if (known !== undefined) return known;

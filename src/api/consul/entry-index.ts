@@ -1,6 +1,7 @@
 // Indexes the instances of a namespace by Consul node and by failing check state. The first query
 // that needs an index builds it, and it then follows the changes until the namespace is empty.
 import { recordEntry } from '../../consul/entries.ts';
+import { defined } from '../../lib/assert.ts';
 import { SetMap } from '../../lib/set-map.ts';
 import { hashText } from '../../lib/text-hash.ts';
 import type { SlicedTask, Steps } from '../../lib/time-slicing.ts';
@@ -26,6 +27,29 @@ const inRegistryOrder = (a: InstanceRecord, b: InstanceRecord): number =>
   (a.serviceName === b.serviceName ? a.instanceId < b.instanceId : a.serviceName < b.serviceName)
     ? -1
     : 1;
+
+const indexes = new WeakMap<RegistryNode, Map<string, EntryIndex>>();
+
+/** The index that all listeners of the node share. */
+export function indexOf(node: RegistryNode, namespace: string): EntryIndex {
+  const own = indexes.get(node) ?? new Map<string, EntryIndex>();
+  const index = own.get(namespace) ?? new EntryIndex(node, namespace, () => own.delete(namespace));
+  indexes.set(node, own.set(namespace, index));
+  return index;
+}
+
+/** A superset of the namespace's current records that have the term, hidden ones included. */
+export function* candidatesOf(
+  node: RegistryNode,
+  namespace: string,
+  term: string,
+): Steps<readonly InstanceRecord[]> {
+  const all = selectAll(namespace);
+  const pinned = defined(node.watches.pin(node.registry.revision, all), 'the revision is current');
+  const found = yield* indexOf(node, namespace).find(term, pinned);
+  const unlimited = { count: Infinity, bytes: Infinity };
+  return found ?? (yield* node.registry.at(pinned).list(all, undefined, unlimited)).records;
+}
 
 export class EntryIndex {
   readonly #node: RegistryNode;

@@ -36,11 +36,6 @@ type ServiceName = Extract<ParsedName, { readonly namespace: string }>;
 interface CachedName {
   readonly qname: ServiceName;
   readonly lookup: Lookup;
-  /**
-   * The `updateId` of the service's CacheEntry when `byType` was built. A new id invalidates
-   * `byType`.
-   */
-  updateId: number | undefined;
   readonly byType: Map<number, Reply>;
 }
 
@@ -61,6 +56,7 @@ export class Resolver {
   constructor(zone: Zone, services: ServiceCache) {
     this.#zone = zone;
     this.#services = services;
+    services.onInvalidated = (name) => void this.#names.delete(name);
   }
 
   find(query: Query, nowMs: number, scope: ClientScope): Reply | 'refused' | Pending {
@@ -109,25 +105,20 @@ export class Resolver {
     const entry = this.#services.find(cached.lookup.key, nowMs);
     if (entry === undefined) return { lookup: cached.lookup };
     if (view && entry.endpoints.size === 0 && hasHiddenChildren(qname, view)) return NODATA;
-    if (entry.updateId !== cached.updateId) {
-      cached.updateId = entry.updateId;
-      cached.byType.clear();
-    }
     const start = answerOffset(name);
     const reply = cached.byType.get(type) ?? toReply(type, answerOf(qname, entry, type, start));
-    if (reply === NXDOMAIN) {
-      this.#names.delete(name);
-    } else if (CACHED_TYPES.has(type)) {
-      if (cached.byType.size === 0) this.#cache(name, cached);
+    if (reply !== NXDOMAIN && CACHED_TYPES.has(type)) {
+      if (cached.byType.size === 0) this.#cache(name, cached, entry);
       cached.byType.set(type, reply);
       if (reply !== NODATA) entry.lastServedMs = nowMs;
     }
     return reply;
   }
 
-  #cache(name: string, cached: CachedName): void {
+  #cache(name: string, cached: CachedName, entry: CacheEntry): void {
     if (this.#names.size >= MAX_CACHED_NAMES) this.#names.clear();
     this.#names.set(name, cached);
+    (entry.names ??= new Set()).add(name);
   }
 
   #reverseReply(
@@ -187,7 +178,7 @@ function hasHiddenChildren(qname: ServiceName, view: View): boolean {
 }
 
 function newCachedName(qname: ServiceName): CachedName {
-  return { qname, lookup: lookupOf(qname), updateId: undefined, byType: new Map() };
+  return { qname, lookup: lookupOf(qname), byType: new Map() };
 }
 
 /** Spaces can separate the parts of a key, because `Zone.parseName` rejects labels with spaces. */

@@ -33,6 +33,8 @@ export interface CacheEntry extends Pick<LookupResult, 'exists' | 'zoneOctets'> 
   /** When a DNS response last included instances from this version. */
   lastServedMs: number;
   lastQueriedMs: number;
+  /** The names whose cached replies were built from this data. */
+  names?: Set<string> | undefined;
 }
 
 interface Context {
@@ -71,6 +73,8 @@ const LENGTH_BYTES = 4;
 const NO_ENDPOINTS = new EndpointSet();
 
 export class ServiceCache {
+  /** Called for each of an entry's `names` when the entry changes or is dropped. */
+  onInvalidated: (name: string) => void = () => {};
   readonly #context: Context;
   readonly #entries = new Map<string, CacheEntry>();
   /** When each LookupResult expires, the soonest first. */
@@ -99,7 +103,7 @@ export class ServiceCache {
   /** Returns undefined if the query has to wait; see `whenReady`. */
   find(key: string, nowMs: number): CacheEntry | undefined {
     const expiresMs = this.#expiries.get(key);
-    if (expiresMs !== undefined && nowMs >= expiresMs) this.#expire(key);
+    if (expiresMs !== undefined && nowMs >= expiresMs) this.#delete(key);
     const entry = this.#entries.get(key);
     if (entry === undefined) return undefined;
     entry.lastQueriedMs = nowMs;
@@ -178,7 +182,7 @@ export class ServiceCache {
       this.#applyResult(update);
     } else {
       this.#release(this.#entries.get(key));
-      this.#entries.delete(key);
+      this.#delete(key);
     }
     const waiting = this.#waiting.get(key) ?? [];
     this.#waiting.delete(key);
@@ -192,6 +196,7 @@ export class ServiceCache {
     const { key, namespace, service, instances, removedIds, version, consul } = delta;
     const entry = this.#entries.get(key) ?? this.#add(key, { exists: true }, new EndpointSet());
     entry.updateId = undefined;
+    this.#invalidate(key);
     for (const id of removedIds) yield entry.endpoints.remove(id);
     const domain = this.#context.zone.instanceDomain(namespace, service);
     const bytes = Buffer.from(instances.buffer, instances.byteOffset, instances.byteLength);
@@ -217,7 +222,7 @@ export class ServiceCache {
     const nowMs = clock.now();
     for (const [key, expiresMs] of this.#expiries) {
       if (nowMs < expiresMs) break;
-      this.#expire(key);
+      this.#delete(key);
     }
     const { virtual, hosts = [] } = result;
     const found =
@@ -235,13 +240,22 @@ export class ServiceCache {
   ): CacheEntry {
     const lastQueriedMs = this.#context.clock.now();
     const entry = { ...fields, endpoints, updateId: undefined, lastServedMs: NEVER, lastQueriedMs };
+    this.#invalidate(key);
     this.#entries.set(key, entry);
     return entry;
   }
 
-  #expire(key: string): void {
+  #delete(key: string): void {
+    this.#invalidate(key);
     this.#expiries.delete(key);
     this.#entries.delete(key);
+  }
+
+  #invalidate(key: string): void {
+    const entry = this.#entries.get(key);
+    if (entry?.names === undefined) return;
+    for (const name of entry.names) this.onInvalidated(name);
+    entry.names = undefined;
   }
 
   #release(entry: CacheEntry | undefined): void {

@@ -4,7 +4,6 @@ import { loadConfig, type LoadedConfig } from '../../config/load-config.ts';
 import { type Field, fields } from '../../config/schema.ts';
 import { type CliContext, CommandFailed } from '../context.ts';
 import { explicitFlags } from '../options/explicit-flags.ts';
-import { loadCode } from '../load-code.ts';
 
 /**
  * For a setting with one of these units, --help shows the unit and the allowed range, because the
@@ -47,7 +46,7 @@ export function addServer(program: Command, context: CliContext): void {
     // Standard input can be read only once.
     const reload = flags.get('config') === '-' ? () => loaded : load;
     // Imported lazily: no other command needs LevelDB, the peer listener or the node.
-    const { runServer } = await loadCode(() => import('../../server/run-server.ts'));
+    const { runServer } = await import('../../server/run-server.ts');
     const code = await runServer(loaded, context, reload);
     if (code !== 0) throw new CommandFailed('', code);
   });

@@ -320,6 +320,9 @@ export function storeVirtualService(service: VirtualService): Uint8Array {
   return pack([FORMAT_VERSION, address, port, [...ports].flat(), emptyMs, emptyAt]);
 }
 
+/** Shared, because an address outlives its service by a day and an empty map takes 200 bytes. */
+export const NO_NAMED_PORTS: ReadonlyMap<string, number> = new Map();
+
 export function loadVirtualService(value: Uint8Array): VirtualService {
   const fields = unpackVersioned(value, 'virtual address', 6);
   const flat = asList(fields[3], 'virtual ports');
@@ -330,7 +333,7 @@ export function loadVirtualService(value: Uint8Array): VirtualService {
   return {
     address: uintAt(fields, 1, 'address'),
     port: uintAt(fields, 2, 'port'),
-    ports,
+    ports: ports.size === 0 ? NO_NAMED_PORTS : ports,
     emptyMs: uintAt(fields, 4, 'registry time'),
     emptyAt: revision(uintAt(fields, 5, 'revision')),
   };

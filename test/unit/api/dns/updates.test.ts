@@ -1,13 +1,16 @@
 // The node sends the DNS thread only what has changed, and both work in bounded slices. The test
 // runs the loop iterations of both sides itself and counts their work.
 import { beforeAll, expect, test } from 'vitest';
+import { type Pending, Resolver } from '../../../../src/api/dns/resolver.ts';
 import { type CacheEntry, ServiceCache } from '../../../../src/api/dns/service-cache.ts';
 import { ServiceFeed } from '../../../../src/api/dns/service-feed.ts';
 import type { Lookup, Update } from '../../../../src/api/dns/thread-messages.ts';
+import { labelBytes, RR_TYPE } from '../../../../src/api/dns/wire.ts';
 import { Zone } from '../../../../src/api/dns/zone.ts';
 import { seededRandom } from '../../../../src/lib/random.ts';
 import type { Clock } from '../../../../src/ports/ports.ts';
 import { type CommandBody, selectAll } from '../../../../src/registry/index.ts';
+import { collectGarbage } from '../../../support/collect-garbage.ts';
 import { disposeAfterAll } from '../../../support/hooks.ts';
 import { deregister, itemOf, setStatus } from '../../registry/fixtures.ts';
 import { startFixture } from '../grpc/server-fixture.ts';
@@ -196,4 +199,23 @@ test('a copy stays current after more changes than the ring keeps', async () => 
   link.poll();
   expectCurrent(link.load('small'), 'small');
   expect(link.sent.flat().map(({ kind }) => kind)).toEqual(['delta', 'delta']);
+});
+
+test('the replies for a service are freed with its last instance, without another query', async () => {
+  using link = connect();
+  const zone = new Zone('cluster.local');
+  const resolver = new Resolver(zone, link.cache);
+  const name = `${labelBytes(['job', 'default', 'svc']).toString('latin1')}${zone.name}`;
+  const find = () => resolver.find({ name, type: RR_TYPE.a, localAddress: '' }, 0, undefined);
+  await register('job', ['j']);
+  link.cache.whenReady((find() as Pending).lookup, () => undefined);
+  link.load('small');
+  const reply = new WeakRef(find() as object);
+  expect(reply.deref() === find() && 'answer' in (reply.deref() ?? {})).toBe(true);
+  await write(deregister('j'));
+  link.poll();
+  link.load('small');
+  await collectGarbage();
+  expect(reply.deref()).toBeUndefined();
+  expect(find()).toHaveProperty('lookup');
 });
