@@ -33,6 +33,15 @@ export const recordEntry = (record: InstanceRecord, datacenter: string): HealthE
   healthEntry(decodeInstance(record.encoded), record.health?.checks ?? [], datacenter);
 
 const NONE: TextMap = {};
+/** Marks a node that no registration has stated. */
+const IMPLIED_META: TextMap = {};
+
+/**
+ * Instances can disagree about their node, and the first with the highest rank decides: a stated
+ * node, then one that an IP address implies, then one that is only a host's name.
+ */
+export const nodeRank = ({ Node: name, Address: address, Meta: meta }: ConsulNode): number =>
+  meta === IMPLIED_META ? Number(address !== name) : 2;
 
 /** `identity` is `identityOf(instance)`. */
 export function nodeOf(
@@ -51,7 +60,7 @@ export function nodeOf(
     Datacenter: datacenter,
     TaggedAddresses:
       node === undefined ? { lan: address, wan: address } : (node.taggedAddresses ?? NONE),
-    Meta: node?.meta ?? NONE,
+    Meta: node === undefined ? IMPLIED_META : (node.meta ?? NONE),
     CreateIndex: instance.generation + 1,
     ModifyIndex: instance.generation + 1,
   };

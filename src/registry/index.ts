@@ -29,6 +29,7 @@ export {
 } from './codec/command-codec.ts';
 export { isDnsRule, type Rule } from './access/access-rule.ts';
 export {
+  allows,
   allowsAllOf,
   dnsViewOf,
   type Grant,

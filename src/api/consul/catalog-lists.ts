@@ -1,5 +1,5 @@
 // The bodies of the Catalog and Health routes, as functions of the entries that they cover.
-import { catalogEntry } from '../../consul/entries.ts';
+import { catalogEntry, nodeRank } from '../../consul/entries.ts';
 import type { ConsulCheck, ConsulNode, HealthEntry } from '../../consul/entry-types.ts';
 import type { ItemTest } from '../../consul/filter/filter.ts';
 import { serviceLabel } from '../../consul/names.ts';
@@ -73,13 +73,18 @@ export const checkList = (isWanted: (check: ConsulCheck) => boolean): ListBuilde
 
 export const nodeList: ListBuilder = function* (source, { accepts, test }) {
   const rows = entryRows(source, ENCODERS.node);
-  const listed = new Set<string>();
+  const listed = new Map<string, { rank: number; json: string; from: EntrySource }>();
   yield* source.forEach(function* ({ entry, source: from }) {
     const key = entry.Node.Node.toLowerCase();
-    if (listed.has(key) || !accepts(entry) || !(yield* test(entry.Node))) return;
-    listed.add(key);
-    rows.push({ key, json: ENCODERS.node(entry) }, from);
+    const rank = nodeRank(entry.Node);
+    if (rank <= (listed.get(key)?.rank ?? -1) || !accepts(entry) || !(yield* test(entry.Node)))
+      return;
+    listed.set(key, { rank, json: ENCODERS.node(entry), from });
   });
+  for (const [key, { json, from }] of listed) {
+    rows.push({ key, json }, from);
+    yield 1;
+  }
   return yield* rows.join('[', ']');
 };
 
@@ -90,7 +95,8 @@ export const nodeServices = (form: 'map' | 'list'): ListBuilder =>
     const found: { node?: ConsulNode } = {};
     yield* source.forEach(function* ({ entry, source: from }) {
       if (!accepts(entry)) return;
-      found.node ??= entry.Node;
+      if (found.node === undefined || nodeRank(entry.Node) > nodeRank(found.node))
+        found.node = entry.Node;
       const { Service: service } = entry;
       if (!(yield* test(service))) return;
       const key = form === 'map' ? service.ID : sortKey('', service.ID);

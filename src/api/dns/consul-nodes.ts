@@ -1,7 +1,7 @@
 // Runs on the main thread: finds the members and the nodes of the `consul.` zone. Agents have an
 // index. The hosts of native instances do not, so they are collected by a time-sliced scan.
 import { identityOf } from '../../consul/details.ts';
-import { nodeOf } from '../../consul/entries.ts';
+import { nodeOf, nodeRank } from '../../consul/entries.ts';
 import type { ConsulNode } from '../../consul/entry-types.ts';
 import { agentOfNode } from '../../consul/names.ts';
 import { DEFAULT_NAMESPACE } from '../../lib/label.ts';
@@ -98,7 +98,7 @@ export class ConsulNodes {
       agentOfNode(name),
     );
     const found = record === undefined ? undefined : nodeOfRecord(record);
-    return found?.Node.toLowerCase() === name ? found.Address : undefined;
+    return found?.Node.toLowerCase() === name && nodeRank(found) > 0 ? found.Address : undefined;
   }
 
   #startScan(first: NodeLookup): Scan {
@@ -125,10 +125,11 @@ export class ConsulNodes {
 
   *#readPages(addresses: Map<string, string>, view: View | undefined): Generator<void> {
     const selector = { ...selectAll(DEFAULT_NAMESPACE), view };
+    const ranks = new Map<string, number>();
     let after: ListPosition | undefined;
     for (;;) {
       const { records, more } = this.#context.node.registry.list(selector, after, PAGE);
-      for (const record of records) addNode(addresses, nodeOfRecord(record));
+      for (const record of records) addNode(addresses, ranks, nodeOfRecord(record));
       if (!more) return;
       after = records.at(-1);
       yield;
@@ -146,9 +147,14 @@ function nodeOfRecord({ encoded }: InstanceRecord): ConsulNode {
   return nodeOf(instance, ANY_DATACENTER, identityOf(instance));
 }
 
-function addNode(addresses: Map<string, string>, node: ConsulNode): void {
+function addNode(
+  addresses: Map<string, string>,
+  ranks: Map<string, number>,
+  node: ConsulNode,
+): void {
   const name = node.Node.toLowerCase();
-  if (name.length > MAX_NAME_BYTES || addresses.get(name)) return;
+  if (name.length > MAX_NAME_BYTES || nodeRank(node) <= (ranks.get(name) ?? -1)) return;
+  ranks.set(name, nodeRank(node));
   addresses.set(name, node.Address);
   for (let dot = name.indexOf('.'); dot >= 0; dot = name.indexOf('.', dot + 1)) {
     const parent = name.slice(dot + 1);

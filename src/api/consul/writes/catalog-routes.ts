@@ -96,7 +96,7 @@ async function register(context: WriteContext, call: ConsulCall): Promise<void> 
   await restoreStatuses(context, call, owner, request);
 }
 
-/** The node as its other instances have it, or as requested if it has none. */
+/** The node as its other instances have it, hidden ones too, or as requested if it has none. */
 async function existingNode(
   context: ConsulContext,
   call: ConsulCall,
@@ -104,8 +104,8 @@ async function existingNode(
   { node }: CatalogRegistration,
 ): Promise<NodeDefinition> {
   let record: InstanceRecord | undefined;
-  await transact(context, call, async ({ principal, isCurrent }) => {
-    if (isCurrent) [record] = await instancesOf(context, principal, owner, 1);
+  await transact(context, call, ({ isCurrent }) => {
+    if (isCurrent) [record] = context.node.registry.agents.instances(owner.namespace, owner.agent);
     return undefined;
   });
   if (record === undefined) {
@@ -122,10 +122,9 @@ function instancesOf(
   { node }: ConsulContext,
   principal: Principal,
   owner: Owner,
-  max: number,
 ): Promise<readonly InstanceRecord[]> {
   const test = (record: InstanceRecord): boolean => isVisible(principal, record);
-  return node.slicer.run(scanAgent(node.registry, owner, test, max));
+  return node.slicer.run(scanAgent(node.registry, owner, test, Number.POSITIVE_INFINITY));
 }
 
 /**
@@ -175,7 +174,7 @@ const REMOVALS_IN_FLIGHT = 32;
 async function removeNode(context: WriteContext, call: ConsulCall, owner: Owner): Promise<void> {
   let records: readonly InstanceRecord[] = [];
   await transact(context, call, async ({ principal, isCurrent }) => {
-    if (isCurrent) records = await instancesOf(context, principal, owner, Number.POSITIVE_INFINITY);
+    if (isCurrent) records = await instancesOf(context, principal, owner);
     return undefined;
   });
   const remove = ({ namespace, instanceId }: InstanceRecord): Promise<void> =>

@@ -1,6 +1,7 @@
 // Permissions and tenant isolation of the Consul write routes.
-import { afterAll, beforeAll, expect, test } from 'vitest';
-import { TokenSource } from '../../../../src/client/index.ts';
+import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { type ClientError, TokenSource } from '../../../../src/client/index.ts';
+import { nodeUuid } from '../../../../src/consul/names.ts';
 import { clientFor } from '../../../support/client-for.ts';
 import { startWriteFixture, type WriteFixture } from './write-fixture.ts';
 
@@ -22,7 +23,12 @@ beforeAll(async () => {
   anonymous.close();
   const token = new TokenSource({ sourceName: 'token', from }, () => 0);
   const admin = clientFor([api.env.address], { token });
-  const grants = { reader: 'read:*', tenant: 'register,deregister:default/shop' };
+  const grants = {
+    reader: 'read:*',
+    tenant: 'register,deregister:default/shop',
+    owner: 'register:default/*',
+    mirror: 'register:default/shop register:default/rollcall-mirror',
+  };
   for (const [name, rule] of Object.entries(grants)) {
     tokens.set(name, (await admin.access.create({ name, allow: [rule], request_id: name })).token);
   }
@@ -80,4 +86,93 @@ test("a tenant registers its own service, but not under a hidden service's ID", 
   expect(reply).toMatch(/^403 Permission denied(?!.*pay-api)/);
   expect(await putAs('tenant', 'catalog/deregister', NODE)).toBe('200 true');
   expect([api.instance('shop'), api.checks('pay_api')]).toEqual([undefined, ['beat critical']]);
+});
+
+const read = async (path: string): Promise<unknown> =>
+  (await api.fetch(`/v1/${path}`, { headers: { 'x-consul-token': tokens.get('reader') ?? '' } }))
+    .json;
+
+async function registerAs(name: string, fields: object): Promise<string> {
+  const token = new TokenSource({ sourceName: 'token', from: tokens.get(name) ?? '' }, () => 0);
+  const client = clientFor([api.env.address], { token });
+  const instance = { service_name: 'shop', host: '127.0.0.66', port: 80, ...fields };
+  const calls = [client.register({ instance }), client.registerBatch({ instances: [instance] })];
+  const results = await Promise.all(
+    calls.map((one) =>
+      one.then(
+        () => 'OK',
+        ({ status }: ClientError) => status,
+      ),
+    ),
+  );
+  client.close();
+  return [...new Set(results)].join();
+}
+
+describe("a node with another tenant's service", () => {
+  const db = { Node: 'db-1', Address: '127.0.0.20', NodeMeta: { rack: '4' } };
+  const Service = { Service: 'shop' };
+
+  beforeAll(async () => {
+    await putAs('owner', 'catalog/register', { ...db, Service: { Service: 'vault' } });
+    await registerAs('owner', { service_name: 'vault', instance_id: 'v', host: 'db.internal' });
+  });
+
+  test.each([
+    { Address: '127.0.0.66' },
+    { Node: 'DB-1', NodeMeta: { rack: '5' } },
+    { TaggedAddresses: { wan: '127.0.0.66' } },
+    { Node: 'other', ID: nodeUuid('db-1') },
+    { Node: 'ip-127-0-0-7' },
+    { Node: 'db.internal' },
+  ])('cannot be changed with %j', async (change) => {
+    const reply = await putAs('tenant', 'catalog/register', { ...db, ...change, Service });
+    expect(reply).toMatch(/^403 .*SkipNodeUpdate/);
+  });
+
+  test.each([
+    ['consul', 'db-1', {}],
+    ['consul', 'mine', { node: { name: 'db-1' } }],
+    ['consul', '127.0.0.7', { node: { address: '127.0.0.66' } }],
+    ['consul-mirror', '127.0.0.7', { checks: { up: { id: 'serfHealth', ofNode: true } } }],
+  ])('cannot be changed with the origin %s %s %j', async (source, agent, details) => {
+    const origin = { source, agent, details: JSON.stringify(details) };
+    const checks = [{ name: 'up', reported: {}, initial_status: 'CRITICAL' }];
+    const instance = { instance_id: `s:${agent}`, origin, checks };
+    expect(await registerAs('tenant', instance)).toBe('PERMISSION_DENIED');
+  });
+
+  test('is not hidden by a native instance whose host has its name', async () => {
+    expect(await registerAs('tenant', { instance_id: 'a', host: 'db-1' })).toBe('OK');
+    const node = expect.objectContaining({ Node: 'db-1', Address: db.Address });
+    expect(await read('catalog/nodes')).toContainEqual(node);
+    expect(await read('catalog/node/db-1')).toMatchObject({ Node: node });
+  });
+
+  test('accepts registrations that leave it unchanged', async () => {
+    for (const node of [{ Node: 'db-1', Address: '127.0.0.66', SkipNodeUpdate: true }, db, NODE]) {
+      expect(await putAs('tenant', 'catalog/register', { ...node, Service })).toBe('200 true');
+      expect(api.entry('shop:db-1')?.Node.Address).toBe(db.Address);
+    }
+    const moved = { ...db, Address: '127.0.0.21', Service: { Service: 'vault' } };
+    expect(await putAs('owner', 'catalog/register', moved)).toBe('200 true');
+    expect(await putAs('tenant', 'catalog/register', { ...db, Service })).toBe('200 true');
+  });
+
+  test('is unlike a node of its own, which a tenant may change', async () => {
+    for (const Address of ['127.0.0.30', '127.0.0.31']) {
+      expect(await putAs('tenant', 'catalog/register', { Node: 'own', Address, Service })).toBe(
+        '200 true',
+      );
+    }
+  });
+
+  test("only a mirror's grant may change it, or take the id of a lease", async () => {
+    const changed = { ...db, Address: '127.0.0.22', Service };
+    expect(await putAs('mirror', 'catalog/register', changed)).toBe('200 true');
+    expect(await registerAs('tenant', { instance_id: 'mirror:west' })).toBe('PERMISSION_DENIED');
+    expect(await registerAs('tenant', { instance_id: 'mirror:127.0.0.7' })).toBe('OK');
+    const lease = { service_name: 'rollcall-mirror', instance_id: 'mirror:west' };
+    expect(await registerAs('mirror', lease)).toBe('OK');
+  });
 });
