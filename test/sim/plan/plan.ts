@@ -162,7 +162,10 @@ const hasAgents = ({ actions }: Plan): boolean => actions.some(({ client }) => c
 export const withAgents = (plan: Plan): Plan =>
   hasAgents(plan) || isGuarded(plan)
     ? plan
-    : withActions(plan, drawAgents(plan.seed, plan.parameters.chaosMs));
+    : withActions(
+        { ...plan, parameters: forLargerStates(plan.parameters) },
+        drawAgents(plan.seed, plan.parameters.chaosMs),
+      );
 
 function withActions(
   { seed, parameters, actions }: Plan,
@@ -184,7 +187,7 @@ function withActions(
 }
 
 /**
- * Copies make snapshots several times larger, so that they have more than one large chunk. A narrow
+ * Copies and agents make snapshots larger, so that they have more than one large chunk. A narrow
  * link must carry a chunk before the snapshot is closed as idle.
  */
 function forLargerStates(parameters: Parameters): Parameters {

@@ -57,16 +57,14 @@ export const DAY_MS = 86_400_000;
 
 type StatusInputs = Pick<
   NaiveInstance,
-  'lifecycle' | 'maintenance' | 'agentReason' | 'removeAtMs' | 'verdicts' | 'failingSinceMs'
+  'lifecycle' | 'maintenance' | 'agentReason' | 'removeAtMs' | 'verdicts'
 >;
 
-const resultOf = (status: RecordedResult['status']): RecordedResult => verdict('', 0, status);
-
 function statusOf(inputs: StatusInputs): Status {
-  const { lifecycle, maintenance, removeAtMs, verdicts, failingSinceMs } = inputs;
+  const { lifecycle, maintenance, removeAtMs, verdicts, agentReason } = inputs;
   const checks = Array.from(verdicts, ([name, result]) => ({ name, result }));
-  if (inputs.agentReason !== undefined)
-    checks.push({ name: 'agent', result: resultOf('unhealthy') });
+  const fails = checks.some(({ result }) => result?.status === 'unhealthy');
+  const failingSinceMs = fails || agentReason !== undefined ? 0 : undefined;
   return deriveStatus(lifecycle, maintenance, { removeAtMs, checks, failingSinceMs });
 }
 
@@ -266,7 +264,7 @@ export class NaiveRegistry {
     const instance = this.#find(namespace, instanceId);
     if (instance === undefined) return { kind: 'notFound', revision: rev(this.revision) };
     const isChanged = instance.verdicts.get(check)?.status !== status;
-    const verdicts = new Map(instance.verdicts).set(check, resultOf(status));
+    const verdicts = new Map(instance.verdicts).set(check, verdict(instanceId, 0, status));
     if (isChanged) this.#update({ ...instance, verdicts });
     return { kind: 'statusSet', revision: rev(this.revision + Number(isChanged)) };
   }
