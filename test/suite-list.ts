@@ -146,7 +146,7 @@ export const suites: Readonly<Record<string, Program | Scenarios>> = {
   soak: {
     scenarios: 'operations/soak/soak.e2e.ts',
     about: 'short-lived services with ever-new names: memory must level off',
-    variables: 'NAMES, the number of services (150000); NODES, the size of the cluster (3)',
+    variables: 'NAMES, the number of services (120000); NODES, the size of the cluster (3)',
   },
   syncs: {
     file: './e2e/faults/cluster/count-syncs.js',

@@ -7,6 +7,9 @@ import type { LogEntry, CompactionPoint, TermRun } from './types.ts';
 /** Bytes charged per entry in addition to its payload, so that empty entries count too. */
 const ENTRY_OVERHEAD_BYTES = 32;
 
+/** The objects of a small entry take about 500 bytes, which the byte limit does not count. */
+export const MAX_CACHED_ENTRIES = 16_384;
+
 /** Minimum number of evicted slots before the cache array is copied without them. */
 const COMPACT_AT = 1024;
 
@@ -212,8 +215,9 @@ export function cachedEntries(log: RaftLog, from: LogIndex, to: LogIndex): reado
   return log.cached.slice(start, start + (to - from) + 1);
 }
 
-/** Evicts the oldest entries while the cache is over the limit, but none after `upTo`. */
+/** Evicts the oldest entries while the cache is over a limit, but none after `upTo`. */
 export function evict(log: RaftLog, upTo: LogIndex, byteLimit = log.maxCachedBytes): void {
+  evictTo(log, logIndex(Math.max(0, Math.min(upTo, log.lastIndex - MAX_CACHED_ENTRIES))), 0);
   if (log.cachedBytes <= byteLimit) return;
   evictTo(log, upTo, byteLimit);
 }

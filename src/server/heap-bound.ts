@@ -4,11 +4,11 @@ import { getHeapSpaceStatistics, setFlagsFromString } from 'node:v8';
 
 const POLL_MS = 1000;
 /** The growth of the heap from one full collection to the next. */
-const GROWTH_PERCENT = 30;
+const GROWTH_PERCENT = 20;
 /** Compaction slows the node down, so a heap up to this size is left alone. */
 const SMALL_BYTES = 80 << 20;
 /** The used fraction below which the old generation is fragmented, not just newly collected. */
-const MIN_USED = 0.72;
+const MIN_USED = 0.78;
 /** The used fraction at which compaction ends. */
 const COMPACT_USED = 0.95;
 

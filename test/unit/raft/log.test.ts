@@ -12,6 +12,7 @@ import {
   lastIndexOfTerm,
   lastTerm,
   type LogStart,
+  MAX_CACHED_ENTRIES,
   openLog,
   type RaftLog,
   cachedEntries,
@@ -123,6 +124,18 @@ describe('log', () => {
     expect(log.firstCached).toBe(3);
     expect(() => sliceLog(log, logIndex(2), 100)).toThrow(/cached/);
     expect(termAt(log, 1)).toBe(1);
+  });
+
+  test('small entries are evicted by count, but none after the given index', () => {
+    const log = open(
+      Array.from({ length: MAX_CACHED_ENTRIES + 5 }, (_, at) => entry(at + 1, 1)),
+      0,
+      8 << 20,
+    );
+    evict(log, logIndex(2));
+    expect(log.firstCached).toBe(3);
+    evict(log, log.lastIndex);
+    expect(log.firstCached).toBe(6);
   });
 
   test('truncation lowers the persisted index and is issued to the disk once', () => {

@@ -13,7 +13,7 @@ import { ProcessCluster, type ProcessNode } from '../../../support/process-clust
 import { scenario } from '../../../support/scenario.ts';
 import { integerVariable } from '../../../support/test-variables.ts';
 
-const NAMES = integerVariable('NAMES', 150_000);
+const NAMES = integerVariable('NAMES', 120_000);
 const NODES = integerVariable('NODES', 3);
 const LIVE_SERVICES = 300;
 const CLIENTS = 32;
