@@ -23,8 +23,9 @@ export function warnOfAnonymousAdmins(grants: readonly Grant__Output[], context:
   for (const { name, proof, networks } of adminsOf(grants, context.runtime.unixNow())) {
     if (proof !== 'NETWORK') continue;
     const risk = `the grant ${name} gives operate:* to anonymous clients (${networks.join(', ')}), so they can create tokens and remove members`;
-    const remedy = `${context.command} token change ${name} --allow 'register,deregister:*'`;
-    context.warn(printable(`${risk}: revoke it, or run ${remedy}`));
+    context.warn(
+      printable(`${risk}: revoke it, or narrow it with ${context.command} token change`),
+    );
   }
 }
 

@@ -14,7 +14,7 @@ import type {
   HealthEntry,
   Weights,
 } from './entry-types.ts';
-import { nodeName, nodeUuid } from './names.ts';
+import { agentOfNode, nodeName, nodeUuid } from './names.ts';
 
 /** Without `results`, each check is passing if the instance is healthy, and otherwise critical. */
 export function healthEntry(
@@ -38,10 +38,14 @@ const IMPLIED_META: TextMap = {};
 
 /**
  * Instances can disagree about their node, and the first with the highest rank decides: a stated
- * node, then one that an IP address implies, then one that is only a host's name.
+ * node, then one that an IP address implies, then one that is only a host's name or that is named
+ * after another address than its own.
  */
-export const nodeRank = ({ Node: name, Address: address, Meta: meta }: ConsulNode): number =>
-  meta === IMPLIED_META ? Number(address !== name) : 2;
+export function nodeRank({ Node: name, Address: address, Meta: meta }: ConsulNode): number {
+  if (meta === IMPLIED_META) return Number(address !== name);
+  const agent = agentOfNode(name);
+  return isIP(agent) === 0 || agent === address ? 2 : 0;
+}
 
 /** `identity` is `identityOf(instance)`. */
 export function nodeOf(

@@ -80,6 +80,10 @@ function* nodeClaims(
     }
     const claim = nodeViewOf(item.body);
     if (claim.isStated && !isDeepStrictEqual(claim, current && nodeViewOf(current.encoded))) {
+      if (claim.checkIds.length > 0) {
+        const problem = `origin.details: ${grant.name} has no permission to add a node check: use a token with register:${namespace}/*`;
+        throw new AccessError('permission_denied', problem);
+      }
       claims.set(item, claim);
     }
     yield costOf(item.body);
@@ -87,25 +91,25 @@ function* nodeClaims(
   return claims;
 }
 
-/** Whether services outside the grant are on the node, and none of them has it as claimed. */
+/** Whether services outside the grant are on the node, and no instance has it as claimed. */
 function* changesSharedNode(
   member: RegistryNode,
   grant: Grant,
   namespace: string,
-  { node: claimed, checkIds }: NodeView,
+  { node: claimed }: NodeView,
 ): Steps<boolean> {
   let isShared = false;
   for (const term of [claimed.Node, claimed.ID]) {
-    for (const { serviceName, instanceId, encoded } of yield* candidatesOf(
-      member,
-      namespace,
-      term,
-    )) {
+    const records = yield* candidatesOf(member, namespace, term);
+    for (const { serviceName, instanceId, encoded } of records) {
       yield costOf(encoded);
-      if (allows(grant, 'register', namespace, serviceName) || parseCopyId(instanceId)) continue;
-      const { node } = nodeViewOf(encoded);
-      if (checkIds.length === 0 && isDeepStrictEqual(node, claimed)) return false;
-      isShared ||= node.Node === term || node.ID === term;
+      const { node, isStated } = nodeViewOf(encoded);
+      const isOwn =
+        allows(grant, 'register', namespace, serviceName) || parseCopyId(instanceId) !== undefined;
+      // A host's name alone states nothing about the node.
+      if (!isStated && (isOwn || isIP(node.Address) === 0)) continue;
+      if (isDeepStrictEqual(node, claimed)) return false;
+      isShared ||= !isOwn && (node.Node === term || node.ID === term);
     }
   }
   return isShared;

@@ -134,7 +134,7 @@ function report(mode: Mode, job: HostJob, result: Result, flags: HostFlags): voi
     context.warn(printable(`rollcall: warning: ${line}`));
   }
   if (failure !== undefined) throw failure;
-  if (flags.json !== true) context.print(printable(conclusion(mode, job, outcomes)));
+  if (flags.json !== true) context.print(printable(conclusion(mode, job, outcomes, result.agents)));
 }
 
 function failureOf(
@@ -199,11 +199,19 @@ function describe(result: Outcome): string {
   return `${keyOf(result)}: ${texts[outcome] ?? `failed: ${detail}`}`;
 }
 
-function conclusion(mode: Mode, job: HostJob, outcomes: readonly Outcome[]): string {
+function conclusion(
+  mode: Mode,
+  job: HostJob,
+  outcomes: readonly Outcome[],
+  agents: readonly Outcome[],
+): string {
   const { machine, namespace } = job;
   const count = (...names: readonly string[]): string =>
     plural(outcomes.filter(({ outcome }) => names.includes(outcome)).length, 'instance');
-  if (mode === 'off') return `${machine.name}: ended the maintenance of ${count('off')}`;
+  const ended = agents.filter(({ outcome }) => outcome === 'off').length;
+  const subject =
+    ended === 0 ? count('off') : `${plural(ended, 'agent')}, and separately of ${count('off')}`;
+  if (mode === 'off') return `${machine.name}: ended the maintenance of ${subject}`;
   const drained = `${machine.name}: drained ${count('on', 'already_on')}`;
   return namespace === '*'
     ? `${drained}; safe to reboot`

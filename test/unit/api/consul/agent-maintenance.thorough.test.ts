@@ -43,7 +43,8 @@ test('an operator lists the flag of an agent without instances, and ends it with
   expect((await maintenance(api, `off --host ${AGENT}`)).out).toContain('maintenance stays on');
   await maintenance(api, 'off --host 127.0.0.8 --force');
   expect((await maintenance(api, 'list')).out).toMatch(/default +127.0.0.7 +0 +disk/);
-  expect((await maintenance(api, `off --host ${AGENT} --force`)).exitCode).toBe(0);
+  const { exitCode, out } = await maintenance(api, `off --host ${AGENT} --force`);
+  expect([exitCode, out]).toEqual([0, expect.stringContaining('maintenance of 1 agent')]);
   expect((await maintenance(api, 'list')).out).toBe('No agent is in maintenance mode.');
 });
 

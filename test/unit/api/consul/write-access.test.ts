@@ -116,6 +116,7 @@ describe("a node with another tenant's service", () => {
   beforeAll(async () => {
     await putAs('owner', 'catalog/register', { ...db, Service: { Service: 'vault' } });
     await registerAs('owner', { service_name: 'vault', instance_id: 'v', host: 'db.internal' });
+    await registerAs('owner', { service_name: 'vault', instance_id: 'w', host: '127.0.0.40' });
   });
 
   test.each([
@@ -124,7 +125,7 @@ describe("a node with another tenant's service", () => {
     { TaggedAddresses: { wan: '127.0.0.66' } },
     { Node: 'other', ID: nodeUuid('db-1') },
     { Node: 'ip-127-0-0-7' },
-    { Node: 'db.internal' },
+    { Node: 'ip-127-0-0-40' },
   ])('cannot be changed with %j', async (change) => {
     const reply = await putAs('tenant', 'catalog/register', { ...db, ...change, Service });
     expect(reply).toMatch(/^403 .*SkipNodeUpdate/);
@@ -132,6 +133,7 @@ describe("a node with another tenant's service", () => {
 
   test.each([
     ['consul', 'db-1', {}],
+    ['consul', 'future', { checks: { up: { id: 'serfHealth', ofNode: true } } }],
     ['consul', 'mine', { node: { name: 'db-1' } }],
     ['consul', '127.0.0.7', { node: { address: '127.0.0.66' } }],
     ['consul-mirror', '127.0.0.7', { checks: { up: { id: 'serfHealth', ofNode: true } } }],
@@ -157,6 +159,22 @@ describe("a node with another tenant's service", () => {
     const moved = { ...db, Address: '127.0.0.21', Service: { Service: 'vault' } };
     expect(await putAs('owner', 'catalog/register', moved)).toBe('200 true');
     expect(await putAs('tenant', 'catalog/register', { ...db, Service })).toBe('200 true');
+  });
+
+  test('may be stated if it is only the host name of a native instance', async () => {
+    const request = { Node: 'db.internal', Address: '127.0.0.41', Service };
+    expect(await putAs('tenant', 'catalog/register', request)).toBe('200 true');
+  });
+
+  test('has the address in its name, whatever an earlier tenant stated and may repeat', async () => {
+    const node = { Node: 'ip-127-0-0-42', Address: '127.0.0.66' };
+    expect(await putAs('tenant', 'catalog/register', { ...node, Service })).toBe('200 true');
+    await registerAs('owner', { service_name: 'vault', instance_id: 'x', host: '127.0.0.42' });
+    const second = { ...node, Service: { ...Service, ID: 'second' } };
+    expect(await putAs('tenant', 'catalog/register', second)).toBe('200 true');
+    expect(await read(`catalog/node/${node.Node}`)).toMatchObject({
+      Node: { Address: '127.0.0.42' },
+    });
   });
 
   test('is unlike a node of its own, which a tenant may change', async () => {
