@@ -206,18 +206,6 @@ test.concurrent('a drain in the source waits for local callers, and delays nothi
   expect(await pause(2500)).toBe(0);
 });
 
-test.concurrent('a drain waits for a local caller no longer than the TTL', async () => {
-  await using west = await startSite();
-  await using east = await startSite();
-  await west.put(record('a'));
-  await using mirror = startMirror(west, east, { staleAfterMs: 2000 });
-  await mirror.logs('synced');
-  await using _ = await useInstance(east, 'payment-west', 'west:a');
-  const startedMs = performance.now();
-  expect(await pendingAfter(west, 'a', 8000)).toBe(0);
-  expect(performance.now() - startedMs).toBeGreaterThan(1900);
-});
-
 test.concurrent('records expire while the source has no quorum, and return with it', async () => {
   await using west = await startSite({ members: 3 });
   await using east = await startSite();
@@ -341,4 +329,17 @@ test.concurrent('copies and split weights are mirrored, and local ones cause no 
   expect((await east.client.explain({ instance_id: 'west:b@front' })).summary).toContain(
     'mirror west',
   );
+});
+
+// Not concurrent: if the other tests delay a renewal, the record expires and the drain ends early.
+test('a drain waits for a local caller no longer than the TTL', async () => {
+  await using west = await startSite();
+  await using east = await startSite();
+  await west.put(record('a'));
+  await using mirror = startMirror(west, east, { staleAfterMs: 2000 });
+  await mirror.logs('synced');
+  await using _ = await useInstance(east, 'payment-west', 'west:a');
+  const startedMs = performance.now();
+  expect(await pendingAfter(west, 'a', 8000)).toBe(0);
+  expect(performance.now() - startedMs).toBeGreaterThan(1900);
 });

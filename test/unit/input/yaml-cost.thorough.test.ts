@@ -1,15 +1,8 @@
-// The cost of a YAML mapping is linear in its keys. Compares CPU time, which load does not affect.
+// The cost of a YAML mapping is linear in its keys. A quadratic reader does not finish this test.
 import { expect, test } from 'vitest';
 import { parseRawDocuments } from '../../../src/input/raw-value.ts';
 
-function cpuOf(prefix: string): number {
-  const text = Array.from({ length: 20_000 }, (_, at) => `${prefix}k${at}: v\n`).join('');
-  const before = process.cpuUsage();
-  parseRawDocuments(text);
-  return process.cpuUsage(before).user;
-}
-
-test('one mapping with 20,000 keys costs about as much as 20,000 mappings with one', () => {
-  const separate = cpuOf('- ');
-  expect(cpuOf('') / separate).toBeLessThan(3);
+test('a duplicate is found among 150,000 keys', () => {
+  const text = Array.from({ length: 150_000 }, (_, at) => `k${at}:\n`).join('');
+  expect(() => parseRawDocuments(`${text}k7:\n`)).toThrow(/150001/);
 });

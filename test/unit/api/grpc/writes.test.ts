@@ -27,8 +27,8 @@ describe('Register', () => {
     const reply = await register({ instance_id: 'fresh' });
     expect(reply.generation).toBe(reply.revision);
     expect(reply.heartbeat_interval_ms).toBe(10_000);
-    const own = await register({ instance_id: 'own-ttl', ttl_ms: 6001 });
-    expect(own.heartbeat_interval_ms).toBe(2000);
+    const own = await register({ instance_id: 'own-ttl', ttl_ms: 600_001 });
+    expect(own.heartbeat_interval_ms).toBe(200_000);
   });
 
   test('fills in the defaults that reads return', async () => {
@@ -120,10 +120,10 @@ describe('RegisterBatch', () => {
     const reply = await registerBatch([
       instance({ instance_id: 'b2' }),
       instance({ instance_id: 'b1' }),
-      instance({ instance_id: 'b3', ttl_ms: 9000 }),
+      instance({ instance_id: 'b3', ttl_ms: 27_000 }),
     ]);
     expect(reply.generations).toEqual([reply.revision, existing.generation, reply.revision]);
-    expect(reply.heartbeat_interval_ms).toBe(3000);
+    expect(reply.heartbeat_interval_ms).toBe(9000);
   });
 
   test('of unchanged entries writes nothing', async () => {
