@@ -8,6 +8,8 @@ export class OwnSlices implements Store<Slice> {
   readonly #slices = new Map<string, Slice>();
   /** By the key of the service, and then by name. */
   readonly #services = new Map<string, Map<string, Slice>>();
+  /** For each slice with a write in flight, the highest version that was seen meanwhile. */
+  readonly #writing = new Map<string, number>();
   readonly #onChange: (service: string) => void;
 
   constructor(onChange: (service: string) => void) {
@@ -23,7 +25,23 @@ export class OwnSlices implements Store<Slice> {
     return this.#services.get(service) ?? NONE;
   }
 
+  /** Stores the response to a write, unless the watch has overtaken it, as with a deletion. */
+  async putResponse(key: string, response: Promise<Slice>): Promise<Slice> {
+    this.#writing.set(key, 0);
+    try {
+      const slice = await response;
+      const isOvertaken = Number(slice.version) < (this.#writing.get(key) ?? 0);
+      if (isOvertaken) this.#onChange(keyOf(slice.namespace, slice.service));
+      else this.put(slice);
+      return slice;
+    } finally {
+      this.#writing.delete(key);
+    }
+  }
+
   replace(slices: readonly Slice[]): void {
+    // The list has the effect of a write in flight, or the watch that follows it will.
+    for (const key of this.#writing.keys()) this.#writing.set(key, Number.POSITIVE_INFINITY);
     for (const slice of this.#slices.values()) this.remove(slice);
     for (const slice of slices) this.put(slice);
   }
@@ -40,6 +58,8 @@ export class OwnSlices implements Store<Slice> {
 
   remove(slice: Slice): void {
     const key = keyOf(slice.namespace, slice.name);
+    const seen = this.#writing.get(key);
+    if (seen !== undefined) this.#writing.set(key, Math.max(seen, Number(slice.version)));
     const known = this.#slices.get(key);
     if (known === undefined || this.#isOutdated(slice)) return;
     const service = keyOf(known.namespace, known.service);

@@ -264,10 +264,10 @@ export class SliceImporter {
       return false;
     }
     const manifest = sliceManifest(mirror, owner, write);
-    const stored = await api.apply(SLICES, { namespace, name }, manifest, signal);
+    const response = api.apply(SLICES, { namespace, name }, manifest, signal);
+    const stored = await this.#slices.putResponse(keyOf(namespace, name), response);
     if (isSameContent(stored, content)) this.#mutated.delete(keyOf(namespace, name));
     else this.#mutated.set(keyOf(namespace, name), { content, version: stored.version });
-    this.#slices.put(stored);
     return true;
   }
 }
