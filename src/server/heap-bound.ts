@@ -11,21 +11,24 @@ const SMALL_BYTES = 80 << 20;
 const MIN_USED = 0.78;
 /** The used fraction at which compaction ends. */
 const COMPACT_USED = 0.95;
+/** A heap up to this size follows the live data already, and V8's own policy is faster. */
+const BYTES_PER_INSTANCE = 6000;
 
 /** Runs until the returned function is called. The timer keeps the process alive. */
-export function boundHeap(): () => void {
-  setFlagsFromString(`--heap-growing-percent=${GROWTH_PERCENT}`);
-  let isCompacting = false;
-  const timer = setInterval(() => {
-    if (isFragmented(isCompacting ? COMPACT_USED : MIN_USED) === isCompacting) return;
-    isCompacting = !isCompacting;
+export function boundHeap(instanceCount: () => number): () => void {
+  let [wasBounded, wasCompacting] = [false, false];
+  const poll = (): void => {
+    const { space_size: size = 0, space_used_size: used = 0 } =
+      getHeapSpaceStatistics().find(({ space_name: name }) => name === 'old_space') ?? {};
+    const isBounded = size > instanceCount() * BYTES_PER_INSTANCE;
+    const minUsed = wasCompacting ? COMPACT_USED : MIN_USED;
+    const isCompacting = isBounded && size > SMALL_BYTES && used < size * minUsed;
+    if (isBounded === wasBounded && isCompacting === wasCompacting) return;
+    [wasBounded, wasCompacting] = [isBounded, isCompacting];
+    setFlagsFromString(`--heap-growing-percent=${isBounded ? GROWTH_PERCENT : 0}`);
     setFlagsFromString(isCompacting ? '--optimize-for-size' : '--no-optimize-for-size');
-  }, POLL_MS);
+  };
+  poll();
+  const timer = setInterval(poll, POLL_MS);
   return () => clearInterval(timer);
 }
-
-const isFragmented = (minUsed: number): boolean =>
-  getHeapSpaceStatistics().some(
-    ({ space_name: name, space_size: size, space_used_size: used }) =>
-      name === 'old_space' && size > SMALL_BYTES && used < size * minUsed,
-  );

@@ -97,13 +97,14 @@ export async function runServer(
   for (const warning of [...warnings, ...poolWarning(context)]) log.warn(warning);
 
   const ended = shutdownSignal(context, log);
+  let running: RunningNode | undefined;
   // The node's timers are unref'd; this timer keeps the process alive from start to stop.
-  const stopHeapBound = boundHeap();
+  const stopHeapBound = boundHeap(() => running?.node.registry.instanceCount ?? 0);
   try {
     const tls = openNodeTls(config, log);
     const active: ActiveSettings = new Map(settings.map((one) => [one.name, one]));
     context.onHangup(() => void reload({ active, readConfig, tlsFiles: tls?.files, log }));
-    const running = await start(config, log, fatal, tls, active);
+    running = await start(config, log, fatal, tls, active);
     announceReady(running, config, log);
     warnOfPlaintextListeners(running.endpoints, config, log);
     const stopExpiryLog = logGrantExpiry({ node: running.node, clock: systemClock, log });
