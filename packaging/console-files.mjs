@@ -23,7 +23,9 @@ const COPIED = [
 
 /** @param {string} folder The output of tsc. */
 export function assembleConsole(folder) {
-  // tsc writes console/ and lib/. The page's import map redirects ../lib/ to the latter.
+  // tsc writes console/, lib/ and model/. The page's import map redirects to the last two, and
+  // model/ is renamed because the console has a folder of that name.
+  renameSync(join(folder, 'model'), join(folder, 'shared'));
   const nested = join(folder, 'console');
   for (const name of readdirSync(nested)) renameSync(join(nested, name), join(folder, name));
   rmdirSync(nested);

@@ -4,7 +4,7 @@ import { ConfigError } from '../config/config-error.ts';
 import { defaultLimits } from '../config/limits.ts';
 import { readConsulFile } from '../consul/definition-file.ts';
 import { type InstanceReference, readInstanceReferences } from '../input/instance-references.ts';
-import { parseCopyId } from '../lib/copy-id.ts';
+import { parseCopyId } from '../model/copy-id.ts';
 import { inputName } from '../lib/input-name.ts';
 import { DEFAULT_NAMESPACE } from '../lib/label.ts';
 import { printable } from '../lib/printable.ts';

@@ -8,7 +8,7 @@ import type { ReadOptions } from '../schema/gen/rollcall/v1/ReadOptions.ts';
 import type { Selector } from '../schema/gen/rollcall/v1/Selector.ts';
 import type { ServiceSummary__Output } from '../schema/gen/rollcall/v1/ServiceSummary.ts';
 import { ALL_FIELDS_LEVEL } from './core/check-support.ts';
-import { trafficSummary } from '../lib/no-traffic-reason.ts';
+import { trafficSummary } from '../model/no-traffic-reason.ts';
 import { futureRevisionError } from './discovery/queries.ts';
 import { parseEndpoints } from './core/names.ts';
 import type { RegistryApi } from './core/registry-api.ts';

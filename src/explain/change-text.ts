@@ -1,6 +1,6 @@
 // Describes journal entries: the actor, time, source address and reason of a status change or
 // removal.
-import { isCopyId } from '../lib/copy-id.ts';
+import { isCopyId } from '../model/copy-id.ts';
 import { printable } from '../lib/printable.ts';
 import type { InstanceRecord, PastChange } from '../registry/index.ts';
 import { durationText, timeAgo } from '../lib/time-text.ts';

@@ -1,5 +1,5 @@
 // Describes what a service definition does to a service or to one of its instances.
-import { parseCopyId } from '../lib/copy-id.ts';
+import { parseCopyId } from '../model/copy-id.ts';
 import { printable } from '../lib/printable.ts';
 import {
   type PortMapFields,

@@ -1,6 +1,6 @@
 // Summarizes the difference between two versions of an instance record in readable text.
 import { formatAddress } from '../lib/address.ts';
-import { isCopyId } from '../lib/copy-id.ts';
+import { isCopyId } from '../model/copy-id.ts';
 import {
   AGENT_MAINTENANCE,
   decodeInstance,

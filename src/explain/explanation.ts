@@ -1,7 +1,7 @@
 // Explains why an instance is or is not returned by discovery. All APIs and the in-memory test
 // registry share this text.
-import { countEach, trafficSummary } from '../lib/no-traffic-reason.ts';
-import { parseCopyId } from '../lib/copy-id.ts';
+import { countEach, trafficSummary } from '../model/no-traffic-reason.ts';
+import { parseCopyId } from '../model/copy-id.ts';
 import type { Revision } from '../lib/ids.ts';
 import type { Steps } from '../lib/time-slicing.ts';
 import {

@@ -1,6 +1,6 @@
 // Describes one instance: whether it gets traffic, why, since when, which node checked it, and how
 // to restore traffic.
-import { noTrafficReason, type TrafficState } from '../lib/no-traffic-reason.ts';
+import { noTrafficReason, type TrafficState } from '../model/no-traffic-reason.ts';
 import { DEFAULT_NAMESPACE } from '../lib/label.ts';
 import { printable } from '../lib/printable.ts';
 import {

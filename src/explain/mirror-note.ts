@@ -8,7 +8,7 @@ import {
   mirrorStateText,
   type MirrorStatus,
   parseStatus,
-} from '../lib/mirror-status.ts';
+} from '../model/mirror-status.ts';
 import { printable } from '../lib/printable.ts';
 import {
   canSee,

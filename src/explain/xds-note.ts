@@ -1,5 +1,5 @@
 // The sentences that name the healthy instances that xDS clients do not receive.
-import { MAX_XDS_INSTANCES, xdsHost } from '../lib/xds-endpoint.ts';
+import { MAX_XDS_INSTANCES, xdsHost } from '../model/xds-endpoint.ts';
 import { decodeEndpoint, type InstanceRecord } from '../registry/index.ts';
 
 const MAX_NAMED = 5;

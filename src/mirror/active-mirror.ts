@@ -2,7 +2,7 @@
 // differences, renews the records and publishes its status.
 import { ClientError, type ClientRuntime } from '../client/index.ts';
 import { deferred } from '../lib/deferred.ts';
-import type { MirrorState, MirrorStatus } from '../lib/mirror-status.ts';
+import type { MirrorState, MirrorStatus } from '../model/mirror-status.ts';
 import { FreshnessCheckedWatch } from './freshness-checked-watch.ts';
 import { Drains } from './drains.ts';
 import type { Lease } from './lease.ts';

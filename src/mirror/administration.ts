@@ -1,7 +1,7 @@
 // Lists the active mirrors, and removes the records of a stopped one.
 import { ClientError, fetchAllPages, type RegistryClient, runBounded } from '../client/index.ts';
 import { MIRROR_SOURCE } from '../consul/names.ts';
-import { MIRROR_KEY, MIRROR_SERVICE, type MirrorStatus } from '../lib/mirror-status.ts';
+import { MIRROR_KEY, MIRROR_SERVICE, type MirrorStatus } from '../model/mirror-status.ts';
 import type { Instance__Output } from '../schema/gen/rollcall/v1/Instance.ts';
 import type { ListInstancesRequest } from '../schema/gen/rollcall/v1/ListInstancesRequest.ts';
 import { activeStatus, isConflict, readLease } from './lease.ts';

@@ -1,7 +1,7 @@
 // A watch that is checked against linearizable reads. A node that is cut off from its cluster keeps
 // sending progress notifications, so only such a read shows that the watch is current.
 import { ClientError, type InstancesInUse, type RegistryClient, watch } from '../client/index.ts';
-import { MIRROR_SERVICE } from '../lib/mirror-status.ts';
+import { MIRROR_SERVICE } from '../model/mirror-status.ts';
 import type { Selector } from '../schema/gen/rollcall/v1/Selector.ts';
 import type { WatchResponse__Output } from '../schema/gen/rollcall/v1/WatchResponse.ts';
 

@@ -7,7 +7,7 @@ import {
   type MirrorStatus,
   parseStatus,
   statusMetadata,
-} from '../lib/mirror-status.ts';
+} from '../model/mirror-status.ts';
 import type { Instance__Output } from '../schema/gen/rollcall/v1/Instance.ts';
 import type { WatchResponse__Output } from '../schema/gen/rollcall/v1/WatchResponse.ts';
 

@@ -1,6 +1,6 @@
 // Runs a mirror process: a standby until it gets the lease, then the active mirror.
 import { ClientError } from '../client/index.ts';
-import { leaseId, MIRROR_SERVICE } from '../lib/mirror-status.ts';
+import { leaseId, MIRROR_SERVICE } from '../model/mirror-status.ts';
 import { ActiveMirror } from './active-mirror.ts';
 import { activeStatus, isExpired, Lease, readLease } from './lease.ts';
 import type { MirrorOptions } from './options.ts';

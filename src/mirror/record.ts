@@ -1,7 +1,7 @@
 // The ids and ownership of mirrored records.
 import { createHash } from 'node:crypto';
-import { isCopyId } from '../lib/copy-id.ts';
-import { MIRROR_KEY } from '../lib/mirror-status.ts';
+import { isCopyId } from '../model/copy-id.ts';
+import { MIRROR_KEY } from '../model/mirror-status.ts';
 import type { Instance__Output } from '../schema/gen/rollcall/v1/Instance.ts';
 
 const MAX_ID_LENGTH = 128;

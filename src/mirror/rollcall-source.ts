@@ -1,7 +1,7 @@
 // Another Rollcall cluster as the source of a mirror.
 import { ClientError, type InstancesInUse, type RegistryClient } from '../client/index.ts';
 import { DEFAULT_NAMESPACE } from '../lib/label.ts';
-import { DATACENTER_KEY, MIRROR_SERVICE } from '../lib/mirror-status.ts';
+import { DATACENTER_KEY, MIRROR_SERVICE } from '../model/mirror-status.ts';
 import type { Instance__Output } from '../schema/gen/rollcall/v1/Instance.ts';
 import type { WatchResponse__Output } from '../schema/gen/rollcall/v1/WatchResponse.ts';
 import { FreshnessCheckedWatch, readRevision } from './freshness-checked-watch.ts';

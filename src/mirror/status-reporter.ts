@@ -1,5 +1,5 @@
 // Decides when a mirror logs and publishes its status. Each publication is a write to the log.
-import type { MirrorStatus } from '../lib/mirror-status.ts';
+import type { MirrorStatus } from '../model/mirror-status.ts';
 import { plural } from '../lib/plural.ts';
 import { durationText } from '../lib/time-text.ts';
 import type { Lease } from './lease.ts';

@@ -1,7 +1,7 @@
 // The in-memory catalogue. Instances are indexed by (namespace, id). Each service has one sorted
 // list per status, so a lookup by service and status reads only matching instances.
 import { defined } from '../lib/assert.ts';
-import { isCopyId } from '../lib/copy-id.ts';
+import { isCopyId } from '../model/copy-id.ts';
 import { type Revision, revision } from '../lib/ids.ts';
 import { tagsOf } from './codec/body-scan.ts';
 import { agentOf } from './codec/origin-codec.ts';

@@ -1,7 +1,7 @@
 // Extracts the service and address of an instance, to report which registration holds an id
 // (`Holder`) in conflicts and replacements, and to track maintenance mode by address.
 import protobuf from 'protobufjs/minimal.js';
-import { isCopyId } from '../lib/copy-id.ts';
+import { isCopyId } from '../model/copy-id.ts';
 import type { Holder } from './command.ts';
 import type { Change, InstanceRecord } from './types.ts';
 

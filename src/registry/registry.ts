@@ -1,7 +1,7 @@
 // The facade of the state machine for the node and the APIs. Starts empty or from a stored state
 // (a snapshot or stored state).
 import { assert } from '../lib/assert.ts';
-import { isCopyId } from '../lib/copy-id.ts';
+import { isCopyId } from '../model/copy-id.ts';
 import { runSteps, type Steps } from '../lib/time-slicing.ts';
 import type { Revision } from '../lib/ids.ts';
 import { type AgentTable, agentTable } from './agents.ts';

@@ -12,6 +12,7 @@ export const FOLDERS: Readonly<Record<string, readonly string[]>> = {
   config: ['input', 'net/tls', 'lib'],
   telemetry: ['lib'],
   schema: ['lib'],
+  model: ['schema', 'lib'],
   'net/http2': [],
   'net/grpc': ['net/http2', 'lib'],
   'net/tls': ['lib'],
@@ -76,6 +77,9 @@ export const FOLDERS: Readonly<Record<string, readonly string[]>> = {
     'lib',
   ],
 };
+
+/** Every other folder may import src/model. */
+const BELOW_MODEL: ReadonlySet<string> = new Set(['lib', 'schema', 'raft']);
 
 /** The subfolders of src/node, lowest first. Each may import only those before it. */
 const NODE_LAYERS = `runtime peers requests state leases watches history drains checks members
@@ -157,6 +161,7 @@ function importProblem(path: string, from: string, specifier: string): string | 
   if (from === 'node' && to === 'node' && layerOf(target) > layerOf(path)) {
     return `${specifier} is in a higher layer of src/node`;
   }
+  if (to === 'model' && !BELOW_MODEL.has(from)) return undefined;
   const allowed = to === from || (FOLDERS[from]?.includes(to) ?? false);
   return allowed ? undefined : `${from} may not import ${to}`;
 }

@@ -1,6 +1,6 @@
 // The Explain handler: authorizes the client and gathers evidence of why an instance is or is not
 // listed.
-import { isCopyId } from '../../lib/copy-id.ts';
+import { isCopyId } from '../../model/copy-id.ts';
 import { MAX_LABEL_BYTES } from '../../lib/label.ts';
 import { invalidArgument, RegistryError } from '../../lib/registry-error.ts';
 import { type ExplainSources, explainInstance, explainService } from '../../explain/explanation.ts';

@@ -3,7 +3,7 @@
 import { Gauge, type Registry } from 'prom-client';
 import { mirrorStatusOf } from '../../explain/mirror-note.ts';
 import { DEFAULT_NAMESPACE } from '../../lib/label.ts';
-import { MIRROR_SERVICE, MIRROR_STATES, type MirrorStatus } from '../../lib/mirror-status.ts';
+import { MIRROR_SERVICE, MIRROR_STATES, type MirrorStatus } from '../../model/mirror-status.ts';
 import { selectAll } from '../../registry/index.ts';
 import type { HandlerContext } from './call.ts';
 

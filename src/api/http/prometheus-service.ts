@@ -2,7 +2,7 @@
 // instances of any status in one response. On an error, Prometheus keeps its current targets.
 import { Readable } from 'node:stream';
 import { formatAddress } from '../../lib/address.ts';
-import { isCopyId } from '../../lib/copy-id.ts';
+import { isCopyId } from '../../model/copy-id.ts';
 import { jsonText } from '../../lib/json-text.ts';
 import { mapInSteps } from '../../lib/time-slicing.ts';
 import { decodeInstance, type InstanceRecord } from '../../registry/index.ts';

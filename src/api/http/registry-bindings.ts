@@ -1,6 +1,6 @@
 // HTTP parameters of the Registry calls that differ from their request messages.
 import { mapInSteps } from '../../lib/time-slicing.ts';
-import { ZERO_WEIGHT_WARNING } from '../../lib/zero-weight.ts';
+import { ZERO_WEIGHT_WARNING } from '../../model/zero-weight.ts';
 import type { Instance } from '../../schema/gen/rollcall/v1/Instance.ts';
 import { InputError } from '../../input/input-error.ts';
 import { readMilliseconds } from '../../input/duration.ts';

@@ -1,5 +1,5 @@
 // The encoded endpoints of one service and port, updated one instance at a time.
-import { MAX_XDS_INSTANCES, xdsHost } from '../../lib/xds-endpoint.ts';
+import { MAX_XDS_INSTANCES, xdsHost } from '../../model/xds-endpoint.ts';
 import { decodeEndpoint, type InstanceRecord } from '../../registry/index.ts';
 import { encodeEndpoint } from './encode.ts';
 

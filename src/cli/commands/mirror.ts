@@ -3,7 +3,7 @@ import type { Command } from 'commander';
 import { watchGrantExpiry } from '../../client/index.ts';
 import { ConfigError } from '../../config/config-error.ts';
 import { jsonText } from '../../lib/json-text.ts';
-import { lagText, type MirrorStatus } from '../../lib/mirror-status.ts';
+import { lagText, type MirrorStatus } from '../../model/mirror-status.ts';
 import { plural } from '../../lib/plural.ts';
 import { printable } from '../../lib/printable.ts';
 import { listMirrors, purgeMirror } from '../../mirror/administration.ts';

@@ -6,7 +6,7 @@ import { ConfigError } from '../../config/config-error.ts';
 import { parseRules } from '../../input/access-rules.ts';
 import { cleanHost } from '../../input/host.ts';
 import { EXIT } from '../../lib/exit-codes.ts';
-import { MIRROR_KEY, mirrorNameOf } from '../../lib/mirror-status.ts';
+import { MIRROR_KEY, mirrorNameOf } from '../../model/mirror-status.ts';
 import { plural } from '../../lib/plural.ts';
 import { printable } from '../../lib/printable.ts';
 import { compareBytewise } from '../../registry/byte-order.ts';

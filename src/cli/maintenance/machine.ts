@@ -1,7 +1,7 @@
 // Decides which instances run on the machine that --host names. One machine may be registered under
 // several names and addresses.
 import { isIP, isIPv6, SocketAddress } from 'node:net';
-import { parseCopyId } from '../../lib/copy-id.ts';
+import { parseCopyId } from '../../model/copy-id.ts';
 import { errorCode } from '../../lib/errors.ts';
 import { nearestWord } from '../../lib/nearest-word.ts';
 import { plural } from '../../lib/plural.ts';

@@ -10,7 +10,7 @@ import { messageOf } from '../../lib/errors.ts';
 import { inputName } from '../../lib/input-name.ts';
 import { DEFAULT_NAMESPACE } from '../../lib/label.ts';
 import { printable } from '../../lib/printable.ts';
-import { ZERO_WEIGHT_WARNING } from '../../lib/zero-weight.ts';
+import { ZERO_WEIGHT_WARNING } from '../../model/zero-weight.ts';
 import type { Instance } from '../../schema/gen/rollcall/v1/Instance.ts';
 import { InputError } from '../../input/input-error.ts';
 import { cleanHost } from '../../input/host.ts';

@@ -2,7 +2,7 @@
 import { type Command, InvalidArgumentError, Option } from 'commander';
 import type { InstanceSpec } from '../../client/index.ts';
 import { ConfigError } from '../../config/config-error.ts';
-import { NO_TRAFFIC_ADVICE } from '../../lib/zero-weight.ts';
+import { NO_TRAFFIC_ADVICE } from '../../model/zero-weight.ts';
 import { addCheckOptions } from './check-options.ts';
 import {
   choiceArg,

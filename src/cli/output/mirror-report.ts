@@ -1,13 +1,13 @@
 // What `history` and `status` report about mirrors.
 import { fetchAllPages, type RegistryClient } from '../../client/index.ts';
-import { findMirrorProblems } from '../../lib/mirror-problems.ts';
+import { findMirrorProblems } from '../../model/mirror-problems.ts';
 import {
   MIRROR_KEY,
   MIRROR_SERVICE,
   mirrorNameOf,
   mirrorStateText,
   type MirrorStatus,
-} from '../../lib/mirror-status.ts';
+} from '../../model/mirror-status.ts';
 import { listMirrors } from '../../mirror/administration.ts';
 import type { Instance__Output } from '../../schema/gen/rollcall/v1/Instance.ts';
 import type { ReadOptions } from '../../schema/gen/rollcall/v1/ReadOptions.ts';

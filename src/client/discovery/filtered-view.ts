@@ -1,6 +1,6 @@
 // A view of a service filtered by tags and port. Lists the healthy instances or, if there are none,
 // recently failed instances as a last resort (`probation`).
-import { countEach, trafficSummary } from '../../lib/no-traffic-reason.ts';
+import { countEach, trafficSummary } from '../../model/no-traffic-reason.ts';
 import type { Exclusion } from '../adapters/exclusions.ts';
 import type { ClientRuntime } from '../core/runtime.ts';
 import type { WatchedService } from './watched-service.ts';

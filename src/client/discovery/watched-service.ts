@@ -1,6 +1,6 @@
 // The local cache of one watched service: all its records, and the instances on probation (recently
 // failed, but usable as a last resort).
-import { noTrafficReason } from '../../lib/no-traffic-reason.ts';
+import { noTrafficReason } from '../../model/no-traffic-reason.ts';
 import { clusterOfToken } from '../../lib/token-cluster.ts';
 import type { Change__Output } from '../../schema/gen/rollcall/v1/Change.ts';
 import type { CheckResult__Output } from '../../schema/gen/rollcall/v1/CheckResult.ts';

@@ -1,6 +1,6 @@
 // Converts the application's registration options to an instance record.
 import { Server as TlsServer } from 'node:tls';
-import { ZERO_WEIGHT_WARNING } from '../../lib/zero-weight.ts';
+import { ZERO_WEIGHT_WARNING } from '../../model/zero-weight.ts';
 import { validService } from '../core/names.ts';
 import type { InstanceSpec } from './registration.ts';
 import { parseInteger, parsePort } from '../core/number-field.ts';

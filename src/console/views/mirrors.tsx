@@ -1,18 +1,18 @@
-// The mirrors, from the metadata of their leases (lib/mirror-status.ts), and their problems.
+// The mirrors, from the metadata of their leases (model/mirror-status.ts), and their problems.
 import type { VNode } from 'preact';
 import { useEffect, useState } from 'preact/hooks';
 import {
   type DefinitionReferences,
   findMirrorProblems,
   type MirrorProblem,
-} from '../../lib/mirror-problems.ts';
+} from '../../model/mirror-problems.ts';
 import {
   lagText,
   MIRROR_KEY,
   MIRROR_SERVICE,
   type MirrorStatus,
   parseStatus,
-} from '../../lib/mirror-status.ts';
+} from '../../model/mirror-status.ts';
 import type { Session } from '../api-client/session.ts';
 import type { History } from '../model/messages.ts';
 import { useResponse } from './use-response.ts';

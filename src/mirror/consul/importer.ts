@@ -1,7 +1,7 @@
 // Decides which of Consul's instances are copied, and delivers them to the mirror engine.
 import { serviceLabel } from '../../consul/names.ts';
 import { DEFAULT_NAMESPACE } from '../../lib/label.ts';
-import { MIRROR_SERVICE } from '../../lib/mirror-status.ts';
+import { MIRROR_SERVICE } from '../../model/mirror-status.ts';
 import type { SourceRecord, SourceSink } from '../source.ts';
 import type { Catalog } from './catalog.ts';
 import { copyOf, isFromRollcall, keyOf, statusOf } from './copy.ts';

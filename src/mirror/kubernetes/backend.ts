@@ -1,7 +1,7 @@
 // A Rollcall instance as a candidate for an endpoint of a Kubernetes Service.
 import { isIPv4, SocketAddress } from 'node:net';
 import { parseAddressRange, parseCidrs, rangeMatcher } from '../../lib/address-range.ts';
-import { MIRROR_KEY } from '../../lib/mirror-status.ts';
+import { MIRROR_KEY } from '../../model/mirror-status.ts';
 import type { Instance__Output } from '../../schema/gen/rollcall/v1/Instance.ts';
 import type { Endpoint } from './objects.ts';
 

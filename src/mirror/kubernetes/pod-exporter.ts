@@ -1,6 +1,6 @@
 // Export to Rollcall: merges the EndpointSlices of each Service into one record for each pod.
 import type { ClientRuntime } from '../../client/index.ts';
-import { DATACENTER_KEY } from '../../lib/mirror-status.ts';
+import { DATACENTER_KEY } from '../../model/mirror-status.ts';
 import { isSelected, type ServicePattern } from '../service-pattern.ts';
 import type { SkippedItems } from '../skipped-items.ts';
 import type { SourceRecord, SourceSink } from '../source.ts';

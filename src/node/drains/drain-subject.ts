@@ -1,5 +1,5 @@
 // What a drain waits for: an instance, and the copies that service definitions have made of it.
-import { parseCopyId } from '../../lib/copy-id.ts';
+import { parseCopyId } from '../../model/copy-id.ts';
 import type { Revision } from '../../lib/ids.ts';
 import { ALL_IN_USE } from '../../lib/instances-in-use.ts';
 import type { RecentChanges } from '../../ports/watch-hub.ts';

@@ -2,7 +2,7 @@
 // ARCHITECTURE.md, "Life of a heartbeat"). The log records only what happens to an instance whose
 // TTL has expired.
 import type { Steps } from '../../lib/time-slicing.ts';
-import { isCopyId } from '../../lib/copy-id.ts';
+import { isCopyId } from '../../model/copy-id.ts';
 import { type Change, type InstanceRecord, hasMissedTtl } from '../../registry/index.ts';
 import { CheckTimers } from './check-timers.ts';
 import { ExpiryBrake } from './expiry-brake.ts';

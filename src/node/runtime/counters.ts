@@ -1,5 +1,5 @@
 // Cheap counters and histograms of this node's activity since the process started.
-import { isCopyId } from '../../lib/copy-id.ts';
+import { isCopyId } from '../../model/copy-id.ts';
 import { Histogram } from '../../lib/histogram.ts';
 import type { ErrorCode } from '../../lib/registry-error.ts';
 import type { RemovalReason } from '../../ports/node-metrics.ts';

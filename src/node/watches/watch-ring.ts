@@ -2,7 +2,7 @@
 // before and after each change, so any state in its range can be rebuilt. The oldest groups are
 // evicted by change count and by bytes.
 import { assert } from '../../lib/assert.ts';
-import { parseCopyId } from '../../lib/copy-id.ts';
+import { parseCopyId } from '../../model/copy-id.ts';
 import { type Revision, nextRevision, revision } from '../../lib/ids.ts';
 import type { RecentChanges } from '../../ports/watch-hub.ts';
 import type { RevisionChanges, InstanceRecord } from '../../registry/index.ts';

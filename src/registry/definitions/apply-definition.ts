@@ -1,5 +1,5 @@
 // Applies, previews and rejects the commands that put and delete service definitions.
-import { isCopyId } from '../../lib/copy-id.ts';
+import { isCopyId } from '../../model/copy-id.ts';
 import type { Revision } from '../../lib/ids.ts';
 import { entriesOf, findInstance, findService, type InstanceEntry } from '../catalog.ts';
 import { sameBytes } from '../codec/body-scan.ts';

@@ -1,7 +1,7 @@
 // Builds the body of a copy from the canonical bytes of its original, without decoding metadata and
 // tags. The result equals what encodeBody would write.
 import protobuf from 'protobufjs/minimal.js';
-import { copyId } from '../../lib/copy-id.ts';
+import { copyId } from '../../model/copy-id.ts';
 import { type Ports, portsOf } from '../codec/body-scan.ts';
 import { ByteWriter } from '../codec/byte-writer.ts';
 import { writeMap, writeNumber, writeNumberValue, writeText } from '../codec/protobuf-fields.ts';

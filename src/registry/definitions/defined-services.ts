@@ -1,7 +1,7 @@
 // The stored definitions and their members. Only the definitions and the instance records are
 // replicated. The members and indexes are derived from them, and rebuilt when the state is loaded.
 import { defined } from '../../lib/assert.ts';
-import { parseCopyId } from '../../lib/copy-id.ts';
+import { parseCopyId } from '../../model/copy-id.ts';
 import { type Catalog, findInstance, type InstanceEntry } from '../catalog.ts';
 import {
   definitionKey,

@@ -1,5 +1,5 @@
 // Read access to the service definitions, for the node and the APIs.
-import { copyId } from '../../lib/copy-id.ts';
+import { copyId } from '../../model/copy-id.ts';
 import { type Revision, revision } from '../../lib/ids.ts';
 import type { Steps } from '../../lib/time-slicing.ts';
 import { checkAccess, mayDefine } from '../access/authorize.ts';

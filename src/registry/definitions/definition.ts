@@ -1,7 +1,7 @@
 // A service definition (docs/adr/0044): which instances are members of a service, how its traffic
 // is split, and where it fails over. The functions here depend only on a definition and one record.
-import { isCopyId } from '../../lib/copy-id.ts';
-import { DATACENTER_KEY } from '../../lib/mirror-status.ts';
+import { isCopyId } from '../../model/copy-id.ts';
+import { DATACENTER_KEY } from '../../model/mirror-status.ts';
 import { hasMetadataKey, portsOf } from '../codec/body-scan.ts';
 import { matchesAttributes, type Selector } from '../selector.ts';
 import type { InstanceRecord } from '../types.ts';

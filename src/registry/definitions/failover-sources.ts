@@ -1,6 +1,6 @@
 // The instances that services can fail over to, collected once per command. They do not depend on
 // the order in which the command updates the services.
-import { isCopyId } from '../../lib/copy-id.ts';
+import { isCopyId } from '../../model/copy-id.ts';
 import { type Catalog, entriesOf, findService, type InstanceEntry } from '../catalog.ts';
 import {
   type DefinedService,

@@ -1,6 +1,6 @@
 // Writes the instance records that follow from the definitions, as part of one command's revision.
 // Each instance appears at most once in the result, even if the command itself also changed it.
-import { copyId } from '../../lib/copy-id.ts';
+import { copyId } from '../../model/copy-id.ts';
 import type { Revision } from '../../lib/ids.ts';
 import { findInstance } from '../catalog.ts';
 import { sameBytes } from '../codec/body-scan.ts';

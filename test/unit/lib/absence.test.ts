@@ -1,6 +1,6 @@
 // The one-line service summary shared by nodes and clients.
 import { expect, test } from 'vitest';
-import { countEach, trafficSummary } from '../../../src/lib/no-traffic-reason.ts';
+import { countEach, trafficSummary } from '../../../src/model/no-traffic-reason.ts';
 
 const summary = (registered: number, reasons: readonly (string | undefined)[]): string =>
   trafficSummary({

@@ -5,7 +5,7 @@ import { execFile } from 'node:child_process';
 import { promisify } from 'node:util';
 import { aroundAll, test } from 'vitest';
 import { assert, defined } from '../../../../src/lib/assert.ts';
-import type { MirrorStatus } from '../../../../src/lib/mirror-status.ts';
+import type { MirrorStatus } from '../../../../src/model/mirror-status.ts';
 import { listMirrors } from '../../../../src/mirror/administration.ts';
 import type { Finding } from '../../../../src/mirror/consul/findings.ts';
 import { NEWEST_LEVEL } from '../../../../src/registry/index.ts';

@@ -3,7 +3,7 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { RegistryClient } from '../../../../src/client/index.ts';
 import { defined } from '../../../../src/lib/assert.ts';
-import type { MirrorStatus } from '../../../../src/lib/mirror-status.ts';
+import type { MirrorStatus } from '../../../../src/model/mirror-status.ts';
 import { listMirrors } from '../../../../src/mirror/administration.ts';
 import type {
   Instance,

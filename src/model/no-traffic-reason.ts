@@ -1,6 +1,6 @@
 // Short explanations of why instances get no traffic, shared by the node and by clients that watch
 // a service.
-import { plural } from './plural.ts';
+import { plural } from '../lib/plural.ts';
 
 /** The state that determines whether an instance gets traffic. */
 export interface TrafficState {
