@@ -5,7 +5,7 @@ import { existsSync, mkdirSync, readFileSync, renameSync, rmSync, writeFileSync 
 import { join } from 'node:path';
 import { messageOf } from '../lib/errors.ts';
 import type { CertificateAuthority, IssuedCertificate } from '../net/tls/certificate.ts';
-import { certificatesIn, parsePrivateKey, decodePem } from '../net/tls/pem.ts';
+import { certificatesIn, parsePrivateKey, decodePem } from '../lib/pem.ts';
 import { CommandFailed } from './context.ts';
 import { EXIT } from '../lib/exit-codes.ts';
 

@@ -1,7 +1,7 @@
 // Parses and validates host:port addresses from flags and files.
 import { isIPv6 } from 'node:net';
 import type { Address } from '../lib/address.ts';
-import { invalidCharacter } from '../input/invalid-character.ts';
+import { invalidCharacter } from '../model/values/invalid-character.ts';
 
 const HOST = /^[A-Za-z0-9]([A-Za-z0-9._-]{0,251}[A-Za-z0-9])?$/;
 

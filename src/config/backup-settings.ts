@@ -1,7 +1,7 @@
 // Settings of scheduled backups.
 import { isAbsolute, relative, sep } from 'node:path';
 import { z } from 'zod';
-import { parseDuration } from '../input/duration.ts';
+import { parseDuration } from '../model/values/duration.ts';
 import { ConfigError } from './config-error.ts';
 import { withHelp } from './field-help.ts';
 import { integer, path } from './value-schemas.ts';

@@ -1,6 +1,6 @@
 // Settings of the Consul-compatible API, and the schemas of their values.
 import { z } from 'zod';
-import { parseDuration } from '../input/duration.ts';
+import { parseDuration } from '../model/values/duration.ts';
 import type { AddressRange } from '../lib/address-range.ts';
 import { addressRanges } from './address-lists.ts';
 import { oneOf, withHelp } from './field-help.ts';

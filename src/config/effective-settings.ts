@@ -1,6 +1,6 @@
 // The settings under their public names, for comparing and reporting configurations.
 import { REDACTED, redactSecrets } from '../lib/redact-secrets.ts';
-import { isInlinePem } from '../net/tls/pem.ts';
+import { isInlinePem } from '../lib/pem.ts';
 import { fields, type ParsedConfig } from './schema.ts';
 
 export interface EffectiveSetting {

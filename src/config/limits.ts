@@ -1,7 +1,7 @@
 // All client-visible limits. This table defines the `--limit-…` flags, the file keys under
 // `limits:` and the ROLLCALL_LIMIT_… variables, whose names are derived from the camelCase keys.
-import { HOUR, KIB, type LimitSpec, MIB, SECOND } from './limit-spec.ts';
-import { recordLimitSpecs } from './record-limits.ts';
+import { HOUR, KIB, type LimitSpec, MIB, SECOND } from '../model/limit-spec.ts';
+import { recordLimitSpecs } from '../model/instance/record-limits.ts';
 
 export const limitSpecs = {
   ...recordLimitSpecs,

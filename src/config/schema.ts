@@ -1,6 +1,6 @@
 // Node configuration schema: the source of all flags, variables, file keys and --help.
 import { z } from 'zod';
-import { parseDuration } from '../input/duration.ts';
+import { parseDuration } from '../model/values/duration.ts';
 import { backupFields } from './backup-settings.ts';
 import { consulFields } from './consul-settings.ts';
 import { type FieldHelp, oneOf, withHelp } from './field-help.ts';

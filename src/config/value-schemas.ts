@@ -1,8 +1,8 @@
 // Schemas of the values that settings take: numbers, names, addresses and switches.
 import { z } from 'zod';
-import type { parseDuration } from '../input/duration.ts';
-import { invalidCharacter } from '../input/invalid-character.ts';
-import { parseWholeNumber } from '../input/whole-number.ts';
+import type { parseDuration } from '../model/values/duration.ts';
+import { invalidCharacter } from '../model/values/invalid-character.ts';
+import { parseWholeNumber } from '../model/values/whole-number.ts';
 import { isWildcard } from '../lib/address.ts';
 import { DNS_LABEL } from './address-lists.ts';
 import { addressProblem, parseAddress } from './address.ts';

@@ -9,7 +9,7 @@ import {
   rangeText,
   rangeSize,
 } from '../lib/ipv4.ts';
-import { parseWholeNumber } from '../input/whole-number.ts';
+import { parseWholeNumber } from '../model/values/whole-number.ts';
 
 export const DEFAULT_VIRTUAL_CIDR = rangeText(DEFAULT_VIRTUAL_RANGE);
 /**

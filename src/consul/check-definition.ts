@@ -1,5 +1,5 @@
 // Parses the checks in Consul's requests and service definitions.
-import { InputError } from '../input/input-error.ts';
+import { InputError } from '../model/values/input-error.ts';
 import type { RawValue } from '../input/raw-value.ts';
 import type { CheckStatus, CheckTarget, ReportedTarget } from '../registry/index.ts';
 import { readProbe } from './check-probe.ts';

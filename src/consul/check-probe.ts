@@ -1,7 +1,7 @@
 // Parses what an active Consul check probes: the URL of an HTTP check, or the address of a TCP or
 // gRPC check. Errors do not quote a URL, which may contain a password.
 import { unescape } from 'node:querystring';
-import { hostProblem } from '../input/host.ts';
+import { hostProblem } from '../model/values/host.ts';
 import type { RawValue } from '../input/raw-value.ts';
 import { type CheckTarget, EMPTY_GRPC_TARGET, EMPTY_HTTP_TARGET } from '../registry/index.ts';
 import { type Fields, readText } from './json-fields.ts';

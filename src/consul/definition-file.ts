@@ -1,6 +1,6 @@
 // Reads the services in a Consul agent's JSON configuration file, for `rollcall register --file`.
 // Each becomes the instance that a client on the service's host would register through the API.
-import { InputError } from '../input/input-error.ts';
+import { InputError } from '../model/values/input-error.ts';
 import type { InstanceDefinition } from '../input/instance-definition.ts';
 import type { RawMap, RawValue } from '../input/raw-value.ts';
 import { plainHost } from './check-probe.ts';

@@ -1,6 +1,6 @@
 // Reads Consul's JSON: keys ignore case and underscores, null means absent, and an unknown field is
 // an error only if it has a value, because clients send every field of their own version.
-import { InputError } from '../input/input-error.ts';
+import { InputError } from '../model/values/input-error.ts';
 import { isRawMap, type RawValue } from '../input/raw-value.ts';
 import { nearestWord } from '../lib/nearest-word.ts';
 import { printable } from '../lib/printable.ts';

@@ -1,5 +1,5 @@
 // Parses the bodies of Consul's check and catalog writes. Each function throws InputError.
-import { InputError } from '../input/input-error.ts';
+import { InputError } from '../model/values/input-error.ts';
 import type { RawValue } from '../input/raw-value.ts';
 import type { CheckStatus } from '../registry/index.ts';
 import {

@@ -1,7 +1,7 @@
 // Parses a Consul service: the body of agent/service/register, an entry of a configuration file, or
 // the Service of catalog/register.
-import { hostProblem } from '../input/host.ts';
-import { InputError } from '../input/input-error.ts';
+import { hostProblem } from '../model/values/host.ts';
+import { InputError } from '../model/values/input-error.ts';
 import type { RawValue } from '../input/raw-value.ts';
 import { isWildcard } from '../lib/address.ts';
 import { type CheckDefinition, checkFields, readAgentCheck } from './check-definition.ts';

@@ -1,8 +1,8 @@
 // Parses access rules, such as `register,deregister:payments/* read:*`.
-import { InputError } from './input-error.ts';
+import { InputError } from '../model/values/input-error.ts';
 import { DEFAULT_NAMESPACE } from '../lib/label.ts';
 import { nearestWord } from '../lib/nearest-word.ts';
-import { invalidCharacter } from './invalid-character.ts';
+import { invalidCharacter } from '../model/values/invalid-character.ts';
 
 /** The permissions that `all` expands to. Each implies `dns`. */
 const API_PERMISSIONS = ['read', 'register', 'deregister', 'operate'] as const;

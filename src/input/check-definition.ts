@@ -10,9 +10,9 @@ import {
   type Target,
   parseTarget,
   parseShorthand,
-} from './check-text.ts';
-import { InputError } from './input-error.ts';
-import { readMilliseconds } from './duration.ts';
+} from '../model/instance/check-text.ts';
+import { InputError } from '../model/values/input-error.ts';
+import { readMilliseconds } from '../model/values/duration.ts';
 import {
   listOf,
   mapOf,
@@ -22,7 +22,7 @@ import {
   readName,
   readBoolean,
   readText,
-} from './fields.ts';
+} from '../model/values/fields.ts';
 import { protoName, type MappingSpec, matchFields, readFields } from './named-fields.ts';
 import { isRawMap, type RawValue } from './raw-value.ts';
 

@@ -2,8 +2,8 @@
 // documents, several documents, lists or API responses.
 import { messageOf } from '../lib/errors.ts';
 import type { Definition } from '../schema/gen/rollcall/v1/Definition.ts';
-import { InputError } from './input-error.ts';
-import { listOf, readName } from './fields.ts';
+import { InputError } from '../model/values/input-error.ts';
+import { listOf, readName } from '../model/values/fields.ts';
 import { isRawMap, parseRawDocuments, type RawMap, type RawValue } from './raw-value.ts';
 import { readDefinition, unwrapResponse } from './service-definition.ts';
 import { readServiceManifest, type ServiceManifest } from './service-manifest.ts';

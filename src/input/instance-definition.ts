@@ -4,9 +4,9 @@
 import type { HealthCheck } from '../schema/gen/rollcall/v1/HealthCheck.ts';
 import type { Instance } from '../schema/gen/rollcall/v1/Instance.ts';
 import { readCheck } from './check-definition.ts';
-import type { CheckedAddress } from './check-text.ts';
-import { InputError } from './input-error.ts';
-import { readMilliseconds } from './duration.ts';
+import type { CheckedAddress } from '../model/instance/check-text.ts';
+import { InputError } from '../model/values/input-error.ts';
+import { readMilliseconds } from '../model/values/duration.ts';
 import {
   type FieldReader,
   listOf,
@@ -19,7 +19,7 @@ import {
   readName,
   readBoolean,
   readText,
-} from './fields.ts';
+} from '../model/values/fields.ts';
 import { foreignFormatError, isConsulFile } from './foreign-format.ts';
 import {
   protoName,

@@ -1,9 +1,9 @@
 // Parses a file that names instances: a list of ids, a table with an id column, or any file of
 // instance definitions.
 import { unquote } from '../lib/unquote.ts';
-import { readName } from './fields.ts';
+import { readName } from '../model/values/fields.ts';
 import { isConsulFile } from './foreign-format.ts';
-import { InputError } from './input-error.ts';
+import { InputError } from '../model/values/input-error.ts';
 import { extractInstances, type InstanceDefinition, readInstance } from './instance-definition.ts';
 import { protoName } from './named-fields.ts';
 import { isRawMap, parseRawDocuments, type RawMap, type RawValue } from './raw-value.ts';

@@ -1,7 +1,7 @@
 // Large JSON batches: finds the elements of the list with a linear scan, so that each can be
 // checked for size and parsed separately, with time slicing.
 import type { Steps } from '../lib/time-slicing.ts';
-import { InputError } from './input-error.ts';
+import { InputError } from '../model/values/input-error.ts';
 import { isRawMap, parseRawJson, type RawValue } from './raw-value.ts';
 
 /**

@@ -1,10 +1,10 @@
 // Matches the keys of a mapping to proto field names, in any naming style. Unknown keys are
 // rejected with a suggestion.
-import { InputError } from './input-error.ts';
-import type { FieldReader } from './fields.ts';
+import { InputError } from '../model/values/input-error.ts';
+import type { FieldReader } from '../model/values/fields.ts';
 import { nearestWord } from '../lib/nearest-word.ts';
 import type { RawValue, RawMap } from './raw-value.ts';
-import { parseWholeNumber } from './whole-number.ts';
+import { checkUnit } from '../model/values/duration.ts';
 
 /** The fields allowed in one kind of mapping. */
 export interface MappingSpec {
@@ -53,13 +53,6 @@ export function resolveField(
 ): string | undefined {
   const names = [name, `${name}_ms`, Object.hasOwn(aliases, name) ? aliases[name] : undefined];
   return names.find((one) => one !== undefined && Object.hasOwn(readers, one));
-}
-
-/** Requires a unit in the value of a duration whose key has no `_ms` suffix. */
-export function checkUnit(path: string, value: RawValue): void {
-  const number = typeof value === 'string' ? parseWholeNumber(value) : undefined;
-  if (number === undefined) return;
-  throw new InputError(path, `${number} has no unit: use ${number}s or ${number}ms`);
 }
 
 /** Applies each field's reader. Undefined results are omitted. */

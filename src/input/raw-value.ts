@@ -3,18 +3,9 @@
 import { parse as parseJson } from 'lossless-json';
 import { messageOf } from '../lib/errors.ts';
 import { parseYamlDocuments } from './yaml-documents.ts';
+import type { RawValue } from '../model/values/fields.ts';
 
-/**
- * Strings, numbers and booleans are kept as text. Null is an explicit null or an empty YAML value.
- */
-export type RawValue = string | null | readonly RawValue[] | RawMap;
-
-export interface RawMap {
-  readonly [key: string]: RawValue;
-}
-
-export const isRawMap = (value: RawValue | undefined): value is RawMap =>
-  typeof value === 'object' && value !== null && !Array.isArray(value);
+export { isRawMap, type RawMap, type RawValue } from '../model/values/fields.ts';
 
 const MAX_CHARACTERS = 8 * 1024 * 1024;
 

@@ -4,7 +4,7 @@ import type { Definition } from '../schema/gen/rollcall/v1/Definition.ts';
 import type { PortMap } from '../schema/gen/rollcall/v1/PortMap.ts';
 import type { Selector } from '../schema/gen/rollcall/v1/Selector.ts';
 import type { Subset } from '../schema/gen/rollcall/v1/Subset.ts';
-import { InputError } from './input-error.ts';
+import { InputError } from '../model/values/input-error.ts';
 import {
   type FieldReader,
   integerReader,
@@ -16,10 +16,10 @@ import {
   reader,
   readName,
   readText,
-} from './fields.ts';
+} from '../model/values/fields.ts';
 import { type MappingSpec, matchFields, readFields } from './named-fields.ts';
 import { isRawMap, type RawValue } from './raw-value.ts';
-import { parseWholeNumber } from './whole-number.ts';
+import { parseWholeNumber } from '../model/values/whole-number.ts';
 
 export const pathTo = (path: string, key: string): string => (path === '' ? key : `${path}.${key}`);
 

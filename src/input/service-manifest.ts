@@ -1,11 +1,11 @@
 // Converts a Kubernetes v1 Service manifest to the selector and ports of a service definition.
 import { nearestWord } from '../lib/nearest-word.ts';
 import type { PortMap } from '../schema/gen/rollcall/v1/PortMap.ts';
-import { InputError } from './input-error.ts';
-import { integerReader, listOf, mapOf, oneOf, readName, readText } from './fields.ts';
+import { InputError } from '../model/values/input-error.ts';
+import { integerReader, listOf, mapOf, oneOf, readName, readText } from '../model/values/fields.ts';
 import { isRawMap, type RawMap, type RawValue } from './raw-value.ts';
 import { pathTo } from './service-definition.ts';
-import { parseWholeNumber } from './whole-number.ts';
+import { parseWholeNumber } from '../model/values/whole-number.ts';
 
 export interface ServiceManifest {
   /** '' if the manifest has none. */

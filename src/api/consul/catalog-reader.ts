@@ -14,7 +14,7 @@ import {
   type View,
 } from '../../registry/index.ts';
 import { ListCache } from '../handlers/list-cache.ts';
-import { parseNamespace } from '../validation/text.ts';
+import { parseNamespace } from '../../model/values/text.ts';
 import { type CachedEntry, EntryCache } from './entry-cache.ts';
 import { indexOf } from './entry-index.ts';
 import type { JsonBody } from './json-body.ts';

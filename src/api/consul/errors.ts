@@ -1,5 +1,5 @@
 // Maps errors to the statuses and plain-text bodies that Consul's clients expect.
-import { InputError } from '../../input/input-error.ts';
+import { InputError } from '../../model/values/input-error.ts';
 import { maskTokens } from '../../lib/token-text.ts';
 import { type Failure, toFailure } from '../handlers/failure.ts';
 import { HttpError, type HttpFailure, parserError, STATUSES } from '../http/status.ts';

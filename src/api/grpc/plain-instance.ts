@@ -4,10 +4,10 @@
 import { DEFAULT_NAMESPACE } from '../../lib/label.ts';
 import type { RegisterItem } from '../../registry/index.ts';
 import { allocateTransient } from '../../registry/record-memory.ts';
-import { hostProblem } from '../../input/host.ts';
+import { hostProblem } from '../../model/values/host.ts';
 import type { ApiLimits } from '../validation/limits.ts';
 import { defaultTtlMs, defaultWeight } from '../validation/instance.ts';
-import { MAX_PORT } from '../validation/text.ts';
+import { MAX_PORT } from '../../model/values/text.ts';
 import {
   compareTexts,
   copy,

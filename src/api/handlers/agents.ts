@@ -13,7 +13,7 @@ import { authorizeRead, viewOf } from '../auth/principal.ts';
 import { checkAgent } from '../validation/instance.ts';
 import { parseCurrentRead, parseNamespaceOrAll, parsePageSize } from '../validation/request.ts';
 import { defaultRead, type InputOf } from '../validation/request-types.ts';
-import { checkText, parseNamespace } from '../validation/text.ts';
+import { checkText, parseNamespace } from '../../model/values/text.ts';
 import type { CallContext, Caller } from './caller.ts';
 import { readOptions } from './lists.ts';
 import { submit, toError } from './registrations.ts';

@@ -28,7 +28,7 @@ import { parseDefinition } from '../validation/definition.ts';
 import type { ApiLimits } from '../validation/limits.ts';
 import { parseCurrentRead, parseNamespaceOrAll, parsePageSize } from '../validation/request.ts';
 import { defaultRead, type InputOf } from '../validation/request-types.ts';
-import { checkLabel, checkText, parseNamespace } from '../validation/text.ts';
+import { checkLabel, checkText, parseNamespace } from '../../model/values/text.ts';
 import type { CallContext, Caller } from './caller.ts';
 import { readOptions } from './lists.ts';
 

@@ -10,7 +10,7 @@ import { authorizeRead, viewOf } from '../auth/principal.ts';
 import { readOptions } from './lists.ts';
 import type { InputOf } from '../validation/request-types.ts';
 import { parseCurrentRead } from '../validation/request.ts';
-import { checkText, parseNamespace } from '../validation/text.ts';
+import { checkText, parseNamespace } from '../../model/values/text.ts';
 
 export async function explain(
   context: CallContext,

@@ -35,7 +35,7 @@ import {
   parseGrantName,
 } from '../validation/grant.ts';
 import { staleRead } from '../validation/request.ts';
-import { checkText } from '../validation/text.ts';
+import { checkText } from '../../model/values/text.ts';
 
 /** `token` is '' if no new token was created. */
 export type GrantResponse = MessageOf<'GrantResponse'>;

@@ -22,7 +22,7 @@ import { authorizeRead, viewOf } from '../auth/principal.ts';
 import { countFitting, readOptions } from './lists.ts';
 import type { InputOf } from '../validation/request-types.ts';
 import { parsePageSize, parseCurrentRead, parseNamespaceOrAll } from '../validation/request.ts';
-import { checkInstanceOrCopyId, checkLabel } from '../validation/text.ts';
+import { checkInstanceOrCopyId, checkLabel } from '../../model/values/text.ts';
 
 export const DEFAULT_PAGE_SIZE = 100;
 /** Size allowance for an entry's text fields, excluding the instance. */

@@ -19,7 +19,7 @@ import { readOptions } from './lists.ts';
 import { pinRevision } from './pin-revision.ts';
 import type { InputOf } from '../validation/request-types.ts';
 import { parseRead } from '../validation/request.ts';
-import { checkInstanceOrCopyId, parseNamespace } from '../validation/text.ts';
+import { checkInstanceOrCopyId, parseNamespace } from '../../model/values/text.ts';
 
 /** The message suggests `explain`, which every API offers. */
 export const noSuchInstance = (): RegistryError =>

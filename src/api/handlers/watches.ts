@@ -10,7 +10,7 @@ import { notCurrent } from './health.ts';
 import { redactingFormat } from './redacting-format.ts';
 import { defaultSelector, type WatchInput } from '../validation/request-types.ts';
 import { parseCurrentRead, parseSelector, staleRead } from '../validation/request.ts';
-import { checkCount, checkInstanceOrCopyId } from '../validation/text.ts';
+import { checkCount, checkInstanceOrCopyId } from '../../model/values/text.ts';
 import { reauthorizeStream } from '../auth/stream-reauthorization.ts';
 
 /**

@@ -14,7 +14,7 @@ import { isExpected } from '../handlers/failure.ts';
 import { SMALL_RESPONSE_BYTES } from '../handlers/unread-responses.ts';
 import { ownerOf, resolvePrincipal } from '../auth/principal.ts';
 import { clientOriginOf } from '../auth/origin.ts';
-import { InputError } from '../../input/input-error.ts';
+import { InputError } from '../../model/values/input-error.ts';
 import type { RawValue } from '../../input/raw-value.ts';
 import type { Schema } from './schema.ts';
 import { HttpError, type HttpFailure } from './status.ts';

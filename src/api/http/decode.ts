@@ -1,5 +1,5 @@
 // Converts parsed requests to handler inputs, with the same tables as the gRPC decoder.
-import { InputError } from '../../input/input-error.ts';
+import { InputError } from '../../model/values/input-error.ts';
 import { type Revision, revision } from '../../lib/ids.ts';
 import { runSteps, mapInSteps, type Steps } from '../../lib/time-slicing.ts';
 import type { Protos } from '../../schema/messages.ts';

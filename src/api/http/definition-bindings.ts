@@ -1,6 +1,6 @@
 // HTTP parameters of PutDefinition.
-import { InputError } from '../../input/input-error.ts';
-import { readBoolean } from '../../input/fields.ts';
+import { InputError } from '../../model/values/input-error.ts';
+import { readBoolean } from '../../model/values/fields.ts';
 import { isRawMap, type RawValue } from '../../input/raw-value.ts';
 import { readDefinition, unwrapResponse } from '../../input/service-definition.ts';
 import type { Definition } from '../../schema/gen/rollcall/v1/Definition.ts';

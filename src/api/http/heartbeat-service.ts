@@ -1,8 +1,8 @@
 // The heartbeat route for one instance, optionally with its full record.
 import { RegistryError } from '../../lib/registry-error.ts';
 import { runSteps } from '../../lib/time-slicing.ts';
-import { InputError } from '../../input/input-error.ts';
-import { readName } from '../../input/fields.ts';
+import { InputError } from '../../model/values/input-error.ts';
+import { readName } from '../../model/values/fields.ts';
 import { readInstance } from '../../input/instance-definition.ts';
 import { protoName } from '../../input/named-fields.ts';
 import { isRawMap, type RawValue } from '../../input/raw-value.ts';

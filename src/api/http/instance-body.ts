@@ -6,8 +6,8 @@ import {
   readInstance,
   REQUIRED_FIELDS,
 } from '../../input/instance-definition.ts';
-import { InputError } from '../../input/input-error.ts';
-import type { FieldReader } from '../../input/fields.ts';
+import { InputError } from '../../model/values/input-error.ts';
+import type { FieldReader } from '../../model/values/fields.ts';
 import { protoName } from '../../input/named-fields.ts';
 import { isRawMap, type RawValue } from '../../input/raw-value.ts';
 import { customSchema, type Schema } from './schema.ts';

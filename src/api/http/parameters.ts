@@ -7,9 +7,9 @@ import {
   readName,
   reader,
   readText,
-} from '../../input/fields.ts';
-import { InputError } from '../../input/input-error.ts';
-import { readMilliseconds } from '../../input/duration.ts';
+} from '../../model/values/fields.ts';
+import { InputError } from '../../model/values/input-error.ts';
+import { readMilliseconds } from '../../model/values/duration.ts';
 import { type Timestamp, readTimestamp, unixTimeOf } from '../../input/timestamp.ts';
 import type { Revision } from '../../lib/ids.ts';
 import { runSteps } from '../../lib/time-slicing.ts';

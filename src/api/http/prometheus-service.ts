@@ -10,7 +10,7 @@ import type { Caller } from '../handlers/caller.ts';
 import { openInstanceList } from '../handlers/lists.ts';
 import { authorizeStats } from '../handlers/node-status.ts';
 import { defaultSelector, type ReadInput } from '../validation/request-types.ts';
-import { readName } from '../../input/fields.ts';
+import { readName } from '../../model/values/fields.ts';
 import { countUnread, type HandlerContext, type Route, route } from './call.ts';
 import { createMetrics } from './metrics.ts';
 import { serviceMetrics } from './metrics-services.ts';

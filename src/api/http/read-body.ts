@@ -4,7 +4,7 @@ import type { IncomingMessage } from 'node:http';
 import { messageOf } from '../../lib/errors.ts';
 import type { Steps } from '../../lib/time-slicing.ts';
 import { decodeText } from '../../input/decode-text.ts';
-import { InputError } from '../../input/input-error.ts';
+import { InputError } from '../../model/values/input-error.ts';
 import { MAX_VALUE_CHARACTERS, parseJsonList } from '../../input/json-list.ts';
 import { protoName } from '../../input/named-fields.ts';
 import { parseRawJson, type RawValue } from '../../input/raw-value.ts';

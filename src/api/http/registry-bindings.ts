@@ -2,12 +2,12 @@
 import { mapInSteps } from '../../lib/time-slicing.ts';
 import { ZERO_WEIGHT_WARNING } from '../../model/zero-weight.ts';
 import type { Instance } from '../../schema/gen/rollcall/v1/Instance.ts';
-import { InputError } from '../../input/input-error.ts';
-import { readMilliseconds } from '../../input/duration.ts';
-import { oneOf, readName, reader, readBoolean, readText } from '../../input/fields.ts';
+import { InputError } from '../../model/values/input-error.ts';
+import { readMilliseconds } from '../../model/values/duration.ts';
+import { oneOf, readName, reader, readBoolean, readText } from '../../model/values/fields.ts';
 import { isRawMap } from '../../input/raw-value.ts';
 import { parseDrain } from '../handlers/drains.ts';
-import { checkCount } from '../validation/text.ts';
+import { checkCount } from '../../model/values/text.ts';
 import { bind, type Bindings } from './binding.ts';
 import type { HandlerContext, RouteResponse } from './call.ts';
 import { withNamespace, STATUS_NAMES } from './decode.ts';

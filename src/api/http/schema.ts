@@ -1,8 +1,8 @@
 // Builds the zod schemas for query strings and bodies, which validate requests and generate
 // /openapi.json. The lenient field parsers in input/ parse the values.
 import { z } from 'zod';
-import { InputError } from '../../input/input-error.ts';
-import type { FieldReader, FieldSchema } from '../../input/fields.ts';
+import { InputError } from '../../model/values/input-error.ts';
+import type { FieldReader, FieldSchema } from '../../model/values/fields.ts';
 import { matchFields } from '../../input/named-fields.ts';
 import { isRawMap, type RawValue } from '../../input/raw-value.ts';
 

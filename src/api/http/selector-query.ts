@@ -1,6 +1,13 @@
 // Parses the instance selector of a list or watch from the query string.
 import { z } from 'zod';
-import { type FieldReader, listOf, mapOf, oneOf, reader, readText } from '../../input/fields.ts';
+import {
+  type FieldReader,
+  listOf,
+  mapOf,
+  oneOf,
+  reader,
+  readText,
+} from '../../model/values/fields.ts';
 import { runSteps } from '../../lib/time-slicing.ts';
 import type { SelectorInput } from '../validation/request-types.ts';
 import { converterOf, STATUS_NAMES } from './decode.ts';

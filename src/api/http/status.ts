@@ -3,7 +3,7 @@
 import { jsonText } from '../../lib/json-text.ts';
 import { maskTokens } from '../../lib/token-text.ts';
 import { ACCESS_CONTROL_OFF } from '../../net/tls/rejection.ts';
-import { InputError } from '../../input/input-error.ts';
+import { InputError } from '../../model/values/input-error.ts';
 import { type Failure, type FailureStatus, toFailure } from '../handlers/failure.ts';
 
 export const STATUSES = {

@@ -1,7 +1,7 @@
 // Serves the call table over HTTP. Unless a call has a custom parameter mapping (see binding.ts),
 // its query parameters are the fields of its request message.
 import type protobuf from 'protobufjs';
-import { type FieldReader, readBoolean, readText } from '../../input/fields.ts';
+import { type FieldReader, readBoolean, readText } from '../../model/values/fields.ts';
 import { defined } from '../../lib/assert.ts';
 import type { Slicer, Steps } from '../../lib/time-slicing.ts';
 import { publicSchema } from '../../schema/protos.ts';

@@ -1,7 +1,7 @@
 // The watch route, which streams changes as server-sent events.
 import { invalidArgument, RegistryError } from '../../lib/registry-error.ts';
-import { readMilliseconds } from '../../input/duration.ts';
-import { readText } from '../../input/fields.ts';
+import { readMilliseconds } from '../../model/values/duration.ts';
+import { readText } from '../../model/values/fields.ts';
 import type { OpenStreams } from '../handlers/open-streams.ts';
 import { openWatch } from '../handlers/watches.ts';
 import { type HandlerContext, headerOf, type Route, route } from './call.ts';

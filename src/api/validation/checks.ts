@@ -13,8 +13,8 @@ import {
   redactPath,
   type TlsSettings,
 } from '../../registry/index.ts';
-import { certificatesIn, normalizePem } from '../../net/tls/pem.ts';
-import { invalidCharacter } from '../../input/invalid-character.ts';
+import { certificatesIn, normalizePem } from '../../lib/pem.ts';
+import { invalidCharacter } from '../../model/values/invalid-character.ts';
 import type { ApiLimits } from './limits.ts';
 import type { HealthCheckInput } from './request-types.ts';
 import {
@@ -25,7 +25,7 @@ import {
   checkText,
   quoted,
   rejectToken,
-} from './text.ts';
+} from '../../model/values/text.ts';
 
 const DEFAULT_INTERVAL_MS = 10_000;
 const DEFAULT_TIMEOUT_MS = 2_000;

@@ -5,7 +5,7 @@ import { type NodeId, nodeId } from '../../lib/ids.ts';
 import { invalidArgument } from '../../lib/registry-error.ts';
 import type { Member } from '../../ports/peer-protocol.ts';
 import type { MemberInput } from './request-types.ts';
-import { checkLabel, checkPort, checkText } from './text.ts';
+import { checkLabel, checkPort, checkText } from '../../model/values/text.ts';
 
 /** Matches --node-id (config/schema.ts); not configurable. */
 const NODE_ID_BYTES = 63;

@@ -11,7 +11,7 @@ import {
 import type { ApiLimits } from './limits.ts';
 import { parseSelector } from './request.ts';
 import type { InputOf, SelectorInput } from './request-types.ts';
-import { checkCount, checkLabel, checkPort, parseNamespace } from './text.ts';
+import { checkCount, checkLabel, checkPort, parseNamespace } from '../../model/values/text.ts';
 
 export const MAX_PORT_MAPS = 64;
 export const MAX_SUBSETS = 8;

@@ -5,12 +5,12 @@ import { invalidArgument } from '../../lib/registry-error.ts';
 import { adoptedTokenIn, hasToken, TOKEN_AS_NAME_ERROR } from '../../lib/token-text.ts';
 import { isDnsRule, type MakeGrant, type Credential, type Rule } from '../../registry/index.ts';
 import { parseRules } from '../../input/access-rules.ts';
-import { InputError } from '../../input/input-error.ts';
-import { invalidCharacter } from '../../input/invalid-character.ts';
+import { InputError } from '../../model/values/input-error.ts';
+import { invalidCharacter } from '../../model/values/invalid-character.ts';
 import { digestOfToken } from '../auth/credentials.ts';
 import type { ApiLimits } from './limits.ts';
 import type { ChangeGrantInput, CreateGrantInput } from './request-types.ts';
-import { checkCount, checkSize, checkText, rejectToken } from './text.ts';
+import { checkCount, checkSize, checkText, rejectToken } from '../../model/values/text.ts';
 
 const NAME_BYTES = 128;
 const MAX_RULES = 64;

@@ -11,7 +11,7 @@ import {
 } from '../../registry/index.ts';
 import { encodeBody } from '../../registry/codec/instance-codec.ts';
 import { MAX_REPEATED_TAG_BYTES, parseDetails, repeatedTagBytes } from '../../consul/details.ts';
-import { invalidCharacter } from '../../input/invalid-character.ts';
+import { invalidCharacter } from '../../model/values/invalid-character.ts';
 import type { ApiLimits } from './limits.ts';
 import type { InstanceInput } from './request-types.ts';
 import { checkTtl, parseChecks } from './checks.ts';
@@ -26,7 +26,7 @@ import {
   parseNamespace,
   parseTags,
   quoted,
-} from './text.ts';
+} from '../../model/values/text.ts';
 
 const DEFAULT_TTL_MS = 30_000;
 export const defaultTtlMs = (limits: ApiLimits): number =>

@@ -38,7 +38,7 @@ import {
   isLabel,
   parseNamespace,
   parseTags,
-} from './text.ts';
+} from '../../model/values/text.ts';
 
 export function parseRegister(input: RegisterInput, limits: ApiLimits): Register {
   checkText('request_id', input.requestId, limits.requestIdBytes);

@@ -3,7 +3,7 @@ import type { Command } from 'commander';
 import { ConfigError } from '../../config/config-error.ts';
 import { DEFAULT_CLUSTER, DNS_LABEL } from '../../config/address-lists.ts';
 import { suggestLabel } from '../../lib/label.ts';
-import { cleanHost } from '../../input/host.ts';
+import { cleanHost } from '../../model/values/host.ts';
 import { clusterOf, subjectOf } from '../../net/tls/subject.ts';
 import {
   CA_NAME,

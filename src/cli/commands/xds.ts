@@ -10,7 +10,7 @@ import { cleanPath, unquote } from '../../lib/unquote.ts';
 import { parseXdsName } from '../../lib/xds-name.ts';
 import type { TlsFile } from '../../net/tls/tls-files.ts';
 import { openTls } from '../../config/open-tls.ts';
-import { isInlinePem } from '../../net/tls/pem.ts';
+import { isInlinePem } from '../../lib/pem.ts';
 import type { CliContext } from '../context.ts';
 import {
   addClientOptions,

@@ -4,7 +4,7 @@ import { type Command, InvalidArgumentError } from 'commander';
 import type { RegistryClient } from '../../client/index.ts';
 import { ConfigError } from '../../config/config-error.ts';
 import { parseRules } from '../../input/access-rules.ts';
-import { cleanHost } from '../../input/host.ts';
+import { cleanHost } from '../../model/values/host.ts';
 import { EXIT } from '../../lib/exit-codes.ts';
 import { MIRROR_KEY, mirrorNameOf } from '../../model/mirror-status.ts';
 import { plural } from '../../lib/plural.ts';

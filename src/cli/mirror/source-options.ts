@@ -2,7 +2,7 @@
 import { type Command, InvalidArgumentError, Option } from 'commander';
 import { RegistryClient, TokenSource } from '../../client/index.ts';
 import { ConfigError } from '../../config/config-error.ts';
-import { MIB } from '../../config/limit-spec.ts';
+import { MIB } from '../../model/limit-spec.ts';
 import { openTls } from '../../config/open-tls.ts';
 import { messageOf } from '../../lib/errors.ts';
 import { EXIT } from '../../lib/exit-codes.ts';

@@ -2,9 +2,9 @@
 // own part of the stored definition, except for a Definition in a file, which replaces it.
 import { type DefinitionUpdate, hasRules } from '../../client/index.ts';
 import { ConfigError } from '../../config/config-error.ts';
-import { InputError } from '../../input/input-error.ts';
+import { InputError } from '../../model/values/input-error.ts';
 import { type FileEntry, readDefinitionFile } from '../../input/definition-file.ts';
-import { integerReader } from '../../input/fields.ts';
+import { integerReader } from '../../model/values/fields.ts';
 import { readPercent } from '../../input/service-definition.ts';
 import { readTarget } from '../../input/service-manifest.ts';
 import { inputName } from '../../lib/input-name.ts';

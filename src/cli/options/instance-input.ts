@@ -12,13 +12,13 @@ import { DEFAULT_NAMESPACE } from '../../lib/label.ts';
 import { printable } from '../../lib/printable.ts';
 import { ZERO_WEIGHT_WARNING } from '../../model/zero-weight.ts';
 import type { Instance } from '../../schema/gen/rollcall/v1/Instance.ts';
-import { InputError } from '../../input/input-error.ts';
-import { cleanHost } from '../../input/host.ts';
+import { InputError } from '../../model/values/input-error.ts';
+import { cleanHost } from '../../model/values/host.ts';
 import {
   type InstanceDefinition,
   readInstanceDefinitions,
 } from '../../input/instance-definition.ts';
-import { parseWholeNumber } from '../../input/whole-number.ts';
+import { parseWholeNumber } from '../../model/values/whole-number.ts';
 import { type CheckFlags, checksFromFlags } from './check-options.ts';
 import type { CliContext } from '../context.ts';
 import { warnOfIgnoredNamespace } from './namespace-warning.ts';

@@ -14,7 +14,7 @@ import {
   parsePrivateKey,
   decodePem,
   normalizePem,
-} from './pem.ts';
+} from '../../lib/pem.ts';
 
 /** One of the files, with the flag, variable or option that names it. */
 export interface TlsFile {

@@ -7,7 +7,7 @@ import { healthEntry } from '../../../src/consul/entries.ts';
 import { instanceOf, registeredCheck, registrationOf } from '../../../src/consul/registration.ts';
 import * as requests from '../../../src/consul/requests.ts';
 import { readAgentService } from '../../../src/consul/service-definition.ts';
-import { InputError } from '../../../src/input/input-error.ts';
+import { InputError } from '../../../src/model/values/input-error.ts';
 import { parseRawJson, type RawValue } from '../../../src/input/raw-value.ts';
 import { RegistryError } from '../../../src/lib/registry-error.ts';
 import { defaultLimits as limits } from '../../support/default-limits.ts';

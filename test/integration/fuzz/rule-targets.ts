@@ -2,9 +2,9 @@
 import { parseChecks } from '../../../src/api/validation/checks.ts';
 import { RegistryError } from '../../../src/lib/registry-error.ts';
 import { EMPTY_HTTP_TARGET, type HttpTarget } from '../../../src/registry/index.ts';
-import { normalizePem } from '../../../src/net/tls/pem.ts';
+import { normalizePem } from '../../../src/lib/pem.ts';
 import { parseRules } from '../../../src/input/access-rules.ts';
-import { InputError } from '../../../src/input/input-error.ts';
+import { InputError } from '../../../src/model/values/input-error.ts';
 import { defaultLimits } from '../../support/default-limits.ts';
 import { checkOf } from '../../unit/registry/fixtures.ts';
 import { growthTarget } from './growth.ts';

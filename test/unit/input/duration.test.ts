@@ -1,6 +1,6 @@
 // Parsing of durations with a unit.
 import { expect, test } from 'vitest';
-import { parseDuration } from '../../../src/input/duration.ts';
+import { parseDuration } from '../../../src/model/values/duration.ts';
 
 test.for([
   ['90d', 7_776_000_000],

@@ -1,7 +1,7 @@
 // Normalization of hosts pasted from a prompt, a browser or a configuration file.
 import { readFileSync } from 'node:fs';
 import { describe, expect, test } from 'vitest';
-import { cleanHost } from '../../../src/input/host.ts';
+import { cleanHost } from '../../../src/model/values/host.ts';
 
 const read = (text: string): string => {
   const clean = cleanHost(text);

@@ -1,6 +1,6 @@
 // The ids of mirrored records, and the writes that the record table derives from both sides.
 import { expect, test } from 'vitest';
-import { isInstanceId } from '../../../src/api/validation/text.ts';
+import { isInstanceId } from '../../../src/model/values/text.ts';
 import { localId } from '../../../src/mirror/record.ts';
 import { RecordTable } from '../../../src/mirror/record-table.ts';
 import type { RecordFields, SourceRecord } from '../../../src/mirror/source.ts';

@@ -21,7 +21,7 @@ import {
   selectAll,
 } from '../../../registry/index.ts';
 import { type Principal, viewOf } from '../../auth/principal.ts';
-import { parseNamespace } from '../../validation/text.ts';
+import { parseNamespace } from '../../../model/values/text.ts';
 import { badRequest } from '../errors.ts';
 import type { ConsulCall, ConsulContext } from '../route.ts';
 

@@ -7,7 +7,7 @@ import {
   checkPort,
   checkText,
   parseTags,
-} from '../../../../src/api/validation/text.ts';
+} from '../../../../src/model/values/text.ts';
 import { RegistryError } from '../../../../src/lib/registry-error.ts';
 
 function problem(check: () => unknown): string {

@@ -2,8 +2,19 @@
 // path, the problem and a suggested fix.
 import { InputError } from './input-error.ts';
 import { cleanHost } from './host.ts';
-import { isRawMap, type RawValue } from './raw-value.ts';
 import { parseWholeNumber } from './whole-number.ts';
+
+/**
+ * Strings, numbers and booleans are kept as text. Null is an explicit null or an empty YAML value.
+ */
+export type RawValue = string | null | readonly RawValue[] | RawMap;
+
+export interface RawMap {
+  readonly [key: string]: RawValue;
+}
+
+export const isRawMap = (value: RawValue | undefined): value is RawMap =>
+  typeof value === 'object' && value !== null && !Array.isArray(value);
 
 export interface FieldReader<T = unknown> {
   (path: string, value: RawValue): T;

@@ -1,6 +1,6 @@
 // Parses durations with a unit: 10s, 500ms, 1m30s, 5 minutes, 90d.
 import { InputError } from './input-error.ts';
-import { quoted, reader, readText } from './fields.ts';
+import { quoted, type RawValue, reader, readText } from './fields.ts';
 import { parseWholeNumber } from './whole-number.ts';
 
 const UNITS: readonly (readonly [RegExp, number])[] = [
@@ -38,6 +38,13 @@ export function parseDuration(text: string): number | undefined {
   // Remove floating-point error: 0.07 s is slightly more than 70 ms.
   const ms = Math.round(sum * 1000) / 1000;
   return Number.isSafeInteger(ms) ? ms : undefined;
+}
+
+/** Requires a unit in the value of a duration whose key has no `_ms` suffix. */
+export function checkUnit(path: string, value: RawValue): void {
+  const number = typeof value === 'string' ? parseWholeNumber(value) : undefined;
+  if (number === undefined) return;
+  throw new InputError(path, `${number} has no unit: use ${number}s or ${number}ms`);
 }
 
 /** The uint32 maximum; the registry's limits are lower. */

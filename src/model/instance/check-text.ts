@@ -2,12 +2,11 @@
 // `grpc:my.Service`, `reported:30s`, or a URL or host:port with the instance's own host, as other
 // registries write checks.
 import { isIP } from 'node:net';
-import type { HealthCheck } from '../schema/gen/rollcall/v1/HealthCheck.ts';
-import { readMilliseconds } from './duration.ts';
-import { InputError } from './input-error.ts';
-import { integerReader, quoted } from './fields.ts';
-import { cleanHost } from './host.ts';
-import { checkUnit } from './named-fields.ts';
+import type { HealthCheck } from '../../schema/gen/rollcall/v1/HealthCheck.ts';
+import { checkUnit, readMilliseconds } from '../values/duration.ts';
+import { InputError } from '../values/input-error.ts';
+import { integerReader, quoted } from '../values/fields.ts';
+import { cleanHost } from '../values/host.ts';
 
 /** The address of the instance being checked. */
 export interface CheckedAddress {

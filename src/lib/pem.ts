@@ -1,6 +1,6 @@
 // Lenient PEM parsing of certificates and keys, tolerant of copy-and-paste artifacts.
 import { createPrivateKey, type KeyObject, X509Certificate } from 'node:crypto';
-import { unquote } from '../../lib/unquote.ts';
+import { unquote } from './unquote.ts';
 
 /** A body never spans another BEGIN line, which keeps the search linear. */
 const BLOCK = /-----BEGIN ([A-Z0-9 ]+)-----((?:(?!-----BEGIN )[^])*?)-----END \1-----/g;

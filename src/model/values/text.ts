@@ -1,12 +1,12 @@
 // Validation of names, hosts and free text. Lengths are in UTF-8 bytes. Error messages name the
 // field and the limit. They echo client input only as one printable ASCII character, a suggested
 // valid name or a sanitized map key.
-import { parseCopyId } from '../../model/copy-id.ts';
+import { parseCopyId } from '../copy-id.ts';
 import { DEFAULT_NAMESPACE, MAX_LABEL_BYTES, suggestLabel } from '../../lib/label.ts';
 import { type RegistryError, invalidArgument } from '../../lib/registry-error.ts';
 import { hasToken } from '../../lib/token-text.ts';
-import { hostProblem } from '../../input/host.ts';
-import { invalidCharacter } from '../../input/invalid-character.ts';
+import { hostProblem } from './host.ts';
+import { invalidCharacter } from './invalid-character.ts';
 
 const LABEL = /^[a-z0-9](?:[a-z0-9-]*[a-z0-9])?$/;
 const INSTANCE_ID = /^[A-Za-z0-9._:-]+$/;
