@@ -68,6 +68,7 @@ function recordOf(name: string, instance: FixedInstance): Instance__Output {
     weight,
     registered_weight: 0,
     copy_of: '',
+    condition: '',
     permanent: false,
     origin: null,
     ports: {},

@@ -1,6 +1,7 @@
 // Presents an instance's health as Consul's checks. An instance that is out of rotation for any
 // reason has at least one critical check.
-import { AGENT_MAINTENANCE, type CheckStatus } from '../registry/index.ts';
+import { AGENT_MAINTENANCE } from '../model/condition.ts';
+import type { CheckStatus } from '../registry/index.ts';
 import { checkDetails, type ConsulIdentity } from './details.ts';
 import type {
   ConsulCheck,

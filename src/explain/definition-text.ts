@@ -14,7 +14,6 @@ import {
   type DefinitionChange,
   type DefinitionTable,
   type InstanceRecord,
-  ownStatus,
   type PortMap,
   type Selector,
 } from '../registry/index.ts';
@@ -83,10 +82,6 @@ export function definitionChangeText({ definition, version, isDeleted }: Definit
     ? `${text.slice(0, MAX_CHANGE_LENGTH).toWellFormed()}…`
     : text;
 }
-
-/** Whether the instance is healthy, but gets no traffic because its subset's share is 0%. */
-export const hasZeroShare = (record: InstanceRecord, original = record): boolean =>
-  record.status === 'starting' && ownStatus(original) === 'healthy';
 
 /** Sentences about what a definition does to the instance; '' if nothing. */
 export function membershipText(table: DefinitionTable, record: InstanceRecord): string {

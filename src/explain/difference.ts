@@ -1,8 +1,8 @@
 // Summarizes the difference between two versions of an instance record in readable text.
+import { AGENT_MAINTENANCE } from '../model/condition.ts';
 import { formatAddress } from '../lib/address.ts';
 import { isCopyId } from '../model/copy-id.ts';
 import {
-  AGENT_MAINTENANCE,
   decodeInstance,
   type DecodedInstance,
   type HealthCheck,

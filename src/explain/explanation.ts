@@ -1,11 +1,13 @@
 // Explains why an instance is or is not returned by discovery. All APIs and the in-memory test
 // registry share this text.
+import { portOf } from '../model/endpoint.ts';
 import { countEach, trafficSummary } from '../model/no-traffic-reason.ts';
 import { parseCopyId } from '../model/copy-id.ts';
 import type { Revision } from '../lib/ids.ts';
 import type { Steps } from '../lib/time-slicing.ts';
 import {
   canSee,
+  decodeEndpoint,
   type InstanceRecord,
   selectAll,
   type JournalQuery,
@@ -142,11 +144,16 @@ export async function explainService(
   const copies = isVisible ? registry.definitions.copiesIn(namespace, serviceName) : 0;
   const selector = { ...selectAll(namespace), services: [serviceName], view };
   const limit = { count: MAX_COUNTED, bytes: Number.POSITIVE_INFINITY };
-  const { records, more } = registry.list(
+  const { records: unhealthy, more } = registry.list(
     { ...selector, statuses: OUT_OF_ROTATION },
     undefined,
     limit,
   );
+  const sample = registry.list(selector, undefined, limit).records;
+  const portless = sample.filter(
+    ({ status, encoded }) => status === 'healthy' && portOf(decodeEndpoint(encoded)) === undefined,
+  );
+  const records = [...unhealthy, ...portless];
   const counts = countEach(records.map((one) => shortReason(one, originalOf(registry, one))));
   const remarks = more ? ['more not counted'] : [];
   const summary = trafficSummary({
@@ -166,7 +173,6 @@ export async function explainService(
   const definition = isVisible
     ? definitionText(registry.definitions, { namespace, serviceName }, nowMs)
     : '';
-  const sample = registry.list(selector, undefined, limit).records;
   const mirrors = serviceMirrorNotes(sample, sources);
   const standby = isVisible ? await standbyNotes(sources, namespace, serviceName) : [];
   const notes = [definition, ...standby, ...mirrors, ...xdsServiceNotes(sample, total)]

@@ -1,10 +1,18 @@
 // Describes one instance: whether it gets traffic, why, since when, which node checked it, and how
 // to restore traffic.
-import { noTrafficReason, type TrafficState } from '../model/no-traffic-reason.ts';
+import {
+  AGENT_MAINTENANCE,
+  type Condition,
+  CONDITIONS,
+  serviceMaintenanceOf,
+  withPort,
+} from '../model/condition.ts';
+import { noTrafficReason } from '../model/no-traffic-reason.ts';
 import { DEFAULT_NAMESPACE } from '../lib/label.ts';
 import { printable } from '../lib/printable.ts';
 import {
-  AGENT_MAINTENANCE,
+  decodeEndpoint,
+  recordCondition,
   type HealthCheck,
   type RecordedResult,
   decodeInstance,
@@ -13,28 +21,19 @@ import {
   type PastChange,
 } from '../registry/index.ts';
 import { checkLabel, checkSubject, outputText } from './check-labels.ts';
-import { consulMaintenanceOf } from './consul-maintenance.ts';
-import { hasZeroShare } from './definition-text.ts';
 import { attributionText } from './change-text.ts';
 import { durationText, timeAgo } from '../lib/time-text.ts';
 
+const conditionOf = ({ status, encoded }: InstanceRecord, original: InstanceRecord): Condition =>
+  withPort(recordCondition(original, original.encoded, status), decodeEndpoint(encoded).port);
+
 /** The short reason for getting no traffic, in the same words that the SDK uses. */
 export function shortReason(record: InstanceRecord, original = record): string | undefined {
-  if (record.status === 'healthy') return undefined;
-  if (hasZeroShare(record, original)) return 'at 0% of the split';
-  if (record !== original && !record.maintenance) return record.status;
-  return noTrafficReason(trafficStateOf(record));
-}
-
-function trafficStateOf(record: InstanceRecord): TrafficState {
-  const { status, health } = record;
-  const maintenance = record.maintenance || resultOf(record, AGENT_MAINTENANCE) !== undefined;
-  const results = new Map(health?.checks.map(({ name, result }) => [name, result]));
   const checks = decodeInstance(record.encoded).checks.map((check) => ({
     label: checkLabel(check),
-    failure: failureOf(results.get(check.name)),
+    failure: failureOf(resultOf(record, check.name)),
   }));
-  return { status, maintenance, missedTtl: hasMissedTtl(record), checks };
+  return noTrafficReason(conditionOf(record, original), checks);
 }
 
 const failureOf = (result: RecordedResult | undefined): string | undefined =>
@@ -63,17 +62,18 @@ export function describeInstance(
   original = record,
 ): string {
   const { instanceId, serviceName, status } = record;
-  if (hasZeroShare(record, original)) {
+  const condition = conditionOf(record, original);
+  const effect = CONDITIONS[condition].exclusion === undefined ? 'gets traffic' : 'gets no traffic';
+  if (condition === 'zero_share') {
     return `${instanceId} gets no traffic: the split of ${serviceName} gives its subset 0%. To change that, use rollcall split.`;
   }
-  // The client may lack permission to read the original, so only its status is revealed.
+  // The client may lack permission to read the original, so only its condition is revealed.
   if (record !== original) {
-    const effect = status === 'healthy' ? 'gets traffic' : 'gets no traffic';
-    return `${instanceId} ${effect}: its original is ${record.maintenance ? 'in maintenance' : status}.`;
+    return `${instanceId} ${effect}: its original is ${CONDITIONS[condition].exclusion ?? status}.`;
   }
   const [first, ...others] = causesOf(record, context);
   if (first === undefined)
-    return `${instanceId} gets traffic: ${healthyText(record, context)}${originText(record)}`;
+    return `${instanceId} ${effect}: ${healthyText(record, context)}${originText(record)}`;
   const more = others.map(({ why, remedy }) => ` Also, ${why}. ${remedy}`);
   return `${instanceId} gets no traffic: ${first.why}. ${first.remedy}${more.join('')}${originText(record)}`;
 }
@@ -117,6 +117,24 @@ function causesOf(record: InstanceRecord, context: ExplainContext): readonly Cau
   }
   return [...causes, ...agentCauses(record, nowMs), ...checkCauses(record, nowMs)];
 }
+
+/** The printable reason, and the command that ends the maintenance. `record` must be draining. */
+function consulMaintenanceOf({
+  encoded,
+  instanceId,
+}: InstanceRecord): { readonly reason: string; readonly command: string } | undefined {
+  const { origin } = decodeInstance(encoded);
+  const mode = serviceMaintenanceOf(origin);
+  if (mode === undefined) return undefined;
+  const suffix = `:${origin?.agent}`;
+  const plainId = instanceId.endsWith(suffix) ? instanceId.slice(0, -suffix.length) : instanceId;
+  const argument = shellWord(printable(mode.id ?? plainId));
+  return { reason: printable(mode.reason), command: `consul maint -disable -service ${argument}` };
+}
+
+/** A Consul ID is arbitrary text, and the user may copy the command into a shell. */
+const shellWord = (text: string): string =>
+  /^[\w.:-]+$/.test(text) ? text : `'${text.replaceAll("'", String.raw`'\''`)}'`;
 
 const resultOf = ({ health }: InstanceRecord, check: string): RecordedResult | undefined =>
   health?.checks.find(({ name }) => name === check)?.result;
@@ -184,7 +202,7 @@ function commandFor(record: InstanceRecord, verb: string, argument?: string): st
 
 function healthyText(record: InstanceRecord, { nowMs, heartbeatMs }: ExplainContext): string {
   const { ttlMs } = record;
-  const { checks, permanent } = decodeInstance(record.encoded);
+  const { checks, permanent, port } = decodeInstance(record.encoded);
   const results = checks.flatMap((check) => {
     const result = resultOf(record, check.name);
     return result === undefined
@@ -195,7 +213,7 @@ function healthyText(record: InstanceRecord, { nowMs, heartbeatMs }: ExplainCont
     heartbeatMs === undefined ? '' : `${heartbeatText(record, heartbeatMs, nowMs)}, and `;
   const ttlText = `It ${last}is removed after ${durationText(ttlMs)} without a heartbeat.`;
   return [
-    'it is healthy.',
+    port === 0 ? 'it is healthy, but cannot be called.' : 'it is healthy.',
     ...(ttlMs === 0 ? [] : [ttlText]),
     ...(permanent === true ? ['It is permanent, and needs no heartbeats.'] : []),
     ...results,

@@ -1,5 +1,5 @@
 // The sentences that name the healthy instances that xDS clients do not receive.
-import { MAX_XDS_INSTANCES, xdsHost } from '../model/xds-endpoint.ts';
+import { MAX_XDS_INSTANCES, canonicalIp } from '../model/endpoint.ts';
 import { decodeEndpoint, type InstanceRecord } from '../registry/index.ts';
 
 const MAX_NAMED = 5;
@@ -7,7 +7,7 @@ const MAX_NAMED = 5;
 function isOmitted({ status, encoded }: InstanceRecord): boolean {
   if (status !== 'healthy') return false;
   const { host, port, ports } = decodeEndpoint(encoded);
-  return (port === 0 && ports.size === 0) || xdsHost(host) === undefined;
+  return (port === 0 && ports.size === 0) || canonicalIp(host) === undefined;
 }
 
 /** Starts with a space unless it is empty. */

@@ -93,6 +93,7 @@ export const INSTANCE_FIELDS = {
   maintenance: readBoolean,
   lifecycle: oneOf(['UNSPECIFIED', 'SERVING', 'STARTING', 'DRAINING']),
   copy_of: readText,
+  condition: readText,
   registered_weight: readCount,
   permanent: readBoolean,
   origin: readOrigin,

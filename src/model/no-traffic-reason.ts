@@ -1,32 +1,21 @@
 // Short explanations of why instances get no traffic, shared by the node and by clients that watch
 // a service.
+import { type Condition, CONDITIONS } from './condition.ts';
 import { plural } from '../lib/plural.ts';
 
-/** The state that determines whether an instance gets traffic. */
-export interface TrafficState {
-  readonly status: 'starting' | 'healthy' | 'unhealthy' | 'draining';
-  readonly maintenance: boolean;
-  /** The instance sent no heartbeat within its TTL. */
-  readonly missedTtl: boolean;
-  readonly checks: readonly {
-    /** For an HTTP check, the path, which is more informative than the check's name. */
-    readonly label: string;
-    /** The check's output, if the check is known to be failing. */
-    readonly failure: string | undefined;
-  }[];
+interface CheckSummary {
+  /** For an HTTP check, the path, which is more informative than the check's name. */
+  readonly label: string;
+  /** The check's output, if the check is known to be failing. */
+  readonly failure: string | undefined;
 }
 
 /** Returns the reason, or undefined if the instance gets traffic. */
-export function noTrafficReason({
-  status,
-  maintenance,
-  missedTtl,
-  checks,
-}: TrafficState): string | undefined {
-  if (status === 'healthy') return undefined;
-  if (status !== 'unhealthy') return status;
-  if (maintenance) return 'in maintenance';
-  if (missedTtl || checks.length === 0) return 'without heartbeats';
+export function noTrafficReason(
+  condition: Condition,
+  checks: readonly CheckSummary[],
+): string | undefined {
+  if (condition !== 'failing' || checks.length === 0) return CONDITIONS[condition].exclusion;
   const failing = checks.filter(({ failure }) => failure !== undefined);
   if (failing.length === 0) return `failing ${checks.map(({ label }) => label).join(' or ')}`;
   return `failing ${failing.map(({ label, failure }) => (failure === '' ? label : `${label} (${failure})`)).join(' and ')}`;

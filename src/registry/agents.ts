@@ -1,6 +1,7 @@
 // Agents, the hosts that own instances (rollcall.v1.Origin), and their maintenance flags. While an
 // agent's flag is set, each of its instances has the additional failing check AGENT_MAINTENANCE,
 // including instances that register later.
+import { AGENT_MAINTENANCE } from '../model/condition.ts';
 import { findFlag, storeFlag } from './agent-flags.ts';
 import { agentKey, parseKey } from './codec/record-codec.ts';
 import type { ApplyResult, SetAgentMaintenance } from './command.ts';
@@ -9,8 +10,6 @@ import type { RegistryState } from './registry-state.ts';
 import { cursorFrom, lastItem } from './sorted-list.ts';
 import type { CheckState, Health, InstanceRecord } from './types.ts';
 
-/** Not a DNS label, so no registered check can have this name. */
-export const AGENT_MAINTENANCE = '_agent_maintenance';
 /** The number of instances that one command changes. Changing it requires a new command level. */
 export const AGENT_BATCH = 100;
 /** The number of agents in maintenance mode. Changing it requires a new command level. */

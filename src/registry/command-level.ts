@@ -10,7 +10,7 @@ import type { HealthCheck, InstanceBody } from './types.ts';
 /** The level of a new cluster, and of versions that predate levels. */
 export const FIRST_LEVEL = 1;
 /** The highest level that this version supports. */
-export const NEWEST_LEVEL = 14;
+export const NEWEST_LEVEL = 15;
 /** From this level on, commands carry the client's address and changes are journaled. */
 export const JOURNAL_LEVEL = 5;
 
@@ -49,6 +49,9 @@ export const AGENT_EXPIRY_LEVEL = 14;
 
 /** From this level on, a definition never reuses a version of a deleted one with its name. */
 export const UNIQUE_VERSIONS_LEVEL = 14;
+
+/** From this level on, an instance record states its condition. */
+export const CONDITION_LEVEL = 15;
 
 /** From this level on, grants exist and a command carries the grant that requested it. */
 const GRANTS_LEVEL = 6;

@@ -2,7 +2,7 @@
 // pure: no clock, I/O or randomness.
 export type * from './command.ts';
 export type * from './contract.ts';
-export { AGENT_BATCH, AGENT_MAINTENANCE } from './agents.ts';
+export { AGENT_BATCH } from './agents.ts';
 export {
   CHECK_STATUS_BY_NUMBER,
   EMPTY_GRPC_TARGET,
@@ -56,7 +56,7 @@ export {
   type Subset,
 } from './definitions/definition.ts';
 export type { DefinitionTable, VersionedDefinition } from './definitions/definition-table.ts';
-export { ownStatus } from './status.ts';
+export { ownStatus, recordCondition } from './status.ts';
 export { findReportedCheck, hasMissedTtl } from './health.ts';
 export { heartbeatInterval, sharedInterval } from './heartbeat-interval.ts';
 export {

@@ -11,7 +11,7 @@ import {
   replaceInstance,
   type ServiceEntry,
 } from './catalog.ts';
-import { FIRST_LEVEL } from './command-level.ts';
+import { CONDITION_LEVEL, FIRST_LEVEL } from './command-level.ts';
 import type { DeduplicationTable } from './deduplication.ts';
 import type { Grants } from './access/grants.ts';
 import { type Journal, openBlockHash } from './journal.ts';
@@ -35,7 +35,8 @@ import {
 } from './record-tracker.ts';
 import { storedBytes } from './record-memory.ts';
 import { addHash, stateHash, type MetaWithoutHash } from './state-hash.ts';
-import type { Change, InstanceRecord } from './types.ts';
+import { recordCondition } from './status.ts';
+import type { Change, InstanceRecord, Status } from './types.ts';
 import type { VirtualAddresses } from './virtual-addresses.ts';
 
 const NO_REVISION = revision(0);
@@ -82,15 +83,32 @@ export interface Cause {
   readonly actor: string;
 }
 
-/**
- * Inserts or replaces a record. `entry` is the existing entry with the same namespace and id, if
- * any. `body` is the client's canonical bytes, and `routing` what a service definition adds.
- */
+interface Content {
+  /** The client's canonical bytes. */
+  readonly body: Uint8Array;
+  /** What a service definition adds. */
+  readonly routing?: RoutingFields | undefined;
+  /** For a copy, the registered instance. */
+  readonly original?: InstanceRecord;
+}
+
+/** The value of rollcall.v1.Instance.condition. */
+export function storedCondition(
+  { level }: RegistryState,
+  original: RecordFields,
+  body: Uint8Array,
+  status: Status,
+): string {
+  const condition = level < CONDITION_LEVEL ? '' : recordCondition(original, body, status);
+  return condition === 'healthy' ? '' : condition;
+}
+
+/** Inserts or replaces a record. `entry` is the existing one with its namespace and id, if any. */
 export function putRecord(
   state: RegistryState,
   entry: InstanceEntry | undefined,
   record: RecordFields,
-  { body, routing }: { readonly body: Uint8Array; readonly routing?: RoutingFields | undefined },
+  { body, routing, original }: Content,
   cause: Cause,
 ): Change {
   const { catalog, tracker } = state;
@@ -105,7 +123,13 @@ export function putRecord(
   const afterServiceRevision = service?.revision ?? NO_REVISION;
   const beforeServiceRevision =
     before === undefined ? NO_REVISION : (oldService?.revision ?? afterServiceRevision);
-  const { after, stored } = storeInstance(record, body, routing);
+  const condition = storedCondition(
+    state,
+    original ?? record,
+    original?.encoded ?? body,
+    record.status,
+  );
+  const { after, stored } = storeInstance(record, body, routing, condition);
   let newService: ServiceEntry;
   if (entry === undefined) {
     const { hashA, hashB } = addRecord(tracker, key, stored);

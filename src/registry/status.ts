@@ -1,5 +1,7 @@
 // Derives an instance's status from four independent inputs: lifecycle, maintenance override, lease
 // liveness and health check results. Only a traffic split overrides it (definitions/resolution.ts).
+import { type Condition, deriveCondition } from '../model/condition.ts';
+import { decodeWithoutMetadata } from './codec/instance-codec.ts';
 import type { Health, InstanceRecord, Lifecycle, Status } from './types.ts';
 
 /**
@@ -26,3 +28,24 @@ export function deriveStatus(
 /** The status of a registered instance, regardless of a traffic split. */
 export const ownStatus = ({ lifecycle, maintenance, health }: InstanceRecord): Status =>
   deriveStatus(lifecycle, maintenance, health);
+
+/**
+ * The condition of a registered instance or its copy, which is listed with `status`. `body` is the
+ * registered instance's encoding.
+ */
+export function recordCondition(
+  { lifecycle, maintenance, health }: Pick<InstanceRecord, 'lifecycle' | 'maintenance' | 'health'>,
+  body: Uint8Array,
+  status: Status,
+): Condition {
+  // Hot path: most registrations end here.
+  if (status === 'healthy' && health === undefined) return status;
+  return deriveCondition({
+    status,
+    maintenance,
+    origin: status === 'draining' ? decodeWithoutMetadata(body).origin : undefined,
+    checks: health?.checks ?? [],
+    hasMissedTtl: health?.removeAtMs !== undefined,
+    hasZeroShare: status !== deriveStatus(lifecycle, maintenance, health),
+  });
+}

@@ -11,6 +11,7 @@ export const instanceMessage = (fields: Partial<Instance__Output> = {}): Instanc
   tags: [],
   version: '',
   copy_of: '',
+  condition: '',
   permanent: false,
   origin: null,
   registered_weight: 0,

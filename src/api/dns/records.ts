@@ -1,5 +1,6 @@
 // Encodes the resource records that follow the question section. The records are built once and
 // reused until the service changes, and only up to the maximum message size.
+import { portOf } from '../../model/endpoint.ts';
 import type { Endpoint } from './endpoint.ts';
 import { CLASS_IN, MAX_POINTER_OFFSET, HEADER_BYTES, compressionPointer, RR_TYPE } from './wire.ts';
 
@@ -131,10 +132,11 @@ export function srvRecords(
    * instance with an IP address has a unique target, so it needs no entry.
    */
   const seen = new Map<string, Set<number>>();
-  for (const { target, address, weight, port: mainPort, ports } of endpoints) {
+  for (const endpoint of endpoints) {
     if (records.full) break;
-    const port = portName === undefined ? mainPort : ports.get(portName);
-    if (port === undefined || port === 0) continue;
+    const { target, address, weight } = endpoint;
+    const port = portOf(endpoint, portName);
+    if (port === undefined) continue;
     if (address === '') {
       const known = seen.get(target) ?? new Set();
       if (known.has((weight << 16) | port)) continue;

@@ -107,6 +107,7 @@ const OUTPUT_ONLY: ReadonlySet<string> = new Set([
   'Instance.last_heartbeat_ms',
   'Instance.maintenance',
   'Instance.copy_of',
+  'Instance.condition',
   'Definition.status',
   'Member.learner',
   'Member.replica',

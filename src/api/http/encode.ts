@@ -52,6 +52,7 @@ export function encodeInstance(encoded: Uint8Array): string {
     registered_weight: instance.registeredWeight,
     permanent: instance.permanent ?? false,
     origin: instance.origin ?? null,
+    condition: instance.condition,
   } satisfies EveryField);
 }
 

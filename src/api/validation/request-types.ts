@@ -56,6 +56,7 @@ export interface InstanceInput
     | 'lastHeartbeatMs'
     | 'maintenance'
     | 'copyOf'
+    | 'condition'
     | 'registeredWeight'
     | 'checks'
   > {

@@ -1,5 +1,5 @@
 // The encoded endpoints of one service and port, updated one instance at a time.
-import { MAX_XDS_INSTANCES, xdsHost } from '../../model/xds-endpoint.ts';
+import { MAX_XDS_INSTANCES, canonicalIp, portOf } from '../../model/endpoint.ts';
 import { decodeEndpoint, type InstanceRecord } from '../../registry/index.ts';
 import { encodeEndpoint } from './encode.ts';
 
@@ -58,8 +58,8 @@ export class EndpointTable {
   #endpointOf({ status, encoded }: InstanceRecord): Endpoint | undefined {
     if (status !== 'healthy') return undefined;
     const instance = decodeEndpoint(encoded);
-    const host = xdsHost(instance.host);
-    const port = this.#portName === '' ? instance.port : instance.ports.get(this.#portName);
+    const host = canonicalIp(instance.host);
+    const port = portOf(instance, this.#portName || undefined);
     const { weight } = instance;
     return host !== undefined && port && weight > 0 ? { host, port, weight } : undefined;
   }

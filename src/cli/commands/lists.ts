@@ -1,5 +1,6 @@
 // `rollcall services`, `instances` and `get`. The list commands fetch all pages at a single
 // revision.
+import { conditionLabel } from '../../model/condition.ts';
 import type { Command } from 'commander';
 import { fetchAllPages } from '../../client/index.ts';
 import type { CheckResult__Output } from '../../schema/gen/rollcall/v1/CheckResult.ts';
@@ -179,7 +180,8 @@ function instanceTable(
 
 export function statusText(instance: Instance__Output): string {
   const status = instance.status.toLowerCase();
-  return instance.maintenance ? `${status} (maintenance)` : status;
+  const label = conditionLabel(instance);
+  return label === status || label === 'failing' ? status : `${status} (${label})`;
 }
 
 const weightText = ({ weight, registered_weight: registered }: Instance__Output): string =>

@@ -1,10 +1,7 @@
 // The model behind `top`: instances and recent events, built from a watch stream.
+import { type Category, categoryOf, conditionLabel } from '../../model/condition.ts';
 import type { Instance__Output } from '../../schema/gen/rollcall/v1/Instance.ts';
 import type { WatchResponse__Output } from '../../schema/gen/rollcall/v1/WatchResponse.ts';
-
-/** The states that the web console shows, which separate maintenance from failure. */
-export const STATES = ['healthy', 'starting', 'draining', 'maintenance', 'failing'] as const;
-export type State = (typeof STATES)[number];
 
 export interface ServiceRow {
   readonly namespace: string;
@@ -15,7 +12,7 @@ export interface ServiceRow {
   readonly draining: number;
   readonly unhealthy: number;
   /** The counts by displayed state. */
-  readonly states: Readonly<Record<State, number>>;
+  readonly states: Readonly<Record<Category, number>>;
   readonly versions: readonly string[];
   readonly zones: readonly string[];
 }
@@ -33,14 +30,9 @@ const MAX_EVENTS = 50;
 const keyOf = ({ namespace, instance_id }: Instance__Output): string =>
   `${namespace}/${instance_id}`;
 
-export function stateOf({ status, maintenance }: Instance__Output): State {
-  if (maintenance) return 'maintenance';
-  return status === 'UNHEALTHY' ? 'failing' : (status.toLowerCase() as State);
-}
-
-export function countStates(instances: readonly Instance__Output[]): Record<State, number> {
+export function countStates(instances: readonly Instance__Output[]): Record<Category, number> {
   const counts = { healthy: 0, starting: 0, draining: 0, maintenance: 0, failing: 0 };
-  for (const instance of instances) counts[stateOf(instance)]++;
+  for (const instance of instances) counts[categoryOf(instance)]++;
   return counts;
 }
 
@@ -71,8 +63,8 @@ export class InstanceTracker {
       if (kind === 'REMOVE' && before?.service_name !== instance.service_name) continue;
       if (kind === 'REMOVE') this.instances.delete(key);
       else this.instances.set(key, instance);
-      const from = before === undefined ? 'new' : stateOf(before);
-      const to = kind === 'REMOVE' ? 'gone' : stateOf(instance);
+      const from = before === undefined ? 'new' : conditionLabel(before);
+      const to = kind === 'REMOVE' ? 'gone' : conditionLabel(instance);
       const why = reason === '' ? '' : ` (${reason})`;
       const name = `${instance.service_name}/${instance.instance_id}`;
       events.unshift({

@@ -1,16 +1,11 @@
 // Rendering and key handling for `top`, independent of the terminal.
+import { CATEGORIES, categoryOf, conditionLabel } from '../../model/condition.ts';
 import { styleText } from 'node:util';
 import type { Instance__Output } from '../../schema/gen/rollcall/v1/Instance.ts';
 import { plural } from '../../lib/plural.ts';
 import { instanceAddress } from '../options/instance-input.ts';
 import { truncateLine, formatTable } from '../output/table.ts';
-import {
-  countStates,
-  type InstanceTracker,
-  type ServiceRow,
-  STATES,
-  stateOf,
-} from './instance-tracker.ts';
+import { countStates, type InstanceTracker, type ServiceRow } from './instance-tracker.ts';
 
 /** The sort orders. `trouble` puts the least healthy rows first. */
 const SORTS = ['name', 'trouble', 'size'] as const;
@@ -138,8 +133,8 @@ export function renderFrame(
   ];
 }
 
-/** Replace the headings of STATES in a terminal of fewer than 80 columns. */
-const SHORT_STATES = ['ok', 'start', 'drain', 'maint', 'fail'];
+/** Replace the headings of CATEGORIES in a terminal of fewer than 80 columns. */
+const SHORT_CATEGORIES = ['ok', 'start', 'drain', 'maint', 'fail'];
 
 /** Formats the services, and shortens the longest names until all counts fit in `columns`. */
 function fitServices(
@@ -148,7 +143,8 @@ function fitServices(
   columns: number,
 ): string {
   const names = full.indexOf('service') + 1;
-  const headings = columns < 80 ? full.toSpliced(names, STATES.length, ...SHORT_STATES) : full;
+  const headings =
+    columns < 80 ? full.toSpliced(names, CATEGORIES.length, ...SHORT_CATEGORIES) : full;
   const cut = <Cell>(cells: readonly Cell[], width: number): readonly (Cell | string)[] =>
     cells.map((cell, at) => (at < names ? truncateLine(String(cell), width) : cell));
   for (let width = columns; ; width--) {
@@ -174,7 +170,7 @@ interface Table {
 }
 
 /** Severity rank; higher is worse. */
-const severity = (one: Instance__Output): number => STATES.indexOf(stateOf(one));
+const severity = (one: Instance__Output): number => CATEGORIES.indexOf(categoryOf(one));
 
 function buildTable(
   tracker: InstanceTracker,
@@ -207,12 +203,12 @@ function buildTable(
       one.namespace,
       one.service_name,
       one.instance_id,
-      stateOf(one),
+      conditionLabel(one),
       instanceAddress(one),
       one.version,
       one.zone,
     ].slice(firstColumn),
-    isOk: stateOf(one) !== 'failing',
+    isOk: categoryOf(one) !== 'failing',
   }));
   return {
     count: plural(found.length, 'instance'),
@@ -235,12 +231,18 @@ const COMPARATORS: Readonly<Record<TopState['sort'], (a: ServiceRow, b: ServiceR
   size: (a, b) => totalCount(b) - totalCount(a),
 };
 
-export const SERVICE_HEADINGS = ['namespace', 'service', ...STATES, 'versions', 'zones'] as const;
+export const SERVICE_HEADINGS = [
+  'namespace',
+  'service',
+  ...CATEGORIES,
+  'versions',
+  'zones',
+] as const;
 
 export const serviceCells = (one: ServiceRow): readonly (string | number)[] => [
   one.namespace,
   one.service_name,
-  ...STATES.map((state) => one.states[state]),
+  ...CATEGORIES.map((state) => one.states[state]),
   one.versions.join(','),
   one.zones.join(','),
 ];
@@ -253,7 +255,7 @@ function matches(instance: Instance__Output, filter: string): boolean {
     instance.instance_id,
     instanceAddress(instance),
     instance.status,
-    stateOf(instance),
+    conditionLabel(instance),
     instance.version,
     instance.zone,
     ...instance.tags,

@@ -1,5 +1,6 @@
 // A view of a service filtered by tags and port. Lists the healthy instances or, if there are none,
 // recently failed instances as a last resort (`probation`).
+import { portOf } from '../../model/endpoint.ts';
 import { countEach, trafficSummary } from '../../model/no-traffic-reason.ts';
 import type { Exclusion } from '../adapters/exclusions.ts';
 import type { ClientRuntime } from '../core/runtime.ts';
@@ -135,10 +136,9 @@ export class FilteredView implements ServiceView {
     return this.#service.watchStatus !== undefined && this.#instances.length >= min;
   }
 
-  #matches({ tags, ports, port: mainPort }: Instance): boolean {
-    const { tags: all, port } = this.#filter;
-    const hasPort = port === undefined ? mainPort !== 0 : Object.hasOwn(ports, port);
-    return hasPort && all.every((wanted) => tags.includes(wanted));
+  #matches(instance: Instance): boolean {
+    const { tags, port } = this.#filter;
+    return portOf(instance, port) !== undefined && tags.every((tag) => instance.tags.includes(tag));
   }
 
   /** What the instance lacks, for messages; undefined if it matches the filter. */
@@ -157,7 +157,7 @@ export class FilteredView implements ServiceView {
   }
 
   #withPort(instance: Instance): Instance {
-    const port = instance.ports[this.#filter.port ?? ''];
+    const port = portOf(instance, this.#filter.port);
     if (this.#filter.port === undefined || port === undefined) return instance;
     const known = this.#remapped.get(instance) ?? { ...instance, port };
     this.#remapped.set(instance, known);

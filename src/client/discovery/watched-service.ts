@@ -1,5 +1,6 @@
 // The local cache of one watched service: all its records, and the instances on probation (recently
 // failed, but usable as a last resort).
+import { AGENT_MAINTENANCE, categoryOf, conditionOf } from '../../model/condition.ts';
 import { noTrafficReason } from '../../model/no-traffic-reason.ts';
 import { clusterOfToken } from '../../lib/token-cluster.ts';
 import type { Change__Output } from '../../schema/gen/rollcall/v1/Change.ts';
@@ -8,7 +9,7 @@ import type { Instance__Output } from '../../schema/gen/rollcall/v1/Instance.ts'
 import { ClientError } from '../core/client-error.ts';
 import type { ClientRuntime } from '../core/runtime.ts';
 import { DrainHolds } from './drain-holds.ts';
-import { type Instance, instanceFrom, STATUSES } from './instance.ts';
+import { type Instance, instanceFrom } from './instance.ts';
 
 /** The watch that supplies the records. Several services may share it. */
 export interface WatchStatus {
@@ -51,8 +52,6 @@ const NO_REASON = '';
  */
 const GONE = 'gone';
 const FORGOTTEN = 'forgotten';
-/** The failing check that an instance has while its agent is in maintenance mode. */
-const AGENT_MAINTENANCE = '_agent_maintenance';
 /** The maximum number of concurrent check result lookups per service. */
 const MAX_CHECK_LOOKUPS = 3;
 
@@ -212,14 +211,14 @@ export class WatchedService {
     const before = this.#records.get(record.instance_id);
     const isUnchanged = before !== undefined && isSameRecord(before.instance, record);
     const instance = isUnchanged ? before.instance : instanceFrom(record);
-    const { id, status } = instance;
+    const { id } = instance;
     const missedHeartbeats = reason === 'silent';
     const exclusion =
       isUnchanged && reason === NO_REASON
         ? before.exclusion
         : exclusionText(record, { missedHeartbeats });
     this.#records.set(id, { instance, exclusion });
-    const hasFailed = status === 'unhealthy' && !record.maintenance;
+    const hasFailed = categoryOf(record) === 'failing';
     if (!isUnchanged && hasFailed && !missedHeartbeats && record.checks.length > 0)
       void this.#loadCheckOutput(instance, record);
     if (!hasFailed) this.#probations.delete(id);
@@ -306,28 +305,20 @@ function exclusionText(
     readonly checkResults?: readonly CheckResult__Output[];
   },
 ): string | undefined {
-  const { status, maintenance, checks } = record;
-  const isCopy = record.copy_of !== '';
-  if (status === 'STARTING' && record.lifecycle === 'SERVING' && record.registered_weight > 0) {
-    // An instance with 0% of a split is listed as starting. So is one whose checks (for a copy, the
-    // original's checks) have not passed yet, and the record does not show which case applies.
-    return `${isCopy || checks.length > 0 ? 'starting or ' : ''}at 0% of the split`;
-  }
-  // A copy has no checks, so their absence does not mean that its original missed heartbeats.
-  if (isCopy && status === 'UNHEALTHY' && !maintenance && !details.missedHeartbeats)
-    return 'unhealthy';
+  // A missing port depends on the view's filter.
+  if (record.status === 'HEALTHY') return undefined;
   const failures = (details.checkResults ?? []).filter((one) => one.status === 'UNHEALTHY');
-  // Without a TTL or checks, only its agent's maintenance mode makes an instance unhealthy.
-  const isAgentDown =
-    failures.some(({ name }) => name === AGENT_MAINTENANCE) ||
-    (Boolean(record.origin?.agent) && checks.length === 0);
-  return noTrafficReason({
-    status: STATUSES[status] ?? 'unhealthy',
-    maintenance: maintenance || isAgentDown,
-    missedTtl: details.missedHeartbeats === true,
-    checks: checks.map(({ name, http }) => ({
-      label: http == null ? name : http.path,
-      failure: failures.find((one) => one.name === name)?.output,
-    })),
-  });
+  let condition = conditionOf(record);
+  // Older nodes state no condition, so use what else they reveal.
+  if (!record.condition) {
+    if (condition === 'starting' && record.lifecycle === 'SERVING' && record.registered_weight > 0)
+      return 'starting or at 0% of the split';
+    if (condition === 'failing' && details.missedHeartbeats) condition = 'missed_heartbeats';
+    if (failures.some(({ name }) => name === AGENT_MAINTENANCE)) condition = 'maintenance';
+  }
+  const checks = record.checks.map(({ name, http }) => ({
+    label: http == null ? name : http.path,
+    failure: failures.find((one) => one.name === name)?.output,
+  }));
+  return noTrafficReason(condition, checks);
 }

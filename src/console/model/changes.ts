@@ -1,6 +1,7 @@
 // Describes changes from the watch stream and from the journal (audit log), stating each fact once.
+import { conditionLabel } from '../../model/condition.ts';
 import type { CatalogueEvent } from './catalogue.ts';
-import { type DisplayStatus, displayStatus, LABELS } from './display-status.ts';
+import { type DisplayStatus, badgeVariant } from './display-status.ts';
 import type { DefinitionChange, History, HistoryEntry, Instance } from './messages.ts';
 import { wordsOf } from './search.ts';
 
@@ -40,7 +41,6 @@ const actorLabel = (actor: string, from = ''): string =>
 const withoutEcho = (what: string): string =>
   what.replace(/^(reported (\w+)), now \2$/, '$1').replace(/^(in maintenance), now \w+$/, '$1');
 
-const stateOf = (instance: Instance): string => LABELS[displayStatus(instance)];
 const nonEmpty = (...parts: readonly string[]): readonly string[] => parts.filter(Boolean);
 
 export function itemOfEvent({
@@ -52,7 +52,7 @@ export function itemOfEvent({
   reason,
   actor,
 }: CatalogueEvent): ChangeItem {
-  const [previous, current] = [before && stateOf(before), stateOf(instance)];
+  const [previous, current] = [before && conditionLabel(before), conditionLabel(instance)];
   const isNew = instance.generation === instance.revision;
   const changed =
     previous === undefined || previous === current
@@ -62,7 +62,7 @@ export function itemOfEvent({
     key: `event ${id}`,
     atMs,
     subject: instance,
-    variant: isGone ? 'gone' : displayStatus(instance),
+    variant: isGone ? 'gone' : badgeVariant(instance),
     what: isGone ? 'gone' : isNew ? `registered, ${current}` : changed,
     details: nonEmpty(reasonLabel(reason), actorLabel(actor)),
   };
@@ -72,16 +72,16 @@ export function itemOfEntry(entry: HistoryEntry): ChangeItem {
   const { revision, at_ms, actor, from, reason, change, what } = entry;
   const { instance, kind } = change;
   const isSummarized = kind === 'put' && what !== undefined && SUMMARIZED_REASONS.has(reason);
-  // The summary is the only part of an entry that has the results of checks.
-  const isWarning = displayStatus(instance) === 'healthy' && /\bcheck \S+ warns\b/.test(what ?? '');
+  // In an entry without a condition, only the summary has the results of checks.
+  const isWarning = badgeVariant(instance) === 'healthy' && /\bcheck \S+ warns\b/.test(what ?? '');
   return {
     key: `${revision} ${instance.namespace} ${instance.instance_id}`,
     atMs: Number(at_ms),
     subject: instance,
-    variant: kind === 'remove' ? 'gone' : isWarning ? 'warning' : displayStatus(instance),
-    what: withoutEcho(what ?? (kind === 'remove' ? 'gone' : stateOf(instance))).replace(
+    variant: kind === 'remove' ? 'gone' : isWarning ? 'warning' : badgeVariant(instance),
+    what: withoutEcho(what ?? (kind === 'remove' ? 'gone' : conditionLabel(instance))).replace(
       /now unhealthy$/,
-      `now ${stateOf(instance)}`,
+      `now ${conditionLabel(instance)}`,
     ),
     details: nonEmpty(
       isSummarized ? '' : reasonLabel(reason),

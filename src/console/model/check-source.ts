@@ -1,5 +1,6 @@
 // Describes a health check: its state, its schedule, what determined its result, and when a failure
 // removes the instance.
+import { AGENT_MAINTENANCE } from '../../model/condition.ts';
 import { formatExactDuration } from './format.ts';
 import type { CheckResult, HealthCheck, Status } from './messages.ts';
 
@@ -27,7 +28,7 @@ export function checkSource(
   { name, status, node_id: nodeId }: CheckResult,
   check: HealthCheck | undefined,
 ): string {
-  if (name === '_agent_maintenance') return 'maintenance mode of the agent';
+  if (name === AGENT_MAINTENANCE) return 'maintenance mode of the agent';
   const { reported, address, deregister_after_ms: afterMs } = check ?? {};
   const unprobed = status === 'starting' ? '' : 'initial status';
   return [

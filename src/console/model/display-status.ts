@@ -1,4 +1,5 @@
 // The displayed status of an instance, which separates maintenance from failure.
+import { categoryOf, conditionOf } from '../../model/condition.ts';
 import type { Instance, Status } from './messages.ts';
 
 export type DisplayStatus = Status | 'maintenance';
@@ -19,5 +20,14 @@ export const LABELS: Readonly<Record<DisplayStatus, string>> = {
   unhealthy: 'failing',
 };
 
-export const displayStatus = ({ status, maintenance }: Instance): DisplayStatus =>
-  maintenance ? 'maintenance' : status;
+/** URLs and style rules name the failing category by its API status. */
+export function displayStatus(instance: Instance): DisplayStatus {
+  const category = categoryOf(instance);
+  return category === 'failing' ? 'unhealthy' : category;
+}
+
+/** The colour of a badge. A healthy instance with a warning or without a port stands out. */
+export const badgeVariant = (instance: Instance): DisplayStatus | 'warning' =>
+  categoryOf(instance) === 'healthy' && conditionOf(instance) !== 'healthy'
+    ? 'warning'
+    : displayStatus(instance);

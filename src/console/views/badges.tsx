@@ -1,14 +1,14 @@
 // Small shared components: status badges, timestamps and counts.
+import { conditionLabel } from '../../model/condition.ts';
 import type { VNode } from 'preact';
 import type { Entry, Group } from '../model/group.ts';
-import { type DisplayStatus, STATUSES, displayStatus, LABELS } from '../model/display-status.ts';
+import { type DisplayStatus, STATUSES, badgeVariant, LABELS } from '../model/display-status.ts';
 import type { Instance } from '../model/messages.ts';
 import { formatExactTime, formatDuration, formatTime } from '../model/format.ts';
 
 export function StatusBadge({ entry: { instance, gone } }: { readonly entry: Entry }): VNode {
   if (gone !== undefined) return <Badge variant="gone">gone</Badge>;
-  const condition = displayStatus(instance);
-  return <Badge variant={condition}>{LABELS[condition]}</Badge>;
+  return <Badge variant={badgeVariant(instance)}>{conditionLabel(instance)}</Badge>;
 }
 
 export const Badge = ({

@@ -1,4 +1,5 @@
 // The mirrors, from the metadata of their leases (model/mirror-status.ts), and their problems.
+import { categoryOf } from '../../model/condition.ts';
 import type { VNode } from 'preact';
 import { useEffect, useState } from 'preact/hooks';
 import {
@@ -29,8 +30,7 @@ function mirrorsOf({ catalogue }: Session): Map<string, MirrorStatus | undefined
   for (const { instance, gone } of service === undefined ? [] : catalogue.entries(service)) {
     const ageMs = Date.now() - Number(instance.registered_at_ms);
     const status = parseStatus(instance.instance_id, instance.metadata, ageMs);
-    const isStopped =
-      gone !== undefined || (instance.status === 'unhealthy' && !instance.maintenance);
+    const isStopped = gone !== undefined || categoryOf(instance) === 'failing';
     if (status !== undefined) mirrors.set(status.name, isStopped ? undefined : status);
   }
   return mirrors;

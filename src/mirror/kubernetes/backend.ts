@@ -1,6 +1,6 @@
 // A Rollcall instance as a candidate for an endpoint of a Kubernetes Service.
-import { isIPv4, SocketAddress } from 'node:net';
-import { parseAddressRange, parseCidrs, rangeMatcher } from '../../lib/address-range.ts';
+import { canonicalIp } from '../../model/endpoint.ts';
+import { parseCidrs, rangeMatcher } from '../../lib/address-range.ts';
 import { MIRROR_KEY } from '../../model/mirror-status.ts';
 import type { Instance__Output } from '../../schema/gen/rollcall/v1/Instance.ts';
 import type { Endpoint } from './objects.ts';
@@ -33,20 +33,13 @@ const isRejected = rangeMatcher(
 export function backendOf(instance: Instance__Output, name: string): Backend | undefined {
   const { host, port, ports, zone, status, metadata } = instance;
   if (metadata[MIRROR_KEY] === name) return undefined;
-  const ip = canonicalAddress(host);
+  const ip = canonicalIp(host);
   let problem = '';
   if (ip === undefined) problem = `${host} is not an IP address`;
   else if (isRejected(ip))
     problem = `Kubernetes rejects the loopback or link-local address ${host}`;
   const state = status === 'HEALTHY' ? 'ready' : status === 'DRAINING' ? 'terminating' : 'notReady';
   return { address: ip ?? host, state, zone, port, ports, problem };
-}
-
-/** Kubernetes requires the form of RFC 5952, and no IPv4-mapped IPv6 address. */
-function canonicalAddress(host: string): string | undefined {
-  const address = parseAddressRange(host)?.address;
-  if (address === undefined || isIPv4(address)) return address;
-  return new SocketAddress({ family: 'ipv6', address }).address;
 }
 
 /** True if Kubernetes may be sending traffic to `before` that `now` must not receive. */

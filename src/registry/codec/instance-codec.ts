@@ -18,13 +18,20 @@ import {
   writeText,
   writeTextValue,
 } from './protobuf-fields.ts';
-import { readRouting, type RoutingFields, STATUS_BY_NUMBER } from './routing-fields.ts';
+import {
+  readCondition,
+  readRouting,
+  type RoutingFields,
+  STATUS_BY_NUMBER,
+} from './routing-fields.ts';
 import { withValidText } from './valid-text.ts';
 import { allocateTransient } from '../record-memory.ts';
 import type { HealthCheck, InstanceBody, InstanceRecord } from '../types.ts';
 
 /** Every field of an instance. */
-export interface DecodedInstance extends InstanceBody, RegistryFields, RoutingFields {}
+export interface DecodedInstance extends InstanceBody, RegistryFields, RoutingFields {
+  readonly condition: string;
+}
 
 type Reader = protobuf.Reader;
 
@@ -77,7 +84,7 @@ export function encodeBody(body: InstanceBody): Uint8Array {
  */
 export function withLastHeartbeat(record: InstanceRecord, unixMs: number): Uint8Array {
   const body = record.encoded.subarray(0, readRouting(record).end);
-  return encodeInstance(body, { ...record, lastHeartbeatMs: unixMs });
+  return encodeInstance(body, { ...record, lastHeartbeatMs: unixMs }, readCondition(record));
 }
 
 /** An instance being decoded. Absent fields keep their proto3 defaults. */
@@ -122,6 +129,7 @@ function decode(encoded: Uint8Array, hasMetadata: boolean): DecodedInstance {
     lifecycle: 'serving',
     copyOf: '',
     registeredWeight: 0,
+    condition: '',
   };
   while (reader.pos < reader.len) {
     const key = reader.uint32();
@@ -221,6 +229,7 @@ function readRegistryField(draft: Draft, reader: Reader, field: number): boolean
   else if (field === 22) draft.lifecycle = lifecycleFromNumber(reader.uint32());
   else if (field === 23) draft.copyOf = reader.string();
   else if (field === 24) draft.registeredWeight = reader.uint32();
+  else if (field === 27) draft.condition = reader.string();
   else return false;
   return true;
 }

@@ -4,7 +4,7 @@
 import type { Revision } from '../../lib/ids.ts';
 import { packView } from '../../lib/positional.ts';
 import { LIFECYCLE_NUMBER } from './lifecycle.ts';
-import { tag, VARINT } from './protobuf-fields.ts';
+import { LENGTH_DELIMITED, tag, VARINT } from './protobuf-fields.ts';
 import { allocateRecord } from '../record-memory.ts';
 import type { Lifecycle, Status } from '../types.ts';
 
@@ -34,8 +34,8 @@ const FORMAT_VERSION = 1;
 /** Format version of an instance with health state. Requires command level 3. */
 export const HEALTH_FORMAT = 2;
 
-/** Scratch buffer for the registry's fields: 7 fields of at most 10 bytes each. */
-const trailer = new Uint8Array(80);
+/** Scratch buffer for the registry's fields: 7 of at most 10 bytes, and the condition. */
+const trailer = new Uint8Array(128);
 /**
  * Upper bound on the header fields of a stored instance, excluding the service name. The scratch
  * buffer `head` grows for long names.
@@ -45,8 +45,12 @@ let head = new Uint8Array(2 * MAX_HEAD_BYTES);
 const float = new DataView(new ArrayBuffer(8));
 
 /** Encodes a rollcall.v1.Instance: the client's canonical bytes, then the registry's fields. */
-export function encodeInstance(body: Uint8Array, fields: RegistryFields): Uint8Array {
-  const trailerLength = buildTrailer(fields);
+export function encodeInstance(
+  body: Uint8Array,
+  fields: RegistryFields,
+  condition = '',
+): Uint8Array {
+  const trailerLength = buildTrailer(fields, condition);
   const encoded = new Uint8Array(body.length + trailerLength);
   encoded.set(body);
   copyTrailer(encoded, body.length, trailerLength);
@@ -67,9 +71,9 @@ export function writeStoredInstance(
   body: Uint8Array,
   fields: StoredFields,
   health: Uint8Array | undefined,
-  bodyLength = body.length,
+  { bodyLength, condition } = { bodyLength: body.length, condition: '' },
 ): StoredBytes {
-  const trailerLength = buildTrailer(fields);
+  const trailerLength = buildTrailer(fields, condition);
   const headLength = buildHead(fields, health !== undefined, bodyLength);
   const healthLength = health === undefined ? 0 : binaryLength(health.length);
   const encodedLength = body.length + trailerLength;
@@ -86,7 +90,7 @@ export function writeStoredInstance(
 }
 
 /** Writes the registry's fields into `trailer` and returns their length. */
-function buildTrailer(fields: RegistryFields): number {
+function buildTrailer(fields: RegistryFields, condition: string): number {
   trailer[0] = tag(6, VARINT);
   trailer[1] = STATUS_NUMBER[fields.status];
   let at = trailerField(2, 16, fields.generation);
@@ -94,12 +98,17 @@ function buildTrailer(fields: RegistryFields): number {
   at = trailerField(at, 18, fields.registeredAtMs);
   at = trailerField(at, 19, fields.lastHeartbeatMs);
   if (fields.maintenance) at = trailerField(at, 21, 1);
-  return trailerField(at, 22, LIFECYCLE_NUMBER[fields.lifecycle]);
+  at = trailerField(at, 22, LIFECYCLE_NUMBER[fields.lifecycle]);
+  if (condition === '') return at;
+  at = trailerField(at, 27, condition.length, LENGTH_DELIMITED);
+  for (let index = 0; index < condition.length; index++)
+    trailer[at++] = condition.charCodeAt(index);
+  return at;
 }
 
-/** Writes a varint field with a two-byte key (`field` >= 16). Returns the next offset. */
-function trailerField(start: number, field: number, value: number): number {
-  const key = tag(field, VARINT);
+/** Writes a two-byte key (`field` >= 16) and a varint. Returns the next offset. */
+function trailerField(start: number, field: number, value: number, type: number = VARINT): number {
+  const key = tag(field, type);
   trailer[start] = (key & 0x7f) | 0x80;
   trailer[start + 1] = key >>> 7;
   let at = start + 2;

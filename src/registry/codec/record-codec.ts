@@ -129,12 +129,16 @@ export function storeInstance(
   record: RecordFields,
   body: Uint8Array,
   routing?: RoutingFields,
+  condition = '',
 ): { readonly after: InstanceRecord; readonly stored: Uint8Array } {
   const { namespace, serviceName, instanceId, lifecycle, maintenance, health } = record;
   const { status, ttlMs, generation, registeredAtMs, lastHeartbeatMs } = record;
   const packedHealth = health && pack(healthToArray(health));
   const content = routing === undefined ? body : withRouting(body, routing);
-  const { stored, encodedFrom } = writeStoredInstance(content, record, packedHealth, body.length);
+  const { stored, encodedFrom } = writeStoredInstance(content, record, packedHealth, {
+    bodyLength: body.length,
+    condition,
+  });
   // Hot path: an object spread would cost several times as much as listing the fields.
   const after = {
     namespace,

@@ -11,6 +11,7 @@ const STATUS = 6;
 const WEIGHT = 12;
 const COPY_OF = 23;
 const REGISTERED_WEIGHT = 24;
+const CONDITION = 27;
 
 /** Indexed by the enum values in rollcall/v1/registry.proto. */
 export const STATUS_BY_NUMBER: readonly (Status | undefined)[] = [
@@ -67,6 +68,17 @@ export function readRouting({ encoded, bodyLength }: Encoded): {
     if (key >>> 3 === WEIGHT) weight = reader.uint32();
     else reader.skipType(key & 7);
   }
+}
+
+/** The condition that the record states; '' if none. */
+export function readCondition({ encoded, bodyLength }: Encoded): string {
+  const reader = new protobuf.Reader(encoded).skip(bodyLength);
+  while (reader.pos < reader.len) {
+    const key = reader.uint32();
+    if (key >>> 3 === CONDITION) return reader.string();
+    reader.skipType(key & 7);
+  }
+  return '';
 }
 
 /** The weight that the client registered, regardless of any traffic split. */

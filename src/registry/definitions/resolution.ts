@@ -4,8 +4,19 @@ import { copyId } from '../../model/copy-id.ts';
 import type { Revision } from '../../lib/ids.ts';
 import { findInstance } from '../catalog.ts';
 import { sameBytes } from '../codec/body-scan.ts';
-import { hasRouting, readRouting, type RoutingFields } from '../codec/routing-fields.ts';
-import { type Cause, putRecord, type RegistryState, removeRecord } from '../registry-state.ts';
+import {
+  hasRouting,
+  readCondition,
+  readRouting,
+  type RoutingFields,
+} from '../codec/routing-fields.ts';
+import {
+  type Cause,
+  putRecord,
+  type RegistryState,
+  removeRecord,
+  storedCondition,
+} from '../registry-state.ts';
 import { ownStatus } from '../status.ts';
 import type { Change, InstanceRecord, Status } from '../types.ts';
 import { copyBody } from './copy-body.ts';
@@ -144,6 +155,8 @@ export class Resolution {
     if (
       published &&
       isSameCopy(published.record, original, body) &&
+      readCondition(published.record) ===
+        storedCondition(this.#state, original, original.encoded, wanted.status) &&
       isPublishedAs(member, wanted)
     ) {
       return;
@@ -169,7 +182,7 @@ export class Resolution {
       this.#state,
       published,
       fields,
-      { body, routing },
+      { body, routing, original },
       this.#cause(reason),
     );
     if (published !== undefined) return this.#add(change, undefined);

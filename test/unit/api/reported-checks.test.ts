@@ -35,7 +35,7 @@ test('the CLI registers, reports and explains a reported check', async () => {
     /^check reported of a is warning, revision \d+$/,
   );
   expect(await rollcall('get a')).toMatch(
-    /status +healthy\n.*reported: warning since \S+Z: slow \(reported, ttl 3600000 ms\)/s,
+    /status +healthy \(warning\)\n.*reported: warning since \S+Z: slow \(reported, ttl 3600000 ms\)/s,
   );
   expect(await rollcall('explain a')).toMatch(
     /gets traffic.*has had a warning for .* \(slow\), and fails after 60 min without a report/,

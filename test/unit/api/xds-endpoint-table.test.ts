@@ -1,7 +1,7 @@
 // The limit on the instances of one xDS resource.
 import { expect, test } from 'vitest';
 import { EndpointTable } from '../../../src/api/xds/endpoint-table.ts';
-import { MAX_XDS_INSTANCES } from '../../../src/model/xds-endpoint.ts';
+import { MAX_XDS_INSTANCES } from '../../../src/model/endpoint.ts';
 import type { InstanceRecord } from '../../../src/registry/index.ts';
 
 /** The fields that the table reads: host (4), port (5) and weight (12). */

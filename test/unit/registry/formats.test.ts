@@ -238,7 +238,7 @@ function grantRecords(level = 6): StoredRegistry {
 /** A definition with a reweighted instance and a copy at 0 %. */
 function definitionRecords(): StoredRegistry {
   const { requestId: _, ...times } = header;
-  const { apply, contents, registry } = newSession();
+  const { apply, contents, registry } = newSession(14);
   apply(register({ instanceId: 'a', serviceName: 'web', version: 'v2', weight: 7 }), times);
   apply(register({ instanceId: 'b', serviceName: 'pods', version: 'v3' }), times);
   const selector = selectorOf({ services: ['pods'] });

@@ -1,10 +1,10 @@
 // Command level 12: reported checks, results that survive a re-registration, removal timeouts of
 // single checks, and agents.
+import { AGENT_MAINTENANCE } from '../../../src/model/condition.ts';
 import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import {
   AGENT_BATCH,
-  AGENT_MAINTENANCE,
   type CheckStatus,
   type CommandBody,
   decodeCommand,

@@ -74,6 +74,7 @@ describe('the proto folder', () => {
       maintenance: 21,
       lifecycle: 22,
       copy_of: 23,
+      condition: 27,
       registered_weight: 24,
       permanent: 25,
       origin: 26,

@@ -15,7 +15,7 @@ import { NO_LIMIT, rev, selectorOf, type Session, sessionOf } from '../fixtures.
 
 export const MEMBER_LIMIT = 2000;
 
-export const newSession = (): Session => sessionOf({}, undefined, NEWEST_LEVEL);
+export const newSession = (level = NEWEST_LEVEL): Session => sessionOf({}, undefined, level);
 
 export const definitionOf = (fields: Partial<Definition> = {}): Definition => ({
   namespace: 'default',
