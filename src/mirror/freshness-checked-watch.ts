@@ -1,5 +1,6 @@
 // A watch that is checked against linearizable reads. A node that is cut off from its cluster keeps
 // sending progress notifications, so only such a read shows that the watch is current.
+import { reachesRevision } from '../model/watch-reducer.ts';
 import { ClientError, type InstancesInUse, type RegistryClient, watch } from '../client/index.ts';
 import { MIRROR_SERVICE } from '../model/mirror-status.ts';
 import type { Selector } from '../schema/gen/rollcall/v1/Selector.ts';
@@ -87,7 +88,7 @@ export class FreshnessCheckedWatch {
 
   #receive(message: WatchResponse__Output): void {
     this.#options.onMessage(message);
-    const reached = message.more ? -1 : Number(message.revision);
+    const reached = reachesRevision(message) ? Number(message.revision) : -1;
     const isHeadway = message.changes.length > 0 || reached > this.#reached;
     if (isHeadway) this.#advancedMs = this.#client.runtime.now();
     this.#reached = reached;

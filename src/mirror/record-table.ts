@@ -1,5 +1,6 @@
 // The desired and the actual state of each mirrored record, and the write that removes their
 // difference. No I/O.
+import { WatchReducer } from '../model/watch-reducer.ts';
 import type { WatchResponse__Output } from '../schema/gen/rollcall/v1/WatchResponse.ts';
 import { isLocalId, isOwnedBy, localId } from './record.ts';
 import { encodeBody, registeredBody, serviceOf } from './record-body.ts';
@@ -85,6 +86,7 @@ export class RecordTable {
   #actualCount = 0;
   #snapshot = 0;
   #hasSource = false;
+  readonly #watch = new WatchReducer();
   #hasLocal = false;
 
   constructor(options: TableOptions, listener: TableListener) {
@@ -198,32 +200,38 @@ export class RecordTable {
   }
 
   /** Applies a message of the watch of all local instances. */
-  applyLocal({ revision: text, reset, more, changes }: WatchResponse__Output): void {
+  applyLocal(message: WatchResponse__Output): void {
     const { name } = this.#options;
     const origin = this.#options.origin || undefined;
-    const revision = Number(text);
-    if (reset) this.#hasLocal = false;
-    for (const { kind, instance } of changes) {
-      if (instance === null) continue;
-      if (origin === undefined && !isLocalId(name, instance.instance_id)) continue;
-      const entry = this.#entryOf(instance.namespace, instance.instance_id);
-      // Skips the mirror's own writes. A move has two changes in one revision, so it is not skipped.
-      const isKnown = kind === 'PUT' && entry.actual !== undefined && entry.revision === revision;
-      if (isKnown) continue;
-      if (kind === 'REMOVE') this.observe(entry, revision, undefined);
-      else if (!isOwnedBy(name, instance, origin)) this.observe(entry, revision, 'foreign');
-      else {
-        const body = shared(registeredBody(instance), entry.desired);
-        const lifecycle = instance.lifecycle === 'UNSPECIFIED' ? 'SERVING' : instance.lifecycle;
-        this.observe(entry, revision, { body, lifecycle, generation: Number(instance.generation) });
-      }
-    }
-    if (this.#hasLocal || more) return;
-    for (const entry of this.#entries.values()) {
-      if (entry.revision < revision) this.observe(entry, revision, undefined);
-    }
-    this.#hasLocal = true;
-    this.markAll();
+    const revision = Number(message.revision);
+    this.#watch.apply(message, {
+      onSnapshotStart: () => (this.#hasLocal = false),
+      onChange: (instance, { kind }) => {
+        if (origin === undefined && !isLocalId(name, instance.instance_id)) return;
+        const entry = this.#entryOf(instance.namespace, instance.instance_id);
+        // Skips the mirror's own writes. A move has two changes in one revision, and is applied.
+        const isKnown = kind === 'PUT' && entry.actual !== undefined && entry.revision === revision;
+        if (isKnown) return;
+        if (kind === 'REMOVE') this.observe(entry, revision, undefined);
+        else if (!isOwnedBy(name, instance, origin)) this.observe(entry, revision, 'foreign');
+        else {
+          const body = shared(registeredBody(instance), entry.desired);
+          const lifecycle = instance.lifecycle === 'UNSPECIFIED' ? 'SERVING' : instance.lifecycle;
+          this.observe(entry, revision, {
+            body,
+            lifecycle,
+            generation: Number(instance.generation),
+          });
+        }
+      },
+      onSnapshotEnd: () => {
+        for (const entry of this.#entries.values()) {
+          if (entry.revision < revision) this.observe(entry, revision, undefined);
+        }
+        this.#hasLocal = true;
+        this.markAll();
+      },
+    });
   }
 
   /** Records the local state as of a revision, unless a later one is known. */

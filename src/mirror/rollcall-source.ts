@@ -1,9 +1,9 @@
 // Another Rollcall cluster as the source of a mirror.
+import { WatchReducer } from '../model/watch-reducer.ts';
 import { ClientError, type InstancesInUse, type RegistryClient } from '../client/index.ts';
 import { DEFAULT_NAMESPACE } from '../lib/label.ts';
 import { DATACENTER_KEY, MIRROR_SERVICE } from '../model/mirror-status.ts';
 import type { Instance__Output } from '../schema/gen/rollcall/v1/Instance.ts';
-import type { WatchResponse__Output } from '../schema/gen/rollcall/v1/WatchResponse.ts';
 import { FreshnessCheckedWatch, readRevision } from './freshness-checked-watch.ts';
 import { isSelected, selectorFor, type ServicePattern } from './service-pattern.ts';
 import type { Lifecycle, MirrorSource, SourceSink } from './source.ts';
@@ -40,7 +40,7 @@ export class RollcallSource implements MirrorSource {
   follow(sink: SourceSink, stop: AbortSignal): Promise<void> {
     const { runtime } = this.#client;
     const { only, probeMs = 1000 } = this.#options;
-    let isInSnapshot = false;
+    const reducer = new WatchReducer();
     let hasMessage = false;
     /** Precedes the snapshot request. The snapshot is linearizable, so it is current as of then. */
     let requestedMs = runtime.now();
@@ -52,15 +52,16 @@ export class RollcallSource implements MirrorSource {
       onMessage: (message) => {
         watchProblem = undefined;
         hasMessage = true;
-        if (message.reset) sink.beginSnapshot();
-        this.#deliver(message, sink);
-        const wasInSnapshot = isInSnapshot || message.reset;
-        isInSnapshot = message.more;
-        if (!wasInSnapshot || message.more) return;
-        for (const pattern of this.#unmatched) this.#options.onUnmatched?.(pattern);
-        this.#unmatched.clear();
-        sink.endSnapshot();
-        sink.markCurrentAsOf(requestedMs);
+        reducer.apply(message, {
+          onSnapshotStart: () => sink.beginSnapshot(),
+          onChange: (instance, { kind }) => this.#deliver(instance, kind === 'REMOVE', sink),
+          onSnapshotEnd: () => {
+            for (const pattern of this.#unmatched) this.#options.onUnmatched?.(pattern);
+            this.#unmatched.clear();
+            sink.endSnapshot();
+            sink.markCurrentAsOf(requestedMs);
+          },
+        });
       },
       onCurrent: (asOfMs) => sink.markCurrentAsOf(asOfMs),
       onError: (error) => {
@@ -87,20 +88,16 @@ export class RollcallSource implements MirrorSource {
     return runTogether(stop, [probeRegularly, (signal) => changes.run(signal)]);
   }
 
-  #deliver({ changes }: WatchResponse__Output, sink: SourceSink): void {
+  #deliver(instance: Instance__Output, isRemoved: boolean, sink: SourceSink): void {
     const { name } = this.#options;
-    for (const { kind, instance } of changes) {
-      if (instance === null) continue;
-      const { namespace, instance_id: id } = instance;
-      // An instance without a port cannot be called, and its record would be rejected.
-      if (kind === 'REMOVE' || !this.#isExported(instance) || instance.port === 0) {
-        sink.remove(namespace, id);
-        continue;
-      }
-      instance.service_name += `-${name}`;
-      instance.metadata[DATACENTER_KEY] = name;
-      sink.put({ namespace, id, lifecycle: lifecycleOf(instance), fields: instance });
+    const { namespace, instance_id: id } = instance;
+    // An instance without a port cannot be called, and its record would be rejected.
+    if (isRemoved || !this.#isExported(instance) || instance.port === 0) {
+      return sink.remove(namespace, id);
     }
+    instance.service_name += `-${name}`;
+    instance.metadata[DATACENTER_KEY] = name;
+    sink.put({ namespace, id, lifecycle: lifecycleOf(instance), fields: instance });
   }
 
   #isExported({ namespace, service_name: service, metadata }: Instance__Output): boolean {

@@ -1,4 +1,5 @@
 // `rollcall watch`: streams committed changes until interrupted, failing over between nodes.
+import { reachesRevision, startsSnapshot } from '../../model/watch-reducer.ts';
 import { type Command, Option } from 'commander';
 import { Outage, watch } from '../../client/index.ts';
 import { ConfigError } from '../../config/config-error.ts';
@@ -177,8 +178,8 @@ export function describeMessage(
   const lines = message.changes.map(
     (change) => `${message.revision}  ${describeChange(change, showsNamespace)}`,
   );
-  if (!message.reset) return lines;
-  const more = message.more ? ', more follow' : '';
+  if (!startsSnapshot(message)) return lines;
+  const more = reachesRevision(message) ? '' : ', more follow';
   return [
     `${message.revision}  state (${plural(message.changes.length, 'instance')}${more})`,
     ...lines,

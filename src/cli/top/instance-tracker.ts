@@ -1,5 +1,6 @@
 // The model behind `top`: instances and recent events, built from a watch stream.
 import { type Category, categoryOf, conditionLabel } from '../../model/condition.ts';
+import { WatchReducer } from '../../model/watch-reducer.ts';
 import type { Instance__Output } from '../../schema/gen/rollcall/v1/Instance.ts';
 import type { WatchResponse__Output } from '../../schema/gen/rollcall/v1/WatchResponse.ts';
 
@@ -41,40 +42,33 @@ export class InstanceTracker {
   /** Newest first. */
   events: readonly Event[] = [];
   revision = '0';
-  #isComplete = false;
+  readonly #watch = new WatchReducer();
 
   /** True once the initial state has been fully received. */
   get isComplete(): boolean {
-    return this.#isComplete;
+    return this.#watch.isComplete;
   }
 
-  apply({ revision, reset, more, changes }: WatchResponse__Output, nowMs: number): void {
-    this.revision = revision;
-    if (reset) {
-      this.instances.clear();
-      this.#isComplete = false;
-    }
-    const events: Event[] = [];
-    for (const { kind, instance, reason } of changes) {
-      if (instance === null) continue;
-      const key = keyOf(instance);
-      const before = this.instances.get(key);
-      // When an instance moves to another service, its removal from the old one may arrive last.
-      if (kind === 'REMOVE' && before?.service_name !== instance.service_name) continue;
-      if (kind === 'REMOVE') this.instances.delete(key);
-      else this.instances.set(key, instance);
-      const from = before === undefined ? 'new' : conditionLabel(before);
-      const to = kind === 'REMOVE' ? 'gone' : conditionLabel(instance);
-      const why = reason === '' ? '' : ` (${reason})`;
-      const name = `${instance.service_name}/${instance.instance_id}`;
-      events.unshift({
-        atMs: nowMs,
-        name,
-        description: from === to ? `${to}${why}` : `${from} > ${to}${why}`,
-      });
-    }
-    if (this.#isComplete) this.events = [...events, ...this.events].slice(0, MAX_EVENTS);
-    if (!more) this.#isComplete = true;
+  apply(message: WatchResponse__Output, nowMs: number): void {
+    this.revision = message.revision;
+    this.#watch.apply(message, {
+      onSnapshotStart: () => this.instances.clear(),
+      onChange: (instance, { kind, reason }) => {
+        const key = keyOf(instance);
+        const before = this.instances.get(key);
+        // When an instance moves to another service, its removal from the old one may arrive last.
+        if (kind === 'REMOVE' && before?.service_name !== instance.service_name) return;
+        if (kind === 'REMOVE') this.instances.delete(key);
+        else this.instances.set(key, instance);
+        if (!this.isComplete) return;
+        const from = before === undefined ? 'new' : conditionLabel(before);
+        const to = kind === 'REMOVE' ? 'gone' : conditionLabel(instance);
+        const why = reason === '' ? '' : ` (${reason})`;
+        const name = `${instance.service_name}/${instance.instance_id}`;
+        const description = from === to ? `${to}${why}` : `${from} > ${to}${why}`;
+        this.events = [{ atMs: nowMs, name, description }, ...this.events].slice(0, MAX_EVENTS);
+      },
+    });
   }
 
   /** Summarizes the instances per service, sorted by name. */

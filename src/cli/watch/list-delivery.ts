@@ -1,7 +1,9 @@
 // `rollcall watch --exec`: keeps the current list of instances, and delivers it to a command. Runs
 // never overlap, and the changes during one run cause one more run, with the latest list.
+import { SnapshotBuffer } from '../../model/watch-reducer.ts';
 import { printable } from '../../lib/printable.ts';
 import { compareBytewise } from '../../registry/byte-order.ts';
+import type { Change__Output } from '../../schema/gen/rollcall/v1/Change.ts';
 import type { Instance__Output } from '../../schema/gen/rollcall/v1/Instance.ts';
 import type { WatchResponse__Output } from '../../schema/gen/rollcall/v1/WatchResponse.ts';
 import { type CliContext, CommandFailed } from '../context.ts';
@@ -24,7 +26,7 @@ export class ListDelivery {
   readonly #context: CliContext;
   #instances = new Map<string, Instance__Output>();
   /** A snapshot that arrives in several messages replaces the list only once it is complete. */
-  #snapshot: Map<string, Instance__Output> | undefined;
+  readonly #buffer = new SnapshotBuffer<Change__Output>();
   #revision = '0';
   /** Aborted when the list has changed since the last run began. */
   #changed = new AbortController();
@@ -34,18 +36,18 @@ export class ListDelivery {
     this.#context = context;
   }
 
-  apply({ reset, more, changes, revision }: WatchResponse__Output): void {
-    if (reset) this.#snapshot = new Map();
-    const list = this.#snapshot ?? this.#instances;
+  apply(message: WatchResponse__Output): void {
+    const { isSnapshot = false, changes = [] } = this.#buffer.add(message) ?? {};
+    if (isSnapshot) this.#instances = new Map();
+    else if (changes.length === 0) return;
     for (const { kind, instance } of changes) {
       if (instance === null) continue;
       // A space sorts before every character of a name.
       const key = `${instance.namespace} ${instance.service_name} ${instance.instance_id}`;
-      if (kind === 'REMOVE') list.delete(key);
-      else list.set(key, instance);
+      if (kind === 'REMOVE') this.#instances.delete(key);
+      else this.#instances.set(key, instance);
     }
-    if (more || (this.#snapshot === undefined && changes.length === 0)) return;
-    [this.#instances, this.#snapshot, this.#revision] = [list, undefined, revision];
+    this.#revision = message.revision;
     this.#changed.abort();
   }
 

@@ -1,5 +1,6 @@
 // One stream of a watch. It acknowledges messages, and looks for another node when its own stops
 // responding or reports that it is not current.
+import { isProgress, reachesRevision } from '../../model/watch-reducer.ts';
 import type { ClientDuplexStream } from '@grpc/grpc-js';
 import { STALE_AFTER_MS, UNKNOWN_AGE_MS } from '../../lib/freshness.ts';
 import type { WatchRequest } from '../../schema/gen/rollcall/v1/WatchRequest.ts';
@@ -97,11 +98,12 @@ export class WatchStream {
   }
 
   /** Acknowledges the message, and reads the next. */
-  applied({ changes, reset, more, revision }: WatchResponse__Output): void {
+  applied(message: WatchResponse__Output): void {
     if (this.#state === 'applying') this.#state = 'reading';
     this.#waitingSinceMs = this.#client.runtime.now();
     // Progress messages and incomplete snapshots need no acknowledgement.
-    if (!more && (reset || changes.length > 0)) this.#acknowledger.markApplied(revision);
+    if (reachesRevision(message) && !isProgress(message))
+      this.#acknowledger.markApplied(message.revision);
     this.#acknowledge();
     void this.#read();
   }

@@ -1,4 +1,5 @@
 // The ordered, resumable change stream of a service, on a dedicated watch.
+import { SnapshotBuffer } from '../../model/watch-reducer.ts';
 import type { Change__Output } from '../../schema/gen/rollcall/v1/Change.ts';
 import type { WatchResponse__Output } from '../../schema/gen/rollcall/v1/WatchResponse.ts';
 import type { RegistryApi } from '../core/registry-api.ts';
@@ -74,18 +75,15 @@ export async function* streamChanges(
     // The service's shared watch already reports rejections.
     onAuthFailure: () => undefined,
   };
-  let chunks: Change__Output[] = [];
+  const buffer = new SnapshotBuffer<Change__Output>();
   let prevToken = from;
   const release = api.runtime.keepAlive?.();
   try {
     for await (const message of api.watch(watchOptions)) {
-      if (message.reset) chunks = [];
-      const isSnapshot = message.reset || chunks.length > 0;
-      if (isSnapshot) chunks.push(...message.changes);
-      if (message.more) continue;
-      if (isSnapshot) yield toReset(message, chunks);
+      const update = buffer.add(message);
+      if (update === undefined) continue;
+      if (update.isSnapshot) yield toReset(message, update.changes);
       else yield* singleChanges(message, prevToken);
-      chunks = [];
       prevToken = message.resume_token;
     }
   } finally {

@@ -1,6 +1,7 @@
 // Multiplexes services onto watch streams. Services requested in the same tick share a stream, up
 // to 64 each. A later service gets its own stream at once, which is soon merged with others; the
 // merged stream takes over after its first snapshot.
+import { SnapshotBuffer } from '../../model/watch-reducer.ts';
 import { STALE_AFTER_MS, UNKNOWN_AGE_MS } from '../../lib/freshness.ts';
 import type { Change__Output } from '../../schema/gen/rollcall/v1/Change.ts';
 import type { WatchResponse__Output } from '../../schema/gen/rollcall/v1/WatchResponse.ts';
@@ -30,8 +31,7 @@ interface Stream extends WatchStatus {
   readonly stop: AbortController;
   /** True after the first snapshot. */
   isSynced: boolean;
-  /** The chunks of an incomplete snapshot. */
-  chunks: Change__Output[];
+  readonly buffer: SnapshotBuffer<Change__Output>;
 }
 
 /** The maximum number of services in one watch selector. */
@@ -128,9 +128,10 @@ export class WatchStreams {
       lastMessageMs: 0,
       isSynced: false,
       isReplaced: false,
+      buffer: new SnapshotBuffer<Change__Output>(),
     };
     const inUse = combineHolds(services.map(({ holds }) => holds));
-    const stream: Stream = { ...initial, namespace, services, replaces, inUse, stop, chunks: [] };
+    const stream: Stream = { ...initial, namespace, services, replaces, inUse, stop };
     if (this.#closed.signal.aborted) return;
     this.#streams.add(stream);
     void this.#run(stream);
@@ -173,14 +174,9 @@ export class WatchStreams {
   #receive(stream: Stream, message: WatchResponse__Output): void {
     const isCurrent = message.age_ms <= STALE_AFTER_MS;
     if (isCurrent) this.#outage.markUp(stream);
-    if (message.reset) stream.chunks = [];
-    if (message.more) {
-      stream.chunks.push(...message.changes);
-      return;
-    }
-    const isSnapshot = message.reset || stream.chunks.length > 0;
-    const changes = isSnapshot ? [...stream.chunks, ...message.changes] : message.changes;
-    stream.chunks = [];
+    const update = stream.buffer.add(message);
+    if (update === undefined) return;
+    const { isSnapshot, changes } = update;
     const isFirst = !stream.isSynced;
     stream.isSynced = true;
     stream.isConnected = true;

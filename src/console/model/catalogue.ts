@@ -1,5 +1,6 @@
 // The console's copy of the registry, updated from the watch stream. A removed instance stays for a
 // while, marked as gone with its reason, so that rows do not vanish while being read.
+import { WatchReducer } from '../../model/watch-reducer.ts';
 import { displayStatus, STATUSES } from './display-status.ts';
 import { type Counts, type Entry, type Group, zeroCounts } from './group.ts';
 import { HostIndex } from './hosts.ts';
@@ -55,6 +56,7 @@ export class Catalogue {
   /** Revision of the first snapshot. */
   #firstRevision: number | undefined;
   #eventCount = 0;
+  readonly #watch = new WatchReducer();
 
   /** True once the first snapshot is complete. */
   get isLoaded(): boolean {
@@ -66,18 +68,21 @@ export class Catalogue {
     return this.#firstRevision ?? 0;
   }
 
-  apply({ revision, reset, more, changes }: WatchMessage, nowMs: number): void {
-    if (reset) this.#unlisted = new Set(this.#serviceByKey.keys());
-    for (const { kind, instance, reason, actor } of changes) {
-      const key = keyOf(instance.namespace, instance.instance_id);
-      this.#unlisted?.delete(key);
-      if (kind === 'put') this.#put(key, instance, { reason, actor }, nowMs);
-      else this.#remove(key, instance.service_name, { reason, actor }, nowMs);
-    }
-    if (this.#unlisted === undefined || more) return;
-    for (const key of this.#unlisted) this.#remove(key, undefined, UNKNOWN_CAUSE, nowMs);
-    this.#unlisted = undefined;
-    this.#firstRevision ??= Number(revision);
+  apply(message: WatchMessage, nowMs: number): void {
+    this.#watch.apply(message, {
+      onSnapshotStart: () => (this.#unlisted = new Set(this.#serviceByKey.keys())),
+      onChange: (instance, { kind, reason, actor }) => {
+        const key = keyOf(instance.namespace, instance.instance_id);
+        this.#unlisted?.delete(key);
+        if (kind === 'put') this.#put(key, instance, { reason, actor }, nowMs);
+        else this.#remove(key, instance.service_name, { reason, actor }, nowMs);
+      },
+      onSnapshotEnd: () => {
+        for (const key of this.#unlisted ?? []) this.#remove(key, undefined, UNKNOWN_CAUSE, nowMs);
+        this.#unlisted = undefined;
+        this.#firstRevision ??= Number(message.revision);
+      },
+    });
   }
 
   /** Sorted by name. */

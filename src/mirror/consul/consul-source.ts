@@ -1,4 +1,5 @@
 // A Consul datacenter as the source of a mirror, and with `--both-ways` also as its target.
+import { isProgress } from '../../model/watch-reducer.ts';
 import { ClientError, type RegistryClient } from '../../client/index.ts';
 import { deferred } from '../../lib/deferred.ts';
 import type { WatchResponse__Output } from '../../schema/gen/rollcall/v1/WatchResponse.ts';
@@ -91,7 +92,7 @@ export class ConsulSource implements MirrorSource {
   observeLocal(message: WatchResponse__Output): void {
     const registrations = this.#local.apply(message);
     this.#importer?.reconsider(registrations);
-    if (message.changes.length > 0 || message.reset) this.#wake.resolve();
+    if (!isProgress(message)) this.#wake.resolve();
   }
 
   forgetLocal(): void {

@@ -1,5 +1,6 @@
 // The local instances that matter to the Consul mirror: those in the default namespace, from the
 // mirror's watch.
+import { WatchReducer } from '../../model/watch-reducer.ts';
 import { type ConsulIdentity, identityOf } from '../../consul/details.ts';
 import type { EntryInstance } from '../../consul/entry-types.ts';
 import { replacementKey, replacementKeyOf } from '../../consul/merge.ts';
@@ -28,6 +29,7 @@ export class LocalInstances {
   readonly instances = new Map<string, LocalInstance>();
   /** False until a snapshot has arrived in full. */
   isComplete = false;
+  readonly #watch = new WatchReducer();
   readonly #registrations = new Map<string, readonly LocalInstance[]>();
 
   /** The registrations through the Consul-compatible API that have this `replacementKey`. */
@@ -36,7 +38,7 @@ export class LocalInstances {
   }
 
   /** Returns the registrations through the Consul-compatible API that changed or ended. */
-  apply({ reset, more, changes }: WatchResponse__Output): readonly LocalInstance[] {
+  apply(message: WatchResponse__Output): readonly LocalInstance[] {
     const affected: LocalInstance[] = [];
     const index = (local: LocalInstance | undefined, exists: boolean): void => {
       if (local?.identity?.source !== CONSUL_SOURCE) return;
@@ -46,20 +48,21 @@ export class LocalInstances {
       else this.#registrations.set(local.key, all);
       affected.push(local);
     };
-    if (reset) {
-      for (const local of this.instances.values()) index(local, false);
-      this.instances.clear();
-      this.isComplete = false;
-    }
-    for (const { kind, instance } of changes) {
-      if (instance?.namespace !== DEFAULT_NAMESPACE) continue;
-      const { instance_id: id, service_name: service } = instance;
-      index(this.instances.get(id), false);
-      if (kind === 'REMOVE' || service === MIRROR_SERVICE) this.instances.delete(id);
-      else this.instances.set(id, localOf(instance));
-      index(this.instances.get(id), true);
-    }
-    this.isComplete ||= !more;
+    this.#watch.apply(message, {
+      onSnapshotStart: () => {
+        for (const local of this.instances.values()) index(local, false);
+        this.instances.clear();
+      },
+      onChange: (instance, { kind }) => {
+        if (instance.namespace !== DEFAULT_NAMESPACE) return;
+        const { instance_id: id, service_name: service } = instance;
+        index(this.instances.get(id), false);
+        if (kind === 'REMOVE' || service === MIRROR_SERVICE) this.instances.delete(id);
+        else this.instances.set(id, localOf(instance));
+        index(this.instances.get(id), true);
+      },
+    });
+    this.isComplete = this.#watch.isComplete;
     return affected;
   }
 }

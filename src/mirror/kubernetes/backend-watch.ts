@@ -1,5 +1,6 @@
 // Follows the instances of the imported services. It uses one watch for all of them, because a node
 // limits the watches of a connection, and replaces it without a gap when the services change.
+import { WatchReducer } from '../../model/watch-reducer.ts';
 import { ClientError, type RegistryClient } from '../../client/index.ts';
 import { deferred } from '../../lib/deferred.ts';
 import type { WatchResponse__Output } from '../../schema/gen/rollcall/v1/WatchResponse.ts';
@@ -25,6 +26,7 @@ type Services = ReadonlyMap<string, Map<string, Backend>>;
 interface Subscription {
   readonly keys: ReadonlySet<string>;
   readonly watch: FreshnessCheckedWatch;
+  readonly reducer: WatchReducer;
   readonly stop: AbortController;
   /** The last complete state, and its revision. */
   services: Services;
@@ -96,6 +98,7 @@ export class BackendWatch {
     const subscription: Subscription = {
       keys,
       watch,
+      reducer: new WatchReducer(),
       stop,
       services: new Map(),
       revision: -1,
@@ -106,27 +109,32 @@ export class BackendWatch {
   }
 
   #receive(subscription: Subscription, message: WatchResponse__Output): void {
-    if (message.reset) {
-      subscription.snapshot = new Map([...subscription.keys].map((key) => [key, new Map()]));
-    }
-    const { snapshot, services } = subscription;
+    const { reducer, keys, services } = subscription;
     const isCurrent = subscription === this.#current;
-    for (const { kind, instance } of message.changes) {
-      if (instance === null) continue;
-      const [key, id] = [keyOf(instance.namespace, instance.service_name), instance.instance_id];
-      const backends = (snapshot ?? services).get(key);
-      if (backends === undefined) continue;
-      const before = backends.get(id);
-      const now = kind === 'PUT' ? backendOf(instance, this.#options.name) : undefined;
-      if (now === undefined) backends.delete(id);
-      else backends.set(id, now);
-      if (!isCurrent || snapshot !== undefined || now === before) continue;
-      if (before !== undefined && isWithdrawn(before, now)) this.#options.holds.hold(key, id);
-      this.#options.onChange(key);
-    }
-    if (message.more) return;
+    reducer.apply(message, {
+      onSnapshotStart: () => {
+        subscription.snapshot = new Map([...keys].map((key) => [key, new Map()]));
+      },
+      onChange: (instance, { kind }) => {
+        const { snapshot } = subscription;
+        const [key, id] = [keyOf(instance.namespace, instance.service_name), instance.instance_id];
+        const backends = (snapshot ?? services).get(key);
+        if (backends === undefined) return;
+        const before = backends.get(id);
+        const now = kind === 'PUT' ? backendOf(instance, this.#options.name) : undefined;
+        if (now === undefined) backends.delete(id);
+        else backends.set(id, now);
+        if (!isCurrent || snapshot !== undefined || now === before) return;
+        if (before !== undefined && isWithdrawn(before, now)) this.#options.holds.hold(key, id);
+        this.#options.onChange(key);
+      },
+    });
+    if (!reducer.isComplete) return;
     const shown = this.#current?.services;
-    Object.assign(subscription, { services: snapshot ?? services, snapshot: undefined });
+    Object.assign(subscription, {
+      services: subscription.snapshot ?? services,
+      snapshot: undefined,
+    });
     subscription.revision = Number(message.revision);
     if (!isCurrent) {
       if (subscription.revision < (this.#current?.revision ?? 0)) return;
