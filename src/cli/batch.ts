@@ -60,7 +60,7 @@ export async function changeAll<T extends Target>(
     } catch (error) {
       if (error instanceof ClientError) {
         const outcome = error.fate === 'unknown' ? 'unknown' : 'failed';
-        outcomes.set(target, outcomeOf(target, outcome, withFlagName(error.message, undefined)));
+        outcomes.set(target, outcomeOf(target, outcome, withFlagName(error, undefined)));
       }
       throw error;
     }

@@ -63,8 +63,8 @@ export class CommandFailed extends Error {
   override readonly name = 'CommandFailed';
   readonly exitCode: number;
 
-  constructor(message: string, exitCode: number) {
-    super(message);
+  constructor(message: string, exitCode: number, cause?: unknown) {
+    super(message, { cause });
     this.exitCode = exitCode;
   }
 }

@@ -41,6 +41,7 @@ export type { CallEvent } from './adapters/instrumentation.ts';
 export type { Affinity } from './balancer/affinity.ts';
 export type { Picked } from './balancer/picked.ts';
 export type { PolicyName } from './balancer/policies.ts';
+export type { ErrorCondition, ErrorReason } from '../model/error-catalogue.ts';
 export { ClientError } from './core/client-error.ts';
 export { NoInstanceError } from './core/no-instance-error.ts';
 

@@ -3,4 +3,6 @@
 
 export class ConfigError extends Error {
   override readonly name = 'ConfigError';
+  /** The key of the required setting that is not set, if that is the error. */
+  missingKey?: string;
 }

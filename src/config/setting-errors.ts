@@ -21,7 +21,8 @@ export function toConfigError(
   const setting = settings.get(key);
   if (setting === undefined) {
     const flag = fields.find((field) => field.key === key)?.flag ?? key;
-    return new ConfigError(`${flag}: required, ${issue.message}`);
+    const missing = new ConfigError(`${flag}: required, ${issue.message}`);
+    return Object.assign(missing, { missingKey: key });
   }
   // Redact first: a truncated URL may lack the @ that ends its credentials.
   const shown = redactQuoted(JSON.stringify(setting.value) ?? String(setting.value));

@@ -1,5 +1,6 @@
 // Rewrites the shared validator's errors, which name the fields of an Instance, to name Consul's.
-import type { RegistryError } from '../lib/registry-error.ts';
+import { problemOf } from '../model/error-catalogue.ts';
+import type { RegistryError } from '../model/registry-error.ts';
 import type { Registration } from './registration.ts';
 
 const SERVICE_FIELDS = new Map([
@@ -24,8 +25,8 @@ const SIZE_FIX = 'shorten Meta, Tags or the checks';
 
 /** The message for an invalidArgument error about `instanceOf(registration)`. */
 export function consulFieldError(error: RegistryError, { checks }: Registration): string {
-  const { field = '', message } = error;
-  const problem = message.slice(`${field}: `.length);
+  const { field = '' } = error;
+  const problem = problemOf(error);
   const [, name = '', position, rest = ''] =
     /^instance\.(\w+)(?:\[(\d+)\])?(.*)$/.exec(field) ?? [];
   if (name === 'checks' && position === undefined) {

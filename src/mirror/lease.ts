@@ -153,5 +153,4 @@ export class Lease {
 /** True if a conditional write found another registration, or none. */
 export const isConflict = (error: unknown): boolean =>
   error instanceof ClientError &&
-  (['ALREADY_EXISTS', 'NOT_FOUND'].includes(error.status) ||
-    (error.status === 'FAILED_PRECONDITION' && /\bgeneration: /.test(error.message)));
+  (['ALREADY_EXISTS', 'NOT_FOUND'].includes(error.status) || error.reason === 'generation');

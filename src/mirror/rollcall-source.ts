@@ -1,4 +1,5 @@
 // Another Rollcall cluster as the source of a mirror.
+import { TOKEN_REMEDY } from '../model/error-catalogue.ts';
 import { WatchReducer } from '../model/watch-reducer.ts';
 import { ClientError, type InstancesInUse, type RegistryClient } from '../client/index.ts';
 import { DEFAULT_NAMESPACE } from '../lib/label.ts';
@@ -128,7 +129,4 @@ const originalsInUse = (inUse: InstancesInUse): InstancesInUse => ({
 
 /** The source's error suggests ROLLCALL_TOKEN, which the mirror uses only for the local cluster. */
 const problemOf = ({ message }: Error): string =>
-  message.replace(
-    /send a token as authorization: .*/,
-    'give the mirror one with --from-token-file',
-  );
+  message.replace(TOKEN_REMEDY, 'give the mirror one with --from-token-file');

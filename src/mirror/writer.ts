@@ -178,13 +178,14 @@ export class Writer {
 
   /** Skips the records that caused the error and registers the others. Rethrows other errors. */
   async #isolateRejected(batch: readonly Registration[], error: ClientError): Promise<void> {
-    const { status, message } = error;
-    const isFull = status === 'RESOURCE_EXHAUSTED' && message.includes('too many instances');
+    const { status, message, condition, permission, resource } = error;
+    const isFull = condition === 'instance_limit';
     if (!isFull && status !== 'INVALID_ARGUMENT' && status !== 'PERMISSION_DENIED') throw error;
     const [only] = batch;
     if (batch.length === 1 && only !== undefined) {
       if (isFull) this.#fullMessage = message;
-      if (message.endsWith(` register ${scopeOf(only)}`)) this.#denied.set(scopeOf(only), message);
+      if (permission === 'register' && resource === scopeOf(only))
+        this.#denied.set(resource, message);
       return this.#skip(only, message.replace(/^instance[.:] ?/, ''));
     }
     const half = Math.ceil(batch.length / 2);

@@ -3,7 +3,7 @@
 // revision, the position and a checksum.
 import { crc32 } from 'node:zlib';
 import { type Revision, revision } from '../lib/ids.ts';
-import { invalidArgument, RegistryError } from '../lib/registry-error.ts';
+import { invalidArgument, RegistryError } from '../model/registry-error.ts';
 import { CLUSTER_BYTES } from '../lib/token-cluster.ts';
 import { DIGEST_BYTES, versionError } from './watch-token.ts';
 
@@ -70,7 +70,10 @@ export function decodePageToken(text: string, scope: PaginationScope, parts: 1 |
     throw invalidArgument('page_token', 'was made for another list');
   }
   if (bytes.toString('hex', CLUSTER_AT, CLUSTER_AT + CLUSTER_BYTES) !== scope.clusterUuid) {
-    throw new RegistryError('failedPrecondition', 'page_token: from another cluster; start over');
+    throw new RegistryError('failedPrecondition', 'page_token: from another cluster; start over', {
+      reason: 'page_token',
+      field: 'page_token',
+    });
   }
   const position = positionOf(bytes.toString('utf8', POSITION_AT, end));
   if (position.length !== parts) throw malformed();

@@ -1,6 +1,6 @@
 // Frame types of the peer protocol. transport/wire.ts encodes each frame as a positional array.
 import type { LogIndex, NodeId, Revision, Term } from '../lib/ids.ts';
-import type { ErrorCode } from '../lib/registry-error.ts';
+import type { ErrorCode } from '../model/registry-error.ts';
 import type { Message } from '../raft/index.ts';
 import type {
   ApplyResult,

@@ -3,7 +3,7 @@
 // state of each changed instance.
 import type { Owner } from '../lib/fair-limit.ts';
 import type { Revision } from '../lib/ids.ts';
-import type { RegistryError } from '../lib/registry-error.ts';
+import type { RegistryError } from '../model/registry-error.ts';
 import type {
   RevisionChanges,
   InstanceRecord,

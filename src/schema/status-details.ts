@@ -20,6 +20,8 @@ export interface StatusDetails {
   readonly message: string;
   /** ErrorInfo.reason: the word the status message starts with. */
   readonly reason: string;
+  /** ErrorInfo.metadata, if it has entries. Empty values are not sent. */
+  readonly metadata?: Readonly<Record<string, string | undefined>>;
   /** The retry delay from RetryInfo, if the status has one. */
   readonly retryAfterMs?: number;
   /** The invalid fields from BadRequest, if the status has any. */
@@ -60,7 +62,7 @@ interface Status {
 }
 
 interface Details {
-  readonly ErrorInfo: { readonly reason: string; readonly domain: string };
+  readonly ErrorInfo: Pick<StatusDetails, 'reason' | 'metadata'> & { readonly domain: string };
   readonly RetryInfo: { readonly retry_delay: { seconds: number; nanos: number } | null };
   readonly BadRequest: { readonly field_violations: readonly FieldViolation[] };
 }
@@ -83,7 +85,8 @@ const decode = (type: protobuf.Type, bytes: Uint8Array): object =>
 /** Encodes the value of the trailer. */
 export function encodeStatusDetails(status: StatusDetails): Buffer {
   const { code, message, reason, retryAfterMs, violations } = status;
-  const details = [pack('ErrorInfo', { reason, domain: ERROR_DOMAIN })];
+  const metadata = Object.fromEntries(Object.entries(status.metadata ?? {}).filter(([, v]) => v));
+  const details = [pack('ErrorInfo', { reason, domain: ERROR_DOMAIN, metadata })];
   if (retryAfterMs !== undefined) {
     const seconds = Math.floor(retryAfterMs / 1000);
     const nanos = Math.round((retryAfterMs % 1000) * 1e6);
@@ -99,12 +102,14 @@ export function decodeStatusDetails(bytes: Uint8Array): StatusDetails | undefine
     const status = decode(statusType, bytes) as Status;
     // protobufjs does not check wire types, so it can read other bytes as an impossible code.
     if (status.code < 0) return undefined;
+    const { reason = '', metadata = {} } = unpack(status, 'ErrorInfo') ?? {};
     const delay = unpack(status, 'RetryInfo')?.retry_delay;
     const violations = unpack(status, 'BadRequest')?.field_violations;
     return {
       code: status.code,
       message: status.message,
-      reason: unpack(status, 'ErrorInfo')?.reason ?? '',
+      reason,
+      ...(Object.keys(metadata).length > 0 && { metadata }),
       ...(delay && { retryAfterMs: delay.seconds * 1000 + delay.nanos / 1e6 }),
       ...(violations && { violations }),
     };

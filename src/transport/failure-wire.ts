@@ -1,6 +1,6 @@
 // Wire encoding of a failed peer request: [outcome kind, code, message].
 import { type Fields, asFields, textAt } from '../lib/positional.ts';
-import type { ErrorCode } from '../lib/registry-error.ts';
+import type { ErrorCode } from '../model/registry-error.ts';
 import { enumCodec } from './fields.ts';
 
 export const errorCodes = enumCodec<ErrorCode>({

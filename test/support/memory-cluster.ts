@@ -3,7 +3,7 @@
 import { pino } from 'pino';
 import { defined } from '../../src/lib/assert.ts';
 import { type NodeId, nodeId, revision } from '../../src/lib/ids.ts';
-import { RegistryError } from '../../src/lib/registry-error.ts';
+import { RegistryError } from '../../src/model/registry-error.ts';
 import { autopilotWith } from '../../src/node/members/autopilot.ts';
 import { createNode } from '../../src/node/node.ts';
 import { planLogLoss } from '../../src/ports/lost-log.ts';

@@ -7,7 +7,7 @@ import { revision } from '../../lib/ids.ts';
 import type { Member, MemberChange } from '../../ports/peer-protocol.ts';
 import type { Consistency } from '../../ports/registry-node.ts';
 import { allowsAllOf } from '../../registry/index.ts';
-import { AccessError } from './access-error.ts';
+import { AccessError, missingPermission } from './access-error.ts';
 import type { CallContext, Caller } from '../handlers/caller.ts';
 import { type Principal, principalOf, authorizeRead } from './principal.ts';
 import { reauthorizeStream } from './stream-reauthorization.ts';
@@ -104,7 +104,7 @@ const noBackupError = ({ name }: Principal): AccessError =>
 
 export function checkOperator(principal: Principal): void {
   if (mayOperate(principal)) return;
-  throw new AccessError('permission_denied', `${principal.name} has no permission to operate *`);
+  throw missingPermission(principal.name, 'operate', '*');
 }
 
 export const mayOperate = ({ grant }: Principal): boolean =>

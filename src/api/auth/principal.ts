@@ -1,6 +1,7 @@
 // Authentication and read authorization, shared by all APIs. A Principal is valid only in the event
 // loop iteration that produced it, since grants may change afterwards. Writes are authorized by the
 // state machine (registry/access/authorize.ts).
+import { TOKEN_REMEDY } from '../../model/error-catalogue.ts';
 import type { ReadOptions, WriteOptions } from '../../ports/registry-node.ts';
 import { anonymousOwner, type Owner } from '../../lib/fair-limit.ts';
 import { type Revision, revision } from '../../lib/ids.ts';
@@ -87,10 +88,7 @@ function unauthenticatedError(caller: Caller): AccessError {
   }
   const { actor } = caller.origin();
   const reason = actor === '' ? 'no token was sent' : `${actor} has no grant`;
-  return new AccessError(
-    'unauthenticated',
-    `${reason}: send a token as authorization: Bearer rct_…, or set ROLLCALL_TOKEN for the CLI and the SDK`,
-  );
+  return new AccessError('unauthenticated', `${reason}: ${TOKEN_REMEDY}`);
 }
 
 const NO_MIN_REVISION = revision(0);

@@ -1,8 +1,9 @@
 // Maps errors to the statuses and plain-text bodies that Consul's clients expect.
+import { problemOf, STATUS_CODES, statusOf } from '../../model/error-catalogue.ts';
 import { InputError } from '../../model/values/input-error.ts';
 import { maskTokens } from '../../lib/token-text.ts';
 import { type Failure, toFailure } from '../handlers/failure.ts';
-import { HttpError, type HttpFailure, parserError, STATUSES } from '../http/status.ts';
+import { HttpError, type HttpFailure, parserError } from '../http/status.ts';
 
 export const PLAIN_TEXT = 'text/plain; charset=utf-8';
 
@@ -19,11 +20,8 @@ export const badRequest = (message: string): HttpError => consulError(400, messa
 export function toConsulFailure(error: unknown, hasToken: boolean): HttpFailure {
   if (error instanceof HttpError) {
     // The shared router begins a 405 with the native API's reason.
-    return plainText(
-      error.statusCode,
-      error.message.replace(/^unimplemented: /, ''),
-      error.headers,
-    );
+    const problem = problemOf({ message: error.message, reason: 'unimplemented' });
+    return plainText(error.statusCode, problem, error.headers);
   }
   if (error instanceof InputError) {
     return plainText(400, error.field === '' ? `body: ${error.message}` : error.message);
@@ -36,14 +34,15 @@ export function toConsulFailure(error: unknown, hasToken: boolean): HttpFailure 
 }
 
 /** Clients match the texts `ACL not found`, `Permission denied` and `No cluster leader`. */
-function describe({ status, reason, message }: Failure, hasToken: boolean): [number, string] {
+function describe({ reason, message }: Failure, hasToken: boolean): [number, string] {
+  const status = statusOf(reason);
   if (status === 'unauthenticated') return [403, hasToken ? 'ACL not found' : 'Permission denied'];
   if (status === 'permission_denied') {
-    return [403, message.replace(/^permission_denied/, 'Permission denied')];
+    return [403, `Permission denied: ${problemOf({ reason, message })}`];
   }
   if (reason === 'no_quorum' || reason === 'not_leader') return [500, 'No cluster leader'];
   // Consul reports every server-side failure as 500, and its clients retry on that status.
-  return [status === 'unimplemented' ? 501 : Math.min(STATUSES[status], 500), message];
+  return [status === 'unimplemented' ? 501 : Math.min(STATUS_CODES[status].http, 500), message];
 }
 
 const plainText = (

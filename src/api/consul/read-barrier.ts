@@ -1,6 +1,6 @@
 // The consistency modes of Consul's reads, and the visible scope of the client that reads.
 import { revision } from '../../lib/ids.ts';
-import { RegistryError } from '../../lib/registry-error.ts';
+import { RegistryError } from '../../model/registry-error.ts';
 import type { Consistency as NodeConsistency } from '../../ports/registry-node.ts';
 import type { View } from '../../registry/index.ts';
 import { AccessError } from '../auth/access-error.ts';

@@ -2,7 +2,7 @@
 // handler errors to gRPC statuses.
 import type { Logger } from 'pino';
 import type { Call, Method } from '../../net/grpc/call.ts';
-import { RegistryError } from '../../lib/registry-error.ts';
+import { RegistryError } from '../../model/registry-error.ts';
 import type { Clock } from '../../ports/ports.ts';
 import type { CallContext, Caller } from '../handlers/caller.ts';
 import { Credentials } from '../auth/credentials.ts';

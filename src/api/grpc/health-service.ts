@@ -3,7 +3,7 @@
 // if a leader is also known.
 import type { Call, Method } from '../../net/grpc/call.ts';
 import { FairLimit } from '../../lib/fair-limit.ts';
-import { RegistryError } from '../../lib/registry-error.ts';
+import { RegistryError } from '../../model/registry-error.ts';
 import { serviceNames } from '../../schema/service-names.ts';
 import { ownerOf } from '../auth/principal.ts';
 import { isReady } from '../handlers/health.ts';

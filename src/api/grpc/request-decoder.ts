@@ -3,7 +3,7 @@
 // Wins"), skips fields with the wrong wire type, and discards repeated elements far beyond their
 // limit.
 import protobuf from 'protobufjs/minimal.js';
-import { RegistryError, invalidArgument } from '../../lib/registry-error.ts';
+import { RegistryError, invalidArgument } from '../../model/registry-error.ts';
 import type { Steps } from '../../lib/time-slicing.ts';
 import type { Protos } from '../../schema/messages.ts';
 import type { ApiLimits } from '../validation/limits.ts';

@@ -5,7 +5,7 @@
 // waiting --first message--> opening --read permitted--> open --client, hub or error--> closed
 import type { CallFailure } from '../../net/grpc/response-headers.ts';
 import type { Call, Method } from '../../net/grpc/call.ts';
-import { invalidArgument } from '../../lib/registry-error.ts';
+import { invalidArgument } from '../../model/registry-error.ts';
 import type { WatchCursor } from '../../ports/watch-hub.ts';
 import type { WatchInput } from '../validation/request-types.ts';
 import { openWatch, parseAcknowledgement } from '../handlers/watches.ts';

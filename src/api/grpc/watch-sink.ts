@@ -2,7 +2,7 @@
 // without limit, so the sink tracks unsent data and pauses the cursor before the buffer grows
 // large.
 import type { Call } from '../../net/grpc/call.ts';
-import type { RegistryError } from '../../lib/registry-error.ts';
+import type { RegistryError } from '../../model/registry-error.ts';
 import type { WatchSink } from '../../ports/watch-hub.ts';
 
 /**

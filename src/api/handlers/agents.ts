@@ -1,5 +1,5 @@
 // Handlers for the maintenance flags of agents.
-import { RegistryError } from '../../lib/registry-error.ts';
+import { RegistryError } from '../../model/registry-error.ts';
 import { decodePageToken, encodePageToken } from '../../ports/page-token.ts';
 import { digestOf } from '../../ports/watch-token.ts';
 import {

@@ -1,5 +1,5 @@
 // Handlers for service definitions.
-import { invalidArgument, RegistryError } from '../../lib/registry-error.ts';
+import { invalidArgument, RegistryError } from '../../model/registry-error.ts';
 import { mapInSteps } from '../../lib/time-slicing.ts';
 import { decodePageToken, encodePageToken } from '../../ports/page-token.ts';
 import { digestOf } from '../../ports/watch-token.ts';
@@ -202,7 +202,9 @@ function throwIfRejected(result: ApplyResult, principal: Principal, limits: ApiL
     members: `limit: the definition would copy or reweight too many instances, limit ${MAX_MEMBERS_PER_DEFINITION}`,
     capacity: `limit: too many copied or reweighted instances in the cluster, limit ${limits.maxDefinitionMembers}: narrow the definitions, or raise max_definition_members`,
   };
-  throw new RegistryError(why === 'exists' ? 'alreadyExists' : 'failedPrecondition', messages[why]);
+  if (why === 'exists') throw new RegistryError('alreadyExists', messages[why], { field: 'name' });
+  const condition = why === 'version' ? 'version_mismatch' : undefined;
+  throw new RegistryError('failedPrecondition', messages[why], { condition });
 }
 
 const response = (

@@ -1,5 +1,5 @@
 // The node's settings and metrics, for `rollcall debug`.
-import { RegistryError } from '../../lib/registry-error.ts';
+import { RegistryError } from '../../model/registry-error.ts';
 import type { MessageOf } from '../../schema/messages.ts';
 import { checkOperator } from '../auth/cluster-access.ts';
 import { principalOf } from '../auth/principal.ts';

@@ -1,6 +1,6 @@
 // Graceful drain: the change is applied at once, and the response waits until no watcher routes to
 // the instance.
-import { invalidArgument } from '../../lib/registry-error.ts';
+import { invalidArgument } from '../../model/registry-error.ts';
 import type { Revision } from '../../lib/ids.ts';
 import type { Deregister, SetStatus } from '../../registry/index.ts';
 import type { CallContext, Caller } from './caller.ts';

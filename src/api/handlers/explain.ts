@@ -2,7 +2,7 @@
 // listed.
 import { isCopyId } from '../../model/copy-id.ts';
 import { MAX_LABEL_BYTES } from '../../lib/label.ts';
-import { invalidArgument, RegistryError } from '../../lib/registry-error.ts';
+import { invalidArgument, RegistryError } from '../../model/registry-error.ts';
 import { type ExplainSources, explainInstance, explainService } from '../../explain/explanation.ts';
 import type { MessageOf } from '../../schema/messages.ts';
 import type { CallContext, Caller } from './caller.ts';

@@ -3,7 +3,7 @@
 import { timingSafeEqual } from 'node:crypto';
 import { ruleText } from '../../input/access-rules.ts';
 import type { Revision } from '../../lib/ids.ts';
-import { invalidArgument, RegistryError } from '../../lib/registry-error.ts';
+import { invalidArgument, RegistryError } from '../../model/registry-error.ts';
 import {
   allowsAllOf,
   type ApplyResult,
@@ -112,13 +112,14 @@ async function checkAdoption(
   const { node } = context;
   if (node.status().commandLevel < ADOPTION_LEVEL) {
     const problem = `adopted_secret needs command level ${ADOPTION_LEVEL}: upgrade all nodes (rollcall status)`;
-    throw new RegistryError('unimplemented', problem);
+    throw new RegistryError('unimplemented', problem, { field: 'adopted_secret' });
   }
   const ownerName = node.registry.grants.byDigest(digest)?.name ?? name;
   if (ownerName === name) return;
   throw new RegistryError(
     'alreadyExists',
     `adopted_secret: is already the token of the grant ${ownerName}: change or revoke that grant`,
+    { field: 'adopted_secret' },
   );
 }
 
@@ -203,6 +204,7 @@ async function create(
   throw new RegistryError(
     'alreadyExists',
     `name: an earlier attempt of this call created the grant, and only its response contained the token: if the token is lost, revoke ${name} and create it again`,
+    { field: 'name' },
   );
 }
 
@@ -315,6 +317,7 @@ function grantError(why: Extract<ApplyResult, { readonly kind: 'notGranted' }>['
       return new RegistryError(
         'alreadyExists',
         'name: is used by another grant: change or revoke that grant, or choose another name',
+        { field: 'name' },
       );
     case 'full':
       // Not resourceExhausted: waiting frees no grants, so clients must not retry.

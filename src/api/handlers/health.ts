@@ -1,5 +1,5 @@
 // Node readiness, shared by all APIs.
-import { RegistryError } from '../../lib/registry-error.ts';
+import { RegistryError } from '../../model/registry-error.ts';
 import type { NodeStatus } from '../../ports/registry-node.ts';
 
 /**

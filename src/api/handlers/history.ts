@@ -1,7 +1,7 @@
 // The paginated audit log of changes to instances and service definitions, newest first.
 import { definitionChangeText } from '../../explain/definition-text.ts';
 import { describeDiff } from '../../explain/difference.ts';
-import { RegistryError } from '../../lib/registry-error.ts';
+import { RegistryError } from '../../model/registry-error.ts';
 import { mapInSteps } from '../../lib/time-slicing.ts';
 import { decodePageToken, encodePageToken } from '../../ports/page-token.ts';
 import { digestOf } from '../../ports/watch-token.ts';

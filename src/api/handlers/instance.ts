@@ -1,6 +1,6 @@
 // The GetInstance handler.
 import type { Revision } from '../../lib/ids.ts';
-import { RegistryError } from '../../lib/registry-error.ts';
+import { RegistryError } from '../../model/registry-error.ts';
 import type { Steps } from '../../lib/time-slicing.ts';
 import type { CallOptions, ReadOptions } from '../../ports/registry-node.ts';
 import {
@@ -23,7 +23,9 @@ import { checkInstanceOrCopyId, parseNamespace } from '../../model/values/text.t
 
 /** The message suggests `explain`, which every API offers. */
 export const noSuchInstance = (): RegistryError =>
-  new RegistryError('notFound', 'no such instance: use explain to see what happened to it');
+  new RegistryError('notFound', 'no such instance: use explain to see what happened to it', {
+    condition: 'no_such_instance',
+  });
 
 export async function getInstance(
   context: CallContext,

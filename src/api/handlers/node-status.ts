@@ -3,7 +3,7 @@
 // requires authentication, and registry-wide figures require read access to all services.
 import type { Member } from '../../ports/peer-protocol.ts';
 import type { MessageOf } from '../../schema/messages.ts';
-import { AccessError } from '../auth/access-error.ts';
+import { AccessError, missingPermission } from '../auth/access-error.ts';
 import type { CallContext, Caller } from './caller.ts';
 import { type Principal, principalOf, resolvePrincipal, viewOf } from '../auth/principal.ts';
 
@@ -66,5 +66,5 @@ function principalIfAny(context: CallContext, caller: Caller): Principal | undef
 export async function authorizeStats(context: CallContext, caller: Caller): Promise<void> {
   const principal = await resolvePrincipal(context, caller);
   if (viewOf(principal) === undefined) return;
-  throw new AccessError('permission_denied', `${principal.name} has no permission to read *`);
+  throw missingPermission(principal.name, 'read', '*');
 }

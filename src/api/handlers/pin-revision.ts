@@ -1,7 +1,7 @@
 // Pins a revision, so that it can be read while later writes are applied. The past state comes from
 // the in-memory ring buffer if the revision is recent enough, and otherwise from the journal.
 import type { Revision } from '../../lib/ids.ts';
-import { RegistryError } from '../../lib/registry-error.ts';
+import { RegistryError } from '../../model/registry-error.ts';
 import type { ReadOptions } from '../../ports/registry-node.ts';
 import type { PinnedRevision, PinScope } from '../../registry/index.ts';
 import type { CallContext, Caller } from './caller.ts';
@@ -34,10 +34,7 @@ export async function pinRevision(
   }
   if (registry.revision < at) {
     const newest = `the newest revision is ${registry.revision}`;
-    throw new RegistryError(
-      'failedPrecondition',
-      `${field}: ${at} is a future revision, ${newest}`,
-    );
+    throw revisionError(field, `${at} is a future revision, ${newest}`);
   }
   for (;;) {
     const scope = { ...requested, view: viewOf(authorized.principal) };
@@ -63,5 +60,10 @@ function revisionTooOldError(
     field === 'page_token'
       ? 'the revision of this paginated list is no longer retained, restart from the first page'
       : `${at} is no longer retained, the oldest readable revision is ${oldest}`;
-  return new RegistryError('failedPrecondition', `${field}: ${problem}`);
+  return revisionError(field, problem);
+}
+
+function revisionError(field: PinRequest['field'], problem: string): RegistryError {
+  const reason = field === 'page_token' ? field : undefined;
+  return new RegistryError('failedPrecondition', `${field}: ${problem}`, { reason, field });
 }

@@ -2,7 +2,7 @@
 // the result to a response.
 import { formatAddress } from '../../lib/address.ts';
 import { revision } from '../../lib/ids.ts';
-import { RegistryError, invalidArgument } from '../../lib/registry-error.ts';
+import { RegistryError, invalidArgument } from '../../model/registry-error.ts';
 import {
   type ApplyResult,
   type CommandBody,
@@ -63,7 +63,8 @@ export async function reregister(
   try {
     return await register(context, input, caller);
   } catch (error) {
-    if (input.ifGeneration === 0 || !(error instanceof UnknownInstanceError)) throw error;
+    const isAbsent = error instanceof RegistryError && error.condition === 'no_such_instance';
+    if (input.ifGeneration === 0 || !isAbsent) throw error;
   }
   // If another client registers the id between the two calls, that client keeps it.
   const { instance } = input;
@@ -141,14 +142,8 @@ function noSuchCheck({ node }: CallContext, command: ReportCheck, principal: Pri
     : new RegistryError(
         'notFound',
         `no such check: the instance has no check named ${check}${hint}`,
+        { condition: 'no_such_check' },
       );
-}
-
-/** The request specified a generation, but the instance does not exist. */
-class UnknownInstanceError extends RegistryError {
-  constructor() {
-    super('failedPrecondition', 'generation: does not match: no such instance');
-  }
 }
 
 /** Submits the command. Resolves if the result has the expected `kind`, and otherwise rejects. */
@@ -187,17 +182,20 @@ export function toError(result: ApplyResult, principal: Principal): Error {
   switch (result.kind) {
     case 'notFound':
       return noSuchInstance();
-    case 'generationNotCurrent':
-      if (result.current === 0) return new UnknownInstanceError();
-      return new RegistryError(
-        'failedPrecondition',
-        `generation: does not match the current generation, which is ${result.current}`,
-      );
+    case 'generationNotCurrent': {
+      const [rest, condition] =
+        result.current === 0
+          ? ([': no such instance', 'no_such_instance'] as const)
+          : [` the current generation, which is ${result.current}`];
+      const details = { reason: 'generation', field: 'generation', condition } as const;
+      return new RegistryError('failedPrecondition', `generation: does not match${rest}`, details);
+    }
     case 'taken': {
       const { instanceId, serviceName, generation } = result.holder;
       return new RegistryError(
         'alreadyExists',
         `instance_id: ${instanceId} is held by ${serviceName} at ${formatAddress(result.holder)}, generation ${generation}`,
+        { field: 'instance_id' },
       );
     }
     case 'requestIdReused':
@@ -206,7 +204,7 @@ export function toError(result: ApplyResult, principal: Principal): Error {
       return new RegistryError(
         'resourceExhausted',
         `too many instances in the cluster, limit ${result.limit}`,
-        { retryAfterMs: TOO_MANY_INSTANCES_RETRY_MS },
+        { condition: 'instance_limit', retryAfterMs: TOO_MANY_INSTANCES_RETRY_MS },
       );
     case 'unknownCaller':
     case 'denied':

@@ -1,5 +1,5 @@
 // The heartbeat route for one instance, optionally with its full record.
-import { RegistryError } from '../../lib/registry-error.ts';
+import { RegistryError } from '../../model/registry-error.ts';
 import { runSteps } from '../../lib/time-slicing.ts';
 import { InputError } from '../../model/values/input-error.ts';
 import { readName } from '../../model/values/fields.ts';
@@ -81,9 +81,15 @@ export const heartbeatRoutes = (context: HandlerContext): readonly Route[] => [
         case undefined:
           return { body: encodeHeartbeatResponse(result) };
         case 'unknown':
-          throw new RegistryError('notFound', 'no such instance: register it');
+          throw new RegistryError('notFound', 'no such instance: register it', {
+            condition: 'no_such_instance',
+          });
         case 'fenced':
-          throw new RegistryError('failedPrecondition', 'fenced: a newer registration has this id');
+          throw new RegistryError(
+            'failedPrecondition',
+            'fenced: a newer registration has this id',
+            { reason: 'fenced' },
+          );
       }
     },
   }),

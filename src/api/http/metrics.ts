@@ -2,9 +2,8 @@
 // scrape.
 import { collectDefaultMetrics, Counter, Gauge, Registry } from 'prom-client';
 import { expiresSoon } from '../../lib/grant-expiry.ts';
-import { type ErrorCode, RegistryError } from '../../lib/registry-error.ts';
+import { type ErrorCode, REASON_BY_CODE } from '../../model/registry-error.ts';
 import type { DnsCounts } from '../handlers/dns-counts.ts';
-import { toFailure } from '../handlers/failure.ts';
 import { isReady } from '../handlers/health.ts';
 import type { DurationHistogram, NodeMetrics } from '../../ports/node-metrics.ts';
 import type { NodeStatus } from '../../ports/registry-node.ts';
@@ -309,7 +308,7 @@ const MAX_TIMER_MS = 2 ** 31 - 1;
 
 /** The outcome label, which matches the error reason that clients see. */
 const outcomeLabel = (outcome: 'applied' | ErrorCode): string =>
-  outcome === 'applied' ? outcome : toFailure(new RegistryError(outcome, '')).reason;
+  outcome === 'applied' ? outcome : REASON_BY_CODE[outcome];
 
 const labelled = (value: number | Labelled): Labelled =>
   typeof value === 'number' ? [[{}, value]] : value;

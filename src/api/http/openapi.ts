@@ -16,6 +16,9 @@ const FAILURE = {
           description: 'Machine-readable reason, such as no_quorum; may be empty.',
         },
         message: { type: 'string' },
+        condition: { type: 'string', description: 'Refines the reason, as in instance_limit.' },
+        permission: { type: 'string', description: 'The permission that the client lacks.' },
+        resource: { type: 'string', description: 'The resource of that permission.' },
         field: {
           type: 'string',
           description: 'The invalid field, if the error concerns one field.',

@@ -1,25 +1,16 @@
-// Maps errors to an HTTP status and the body {"error": {"code", "reason", "message", "field"}}.
+// Maps errors to an HTTP status and the body {"error": {"code", "reason", "message", …}}.
 // Fields are reported under their HTTP names.
+import {
+  type ErrorDetails,
+  type FailureStatus,
+  STATUS_CODES,
+  statusOf,
+} from '../../model/error-catalogue.ts';
 import { jsonText } from '../../lib/json-text.ts';
 import { maskTokens } from '../../lib/token-text.ts';
 import { ACCESS_CONTROL_OFF } from '../../net/tls/rejection.ts';
 import { InputError } from '../../model/values/input-error.ts';
-import { type Failure, type FailureStatus, toFailure } from '../handlers/failure.ts';
-
-export const STATUSES = {
-  invalid_argument: 400,
-  unauthenticated: 401,
-  permission_denied: 403,
-  not_found: 404,
-  already_exists: 409,
-  failed_precondition: 409,
-  resource_exhausted: 429,
-  internal: 500,
-  unimplemented: 501,
-  unavailable: 503,
-  aborted: 503,
-  deadline_exceeded: 504,
-} as const satisfies Record<FailureStatus, number>;
+import { type Failure, toFailure } from '../handlers/failure.ts';
 
 /** An HTTP-level error for a request that never reached an API handler. */
 export class HttpError extends Error {
@@ -53,33 +44,28 @@ export function toHttpFailure(error: unknown): HttpFailure {
     return { statusCode, headers, body: errorBody(code, '', message) };
   }
   const failure = error instanceof InputError ? inputFailure(error) : toFailure(error);
-  const { status, reason, retryAfterMs } = failure;
-  const field = failure.violation?.field;
-  const message = field === undefined ? failure.message : withHttpField(failure.message);
+  const { reason, message, retryAfterMs, field, ...details } = failure;
+  const status = statusOf(reason);
+  const text = reason === 'invalid_argument' ? withHttpField(message) : message;
   return {
-    statusCode: STATUSES[status],
+    statusCode: STATUS_CODES[status].http,
     headers: {
       ...(retryAfterMs !== undefined && { 'retry-after': String(Math.ceil(retryAfterMs / 1000)) }),
       ...(status === 'unauthenticated' && { 'www-authenticate': 'Bearer' }),
     },
-    body: errorBody(
-      status,
-      reason === status ? '' : reason,
-      message,
-      field && withHttpField(field),
-    ),
+    body: errorBody(status, reason === status ? '' : reason, text, {
+      field: field && withHttpField(field),
+      ...details,
+    }),
   };
 }
 
-function errorBody(code: string, reason: string, message: string, field?: string): string {
-  const error = { code, reason, message, ...(field === undefined ? {} : { field }) };
-  return maskTokens(jsonText({ error }));
-}
+const errorBody = (code: string, reason: string, message: string, more?: ErrorDetails): string =>
+  maskTokens(jsonText({ error: { code, reason, message, ...more } }));
 
 function inputFailure({ field, message }: InputError): Failure {
   const [path, text] = field === '' ? ['body', `body: ${message}`] : [field, message];
-  const violation = { field: path, description: text };
-  return { status: 'invalid_argument', reason: 'invalid_argument', message: text, violation };
+  return { reason: 'invalid_argument', message: text, field: path };
 }
 
 /** Maps gRPC field paths to the names used in the HTTP API. */

@@ -1,5 +1,6 @@
 // The watch route, which streams changes as server-sent events.
-import { invalidArgument, RegistryError } from '../../lib/registry-error.ts';
+import { problemOf } from '../../model/error-catalogue.ts';
+import { invalidArgument, RegistryError } from '../../model/registry-error.ts';
 import { readMilliseconds } from '../../model/values/duration.ts';
 import { readText } from '../../model/values/fields.ts';
 import type { OpenStreams } from '../handlers/open-streams.ts';
@@ -53,7 +54,6 @@ export const watchRoutes = (context: HandlerContext, streams: OpenStreams): read
 
 /** Reports an invalid resume token under the name of the header that carried it. */
 function asHeaderError(error: unknown): unknown {
-  const field = 'resume_token';
-  if (!(error instanceof RegistryError) || error.field !== field) return error;
-  return invalidArgument('last-event-id', error.message.slice(`${field}: `.length));
+  if (!(error instanceof RegistryError) || error.field !== 'resume_token') return error;
+  return invalidArgument('last-event-id', problemOf(error));
 }

@@ -1,6 +1,6 @@
 // Validation of health checks (registry.proto, HealthCheck). Fills in defaults and names, and
 // prevents injection into probe requests.
-import { type RegistryError, invalidArgument } from '../../lib/registry-error.ts';
+import { type RegistryError, invalidArgument } from '../../model/registry-error.ts';
 import { normalizeStatuses } from '../../lib/status-ranges.ts';
 import {
   CHECK_STATUS_BY_NUMBER,

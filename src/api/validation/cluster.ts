@@ -2,7 +2,7 @@
 import { addressProblem, parseAddress } from '../../config/address.ts';
 import { formatAddress, isWildcard } from '../../lib/address.ts';
 import { type NodeId, nodeId } from '../../lib/ids.ts';
-import { invalidArgument } from '../../lib/registry-error.ts';
+import { invalidArgument } from '../../model/registry-error.ts';
 import type { Member } from '../../ports/peer-protocol.ts';
 import type { MemberInput } from './request-types.ts';
 import { checkLabel, checkPort, checkText } from '../../model/values/text.ts';

@@ -1,5 +1,5 @@
 // Validation of service definitions (routing.proto, Definition).
-import { invalidArgument } from '../../lib/registry-error.ts';
+import { invalidArgument } from '../../model/registry-error.ts';
 import {
   type Definition,
   encodeDefinition,

@@ -1,7 +1,8 @@
 // Validation of grants: names, permissions, expiry and authentication method.
+import { problemOf } from '../../model/error-catalogue.ts';
 import { parseAddressRange } from '../../lib/address-range.ts';
 import { utcMinute } from '../../lib/grant-expiry.ts';
-import { invalidArgument } from '../../lib/registry-error.ts';
+import { invalidArgument } from '../../model/registry-error.ts';
 import { adoptedTokenIn, hasToken, TOKEN_AS_NAME_ERROR } from '../../lib/token-text.ts';
 import { isDnsRule, type MakeGrant, type Credential, type Rule } from '../../registry/index.ts';
 import { parseRules } from '../../input/access-rules.ts';
@@ -116,7 +117,7 @@ function parseAllowed(allow: readonly string[]): readonly Rule[] {
     return rules;
   } catch (error) {
     if (!(error instanceof InputError)) throw error;
-    throw invalidArgument('allow', error.message.slice('allow: '.length));
+    throw invalidArgument('allow', problemOf(error));
   }
 }
 

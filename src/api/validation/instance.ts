@@ -1,6 +1,7 @@
 // Validation of instances (registry.proto, Instance). Produces a canonical body with defaults
 // filled in, or an error that names the field.
-import { invalidArgument, RegistryError } from '../../lib/registry-error.ts';
+import { problemOf } from '../../model/error-catalogue.ts';
+import { invalidArgument, RegistryError } from '../../model/registry-error.ts';
 import {
   summarizeBody,
   type HealthCheck,
@@ -196,7 +197,7 @@ function checkNamedPorts(
 /** Adds the map key (`subject`) to an error's message, since field paths do not include keys. */
 function withSubject(error: unknown, field: string, subject: string): unknown {
   if (!(error instanceof RegistryError)) return error;
-  const problem = error.message.slice(`${field}: `.length);
+  const problem = problemOf(error);
   return invalidArgument(field, `${subject} ${/^\d/.test(problem) ? 'has ' : ''}${problem}`);
 }
 

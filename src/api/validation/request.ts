@@ -1,7 +1,7 @@
 // Validation of commands, heartbeats, selectors, read options and page sizes.
 import { type Revision, revision } from '../../lib/ids.ts';
 import { DEFAULT_NAMESPACE } from '../../lib/label.ts';
-import { invalidArgument } from '../../lib/registry-error.ts';
+import { invalidArgument } from '../../model/registry-error.ts';
 import type { Steps } from '../../lib/time-slicing.ts';
 import type { Consistency } from '../../ports/registry-node.ts';
 import type {

@@ -2,7 +2,7 @@
 // for the node to catch up, is authorized like a watch, and is then served by an XdsSession.
 import { FairLimit } from '../../lib/fair-limit.ts';
 import { revision } from '../../lib/ids.ts';
-import { type ErrorCode, RegistryError } from '../../lib/registry-error.ts';
+import { type ErrorCode, RegistryError } from '../../model/registry-error.ts';
 import { maskTokens } from '../../lib/token-text.ts';
 import type { Call } from '../../net/grpc/call.ts';
 import { createThrottledLog, type ThrottledLog } from '../../telemetry/throttled-log.ts';

@@ -1,7 +1,7 @@
 // Follows the endpoints of services for all xDS streams. A service is encoded once for each change,
 // however many streams subscribe to it.
 import { type Claim, FairLimit } from '../../lib/fair-limit.ts';
-import { RegistryError } from '../../lib/registry-error.ts';
+import { RegistryError } from '../../model/registry-error.ts';
 import { SetMap } from '../../lib/set-map.ts';
 import type { XdsTarget } from '../../lib/xds-name.ts';
 import type { Subscription } from '../../ports/watch-hub.ts';

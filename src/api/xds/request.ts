@@ -1,6 +1,6 @@
 // Decodes a DiscoveryRequest with bounded work. Unknown fields, most of Envoy's `node`, are skipped.
 import protobuf from 'protobufjs/minimal.js';
-import { invalidArgument, RegistryError } from '../../lib/registry-error.ts';
+import { invalidArgument, RegistryError } from '../../model/registry-error.ts';
 import { bytesTag, endOfValue, FieldError, type Reader, readText } from '../grpc/wire-reader.ts';
 import { MAX_NAMES, RESOURCE_TYPES, type ResourceType, TYPE_URLS } from './resource-types.ts';
 

@@ -1,7 +1,7 @@
 // The state-of-the-world protocol of one authorized ADS stream. Each resource type has at most one
 // unacknowledged response; changes that arrive in the meantime are coalesced.
 import type { Claim, FairLimit, Owner } from '../../lib/fair-limit.ts';
-import { RegistryError } from '../../lib/registry-error.ts';
+import { RegistryError } from '../../model/registry-error.ts';
 import type { Steps } from '../../lib/time-slicing.ts';
 import type { Call } from '../../net/grpc/call.ts';
 import type { View } from '../../registry/index.ts';

@@ -236,15 +236,16 @@ async function sendUpdate(
     return await updateDefinition(client, update, options);
   } catch (error) {
     if (!(error instanceof ClientError) || error.unreachable) throw error;
-    const { fate, status } = error;
+    const { fate, status, reason } = error;
+    const field = error.field?.replace(/^definition\./, '');
     const message = withUserPath(error.message, update) + permissionHint(error, update);
-    throw new ClientError(message, { fate, status, cause: error });
+    throw new ClientError(message, { fate, status, details: { reason, field }, cause: error });
   }
 }
 
 /** A selector that names no services needs the permission to read the whole namespace. */
-function permissionHint({ status, message }: ClientError, { source }: UserUpdate): string {
-  if (status !== 'PERMISSION_DENIED' || !/ to read \S+\/\*$/.test(message)) return '';
+function permissionHint({ permission, resource }: ClientError, { source }: UserUpdate): string {
+  if (permission !== 'read' || !resource?.endsWith('/*')) return '';
   const inFile = source === '' ? '' : ', or with selector.services in a Definition';
   return `: limit the selector to services that you may read with rollcall define NAME --from SERVICE${inFile}`;
 }

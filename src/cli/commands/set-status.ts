@@ -121,7 +121,7 @@ async function reportCheck(
     const request = { ...target, check, status: CHECK_STATUSES[status], output, generation };
     const response = await client.reportCheck(request).catch((error: unknown) => {
       // The hints for NOT_FOUND assume that the instance is missing.
-      if (error instanceof ClientError && error.message.includes('no such check')) throw error;
+      if (error instanceof ClientError && error.condition === 'no_such_check') throw error;
       return explainNotFound(client, target, Promise.reject(error));
     });
     const summary = `check ${check} of ${id} is ${status}, revision ${response.revision}`;

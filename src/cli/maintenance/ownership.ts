@@ -1,6 +1,6 @@
 // Finds out from the audit log whether host maintenance or an operator put an instance into
 // maintenance mode. The record itself stores only that the mode is on (ADR 0055).
-import type { RegistryClient } from '../../client/index.ts';
+import { ClientError, type RegistryClient } from '../../client/index.ts';
 import type { Instance__Output } from '../../schema/gen/rollcall/v1/Instance.ts';
 import { keyOf } from '../batch.ts';
 import { isOriginal, type Location } from './machine.ts';
@@ -70,7 +70,7 @@ async function readEntries(client: RegistryClient, scope: string): Promise<reado
     const request = { namespace: scope, page_token: token };
     const page = await client.history({ ...request, page_size: size }).catch((error: unknown) => {
       // A node may have a lower limit.
-      if (!(error instanceof Error) || !error.message.startsWith('page_size')) throw error;
+      if (!(error instanceof ClientError) || error.field !== 'page_size') throw error;
       size = 0;
       return client.history(request);
     });

@@ -1,4 +1,5 @@
 // The flags that name a mirror and its source cluster.
+import { TOKEN_REMEDY } from '../../model/error-catalogue.ts';
 import { type Command, InvalidArgumentError, Option } from 'commander';
 import { RegistryClient, TokenSource } from '../../client/index.ts';
 import { ConfigError } from '../../config/config-error.ts';
@@ -125,7 +126,7 @@ function sourceToken({ fromTokenFile: from }: SourceFlags, { runtime }: CliConte
 /** Replaces the remedies that name the local cluster's credentials. */
 export function sourceFailure({ message }: Error): CommandFailed {
   const text = message
-    .replace(/send a token as .*$/, 'set --from-token-file')
+    .replace(TOKEN_REMEDY, 'set --from-token-file')
     .replaceAll(/(?:--)?\btls-(ca|cert|key)\b/g, '--from-tls-$1');
   return new CommandFailed(`--from: ${text}`, EXIT.failed);
 }

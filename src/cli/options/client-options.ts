@@ -1,4 +1,5 @@
 // Options shared by all client commands, and construction of the registry client.
+import { problemOf } from '../../model/error-catalogue.ts';
 import { type Command, InvalidArgumentError, Option } from 'commander';
 import {
   ClientError,
@@ -327,14 +328,13 @@ function commandFailure(
   kind: 'idempotent' | 'write',
   { file, name }: ClientFlags,
 ): CommandFailed {
-  const flagged = withFlagName(error.message, file);
-  const message =
-    name === undefined ? flagged : flagged.replace(/^(?:already_exists: )?name: /, '--name: ');
+  const isName = name !== undefined && error.field === 'name';
+  const message = isName ? `--name: ${problemOf(error)}` : withFlagName(error, file);
   // A value rejected by the server is a usage error, like one rejected locally.
   if (error.status === 'INVALID_ARGUMENT') return new CommandFailed(message, EXIT.usage);
   const unknown = kind === 'write' && error.fate === 'unknown';
   const suffix = unknown ? ' (the change may or may not have been applied)' : '';
-  return new CommandFailed(message + suffix, unknown ? EXIT.outcomeUnknown : EXIT.failed);
+  return new CommandFailed(message + suffix, unknown ? EXIT.outcomeUnknown : EXIT.failed, error);
 }
 
 /** A request_id of 32 hex digits, which makes retries idempotent. */

@@ -1,6 +1,6 @@
 // The read consistency option of the lookup commands.
 import { Option } from 'commander';
-import type { RegistryClient } from '../../client/index.ts';
+import { ClientError, type RegistryClient } from '../../client/index.ts';
 import type { Consistency } from '../../schema/gen/rollcall/v1/Consistency.ts';
 import { choiceArg, type ClientFlags, withClient } from './client-options.ts';
 import { type CliContext, CommandFailed } from '../context.ts';
@@ -39,7 +39,8 @@ export async function withReadClient<T>(
   try {
     return await withClient(flags, context, 'idempotent', work, warn);
   } catch (error) {
-    if (!(error instanceof CommandFailed) || !/\bno_quorum\b/.test(error.message)) throw error;
+    if (!(error instanceof CommandFailed) || !(error.cause instanceof ClientError)) throw error;
+    if (error.cause.reason !== 'no_quorum') throw error;
     const hint = "use --consistency stale to read a node's local state";
     throw new CommandFailed(`${error.message}; ${hint}`, error.exitCode);
   }

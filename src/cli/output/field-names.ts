@@ -1,4 +1,5 @@
 // Maps request field names in server errors to the flags and arguments that the user typed.
+import { type DetailedError, problemOf } from '../../model/error-catalogue.ts';
 
 const INSTANCE_FLAGS: Readonly<Record<string, string>> = {
   namespace: '--namespace',
@@ -65,13 +66,15 @@ const CHECK_FLAGS: Readonly<Record<string, string>> = {
  * Replaces the field path at the start of an error with the matching flag, argument or field of
  * `file`.
  */
-export function withFlagName(message: string, file: string | undefined): string {
-  const conflict = /^already_exists: instance_id(: .*)$/s.exec(message)?.[1];
-  if (conflict !== undefined) return (file === undefined ? '--id' : `--file: ${file}`) + conflict;
-  const revisionError = /^[a-z_]+: at_revision(: .*)$/s.exec(message)?.[1];
-  if (revisionError !== undefined) return `--at-revision${revisionError}`;
-  const [, path = '', rest = ''] = /^([a-z_.]+)(.*)$/s.exec(message) ?? [];
-  if (!/^(?:\[\d+\])?[ :(.]/.test(rest)) return message;
+export function withFlagName(error: DetailedError, file: string | undefined): string {
+  const { message, reason, field: fullPath = '' } = error;
+  if (reason === 'already_exists' && fullPath === 'instance_id') {
+    return `${file === undefined ? '--id' : `--file: ${file}`}: ${problemOf(error)}`;
+  }
+  if (fullPath === 'at_revision') return `--at-revision: ${problemOf(error)}`;
+  const [path = ''] = fullPath.split('[');
+  if (!message.startsWith(path)) return message;
+  const rest = message.slice(path.length);
   if (file !== undefined && /^instances?\b/.test(path)) {
     return `--file: ${file}: ${message.replace(/^instance(?:\.|: )/, '')}`;
   }

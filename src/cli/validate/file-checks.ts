@@ -29,7 +29,7 @@ export function checkConfig(path: string, context: CliContext): Limits {
   try {
     loaded = load();
   } catch (error) {
-    if (!messageOf(error).startsWith('--node-id: required')) throw error;
+    if (!(error instanceof ConfigError) || error.missingKey !== 'node_id') throw error;
     // Nodes often share one file, and get their ids from a flag or a variable.
     const { limits } = load({ 'node-id': 'n1' }).config;
     context.warn('node_id: is not set, so the node needs --node-id or ROLLCALL_NODE_ID');
@@ -76,7 +76,7 @@ export function checkInstances(path: string, limits: Limits, context: CliContext
       validateRequest.register(Register.requestSerialize({ instance }), limits);
     } else validateRequest.registerBatch(RegisterBatch.requestSerialize({ instances }), limits);
   } catch (error) {
-    throw new ConfigError(withFlagName(messageOf(error), path));
+    throw error instanceof Error ? new ConfigError(withFlagName(error, path)) : error;
   }
   return plural(instances.length, 'instance');
 }

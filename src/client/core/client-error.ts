@@ -1,5 +1,12 @@
 // Classifies failed calls by gRPC status: whether the call may have been applied, and whether a
 // retry can help. Follows the API's error table.
+import {
+  type ErrorCondition,
+  type ErrorDetails,
+  type ErrorReason,
+  isSpecificReason,
+} from '../../model/error-catalogue.ts';
+import { detailsFromText } from '../../model/legacy-errors.ts';
 import { type ServiceError, status } from '@grpc/grpc-js';
 import { decodeStatusDetails, STATUS_DETAILS_KEY } from '../../schema/status-details.ts';
 import { type LocalCert, explainTlsError } from '../../net/tls/failure.ts';
@@ -24,6 +31,16 @@ export class ClientError extends Error {
   readonly status: string;
   /** A Node-style error code: `ROLLCALL_` followed by `status`. */
   readonly code: `ROLLCALL_${string}`;
+  /** The node's reason, such as `no_quorum`; undefined if no node reported the error. */
+  readonly reason: ErrorReason | undefined;
+  /** Refines the reason, as in `instance_limit`. Later versions may add values. */
+  readonly condition: ErrorCondition | undefined;
+  /** The request field that the error concerns, as in `instance.checks[0].name`. */
+  readonly field: string | undefined;
+  /** For `missing_permission`: the permission that the client lacks, such as `register`. */
+  readonly permission: string | undefined;
+  /** For `missing_permission`: the resource, such as `default/payment`. */
+  readonly resource: string | undefined;
   /** True if the call never reached a node, as after a refused connection or a DNS failure. */
   readonly unreachable: boolean;
   /** True if the node's version does not implement the method. Another node may. */
@@ -41,6 +58,8 @@ export class ClientError extends Error {
     parts: {
       readonly fate: FailureOutcome;
       readonly status: string;
+      /** Default: those of `cause`, if that is a ClientError. */
+      readonly details?: ErrorDetails;
       readonly unreachable?: boolean;
       readonly unknownCall?: boolean;
       readonly needsTls?: boolean;
@@ -52,6 +71,12 @@ export class ClientError extends Error {
     this.fate = parts.fate;
     this.status = parts.status;
     this.code = `ROLLCALL_${parts.status}`;
+    const details = parts.details ?? (parts.cause instanceof ClientError ? parts.cause : undefined);
+    this.reason = details?.reason;
+    this.condition = details?.condition;
+    this.field = details?.field;
+    this.permission = details?.permission;
+    this.resource = details?.resource;
     this.unreachable = parts.unreachable ?? false;
     this.unknownCall = parts.unknownCall ?? false;
     this.needsTls = parts.needsTls ?? false;
@@ -72,11 +97,8 @@ const OUTCOMES: Readonly<Record<number, FailureOutcome>> = {
   [status.RESOURCE_EXHAUSTED]: 'retry',
 };
 
-/**
- * Details that guarantee the call was not applied: the node's own reasons, and grpc-js's message
- * for HTTP/2 REFUSED_STREAM (the node has just closed, or has too many streams).
- */
-const NOT_APPLIED = /^(not_leader|no_quorum|behind|shutting_down|Stream refused by server)\b/;
+/** The grpc-js message for REFUSED_STREAM: the node has just closed, or has too many streams. */
+const REFUSED_STREAM = /^Stream refused by server\b/;
 /** The grpc-js message for an unimplemented method. */
 const UNKNOWN_CALL = /^The server does not implement the method /;
 /** True for a gRPC status error from grpc-js. */
@@ -87,31 +109,35 @@ export const isServiceError = (error: unknown): error is ServiceError =>
 const NEVER_SENT =
   /^(No connection established|Name resolution failed|Channel closed before call started)/;
 
-/** Matches a TLS port's response to a plaintext call. */
-const isTlsRequired = ({ code, details }: ServiceError): boolean =>
-  code === status.FAILED_PRECONDITION && details.startsWith('this port speaks TLS');
-
 /** Converts a gRPC error. `ownCert`, the client's certificate, is used to explain TLS errors. */
 export function clientErrorFrom(
   error: ServiceError,
   endpoint: string,
   ownCert?: LocalCert,
 ): ClientError {
-  const needsTls = isTlsRequired(error);
+  const name = status[error.code] ?? String(error.code);
+  const [trailer] = error.metadata?.get(STATUS_DETAILS_KEY) ?? [];
+  const sent = trailer instanceof Uint8Array ? decodeStatusDetails(trailer) : undefined;
+  const details: ErrorDetails = {
+    ...(sent?.metadata ?? detailsFromText(name.toLowerCase(), error.details)),
+    ...(sent?.reason && { reason: sent.reason as ErrorReason }),
+  };
+  const needsTls =
+    error.code === status.FAILED_PRECONDITION && details.condition === 'tls_required';
   const unreachable =
     needsTls || (error.code === status.UNAVAILABLE && NEVER_SENT.test(error.details));
-  const maybeApplied = error.code === status.UNAVAILABLE && !NOT_APPLIED.test(error.details);
-  const fate = unreachable
-    ? 'retry'
-    : (OUTCOMES[error.code] ??
-      (error.code === status.UNAVAILABLE && !maybeApplied ? 'retry' : 'unknown'));
+  const isNotApplied =
+    error.code === status.UNAVAILABLE &&
+    (isSpecificReason(details.reason) || REFUSED_STREAM.test(error.details));
+  const fate = unreachable || isNotApplied ? 'retry' : (OUTCOMES[error.code] ?? 'unknown');
   return new ClientError(describe(error, endpoint, unreachable, ownCert), {
     fate,
-    status: needsTls ? 'UNAVAILABLE' : (status[error.code] ?? String(error.code)),
+    status: needsTls ? 'UNAVAILABLE' : name,
+    details,
     unreachable,
     unknownCall: isUnknownCall(error),
     needsTls,
-    retryAfterMs: retryAfter(error),
+    retryAfterMs: sent?.retryAfterMs,
     cause: error,
   });
 }
@@ -149,9 +175,4 @@ function describe(
 
 function firstLine(text: string): string {
   return text.split('\n')[0] ?? text;
-}
-
-function retryAfter(error: ServiceError): number | undefined {
-  const [trailer] = error.metadata?.get(STATUS_DETAILS_KEY) ?? [];
-  return trailer instanceof Uint8Array ? decodeStatusDetails(trailer)?.retryAfterMs : undefined;
 }

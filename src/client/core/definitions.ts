@@ -101,5 +101,4 @@ function rethrowAsNotApplied(error: unknown): never {
 
 const isConflict = (error: unknown): boolean =>
   error instanceof ClientError &&
-  (error.status === 'ALREADY_EXISTS' ||
-    (error.status === 'FAILED_PRECONDITION' && /^(?:\w+: )?version: /.test(error.message)));
+  (error.status === 'ALREADY_EXISTS' || error.condition === 'version_mismatch');

@@ -190,6 +190,7 @@ export class RegistryClient {
     return new ClientError(isRotated ? message : `${message}: ${this.#token.remedy}`, {
       fate: isRotated ? 'retry' : 'final',
       status,
+      details: failure,
       cause: error,
     });
   }

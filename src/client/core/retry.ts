@@ -134,15 +134,6 @@ export async function withFailover<T>(
   }
 }
 
-/** Adds another node's no_quorum error to a timeout, which explains little by itself. */
-function withQuorumError(primary: ClientError, failures: readonly ClientError[]): string {
-  const reason = failures.find(({ message }) => message.startsWith('no_quorum'));
-  const isTimeout = primary.status === 'DEADLINE_EXCEEDED' && reason !== undefined;
-  return isTimeout
-    ? `${primary.message}, and another node reports ${reason.message}`
-    : primary.message;
-}
-
 function combinedError(
   byEndpoint: ReadonlyMap<string, ClientError>,
   last: ClientError,
@@ -155,14 +146,18 @@ function combinedError(
     failures.find((failure) => !failure.unreachable) ??
     last;
   const unreachable = failures.every((failure) => failure.unreachable);
+  // A timeout explains little by itself, so another node's no_quorum error is added to it.
+  const isTimeout = primary.status === 'DEADLINE_EXCEEDED';
+  const noQuorum = failures.find(({ reason }) => isTimeout && reason === 'no_quorum');
   const message = unreachable
     ? mergeErrors(
         [...byEndpoint].map(([endpoint, { message: problem }]) => ({ endpoint, problem })),
       )
-    : withQuorumError(primary, failures);
+    : primary.message + (noQuorum ? `, and another node reports ${noQuorum.message}` : '');
   return new ClientError(message, {
     fate: maybeApplied ? 'unknown' : 'retry',
     status: primary.status,
+    details: noQuorum ?? primary,
     unreachable,
     cause: last,
   });

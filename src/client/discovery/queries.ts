@@ -112,13 +112,11 @@ export async function fetchInstance(
     return instance === null ? undefined : instanceFrom(instance);
   } catch (error) {
     if (!(error instanceof ClientError) || error.status !== 'NOT_FOUND') throw error;
-    if (at > 0 && error.message === LEGACY_NOT_FOUND) throw atRevisionUnsupported();
+    // This condition describes the current state, so the node has ignored `at_revision`.
+    if (at > 0 && error.condition === 'no_such_instance') throw atRevisionUnsupported();
     return undefined;
   }
 }
-
-/** The exact NOT_FOUND message of version 0.1.0. It reveals a node that ignores `at_revision`. */
-const LEGACY_NOT_FOUND = 'not_found: no such instance';
 
 const namespaceOrAll = (name: string): string => (name === '*' ? name : validNamespace(name));
 
@@ -153,5 +151,9 @@ const summaryFrom = (summary: ServiceSummary__Output): ServiceSummary => ({
 export const futureRevisionError = (at: number, newest: string): ClientError =>
   new ClientError(
     `failed_precondition: at_revision: ${at} is a future revision, the newest revision is ${newest}`,
-    { fate: 'final', status: 'FAILED_PRECONDITION' },
+    {
+      fate: 'final',
+      status: 'FAILED_PRECONDITION',
+      details: { reason: 'failed_precondition', field: 'at_revision' },
+    },
   );

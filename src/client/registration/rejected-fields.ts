@@ -1,5 +1,6 @@
 // Omits an optional check field that the registry has rejected. Version 0.2.0 did not send these
 // fields, so its programs may have any value in them. Only the registry knows the valid ones.
+import { problemOf } from '../../model/error-catalogue.ts';
 import { ClientError } from '../core/client-error.ts';
 import { warnInvalidOption } from '../core/option-names.ts';
 import type { InstanceSpec } from './registration.ts';
@@ -16,19 +17,19 @@ const OPTIONAL_FIELDS = new Set([
   'body_contains',
   'max_redirects',
 ]);
-const CHECK_FIELD = /^\S*?(checks\[(\d+)\]\.(http\.)?(\w+): .*)/;
+const CHECK_FIELD = /checks\[(\d+)\]\.(http\.)?(\w+)$/;
 
 /** Returns the instance without the field that `error` names, and warns. Rethrows other errors. */
 export function withoutRejectedField(instance: InstanceSpec, error: unknown): InstanceSpec {
   if (!(error instanceof ClientError) || error.status !== 'INVALID_ARGUMENT') throw error;
-  const [, problem = '', position, isHttp, field = ''] = CHECK_FIELD.exec(error.message) ?? [];
+  const [path, position, isHttp, field = ''] = CHECK_FIELD.exec(error.field ?? '') ?? [];
   const { checks = [] } = instance;
   const check = checks[Number(position)];
   // Reports refer to a reported check by its name.
   if (check === undefined || check.reported || !OPTIONAL_FIELDS.has(field)) throw error;
   const { [field]: value, ...rest }: Record<string, unknown> = { ...(isHttp ? check.http : check) };
   if (value === undefined) throw error;
-  warnInvalidOption(problem);
+  warnInvalidOption(`${path}: ${problemOf(error)}`);
   const changed = isHttp ? { ...check, http: rest } : rest;
   return { ...instance, checks: checks.with(Number(position), changed) };
 }

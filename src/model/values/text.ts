@@ -3,7 +3,7 @@
 // valid name or a sanitized map key.
 import { parseCopyId } from '../copy-id.ts';
 import { DEFAULT_NAMESPACE, MAX_LABEL_BYTES, suggestLabel } from '../../lib/label.ts';
-import { type RegistryError, invalidArgument } from '../../lib/registry-error.ts';
+import { type RegistryError, invalidArgument } from '../registry-error.ts';
 import { hasToken } from '../../lib/token-text.ts';
 import { hostProblem } from './host.ts';
 import { invalidCharacter } from './invalid-character.ts';

@@ -2,7 +2,7 @@
 // healthy. Each member counts its own watchers (pending-watchers.ts). Nothing is written to the
 // log, and a leader change does not affect a drain.
 import type { NodeId } from '../../lib/ids.ts';
-import { RegistryError } from '../../lib/registry-error.ts';
+import { RegistryError } from '../../model/registry-error.ts';
 import type { DrainResponse, Member } from '../../ports/peer-protocol.ts';
 import type { DrainTarget, DrainBarrier } from '../../ports/registry-node.ts';
 import type { DrainQuery, PendingWatchers } from './pending-watchers.ts';
@@ -74,7 +74,7 @@ export class Barrier implements DrainBarrier, Component {
     );
     if (outdated.length > 0) {
       const message = `drain: requires a newer version on ${outdated.join(', ')}: upgrade first, or omit drain`;
-      throw new RegistryError('unimplemented', message);
+      throw new RegistryError('unimplemented', message, { field: 'drain' });
     }
     if (this.#waiting.size < MAX_WAITING) return;
     throw new RegistryError(

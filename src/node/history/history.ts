@@ -1,7 +1,7 @@
 // Reads the journal. Its index is in memory, and all but the newest entries are on disk. An entry
 // stores the instance as it was before the change. The state after the change comes from the
 // instance's next entry, or from the registry if there is none.
-import { RegistryError } from '../../lib/registry-error.ts';
+import { RegistryError } from '../../model/registry-error.ts';
 import type { Revision } from '../../lib/ids.ts';
 import { mapInSteps, type Steps } from '../../lib/time-slicing.ts';
 import {
@@ -136,7 +136,7 @@ export class History {
       for (const entry of newer) if (touchesScope(scope, entry)) addEntry(entry);
       if (bytes > MAX_OVERLAY_BYTES) {
         const problem = `at_revision: bytes of instances that have changed since, limit ${MAX_OVERLAY_BYTES}: query a single service`;
-        throw new RegistryError('resourceExhausted', problem);
+        throw new RegistryError('resourceExhausted', problem, { field: 'at_revision' });
       }
       if (positions.length < BATCH_SIZE || newer.length < positions.length) break;
       from = positions.at(-1) ?? 0;

@@ -3,7 +3,7 @@
 // frame and splits the response (ARCHITECTURE.md, "Life of a heartbeat"). A heartbeat is
 // acknowledged only after the leader's quorum round, and resending a heartbeat is harmless. Calls
 // therefore wait through an election and are resent if their response can no longer arrive.
-import type { ErrorCode } from '../../lib/registry-error.ts';
+import type { ErrorCode } from '../../model/registry-error.ts';
 import { heartbeatInterval } from '../../registry/index.ts';
 import type {
   Beat,

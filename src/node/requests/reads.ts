@@ -2,7 +2,7 @@
 // proceeds if the last round is recent enough, and a stale read proceeds immediately. The barrier's
 // result is valid only in the event loop iteration that produced it.
 import { UNKNOWN_AGE_MS } from '../../lib/freshness.ts';
-import { type ErrorCode, RegistryError } from '../../lib/registry-error.ts';
+import { type ErrorCode, RegistryError } from '../../model/registry-error.ts';
 import type { ReadOptions, ReadBarrierResult } from '../../ports/registry-node.ts';
 import { SuspendDetector } from '../runtime/suspend-detector.ts';
 import type { Component, LeaderChange } from '../runtime/component.ts';

@@ -1,7 +1,7 @@
 // Cheap counters and histograms of this node's activity since the process started.
 import { isCopyId } from '../../model/copy-id.ts';
 import { Histogram } from '../../lib/histogram.ts';
-import type { ErrorCode } from '../../lib/registry-error.ts';
+import type { ErrorCode } from '../../model/registry-error.ts';
 import type { RemovalReason } from '../../ports/node-metrics.ts';
 import type { Change } from '../../registry/index.ts';
 

@@ -1,5 +1,5 @@
 // Errors for requests that this node cannot serve, with retry delays.
-import { type ErrorCode, RegistryError } from '../../lib/registry-error.ts';
+import { type ErrorCode, RegistryError } from '../../model/registry-error.ts';
 
 const RETRY_AFTER_MS = 100;
 /** Free disk space is checked once a second. */
@@ -24,8 +24,12 @@ export function requestError(outcome: {
 }): RegistryError {
   const { code, message, exhausted } = outcome;
   if (code !== 'resourceExhausted') return new RegistryError(code, message);
-  const retryAfterMs = exhausted === 'diskSpace' ? RETRY_FULL_DISK_MS : RETRY_AFTER_MS;
-  return new RegistryError(code, message, { retryAfterMs });
+  return exhausted === 'diskSpace'
+    ? new RegistryError(code, message, {
+        condition: 'disk_space',
+        retryAfterMs: RETRY_FULL_DISK_MS,
+      })
+    : new RegistryError(code, message, { retryAfterMs: RETRY_AFTER_MS });
 }
 
 export function throwIfStopping({

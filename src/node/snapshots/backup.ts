@@ -4,7 +4,7 @@
 import { messageOf } from '../../lib/errors.ts';
 import { EXIT } from '../../lib/exit-codes.ts';
 import { revision } from '../../lib/ids.ts';
-import { RegistryError } from '../../lib/registry-error.ts';
+import { RegistryError } from '../../model/registry-error.ts';
 import { stateHasher } from '../../registry/index.ts';
 import { BackupEncoder } from '../../ports/backup-stream.ts';
 import type { StateSnapshot } from '../../ports/ports.ts';

@@ -3,7 +3,7 @@
 // built once per revision and scope, extended from the ring buffer of recent changes, and shared by
 // all pages and queries.
 import { nextRevision, type Revision } from '../../lib/ids.ts';
-import { RegistryError } from '../../lib/registry-error.ts';
+import { RegistryError } from '../../model/registry-error.ts';
 import type { Steps } from '../../lib/time-slicing.ts';
 import {
   isInScope,

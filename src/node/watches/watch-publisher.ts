@@ -5,7 +5,7 @@ import { assert } from '../../lib/assert.ts';
 import { anonymousOwner, FairLimit, type Owner } from '../../lib/fair-limit.ts';
 import { STALE_AFTER_MS } from '../../lib/freshness.ts';
 import type { Revision } from '../../lib/ids.ts';
-import { RegistryError } from '../../lib/registry-error.ts';
+import { RegistryError } from '../../model/registry-error.ts';
 import type { SlicedTask } from '../../lib/time-slicing.ts';
 import type { RevisionChanges, PinnedRevision, PinScope, Selector } from '../../registry/index.ts';
 import { PinnedRevisions } from './pinned-revisions.ts';

@@ -1,7 +1,7 @@
 // The full state that a watch starts or resets with, read and encoded one part at a time.
 import { defined } from '../../lib/assert.ts';
 import type { Revision } from '../../lib/ids.ts';
-import { RegistryError } from '../../lib/registry-error.ts';
+import { RegistryError } from '../../model/registry-error.ts';
 import { mapInSteps, type Steps } from '../../lib/time-slicing.ts';
 import type { WatchFormat, WatchHub } from '../../ports/watch-hub.ts';
 import type { ListPosition, Page, PinnedRevision, Registry } from '../../registry/index.ts';

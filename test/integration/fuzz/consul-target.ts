@@ -9,7 +9,7 @@ import * as requests from '../../../src/consul/requests.ts';
 import { readAgentService } from '../../../src/consul/service-definition.ts';
 import { InputError } from '../../../src/model/values/input-error.ts';
 import { parseRawJson, type RawValue } from '../../../src/input/raw-value.ts';
-import { RegistryError } from '../../../src/lib/registry-error.ts';
+import { RegistryError } from '../../../src/model/registry-error.ts';
 import { defaultLimits as limits } from '../../support/default-limits.ts';
 import { mutated } from './mutation.ts';
 import { type Target, target, unlessRejected } from './target.ts';

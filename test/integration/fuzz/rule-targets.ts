@@ -1,6 +1,6 @@
 // Fuzz targets for the cost of validating access rules and health checks.
 import { parseChecks } from '../../../src/api/validation/checks.ts';
-import { RegistryError } from '../../../src/lib/registry-error.ts';
+import { RegistryError } from '../../../src/model/registry-error.ts';
 import { EMPTY_HTTP_TARGET, type HttpTarget } from '../../../src/registry/index.ts';
 import { normalizePem } from '../../../src/lib/pem.ts';
 import { parseRules } from '../../../src/input/access-rules.ts';

@@ -19,7 +19,7 @@ import { defaultSelector } from '../../../src/api/validation/request-types.ts';
 import { runSteps } from '../../../src/lib/time-slicing.ts';
 import { InvariantError } from '../../../src/lib/assert.ts';
 import { nodeId } from '../../../src/lib/ids.ts';
-import { RegistryError } from '../../../src/lib/registry-error.ts';
+import { RegistryError } from '../../../src/model/registry-error.ts';
 import { UnknownFormatError } from '../../../src/lib/unknown-format.ts';
 import { membershipOf } from '../../../src/ports/cluster-record.ts';
 import { decodePageToken } from '../../../src/ports/page-token.ts';

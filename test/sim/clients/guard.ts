@@ -9,7 +9,7 @@ import { heartbeat } from '../../../src/api/handlers/heartbeats.ts';
 import { openWatch } from '../../../src/api/handlers/watches.ts';
 import { revision } from '../../../src/lib/ids.ts';
 import type { Random } from '../../../src/lib/random.ts';
-import { RegistryError } from '../../../src/lib/registry-error.ts';
+import { RegistryError } from '../../../src/model/registry-error.ts';
 import type { Beat } from '../../../src/ports/peer-protocol.ts';
 import type {
   Consistency,

@@ -2,7 +2,7 @@
 // before responding, and the client may time out.
 import { deferred } from '../../../src/lib/deferred.ts';
 import type { Random } from '../../../src/lib/random.ts';
-import { RegistryError } from '../../../src/lib/registry-error.ts';
+import { RegistryError } from '../../../src/model/registry-error.ts';
 import type { RegistryNode } from '../../../src/ports/registry-node.ts';
 import type { Machine } from '../machines/machine.ts';
 import type { Process, Timeline } from '../timeline.ts';

@@ -95,7 +95,11 @@ describe('a call that fails', () => {
       fate: 'unknown',
       status: 'DEADLINE_EXCEEDED',
     });
-    const clear = new ClientError('no_quorum: no leader', { fate: 'retry', status: 'UNAVAILABLE' });
+    const clear = new ClientError('no_quorum: no leader', {
+      details: { reason: 'no_quorum' },
+      fate: 'retry',
+      status: 'UNAVAILABLE',
+    });
     const { error } = await run([silent, clear], { timeoutMs: 1 });
     expect(error).toMatchObject({
       fate: 'unknown',

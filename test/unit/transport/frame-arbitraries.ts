@@ -1,7 +1,7 @@
 // Random peer frames, for round trips and for mutation.
 import * as fc from 'fast-check';
 import { logIndex, nodeId, revision, term } from '../../../src/lib/ids.ts';
-import type { ErrorCode } from '../../../src/lib/registry-error.ts';
+import type { ErrorCode } from '../../../src/model/registry-error.ts';
 import {
   MAX_LOG_LOSSES,
   type Member,

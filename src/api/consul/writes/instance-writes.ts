@@ -3,7 +3,7 @@ import { consulFieldError } from '../../../consul/field-errors.ts';
 import { withDefaultCheck } from '../../../consul/merge.ts';
 import { instanceOf, type Registration } from '../../../consul/registration.ts';
 import { revision } from '../../../lib/ids.ts';
-import { RegistryError } from '../../../lib/registry-error.ts';
+import { RegistryError } from '../../../model/registry-error.ts';
 import {
   CHECK_STATUS_BY_NUMBER,
   type CheckStatus,

@@ -2,7 +2,7 @@
 // A write is planned from the node's local state and is conditional on the generation that it saw,
 // so the common case needs no quorum read. Anything else is planned again after a linearizable read.
 import { type Revision, revision } from '../../../lib/ids.ts';
-import { RegistryError } from '../../../lib/registry-error.ts';
+import { RegistryError } from '../../../model/registry-error.ts';
 import type { InstanceRecord } from '../../../registry/index.ts';
 import { authorizeRead, type Principal, resolvePrincipal } from '../../auth/principal.ts';
 import { HttpError } from '../../http/status.ts';

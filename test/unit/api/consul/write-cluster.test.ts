@@ -4,7 +4,7 @@ import { Query } from '../../../../src/api/consul/query.ts';
 import type { ConsulCall } from '../../../../src/api/consul/route.ts';
 import { writeRoutes } from '../../../../src/api/consul/writes/routes.ts';
 import { parseRawJson } from '../../../../src/input/raw-value.ts';
-import type { RegistryError } from '../../../../src/lib/registry-error.ts';
+import type { RegistryError } from '../../../../src/model/registry-error.ts';
 import { type InstanceRecord, NEWEST_LEVEL } from '../../../../src/registry/index.ts';
 import { callerWith } from '../../../support/caller-with.ts';
 import { electedCluster } from '../../../support/elected-cluster.ts';

@@ -2,7 +2,7 @@
 import { credentials, makeGenericClientConstructor, status } from '@grpc/grpc-js';
 import { describe, expect, test } from 'vitest';
 import { type UnaryHandler, deadlineOf, unary } from '../../../../src/api/grpc/call.ts';
-import { RegistryError } from '../../../../src/lib/registry-error.ts';
+import { RegistryError } from '../../../../src/model/registry-error.ts';
 import type { CallOptions } from '../../../../src/ports/registry-node.ts';
 import { serviceNames } from '../../../../src/schema/service-names.ts';
 import { disposeAfterAll } from '../../../support/hooks.ts';

@@ -5,7 +5,7 @@ import { beforeEach, describe, expect, test } from 'vitest';
 import { tableMethods } from '../../../../src/api/grpc/table-methods.ts';
 import type { CallFailure } from '../../../../src/net/grpc/response-headers.ts';
 import type { Call } from '../../../../src/net/grpc/call.ts';
-import { RegistryError } from '../../../../src/lib/registry-error.ts';
+import { RegistryError } from '../../../../src/model/registry-error.ts';
 import type { Member, MemberChange } from '../../../../src/ports/peer-protocol.ts';
 import type { ReadOptions, RegistryNode } from '../../../../src/ports/registry-node.ts';
 import { clientConstructors } from '../../../../src/schema/clients.ts';

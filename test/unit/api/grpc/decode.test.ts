@@ -7,7 +7,7 @@ import { forAll } from '../../../support/properties.ts';
 import { decode } from '../../../support/request-decoders.ts';
 import type { ApiLimits } from '../../../../src/api/validation/limits.ts';
 import { runSteps } from '../../../../src/lib/time-slicing.ts';
-import { RegistryError } from '../../../../src/lib/registry-error.ts';
+import { RegistryError } from '../../../../src/model/registry-error.ts';
 import { clientConstructors } from '../../../../src/schema/clients.ts';
 
 const { service } = clientConstructors().Registry;

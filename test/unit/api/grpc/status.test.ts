@@ -7,7 +7,7 @@ import {
   type ErrorCode,
   invalidArgument,
   RegistryError,
-} from '../../../../src/lib/registry-error.ts';
+} from '../../../../src/model/registry-error.ts';
 import { decodeStatusDetails, STATUS_DETAILS_KEY } from '../../../../src/schema/status-details.ts';
 
 function read(error: unknown) {
@@ -50,9 +50,9 @@ describe('a failure as the client sees it', () => {
     ]);
   });
 
-  test.for(['generation', 'page_token'])('FAILED_PRECONDITION names %s', (reason) => {
+  test.for(['generation', 'page_token'] as const)('FAILED_PRECONDITION names %s', (reason) => {
     const { code, details, rich } = read(
-      new RegistryError('failedPrecondition', `${reason}: is not current`),
+      new RegistryError('failedPrecondition', `${reason}: is not current`, { reason }),
     );
     expect(code).toBe(status.FAILED_PRECONDITION);
     expect(details).toBe(`${reason}: is not current`);

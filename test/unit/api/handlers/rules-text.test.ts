@@ -8,7 +8,7 @@ import {
   checkText,
   parseTags,
 } from '../../../../src/model/values/text.ts';
-import { RegistryError } from '../../../../src/lib/registry-error.ts';
+import { RegistryError } from '../../../../src/model/registry-error.ts';
 
 function problem(check: () => unknown): string {
   try {

@@ -1,6 +1,6 @@
 // The pending-watcher count of one node, at each stage between a change and its acknowledgement.
 import { describe, expect, test } from 'vitest';
-import { RegistryError } from '../../../../src/lib/registry-error.ts';
+import { RegistryError } from '../../../../src/model/registry-error.ts';
 import { PendingWatchers } from '../../../../src/node/drains/pending-watchers.ts';
 import { StateHolders } from '../../../../src/node/watches/holders.ts';
 import type { Selector } from '../../../../src/registry/index.ts';

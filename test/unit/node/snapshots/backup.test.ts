@@ -2,7 +2,7 @@
 // the client reads.
 import { describe, expect, test } from 'vitest';
 import { logIndex, nodeId } from '../../../../src/lib/ids.ts';
-import { RegistryError } from '../../../../src/lib/registry-error.ts';
+import { RegistryError } from '../../../../src/model/registry-error.ts';
 import { Backups } from '../../../../src/node/snapshots/backup.ts';
 import type { CallOptions } from '../../../../src/ports/registry-node.ts';
 import { FakeClock } from '../../../support/fake-clock.ts';

@@ -1,7 +1,7 @@
 // A fixture with a registry, a hub, and watchers that validate and accumulate their messages.
 import { pino } from 'pino';
 import { expect } from 'vitest';
-import type { RegistryError } from '../../../../src/lib/registry-error.ts';
+import type { RegistryError } from '../../../../src/model/registry-error.ts';
 import { defined } from '../../../../src/lib/assert.ts';
 import { logIndex, revision } from '../../../../src/lib/ids.ts';
 import type {

@@ -1,6 +1,6 @@
 // The watch hub as watchers see it: which messages they get, when, and at what cost.
 import { describe, expect, test } from 'vitest';
-import { RegistryError } from '../../../../src/lib/registry-error.ts';
+import { RegistryError } from '../../../../src/model/registry-error.ts';
 import { selectAll } from '../../../../src/registry/index.ts';
 import { Watcher, WatchFixture } from './watch-fixture.ts';
 
