@@ -16,7 +16,6 @@ import {
   type VersionedDefinition,
 } from '../../registry/index.ts';
 import type { MessageOf } from '../../schema/messages.ts';
-import { accessDenied } from '../auth/access-error.ts';
 import {
   authorizeRead,
   type Principal,
@@ -30,6 +29,7 @@ import { parseCurrentRead, parseNamespaceOrAll, parsePageSize } from '../validat
 import { defaultRead, type InputOf } from '../validation/request-types.ts';
 import { checkLabel, checkText, parseNamespace } from '../../model/values/text.ts';
 import type { CallContext, Caller } from './caller.ts';
+import { toError } from './registrations.ts';
 import { readOptions } from './lists.ts';
 
 type Response = MessageOf<'DefinitionResponse'>;
@@ -186,12 +186,7 @@ async function write(
 
 function throwIfRejected(result: ApplyResult, principal: Principal, limits: ApiLimits): Written {
   if (result.kind === 'definitionWritten') return result;
-  if (result.kind === 'denied' || result.kind === 'unknownCaller')
-    throw accessDenied(result, principal);
-  if (result.kind === 'requestIdReused')
-    throw invalidArgument('request_id', 'was used for another request');
-  if (result.kind !== 'definitionRejected')
-    throw new Error(`unexpected result of a write: ${result.kind}`);
+  if (result.kind !== 'definitionRejected') throw toError(result, principal);
   const { why, version } = result;
   const current =
     version === 0 ? 'there is no such definition' : `the current version is ${version}`;

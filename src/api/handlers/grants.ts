@@ -3,7 +3,7 @@
 import { timingSafeEqual } from 'node:crypto';
 import { ruleText } from '../../input/access-rules.ts';
 import type { Revision } from '../../lib/ids.ts';
-import { invalidArgument, RegistryError } from '../../model/registry-error.ts';
+import { RegistryError } from '../../model/registry-error.ts';
 import {
   allowsAllOf,
   type ApplyResult,
@@ -16,9 +16,10 @@ import {
   type Rule,
 } from '../../registry/index.ts';
 import type { MessageOf } from '../../schema/messages.ts';
-import { AccessError, accessDenied } from '../auth/access-error.ts';
+import { AccessError } from '../auth/access-error.ts';
 import { isAdminHost } from '../auth/cluster-access.ts';
 import type { CallContext, Caller } from './caller.ts';
+import { toError } from './registrations.ts';
 import { digestOfToken, TOKEN_BYTES, deriveToken, formatToken } from '../auth/credentials.ts';
 import {
   authorizeRead,
@@ -166,7 +167,7 @@ export async function revokeGrant(
     caller,
     (options) => context.node.writes.execute(command, options),
   );
-  if (result.kind !== 'revoked') throw toError(result, principal);
+  if (result.kind !== 'revoked') throw rejectionOf(result, principal);
   await waitForMembers(context, result.revision);
   return result;
 }
@@ -229,7 +230,7 @@ async function submitGrant(
     caller,
     (options) => node.writes.execute(command, options),
   );
-  if (result.kind !== 'granted') throw toError(result, principal);
+  if (result.kind !== 'granted') throw rejectionOf(result, principal);
   const { revision } = result;
   await node.read({ ...staleRead(revision), ...caller.shortWaitOptions });
   await waitForMembers(context, revision);
@@ -279,31 +280,9 @@ async function checkBootstrapSecret({ secrets }: CallContext, secret: string): P
 }
 
 /** Converts a rejection by the state machine to an error. */
-function toError(result: ApplyResult, principal: Principal): Error {
-  switch (result.kind) {
-    case 'unknownCaller':
-    case 'denied':
-      return accessDenied(result, principal);
-    case 'notFound':
-      return new RegistryError('notFound', 'no such grant');
-    case 'requestIdReused':
-      return invalidArgument('request_id', 'was used for another request');
-    case 'notGranted':
-      return grantError(result.why);
-    case 'registered':
-    case 'taken':
-    case 'deregistered':
-    case 'statusSet':
-    case 'expired':
-    case 'updated':
-    case 'generationNotCurrent':
-    case 'tooManyInstances':
-    case 'granted':
-    case 'revoked':
-    case 'definitionWritten':
-    case 'definitionRejected':
-      return new Error(`unexpected result of a grant command: ${result.kind}`);
-  }
+function rejectionOf(result: ApplyResult, principal: Principal): Error {
+  if (result.kind === 'notFound') return new RegistryError('notFound', 'no such grant');
+  return result.kind === 'notGranted' ? grantError(result.why) : toError(result, principal);
 }
 
 function grantError(why: Extract<ApplyResult, { readonly kind: 'notGranted' }>['why']): Error {
