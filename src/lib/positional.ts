@@ -99,15 +99,14 @@ function unpackMarked(bytes: Uint8Array, marked: readonly MarkedString[], map: M
 export type Fields = readonly unknown[];
 
 /**
- * Requires the exact length, because neither a state machine nor a peer of the same protocol
- * version may ignore an unknown field. `what` names the array in errors.
+ * Requires `length` to `maxLength` fields, because neither a state machine nor a peer of the same
+ * protocol version may ignore an unknown field. `what` names the array in errors.
  */
-export function asFields(value: unknown, length: number, what: string): Fields {
+export function asFields(value: unknown, length: number, what: string, maxLength = length): Fields {
   const fields = asList(value, what);
-  if (fields.length !== length) {
-    throw new MalformedArrayError(`${what}: ${fields.length} fields, expected ${length}`);
-  }
-  return fields;
+  if (fields.length >= length && fields.length <= maxLength) return fields;
+  const expected = fields.length < length ? length : maxLength;
+  throw new MalformedArrayError(`${what}: ${fields.length} fields, expected ${expected}`);
 }
 
 export function asList(value: unknown, what: string): Fields {
@@ -115,40 +114,30 @@ export function asList(value: unknown, what: string): Fields {
   return value;
 }
 
-export function unknownKind(fields: Fields, what: string): MalformedArrayError {
-  const [kind] = fields;
-  const kindText = typeof kind === 'number' ? String(kind) : `of type ${typeof kind}`;
-  return new MalformedArrayError(`${what}: unknown kind ${kindText}`);
-}
-
-export function textAt(fields: Fields, position: number, what: string): string {
-  const value = fields[position];
+export function asText(value: unknown, what: string): string {
   if (typeof value !== 'string') throw new MalformedArrayError(`${what}: not a string`);
   return value;
 }
 
 /** Reads a safe non-negative integer. */
-export function uintAt(fields: Fields, position: number, what: string): number {
-  const value = fields[position];
+export function asUint(value: unknown, what: string): number {
   if (typeof value !== 'number' || !Number.isSafeInteger(value) || value < 0) {
     throw new MalformedArrayError(`${what}: not a safe non-negative integer`);
   }
   return value;
 }
 
-export function flagAt(fields: Fields, position: number, what: string): boolean {
-  const value = fields[position];
+export function asFlag(value: unknown, what: string): boolean {
   if (typeof value !== 'boolean') throw new MalformedArrayError(`${what}: not a boolean`);
   return value;
 }
 
 /** Returns a view into the decoded buffer, without copying. */
-export function bytesAt(fields: Fields, position: number, what: string): Uint8Array {
-  const value = fields[position];
+export function asBytes(value: unknown, what: string): Uint8Array {
   if (!(value instanceof Uint8Array)) throw new MalformedArrayError(`${what}: not bytes`);
   return value;
 }
 
 /** Returns a copy, so that the result does not keep the whole message in memory. */
-export const copyAt = (fields: Fields, position: number, what: string): Uint8Array =>
-  new Uint8Array(bytesAt(fields, position, what));
+export const asCopy = (value: unknown, what: string): Uint8Array =>
+  new Uint8Array(asBytes(value, what));

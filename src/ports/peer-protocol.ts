@@ -241,7 +241,7 @@ export interface LastHeartbeatRequest {
   readonly namespace: string;
   readonly instanceId: string;
 }
-export interface LastHeartbeatResponse {
+interface LastHeartbeatResponse {
   readonly kind: 'lastHeartbeatResponse';
   readonly id: number;
   /** Unix ms; undefined: not the leader, or no such lease. */
@@ -257,7 +257,7 @@ export interface AuthRequest {
   readonly id: number;
   readonly credentials: PresentedCredentials;
 }
-export interface AuthResponse {
+interface AuthResponse {
   readonly kind: 'authResponse';
   readonly id: number;
   /** The result as of a quorum round that began after the request; undefined if not the leader. */
@@ -275,7 +275,7 @@ interface StateHashReport {
  * Every node reports its free disk space once a second, and when its status changes, to all peers
  * that support this frame.
  */
-export interface DiskReport {
+interface DiskReport {
   readonly kind: 'diskReport';
   /** 0 if unknown. */
   readonly freeBytes: number;

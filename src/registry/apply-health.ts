@@ -1,35 +1,11 @@
 // Writes the changes to an instance's health: check results, reports and missed TTLs.
-import { assert } from '../lib/assert.ts';
 import type { Revision } from '../lib/ids.ts';
 import { findInstance } from './catalog.ts';
-import type { CommandHeader, ReportCheck } from './command.ts';
-import { findRecord } from './dry-run.ts';
-import { applyCheckResult, hasMissedTtl, type HealthChanges } from './health.ts';
+import type { CommandHeader } from './command.ts';
+import { hasMissedTtl } from './health.ts';
 import { type Cause, putRecord, type RegistryState } from './registry-state.ts';
 import { deriveStatus, ownStatus } from './status.ts';
 import type { Change, Health, InstanceRecord } from './types.ts';
-
-export function reportCheck(
-  state: RegistryState,
-  header: CommandHeader,
-  { namespace, instanceId, check, status, output }: ReportCheck,
-  at: Revision,
-): Change {
-  const before = findRecord(state, namespace, instanceId);
-  assert(before?.health !== undefined, 'the check to report must exist');
-  const { unixTimeMs } = header;
-  const result = { status, output, sinceMs: unixTimeMs, checkedAtMs: unixTimeMs, nodeId: '' };
-  const health = applyCheckResult(before.health, check, result, state.registryTimeMs);
-  return setHealth(state, header, { before, health, at });
-}
-
-export const setHealths = (
-  state: RegistryState,
-  header: CommandHeader,
-  changes: HealthChanges,
-  at: Revision,
-): readonly Change[] =>
-  Array.from(changes, ([before, health]) => setHealth(state, header, { before, health, at }));
 
 /** Updates health. `lastHeartbeatMs` changes only if the instance has resumed heartbeats. */
 export function setHealth(

@@ -3,8 +3,7 @@
 // member supports the new level. The level never decreases. See "Command levels" in
 // docs/reference/compatibility.md.
 import { UnknownFormatError } from '../lib/unknown-format.ts';
-import { isDnsRule, type Rule } from './access/access-rule.ts';
-import type { Command, CommandBody, RegisterItem } from './command.ts';
+import type { RegisterItem } from './command.ts';
 import type { HealthCheck, InstanceBody } from './types.ts';
 
 /** The level of a new cluster, and of versions that predate levels. */
@@ -24,7 +23,7 @@ export const GRANT_CHANGES_LEVEL = 8;
 const EXTENDED_CHECKS_LEVEL = 9;
 
 /** From this level on, an access rule can have the `dns` permission. */
-const DNS_RULE_LEVEL = 10;
+export const DNS_RULE_LEVEL = 10;
 
 /** From this level on, service definitions exist. */
 export const DEFINITIONS_LEVEL = 11;
@@ -36,7 +35,7 @@ export const DEFINITIONS_LEVEL = 11;
 export const REPORTED_CHECKS_LEVEL = 12;
 
 /** From this level on, an access rule can have the `backup` permission. */
-const BACKUP_RULE_LEVEL = 13;
+export const BACKUP_RULE_LEVEL = 13;
 
 /** From this level on, every member can load a record with text that starts with U+FEFF. */
 export const EXACT_TEXT_LEVEL = 14;
@@ -54,55 +53,7 @@ export const UNIQUE_VERSIONS_LEVEL = 14;
 export const CONDITION_LEVEL = 15;
 
 /** From this level on, grants exist and a command carries the grant that requested it. */
-const GRANTS_LEVEL = 6;
-
-/** The minimum level for appending the command to the log, including its header fields. */
-export function levelOfCommand({ header, body }: Pick<Command, 'header' | 'body'>): number {
-  if (header.grant !== undefined) return Math.max(requiredLevel(body), GRANTS_LEVEL);
-  return Math.max(requiredLevel(body), header.from === '' ? FIRST_LEVEL : JOURNAL_LEVEL);
-}
-
-/** The minimum level that the command body requires. */
-export function requiredLevel(body: CommandBody): number {
-  switch (body.kind) {
-    case 'register':
-      return Math.max(levelOfItem(body.item), body.ifAbsent === true ? 2 : FIRST_LEVEL);
-    case 'registerBatch':
-      return body.items.reduce((level, item) => Math.max(level, levelOfItem(item)), FIRST_LEVEL);
-    case 'expire':
-      return body.reason === undefined ? FIRST_LEVEL : 3;
-    case 'recordChecks':
-      return body.items.some(({ status }) => status === 'warning') ? REPORTED_CHECKS_LEVEL : 3;
-    case 'markMissedTtl':
-      return 3;
-    case 'setAgentMaintenance':
-      return body.keepsFlag ? AGENT_EXPIRY_LEVEL : REPORTED_CHECKS_LEVEL;
-    case 'reportCheck':
-      return REPORTED_CHECKS_LEVEL;
-    case 'allocateVirtualAddresses':
-      return 4;
-    case 'makeGrant':
-    case 'changeGrant':
-      return levelOfRules(body.rules ?? []);
-    case 'revokeGrant':
-      return GRANTS_LEVEL;
-    case 'putDefinition':
-    case 'deleteDefinition':
-      return DEFINITIONS_LEVEL;
-    case 'deregister':
-    case 'setStatus':
-      return FIRST_LEVEL;
-  }
-}
-
-function levelOfRules(rules: readonly Rule[]): number {
-  if (rules.some(({ permissions }) => permissions.includes('backup'))) return BACKUP_RULE_LEVEL;
-  return rules.some(isDnsRule) ? DNS_RULE_LEVEL : GRANTS_LEVEL;
-}
-
-function levelOfItem({ checks, level }: RegisterItem): number {
-  return level ?? (checks === undefined ? FIRST_LEVEL : 3);
-}
+export const GRANTS_LEVEL = 6;
 
 /** The part of a RegisterItem that describes its body. */
 export function summarizeBody(body: InstanceBody): Pick<RegisterItem, 'checks' | 'level'> {

@@ -1,6 +1,5 @@
 // The commands in the Raft log, and their results. Commands carry the time, because the state
-// machine has no clock. command-codec.ts encodes them as append-only msgpackr positional arrays,
-// with the instance body as opaque protobuf bytes.
+// machine has no clock. commands/ defines the format and the behaviour of each.
 import type { Revision } from '../lib/ids.ts';
 import type { Ipv4Range } from '../lib/ipv4.ts';
 import type { Permission, Rule } from './access/access-rule.ts';

@@ -14,19 +14,18 @@ export {
   DEFINITIONS_LEVEL,
   FIRST_LEVEL,
   GRANT_CHANGES_LEVEL,
-  requiredLevel,
   QUIESCENCE_LEVEL,
   NEWEST_LEVEL,
   JOURNAL_LEVEL,
   requireKnownLevel,
 } from './command-level.ts';
 export {
-  commandBodyFromArray,
-  commandBodyToArray,
+  commandBodyCodec,
   decodeCommand,
   encodeCommand,
   fingerprintOf,
 } from './codec/command-codec.ts';
+export { registerItems, requiredLevel, specOf } from './commands/command-table.ts';
 export { isDnsRule, type Rule } from './access/access-rule.ts';
 export {
   allows,
@@ -46,7 +45,7 @@ export {
   loadGrant,
   storeGrant,
 } from './codec/grant-codec.ts';
-export { type DefinitionChange, encodeDefinition, putBytes } from './codec/definition-codec.ts';
+export { type DefinitionChange, encodeDefinition } from './codec/definition-codec.ts';
 export {
   type Definition,
   type DefinitionStatus,
@@ -73,7 +72,7 @@ export { BLOCK_CHANGES } from './journal.ts';
 export { instanceBefore, type JournalEntry, loadBlockEntries } from './codec/journal-codec.ts';
 export { createRegistry, type Registry, registryDefaults } from './registry.ts';
 export { createRegistryLoader } from './registry-loader.ts';
-export { applyResultFromArray, applyResultToArray } from './codec/result-codec.ts';
+export { resultCodec } from './codec/result-codec.ts';
 export {
   canonicalSelector,
   selectAll,

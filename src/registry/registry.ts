@@ -1,14 +1,16 @@
 // The facade of the state machine for the node and the APIs. Starts empty or from a stored state
 // (a snapshot or stored state).
 import { assert } from '../lib/assert.ts';
-import { isCopyId } from '../model/copy-id.ts';
-import { runSteps, type Steps } from '../lib/time-slicing.ts';
 import type { Revision } from '../lib/ids.ts';
+import { runSteps, type Steps } from '../lib/time-slicing.ts';
+import { isCopyId } from '../model/copy-id.ts';
+import { grantTable } from './access/grants.ts';
+import type { View } from './access/view.ts';
 import { type AgentTable, agentTable } from './agents.ts';
 import { applyCommand, raiseLevel, type StateMachine } from './apply.ts';
-import { checkAccess } from './access/authorize.ts';
 import { findInstance, findService } from './catalog.ts';
 import type { ApplyResult, CommandBody, RegisterItem, RegistryLimits } from './command.ts';
+import { noopResult } from './commands/command-table.ts';
 import type {
   WriteIdentity,
   GrantTable,
@@ -22,24 +24,22 @@ import type {
   ServicePosition,
   VirtualAddressTable,
 } from './contract.ts';
-import { grantTable } from './access/grants.ts';
 import { type DefinitionTable, definitionTable } from './definitions/definition-table.ts';
-import { namesIn, visibleNames } from './names.ts';
-import { listInstances, listServices, onlyUnhealthy, type ServicePage } from './query.ts';
-import { type PinnedRevision, pinFromChanges } from './pinned-revision.ts';
-import { markOpenBlockDirty } from './journal.ts';
+import { findRecord, isUnchanged } from './dry-run.ts';
 import { journalIndex } from './journal-search.ts';
+import { markOpenBlockDirty } from './journal.ts';
+import { namesIn, visibleNames } from './names.ts';
+import { type PinnedRevision, pinFromChanges } from './pinned-revision.ts';
+import { listInstances, listServices, onlyUnhealthy, type ServicePage } from './query.ts';
 import { takeDirtyRecords } from './record-tracker.ts';
 import { createRegistryLoader, emptyState, takeLoadedState } from './registry-loader.ts';
 import { currentHash, type RegistryState, metaWithoutHash } from './registry-state.ts';
 import { deduplicatedResult } from './retries.ts';
-import { countServices, type ServiceCounts } from './service-counts.ts';
 import { scrubber } from './scrub.ts';
 import type { Selector } from './selector.ts';
+import { countServices, type ServiceCounts } from './service-counts.ts';
 import type { RevisionChanges, InstanceRecord, RegistryMeta, StoredRecord } from './types.ts';
-import type { View } from './access/view.ts';
 import { virtualAddressTable } from './virtual-address-table.ts';
-import { noopResult, findRecord, isUnchanged } from './dry-run.ts';
 
 /** Time-sliced queries at one revision, for catalogues of any size. */
 interface SteppedQueries {
@@ -155,8 +155,7 @@ export function createRegistry(limits: RegistryLimits, contents?: StoredRegistry
   const at = (pinned: PinnedRevision): SteppedQueries => steppedQueries(state, pinned);
   return {
     apply: (command) => applyCommand(state, command),
-    resultIfUnchanged: (body, grant) =>
-      checkAccess(state, body, grant) ?? noopResult(state, body, limits),
+    resultIfUnchanged: (body, grant) => noopResult(state, body, grant, limits),
     isRegistered(item) {
       const record = findRecord(state, item.namespace, item.instanceId);
       return record !== undefined && isUnchanged(record, item);

@@ -2,20 +2,17 @@
 // client retries it or with which token. A result never reveals a change that the client may not
 // see.
 import type { Revision } from '../lib/ids.ts';
-import { ALL_SERVICES } from './access/access-rule.ts';
-import { checkAccess } from './access/authorize.ts';
-import type { ApplyResult, CommandBody, RegistryLimits } from './command.ts';
-import type { WriteIdentity } from './contract.ts';
-import { findResult, storeResult } from './deduplication.ts';
-import { allowsAllOf, type Grant } from './access/grant.ts';
+import { canSee, type View } from './access/view.ts';
 import {
   deduplicationKey,
   fingerprintKey,
   type StoredDeduplicationEntry,
 } from './codec/record-codec.ts';
+import type { ApplyResult, CommandBody, RegistryLimits } from './command.ts';
+import { noopResult, specOf } from './commands/command-table.ts';
+import type { WriteIdentity } from './contract.ts';
+import { findResult, storeResult } from './deduplication.ts';
 import type { RegistryState } from './registry-state.ts';
-import { canSee, canSeeAllIn, type View } from './access/view.ts';
-import { noopResult, findRecord } from './dry-run.ts';
 
 /**
  * From this command level on, an applied write is also found by its fingerprint, and results
@@ -90,8 +87,7 @@ export function targetService(
   grant: Revision | undefined,
 ): string | undefined {
   if (grant === undefined || state.level < FINGERPRINT_KEY_LEVEL) return undefined;
-  if (body.kind !== 'deregister' && body.kind !== 'setStatus') return undefined;
-  return findRecord(state, body.namespace, body.instanceId)?.serviceName;
+  return specOf(body).targetService?.(state, body);
 }
 
 function tookEffect({ level }: RegistryState, result: ApplyResult): boolean {
@@ -136,47 +132,12 @@ function resultForOtherGrant(
   const { access, byNumber } = state.grants;
   if (state.level < FINGERPRINT_KEY_LEVEL || access === undefined) return first.result;
   const grant = number === undefined ? undefined : byNumber.get(number);
-  if (grant !== undefined && canSeeResult(grant, body, first.serviceName)) {
+  if (grant !== undefined && specOf(body).canSeeResult?.(grant, body, first.serviceName)) {
     return withoutHidden(first.result, grant.view);
   }
   return (
-    checkAccess(state, body, number) ??
-    noopResult(state, body, limits) ?? {
-      kind: 'requestIdReused',
-      revision: state.revision,
-    }
+    noopResult(state, body, number, limits) ?? { kind: 'requestIdReused', revision: state.revision }
   );
-}
-
-function canSeeResult(grant: Grant, body: CommandBody, serviceName: string | undefined): boolean {
-  const { view } = grant;
-  switch (body.kind) {
-    case 'register':
-      return canSee(view, body.item.namespace, body.item.serviceName);
-    case 'registerBatch':
-      return body.items.every((item) => canSee(view, item.namespace, item.serviceName));
-    case 'deregister':
-    case 'setStatus':
-      return serviceName === undefined
-        ? canSeeAllIn(view, body.namespace)
-        : canSee(view, body.namespace, serviceName);
-    case 'putDefinition':
-      return canSee(view, body.definition.namespace, body.definition.name);
-    case 'deleteDefinition':
-      return canSee(view, body.namespace, body.name);
-    case 'makeGrant':
-    case 'changeGrant':
-    case 'revokeGrant':
-      return allowsAllOf(grant, 'operate', ALL_SERVICES);
-    // These commands have no request id.
-    case 'reportCheck':
-    case 'setAgentMaintenance':
-    case 'expire':
-    case 'recordChecks':
-    case 'markMissedTtl':
-    case 'allocateVirtualAddresses':
-      return false;
-  }
 }
 
 /** Removes the replaced instances that are outside the view. */

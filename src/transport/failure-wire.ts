@@ -1,9 +1,8 @@
 // Wire encoding of a failed peer request: [outcome kind, code, message].
-import { type Fields, asFields, textAt } from '../lib/positional.ts';
+import { enumeration, text } from '../lib/codec.ts';
 import type { ErrorCode } from '../model/registry-error.ts';
-import { enumCodec } from './fields.ts';
 
-export const errorCodes = enumCodec<ErrorCode>({
+const errorCodes = enumeration<ErrorCode>({
   invalidArgument: 0,
   notFound: 1,
   alreadyExists: 2,
@@ -17,15 +16,4 @@ export const errorCodes = enumCodec<ErrorCode>({
   unimplemented: 10,
 });
 
-export function failureFromFields(fields: Fields): {
-  readonly kind: 'failed';
-  readonly code: ErrorCode;
-  readonly message: string;
-} {
-  asFields(fields, 3, 'failed');
-  return {
-    kind: 'failed',
-    code: errorCodes.nameAt(fields, 1, 'failed.code'),
-    message: textAt(fields, 2, 'failed.message'),
-  };
-}
+export const failureLayout = { code: errorCodes, message: text };

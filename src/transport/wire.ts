@@ -2,17 +2,21 @@
 // `payload` values are msgpack arrays [payload kind, ...]. Because `payload` is a repeated field,
 // protobuf messages can be merged by concatenation.
 import { assert } from '../lib/assert.ts';
-import { logIndex, type NodeId, term } from '../lib/ids.ts';
 import {
-  uintAt,
-  type Fields,
-  asFields,
-  asList,
-  MalformedArrayError,
-  packView,
-  textAt,
-  unpack,
-} from '../lib/positional.ts';
+  added,
+  type Codec,
+  enumeration,
+  indexField,
+  inline,
+  nodeIdField,
+  struct,
+  termField,
+  text,
+  uint,
+  union,
+} from '../lib/codec.ts';
+import { logIndex, type NodeId, term } from '../lib/ids.ts';
+import { type Fields, asList, MalformedArrayError, packView, unpack } from '../lib/positional.ts';
 import {
   type Hello,
   type PeerFrame,
@@ -20,9 +24,8 @@ import {
   type Rejection,
   type RejectionReason,
 } from '../ports/peer-protocol.ts';
-import { indexAt, nodeIdAt, enumCodec, termAt } from './fields.ts';
 import { frameFromArray, frameToArray } from './frame-wire.ts';
-import { incarnationsAt, memberAt, memberToArray } from './member-wire.ts';
+import { identityLayout, incarnations } from './member-wire.ts';
 
 /** The path of the only method of rollcall.peer.v1.Peer. */
 export const EXCHANGE_PATH = '/rollcall.peer.v1.Peer/Exchange';
@@ -50,12 +53,11 @@ export interface BulkHello {
   readonly link: number;
 }
 
-const payloadKinds = enumCodec<Payload['kind']>({ hello: 0, refusal: 1, frames: 2, bulk: 3 });
 /**
  * The wire number of each reason. `copy` means that another process is running with a copy of the
  * same data directory.
  */
-const rejectionReasons = enumCodec<RejectionReason>({
+const rejectionReasons = enumeration<RejectionReason>({
   protocolVersion: 0,
   otherCluster: 1,
   wrongTarget: 2,
@@ -76,46 +78,80 @@ const MAX_HEADER_BYTES = 6;
  * read nor send them. `link` is a random number that pairs a bulk stream with this stream; a server
  * that supports bulk streams echoes it.
  */
-export function encodeHello(hello: Hello, link?: number): Buffer {
-  return encodePayload([
-    payloadKinds.numberOf('hello'),
-    hello.protocolVersion,
-    hello.clusterId,
-    hello.clusterUuid,
-    ...memberToArray(hello),
-    hello.softwareVersion,
-    hello.target,
-    ...optionalFields(hello, link),
-  ]);
-}
+const helloLayout = {
+  protocolVersion: uint,
+  clusterId: text,
+  clusterUuid: text,
+  ...identityLayout,
+  softwareVersion: text,
+  target: nodeIdField,
+  configurationIndex: added(indexField, logIndex(0)),
+  lastTerm: added(termField, term(0)),
+};
+const NO_INCARNATIONS: readonly string[] = [];
+/** With the fields added within version 1. Other versions may use these positions differently. */
+const helloV1Layout = {
+  ...helloLayout,
+  replaces: added(incarnations, NO_INCARNATIONS),
+  newestFrame: added(uint, 0),
+  commandLevel: added(uint, 0),
+  link: added(uint, 0),
+  httpAddress: added(text, ''),
+  replica: added(uint, 0),
+};
+const helloFields = struct('hello', helloV1Layout);
 
-/** Returns the optional fields, omitting trailing ones that are zero or empty. */
-function optionalFields(hello: Hello, link: number | undefined): readonly unknown[] {
-  const { configurationIndex, lastTerm, replaces = [], newestFrame = 0, commandLevel = 0 } = hello;
-  const { httpAddress = '' } = hello;
-  const positions = [configurationIndex, lastTerm, replaces, newestFrame, commandLevel];
-  const fields = [...positions, link ?? 0, httpAddress, hello.replica === true ? 1 : 0];
-  const last = fields.findLastIndex((field) =>
-    typeof field === 'number' ? field !== 0 : field.length > 0,
-  );
-  return fields.slice(0, last + 1);
-}
+const helloCodec: Codec<{ hello: Hello; link: number | undefined }, Fields> = {
+  encode({ hello, link = 0 }) {
+    const { newestFrame = 0, commandLevel = 0, httpAddress = '' } = hello;
+    const replaces = hello.replaces?.length ? hello.replaces : NO_INCARNATIONS;
+    const later = { replaces, newestFrame, commandLevel, link, httpAddress };
+    return helloFields.encode({ ...hello, ...later, replica: hello.replica ? 1 : 0 });
+  },
+  decode(wire, what) {
+    const fields = asList(wire, what);
+    // Unknown trailing fields are ignored, because the sender cannot know the receiver's version.
+    const known = Object.keys(fields[0] === PROTOCOL_VERSION ? helloV1Layout : helloLayout);
+    const { replaces, newestFrame, commandLevel, link, httpAddress, replica, ...fixed } =
+      helloFields.decode(fields.slice(0, known.length));
+    const hello: Hello = {
+      ...fixed,
+      ...(replaces.length > 0 && { replaces }),
+      ...(newestFrame > 0 && { newestFrame }),
+      ...(commandLevel > 0 && { commandLevel }),
+      ...(httpAddress !== '' && { httpAddress }),
+      ...(replica === 1 && { replica: true }),
+    };
+    return { hello, link: link || undefined };
+  },
+};
 
-export function encodeBulkHello({ nodeId, link }: BulkHello): Buffer {
-  return encodePayload([payloadKinds.numberOf('bulk'), nodeId, link]);
-}
+const framesCodec: Codec<{ frames: readonly PeerFrame[] }, Fields> = {
+  encode: ({ frames }) => frames.map(frameToArray),
+  decode: (wire, what) => ({ frames: asList(wire, what).map(frameFromArray) }),
+};
 
-export function encodeRejection({ reason, message }: Rejection): Buffer {
-  const tag = rejectionReasons.numberOf(reason);
-  return encodePayload([payloadKinds.numberOf('refusal'), tag, message]);
-}
+const payloadCodec = union<Payload>('payload', {
+  hello: [0, helloCodec],
+  refusal: [1, { refusal: inline('refusal', { reason: rejectionReasons, message: text }) }],
+  frames: [2, framesCodec],
+  bulk: [3, { bulk: inline('bulk', { nodeId: nodeIdField, link: uint }) }],
+});
+
+export const encodeHello = (hello: Hello, link?: number): Buffer =>
+  encodePayload({ kind: 'hello', hello, link });
+
+export const encodeBulkHello = (bulk: BulkHello): Buffer => encodePayload({ kind: 'bulk', bulk });
+
+export const encodeRejection = (refusal: Rejection): Buffer =>
+  encodePayload({ kind: 'refusal', refusal });
 
 /**
  * Encodes the frames in order as one message, or as several if needed to stay within `maxBytes`.
  * Throws InvariantError if a single frame does not fit; its producer must respect the limit.
  */
 export function encodeFrames(frames: readonly PeerFrame[], maxBytes: number): readonly Buffer[] {
-  const packed = packView([payloadKinds.numberOf('frames'), ...frames.map(frameToArray)]);
+  const packed = packView(payloadCodec.encode({ kind: 'frames', frames }));
   if (packed.length + MAX_HEADER_BYTES <= maxBytes) return [toPeerMessage(packed)];
   assert(frames.length > 1, `a peer frame of ${packed.length} bytes exceeds ${maxBytes}`);
   const half = frames.length >>> 1;
@@ -143,77 +179,15 @@ export function decodeMessage(message: Uint8Array): readonly Payload[] {
 
 function readPayload(bytes: Uint8Array): Payload {
   try {
-    return decodePayload(bytes);
+    return payloadCodec.decode(unpack(bytes));
   } catch (cause) {
     if (!(cause instanceof MalformedArrayError)) throw cause;
     throw new WireError(cause.message, { cause });
   }
 }
 
-function decodePayload(bytes: Uint8Array): Payload {
-  const fields = asList(unpack(bytes), 'payload');
-  const kind = payloadKinds.nameAt(fields, 0, 'payload kind');
-  switch (kind) {
-    case 'hello':
-      return { kind, hello: helloFromFields(fields), link: linkFromFields(fields) };
-    case 'refusal': {
-      const reason = rejectionReasons.nameAt(asFields(fields, 3, kind), 1, 'refusal.reason');
-      return { kind, refusal: { reason, message: textAt(fields, 2, 'refusal.message') } };
-    }
-    case 'bulk': {
-      const [nodeId, link] = [
-        nodeIdAt(asFields(fields, 3, kind), 1, 'bulk.nodeId'),
-        uintAt(fields, 2, 'bulk.link'),
-      ];
-      return { kind, bulk: { nodeId, link } };
-    }
-    case 'frames':
-      return { kind, frames: fields.slice(1).map(frameFromArray) };
-  }
-}
-
-function helloFromFields(fields: Fields): Hello {
-  const protocolVersion = uintAt(fields, 1, 'hello.protocolVersion');
-  return {
-    protocolVersion,
-    clusterId: textAt(fields, 2, 'hello.clusterId'),
-    clusterUuid: textAt(fields, 3, 'hello.clusterUuid'),
-    ...memberAt(fields, 4, 'hello'),
-    softwareVersion: textAt(fields, 8, 'hello.softwareVersion'),
-    target: nodeIdAt(fields, 9, 'hello.target'),
-    configurationIndex:
-      fields.length > 10 ? indexAt(fields, 10, 'hello.configurationIndex') : logIndex(0),
-    lastTerm: fields.length > 11 ? termAt(fields, 11, 'hello.lastTerm') : term(0),
-    ...(protocolVersion === PROTOCOL_VERSION ? addedInV1(fields) : {}),
-  };
-}
-
-function linkFromFields(fields: Fields): number | undefined {
-  if (fields[1] !== PROTOCOL_VERSION || fields.length <= 15) return undefined;
-  return uintAt(fields, 15, 'hello.link') || undefined;
-}
-
-/**
- * Decodes the fields added within version 1. Other versions may use these positions differently.
- */
-function addedInV1(
-  fields: Fields,
-): Pick<Hello, 'replaces' | 'newestFrame' | 'commandLevel' | 'httpAddress' | 'replica'> {
-  const replaces = fields.length > 12 ? incarnationsAt(fields, 12, 'hello.replaces') : [];
-  const newestFrame = fields.length > 13 ? uintAt(fields, 13, 'hello.newestFrame') : 0;
-  const commandLevel = fields.length > 14 ? uintAt(fields, 14, 'hello.commandLevel') : 0;
-  const httpAddress = fields.length > 16 ? textAt(fields, 16, 'hello.httpAddress') : '';
-  const isReplica = fields.length > 17 && uintAt(fields, 17, 'hello.replica') === 1;
-  return {
-    ...(replaces.length > 0 ? { replaces } : {}),
-    ...(newestFrame > 0 ? { newestFrame } : {}),
-    ...(commandLevel > 0 ? { commandLevel } : {}),
-    ...(httpAddress === '' ? {} : { httpAddress }),
-    ...(isReplica && { replica: true }),
-  };
-}
-
-const encodePayload = (fields: readonly unknown[]): Buffer => toPeerMessage(packView(fields));
+const encodePayload = (payload: Payload): Buffer =>
+  toPeerMessage(packView(payloadCodec.encode(payload)));
 
 /** Prefixes the payload with tag and length. Copies it, because the packer reuses its buffer. */
 function toPeerMessage(payload: Uint8Array): Buffer {

@@ -1,6 +1,6 @@
 // Authentication and read authorization, shared by all APIs. A Principal is valid only in the event
 // loop iteration that produced it, since grants may change afterwards. Writes are authorized by the
-// state machine (registry/access/authorize.ts).
+// state machine (`authorize` in registry/commands).
 import { TOKEN_REMEDY } from '../../model/error-catalogue.ts';
 import type { ReadOptions, WriteOptions } from '../../ports/registry-node.ts';
 import { anonymousOwner, type Owner } from '../../lib/fair-limit.ts';

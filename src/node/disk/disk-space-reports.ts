@@ -2,7 +2,6 @@
 // leader knows. The leader decides whether to accept writes that need space (docs/adr/0019).
 import type { NodeId } from '../../lib/ids.ts';
 import type { Hello } from '../../ports/peer-protocol.ts';
-import type { CommandBody } from '../../registry/index.ts';
 import { RESERVE_SETTING, type DiskReserve } from './disk-reserve.ts';
 import type { Component } from '../runtime/component.ts';
 import type { Environment } from '../runtime/environment.ts';
@@ -98,32 +97,6 @@ export class DiskSpaceReports implements Component {
   /** A report no longer counts once the peer is downgraded to a version that does not report. */
   #reportsLow(peer: NodeId): boolean {
     return this.#lowOnSpace.has(peer) && this.supportedBy(peer);
-  }
-}
-
-/**
- * Whether the command is rejected during a disk shortage, because it grows the state or can wait.
- * The other commands remove something, and are accepted as long as any space is left.
- */
-export function needsDiskSpace(body: CommandBody): boolean {
-  switch (body.kind) {
-    case 'register':
-    case 'registerBatch':
-    case 'makeGrant':
-    case 'changeGrant':
-    case 'putDefinition':
-    case 'setStatus':
-    case 'setAgentMaintenance':
-      return true;
-    case 'reportCheck':
-    case 'deregister':
-    case 'expire':
-    case 'recordChecks':
-    case 'markMissedTtl':
-    case 'revokeGrant':
-    case 'deleteDefinition':
-    case 'allocateVirtualAddresses':
-      return false;
   }
 }
 

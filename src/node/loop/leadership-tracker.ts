@@ -2,8 +2,12 @@
 // node tracks while it leads.
 import type { NodeId, Term } from '../../lib/ids.ts';
 import type { RaftView } from '../../raft/index.ts';
-import type { ApplyOutcome, Change, CommandBody } from '../../registry/index.ts';
-import { registerItems } from './writes.ts';
+import {
+  type ApplyOutcome,
+  type Change,
+  type CommandBody,
+  registerItems,
+} from '../../registry/index.ts';
 import type { Checks } from '../checks/checks.ts';
 import type { Components } from '../runtime/component.ts';
 import type { Environment } from '../runtime/environment.ts';

@@ -6,15 +6,15 @@ import {
   type CommandBody,
   fingerprintOf,
   JOURNAL_LEVEL,
-  putBytes,
-  type RegisterItem,
+  registerItems,
+  specOf,
 } from '../../registry/index.ts';
 import type { WriteResponse } from '../../ports/peer-protocol.ts';
 import type { WriteOptions, Writer } from '../../ports/registry-node.ts';
 import { requestError, throwIfStopping, type QuorumDiagnosis } from '../runtime/request-error.ts';
 import type { WriteResult, Proposals } from '../requests/proposals.ts';
 import { type Failure, RequestTracker, RETRY_MS } from '../requests/request-tracker.ts';
-import { needsDiskSpace, type DiskSpaceReports } from '../disk/disk-space-reports.ts';
+import type { DiskSpaceReports } from '../disk/disk-space-reports.ts';
 import type { RoundOutcome, QuorumRounds } from '../runtime/rounds.ts';
 import type { Applied, Write, WriteCall } from '../requests/write-call.ts';
 import type { Component, LeaderChange } from '../runtime/component.ts';
@@ -212,7 +212,7 @@ export class Writes implements Writer, Component {
   }
 
   #propose(write: Write): void {
-    const shortage = needsDiskSpace(write.call.body)
+    const shortage = specOf(write.call.body).needsDiskSpace
       ? this.#node.diskReports.shortage()
       : undefined;
     if (shortage !== undefined) return this.#onDiskFull(write, shortage);
@@ -289,32 +289,4 @@ const CANCELED: Failure = {
   message: 'the client canceled the request',
 };
 
-/** The memory that a pending write holds, excluding a few hundred bytes of overhead. */
-function writeBytes(body: CommandBody): number {
-  if (body.kind === 'putDefinition') return putBytes(body);
-  return registerItems(body).reduce((sum, item) => sum + item.body.length, 0);
-}
-
-/** The registrations in a command. Each counts as a heartbeat. */
-export function registerItems(body: CommandBody): readonly RegisterItem[] {
-  switch (body.kind) {
-    case 'register':
-      return [body.item];
-    case 'registerBatch':
-      return body.items;
-    case 'deregister':
-    case 'setStatus':
-    case 'reportCheck':
-    case 'setAgentMaintenance':
-    case 'expire':
-    case 'recordChecks':
-    case 'markMissedTtl':
-    case 'allocateVirtualAddresses':
-    case 'makeGrant':
-    case 'changeGrant':
-    case 'revokeGrant':
-    case 'putDefinition':
-    case 'deleteDefinition':
-      return [];
-  }
-}
+const writeBytes = (body: CommandBody): number => specOf(body).pendingBytes?.(body) ?? 0;

@@ -3,7 +3,7 @@
 // lost.
 import type { NodeId } from '../../lib/ids.ts';
 import type { Message } from '../../raft/index.ts';
-import { type CommandBody, putBytes } from '../../registry/index.ts';
+import { type CommandBody, specOf } from '../../registry/index.ts';
 import type { PeerFrame } from '../../ports/peer-protocol.ts';
 import type { Lane } from '../../ports/ports.ts';
 import type { Environment } from '../runtime/environment.ts';
@@ -167,30 +167,4 @@ function messageBytes(message: Message): number {
   return message.entries.reduce((sum, entry) => sum + entry.payload.length + 32, 96);
 }
 
-function bodyBytes(body: CommandBody): number {
-  switch (body.kind) {
-    case 'register':
-      return 256 + body.item.body.length;
-    case 'registerBatch':
-      return body.items.reduce((sum, item) => sum + 256 + item.body.length, 0);
-    case 'expire':
-    case 'recordChecks':
-    case 'markMissedTtl':
-      return body.items.length * 512;
-    case 'deregister':
-    case 'setStatus':
-      return 256 + body.reason.length;
-    case 'reportCheck':
-    case 'setAgentMaintenance':
-      return 1024;
-    case 'allocateVirtualAddresses':
-    case 'revokeGrant':
-    case 'deleteDefinition':
-      return 256;
-    case 'putDefinition':
-      return putBytes(body);
-    case 'makeGrant':
-    case 'changeGrant':
-      return 256 * (2 + (body.rules?.length ?? 0));
-  }
-}
+const bodyBytes = (body: CommandBody): number => specOf(body).sizeBytes(body);

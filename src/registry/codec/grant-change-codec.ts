@@ -1,20 +1,10 @@
 // Storage format of the grant audit log: one positional array per change, under
 // `a/change/<revision>`. The old and new versions of the grant are encoded as in grant-codec.ts,
 // without secrets.
+import { binary, maybe, text, uint, versioned } from '../../lib/codec.ts';
 import { type Revision, revision } from '../../lib/ids.ts';
-import {
-  bytesAt,
-  uintAt,
-  type Fields,
-  asFields,
-  MalformedArrayError,
-  pack,
-  textAt,
-  unpack,
-} from '../../lib/positional.ts';
 import { type GrantFields, loadGrantFields, storeGrant } from './grant-codec.ts';
 
-const FORMAT_VERSION = 1;
 /** Zero-padded to the width of the highest revision, so that keys sort by revision. */
 const REVISION_DIGITS = 16;
 
@@ -39,16 +29,23 @@ export interface GrantChange {
   readonly after: GrantFields | undefined;
 }
 
+const stored = versioned('grant change', {
+  name: text,
+  atMs: uint,
+  actor: text,
+  from: text,
+  before: maybe(binary),
+  after: maybe(binary),
+});
+
 export const storeGrantChange = (change: GrantChange): Uint8Array =>
-  pack([
-    FORMAT_VERSION,
-    change.name,
-    change.atMs,
-    change.actor,
-    change.from,
-    change.before && storeGrant(withoutSecrets(change.before)),
-    change.after && storeGrant(withoutSecrets(change.after)),
-  ]);
+  stored.store({
+    ...change,
+    before: change.before && storeGrant(withoutSecrets(change.before)),
+    after: change.after && storeGrant(withoutSecrets(change.after)),
+  });
+
+const revisionOf = (key: string): Revision => revision(Number(key.slice(KEY_PREFIX.length)));
 
 /**
  * Blanks the token digest and request id, so that the audit log keeps neither after a revocation.
@@ -63,34 +60,18 @@ function withoutSecrets(grant: GrantFields): GrantFields {
 export type GrantChangeFilterFields = Pick<GrantChange, 'revision' | 'name' | 'atMs'>;
 
 /** Throws MalformedArrayError on invalid input. */
-export const loadGrantChangeHead = (key: string, value: Uint8Array): GrantChangeFilterFields =>
-  parseHead(key, unpackFields(value));
+export function loadGrantChangeHead(key: string, value: Uint8Array): GrantChangeFilterFields {
+  const { name, atMs } = stored.load(value);
+  return { revision: revisionOf(key), name, atMs };
+}
 
 /** Throws MalformedArrayError. */
 export function loadGrantChange(key: string, value: Uint8Array): GrantChange {
-  const fields = unpackFields(value);
-  const head = parseHead(key, fields);
-  const { name } = head;
+  const { before, after, ...change } = stored.load(value);
   return {
-    ...head,
-    actor: textAt(fields, 3, 'actor'),
-    from: textAt(fields, 4, 'origin'),
-    before: grantAt(fields, 5, name),
-    after: grantAt(fields, 6, name),
+    revision: revisionOf(key),
+    ...change,
+    before: before && loadGrantFields(change.name, before),
+    after: after && loadGrantFields(change.name, after),
   };
 }
-
-function unpackFields(value: Uint8Array): Fields {
-  const fields = asFields(unpack(value), 7, 'grant change');
-  if (fields[0] === FORMAT_VERSION) return fields;
-  throw new MalformedArrayError('grant change: unknown format');
-}
-
-const parseHead = (key: string, fields: Fields): GrantChangeFilterFields => ({
-  revision: revision(Number(key.slice(KEY_PREFIX.length))),
-  name: textAt(fields, 1, 'grant name'),
-  atMs: uintAt(fields, 2, 'unix time'),
-});
-
-const grantAt = (fields: Fields, position: number, name: string): GrantFields | undefined =>
-  fields[position] === null ? undefined : loadGrantFields(name, bytesAt(fields, position, 'grant'));

@@ -1,23 +1,21 @@
 // Storage format of journal blocks, under `j/changes/<number>`. Each block starts with an index of
 // its entries, so startup and searches need not decode the entries.
+import { binary, list, revisionField, uint, versioned } from '../../lib/codec.ts';
 import { type Revision, revision } from '../../lib/ids.ts';
 import {
-  bytesAt,
-  copyAt,
-  uintAt,
-  type Fields,
   asFields,
   asList,
   MalformedArrayError,
   pack,
-  textAt,
   unpack,
+  asCopy,
+  asText,
+  asUint,
 } from '../../lib/positional.ts';
-import { loadInstance } from './record-codec.ts';
 import { hashRecord } from '../state-hash.ts';
 import type { InstanceRecord } from '../types.ts';
+import { loadInstance } from './record-codec.ts';
 
-const FORMAT_VERSION = 1;
 /** Zero-padded, so that keys sort by block number. */
 const NUMBER_DIGITS = 12;
 
@@ -46,7 +44,7 @@ export interface JournalEntry {
 }
 
 const NO_BYTES = new Uint8Array(0);
-const hashOf = (text: string): number => hashRecord(text, NO_BYTES).a >>> 0;
+const hashOf = (name: string): number => hashRecord(name, NO_BYTES).a >>> 0;
 /**
  * A `serviceHash` is the sum of a namespace hash, which is a multiple of this value, and a service
  * name hash, which is less than this value.
@@ -83,16 +81,19 @@ export interface OpenHead extends Omit<BlockHead, 'instances' | 'services'> {
   readonly services: readonly number[];
 }
 
-export const storeBlock = (head: OpenHead, entries: readonly JournalEntry[]): Uint8Array =>
-  pack([
-    FORMAT_VERSION,
-    head.revision,
-    head.oldestMs,
-    head.newestMs,
-    head.instances,
-    head.services,
-    pack(entries.map((entry, at) => entryToArray(entry, entries[at - 1] ?? baseline(head)))),
-  ]);
+const block = versioned('journal block', {
+  revision: revisionField,
+  oldestMs: uint,
+  newestMs: uint,
+  instances: list(uint),
+  services: list(uint),
+  entries: binary,
+});
+
+export function storeBlock(head: OpenHead, entries: readonly JournalEntry[]): Uint8Array {
+  const rows = entries.map((entry, at) => entryToArray(entry, entries[at - 1] ?? baseline(head)));
+  return block.store({ ...head, entries: pack(rows) });
+}
 
 /** The baseline for delta-encoding the first entry of a block. */
 const baseline = ({ revision: at, oldestMs: atMs }: Pick<BlockHead, 'revision' | 'oldestMs'>) => ({
@@ -123,64 +124,41 @@ const entryToArray = (entry: JournalEntry, previous: Baseline): readonly unknown
 
 /** Throws MalformedArrayError on invalid input. */
 export function loadBlockHead(value: Uint8Array): BlockHead {
-  const fields = blockFields(value);
-  const instances = hashesAt(fields, 4);
-  const services = hashesAt(fields, 5);
+  const { instances, services, entries: _, ...head } = block.load(value);
   if (instances.length === 0 || instances.length !== services.length) {
     throw new MalformedArrayError('journal block: invalid number of hashes');
   }
-  return {
-    revision: revision(uintAt(fields, 1, 'revision')),
-    oldestMs: uintAt(fields, 2, 'unix time'),
-    newestMs: uintAt(fields, 3, 'unix time'),
-    instances,
-    services,
-  };
+  return { ...head, instances: Uint32Array.from(instances), services: Uint32Array.from(services) };
 }
 
 /** Decodes the entries of a block, copying each `before`. Throws MalformedArrayError. */
 export function loadBlockEntries(value: Uint8Array): readonly JournalEntry[] {
-  const fields = blockFields(value);
+  const stored = block.load(value);
   const entries: JournalEntry[] = [];
-  const head = {
-    revision: revision(uintAt(fields, 1, 'revision')),
-    oldestMs: uintAt(fields, 2, 'unix time'),
-  };
-  for (const array of asList(unpack(bytesAt(fields, 6, 'entries')), 'entries')) {
-    entries.push(entryFromArray(array, entries.at(-1) ?? baseline(head)));
+  for (const array of asList(unpack(stored.entries), 'entries')) {
+    entries.push(entryFromArray(array, entries.at(-1) ?? baseline(stored)));
   }
   return entries;
 }
 
 function entryFromArray(array: unknown, previous: Baseline): JournalEntry {
   const fields = asFields(array, 9, 'journal entry');
-  const text = (position: number, same: string, what: string): string =>
-    fields[position] === SAME ? same : textAt(fields, position, what);
+  const textOr = (position: number, same: string, what: string): string =>
+    fields[position] === SAME ? same : asText(fields[position], what);
   const deltaMs = fields[1];
   if (!Number.isSafeInteger(deltaMs)) throw new MalformedArrayError('unix time: not an integer');
   return {
-    revision: revision(previous.revision + uintAt(fields, 0, 'revision')),
+    revision: revision(previous.revision + asUint(fields[0], 'revision')),
     atMs: previous.atMs + Number(deltaMs),
-    actor: text(2, previous.actor, 'actor'),
-    from: text(3, previous.from, 'origin'),
-    reason: text(4, previous.reason, 'reason'),
-    namespace: text(5, previous.namespace, 'namespace'),
-    instanceId: textAt(fields, 6, 'instance id'),
-    serviceName: text(7, previous.serviceName, 'service name'),
-    before: fields[8] === null ? undefined : copyAt(fields, 8, 'instance before'),
+    actor: textOr(2, previous.actor, 'actor'),
+    from: textOr(3, previous.from, 'origin'),
+    reason: textOr(4, previous.reason, 'reason'),
+    namespace: textOr(5, previous.namespace, 'namespace'),
+    instanceId: asText(fields[6], 'instance id'),
+    serviceName: textOr(7, previous.serviceName, 'service name'),
+    before: fields[8] === null ? undefined : asCopy(fields[8], 'instance before'),
   };
 }
-
-function blockFields(value: Uint8Array): Fields {
-  const fields = asFields(unpack(value), 7, 'journal block');
-  if (fields[0] === FORMAT_VERSION) return fields;
-  throw new MalformedArrayError('journal block: unknown format');
-}
-
-const hashesAt = (fields: Fields, position: number): Uint32Array => {
-  const hashes = asList(fields[position], 'hashes');
-  return Uint32Array.from(hashes, (_, at) => uintAt(hashes, at, 'hash'));
-};
 
 /** The instance as it was before the change. */
 export const instanceBefore = ({
@@ -188,4 +166,4 @@ export const instanceBefore = ({
   instanceId,
   before,
 }: JournalEntry): InstanceRecord | undefined =>
-  before && loadInstance({ type: 'i', scope: namespace, name: instanceId }, before, (text) => text);
+  before && loadInstance({ type: 'i', scope: namespace, name: instanceId }, before, (name) => name);

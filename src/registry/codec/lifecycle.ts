@@ -1,5 +1,5 @@
 // Numeric lifecycle values, shared by rollcall.v1.Instance.Lifecycle, commands and stored records.
-import { MalformedArrayError } from '../../lib/positional.ts';
+import { enumeration } from '../../lib/codec.ts';
 import type { Lifecycle } from '../types.ts';
 
 export const LIFECYCLE_NUMBER = {
@@ -8,11 +8,8 @@ export const LIFECYCLE_NUMBER = {
   draining: 3,
 } as const satisfies Record<Lifecycle, number>;
 
-const LIFECYCLES: readonly Lifecycle[] = ['serving', 'starting', 'draining'];
+export const lifecycleField = enumeration<Lifecycle>(LIFECYCLE_NUMBER);
 
 /** Throws MalformedArrayError for an unknown value. */
-export function lifecycleFromNumber(value: number): Lifecycle {
-  const lifecycle = LIFECYCLES[value - 1];
-  if (lifecycle === undefined) throw new MalformedArrayError(`lifecycle: unknown value ${value}`);
-  return lifecycle;
-}
+export const lifecycleFromNumber = (value: unknown): Lifecycle =>
+  lifecycleField.decode(value, 'lifecycle');

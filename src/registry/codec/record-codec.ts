@@ -9,31 +9,43 @@
 // Grants are in grant-codec.ts, service definitions in definition-codec.ts and the journal in
 // journal-codec.ts. Namespaces and kinds contain no slash, so keys parse unambiguously.
 import { assert, InvariantError } from '../../lib/assert.ts';
+import {
+  added,
+  type Codec,
+  type Layout,
+  requireVersion,
+  revisionField,
+  text,
+  uint,
+  versioned,
+} from '../../lib/codec.ts';
 import { type Revision, revision } from '../../lib/ids.ts';
 import type { Ipv4Range } from '../../lib/ipv4.ts';
 import {
-  bytesAt,
-  copyAt,
-  uintAt,
-  type Fields,
   asFields,
-  flagAt,
   asList,
   pack,
-  textAt,
   unpack,
+  asBytes,
+  asCopy,
+  asFlag,
+  asText,
+  asUint,
 } from '../../lib/positional.ts';
 import type { ApplyResult, CommandKind } from '../command.ts';
-import { healthFromArray, healthToArray } from './health-codec.ts';
-import { applyResultFromArray, applyResultToArray } from './result-codec.ts';
 import { deriveStatus } from '../status.ts';
+import type { InstanceRecord } from '../types.ts';
+import { healthCodec } from './health-codec.ts';
 import { HEALTH_FORMAT, writeStoredInstance } from './instance-writer.ts';
 import { lifecycleFromNumber } from './lifecycle.ts';
+import { resultCodec } from './result-codec.ts';
 import { hasRouting, readRouting, type RoutingFields, withRouting } from './routing-fields.ts';
 import { readStoredInstance, type StoredInstance } from './stored-instance.ts';
-import type { InstanceRecord } from '../types.ts';
 
 const FORMAT_VERSION = 1;
+
+const recordFormat = <T>(name: string, layout: Layout<T>) =>
+  versioned(name, layout, InvariantError);
 
 export function instanceKey(namespace: string, instanceId: string): string {
   return `i/${namespace}/${instanceId}`;
@@ -88,16 +100,11 @@ export interface StoredAgentFlag {
   readonly emptySinceMs: number | undefined;
 }
 
-export const storeAgentMaintenance = ({ reason, emptySinceMs }: StoredAgentFlag): Uint8Array =>
-  pack([FORMAT_VERSION, reason, ...(emptySinceMs === undefined ? [] : [emptySinceMs])]);
-
-export function loadAgentMaintenance(value: Uint8Array): StoredAgentFlag {
-  const array = unpack(value);
-  const isEmpty = Array.isArray(array) && array.length === 3;
-  const fields = versionedArray(array, 'agent maintenance', isEmpty ? 3 : 2);
-  const emptySinceMs = isEmpty ? uintAt(fields, 2, 'registry time') : undefined;
-  return { reason: textAt(fields, 1, 'reason'), emptySinceMs };
-}
+export const { store: storeAgentMaintenance, load: loadAgentMaintenance } =
+  recordFormat<StoredAgentFlag>('agent maintenance', {
+    reason: text,
+    emptySinceMs: added(uint, undefined),
+  });
 
 /** Key of a service's virtual address. */
 export function addressKey(namespace: string, serviceName: string): string {
@@ -133,7 +140,7 @@ export function storeInstance(
 ): { readonly after: InstanceRecord; readonly stored: Uint8Array } {
   const { namespace, serviceName, instanceId, lifecycle, maintenance, health } = record;
   const { status, ttlMs, generation, registeredAtMs, lastHeartbeatMs } = record;
-  const packedHealth = health && pack(healthToArray(health));
+  const packedHealth = health && pack(healthCodec.encode(health));
   const content = routing === undefined ? body : withRouting(body, routing);
   const { stored, encodedFrom } = writeStoredInstance(content, record, packedHealth, {
     bodyLength: body.length,
@@ -174,7 +181,7 @@ export function loadInstance(
   intern: (text: string) => string,
 ): InstanceRecord {
   const fields = readStoredInstance(value) ?? unpackInstance(value);
-  const health = fields.health && healthFromArray(unpack(fields.health));
+  const health = fields.health && healthCodec.decode(unpack(fields.health));
   const lifecycle = lifecycleFromNumber(fields.lifecycle);
   const encodedFrom = value.length - fields.encodedLength;
   const record = {
@@ -209,31 +216,30 @@ function unpackInstance(value: Uint8Array): StoredInstance {
   const hasHealth = Array.isArray(array) && array[0] === HEALTH_FORMAT;
   const fields = hasHealth
     ? asFields(array, 12, 'instance')
-    : versionedArray(array, 'instance', 11);
+    : asFields(requireVersion(array, 'instance', InvariantError), 11, 'instance');
   return {
     version: hasHealth ? HEALTH_FORMAT : FORMAT_VERSION,
-    serviceName: textAt(fields, 1, 'service name'),
-    lifecycle: uintAt(fields, 2, 'lifecycle'),
-    maintenance: flagAt(fields, 3, 'maintenance'),
-    ttlMs: uintAt(fields, 4, 'ttl'),
-    generation: uintAt(fields, 5, 'generation'),
-    revision: uintAt(fields, 6, 'revision'),
-    registeredAtMs: uintAt(fields, 7, 'registered at'),
-    lastHeartbeatMs: uintAt(fields, 8, 'last heartbeat'),
-    bodyLength: uintAt(fields, 9, 'body length'),
-    health: hasHealth ? copyAt(fields, 10, 'health') : undefined,
-    encodedLength: bytesAt(fields, hasHealth ? 11 : 10, 'encoded instance').length,
+    serviceName: asText(fields[1], 'service name'),
+    lifecycle: asUint(fields[2], 'lifecycle'),
+    maintenance: asFlag(fields[3], 'maintenance'),
+    ttlMs: asUint(fields[4], 'ttl'),
+    generation: asUint(fields[5], 'generation'),
+    revision: asUint(fields[6], 'revision'),
+    registeredAtMs: asUint(fields[7], 'registered at'),
+    lastHeartbeatMs: asUint(fields[8], 'last heartbeat'),
+    bodyLength: asUint(fields[9], 'body length'),
+    health: hasHealth ? asCopy(fields[10], 'health') : undefined,
+    encodedLength: asBytes(fields[hasHealth ? 11 : 10], 'encoded instance').length,
   };
 }
 
-/** Encodes the revision of a service's last removal, kept while the service has instances. */
-export function storeService(lastRemoval: Revision): Uint8Array {
-  return pack([FORMAT_VERSION, lastRemoval]);
-}
+/** The revision of a service's last removal, kept while the service has instances. */
+const service = recordFormat('service', { lastRemoval: revisionField });
 
-export function decodeLastRemovalRevision(value: Uint8Array): Revision {
-  return revision(uintAt(unpackVersioned(value, 'service', 2), 1, 'last removal'));
-}
+export const storeService = (lastRemoval: Revision): Uint8Array => service.store({ lastRemoval });
+
+export const decodeLastRemovalRevision = (value: Uint8Array): Revision =>
+  service.load(value).lastRemoval;
 
 /** A deduplication entry: the first result for a request_id. */
 export interface StoredDeduplicationEntry {
@@ -252,33 +258,15 @@ export interface StoredDeduplicationEntry {
   readonly sequence: number;
 }
 
-export function storeDeduplicationEntry(entry: StoredDeduplicationEntry): Uint8Array {
-  const { fingerprint, registryTimeMs, sequence, result, grant, serviceName } = entry;
-  const fields = [
-    FORMAT_VERSION,
-    fingerprint,
-    registryTimeMs,
-    sequence,
-    applyResultToArray(result),
-  ];
-  if (grant === undefined) return pack(fields);
-  return pack(serviceName === undefined ? [...fields, grant] : [...fields, grant, serviceName]);
-}
-
-export function loadDeduplicationEntry(value: Uint8Array): StoredDeduplicationEntry {
-  const array = unpack(value);
-  // Optional trailing fields: the grant (from command level 6), then the service name.
-  const length = Array.isArray(array) ? Math.min(Math.max(array.length, 5), 7) : 5;
-  const fields = versionedArray(array, 'dedup entry', length);
-  return {
-    fingerprint: textAt(fields, 1, 'fingerprint'),
-    registryTimeMs: uintAt(fields, 2, 'registry time'),
-    sequence: uintAt(fields, 3, 'sequence'),
-    result: applyResultFromArray(fields[4]),
-    grant: length > 5 ? revision(uintAt(fields, 5, 'grant')) : undefined,
-    serviceName: length > 6 ? textAt(fields, 6, 'service name') : undefined,
-  };
-}
+export const { store: storeDeduplicationEntry, load: loadDeduplicationEntry } =
+  recordFormat<StoredDeduplicationEntry>('dedup entry', {
+    fingerprint: text,
+    registryTimeMs: uint,
+    sequence: uint,
+    result: resultCodec,
+    grant: added(revisionField, undefined),
+    serviceName: added(text, undefined),
+  });
 
 /** Records that an instance was in maintenance when it was removed, and the time of removal. */
 interface StoredOverride {
@@ -292,20 +280,10 @@ interface StoredOverride {
   readonly address: string;
 }
 
-export function storeOverride({ registryTimeMs, sequence, address }: StoredOverride): Uint8Array {
-  return pack([FORMAT_VERSION, registryTimeMs, sequence, ...(address === '' ? [] : [address])]);
-}
-
-export function loadOverride(value: Uint8Array): StoredOverride {
-  const array = unpack(value);
-  const hasAddress = Array.isArray(array) && array.length === 4;
-  const fields = versionedArray(array, 'override', hasAddress ? 4 : 3);
-  return {
-    registryTimeMs: uintAt(fields, 1, 'registry time'),
-    sequence: uintAt(fields, 2, 'sequence'),
-    address: hasAddress ? textAt(fields, 3, 'address') : '',
-  };
-}
+export const { store: storeOverride, load: loadOverride } = recordFormat<StoredOverride>(
+  'override',
+  { registryTimeMs: uint, sequence: uint, address: added(text, '') },
+);
 
 /** A service's virtual address and ports, kept until a day after its last instance is removed. */
 export interface VirtualService {
@@ -319,48 +297,31 @@ export interface VirtualService {
   readonly emptyAt: Revision;
 }
 
-export function storeVirtualService(service: VirtualService): Uint8Array {
-  const { address, port, ports, emptyMs, emptyAt } = service;
-  return pack([FORMAT_VERSION, address, port, [...ports].flat(), emptyMs, emptyAt]);
-}
-
 /** Shared, because an address outlives its service by a day and an empty map takes 200 bytes. */
 export const NO_NAMED_PORTS: ReadonlyMap<string, number> = new Map();
 
-export function loadVirtualService(value: Uint8Array): VirtualService {
-  const fields = unpackVersioned(value, 'virtual address', 6);
-  const flat = asList(fields[3], 'virtual ports');
-  const ports = new Map<string, number>();
-  for (let at = 0; at < flat.length; at += 2) {
-    ports.set(textAt(flat, at, 'port name'), uintAt(flat, at + 1, 'port'));
-  }
-  return {
-    address: uintAt(fields, 1, 'address'),
-    port: uintAt(fields, 2, 'port'),
-    ports: ports.size === 0 ? NO_NAMED_PORTS : ports,
-    emptyMs: uintAt(fields, 4, 'registry time'),
-    emptyAt: revision(uintAt(fields, 5, 'revision')),
-  };
-}
+/** Names and numbers alternate. */
+const namedPorts: Codec<VirtualService['ports']> = {
+  encode: (ports) => [...ports].flat(),
+  decode(wire, what) {
+    const flat = asList(wire, what);
+    const ports = new Map<string, number>();
+    for (let at = 0; at < flat.length; at += 2) {
+      ports.set(asText(flat[at], 'port name'), asUint(flat[at + 1], 'port'));
+    }
+    return ports.size === 0 ? NO_NAMED_PORTS : ports;
+  },
+};
 
-export const storeRange = ({ first, bits }: Ipv4Range): Uint8Array =>
-  pack([FORMAT_VERSION, first, bits]);
+export const { store: storeVirtualService, load: loadVirtualService } =
+  recordFormat<VirtualService>('virtual address', {
+    address: uint,
+    port: uint,
+    ports: namedPorts,
+    emptyMs: uint,
+    emptyAt: revisionField,
+  });
 
-export function loadRange(value: Uint8Array): Ipv4Range {
-  const fields = unpackVersioned(value, 'range', 3);
-  return { first: uintAt(fields, 1, 'first address'), bits: uintAt(fields, 2, 'bits') };
-}
+export const rangeLayout: Layout<Ipv4Range> = { first: uint, bits: uint };
 
-function unpackVersioned(value: Uint8Array, what: string, length: number): Fields {
-  return versionedArray(unpack(value), what, length);
-}
-
-function versionedArray(array: unknown, what: string, length: number): Fields {
-  const version = Array.isArray(array) ? uintAt(array, 0, `${what} version`) : undefined;
-  if (version !== FORMAT_VERSION) {
-    throw new InvariantError(
-      `a stored ${what} has format ${version}, this version reads ${FORMAT_VERSION}`,
-    );
-  }
-  return asFields(array, length, what);
-}
+export const { store: storeRange, load: loadRange } = recordFormat<Ipv4Range>('range', rangeLayout);

@@ -4,13 +4,7 @@ import type { Revision } from '../../lib/ids.ts';
 import { entriesOf, findInstance, findService, type InstanceEntry } from '../catalog.ts';
 import { sameBytes } from '../codec/body-scan.ts';
 import { encodeDefinition, type StoredDefinition } from '../codec/definition-codec.ts';
-import type {
-  ApplyResult,
-  CommandBody,
-  CommandHeader,
-  DeleteDefinition,
-  PutDefinition,
-} from '../command.ts';
+import type { ApplyResult, CommandHeader, DeleteDefinition, PutDefinition } from '../command.ts';
 import { UNIQUE_VERSIONS_LEVEL } from '../command-level.ts';
 import { nextPosition } from '../journal.ts';
 import type { RegistryState } from '../registry-state.ts';
@@ -41,9 +35,6 @@ import { NO_LONGER_MATCHES, Resolution } from './resolution.ts';
 export type DefinitionCommand = PutDefinition | DeleteDefinition;
 type Author = Pick<CommandHeader, 'actor' | 'unixTimeMs'>;
 type Rejection = Extract<ApplyResult, { readonly kind: 'definitionRejected' }>;
-
-export const isDefinitionCommand = (body: CommandBody): body is DefinitionCommand =>
-  body.kind === 'putDefinition' || body.kind === 'deleteDefinition';
 
 /** The reason of the changes that a put or delete causes. */
 const REASON = 'definition';

@@ -1,10 +1,11 @@
 // Read access to the service definitions, for the node and the APIs.
-import { copyId } from '../../model/copy-id.ts';
 import { type Revision, revision } from '../../lib/ids.ts';
 import type { Steps } from '../../lib/time-slicing.ts';
-import { checkAccess, mayDefine } from '../access/authorize.ts';
+import { copyId } from '../../model/copy-id.ts';
+import { mayDefine } from '../access/authorize.ts';
 import type { DefinitionChange } from '../codec/definition-codec.ts';
 import type { ApplyResult, CommandHeader, PutDefinition } from '../command.ts';
+import { checkAccess } from '../commands/command-table.ts';
 import type { RegistryState } from '../registry-state.ts';
 import { previewPut } from './apply-definition.ts';
 import {
@@ -13,13 +14,13 @@ import {
   findDefined,
   indexesOf,
 } from './defined-services.ts';
+import { currentStatus } from './definition-status.ts';
 import {
   type Definition,
   type DefinitionStatus,
   MAX_MEMBERS_PER_DEFINITION,
   selects,
 } from './definition.ts';
-import { currentStatus } from './definition-status.ts';
 
 export interface VersionedDefinition {
   readonly definition: Definition;

@@ -93,14 +93,14 @@ export const accessMutants: readonly Mutant[] = [
   access(
     'a deregistration reveals that a hidden instance exists',
     grants,
-    'registry/access/authorize.ts',
-    "? { kind: 'deregistered', revision: state.revision, existed: false }",
+    'registry/commands/instance-commands.ts',
+    '? notRegistered(state)',
     "? { kind: 'deregistered', revision: state.revision, existed: true }",
   ),
   access(
     'a registration takes over the id of a forbidden service',
     grants,
-    'registry/access/authorize.ts',
+    'registry/commands/register-commands.ts',
     "if (existing === undefined || allows(grant, 'register', namespace, existing.serviceName)) {",
     "if (existing === undefined || allows(grant, 'register', namespace, serviceName)) {",
   ),
@@ -122,7 +122,7 @@ export const accessMutants: readonly Mutant[] = [
     'a retry by another principal reveals the outcome',
     retries,
     'registry/retries.ts',
-    'if (grant !== undefined && canSeeResult(grant, body, first.serviceName)) {',
+    'if (grant !== undefined && specOf(body).canSeeResult?.(grant, body, first.serviceName)) {',
     'if (grant !== undefined) {',
   ),
   access(
@@ -165,8 +165,8 @@ export const accessMutants: readonly Mutant[] = [
     'a snapshot has only the first rule of a grant',
     guarded,
     'registry/codec/grant-codec.ts',
-    'rules.map(ruleToArray),\n    createdAtMs',
-    'rules.slice(0, 1).map(ruleToArray),\n    createdAtMs',
+    'storedGrant.store(grant)',
+    'storedGrant.store({ ...grant, rules: grant.rules.slice(0, 1) })',
   ),
   access(
     'streams are not re-authorized after a snapshot',

@@ -182,16 +182,16 @@ export const corruptionMutants: readonly Mutant[] = [
   fullDisk(
     'a full disk also rejects removals',
     simulation,
-    'node/disk/disk-space-reports.ts',
-    "case 'allocateVirtualAddresses':\n      return false;",
-    "case 'allocateVirtualAddresses':\n      return true;",
+    'node/loop/writes.ts',
+    '.needsDiskSpace',
+    '.needsDiskSpace !== undefined',
   ),
   fullDisk(
     'a full disk lets registrations through',
     simulation,
-    'node/disk/disk-space-reports.ts',
-    "case 'setAgentMaintenance':\n      return true;",
-    "case 'setAgentMaintenance':\n      return false;",
+    'node/loop/writes.ts',
+    '.needsDiskSpace',
+    '.needsDiskSpace === undefined',
   ),
   fullDisk(
     'a full disk rejects heartbeats',

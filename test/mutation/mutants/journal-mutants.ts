@@ -7,7 +7,7 @@ export const journalMutants: readonly Mutant[] = [
   journal(
     'only the first change of a batch is recorded',
     simulation,
-    'registry/apply.ts',
+    'registry/commands/command-spec.ts',
     'appendToJournal(state, header, changes, revision);',
     'appendToJournal(state, header, changes.slice(0, 1), revision);',
   ),

@@ -52,7 +52,7 @@ export const stateMutants: readonly Mutant[] = [
   generation(
     'a register that names an old generation replaces the new one',
     simulation,
-    'registry/dry-run.ts',
+    'registry/commands/register-commands.ts',
     'if (ifGeneration !== 0 && record?.generation !== ifGeneration) {',
     'if (ifGeneration !== 0 && record === undefined) {',
   ),

@@ -6,8 +6,7 @@ import {
   EMPTY_GRPC_TARGET,
   EMPTY_HTTP_TARGET,
   type ApplyResult,
-  applyResultFromArray,
-  applyResultToArray,
+  resultCodec,
   type Command,
   createRegistry,
   decodeCommand,
@@ -271,8 +270,8 @@ describe('formats', () => {
   test.for(vectorsOf('results'))('the result $name', ({ name, hex: pinned }) => {
     const result = results[name];
     if (result === undefined) throw new Error('the vector has a result');
-    expect(hex(pack(applyResultToArray(result)))).toBe(pinned);
-    expect(applyResultFromArray(unpack(bytesOf(pinned)))).toEqual(result);
+    expect(hex(pack(resultCodec.encode(result)))).toBe(pinned);
+    expect(resultCodec.decode(unpack(bytesOf(pinned)))).toEqual(result);
   });
 
   test.for(vectorsOf('bodies'))('the canonical body $name', ({ name, hex: pinned }) => {

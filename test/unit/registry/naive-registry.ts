@@ -17,7 +17,6 @@ import {
   type Status,
   type CheckResultItem,
 } from '../../../src/registry/index.ts';
-import { isAccessCommand } from '../../../src/registry/access/apply-access.ts';
 import { deriveStatus } from '../../../src/registry/status.ts';
 import { hex, rev, verdict } from './fixtures.ts';
 import { NaiveAccess, type ServiceOf } from './naive-access.ts';
@@ -185,7 +184,8 @@ export class NaiveRegistry {
     const now = rev(this.revision);
     const next = rev(this.revision + 1);
     // Virtual addresses are tested in virtual-addresses.test.ts.
-    if (isAccessCommand(body)) throw new Error('handled by naive-access.ts');
+    if (body.kind === 'makeGrant' || body.kind === 'changeGrant' || body.kind === 'revokeGrant')
+      throw new Error('handled by naive-access.ts');
     if (body.kind === 'allocateVirtualAddresses')
       return { kind: 'updated', revision: now, count: 0 };
     if (body.kind === 'register') {

@@ -2,7 +2,8 @@
 import { describe, expect, test } from 'vitest';
 import { nodeId, revision } from '../../../../src/lib/ids.ts';
 import type { Hello, Member, PeerFrame } from '../../../../src/ports/peer-protocol.ts';
-import { needsDiskSpace, DiskSpaceReports } from '../../../../src/node/disk/disk-space-reports.ts';
+import { DiskSpaceReports } from '../../../../src/node/disk/disk-space-reports.ts';
+import { specOf } from '../../../../src/registry/index.ts';
 import { registration } from '../../../support/memory-cluster.ts';
 import { helloOf } from '../identities.ts';
 import { nodeOf } from '../node-of.ts';
@@ -161,7 +162,7 @@ describe('reports', () => {
 test('commands that remove something need no space', () => {
   const common = { namespace: 'default', instanceId: 'a', generation: revision(0), reason: '' };
   const register = registration('a');
-  expect(needsDiskSpace(register)).toBe(true);
-  expect(needsDiskSpace({ kind: 'deregister', ...common })).toBe(false);
-  expect(needsDiskSpace({ kind: 'expire', items: [] })).toBe(false);
+  expect(specOf(register).needsDiskSpace).toBe(true);
+  expect(specOf({ kind: 'deregister', ...common }).needsDiskSpace).toBe(false);
+  expect(specOf({ kind: 'expire', items: [] }).needsDiskSpace).toBe(false);
 });

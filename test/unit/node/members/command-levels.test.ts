@@ -8,7 +8,7 @@ import {
   EMPTY_HTTP_TARGET,
   NEWEST_LEVEL,
 } from '../../../../src/registry/index.ts';
-import { requiredLevel } from '../../../../src/registry/command-level.ts';
+import { requiredLevel } from '../../../../src/registry/commands/command-table.ts';
 import { makeGrant } from '../../registry/access-fixture.ts';
 import { checkOf, register, registerBatch } from '../../registry/fixtures.ts';
 import { MemoryCluster, registration } from '../../../support/memory-cluster.ts';

@@ -7,12 +7,10 @@ import { revision } from '../../../../src/lib/ids.ts';
 import { asList, MalformedArrayError, pack, unpack } from '../../../../src/lib/positional.ts';
 import {
   type ApplyResult,
-  applyResultFromArray,
-  applyResultToArray,
+  resultCodec,
   type Command,
   type CommandBody,
-  commandBodyFromArray,
-  commandBodyToArray,
+  commandBodyCodec,
   decodeCommand,
   encodeCommand,
   fingerprintOf,
@@ -240,8 +238,8 @@ describe('a command', () => {
   });
 
   test('from a peer does not retain the whole message buffer', () => {
-    const sent = unpack(pack(commandBodyToArray(register({ instanceId: 'a' }))));
-    const read = commandBodyFromArray(sent);
+    const sent = unpack(pack(commandBodyCodec.encode(register({ instanceId: 'a' }))));
+    const read = commandBodyCodec.decode(sent);
     if (read.kind !== 'register') throw new Error('a register was sent');
     expect(read.item.body.buffer.byteLength).toBe(read.item.body.length);
   });
@@ -276,23 +274,23 @@ describe('a command', () => {
 describe('a command body sent between nodes', () => {
   test('round-trips, also when nested in other MessagePack data', () => {
     forAll([body], { numRuns: 500 }, (given) => {
-      expect(commandBodyFromArray(unpack(pack(commandBodyToArray(given))))).toEqual(given);
+      expect(commandBodyCodec.decode(unpack(pack(commandBodyCodec.encode(given))))).toEqual(given);
     });
   });
 
   test('throws a typed error for arbitrary garbage', () => {
     forAll([fc.anything()], { numRuns: 500 }, (garbage) => {
-      expect(() => commandBodyFromArray(garbage)).toThrow(MalformedArrayError);
+      expect(() => commandBodyCodec.decode(garbage)).toThrow(MalformedArrayError);
     });
   });
 
   test('throws a typed error for one corrupt field', () => {
     forAll([body, fc.nat()], { numRuns: 100 }, (given, where) => {
-      const array = [...commandBodyToArray(given)];
+      const array = [...commandBodyCodec.encode(given)];
       array[where % array.length] = Symbol.iterator;
-      expect(() => commandBodyFromArray(array)).toThrow(MalformedArrayError);
-      expect(() => commandBodyFromArray(array.slice(0, -1))).toThrow(MalformedArrayError);
-      expect(() => commandBodyFromArray([...commandBodyToArray(given), 0])).toThrow(
+      expect(() => commandBodyCodec.decode(array)).toThrow(MalformedArrayError);
+      expect(() => commandBodyCodec.decode(array.slice(0, -1))).toThrow(MalformedArrayError);
+      expect(() => commandBodyCodec.decode([...commandBodyCodec.encode(given), 0])).toThrow(
         MalformedArrayError,
       );
     });
@@ -302,18 +300,18 @@ describe('a command body sent between nodes', () => {
 describe('a result sent between nodes', () => {
   test('round-trips', () => {
     forAll([result], { numRuns: 500 }, (given) => {
-      expect(applyResultFromArray(unpack(pack(applyResultToArray(given))))).toEqual(given);
+      expect(resultCodec.decode(unpack(pack(resultCodec.encode(given))))).toEqual(given);
     });
   });
 
   test('throws a typed error for garbage', () => {
     forAll([fc.anything()], { numRuns: 100 }, (garbage) => {
-      expect(() => applyResultFromArray(garbage)).toThrow(MalformedArrayError);
+      expect(() => resultCodec.decode(garbage)).toThrow(MalformedArrayError);
     });
     forAll([result], { numRuns: 100 }, (given) => {
-      const array = applyResultToArray(given);
-      expect(() => applyResultFromArray([...array, 1])).toThrow(MalformedArrayError);
-      expect(() => applyResultFromArray(array.slice(0, -1))).toThrow(MalformedArrayError);
+      const array = resultCodec.encode(given);
+      expect(() => resultCodec.decode([...array, 1])).toThrow(MalformedArrayError);
+      expect(() => resultCodec.decode(array.slice(0, -1))).toThrow(MalformedArrayError);
     });
   });
 });
