@@ -1,11 +1,11 @@
 // Schemas for list-valued settings: initial members, join addresses, IP ranges, CORS origins and
 // host names.
+import { LABEL } from '../lib/label.ts';
 import { z } from 'zod';
 import { type AddressRange, parseAddressRange } from '../lib/address-range.ts';
 import { formatAddress, isWildcard } from '../lib/address.ts';
 import { parseAddress } from './address.ts';
 
-export const DNS_LABEL = /^[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?$/;
 export const DEFAULT_CLUSTER = 'rollcall';
 export const MAX_CLUSTER_SIZE = 7;
 /** The --join addresses are tried in turn, so a longer list would only add delay. */
@@ -34,7 +34,7 @@ export function initialMembers() {
     for (const part of text.split(',')) {
       const [nodeId = '', peer = '', ...rest] = part.trim().split('=');
       const parsed = parseAddress(peer);
-      if (rest.length > 0 || !DNS_LABEL.test(nodeId) || parsed === undefined || parsed.port === 0) {
+      if (rest.length > 0 || !LABEL.test(nodeId) || parsed === undefined || parsed.port === 0) {
         return fail(`${usage}, and "${part.trim()}" is not of that form`);
       }
       if (isWildcard(parsed.host))
@@ -157,4 +157,4 @@ export function domain() {
     });
 }
 
-const isLabel = (text: string): boolean => DNS_LABEL.test(text);
+const isLabel = (text: string): boolean => LABEL.test(text);

@@ -1,10 +1,10 @@
 // Schemas of the values that settings take: numbers, names, addresses and switches.
+import { LABEL } from '../lib/label.ts';
 import { z } from 'zod';
 import type { parseDuration } from '../model/values/duration.ts';
 import { invalidCharacter } from '../model/values/invalid-character.ts';
 import { parseWholeNumber } from '../model/values/whole-number.ts';
 import { isWildcard } from '../lib/address.ts';
-import { DNS_LABEL } from './address-lists.ts';
 import { addressProblem, parseAddress } from './address.ts';
 
 export const path = () => z.string({ error: 'must be a path' }).min(1, { error: 'must be a path' });
@@ -27,7 +27,7 @@ export function integer(min: number, max: number, parseTime: typeof parseDuratio
 export function label() {
   const rule =
     'must be a DNS label: 1 to 63 characters of a-z, 0-9 and -, with no leading or trailing -';
-  return z.string({ error: rule }).regex(DNS_LABEL, {
+  return z.string({ error: rule }).regex(LABEL, {
     error: ({ input }) => {
       const invalid = invalidCharacter(String(input), LABEL_CHARACTERS);
       return invalid === undefined ? rule : `has ${invalid}; it ${rule}`;

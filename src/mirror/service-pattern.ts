@@ -1,4 +1,5 @@
 // The patterns of `--only`, which select the services to mirror.
+import { coversName } from '../model/name-pattern.ts';
 import type { Selector } from '../schema/gen/rollcall/v1/Selector.ts';
 
 /** A namespace and service name. A trailing `*` matches any suffix. */
@@ -9,9 +10,6 @@ export interface ServicePattern {
 
 const MAX_SELECTOR_SERVICES = 64;
 
-const matches = (pattern: string, name: string): boolean =>
-  pattern.endsWith('*') ? name.startsWith(pattern.slice(0, -1)) : pattern === name;
-
 /** An empty list selects every service. */
 export const isSelected = (
   only: readonly ServicePattern[],
@@ -19,7 +17,7 @@ export const isSelected = (
   service: string,
 ): boolean =>
   only.length === 0 ||
-  only.some((one) => matches(one.namespace, namespace) && matches(one.service, service));
+  only.some((one) => coversName(one.namespace, namespace) && coversName(one.service, service));
 
 /** The narrowest selector that covers the patterns. */
 export function selectorFor(only: readonly ServicePattern[]): Selector {

@@ -1,5 +1,6 @@
 // Sorted iteration over services and their instances, at the current or an older revision.
-import { prefixOf, coversName, type NamePattern } from './access/access-rule.ts';
+import { prefixOf, coversName } from '../model/name-pattern.ts';
+import type { NamePattern } from './access/access-rule.ts';
 import type { UndoOverlay, OverlayService } from './pinned-revision.ts';
 import { type Catalog, findService, type InstanceEntry, type ServiceEntry } from './catalog.ts';
 import type { ServicePosition } from './contract.ts';

@@ -1,8 +1,8 @@
 // `rollcall certs …`: creates a cluster CA and issues node and client certificates.
 import type { Command } from 'commander';
 import { ConfigError } from '../../config/config-error.ts';
-import { DEFAULT_CLUSTER, DNS_LABEL } from '../../config/address-lists.ts';
-import { suggestLabel } from '../../lib/label.ts';
+import { DEFAULT_CLUSTER } from '../../config/address-lists.ts';
+import { LABEL, suggestLabel } from '../../lib/label.ts';
 import { cleanHost } from '../../model/values/host.ts';
 import { clusterOf, subjectOf } from '../../net/tls/subject.ts';
 import {
@@ -111,7 +111,7 @@ async function initCa(flags: Flags, context: CliContext): Promise<void> {
 
 async function issueLeaf(name: string, flags: IssueFlags, context: CliContext): Promise<void> {
   if (name === CA_NAME) throw new ConfigError(`name: "${name}" is reserved for the CA`);
-  if (!DNS_LABEL.test(name)) throw new ConfigError(`name: "${name}" ${nameError(name)}`);
+  if (!LABEL.test(name)) throw new ConfigError(`name: "${name}" ${nameError(name)}`);
   if (flags.client === true && flags.host !== undefined) {
     throw new ConfigError('--host: cannot be combined with --client');
   }
@@ -165,7 +165,7 @@ function previousSubject(path: string): ReturnType<typeof subjectOf> {
 }
 
 function checkedCluster({ clusterId }: Flags): string | undefined {
-  if (clusterId === undefined || DNS_LABEL.test(clusterId)) return clusterId;
+  if (clusterId === undefined || LABEL.test(clusterId)) return clusterId;
   throw new ConfigError(`--cluster-id: "${clusterId}" ${nameError(clusterId)}`);
 }
 

@@ -1,5 +1,6 @@
 // `rollcall maintenance on|off --host`: checks the client's visible scope, runs the steps and
 // reports the result. After `on`, exit code 0 means that the machine is drained.
+import { coversName } from '../../model/name-pattern.ts';
 import { type Command, InvalidArgumentError } from 'commander';
 import type { RegistryClient } from '../../client/index.ts';
 import { ConfigError } from '../../config/config-error.ts';
@@ -90,9 +91,7 @@ async function requireVisibility(client: RegistryClient, namespace: string): Pro
     (rule) =>
       rule.permissions.some((permission) => permission !== 'dns' && permission !== 'backup') &&
       rule.service === '*' &&
-      (rule.namespace.endsWith('*')
-        ? namespace.startsWith(rule.namespace.slice(0, -1))
-        : rule.namespace === namespace),
+      coversName(rule.namespace, namespace),
   );
   if (isVisible) return;
   const remedy =

@@ -1,4 +1,5 @@
 // Evaluates the user's permissions, so that the console offers only permitted actions.
+import { coversName } from '../../model/name-pattern.ts';
 
 /** An entry of /v1/tokens. */
 interface Grant {
@@ -51,8 +52,5 @@ export const can = (
     const [granted = '', scope = ''] = rule.split(':');
     const [namespaceGlob = '', serviceGlob = '*'] = scope.split('/');
     const isGranted = granted.split(',').some((one) => one === permission || one === 'all');
-    return isGranted && matches(namespaceGlob, namespace) && matches(serviceGlob, service);
+    return isGranted && coversName(namespaceGlob, namespace) && coversName(serviceGlob, service);
   });
-
-const matches = (pattern: string, name: string): boolean =>
-  pattern.endsWith('*') ? name.startsWith(pattern.slice(0, -1)) : name === pattern;

@@ -1,5 +1,6 @@
 // Access rules. A rule gives permissions on services, selected by namespace and service name, each
 // either exact or a prefix.
+import { coversName, prefixOf } from '../../model/name-pattern.ts';
 
 /** Stored rules encode a permission by its index in this list: append only. */
 export const PERMISSIONS = ['read', 'register', 'deregister', 'operate', 'dns', 'backup'] as const;
@@ -33,16 +34,6 @@ export const isReadRule = ({ permissions }: Rule): boolean =>
 
 const WILDCARD: NamePattern = '*';
 export const ALL_SERVICES: RuleScope = { namespace: WILDCARD, service: WILDCARD };
-
-/** Returns the prefix of a wildcard pattern, or the name itself. */
-export const prefixOf = (pattern: NamePattern): string =>
-  pattern.endsWith('*') ? pattern.slice(0, -1) : pattern;
-
-export function coversName(pattern: NamePattern, name: string): boolean {
-  // Fast path for the two most common cases, without allocating a string.
-  if (pattern === name || pattern === WILDCARD) return true;
-  return pattern.endsWith('*') && name.startsWith(prefixOf(pattern));
-}
 
 /** Whether `pattern` matches every name that `other` matches. */
 const coversPattern = (pattern: NamePattern, other: NamePattern): boolean =>

@@ -1,8 +1,8 @@
 // A grant: a named principal, its credential and its permissions.
+import { coversName } from '../../model/name-pattern.ts';
 import type { Revision } from '../../lib/ids.ts';
 import {
   covers,
-  coversName,
   coversScope,
   isDnsRule,
   isReadRule,

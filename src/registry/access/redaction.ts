@@ -1,9 +1,9 @@
 // The header values, query string and body of a check often carry credentials. They are visible
 // only to principals that may register the service, and could therefore replace them anyway.
+import { coversName } from '../../model/name-pattern.ts';
 import { decodeInstance, encodeBody } from '../codec/instance-codec.ts';
 import type { Selector } from '../selector.ts';
 import type { HealthCheck, InstanceRecord } from '../types.ts';
-import { coversName } from './access-rule.ts';
 import type { Grant } from './grant.ts';
 import { canSee, type View, viewOf } from './view.ts';
 

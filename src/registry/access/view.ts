@@ -1,9 +1,9 @@
 // A view is a principal's visible scope: the services that it may read. It is part of the selector,
 // so lists, watches and cached responses are all filtered in one place. Anything outside the scope
 // appears not to exist.
+import { coversName } from '../../model/name-pattern.ts';
 import {
   covers,
-  coversName,
   coversScope,
   type NamePattern,
   type RuleScope,
