@@ -6,7 +6,7 @@ import { readConsulFile } from '../consul/definition-file.ts';
 import { type InstanceReference, readInstanceReferences } from '../input/instance-references.ts';
 import { parseCopyId } from '../model/copy-id.ts';
 import { inputName } from '../lib/input-name.ts';
-import { DEFAULT_NAMESPACE } from '../lib/label.ts';
+import { DEFAULT_NAMESPACE } from '../model/label.ts';
 import { printable } from '../lib/printable.ts';
 import type { DeregisterRequest } from '../schema/gen/rollcall/v1/DeregisterRequest.ts';
 import type { Instance } from '../schema/gen/rollcall/v1/Instance.ts';

@@ -4,7 +4,7 @@ import { lookup } from 'node:dns/promises';
 import { createReadStream, fstatSync, readFileSync, writeFileSync } from 'node:fs';
 import { createInterface } from 'node:readline';
 import { fileErrorText } from '../lib/unquote.ts';
-import { maskTokens } from '../lib/token-text.ts';
+import { maskTokens } from '../model/token-text.ts';
 import { decodeText } from '../input/decode-text.ts';
 import { expandHome } from '../input/home-path.ts';
 import type { CliContext } from './context.ts';

@@ -13,7 +13,7 @@ import { separateProgramArguments } from './run/program-arguments.ts';
 import { rejectTokenArguments } from './options/token-arguments.ts';
 import { nearestWord } from '../lib/nearest-word.ts';
 import { printable } from '../lib/printable.ts';
-import { maskTokens } from '../lib/token-text.ts';
+import { maskTokens } from '../model/token-text.ts';
 
 type AddCommands = (program: Command, context: CliContext) => void;
 

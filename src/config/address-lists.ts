@@ -1,6 +1,6 @@
 // Schemas for list-valued settings: initial members, join addresses, IP ranges, CORS origins and
 // host names.
-import { LABEL } from '../lib/label.ts';
+import { LABEL } from '../model/label.ts';
 import { z } from 'zod';
 import { type AddressRange, parseAddressRange } from '../lib/address-range.ts';
 import { formatAddress, isWildcard } from '../lib/address.ts';

@@ -1,5 +1,5 @@
 // The settings under their public names, for comparing and reporting configurations.
-import { REDACTED, redactSecrets } from '../lib/redact-secrets.ts';
+import { REDACTED, redactSecrets } from '../model/redact-secrets.ts';
 import { isInlinePem } from '../lib/pem.ts';
 import { fields, type ParsedConfig } from './schema.ts';
 

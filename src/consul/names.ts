@@ -2,7 +2,7 @@
 // are stored, so these functions must not change between versions.
 import { createHash } from 'node:crypto';
 import { isIP, isIPv4, isIPv6 } from 'node:net';
-import { LABEL, MAX_LABEL_BYTES } from '../lib/label.ts';
+import { LABEL, MAX_LABEL_BYTES } from '../model/label.ts';
 
 /** The `origin.source` of instances registered through the Consul-compatible API. */
 export const CONSUL_SOURCE = 'consul';

@@ -7,7 +7,7 @@ import {
   type SelectorFields,
   selectorText,
   splitShares,
-} from '../lib/rule-text.ts';
+} from '../model/rule-text.ts';
 import { timeAgo } from '../lib/time-text.ts';
 import {
   decodeInstance,

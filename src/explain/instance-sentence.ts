@@ -8,7 +8,7 @@ import {
   withPort,
 } from '../model/condition.ts';
 import { noTrafficReason } from '../model/no-traffic-reason.ts';
-import { DEFAULT_NAMESPACE } from '../lib/label.ts';
+import { DEFAULT_NAMESPACE } from '../model/label.ts';
 import { printable } from '../lib/printable.ts';
 import {
   decodeEndpoint,

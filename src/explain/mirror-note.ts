@@ -1,5 +1,5 @@
 // Reads the status of mirrors from their leases, and names the mirrors of instances and services.
-import { DEFAULT_NAMESPACE } from '../lib/label.ts';
+import { DEFAULT_NAMESPACE } from '../model/label.ts';
 import {
   leaseId,
   MIRROR_KEY,

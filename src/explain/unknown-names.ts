@@ -1,5 +1,5 @@
 // Hints for an unknown instance ID or service name: another namespace, or a similar name.
-import { suggestLabel } from '../lib/label.ts';
+import { suggestLabel } from '../model/label.ts';
 import { nearestWordInSteps } from '../lib/nearest-word.ts';
 import type { Steps } from '../lib/time-slicing.ts';
 import type { Names, VisibleRegistry } from '../registry/index.ts';

@@ -1,6 +1,6 @@
 // Parses access rules, such as `register,deregister:payments/* read:*`.
 import { InputError } from '../model/values/input-error.ts';
-import { DEFAULT_NAMESPACE } from '../lib/label.ts';
+import { DEFAULT_NAMESPACE } from '../model/label.ts';
 import { nearestWord } from '../lib/nearest-word.ts';
 import { invalidCharacter } from '../model/values/invalid-character.ts';
 

@@ -1,6 +1,6 @@
 // The instance that makes one process the active mirror, and that carries its status.
 import { type CallContext, ClientError, type RegistryClient } from '../client/index.ts';
-import { DEFAULT_NAMESPACE } from '../lib/label.ts';
+import { DEFAULT_NAMESPACE } from '../model/label.ts';
 import {
   leaseId,
   MIRROR_SERVICE,

@@ -2,7 +2,7 @@
 import { TOKEN_REMEDY } from '../model/error-catalogue.ts';
 import { WatchReducer } from '../model/watch-reducer.ts';
 import { ClientError, type InstancesInUse, type RegistryClient } from '../client/index.ts';
-import { DEFAULT_NAMESPACE } from '../lib/label.ts';
+import { DEFAULT_NAMESPACE } from '../model/label.ts';
 import { DATACENTER_KEY, MIRROR_SERVICE } from '../model/mirror-status.ts';
 import type { Instance__Output } from '../schema/gen/rollcall/v1/Instance.ts';
 import { FreshnessCheckedWatch, readRevision } from './freshness-checked-watch.ts';

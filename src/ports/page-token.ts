@@ -4,7 +4,7 @@
 import { crc32 } from 'node:zlib';
 import { type Revision, revision } from '../lib/ids.ts';
 import { invalidArgument, RegistryError } from '../model/registry-error.ts';
-import { CLUSTER_BYTES } from '../lib/token-cluster.ts';
+import { CLUSTER_BYTES } from '../model/token-cluster.ts';
 import { DIGEST_BYTES, versionError } from './watch-token.ts';
 
 /**

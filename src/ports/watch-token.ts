@@ -6,7 +6,7 @@ import { createHash } from 'node:crypto';
 import { crc32 } from 'node:zlib';
 import { type Revision, revision } from '../lib/ids.ts';
 import { invalidArgument } from '../model/registry-error.ts';
-import { CLUSTER_AT, CLUSTER_BYTES } from '../lib/token-cluster.ts';
+import { CLUSTER_AT, CLUSTER_BYTES } from '../model/token-cluster.ts';
 import { canonicalSelector, type Selector } from '../registry/index.ts';
 
 /** A decoded token. `more` is set if it was issued partway through a full state transfer. */

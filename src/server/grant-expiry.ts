@@ -1,6 +1,6 @@
 // Logs warnings about tokens and other grants that expire soon, because their users may not notice
 // before requests are rejected.
-import { expiresSoon, utcMinute } from '../lib/grant-expiry.ts';
+import { expiresSoon, utcMinute } from '../model/grant-expiry.ts';
 import type { Clock } from '../ports/ports.ts';
 import type { RegistryNode } from '../ports/registry-node.ts';
 import type { Logger } from '../telemetry/logger.ts';

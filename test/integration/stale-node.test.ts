@@ -5,7 +5,7 @@ import { expect, test } from 'vitest';
 import { watch } from '../../src/client/index.ts';
 import { rollcall } from '../../src/client/sdk.ts';
 import { defined } from '../../src/lib/assert.ts';
-import { STALE_AFTER_MS } from '../../src/lib/freshness.ts';
+import { STALE_AFTER_MS } from '../../src/model/freshness.ts';
 import { AdsClient } from '../support/ads-client.ts';
 import { clientFor } from '../support/client-for.ts';
 import { queryOf, queryOverUdp } from '../support/dns-client.ts';

@@ -7,7 +7,7 @@ import { nodeOf } from '../../consul/entries.ts';
 import type { ConsulNode } from '../../consul/entry-types.ts';
 import { SHARED_AGENT } from '../../consul/names.ts';
 import { parseCopyId } from '../../model/copy-id.ts';
-import { DEFAULT_NAMESPACE, LABEL } from '../../lib/label.ts';
+import { DEFAULT_NAMESPACE, LABEL } from '../../model/label.ts';
 import { LEASE_PREFIX, MIRROR_SERVICE } from '../../model/mirror-status.ts';
 import type { Steps } from '../../lib/time-slicing.ts';
 import type { RegistryNode } from '../../ports/registry-node.ts';

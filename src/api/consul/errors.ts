@@ -1,7 +1,7 @@
 // Maps errors to the statuses and plain-text bodies that Consul's clients expect.
 import { problemOf, STATUS_CODES, statusOf } from '../../model/error-catalogue.ts';
 import { InputError } from '../../model/values/input-error.ts';
-import { maskTokens } from '../../lib/token-text.ts';
+import { maskTokens } from '../../model/token-text.ts';
 import { type Failure, toFailure } from '../handlers/failure.ts';
 import { HttpError, type HttpFailure, parserError } from '../http/status.ts';
 

@@ -4,7 +4,7 @@ import { identityOf } from '../../consul/details.ts';
 import { nodeOf, nodeRank } from '../../consul/entries.ts';
 import type { ConsulNode } from '../../consul/entry-types.ts';
 import { agentOfNode } from '../../consul/names.ts';
-import { DEFAULT_NAMESPACE } from '../../lib/label.ts';
+import { DEFAULT_NAMESPACE } from '../../model/label.ts';
 import type { Clock } from '../../ports/ports.ts';
 import type { RegistryNode } from '../../ports/registry-node.ts';
 import {

@@ -1,7 +1,7 @@
 // The endpoints and the resource records of the `consul.` zone.
 import { identityOf } from '../../consul/details.ts';
 import { serviceOf } from '../../consul/entries.ts';
-import { MAX_LABEL_BYTES } from '../../lib/label.ts';
+import { MAX_LABEL_BYTES } from '../../model/label.ts';
 import { decodeInstance } from '../../registry/index.ts';
 import { addressName } from './consul-names.ts';
 import { type Endpoint, wireAddress } from './endpoint.ts';

@@ -1,5 +1,5 @@
 // Resolves queries in the `consul.` zone, which presents the default namespace as Consul would.
-import { DEFAULT_NAMESPACE } from '../../lib/label.ts';
+import { DEFAULT_NAMESPACE } from '../../model/label.ts';
 import { canSee, canSeeAllIn, canSeeAnyIn, type View } from '../../registry/index.ts';
 import { MEMBER_SERVICE } from '../consul/members.ts';
 import { CONSUL_ZONE, type ConsulName, parseConsulName } from './consul-names.ts';

@@ -2,7 +2,7 @@
 // a new field needs no decoding code.
 import protobuf from 'protobufjs';
 import { defined } from '../../lib/assert.ts';
-import { MAX_IN_USE } from '../../lib/instances-in-use.ts';
+import { MAX_IN_USE } from '../../model/instances-in-use.ts';
 import type { Protos } from '../../schema/messages.ts';
 import { publicSchema } from '../../schema/protos.ts';
 import { MAX_FAILOVER, MAX_PORT_MAPS, MAX_SUBSETS } from '../validation/definition.ts';

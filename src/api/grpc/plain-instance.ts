@@ -1,7 +1,7 @@
 // Fast path for a typical rollcall.v1.Instance. Its wire bytes are nearly the stored bytes, so they
 // are validated and copied in place, in a fifth of the time needed to decode, validate and
 // re-encode them. Unusual or invalid input falls back to request-decoder.ts and normal validation.
-import { DEFAULT_NAMESPACE } from '../../lib/label.ts';
+import { DEFAULT_NAMESPACE } from '../../model/label.ts';
 import type { RegisterItem } from '../../registry/index.ts';
 import { allocateTransient } from '../../registry/record-memory.ts';
 import { hostProblem } from '../../model/values/host.ts';

@@ -1,7 +1,7 @@
 // The Explain handler: authorizes the client and gathers evidence of why an instance is or is not
 // listed.
 import { isCopyId } from '../../model/copy-id.ts';
-import { MAX_LABEL_BYTES } from '../../lib/label.ts';
+import { MAX_LABEL_BYTES } from '../../model/label.ts';
 import { invalidArgument, RegistryError } from '../../model/registry-error.ts';
 import { type ExplainSources, explainInstance, explainService } from '../../explain/explanation.ts';
 import type { MessageOf } from '../../schema/messages.ts';

@@ -2,7 +2,7 @@
 // human-readable message. Each API encodes the failure for its protocol.
 import type { ErrorDetails, ErrorReason } from '../../model/error-catalogue.ts';
 import { RegistryError } from '../../model/registry-error.ts';
-import { maskTokens } from '../../lib/token-text.ts';
+import { maskTokens } from '../../model/token-text.ts';
 import { AccessError } from '../auth/access-error.ts';
 
 export interface Failure extends ErrorDetails {

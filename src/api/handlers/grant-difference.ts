@@ -1,5 +1,5 @@
 // A short, human-readable summary of a change to a grant.
-import { utcMinute } from '../../lib/grant-expiry.ts';
+import { utcMinute } from '../../model/grant-expiry.ts';
 import type { GrantChange, GrantFields } from '../../registry/index.ts';
 import { ruleText } from '../../input/access-rules.ts';
 

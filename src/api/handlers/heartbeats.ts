@@ -2,7 +2,7 @@
 // reported in the response; only a failure of the whole batch is an error.
 import type { Revision } from '../../lib/ids.ts';
 import { runSteps, type Steps } from '../../lib/time-slicing.ts';
-import { maskTokens } from '../../lib/token-text.ts';
+import { maskTokens } from '../../model/token-text.ts';
 import type { Beat, BeatFailure } from '../../ports/peer-protocol.ts';
 import type { HeartbeatResult } from '../../ports/registry-node.ts';
 import type { CallContext, Caller } from './caller.ts';

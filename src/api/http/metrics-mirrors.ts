@@ -2,7 +2,7 @@
 // registers, so every node can report them.
 import { Gauge, type Registry } from 'prom-client';
 import { mirrorStatusOf } from '../../explain/mirror-note.ts';
-import { DEFAULT_NAMESPACE } from '../../lib/label.ts';
+import { DEFAULT_NAMESPACE } from '../../model/label.ts';
 import { MIRROR_SERVICE, MIRROR_STATES, type MirrorStatus } from '../../model/mirror-status.ts';
 import { selectAll } from '../../registry/index.ts';
 import type { HandlerContext } from './call.ts';

@@ -1,7 +1,7 @@
 // The node's Prometheus metrics: names, units and help texts. Values are read from the node on each
 // scrape.
 import { collectDefaultMetrics, Counter, Gauge, Registry } from 'prom-client';
-import { expiresSoon } from '../../lib/grant-expiry.ts';
+import { expiresSoon } from '../../model/grant-expiry.ts';
 import { type ErrorCode, REASON_BY_CODE } from '../../model/registry-error.ts';
 import type { DnsCounts } from '../handlers/dns-counts.ts';
 import { isReady } from '../handlers/health.ts';

@@ -7,7 +7,7 @@ import {
   statusOf,
 } from '../../model/error-catalogue.ts';
 import { jsonText } from '../../lib/json-text.ts';
-import { maskTokens } from '../../lib/token-text.ts';
+import { maskTokens } from '../../model/token-text.ts';
 import { ACCESS_CONTROL_OFF } from '../../net/tls/rejection.ts';
 import { InputError } from '../../model/values/input-error.ts';
 import { type Failure, toFailure } from '../handlers/failure.ts';

@@ -1,9 +1,9 @@
 // Validation of grants: names, permissions, expiry and authentication method.
 import { problemOf } from '../../model/error-catalogue.ts';
 import { parseAddressRange } from '../../lib/address-range.ts';
-import { utcMinute } from '../../lib/grant-expiry.ts';
+import { utcMinute } from '../../model/grant-expiry.ts';
 import { invalidArgument } from '../../model/registry-error.ts';
-import { adoptedTokenIn, hasToken, TOKEN_AS_NAME_ERROR } from '../../lib/token-text.ts';
+import { adoptedTokenIn, hasToken, TOKEN_AS_NAME_ERROR } from '../../model/token-text.ts';
 import { isDnsRule, type MakeGrant, type Credential, type Rule } from '../../registry/index.ts';
 import { parseRules } from '../../input/access-rules.ts';
 import { InputError } from '../../model/values/input-error.ts';

@@ -1,6 +1,6 @@
 // Validation of commands, heartbeats, selectors, read options and page sizes.
 import { type Revision, revision } from '../../lib/ids.ts';
-import { DEFAULT_NAMESPACE } from '../../lib/label.ts';
+import { DEFAULT_NAMESPACE } from '../../model/label.ts';
 import { invalidArgument } from '../../model/registry-error.ts';
 import type { Steps } from '../../lib/time-slicing.ts';
 import type { Consistency } from '../../ports/registry-node.ts';

@@ -1,6 +1,6 @@
 // Waits for services that have no instances, with one subscription for all of them.
 import { SetMap } from '../../lib/set-map.ts';
-import type { XdsTarget } from '../../lib/xds-name.ts';
+import type { XdsTarget } from '../../model/xds-name.ts';
 import type { Subscription, WatchHub } from '../../ports/watch-hub.ts';
 
 interface Waiter {

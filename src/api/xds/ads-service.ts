@@ -3,7 +3,7 @@
 import { FairLimit } from '../../lib/fair-limit.ts';
 import { revision } from '../../lib/ids.ts';
 import { type ErrorCode, RegistryError } from '../../model/registry-error.ts';
-import { maskTokens } from '../../lib/token-text.ts';
+import { maskTokens } from '../../model/token-text.ts';
 import type { Call } from '../../net/grpc/call.ts';
 import { createThrottledLog, type ThrottledLog } from '../../telemetry/throttled-log.ts';
 import { AccessError } from '../auth/access-error.ts';

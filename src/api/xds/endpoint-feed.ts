@@ -3,7 +3,7 @@
 import { type Claim, FairLimit } from '../../lib/fair-limit.ts';
 import { RegistryError } from '../../model/registry-error.ts';
 import { SetMap } from '../../lib/set-map.ts';
-import type { XdsTarget } from '../../lib/xds-name.ts';
+import type { XdsTarget } from '../../model/xds-name.ts';
 import type { Subscription } from '../../ports/watch-hub.ts';
 import { type ListPosition, selectAll } from '../../registry/index.ts';
 import type { CallContext } from '../handlers/caller.ts';

@@ -2,7 +2,7 @@
 // which of their states its client may still use.
 import type { Claim } from '../../lib/fair-limit.ts';
 import type { Steps } from '../../lib/time-slicing.ts';
-import { parseXdsName } from '../../lib/xds-name.ts';
+import { parseXdsName } from '../../model/xds-name.ts';
 import { canSee, type View } from '../../registry/index.ts';
 import { assignmentResource, encodeNoEndpoints, type Resource, sizeOf } from './encode.ts';
 import type { Assignment, EndpointFeed, EndpointFeeds, FeedListener } from './endpoint-feed.ts';

@@ -2,7 +2,7 @@
 import type { Command } from 'commander';
 import { ConfigError } from '../../config/config-error.ts';
 import { DEFAULT_CLUSTER } from '../../config/address-lists.ts';
-import { LABEL, suggestLabel } from '../../lib/label.ts';
+import { LABEL, suggestLabel } from '../../model/label.ts';
 import { cleanHost } from '../../model/values/host.ts';
 import { clusterOf, subjectOf } from '../../net/tls/subject.ts';
 import {

@@ -7,7 +7,7 @@ import { messageOf } from '../../lib/errors.ts';
 import { EXIT } from '../../lib/exit-codes.ts';
 import { plural } from '../../lib/plural.ts';
 import { printable } from '../../lib/printable.ts';
-import { redactSecrets } from '../../lib/redact-secrets.ts';
+import { redactSecrets } from '../../model/redact-secrets.ts';
 import { type CliContext, CommandFailed } from '../context.ts';
 import { type NodeResponse, queryCluster } from '../node-responses.ts';
 import { addClientOptions, type ClientFlags, withClient } from '../options/client-options.ts';

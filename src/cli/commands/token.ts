@@ -8,7 +8,7 @@ import { withSecretFile } from '../../storage/data-dir/access-proof.ts';
 import { parseExpiry } from '../../input/expiry.ts';
 import { parseAddressRange } from '../../lib/address-range.ts';
 import { unquote } from '../../lib/unquote.ts';
-import { expiresSoon, utcMinute } from '../../lib/grant-expiry.ts';
+import { expiresSoon, utcMinute } from '../../model/grant-expiry.ts';
 import { nearestWord } from '../../lib/nearest-word.ts';
 import {
   addClientOptions,

@@ -11,8 +11,8 @@ import {
   readOptions,
   withReadClient,
 } from '../options/read-options.ts';
-import { STALE_AFTER_MS } from '../../lib/freshness.ts';
-import { DEFAULT_NAMESPACE } from '../../lib/label.ts';
+import { STALE_AFTER_MS } from '../../model/freshness.ts';
+import { DEFAULT_NAMESPACE } from '../../model/label.ts';
 import { printable } from '../../lib/printable.ts';
 import { formatTable } from '../output/table.ts';
 import { InstanceTracker } from '../top/instance-tracker.ts';

@@ -5,7 +5,7 @@ import { messageOf } from '../../lib/errors.ts';
 import { EXIT } from '../../lib/exit-codes.ts';
 import { plural } from '../../lib/plural.ts';
 import { printable } from '../../lib/printable.ts';
-import { redactSecrets } from '../../lib/redact-secrets.ts';
+import { redactSecrets } from '../../model/redact-secrets.ts';
 import { type CliContext, CommandFailed, overrideContext } from '../context.ts';
 import { choiceArg } from '../options/client-options.ts';
 import { jsonLine } from '../output/json-output.ts';

@@ -16,7 +16,7 @@ import type { CliContext } from '../context.ts';
 import { instanceAddress } from '../options/instance-input.ts';
 import { warnOfEmptyList } from '../output/empty-list-hint.ts';
 import { jsonLine } from '../output/json-output.ts';
-import { STALE_AFTER_MS } from '../../lib/freshness.ts';
+import { STALE_AFTER_MS } from '../../model/freshness.ts';
 import { plural } from '../../lib/plural.ts';
 import { printable } from '../../lib/printable.ts';
 import { commandWords } from '../watch/command-words.ts';

@@ -7,7 +7,7 @@ import { ConfigError } from '../../config/config-error.ts';
 import { type Address, formatAddress } from '../../lib/address.ts';
 import { defined } from '../../lib/assert.ts';
 import { cleanPath, unquote } from '../../lib/unquote.ts';
-import { parseXdsName } from '../../lib/xds-name.ts';
+import { parseXdsName } from '../../model/xds-name.ts';
 import type { TlsFile } from '../../net/tls/tls-files.ts';
 import { openTls } from '../../config/open-tls.ts';
 import { isInlinePem } from '../../lib/pem.ts';

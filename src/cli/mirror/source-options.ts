@@ -7,7 +7,7 @@ import { MIB } from '../../model/limit-spec.ts';
 import { openTls } from '../../config/open-tls.ts';
 import { messageOf } from '../../lib/errors.ts';
 import { EXIT } from '../../lib/exit-codes.ts';
-import { DEFAULT_NAMESPACE, LABEL, suggestLabel } from '../../lib/label.ts';
+import { DEFAULT_NAMESPACE, LABEL, suggestLabel } from '../../model/label.ts';
 import type { ServicePattern } from '../../mirror/service-pattern.ts';
 import { clientEvents } from '../../net/tls/client-events.ts';
 import { tlsPaths } from '../../net/tls/tls-paths.ts';

@@ -3,7 +3,7 @@
 import { Option } from 'commander';
 import { ConfigError } from '../../config/config-error.ts';
 import { messageOf } from '../../lib/errors.ts';
-import { adoptedTokenIn } from '../../lib/token-text.ts';
+import { adoptedTokenIn } from '../../model/token-text.ts';
 import type { CliContext } from '../context.ts';
 
 export const adoptOption = (): Option =>

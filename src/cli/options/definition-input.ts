@@ -8,7 +8,7 @@ import { integerReader } from '../../model/values/fields.ts';
 import { readPercent } from '../../input/service-definition.ts';
 import { readTarget } from '../../input/service-manifest.ts';
 import { inputName } from '../../lib/input-name.ts';
-import { DEFAULT_NAMESPACE } from '../../lib/label.ts';
+import { DEFAULT_NAMESPACE } from '../../model/label.ts';
 import { printable } from '../../lib/printable.ts';
 import { unquote } from '../../lib/unquote.ts';
 import type { Definition } from '../../schema/gen/rollcall/v1/Definition.ts';

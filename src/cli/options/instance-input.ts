@@ -8,7 +8,7 @@ import { readConsulFile } from '../../consul/definition-file.ts';
 import { formatAddress } from '../../lib/address.ts';
 import { messageOf } from '../../lib/errors.ts';
 import { inputName } from '../../lib/input-name.ts';
-import { DEFAULT_NAMESPACE } from '../../lib/label.ts';
+import { DEFAULT_NAMESPACE } from '../../model/label.ts';
 import { printable } from '../../lib/printable.ts';
 import { ZERO_WEIGHT_WARNING } from '../../model/zero-weight.ts';
 import type { Instance } from '../../schema/gen/rollcall/v1/Instance.ts';

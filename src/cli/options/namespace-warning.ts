@@ -2,7 +2,7 @@
 // because scripts rely on that, and warn when the variable names another namespace.
 import type { Command } from 'commander';
 import { unquote } from '../../lib/unquote.ts';
-import { DEFAULT_NAMESPACE } from '../../lib/label.ts';
+import { DEFAULT_NAMESPACE } from '../../model/label.ts';
 import { printable } from '../../lib/printable.ts';
 import type { CliContext } from '../context.ts';
 

@@ -2,7 +2,7 @@
 // as file names. The CLI repeats the server's check, because nodes of earlier releases lack it and
 // would store the token.
 import { ConfigError } from '../../config/config-error.ts';
-import { hasToken, TOKEN_AS_NAME_ERROR } from '../../lib/token-text.ts';
+import { hasToken, TOKEN_AS_NAME_ERROR } from '../../model/token-text.ts';
 
 /**
  * --check and --check-header may carry credentials for the health-checked service. --token-file

@@ -1,8 +1,8 @@
 // Formats service definitions for display.
-import { DEFAULT_NAMESPACE } from '../../lib/label.ts';
+import { DEFAULT_NAMESPACE } from '../../model/label.ts';
 import { plural } from '../../lib/plural.ts';
 import { printable } from '../../lib/printable.ts';
-import { portText, selectorText, splitShares } from '../../lib/rule-text.ts';
+import { portText, selectorText, splitShares } from '../../model/rule-text.ts';
 import type { Definition__Output as Definition } from '../../schema/gen/rollcall/v1/Definition.ts';
 import { formatTable } from './table.ts';
 

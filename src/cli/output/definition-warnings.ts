@@ -1,7 +1,7 @@
 // Finds the parts of a service definition that have no effect yet. The usual cause is a typo.
 import { ClientError, type RegistryClient } from '../../client/index.ts';
 import { DATACENTER_KEY } from '../../model/mirror-status.ts';
-import { selectorText } from '../../lib/rule-text.ts';
+import { selectorText } from '../../model/rule-text.ts';
 import type { Definition__Output as Definition } from '../../schema/gen/rollcall/v1/Definition.ts';
 import type { Instance__Output as Instance } from '../../schema/gen/rollcall/v1/Instance.ts';
 import type { Selector } from '../../schema/gen/rollcall/v1/Selector.ts';

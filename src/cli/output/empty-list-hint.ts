@@ -1,6 +1,6 @@
 // Hints that explain an empty result. The usual cause is a mistyped name.
 import { ClientError, type RegistryClient, fetchAllPages } from '../../client/index.ts';
-import { suggestLabel } from '../../lib/label.ts';
+import { suggestLabel } from '../../model/label.ts';
 import type { ReadOptions } from '../../schema/gen/rollcall/v1/ReadOptions.ts';
 import type { ServiceSummary__Output } from '../../schema/gen/rollcall/v1/ServiceSummary.ts';
 import { nearestWord } from '../../lib/nearest-word.ts';

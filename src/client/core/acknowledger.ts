@@ -1,5 +1,5 @@
 // Builds the acknowledgements of one watch stream, which drains wait for (ADR 0021).
-import { ALL_IN_USE, MAX_IN_USE } from '../../lib/instances-in-use.ts';
+import { ALL_IN_USE, MAX_IN_USE } from '../../model/instances-in-use.ts';
 import type { WatchRequest } from '../../schema/gen/rollcall/v1/WatchRequest.ts';
 
 /** Instances that are out of rotation but still have in-flight requests from this client. */

@@ -1,5 +1,5 @@
 // Warns before the client's grant expires, after which all its calls would be rejected.
-import { expiresSoon, expiryText, warnAtMs, type Validity } from '../../lib/grant-expiry.ts';
+import { expiresSoon, expiryText, warnAtMs, type Validity } from '../../model/grant-expiry.ts';
 import type { Grant__Output } from '../../schema/gen/rollcall/v1/Grant.ts';
 import { ClientError } from './client-error.ts';
 import { ownGrant } from './grants.ts';

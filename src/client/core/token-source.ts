@@ -2,7 +2,7 @@
 import { readFileSync } from 'node:fs';
 import { cleanPath, unquote, fileErrorText } from '../../lib/unquote.ts';
 import { messageOf } from '../../lib/errors.ts';
-import { adoptedTokenIn, tokensIn } from '../../lib/token-text.ts';
+import { adoptedTokenIn, tokensIn } from '../../model/token-text.ts';
 
 /** A token source, with the name of the flag, variable or option that set it. */
 export interface TokenLocation {

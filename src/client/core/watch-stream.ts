@@ -2,7 +2,7 @@
 // responding or reports that it is not current.
 import { isProgress, reachesRevision } from '../../model/watch-reducer.ts';
 import type { ClientDuplexStream } from '@grpc/grpc-js';
-import { STALE_AFTER_MS, UNKNOWN_AGE_MS } from '../../lib/freshness.ts';
+import { STALE_AFTER_MS, UNKNOWN_AGE_MS } from '../../model/freshness.ts';
 import type { WatchRequest } from '../../schema/gen/rollcall/v1/WatchRequest.ts';
 import type { WatchResponse__Output } from '../../schema/gen/rollcall/v1/WatchResponse.ts';
 import { Acknowledger, type InstancesInUse } from './acknowledger.ts';

@@ -2,7 +2,7 @@
 // to 64 each. A later service gets its own stream at once, which is soon merged with others; the
 // merged stream takes over after its first snapshot.
 import { SnapshotBuffer } from '../../model/watch-reducer.ts';
-import { STALE_AFTER_MS, UNKNOWN_AGE_MS } from '../../lib/freshness.ts';
+import { STALE_AFTER_MS, UNKNOWN_AGE_MS } from '../../model/freshness.ts';
 import type { Change__Output } from '../../schema/gen/rollcall/v1/Change.ts';
 import type { WatchResponse__Output } from '../../schema/gen/rollcall/v1/WatchResponse.ts';
 import type { InstancesInUse } from '../core/acknowledger.ts';

@@ -2,7 +2,7 @@
 // failed, but usable as a last resort).
 import { AGENT_MAINTENANCE, categoryOf, conditionOf } from '../../model/condition.ts';
 import { noTrafficReason } from '../../model/no-traffic-reason.ts';
-import { clusterOfToken } from '../../lib/token-cluster.ts';
+import { clusterOfToken } from '../../model/token-cluster.ts';
 import type { Change__Output } from '../../schema/gen/rollcall/v1/Change.ts';
 import type { CheckResult__Output } from '../../schema/gen/rollcall/v1/CheckResult.ts';
 import type { Instance__Output } from '../../schema/gen/rollcall/v1/Instance.ts';

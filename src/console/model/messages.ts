@@ -1,6 +1,6 @@
 // The fields of /v1 responses that the console reads. 64-bit integers are strings. Nodes of other
 // versions may omit or add fields.
-import type { PortMapFields, SelectorFields, SubsetFields } from '../../lib/rule-text.ts';
+import type { PortMapFields, SelectorFields, SubsetFields } from '../../model/rule-text.ts';
 
 export type Status = 'healthy' | 'starting' | 'draining' | 'unhealthy';
 

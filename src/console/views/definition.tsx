@@ -1,6 +1,6 @@
 // The definition of a service: its selector, ports, traffic split and failover.
 import type { VNode } from 'preact';
-import { portText, selectorText, splitShares } from '../../lib/rule-text.ts';
+import { portText, selectorText, splitShares } from '../../model/rule-text.ts';
 import type { Session } from '../api-client/session.ts';
 import { pluralize } from '../model/format.ts';
 import type { Definition } from '../model/messages.ts';

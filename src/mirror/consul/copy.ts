@@ -10,7 +10,7 @@ import {
   registrationOf,
   shortText,
 } from '../../consul/registration.ts';
-import { DEFAULT_NAMESPACE } from '../../lib/label.ts';
+import { DEFAULT_NAMESPACE } from '../../model/label.ts';
 import type { SourceRecord } from '../source.ts';
 import type { CatalogCheck, CatalogInstance, CatalogNode } from './responses.ts';
 

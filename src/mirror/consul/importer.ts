@@ -1,6 +1,6 @@
 // Decides which of Consul's instances are copied, and delivers them to the mirror engine.
 import { serviceLabel } from '../../consul/names.ts';
-import { DEFAULT_NAMESPACE } from '../../lib/label.ts';
+import { DEFAULT_NAMESPACE } from '../../model/label.ts';
 import { MIRROR_SERVICE } from '../../model/mirror-status.ts';
 import type { SourceRecord, SourceSink } from '../source.ts';
 import type { Catalog } from './catalog.ts';

@@ -5,7 +5,7 @@ import { type ConsulIdentity, identityOf } from '../../consul/details.ts';
 import type { EntryInstance } from '../../consul/entry-types.ts';
 import { replacementKey, replacementKeyOf } from '../../consul/merge.ts';
 import { CONSUL_SOURCE, MIRROR_SOURCE } from '../../consul/names.ts';
-import { DEFAULT_NAMESPACE } from '../../lib/label.ts';
+import { DEFAULT_NAMESPACE } from '../../model/label.ts';
 import { MIRROR_KEY, MIRROR_SERVICE } from '../../model/mirror-status.ts';
 import type { Instance__Output } from '../../schema/gen/rollcall/v1/Instance.ts';
 import type { WatchResponse__Output } from '../../schema/gen/rollcall/v1/WatchResponse.ts';

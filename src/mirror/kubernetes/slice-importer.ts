@@ -3,7 +3,7 @@
 import { ClientError, type RegistryClient } from '../../client/index.ts';
 import { defined } from '../../lib/assert.ts';
 import { deferred } from '../../lib/deferred.ts';
-import { ALL_IN_USE } from '../../lib/instances-in-use.ts';
+import { ALL_IN_USE } from '../../model/instances-in-use.ts';
 import type { SkippedItems } from '../skipped-items.ts';
 import { runTogether } from '../tasks.ts';
 import { BackendWatch } from './backend-watch.ts';

@@ -2,9 +2,9 @@
 // field and the limit. They echo client input only as one printable ASCII character, a suggested
 // valid name or a sanitized map key.
 import { parseCopyId } from '../copy-id.ts';
-import { DEFAULT_NAMESPACE, MAX_LABEL_BYTES, suggestLabel } from '../../lib/label.ts';
+import { DEFAULT_NAMESPACE, MAX_LABEL_BYTES, suggestLabel } from '../label.ts';
 import { type RegistryError, invalidArgument } from '../registry-error.ts';
-import { hasToken } from '../../lib/token-text.ts';
+import { hasToken } from '../token-text.ts';
 import { hostProblem } from './host.ts';
 import { invalidCharacter } from './invalid-character.ts';
 

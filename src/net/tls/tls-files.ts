@@ -5,7 +5,7 @@ import { readFileSync } from 'node:fs';
 import { readFile } from 'node:fs/promises';
 import { cleanPath, unquote, fileErrorText } from '../../lib/unquote.ts';
 import { messageOf } from '../../lib/errors.ts';
-import { warnAtMs } from '../../lib/grant-expiry.ts';
+import { warnAtMs } from '../../model/grant-expiry.ts';
 import { chainProblem } from './chain.ts';
 import {
   certificatesIn,

@@ -1,7 +1,7 @@
 // What a drain waits for: an instance, and the copies that service definitions have made of it.
 import { parseCopyId } from '../../model/copy-id.ts';
 import type { Revision } from '../../lib/ids.ts';
-import { ALL_IN_USE } from '../../lib/instances-in-use.ts';
+import { ALL_IN_USE } from '../../model/instances-in-use.ts';
 import type { RecentChanges } from '../../ports/watch-hub.ts';
 import type { Registry, Selector } from '../../registry/index.ts';
 import { buildHistory, type InstanceHistory, type InstanceName } from './instance-history.ts';

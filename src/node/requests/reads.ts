@@ -1,7 +1,7 @@
 // The read barrier (docs/adr/0008): a linearizable read waits for a quorum round, a bounded read
 // proceeds if the last round is recent enough, and a stale read proceeds immediately. The barrier's
 // result is valid only in the event loop iteration that produced it.
-import { UNKNOWN_AGE_MS } from '../../lib/freshness.ts';
+import { UNKNOWN_AGE_MS } from '../../model/freshness.ts';
 import { type ErrorCode, RegistryError } from '../../model/registry-error.ts';
 import type { ReadOptions, ReadBarrierResult } from '../../ports/registry-node.ts';
 import { SuspendDetector } from '../runtime/suspend-detector.ts';

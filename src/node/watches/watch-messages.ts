@@ -1,7 +1,7 @@
 // Caches the encoded messages of the newest change groups. A change is encoded once per format, and
 // a message once per format and watcher group. The caches are bounded in change groups and bytes;
 // evicted entries are rebuilt on demand.
-import { UNKNOWN_AGE_MS } from '../../lib/freshness.ts';
+import { UNKNOWN_AGE_MS } from '../../model/freshness.ts';
 import type { Revision } from '../../lib/ids.ts';
 import type { RevisionChanges } from '../../registry/index.ts';
 import type { WatcherGroup } from './watcher-group.ts';

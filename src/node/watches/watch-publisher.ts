@@ -3,7 +3,7 @@
 // (docs/adr/0009).
 import { assert } from '../../lib/assert.ts';
 import { anonymousOwner, FairLimit, type Owner } from '../../lib/fair-limit.ts';
-import { STALE_AFTER_MS } from '../../lib/freshness.ts';
+import { STALE_AFTER_MS } from '../../model/freshness.ts';
 import type { Revision } from '../../lib/ids.ts';
 import { RegistryError } from '../../model/registry-error.ts';
 import type { SlicedTask } from '../../lib/time-slicing.ts';

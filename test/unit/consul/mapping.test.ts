@@ -8,7 +8,7 @@ import * as names from '../../../src/consul/names.ts';
 import { instanceOf, registeredCheck, registrationOf } from '../../../src/consul/registration.ts';
 import { readAgentService } from '../../../src/consul/service-definition.ts';
 import { parseRawJson } from '../../../src/input/raw-value.ts';
-import { LABEL } from '../../../src/lib/label.ts';
+import { LABEL } from '../../../src/model/label.ts';
 import { defaultLimits } from '../../support/default-limits.ts';
 
 const AGENT = '10.0.0.7';

@@ -2,7 +2,7 @@
 import { pino } from 'pino';
 import { expect, test } from 'vitest';
 import { loadConfig } from '../../../src/config/load-config.ts';
-import { redactSecrets } from '../../../src/lib/redact-secrets.ts';
+import { redactSecrets } from '../../../src/model/redact-secrets.ts';
 import { reload } from '../../../src/server/reload.ts';
 import { componentLogger } from '../../../src/telemetry/logger.ts';
 

@@ -5,7 +5,7 @@ import { connect, type Socket } from 'node:net';
 import { expect, test } from 'vitest';
 import { rollcall, type Rollcall, type Service } from '../../../../src/client/sdk.ts';
 import { deferred } from '../../../../src/lib/deferred.ts';
-import { MAX_IN_USE } from '../../../../src/lib/instances-in-use.ts';
+import { MAX_IN_USE } from '../../../../src/model/instances-in-use.ts';
 import { rpc } from '../../../support/grpc-client.ts';
 import { disposeAfterAll } from '../../../support/hooks.ts';
 import { instance, startFixture } from '../../api/grpc/server-fixture.ts';
