@@ -32,6 +32,7 @@ import {
 } from './names.ts';
 import type { NodeDefinition } from './requests.ts';
 import type { ServiceDefinition } from './service-definition.ts';
+import { NO_PROBES } from '../model/instance/stored-check.ts';
 
 export interface Registration {
   readonly source: string;
@@ -189,8 +190,7 @@ function probeFields(
   const { target, failuresBeforeCritical = 0, successBeforePassing = 0 } = definition;
   if (target.kind === 'reported') {
     const ttlMs = target.ttlMs === 0 ? 0 : clamp(target.ttlMs, limits.ttlMinMs, limits.ttlMaxMs);
-    const unused = { intervalMs: 0, timeoutMs: 0, failuresToUnhealthy: 0, successesToHealthy: 0 };
-    return { target: { kind: 'reported', ttlMs }, ...unused };
+    return { target: { kind: 'reported', ttlMs }, ...NO_PROBES };
   }
   const { checkIntervalMinMs, checkIntervalMaxMs, checkTimeoutMinMs, checkThreshold } = limits;
   const intervalMs = clamp(definition.intervalMs ?? 0, checkIntervalMinMs, checkIntervalMaxMs);

@@ -5,7 +5,6 @@ import type { HealthCheck } from '../schema/gen/rollcall/v1/HealthCheck.ts';
 import {
   CHECK_KEYWORDS,
   type CheckedAddress,
-  type CheckKind,
   CHECK_EXAMPLES,
   type Target,
   parseTarget,
@@ -14,6 +13,7 @@ import {
 import { InputError } from '../model/values/input-error.ts';
 import { readMilliseconds } from '../model/values/duration.ts';
 import {
+  type FieldReader,
   listOf,
   mapOf,
   readHost,
@@ -25,25 +25,50 @@ import {
 } from '../model/values/fields.ts';
 import { protoName, type MappingSpec, matchFields, readFields } from './named-fields.ts';
 import { isRawMap, type RawValue } from './raw-value.ts';
+import {
+  CHECK_FIELDS,
+  type CheckFieldType,
+  type CheckKind,
+  type CheckPart,
+  FIELDS_OF,
+} from '../model/instance/check-fields.ts';
+import { CHECK_STATUS_NAMES } from '../model/instance/stored-check.ts';
 
-const readPort = integerReader(0, 65_535);
-const readCount = integerReader(0, 2 ** 32 - 1);
 const asIs = (_path: string, value: RawValue): RawValue => value;
 
-/** Accepts a string such as `200-299,401`, or a list of codes and ranges. */
-const readStatuses = (path: string, value: RawValue): string =>
-  Array.isArray(value) ? listOf(readName)(path, value).join(',') : readName(path, value);
+/** The reader for each type in the field table. */
+export const READERS = {
+  text: readText,
+  name: readName,
+  pem: readText,
+  // Responses contain an empty address for a check that probes the instance's host.
+  address: (path, value) => (value === '' ? '' : readHost(path, value)),
+  // A string such as `200-299,401`, or a list of codes and ranges.
+  statusCodes: (path, value) =>
+    Array.isArray(value) ? listOf(readName)(path, value).join(',') : readName(path, value),
+  port: integerReader(0, 65_535),
+  // The uint32 maximum; the registry's limits are lower, and some are configurable.
+  count: integerReader(0, 2 ** 32 - 1),
+  milliseconds: readMilliseconds,
+  boolean: readBoolean,
+  textMap: mapOf(readText),
+  checkStatus: oneOf(CHECK_STATUS_NAMES),
+} satisfies Record<CheckFieldType, FieldReader>;
 
-/** Responses contain an empty address for a check that probes the instance's host. */
-const readAddress = (path: string, value: RawValue): string =>
-  value === '' ? '' : readHost(path, value);
+const readersOf = (part: CheckPart): MappingSpec['readers'] =>
+  Object.fromEntries(
+    CHECK_FIELDS.filter((one) => part in one.in).map(({ name, type }) => [name, READERS[type]]),
+  );
+const namesOf = (kind: CheckKind): string =>
+  Object.keys(readersOf(kind))
+    .join(', ')
+    .replace(/, (?=\w+$)/, ' and ');
 
-const TLS_READERS = {
-  tls: readBoolean,
-  tls_verify: readBoolean,
-  tls_ca: readText,
-  tls_server_name: readName,
-};
+/** Shows where a field of an HTTP check belongs. */
+const NESTING_SUGGESTIONS = FIELDS_OF.http.map(({ name, type, needs }) => [
+  name,
+  `http: {path: …, ${needs === 'tls' ? 'tls: true, ' : ''}${name}: ${type === 'boolean' || '…'}}`,
+]);
 const TLS_SUGGESTIONS = {
   verify: 'tls_verify',
   tls_skip_verify: 'tls_verify, which is false by default',
@@ -56,36 +81,19 @@ const TLS_SUGGESTIONS = {
 
 const CHECK: MappingSpec = {
   readers: {
-    name: readName,
+    ...readersOf('check'),
     ...Object.fromEntries([...CHECK_KEYWORDS.keys()].map((keyword) => [keyword, asIs])),
     // The oneof discriminator, which appears in the API's own responses.
     kind: oneOf(['HTTP', 'TCP', 'GRPC', 'REPORTED']),
-    interval_ms: readMilliseconds,
-    timeout_ms: readMilliseconds,
-    failures_to_unhealthy: readCount,
-    successes_to_healthy: readCount,
-    initial_status: oneOf(['CHECK_STATUS_UNSPECIFIED', 'PASSING', 'WARNING', 'CRITICAL']),
-    address: readAddress,
-    deregister_after_ms: readMilliseconds,
   },
   suggestions: {
+    ...Object.fromEntries(NESTING_SUGGESTIONS),
     id: 'name',
     url: 'http',
     type: 'http, tcp, grpc or reported',
     status: 'initial_status',
     path: 'http: {path: …}',
-    method: 'http: {path: …, method: …}',
     header: 'http: {path: …, headers: …}',
-    headers: 'http: {path: …, headers: …}',
-    tls: 'http: {path: …, tls: true}',
-    expected_statuses: 'http: {path: …, expected_statuses: …}',
-    body_contains: 'http: {path: …, body_contains: …}',
-    body: 'http: {path: …, body: …}',
-    max_redirects: 'http: {path: …, max_redirects: …}',
-    warning_statuses: 'http: {path: …, warning_statuses: …}',
-    tls_verify: 'http: {path: …, tls: true, tls_verify: true}',
-    tls_ca: 'http: {path: …, tls: true, tls_ca: …}',
-    tls_server_name: 'http: {path: …, tls: true, tls_server_name: …}',
     service: 'grpc: {service: …}',
     grpc_use_tls: 'grpc: {tls: true}',
     port: 'tcp: {port: …}',
@@ -100,19 +108,7 @@ const CHECK: MappingSpec = {
   unknownHint: 'a check has http, tcp, grpc or reported, name, interval, timeout and thresholds',
 };
 const HTTP: MappingSpec = {
-  readers: {
-    path: readText,
-    port: readPort,
-    method: readName,
-    headers: mapOf(readText),
-    host: readName,
-    expected_statuses: readStatuses,
-    body_contains: readText,
-    body: readText,
-    max_redirects: readCount,
-    warning_statuses: readStatuses,
-    ...TLS_READERS,
-  },
+  readers: readersOf('http'),
   suggestions: {
     header: 'headers',
     https: 'tls',
@@ -125,30 +121,17 @@ const HTTP: MappingSpec = {
     expected_body: 'body_contains',
     ...TLS_SUGGESTIONS,
   },
-  unknownHint:
-    'an HTTP check has path, port, method, headers, host, body, max_redirects, expected_statuses, warning_statuses, body_contains, tls, tls_verify, tls_ca and tls_server_name',
+  unknownHint: `an HTTP check has ${namesOf('http')}`,
 };
-const TCP: MappingSpec = {
-  readers: { port: readPort },
-  suggestions: {},
-  unknownHint: 'a TCP check has a port',
-};
-const GRPC: MappingSpec = {
-  readers: { port: readPort, service: readName, ...TLS_READERS },
-  suggestions: { name: 'service', ...TLS_SUGGESTIONS },
-  unknownHint: 'a gRPC check has port, service, tls, tls_verify, tls_ca and tls_server_name',
-};
-const REPORTED: MappingSpec = {
-  readers: { ttl_ms: readMilliseconds },
-  suggestions: {},
-  unknownHint: 'a reported check has a ttl',
-};
-
 const SPECS: Readonly<Record<CheckKind, MappingSpec>> = {
   http: HTTP,
-  tcp: TCP,
-  grpc: GRPC,
-  reported: REPORTED,
+  tcp: { readers: readersOf('tcp'), unknownHint: 'a TCP check has a port' },
+  grpc: {
+    readers: readersOf('grpc'),
+    suggestions: { name: 'service', ...TLS_SUGGESTIONS },
+    unknownHint: `a gRPC check has ${namesOf('grpc')}`,
+  },
+  reported: { readers: readersOf('reported'), unknownHint: 'a reported check has a ttl' },
 };
 
 /** Throws InputError. */

@@ -3,10 +3,9 @@
 // misspelled field is never silently dropped.
 import type { HealthCheck } from '../schema/gen/rollcall/v1/HealthCheck.ts';
 import type { Instance } from '../schema/gen/rollcall/v1/Instance.ts';
-import { readCheck } from './check-definition.ts';
+import { readCheck, READERS } from './check-definition.ts';
 import type { CheckedAddress } from '../model/instance/check-text.ts';
 import { InputError } from '../model/values/input-error.ts';
-import { readMilliseconds } from '../model/values/duration.ts';
 import {
   type FieldReader,
   listOf,
@@ -17,7 +16,6 @@ import {
   readInt64,
   readHost,
   readName,
-  readBoolean,
   readText,
 } from '../model/values/fields.ts';
 import { foreignFormatError, isConsulFile } from './foreign-format.ts';
@@ -31,6 +29,7 @@ import {
   readFields,
 } from './named-fields.ts';
 import { isRawMap, parseRawDocuments, type RawMap, type RawValue } from './raw-value.ts';
+import { INSTANCE_FIELDS } from '../model/instance/instance-fields.ts';
 
 /** An instance with all required fields. The id is optional. */
 export type InstanceDefinition = Instance & {
@@ -40,12 +39,9 @@ export type InstanceDefinition = Instance & {
 };
 
 const readPort = integerReader(1, 65_535);
-/** The uint32 maximum; the registry's limits are lower, and some are configurable. */
-const readCount = integerReader(0, 2 ** 32 - 1);
 
 const ORIGIN: MappingSpec = {
   readers: { source: readName, agent: readName, details: readText },
-  suggestions: {},
   unknownHint: 'an origin has source, agent and details',
 };
 
@@ -67,40 +63,25 @@ export const REQUIRED_FIELDS = {
   port: 'the port that clients connect to',
 } as const;
 
-/** Keyed by the field names of Instance in registry.proto. */
-export const INSTANCE_FIELDS = {
-  namespace: readName,
-  service_name: readName,
-  instance_id: readName,
+const READER_BY_TYPE = {
+  ...READERS,
   host: readHost,
-  port: integerReader(0, 65_535),
   status: oneOf(['STATUS_UNSPECIFIED', 'STARTING', 'HEALTHY', 'UNHEALTHY', 'DRAINING']),
-  metadata: mapOf(readText),
-  tags: listOf(readText),
-  version: readText,
-  region: readText,
-  zone: readText,
-  weight: readCount,
-  ports: mapOf(readPort),
+  lifecycle: oneOf(['UNSPECIFIED', 'SERVING', 'STARTING', 'DRAINING']),
+  textList: listOf(readText),
+  portMap: mapOf(readPort),
   // Parsed last, because checks refer to the instance's host and port.
   checks: reader({ type: 'array', items: {} }, (_path, value) => value),
-  ttl_ms: readMilliseconds,
-  generation: readInt64,
-  revision: readInt64,
-  registered_at_ms: readInt64,
-  last_heartbeat_ms: readInt64,
-  deregister_after_ms: readMilliseconds,
-  maintenance: readBoolean,
-  lifecycle: oneOf(['UNSPECIFIED', 'SERVING', 'STARTING', 'DRAINING']),
-  copy_of: readText,
-  condition: readText,
-  registered_weight: readCount,
-  permanent: readBoolean,
+  int64: readInt64,
   origin: readOrigin,
-} as const satisfies Readonly<Record<keyof Instance, FieldReader>>;
+};
+
+export const INSTANCE_READERS: MappingSpec['readers'] = Object.fromEntries(
+  INSTANCE_FIELDS.map(({ name, type }) => [name, READER_BY_TYPE[type]]),
+);
 
 const INSTANCE: MappingSpec = {
-  readers: INSTANCE_FIELDS,
+  readers: INSTANCE_READERS,
   aliases: { check: 'checks' },
   suggestions: {
     service: 'service_name',
@@ -124,7 +105,7 @@ const INSTANCE: MappingSpec = {
 
 const WITHOUT_ORIGIN: MappingSpec = {
   ...INSTANCE,
-  readers: { ...INSTANCE_FIELDS, port: readPort },
+  readers: { ...INSTANCE_READERS, port: readPort },
 };
 
 /**

@@ -13,7 +13,7 @@ export interface MappingSpec {
   /** Accepted aliases. */
   readonly aliases?: Readonly<Record<string, string>>;
   /** Common names from other registries and tools, mapped to the field to suggest. */
-  readonly suggestions: Readonly<Record<string, string>>;
+  readonly suggestions?: Readonly<Record<string, string>>;
   /** Hint for an unknown key that resembles no field. */
   readonly unknownHint: string;
 }
@@ -77,7 +77,7 @@ export function protoName(key: string): string {
 
 /** Suggests a field for an unknown name. */
 export const suggestedField = (spec: MappingSpec, name: string): string | undefined =>
-  Object.hasOwn(spec.suggestions, name)
+  spec.suggestions && Object.hasOwn(spec.suggestions, name)
     ? spec.suggestions[name]
     : nearestWord(name, Object.keys(spec.readers));
 

@@ -4,7 +4,10 @@
 // docs/reference/compatibility.md.
 import { UnknownFormatError } from '../lib/unknown-format.ts';
 import type { RegisterItem } from './command.ts';
-import type { HealthCheck, InstanceBody } from './types.ts';
+import type { InstanceBody } from './types.ts';
+import { camelCase } from '../lib/camel-case.ts';
+import { INSTANCE_FIELDS } from '../model/instance/instance-fields.ts';
+import { levelOfCheck } from '../model/instance/stored-check.ts';
 
 /** The level of a new cluster, and of versions that predate levels. */
 export const FIRST_LEVEL = 1;
@@ -18,9 +21,6 @@ export const QUIESCENCE_LEVEL = 7;
 
 /** From this level on, grant changes are recorded in an audit log. */
 export const GRANT_CHANGES_LEVEL = 8;
-
-/** From this level on, a health check can match the response's status and body, and verify TLS. */
-const EXTENDED_CHECKS_LEVEL = 9;
 
 /** From this level on, an access rule can have the `dns` permission. */
 export const DNS_RULE_LEVEL = 10;
@@ -59,25 +59,16 @@ export const GRANTS_LEVEL = 6;
 export function summarizeBody(body: InstanceBody): Pick<RegisterItem, 'checks' | 'level'> {
   const { checks } = body;
   const names = checks.length === 0 ? {} : { checks: checks.map(({ name }) => name) };
-  if (body.permanent === true || body.origin !== undefined || checks.some(needsReportedLevel)) {
-    return { level: REPORTED_CHECKS_LEVEL, ...names };
-  }
-  return checks.some(isExtended) ? { ...names, level: EXTENDED_CHECKS_LEVEL } : names;
+  const hasLongTimeout = checks.some(({ timeoutMs, intervalMs }) => timeoutMs > intervalMs);
+  let level: number = hasLongTimeout ? REPORTED_CHECKS_LEVEL : 0;
+  for (const field of NEWER_FIELDS) if (body[field.key]) level = Math.max(level, field.level);
+  for (const check of checks) level = Math.max(level, levelOfCheck(check));
+  return level === 0 ? names : { level, ...names };
 }
 
-function needsReportedLevel(check: HealthCheck): boolean {
-  const { target } = check;
-  if (target.kind === 'reported' || check.timeoutMs > check.intervalMs) return true;
-  if ((check.initialStatus ?? check.address ?? check.deregisterAfterMs) !== undefined) return true;
-  if (target.kind !== 'http') return false;
-  return target.body !== '' || target.maxRedirects > 0 || target.warningStatuses !== '';
-}
-
-function isExtended({ target }: HealthCheck): boolean {
-  if (target.kind === 'tcp' || target.kind === 'reported') return false;
-  if (target.tlsVerify || target.tlsCa !== '' || target.tlsServerName !== '') return true;
-  return target.kind === 'http' && (target.expectedStatuses !== '' || target.bodyContains !== '');
-}
+const NEWER_FIELDS = INSTANCE_FIELDS.flatMap(({ name, level }) =>
+  level ? [{ key: camelCase(name) as keyof InstanceBody, level }] : [],
+);
 
 /**
  * Returns `level` if this version supports it, otherwise throws UnknownFormatError. `where` names

@@ -67,7 +67,7 @@ export interface RegisterItem {
   /** Names of the health checks in `body`. Absent if there are none. Since level 3. */
   readonly checks?: readonly string[];
   /** Set if the body has fields that nodes below this command level would skip or misread. */
-  readonly level?: 9 | 12;
+  readonly level?: number;
   /** Canonical encoding of the InstanceBody. */
   readonly body: Uint8Array;
 }

@@ -7,7 +7,7 @@ export {
   CHECK_STATUS_BY_NUMBER,
   EMPTY_GRPC_TARGET,
   EMPTY_HTTP_TARGET,
-} from './codec/check-codec.ts';
+} from '../model/instance/stored-check.ts';
 export {
   summarizeBody,
   AGENT_EXPIRY_LEVEL,

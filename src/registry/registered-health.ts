@@ -35,7 +35,7 @@ function checkStates(
   unixTimeMs: number,
 ): CheckState[] {
   if (item.checks === undefined) return [];
-  if (before?.health === undefined && item.level !== REPORTED_CHECKS_LEVEL) {
+  if (before?.health === undefined && (item.level ?? 0) < REPORTED_CHECKS_LEVEL) {
     return item.checks.map((name) => ({ name, result: undefined }));
   }
   const now = decodeChecks(item.body);

@@ -1,83 +1,23 @@
 // Core data types. An instance is what clients register and read; a record is the state machine's
 // representation of it.
 import type { Revision } from '../lib/ids.ts';
+import type { CheckStatus } from '../model/instance/stored-check.ts';
+
+export type { InstanceBody, Origin } from '../model/instance/instance-fields.ts';
+export type {
+  CheckStatus,
+  CheckTarget,
+  GrpcTarget,
+  HealthCheck,
+  HttpTarget,
+  ReportedTarget,
+  TlsSettings,
+} from '../model/instance/stored-check.ts';
 
 /** The state that an instance reports about itself. */
 export type Lifecycle = 'serving' | 'starting' | 'draining';
 /** Always derived from the lifecycle, maintenance override, check results and lease liveness. */
 export type Status = 'starting' | 'healthy' | 'unhealthy' | 'draining';
-
-/** `warning` passes: it keeps the instance in rotation. */
-export type CheckStatus = 'healthy' | 'warning' | 'unhealthy';
-
-/**
- * A registered check. Defaults are filled in, except that port 0 and host '' refer to the
- * instance's own. The times and thresholds of a reported check are 0.
- */
-export interface HealthCheck {
-  /** Unique among the checks of its instance. */
-  readonly name: string;
-  readonly target: CheckTarget | ReportedTarget;
-  readonly intervalMs: number;
-  readonly timeoutMs: number;
-  /** Both thresholds count consecutive results. */
-  readonly failuresToUnhealthy: number;
-  readonly successesToHealthy: number;
-  /** Absent: the check has no result until its first probe or report. */
-  readonly initialStatus?: CheckStatus;
-  /** The host to probe. Absent: the instance's host. */
-  readonly address?: string;
-  /** How long this check may fail before the instance is removed. Absent: forever. */
-  readonly deregisterAfterMs?: number;
-}
-/** A check whose status the client reports. */
-export interface ReportedTarget {
-  readonly kind: 'reported';
-  /** The check fails after this long without a report; 0 means never. */
-  readonly ttlMs: number;
-}
-/** What an active check probes. */
-export type CheckTarget = HttpTarget | TcpTarget | GrpcTarget;
-export interface TlsSettings {
-  readonly tls: boolean;
-  /** Whether the certificate chain and the server name are verified. */
-  readonly tlsVerify: boolean;
-  /** The trusted CA certificates as PEM; '': the node's trust store. */
-  readonly tlsCa: string;
-  /** The name for SNI and verification; '': derived from the host. */
-  readonly tlsServerName: string;
-}
-export interface HttpTarget extends TlsSettings {
-  readonly kind: 'http';
-  readonly path: string;
-  /** 0: the instance's port. */
-  readonly port: number;
-  readonly method: string;
-  readonly headers: ReadonlyMap<string, string>;
-  /** The Host header; '': the instance's host and port. */
-  readonly host: string;
-  /** The status codes that pass, as in `200-299,401`; '': 200 to 299. */
-  readonly expectedStatuses: string;
-  /** Text that the body must contain; '': any body passes. */
-  readonly bodyContains: string;
-  /** The request body; '': none. */
-  readonly body: string;
-  readonly maxRedirects: number;
-  /** The status codes that pass with a warning; '': none. */
-  readonly warningStatuses: string;
-}
-export interface TcpTarget {
-  readonly kind: 'tcp';
-  /** 0: the instance's port. */
-  readonly port: number;
-}
-export interface GrpcTarget extends TlsSettings {
-  readonly kind: 'grpc';
-  /** 0: the instance's port. */
-  readonly port: number;
-  /** '': the whole server. */
-  readonly service: string;
-}
 
 /** The result of one check of an instance, as determined by a node. */
 export interface RecordedResult {
@@ -116,40 +56,6 @@ export interface Health {
    * Registry time from which failing checks count towards removal; undefined if none is failing.
    */
   readonly failingSinceMs: number | undefined;
-}
-
-/**
- * The client-supplied part of an instance, validated and with defaults filled in. Encoded
- * canonically by instance-codec.ts.
- */
-export interface InstanceBody {
-  readonly namespace: string;
-  readonly serviceName: string;
-  readonly instanceId: string;
-  readonly host: string;
-  readonly port: number;
-  readonly metadata: ReadonlyMap<string, string>;
-  readonly tags: readonly string[];
-  readonly version: string;
-  readonly region: string;
-  readonly zone: string;
-  readonly weight: number;
-  readonly ports: ReadonlyMap<string, number>;
-  readonly checks: readonly HealthCheck[];
-  /** 0 means no TTL, which is allowed only with checks or for a permanent instance. */
-  readonly ttlMs: number;
-  /** How long a check may fail before the instance is removed; 0 means forever. */
-  readonly deregisterAfterMs: number;
-  readonly permanent?: boolean;
-  readonly origin?: Origin | undefined;
-}
-
-/** See rollcall.v1.Origin. */
-export interface Origin {
-  readonly source: string;
-  /** '' means none. Only an instance without a TTL has an agent. */
-  readonly agent: string;
-  readonly details: string;
 }
 
 /** A registered instance in the catalogue. Immutable: a change creates a new record. */

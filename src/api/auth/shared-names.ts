@@ -32,9 +32,9 @@ interface NodeView {
   readonly isStated: boolean;
 }
 
-/** A cheap test for the hot path. Only an item of level 12 can have an origin. */
+/** A cheap test for the hot path. Only an item of level 12 or higher can have an origin. */
 export const mayUseSharedName = (item: RegisterItem): boolean =>
-  item.level === 12 || isLeaseId(item);
+  (item.level ?? 0) >= 12 || isLeaseId(item);
 
 const isLeaseId = ({ namespace, instanceId }: RegisterItem): boolean =>
   instanceId.startsWith(LEASE_PREFIX) &&

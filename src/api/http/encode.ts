@@ -2,14 +2,10 @@
 // follow the conventions of response-json.ts.
 import { jsonText } from '../../lib/json-text.ts';
 import type { HeartbeatResult } from '../../ports/registry-node.ts';
-import {
-  CHECK_STATUS_BY_NUMBER,
-  decodeInstance,
-  type HealthCheck,
-  type ServiceSummary,
-} from '../../registry/index.ts';
+import { decodeInstance, type HealthCheck, type ServiceSummary } from '../../registry/index.ts';
 import type { Protos } from '../../schema/messages.ts';
 import type { PageMeta } from '../handlers/list-responses.ts';
+import { checkMessage } from '../../model/instance/stored-check.ts';
 
 /** `failures` is always empty, because HTTP reports a failed heartbeat as an error. */
 export const encodeHeartbeatResponse = ({
@@ -56,50 +52,10 @@ export function encodeInstance(encoded: Uint8Array): string {
   } satisfies EveryField);
 }
 
-const CHECK_STATUS_NAMES = ['check_status_unspecified', 'passing', 'warning', 'critical'];
-
-const checkJson = ({ target, ...check }: HealthCheck): object => ({
-  name: check.name,
-  interval_ms: check.intervalMs,
-  timeout_ms: check.timeoutMs,
-  failures_to_unhealthy: check.failuresToUnhealthy,
-  successes_to_healthy: check.successesToHealthy,
-  initial_status: CHECK_STATUS_NAMES[CHECK_STATUS_BY_NUMBER.indexOf(check.initialStatus)],
-  address: check.address ?? '',
-  deregister_after_ms: check.deregisterAfterMs ?? 0,
-  [target.kind]: targetJson(target),
-  kind: target.kind,
-});
-
-function targetJson(target: HealthCheck['target']): object {
-  if (target.kind === 'reported') return { ttl_ms: target.ttlMs };
-  const { port } = target;
-  if (target.kind === 'tcp') return { port };
-  const { tls } = target;
-  const verification = {
-    tls_verify: target.tlsVerify,
-    tls_ca: target.tlsCa,
-    tls_server_name: target.tlsServerName,
-  };
-  if (target.kind === 'grpc') {
-    return { port, service: target.service, tls, ...verification } satisfies Required<
-      Protos['GrpcCheck']
-    >;
-  }
-  return {
-    path: target.path,
-    port,
-    method: target.method,
-    headers: Object.fromEntries(target.headers),
-    tls,
-    host: target.host,
-    expected_statuses: target.expectedStatuses,
-    body_contains: target.bodyContains,
-    ...verification,
-    body: target.body,
-    max_redirects: target.maxRedirects,
-    warning_statuses: target.warningStatuses,
-  } satisfies Required<Protos['HttpCheck']>;
+function checkJson(check: HealthCheck): object {
+  const message = checkMessage(check);
+  const status = String(message.initial_status).toLowerCase();
+  return Object.assign(message, { initial_status: status, kind: check.target.kind });
 }
 
 /** Encodes a removed instance: only its namespace, service name and id are set. */

@@ -1,13 +1,12 @@
 // Schemas for request bodies that contain instances, in the formats that input/ accepts.
 import {
-  INSTANCE_FIELDS,
+  INSTANCE_READERS,
   type InstanceDefinition,
   extractInstances,
   readInstance,
   REQUIRED_FIELDS,
 } from '../../input/instance-definition.ts';
 import { InputError } from '../../model/values/input-error.ts';
-import type { FieldReader } from '../../model/values/fields.ts';
 import { protoName } from '../../input/named-fields.ts';
 import { isRawMap, type RawValue } from '../../input/raw-value.ts';
 import { customSchema, type Schema } from './schema.ts';
@@ -16,7 +15,7 @@ import { customSchema, type Schema } from './schema.ts';
 export const INSTANCE_SCHEMA = {
   type: 'object',
   properties: Object.fromEntries(
-    Object.entries<FieldReader>(INSTANCE_FIELDS).map(([name, { schema }]) => [name, schema ?? {}]),
+    Object.entries(INSTANCE_READERS).map(([name, { schema }]) => [name, schema ?? {}]),
   ),
 };
 

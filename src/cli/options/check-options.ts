@@ -9,46 +9,39 @@ import { InputError } from '../../model/values/input-error.ts';
 import { parseRawDocuments } from '../../input/raw-value.ts';
 import { collect, durationArg, integerArg } from './client-options.ts';
 import type { CliContext } from '../context.ts';
+import { camelCase } from '../../lib/camel-case.ts';
+import {
+  appliesTo,
+  CHECK_FIELDS,
+  type CheckFieldType,
+  kindOf,
+} from '../../model/instance/check-fields.ts';
 
 export interface CheckFlags {
   readonly check?: readonly string[];
-  readonly checkName?: string;
-  readonly checkIntervalMs?: number;
-  readonly checkTimeoutMs?: number;
-  readonly checkFailures?: number;
-  readonly checkSuccesses?: number;
-  readonly checkMethod?: string;
-  readonly checkHeader?: readonly string[];
-  readonly checkHost?: string;
-  readonly checkStatus?: readonly string[];
-  readonly checkBody?: string;
-  readonly checkTlsVerify?: true;
-  readonly checkTlsCa?: string;
-  readonly checkTlsServerName?: string;
 }
 
+const FLAGS = CHECK_FIELDS.flatMap(({ flag, ...field }) => (flag ? [{ ...field, flag }] : []));
+type FlagField = (typeof FLAGS)[number];
+
+const PARSERS: Partial<Record<CheckFieldType, (text: string, previous: never) => unknown>> = {
+  milliseconds: durationArg('milliseconds', 1, 3_600_000),
+  count: integerArg(1, 100),
+  textMap: collect,
+  statusCodes: collect,
+};
+
 export function addCheckOptions(command: Command): Command {
-  const duration = durationArg('milliseconds', 1, 3_600_000);
-  const count = integerArg(1, 100);
-  return command
-    .option(
-      '--check <check>',
-      'health check: http:/healthz, https:8443/up, tcp, grpc[:service], reported[:ttl], or {…} as in a file; may be repeated',
-      collect,
-    )
-    .option('--check-name <name>', 'name of the check (default: its kind)')
-    .option('--check-interval-ms <n>', 'time between checks (default: 10000)', duration)
-    .option('--check-timeout-ms <n>', 'timeout of a check (default: 2000)', duration)
-    .option('--check-failures <n>', 'consecutive failures until unhealthy (default: 3)', count)
-    .option('--check-successes <n>', 'consecutive successes until healthy (default: 2)', count)
-    .option('--check-method <method>', 'GET, HEAD, OPTIONS or POST (default: GET)')
-    .option('--check-header <header>', 'request header, "Name: value"; may be repeated', collect)
-    .option('--check-host <host>', 'Host header (default: host:port of the instance)')
-    .option('--check-status <codes>', 'status codes that pass (default: 200-299)', collect)
-    .option('--check-body <text>', 'text that the response body must contain')
-    .option('--check-tls-verify', "verify the instance's certificate")
-    .option('--check-tls-ca <file>', "verify the instance's certificate against this CA file")
-    .option('--check-tls-server-name <name>', 'name for SNI and verification (default: the host)');
+  command.option(
+    '--check <check>',
+    'health check: http:/healthz, https:8443/up, tcp, grpc[:service], reported[:ttl], or {…} as in a file; may be repeated',
+    collect,
+  );
+  for (const { type, flag } of FLAGS) {
+    const [name, argument, help] = flag;
+    command.option(`${name} ${argument}`.trim(), help, PARSERS[type] as (text: string) => unknown);
+  }
+  return command;
 }
 
 /** Throws ConfigError, also for a flag that applies to none of the checks. */
@@ -58,69 +51,48 @@ export function checksFromFlags(
   context: Pick<CliContext, 'readText'>,
 ): HealthCheck[] {
   const checks = (flags.check ?? []).map((text) => parseCheck(text, address));
-  rejectUnusedFlags(flags, checks);
-  const named = withoutUndefined({ name: flags.checkName });
-  const probing = withoutUndefined({
-    interval_ms: flags.checkIntervalMs,
-    timeout_ms: flags.checkTimeoutMs,
-    failures_to_unhealthy: flags.checkFailures,
-    successes_to_healthy: flags.checkSuccesses,
-  });
-  const request = withoutUndefined({
-    method: flags.checkMethod,
-    headers: flags.checkHeader && parseHeaders(flags.checkHeader),
-    host: flags.checkHost,
-    expected_statuses: flags.checkStatus?.join(','),
-    body_contains: flags.checkBody,
-  });
-  const verification = withoutUndefined({
-    tls_verify: flags.checkTlsVerify,
-    tls_ca: flags.checkTlsCa === undefined ? undefined : readCa(flags.checkTlsCa, context),
-    tls_server_name: flags.checkTlsServerName,
-  });
-  // A field set in the check's own definition takes precedence over the flag.
-  return checks.map((check) => {
-    const { http, grpc } = check;
-    const tls = usesTls(check) ? verification : {};
-    return {
-      ...named,
-      ...(check.reported ? {} : probing),
-      ...check,
-      ...(http ? { http: { ...request, ...tls, ...http } } : {}),
-      ...(grpc ? { grpc: { ...tls, ...grpc } } : {}),
-    };
-  });
+  for (const field of FLAGS) {
+    const given: unknown = Reflect.get(flags, camelCase(field.flag[0]));
+    if (given === undefined) continue;
+    const affected = checksWith(field, checks);
+    const value = flagValue(field, given, context);
+    for (const check of affected) {
+      const part = ('check' in field.in ? check : check[kindOf(check)]) as Record<string, unknown>;
+      // A field set in the check's own definition takes precedence over the flag.
+      part[field.name] ??= value;
+    }
+  }
+  return checks;
 }
 
 const usesTls = ({ http, grpc }: HealthCheck): boolean => (http ?? grpc)?.tls === true;
 
-const withoutUndefined = (fields: object): object =>
-  Object.fromEntries(Object.entries(fields).filter(([, value]) => value !== undefined));
+/** The checks that have the field. Throws if there is none. */
+function checksWith(field: FlagField, checks: readonly HealthCheck[]): readonly HealthCheck[] {
+  const requires = (what: string): Error => new ConfigError(`${field.flag[0]}: requires ${what}`);
+  if (checks.length === 0) throw requires('--check');
+  if (field.name === 'name' && checks.length > 1) throw requires('exactly one --check');
+  const found = checks.filter(
+    (one) => appliesTo(field, kindOf(one)) && (field.needs !== 'tls' || usesTls(one)),
+  );
+  if (found.length > 0) return found;
+  if (field.needs === 'tls') throw requires('an https or grpcs --check');
+  if (field.needs === 'probe') throw requires('an http, tcp or grpc --check');
+  throw requires(
+    `a ${Object.keys(field.in).join(' or ')} --check`.replace('a http', 'an http or https'),
+  );
+}
 
-function rejectUnusedFlags(flags: CheckFlags, checks: readonly HealthCheck[]): void {
-  const requirements: readonly (readonly [flags: RegExp, isMet: boolean, needed: string])[] = [
-    [/^check./, checks.length > 0, '--check'],
-    [/^checkName/, checks.length === 1, 'exactly one --check'],
-    [
-      /^check(?:Method|Header|Host|Status|Body)/,
-      checks.some(({ http }) => http),
-      'an http or https --check',
-    ],
-    [
-      /^check(?:Interval|Timeout|Failures|Successes)/,
-      checks.some(({ reported }) => !reported),
-      'an http, tcp or grpc --check',
-    ],
-    [/^checkTls/, checks.some(usesTls), 'an https or grpcs --check'],
-  ];
-  for (const [name, value] of Object.entries(flags)) {
-    if (!/^check./.test(name)) continue;
-    const flag = `--${name.replaceAll(/[A-Z]/g, (letter) => `-${letter.toLowerCase()}`)}`;
-    const unmet = requirements.find(([pattern, isMet]) => !isMet && pattern.test(name));
-    if (unmet !== undefined) throw new ConfigError(`${flag}: requires ${unmet[2]}`);
-    // An unset shell variable would otherwise weaken the check silently.
-    if ([value].flat().includes('')) throw new ConfigError(`${flag}: is empty`);
-  }
+function flagValue(
+  field: FlagField,
+  given: unknown,
+  context: Pick<CliContext, 'readText'>,
+): unknown {
+  // An unset shell variable would otherwise weaken the check silently.
+  if ([given].flat().includes('')) throw new ConfigError(`${field.flag[0]}: is empty`);
+  if (field.type === 'textMap') return parseHeaders(given as string[]);
+  if (field.type === 'statusCodes') return (given as string[]).join(',');
+  return field.type === 'pem' ? readCa(given as string, context) : given;
 }
 
 function parseCheck(text: string, address: CheckedAddress): HealthCheck {

@@ -22,7 +22,10 @@ import { parseWholeNumber } from '../../model/values/whole-number.ts';
 import { type CheckFlags, checksFromFlags } from './check-options.ts';
 import type { CliContext } from '../context.ts';
 import { warnOfIgnoredNamespace } from './namespace-warning.ts';
+import { camelCase } from '../../lib/camel-case.ts';
+import { INSTANCE_FIELDS } from '../../model/instance/instance-fields.ts';
 
+/** The flags that need conversion. The others are copied as the field table names them. */
 export interface InstanceFlags extends CheckFlags {
   readonly service?: string;
   readonly host?: string;
@@ -32,13 +35,6 @@ export interface InstanceFlags extends CheckFlags {
   readonly tag?: readonly string[];
   readonly meta?: readonly string[];
   readonly namedPort?: readonly string[];
-  readonly zone?: string;
-  readonly region?: string;
-  readonly serviceVersion?: string;
-  readonly weight?: number;
-  readonly ttlMs?: number;
-  readonly permanent?: true;
-  readonly deregisterAfterMs?: number;
 }
 
 const MAX_ID_LENGTH = 128;
@@ -100,32 +96,23 @@ export function instanceFromFlags(
     throw new ConfigError(`--${missing?.[0] ?? 'service'}: required unless --file is set`);
   }
   const checks = checksFromFlags(flags, { host: clean.host, port }, context);
-  const instance: Instance = {
-    service_name: service,
+  const converted: Readonly<Record<string, unknown>> = {
+    ...flags,
+    namespace,
     host: clean.host,
-    port,
-    tags: [...(flags.tag ?? [])],
-    metadata: Object.fromEntries((flags.meta ?? []).map(metadataPair)),
-    ...(flags.namedPort === undefined
-      ? {}
-      : { ports: Object.fromEntries(flags.namedPort.map(namedPort)) }),
-    ...(namespace === undefined ? {} : { namespace }),
-    ...(flags.status === undefined ? {} : { status: STATUSES[flags.status] }),
-    ...(flags.zone === undefined ? {} : { zone: flags.zone }),
-    ...(flags.region === undefined ? {} : { region: flags.region }),
-    ...(flags.serviceVersion === undefined ? {} : { version: flags.serviceVersion }),
-    ...(flags.weight === undefined ? {} : { weight: flags.weight }),
-    ...(flags.ttlMs === undefined ? {} : { ttl_ms: flags.ttlMs }),
-    ...(flags.permanent === undefined ? {} : { permanent: true }),
-    ...(checks.length === 0 ? {} : { checks }),
-    ...(flags.deregisterAfterMs === undefined
-      ? {}
-      : { deregister_after_ms: flags.deregisterAfterMs }),
+    tag: flags.tag ?? [],
+    meta: Object.fromEntries((flags.meta ?? []).map(metadataPair)),
+    namedPort: flags.namedPort && Object.fromEntries(flags.namedPort.map(namedPort)),
+    status: flags.status?.toUpperCase(),
+    check: flags.check && checks,
   };
+  const fields = INSTANCE_FIELDS.map(({ name, flag }) => [
+    name,
+    flag && converted[camelCase(flag)],
+  ]);
+  const instance: Instance = Object.fromEntries(fields.filter(([, value]) => value !== undefined));
   return { ...instance, instance_id: flags.id ?? idOf(instance) };
 }
-
-const STATUSES = { starting: 'STARTING', healthy: 'HEALTHY', draining: 'DRAINING' } as const;
 
 function metadataPair(text: string): readonly [string, string] {
   const equals = text.indexOf('=');

@@ -19,6 +19,9 @@ import {
   instanceFromFlags,
   instancesFromFile,
 } from './instance-input.ts';
+import { camelCase } from '../../lib/camel-case.ts';
+import { CHECK_FIELDS } from '../../model/instance/check-fields.ts';
+import { INSTANCE_FIELDS } from '../../model/instance/instance-fields.ts';
 
 /** Instances are described either by flags or by --file. */
 export interface InstanceSourceFlags extends InstanceFlags {
@@ -81,21 +84,13 @@ export function readInstances(
   idOf?: IdSource,
 ): readonly InstanceSpec[] {
   if (flags.file === undefined) return [instanceFromFlags(flags, flags.namespace, context, idOf)];
-  const names = ['service', 'host', 'port', 'id', 'status', 'tag', 'meta', 'namedPort', 'zone'];
   const conflict = [
-    ...names,
-    'region',
-    'serviceVersion',
-    'weight',
-    'ttlMs',
-    'permanent',
-    ...Object.keys(flags).filter((name) => name.startsWith('check')),
-    'deregisterAfterMs',
-  ].find((name) => name in flags);
+    ...INSTANCE_FIELDS.map(({ flag }) => flag),
+    ...CHECK_FIELDS.map(({ flag }) => flag?.[0]),
+  ].find((flag) => flag && flag !== '--namespace' && camelCase(flag) in flags);
   if (conflict !== undefined) {
-    const flag = conflict.replaceAll(/[A-Z]/g, (letter) => `-${letter.toLowerCase()}`);
     throw new ConfigError(
-      `--${flag}: cannot be combined with --file, which defines the whole instance`,
+      `${conflict}: cannot be combined with --file, which defines the whole instance`,
     );
   }
   return instancesFromFile(flags.file, flags.namespace, context, idOf);

@@ -1,23 +1,10 @@
 // Maps request field names in server errors to the flags and arguments that the user typed.
 import { type DetailedError, problemOf } from '../../model/error-catalogue.ts';
+import { CHECK_FIELDS } from '../../model/instance/check-fields.ts';
+import { INSTANCE_FIELDS } from '../../model/instance/instance-fields.ts';
 
-const INSTANCE_FLAGS: Readonly<Record<string, string>> = {
-  namespace: '--namespace',
-  service_name: '--service',
-  instance_id: '--id',
-  host: '--host',
-  port: '--port',
-  metadata: '--meta',
-  tags: '--tag',
-  version: '--service-version',
-  region: '--region',
-  zone: '--zone',
-  weight: '--weight',
-  ports: '--named-port',
-  ttl_ms: '--ttl-ms',
-  checks: '--check',
-  deregister_after_ms: '--deregister-after-ms',
-};
+const INSTANCE_FLAGS = Object.fromEntries(INSTANCE_FIELDS.map(({ name, flag }) => [name, flag]));
+const CHECK_FLAGS = Object.fromEntries(CHECK_FIELDS.map(({ name, flag }) => [name, flag?.[0]]));
 
 const REQUEST_FLAGS: Readonly<Record<string, string>> = {
   namespace: '--namespace',
@@ -43,23 +30,6 @@ const REQUEST_FLAGS: Readonly<Record<string, string>> = {
   'member.node_id': 'id',
   'member.peer_address': 'peer_addr',
   'member.client_address': 'client_addr',
-};
-
-/** The check fields that have a flag of their own. */
-const CHECK_FLAGS: Readonly<Record<string, string>> = {
-  name: '--check-name',
-  interval_ms: '--check-interval-ms',
-  timeout_ms: '--check-timeout-ms',
-  failures_to_unhealthy: '--check-failures',
-  successes_to_healthy: '--check-successes',
-  method: '--check-method',
-  headers: '--check-header',
-  host: '--check-host',
-  expected_statuses: '--check-status',
-  body_contains: '--check-body',
-  tls_verify: '--check-tls-verify',
-  tls_ca: '--check-tls-ca',
-  tls_server_name: '--check-tls-server-name',
 };
 
 /**

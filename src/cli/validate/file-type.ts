@@ -1,6 +1,6 @@
 // Recognizes which command a file is meant for, by its field names.
 import { fields } from '../../config/schema.ts';
-import { INSTANCE_FIELDS } from '../../input/instance-definition.ts';
+import { INSTANCE_READERS } from '../../input/instance-definition.ts';
 import { protoName } from '../../input/named-fields.ts';
 import { isRawMap, parseRawDocuments, type RawValue } from '../../input/raw-value.ts';
 import { nearestWord } from '../../lib/nearest-word.ts';
@@ -10,7 +10,7 @@ export type FileType = (typeof FILE_TYPES)[number];
 
 const FIELD_NAMES: Readonly<Record<FileType, readonly string[]>> = {
   instances: [
-    ...Object.keys(INSTANCE_FIELDS),
+    ...Object.keys(INSTANCE_READERS),
     ...'instances instance services service check id address'.split(' '),
   ],
   definitions: `name namespace version status ports selector split failover min_healthy definitions

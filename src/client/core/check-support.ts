@@ -4,6 +4,13 @@ import type { HealthCheck } from '../../schema/gen/rollcall/v1/HealthCheck.ts';
 import type { Instance } from '../../schema/gen/rollcall/v1/Instance.ts';
 import { ClientError } from './client-error.ts';
 import type { RegistryCalls } from './registry-api.ts';
+import {
+  CHECK_FIELDS,
+  CHECK_KINDS,
+  KIND_NAMES,
+  kindOf,
+} from '../../model/instance/check-fields.ts';
+import { INSTANCE_FIELDS } from '../../model/instance/instance-fields.ts';
 
 /** A field or feature, and the command level that introduced it. */
 export interface Requirement {
@@ -11,43 +18,31 @@ export interface Requirement {
   readonly level: number;
 }
 
-/** The level of each newer field of a check or of its target. */
-const CHECK_FIELDS: Readonly<Record<string, number>> = {
-  expected_statuses: 9,
-  body_contains: 9,
-  tls_verify: 9,
-  tls_ca: 9,
-  tls_server_name: 9,
-  reported: 12,
-  initial_status: 12,
-  address: 12,
-  deregister_after_ms: 12,
-  body: 12,
-  max_redirects: 12,
-  warning_statuses: 12,
-};
-const INSTANCE_FIELDS: Readonly<Record<string, number>> = { permanent: 12, origin: 12 };
-/** The level at which a cluster supports all of these fields. */
-export const ALL_FIELDS_LEVEL = Math.max(...Object.values({ ...CHECK_FIELDS, ...INSTANCE_FIELDS }));
+type Levels = readonly { readonly name: string; readonly level?: number }[];
+
+const CHECK_LEVELS: Levels = [
+  ...KIND_NAMES.map((name) => ({ name, ...CHECK_KINDS[name] })),
+  ...CHECK_FIELDS,
+];
+/** The level at which a cluster supports all fields. */
+export const ALL_FIELDS_LEVEL = Math.max(
+  ...[...CHECK_LEVELS, ...INSTANCE_FIELDS].map(({ level = 0 }) => level),
+);
 
 const STATUS_TIMEOUT_MS = 3000;
 /** A new cluster starts at level 1, and raises it shortly after its first election. */
 const RETRY_MS = 250;
 
 /** Fields with their default value need no support. */
-const requirementsOf = (
-  message: object,
-  levels: Readonly<Record<string, number>>,
-  of: string,
-): readonly Requirement[] =>
-  Object.entries(message).flatMap(([name, value]) => {
-    const level = levels[name];
+const requirementsOf = (message: object, fields: Levels, of: string): readonly Requirement[] =>
+  fields.flatMap(({ name, level }) => {
+    const value: unknown = Reflect.get(message, name);
     const isSet = Boolean(value) && value !== 'CHECK_STATUS_UNSPECIFIED';
-    return level !== undefined && isSet ? [{ feature: `${name} of ${of}`, level }] : [];
+    return level && isSet ? [{ feature: `${name} of ${of}`, level }] : [];
   });
 
 const checkRequirements = (check: HealthCheck): readonly Requirement[] =>
-  requirementsOf({ ...check, ...(check.http ?? check.grpc) }, CHECK_FIELDS, 'a check');
+  requirementsOf({ ...check, ...check[kindOf(check)] }, CHECK_LEVELS, 'a check');
 
 /** Rejects unless every node knows all fields of these instances and their checks. */
 export async function requireFieldSupport(

@@ -1,7 +1,5 @@
 // Health checks as an application defines them, converted to rollcall.v1.HealthCheck.
-import type { GrpcCheck } from '../../schema/gen/rollcall/v1/GrpcCheck.ts';
 import type { HealthCheck } from '../../schema/gen/rollcall/v1/HealthCheck.ts';
-import type { HttpCheck } from '../../schema/gen/rollcall/v1/HttpCheck.ts';
 import { parseInteger } from '../core/number-field.ts';
 import {
   ignoreIfInvalid,
@@ -9,6 +7,16 @@ import {
   warnInvalidOption,
   warnUnknownOptions,
 } from '../core/option-names.ts';
+import {
+  appliesTo,
+  CHECK_FIELDS,
+  type CheckField,
+  type CheckFieldType,
+  type CheckKind,
+  KIND_NAMES,
+  kindOf,
+} from '../../model/instance/check-fields.ts';
+import type { CamelCase } from '../../schema/messages.ts';
 
 /** `warning` keeps the instance in rotation, and `critical` takes it out. */
 export type CheckStatus = 'passing' | 'warning' | 'critical';
@@ -80,63 +88,17 @@ interface Target {
   readonly tls: boolean;
 }
 
-/** If a check sets several kinds, the first of these is used. */
-const KINDS = ['http', 'grpc', 'tcp', 'reported'] as const;
-const HTTP_ONLY = [
-  'method',
-  'headers',
-  'host',
-  'expectedStatuses',
-  'warningStatuses',
-  'body',
-  'maxRedirects',
-  'bodyContains',
-] as const;
-const TLS_ONLY = ['tls', 'tlsVerify', 'tlsCa', 'tlsServerName'] as const;
-const PROBE_ONLY = [
-  'address',
-  'port',
-  'intervalMs',
-  'timeoutMs',
-  'failuresToUnhealthy',
-  'successesToHealthy',
-] as const;
-const NOT_APPLICABLE = {
-  http: ['ttlMs'],
-  grpc: ['ttlMs', ...HTTP_ONLY],
-  tcp: ['ttlMs', ...HTTP_ONLY, ...TLS_ONLY],
-  reported: [...PROBE_ONLY, ...HTTP_ONLY, ...TLS_ONLY],
-} as const;
 const STATUSES = { passing: 'PASSING', warning: 'WARNING', critical: 'CRITICAL' } as const;
-const CHECK_OPTIONS = {
-  http: true,
-  tcp: true,
-  grpc: true,
-  reported: true,
-  ttlMs: true,
-  initialStatus: true,
-  deregisterAfterMs: true,
-  address: true,
-  name: true,
-  port: true,
-  intervalMs: true,
-  timeoutMs: true,
-  failuresToUnhealthy: true,
-  successesToHealthy: true,
-  method: true,
-  headers: true,
-  host: true,
-  expectedStatuses: true,
-  warningStatuses: true,
-  body: true,
-  maxRedirects: true,
-  bodyContains: true,
-  tls: true,
-  tlsVerify: true,
-  tlsCa: true,
-  tlsServerName: true,
-} as const;
-const MAX_UINT32 = 2 ** 32 - 1;
+
+/** Compilation fails here if Check lacks a field of the table. */
+function optionOf({ name, key }: CheckField): keyof Check {
+  if (name === 'path') return 'http';
+  return name === 'service' ? 'grpc' : (key as CamelCase<typeof name>);
+}
+
+const CHECK_OPTIONS = Object.fromEntries(
+  [...KIND_NAMES, ...CHECK_FIELDS.map(optionOf)].map((option) => [option, true]),
+) as Record<keyof Check, true>;
 
 /**
  * Throws a TypeError that names the field, or warns of an optional one. The registry validates the
@@ -145,34 +107,27 @@ const MAX_UINT32 = 2 ** 32 - 1;
 export function toCheckProto(given: string | Check, target: Target): HealthCheck {
   const check = typeof given === 'string' ? parseCheck(given, target) : given;
   warnUnknownOptions(check, CHECK_OPTIONS);
-  const kind = kindOf(check);
-  const numberOf = (field: keyof Check, max = MAX_UINT32): number =>
-    parseInteger(`check.${field}`, check[field] ?? 0, 0, max);
-  const { initialStatus } = check;
-  const status =
-    initialStatus === undefined
-      ? undefined
-      : ignoreIfInvalid(() => toStatusProto('check.initialStatus', initialStatus));
-  const general = {
-    name: optionalString(check, 'name'),
-    deregister_after_ms: ignoreIfInvalid(() => numberOf('deregisterAfterMs')) ?? 0,
-    ...(status === undefined ? {} : { initial_status: status }),
-  };
-  if (kind === 'reported') return { ...general, reported: { ttl_ms: numberOf('ttlMs') } };
-  const port = numberOf('port', 65_535);
-  const common = {
-    ...general,
-    address: optionalString(check, 'address'),
-    interval_ms: numberOf('intervalMs'),
-    timeout_ms: numberOf('timeoutMs'),
-    failures_to_unhealthy: numberOf('failuresToUnhealthy'),
-    successes_to_healthy: numberOf('successesToHealthy'),
-  };
-  if (kind === 'tcp') return { ...common, tcp: { port } };
-  const tls = tlsFields(check, target.tls && (port === 0 || port === target.port));
-  return kind === 'http'
-    ? { ...common, http: { port, ...httpFields(check), ...tls } }
-    : { ...common, grpc: { port, service: stringField(check, 'grpc'), ...tls } };
+  const kind = chooseKind(check);
+  const probe: Record<string, unknown> = {};
+  const message: Record<string, unknown> = { [kind]: probe };
+  // The table lists `port` before `tls`, and `tls` before the fields that need it.
+  for (const field of CHECK_FIELDS.filter((one) => appliesTo(one, kind))) {
+    const option = optionOf(field);
+    const isIgnored = field.needs === 'tls' && probe['tls'] !== true;
+    if (isIgnored && Boolean(check[option]))
+      warnIgnoredOption(`check.${option} is ignored without TLS: set check.tls`);
+    const convert = (value?: unknown): unknown => CONVERTERS[field.type](`check.${option}`, value);
+    const parse = (): unknown => convert(isIgnored ? undefined : check[option]);
+    // With TLS, invalid values are errors, because ignoring one would turn verification off.
+    let value = field.isStrict ? parse() : (ignoreIfInvalid(parse) ?? convert());
+    if (option === 'tls' && typeof check.tls !== 'boolean')
+      value = target.tls && (probe['port'] === 0 || probe['port'] === target.port);
+    if (value !== undefined) (kind in field.in ? probe : message)[field.name] = value;
+  }
+  if (Boolean(probe['tls_ca']) && check.tlsVerify === false) {
+    throw new TypeError('check.tlsCa: turns verification on: remove either it or tlsVerify: false');
+  }
+  return message;
 }
 
 /** Throws a TypeError that names `field`. */
@@ -186,7 +141,7 @@ export function checkNames(checks: readonly HealthCheck[]): readonly string[] {
   const taken = new Set(checks.map(({ name }) => name));
   return checks.map((check) => {
     if (check.name) return check.name;
-    const kind = KINDS.find((one) => check[one]) ?? 'tcp';
+    const kind = kindOf(check);
     let name: string = kind;
     for (let number = 2; taken.has(name); number++) name = `${kind}-${number}`;
     taken.add(name);
@@ -194,22 +149,43 @@ export function checkNames(checks: readonly HealthCheck[]): readonly string[] {
   });
 }
 
-function kindOf(check: Check): (typeof KINDS)[number] {
+/** If a check sets several kinds, the first is used. */
+function chooseKind(check: Check): CheckKind {
   const isSet = (field: keyof Check): boolean =>
     check[field] !== undefined && check[field] !== false;
-  const [kind, other] = KINDS.filter(isSet);
+  const [kind, other] = KIND_NAMES.filter(isSet);
   if (kind === undefined) throw new TypeError('check: must set http, tcp, grpc or reported');
   if (other !== undefined) {
     warnIgnoredOption(`check.${other} is ignored if check.${kind} is set: pass an array of checks`);
   }
-  for (const field of NOT_APPLICABLE[kind].filter(isSet)) {
+  for (const field of CHECK_FIELDS.filter((one) => !appliesTo(one, kind)).map(optionOf)) {
+    if (!isSet(field) || field === 'http' || field === 'grpc') continue;
     warnIgnoredOption(`check.${field} is ignored: it does not apply to a ${kind} check`);
   }
   return kind;
 }
 
-function httpFields(check: Check): HttpCheck {
-  const headers: unknown = check.headers ?? {};
+const toUint32 = (field: string, value: unknown): number =>
+  parseInteger(field, value ?? 0, 0, 2 ** 32 - 1);
+
+/** Each returns the protobuf default for undefined, and throws a TypeError that names `field`. */
+const CONVERTERS: Record<CheckFieldType, (field: string, value: unknown) => unknown> = {
+  text: toText,
+  name: toText,
+  address: toText,
+  pem: (field, value) =>
+    value instanceof Uint8Array ? new TextDecoder().decode(value) : toText(field, value),
+  statusCodes: (_field, value) => [(value as Check['expectedStatuses']) ?? []].flat().join(','),
+  port: (field, value) => parseInteger(field, value ?? 0, 0, 65_535),
+  count: toUint32,
+  milliseconds: toUint32,
+  boolean: toBoolean,
+  textMap: toHeaders,
+  checkStatus: (field, value) =>
+    value === undefined ? undefined : toStatusProto(field, value as CheckStatus),
+};
+
+function toHeaders(field: string, headers: unknown): object {
   // Also accepts a Map or a Headers object, which have no enumerable properties.
   const entries: [string, unknown][] =
     Symbol.iterator in Object(headers)
@@ -218,62 +194,22 @@ function httpFields(check: Check): HttpCheck {
   const pairs = entries.flatMap((entry) => {
     const [name, value] = Array.isArray(entry) ? entry : [];
     if (typeof value === 'string' || typeof value === 'number') return [[name, String(value)]];
-    warnInvalidOption(`check.headers${name === undefined ? '' : `.${name}`}: must be a string`);
+    warnInvalidOption(`${field}${name === undefined ? '' : `.${name}`}: must be a string`);
     return [];
   });
-  return {
-    path: stringField(check, 'http'),
-    method: optionalString(check, 'method'),
-    headers: Object.fromEntries(pairs),
-    host: optionalString(check, 'host'),
-    expected_statuses: [check.expectedStatuses ?? []].flat().join(','),
-    body_contains: optionalString(check, 'bodyContains'),
-    warning_statuses: [check.warningStatuses ?? []].flat().join(','),
-    body: optionalString(check, 'body'),
-    max_redirects:
-      ignoreIfInvalid(() =>
-        parseInteger('check.maxRedirects', check.maxRedirects ?? 0, 0, MAX_UINT32),
-      ) ?? 0,
-  };
+  return Object.fromEntries(pairs);
 }
 
-function tlsFields(check: Check, isTlsServer: boolean): GrpcCheck {
-  if (!(ignoreIfInvalid(() => booleanField(check, 'tls')) ?? isTlsServer)) {
-    for (const field of TLS_ONLY.filter((one) => one !== 'tls' && Boolean(check[one]))) {
-      warnIgnoredOption(`check.${field} is ignored without TLS: set check.tls`);
-    }
-    return { tls: false, tls_verify: false, tls_ca: '', tls_server_name: '' };
-  }
-  // With TLS, invalid values are errors, because ignoring one would turn verification off.
-  const ca =
-    check.tlsCa instanceof Uint8Array
-      ? new TextDecoder().decode(check.tlsCa)
-      : stringField(check, 'tlsCa');
-  if (ca !== '' && check.tlsVerify === false) {
-    throw new TypeError('check.tlsCa: turns verification on: remove either it or tlsVerify: false');
-  }
-  return {
-    tls: true,
-    tls_verify: booleanField(check, 'tlsVerify') ?? false,
-    tls_ca: ca,
-    tls_server_name: stringField(check, 'tlsServerName'),
-  };
+function toText(field: string, value: unknown): string {
+  const text = value ?? '';
+  if (typeof text === 'string') return text;
+  throw new TypeError(`${field}: must be a string`);
 }
 
-function stringField(check: Check, field: keyof Check): string {
-  const value = check[field] ?? '';
-  if (typeof value === 'string') return value;
-  throw new TypeError(`check.${field}: must be a string`);
-}
-
-const optionalString = (check: Check, field: keyof Check): string =>
-  ignoreIfInvalid(() => stringField(check, field)) ?? '';
-
-function booleanField(check: Check, field: keyof Check): boolean | undefined {
-  const value = check[field];
-  if (value === undefined || typeof value === 'boolean') return value;
+function toBoolean(field: string, value: unknown = false): boolean {
+  if (typeof value === 'boolean') return value;
   throw new TypeError(
-    `check.${field}: must be true or false, not ${value === null ? 'null' : typeof value}`,
+    `${field}: must be true or false, not ${value === null ? 'null' : typeof value}`,
   );
 }
 

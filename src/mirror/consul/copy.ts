@@ -13,6 +13,7 @@ import {
 import { DEFAULT_NAMESPACE } from '../../model/label.ts';
 import type { SourceRecord } from '../source.ts';
 import type { CatalogCheck, CatalogInstance, CatalogNode } from './responses.ts';
+import { NO_PROBES } from '../../model/instance/stored-check.ts';
 
 /** The mirror's name, as `rollcall mirrors` shows it. */
 export const CONSUL_MIRROR = 'consul';
@@ -105,10 +106,7 @@ function reportedCheck(check: CatalogCheck, serviceId: string): RegisteredCheck 
       name: checkLabel(id, serviceId),
       initialStatus: CHECK_STATUS[status],
       target: { kind: 'reported', ttlMs: 0 },
-      intervalMs: 0,
-      timeoutMs: 0,
-      failuresToUnhealthy: 0,
-      successesToHealthy: 0,
+      ...NO_PROBES,
     },
     details: {
       notes: shortText(notes, MAX_NOTES_BYTES) || undefined,

@@ -7,6 +7,7 @@ import { checkUnit, readMilliseconds } from '../values/duration.ts';
 import { InputError } from '../values/input-error.ts';
 import { integerReader, quoted } from '../values/fields.ts';
 import { cleanHost } from '../values/host.ts';
+import type { CheckKind } from './check-fields.ts';
 
 /** The address of the instance being checked. */
 export interface CheckedAddress {
@@ -14,7 +15,6 @@ export interface CheckedAddress {
   readonly port: number;
 }
 
-export type CheckKind = 'http' | 'tcp' | 'grpc' | 'reported';
 export type Target = Pick<HealthCheck, CheckKind>;
 
 interface CheckKeyword {
