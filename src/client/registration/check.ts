@@ -17,6 +17,8 @@ import {
   kindOf,
 } from '../../model/instance/check-fields.ts';
 import type { CamelCase } from '../../schema/messages.ts';
+import { parseLeniently } from '../../model/instance/check-text.ts';
+import { messageOf } from '../../lib/errors.ts';
 
 /** `warning` keeps the instance in rotation, and `critical` takes it out. */
 export type CheckStatus = 'passing' | 'warning' | 'critical';
@@ -213,30 +215,14 @@ function toBoolean(field: string, value: unknown = false): boolean {
   );
 }
 
-const LOOPBACK = ['localhost', '127.0.0.1', '[::1]'];
-
-/** Parses the forms of `--check`: `/healthz`, `https:8443/up`, `tcp:9000`, `grpcs:my.Service`. */
+/** Converts the forms of `--check` to options. */
 function parseCheck(text: string, target: Target): Check {
-  const plain = text.trim();
-  if (plain.startsWith('/')) return { http: plain };
-  if (plain === 'reported') return { reported: true };
-  const [, scheme = '', host, digits, rest = ''] =
-    /^(https?|tcp|grpcs?)(?:$|:(?:\/\/(\[.*?\]|[^:/]+):?)?(\d+(?=\/|$))?(.*)$)/i.exec(plain) ?? [];
-  if (host !== undefined && ![...LOOPBACK, target.host, `[${target.host}]`].includes(host)) {
-    const problem = `check: must target the instance's host, ${target.host}: omit ${host}`;
-    if (scheme !== 'http') throw new TypeError(problem);
-    // Version 0.2.0 accepted such a URL, and probed the instance.
-    warnIgnoredOption(`${problem} (the host and port of the URL are ignored)`);
-    return { http: rest || '/' };
+  try {
+    const { http, grpc, tcp, reported } = parseLeniently('check', text, target, warnIgnoredOption);
+    if (reported) return { reported: true, ttlMs: reported.ttl_ms ?? 0 };
+    const { path = '', service = '', ...options } = { ...http, ...grpc, ...tcp };
+    return { ...options, ...(http ? { http: path } : grpc ? { grpc: service } : { tcp: true }) };
+  } catch (cause) {
+    throw new TypeError(messageOf(cause), { cause });
   }
-  const protocol = scheme.toLowerCase();
-  const tls = protocol.endsWith('s') ? { tls: true } : {};
-  const port = digits === undefined ? {} : { port: Number(digits) };
-  if (protocol.startsWith('http') && (rest === '' || rest.startsWith('/'))) {
-    const urlPort = host === undefined ? {} : { port: protocol === 'https' ? 443 : 80 };
-    return { http: rest || '/', ...urlPort, ...port, ...tls };
-  }
-  if (protocol.startsWith('grpc')) return { grpc: rest.replace(/^\//, ''), ...port, ...tls };
-  if (protocol === 'tcp' && rest === '') return { tcp: true, ...port };
-  throw new TypeError(`check: invalid value "${text}": use /healthz, tcp or grpc:my.Service`);
 }

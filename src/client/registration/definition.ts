@@ -23,7 +23,7 @@ export interface Definition {
   readonly port?: number;
   /**
    * Health checks: `/healthz`, `https:8443/healthz`, `tcp`, `grpc`, `grpc:my.Service`, `reported`,
-   * or a Check. Default: none, so heartbeats alone decide.
+   * any other shorthand of `--check`, or a Check. Default: none, so heartbeats alone decide.
    */
   readonly check?: string | Check | readonly (string | Check)[];
   readonly metadata?: Readonly<Record<string, string>>;

@@ -50,6 +50,44 @@ export function parseShorthand(path: string, text: string, instance: CheckedAddr
 }
 
 /**
+ * Like `parseShorthand`, for the SDK. Its releases accepted probable mistakes such as `/up,tcp`,
+ * `tcp:0` and `grpc:off`, so these keep their literal meaning and cause a warning.
+ */
+export function parseLeniently(
+  path: string,
+  text: string,
+  instance: CheckedAddress,
+  warn: (problem: string) => void,
+): Target {
+  try {
+    return parseShorthand(path, text, instance);
+  } catch (error) {
+    const plain = text.trim().replace(/^\//, 'http:0/');
+    const [, word = '', host, digits, rest = ''] =
+      /^(\w+):(?:\/\/(\[.*?\]|[^:/]+):?)?(\d+(?=\/|$))?(.*)$/s.exec(plain) ?? [];
+    const { kind, tls } = CHECK_KEYWORDS.get(word.toLowerCase()) ?? {};
+    if (kind && host !== undefined && !isOwnHost(host, instance)) {
+      const problem = `must target the instance's host, ${instance.host}: omit ${host}`;
+      if (word !== 'http') throw new InputError(path, problem);
+      // Version 0.2.0 accepted such a URL, and probed the instance.
+      warn(`${path}: ${problem} (the host and port of the URL are ignored)`);
+      return { http: { path: rest || '/' } };
+    }
+    const isHttp = kind === 'http' && /^(?:\/|$)/.test(rest);
+    if (!isHttp && kind !== 'grpc' && (kind !== 'tcp' || rest !== '')) throw error;
+    // The text may contain credentials, so the warning does not quote it.
+    warn(`${path}: this ${kind} check is taken literally, but --check and files reject it`);
+    const urlPort = tls ? 443 : 80;
+    const port = Number(digits ?? (isHttp && host !== undefined ? urlPort : 0));
+    const common = { port, ...(tls && { tls }) };
+    if (isHttp) return { http: { ...common, path: rest || '/' } };
+    return kind === 'tcp'
+      ? { tcp: common }
+      : { grpc: { ...common, service: rest.replace(/^\//, '') } };
+  }
+}
+
+/**
  * Parses the text after `http:`, or the value of the `http` field. `prefix` (such as `http:`) is
  * prepended to the fixes that errors suggest.
  */
@@ -116,7 +154,8 @@ function parseAddress(spec: CheckSpec): Address {
   const { path, text, prefix, kind, tls } = spec;
   const noAddress = { word: '', port: undefined };
   if (NO_ARGUMENT.test(text)) return { ...noAddress, tail: '' };
-  const separator = /[\s,]+(\w*)/.exec(text);
+  // A comma in a query string, as in /health?only=db,http, does not separate checks.
+  const separator = /[\s,]+(\w*)/.exec(text.replace(/\?\S*/, ''));
   if (separator !== null && CHECK_KEYWORDS.has((separator[1] ?? '').toLowerCase()))
     throw multipleChecksError(path);
   if (/\s/.test(text)) {
@@ -164,16 +203,24 @@ const portOf = ({ instance }: CheckSpec, { port }: Address): { readonly port?: n
  * Only the `address` field selects another host. Loopback is accepted as an alias, because other
  * registries run checks on the instance's host.
  */
-function checkSameHost({ path, instance, prefix }: CheckSpec, host: string, rest: Address): void {
-  const clean = cleanHost(host);
-  const name = clean.kind === 'host' ? clean.host : host;
+function isOwnHost(host: string, instance: CheckedAddress): boolean {
+  const name = hostName(host);
   const isLoopback =
     name === 'localhost' || name === '::1' || (isIP(name) === 4 && name.startsWith('127.'));
-  if (isLoopback || name === instance.host) return;
+  return isLoopback || name === hostName(instance.host);
+}
+
+function hostName(host: string): string {
+  const clean = cleanHost(host);
+  return clean.kind === 'host' ? clean.host : host.replace(/^\[(.*)\]$/, '$1');
+}
+
+function checkSameHost({ path, instance, prefix }: CheckSpec, host: string, rest: Address): void {
+  if (isOwnHost(host, instance)) return;
   const { port = '', tail } = rest;
   const fix = `${port === instance.port ? '' : port}${tail}`;
   throw new InputError(
     path,
-    `targets ${name}, but the check probes ${instance.host} unless it sets address: use ${prefix}${fix || instance.port}`,
+    `targets ${hostName(host)}, but the check probes ${instance.host} unless it sets address: use ${prefix}${fix || instance.port}`,
   );
 }
