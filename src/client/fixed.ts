@@ -15,6 +15,7 @@ import type { RegistryApi } from './core/registry-api.ts';
 import { warnUnknownOptions } from './core/option-names.ts';
 import { processRuntime } from './core/process.ts';
 import { Rollcall } from './rollcall.ts';
+import { DEFAULT_WEIGHT } from '../model/instance/defaults.ts';
 
 /** A `host:port` address, or an object with the address and further attributes. */
 export type FixedInstance = string | ({ readonly address: string } & FixedDetails);
@@ -48,7 +49,7 @@ function recordOf(name: string, instance: FixedInstance): Instance__Output {
     zone: true,
     weight: true,
   });
-  const { tags = [], metadata = {}, zone = '', weight = 100 }: FixedDetails = details;
+  const { tags = [], metadata = {}, zone = '', weight = DEFAULT_WEIGHT }: FixedDetails = details;
   const [endpoint = ''] = parseEndpoints(name, [address]);
   const { host, port } = splitAddress(endpoint);
   return {

@@ -5,8 +5,8 @@ import {
   type HealthCheck,
   type InstanceRecord,
   type RecordedResult,
-  redactPath,
 } from '../registry/index.ts';
+import { redactPath } from '../model/redact-secrets.ts';
 
 /**
  * Returns the path for an HTTP check, which is more informative than its name. The path is redacted

@@ -6,7 +6,7 @@ import type { RegisterItem } from '../../registry/index.ts';
 import { allocateTransient } from '../../registry/record-memory.ts';
 import { hostProblem } from '../../model/values/host.ts';
 import type { ApiLimits } from '../validation/limits.ts';
-import { defaultTtlMs, defaultWeight } from '../validation/instance.ts';
+import { defaultTtlMs, defaultWeight } from '../../model/instance/defaults.ts';
 import { MAX_PORT } from '../../model/values/text.ts';
 import {
   compareTexts,

@@ -10,7 +10,7 @@ import {
 } from '../../registry/index.ts';
 import type { MessageOf } from '../../schema/messages.ts';
 import { authorizeRead, viewOf } from '../auth/principal.ts';
-import { checkAgent } from '../validation/instance.ts';
+import { checkAgent } from '../../model/instance/instance-rules.ts';
 import { parseCurrentRead, parseNamespaceOrAll, parsePageSize } from '../validation/request.ts';
 import { defaultRead, type InputOf } from '../validation/request-types.ts';
 import { checkText, parseNamespace } from '../../model/values/text.ts';

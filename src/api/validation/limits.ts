@@ -1,5 +1,5 @@
 // The limits that the API layer enforces. Names, defaults and ranges are in config/limits.ts, and
-// in config/record-limits.ts for instance fields. node/ enforces the node's own limits.
+// in model/instance/record-limits.ts for instance fields. node/ enforces the node's own limits.
 import type { LimitName, Limits } from '../../config/limits.ts';
 
 /**

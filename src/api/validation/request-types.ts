@@ -1,8 +1,9 @@
 // Decoded but unvalidated requests, shared by all APIs and derived from the generated types. The
 // other modules in this folder turn them into commands and selectors.
 import { type Revision, revision } from '../../lib/ids.ts';
-import type { HealthCheck, RegisterItem } from '../../registry/index.ts';
+import type { RegisterItem } from '../../registry/index.ts';
 import type { CamelCase, Protos } from '../../schema/messages.ts';
+import type { BodyInput } from '../../model/instance/instance-rules.ts';
 
 /**
  * A request as a handler receives it: camelCase names, enums as numbers, and absent fields as 0, ''
@@ -47,30 +48,9 @@ export type InputOf<Name extends keyof Protos> = Input<Protos[Name]>;
 type Optional<T, Name extends keyof T> = Omit<T, Name> & Partial<Pick<T, Name>>;
 
 /** An Instance without the output-only fields, which the decoder skips. */
-export interface InstanceInput
-  extends Omit<
-    Optional<InputOf<'Instance'>, 'permanent' | 'origin'>,
-    | 'generation'
-    | 'revision'
-    | 'registeredAtMs'
-    | 'lastHeartbeatMs'
-    | 'maintenance'
-    | 'copyOf'
-    | 'condition'
-    | 'registeredWeight'
-    | 'checks'
-  > {
-  readonly registeredWeight?: number;
-  readonly checks: readonly HealthCheckInput[];
-}
-
-export interface HealthCheckInput
-  extends Omit<
-    Optional<InputOf<'HealthCheck'>, 'initialStatus' | 'address' | 'deregisterAfterMs'>,
-    'kind' | HealthCheck['target']['kind']
-  > {
-  /** Undefined if no check kind was set. */
-  readonly target: HealthCheck['target'] | undefined;
+export interface InstanceInput extends BodyInput {
+  readonly status: number;
+  readonly lifecycle: number;
 }
 
 /** AddMemberRequest.member, without the fields that the call ignores. */

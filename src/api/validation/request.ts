@@ -25,7 +25,7 @@ import type {
   SelectorInput,
   SetStatusInput,
 } from './request-types.ts';
-import { parseCheckStatus } from './checks.ts';
+import { parseCheckStatus } from '../../model/instance/check-rules.ts';
 import { lifecycleOfStatus, parseInstance } from './instance.ts';
 import {
   ALL_NAMESPACES,

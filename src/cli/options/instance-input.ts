@@ -24,6 +24,7 @@ import type { CliContext } from '../context.ts';
 import { warnOfIgnoredNamespace } from './namespace-warning.ts';
 import { camelCase } from '../../lib/camel-case.ts';
 import { INSTANCE_FIELDS } from '../../model/instance/instance-fields.ts';
+import { DEFAULT_TTL_MS, defaultInstanceId } from '../../model/instance/defaults.ts';
 
 /** The flags that need conversion. The others are copied as the field table names them. */
 export interface InstanceFlags extends CheckFlags {
@@ -37,18 +38,7 @@ export interface InstanceFlags extends CheckFlags {
   readonly namedPort?: readonly string[];
 }
 
-const MAX_ID_LENGTH = 128;
 const MAX_FILE_INSTANCES = 1000;
-
-/** Returns `SERVICE-HOST-PORT-` and 8 hex digits. A long host is truncated to fit the id limit. */
-export function defaultInstanceId(
-  instance: Instance,
-  randomHex: (bytes: number) => string,
-): string {
-  const tail = `-${instance.port ?? 0}-${randomHex(4)}`;
-  const head = `${instance.service_name ?? ''}-${instance.host ?? ''}`;
-  return head.slice(0, MAX_ID_LENGTH - tail.length) + tail;
-}
 
 /** Generates the id for an instance that has none. */
 export type IdSource = (instance: Instance) => string;
@@ -68,14 +58,13 @@ export function stableIds(
 ): IdSource {
   const occurrences = new Map<string, number>();
   return (instance) => {
-    if (!isStable(instance))
-      return defaultInstanceId(instance, (bytes) => context.randomHex(bytes));
+    if (!isStable(instance)) return defaultInstanceId(instance, context.randomHex(4));
     const { namespace, service_name: service, host, port } = instance;
     const address = JSON.stringify([namespace || DEFAULT_NAMESPACE, service, host, port]);
     const occurrence = occurrences.get(address) ?? 0;
     occurrences.set(address, occurrence + 1);
     const digest = createHash('sha256').update(`${address}${occurrence}`).digest();
-    return defaultInstanceId(instance, (bytes) => digest.toString('hex', 0, bytes));
+    return defaultInstanceId(instance, digest.toString('hex', 0, 4));
   };
 }
 
@@ -228,8 +217,6 @@ export const withDefaultTtl = (instance: InstanceSpec): InstanceSpec =>
   needsNoHeartbeat(instance) && !instance.permanent && !instance.origin?.agent
     ? { ...instance, ttl_ms: DEFAULT_TTL_MS }
     : instance;
-
-const DEFAULT_TTL_MS = 30_000;
 
 /** Formats host:port for display, with IPv6 addresses in brackets. */
 export function instanceAddress(instance: {

@@ -3,8 +3,10 @@
 import type { ReportCheckRequest } from '../../schema/gen/rollcall/v1/ReportCheckRequest.ts';
 import { ClientError } from '../core/client-error.ts';
 import type { RegistryCalls } from '../core/registry-api.ts';
-import { type CheckStatus, checkNames, toStatusProto } from './check.ts';
+import { type CheckStatus, toStatusProto } from './check.ts';
 import type { InstanceSpec } from './registration.ts';
+import { kindOf } from '../../model/instance/check-fields.ts';
+import { checkNames } from '../../model/instance/defaults.ts';
 
 export interface ReportOptions {
   /** The name of the check. Required only if the instance has several reported checks. */
@@ -60,7 +62,7 @@ export class CheckReports {
 
   #nameOf(given: string | undefined): string {
     const { checks = [] } = this.#instance;
-    const names = checkNames(checks).filter((_, position) => checks[position]?.reported);
+    const names = checkNames(checks, kindOf).filter((_, position) => checks[position]?.reported);
     const name = given ?? (names.length === 1 ? names[0] : undefined);
     if (name !== undefined && names.includes(name)) return name;
     throw new TypeError(

@@ -14,7 +14,6 @@ import {
   type CheckFieldType,
   type CheckKind,
   KIND_NAMES,
-  kindOf,
 } from '../../model/instance/check-fields.ts';
 import type { CamelCase } from '../../schema/messages.ts';
 import { parseLeniently } from '../../model/instance/check-text.ts';
@@ -136,19 +135,6 @@ export function toCheckProto(given: string | Check, target: Target): HealthCheck
 export function toStatusProto(field: string, status: CheckStatus): (typeof STATUSES)[CheckStatus] {
   if (Object.hasOwn(STATUSES, status)) return STATUSES[status];
   throw new TypeError(`${field}: invalid value "${status}": use passing, warning or critical`);
-}
-
-/** The names that the registry gives to these checks: by default http, http-2 and so on. */
-export function checkNames(checks: readonly HealthCheck[]): readonly string[] {
-  const taken = new Set(checks.map(({ name }) => name));
-  return checks.map((check) => {
-    if (check.name) return check.name;
-    const kind = kindOf(check);
-    let name: string = kind;
-    for (let number = 2; taken.has(name); number++) name = `${kind}-${number}`;
-    taken.add(name);
-    return name;
-  });
 }
 
 /** If a check sets several kinds, the first is used. */

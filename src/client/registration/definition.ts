@@ -7,6 +7,7 @@ import { parseInteger, parsePort } from '../core/number-field.ts';
 import { warnInvalidOption } from '../core/option-names.ts';
 import { type Check, toCheckProto } from './check.ts';
 import type { BoundAddress } from './server-address.ts';
+import { DEFAULT_TTL_MS, defaultInstanceId } from '../../model/instance/defaults.ts';
 
 export type { Check };
 
@@ -56,8 +57,6 @@ export interface DefinitionInput {
   readonly server?: object;
 }
 
-const DEFAULT_TTL_MS = 30_000;
-const MAX_ID_BYTES = 128;
 /** The uint32 maximum; the registry's own limits are lower. */
 const MAX_UINT32 = 2 ** 32 - 1;
 
@@ -81,8 +80,7 @@ export function buildInstance(input: DefinitionInput, random: string): InstanceS
   const { namespace, service, definition, bound } = input;
   const { host = bound.host } = definition;
   const port = parsePort('port', definition.port ?? bound.port);
-  const idSuffix = `-${port}-${random}`;
-  const idPrefix = `${validService(service)}-${host}`.slice(0, MAX_ID_BYTES - idSuffix.length);
+  const address = { service_name: validService(service), host, port };
   const { check = [], status, metadata = {}, tags = [], version = '' } = definition;
   const { region = '', zone = '', weight = 0, ports = {} } = definition;
   if (definition.weight === 0) {
@@ -96,7 +94,7 @@ export function buildInstance(input: DefinitionInput, random: string): InstanceS
   return {
     namespace,
     service_name: service,
-    instance_id: definition.id ?? `${idPrefix}${idSuffix}`,
+    instance_id: definition.id ?? defaultInstanceId(address, random),
     host,
     port,
     version,

@@ -9,7 +9,8 @@ import type { InstanceSpec } from '../registration/registration.ts';
 import { expectResult, generationFrom, type MemoryRegistry } from './memory-registry.ts';
 import { getInstance, listInstances, listServices } from './memory-lists.ts';
 import { explain, history } from './memory-history.ts';
-import { toCheckStatus, toRegisterItem } from './record-conversion.ts';
+import { toRegisterItem } from './record-conversion.ts';
+import { CHECK_STATUS_BY_NUMBER, CHECK_STATUS_NAMES } from '../../model/instance/stored-check.ts';
 
 export function memoryApi(memory: MemoryRegistry): RegistryApi {
   /** Responds asynchronously, like a network call. Rejects during a simulated outage. */
@@ -66,7 +67,7 @@ export function memoryApi(memory: MemoryRegistry): RegistryApi {
 }
 
 function register(memory: MemoryRegistry, instances: readonly InstanceSpec[], requestId: string) {
-  const items = instances.map(toRegisterItem);
+  const items = instances.map((instance) => toRegisterItem(instance));
   for (const { namespace, instanceId } of items) memory.recordHeartbeat(namespace, instanceId);
   const result = expectResult(
     memory.write({ kind: 'registerBatch', items }, requestId),
@@ -84,7 +85,8 @@ function reportCheck(memory: MemoryRegistry, request: ReportCheckRequest) {
   const { instance_id: instanceId = '', check = '', output = '' } = request;
   const namespace = request.namespace || 'default';
   const generation = generationFrom(request.generation);
-  const status = toCheckStatus(request.status) ?? 'unhealthy';
+  const number = CHECK_STATUS_NAMES.findIndex((name) => name === request.status);
+  const status = CHECK_STATUS_BY_NUMBER[number] ?? 'unhealthy';
   const body = {
     kind: 'reportCheck',
     namespace,

@@ -2,23 +2,24 @@
 import protobuf from 'protobufjs/minimal.js';
 import {
   summarizeBody,
-  type CheckStatus,
-  type CheckTarget,
+  decodeInstance,
   encodeBody,
-  type HealthCheck,
+  type InstanceBody,
   type InstanceRecord,
-  type Lifecycle,
   type RegisterItem,
   type Selector,
 } from '../../registry/index.ts';
 import { clientConstructors } from '../../schema/clients.ts';
 import type { CheckResult__Output } from '../../schema/gen/rollcall/v1/CheckResult.ts';
-import type { HealthCheck as ProtoCheck } from '../../schema/gen/rollcall/v1/HealthCheck.ts';
 import type { Instance__Output } from '../../schema/gen/rollcall/v1/Instance.ts';
 import type { Selector as ProtoSelector } from '../../schema/gen/rollcall/v1/Selector.ts';
 import { ClientError } from '../core/client-error.ts';
-import { checkNames } from '../registration/check.ts';
 import type { InstanceSpec } from '../registration/registration.ts';
+import { messageOf } from '../../lib/errors.ts';
+import { fillCheckDefaults, withDefaults } from '../../model/instance/defaults.ts';
+import { parseBody } from '../../model/instance/instance-rules.ts';
+import { type RecordLimits, recordLimitSpecs } from '../../model/instance/record-limits.ts';
+import { checkCount } from '../../model/values/text.ts';
 
 /** The protobuf tag of GetInstanceResponse.instance. */
 const INSTANCE_KEY = (2 << 3) | 2;
@@ -50,111 +51,43 @@ export const checkResults = ({ health }: InstanceRecord): CheckResult__Output[] 
     node_id: result?.nodeId ?? '',
   }));
 
-const LIFECYCLES = { SERVING: 'serving', STARTING: 'starting', DRAINING: 'draining' } as const;
+const LIMITS = Object.fromEntries(
+  Object.entries(recordLimitSpecs).map(([name, spec]) => [name, spec.default]),
+) as RecordLimits;
 
-/** Applies the API's defaults, but does not check its limits. */
-export function toRegisterItem(input: InstanceSpec): RegisterItem {
-  const { service_name: serviceName = '', instance_id: instanceId, host = '', port = 0 } = input;
-  if (serviceName === '' || host === '' || port === 0) {
+/**
+ * Applies a node's defaults and validation. An invalid instance only causes a warning, so that
+ * tests which register one keep passing. `overrides` take precedence over the defaults.
+ */
+export function toRegisterItem(
+  instance: InstanceSpec,
+  overrides: { ttlMs?: number } = {},
+): RegisterItem {
+  if (!instance.service_name || !instance.host || !instance.port) {
     const parts = { fate: 'final', status: 'INVALID_ARGUMENT' } as const;
     throw new ClientError('instance: needs service_name, host and port', parts);
   }
-  const namespace = input.namespace || 'default';
-  const names = checkNames(input.checks ?? []);
-  const checks = (input.checks ?? []).map((check, position) =>
-    toCheck(check, names[position] ?? ''),
-  );
-  const ttlMs = input.ttl_ms ?? 0;
-  const body = {
-    namespace,
-    serviceName,
-    instanceId,
-    host,
-    port,
-    checks,
-    ttlMs,
-    metadata: new Map(Object.entries(input.metadata ?? {})),
-    tags: [...new Set(input.tags)],
-    version: input.version ?? '',
-    region: input.region ?? '',
-    zone: input.zone ?? '',
-    weight: input.registered_weight || input.weight || 100,
-    ports: new Map(Object.entries(input.ports ?? {})),
-    deregisterAfterMs: input.deregister_after_ms ?? 0,
-    permanent: input.permanent ?? false,
-  };
-  const lifecycle: Lifecycle =
-    LIFECYCLES[(input.lifecycle ?? 'SERVING') as keyof typeof LIFECYCLES] ?? 'serving';
-  return {
-    namespace,
-    serviceName,
-    instanceId,
-    lifecycle,
-    ttlMs,
-    body: encodeBody(body),
-    ...summarizeBody(body),
-  };
+  const request = clientConstructors().Registry.service.Register.requestSerialize({ instance });
+  // The request has one field, whose tag takes one byte.
+  const input = decodeInstance(protobuf.Reader.create(request).skip(1).bytes());
+  const body = { ...parseOrWarn(input), ...overrides };
+  const { namespace, serviceName, instanceId, ttlMs } = body;
+  const item = { namespace, serviceName, instanceId, lifecycle: input.lifecycle, ttlMs };
+  return { ...item, body: encodeBody(body), ...summarizeBody(body) };
 }
 
-const CHECK_STATUSES: Readonly<Record<string, CheckStatus>> = {
-  PASSING: 'healthy',
-  WARNING: 'warning',
-  CRITICAL: 'unhealthy',
-};
-
-export const toCheckStatus = (status: ProtoCheck['initial_status'] = 0): CheckStatus | undefined =>
-  CHECK_STATUSES[status];
-
-function toCheck(check: ProtoCheck, name: string): HealthCheck {
-  const { address, deregister_after_ms: deregisterAfterMs, reported } = check;
-  const initialStatus = toCheckStatus(check.initial_status);
-  const general = {
-    name,
-    ...(initialStatus ? { initialStatus } : {}),
-    ...(address ? { address } : {}),
-    ...(deregisterAfterMs ? { deregisterAfterMs } : {}),
-  };
-  if (reported) {
-    const target = { kind: 'reported', ttlMs: reported.ttl_ms ?? 0 } as const;
-    return {
-      ...general,
-      target,
-      intervalMs: 0,
-      timeoutMs: 0,
-      failuresToUnhealthy: 0,
-      successesToHealthy: 0,
-    };
+function parseOrWarn(input: InstanceBody): InstanceBody {
+  try {
+    const body = parseBody('instance', input, LIMITS);
+    checkCount('instance', encodeBody(body).length, 'bytes', LIMITS.recordBytes);
+    return body;
+  } catch (error) {
+    process.emitWarning(`rollcall: a node would reject this registration: ${messageOf(error)}`, {
+      code: 'ROLLCALL_INVALID_INSTANCE',
+    });
+    fillCheckDefaults(input.checks, LIMITS);
+    return withDefaults(input, input.checks, LIMITS);
   }
-  return {
-    ...general,
-    target: targetOf(check),
-    intervalMs: check.interval_ms || 10_000,
-    timeoutMs: check.timeout_ms || 2000,
-    failuresToUnhealthy: check.failures_to_unhealthy || 3,
-    successesToHealthy: check.successes_to_healthy || 2,
-  };
-}
-
-function targetOf({ http, tcp, grpc }: ProtoCheck): CheckTarget {
-  const input = http ?? grpc;
-  if (!input) return { kind: 'tcp', port: tcp?.port ?? 0 };
-  const { port = 0, tls = false, tls_ca: tlsCa = '', tls_server_name: tlsServerName = '' } = input;
-  const tlsVerify = input.tls_verify === true || tlsCa !== '';
-  const common = { port, tls, tlsVerify, tlsCa, tlsServerName };
-  if (!http) return { ...common, kind: 'grpc', service: grpc?.service ?? '' };
-  return {
-    ...common,
-    kind: 'http',
-    path: http.path || '/',
-    method: http.method?.toUpperCase() || 'GET',
-    headers: new Map(Object.entries(http.headers ?? {})),
-    host: http.host ?? '',
-    expectedStatuses: http.expected_statuses ?? '',
-    bodyContains: http.body_contains ?? '',
-    body: http.body ?? '',
-    maxRedirects: http.max_redirects ?? 0,
-    warningStatuses: http.warning_statuses ?? '',
-  };
 }
 
 export const toSelector = (input: ProtoSelector): Selector => ({

@@ -62,11 +62,9 @@ export function testRegistry(): TestRegistry {
       const definition = { ...rest, ttlMs };
       const random = (++counter).toString(16).padStart(8, '0');
       const spec = buildInstance({ namespace, service, definition, bound: { host, port } }, random);
+      const items = [toRegisterItem(spec, { ttlMs: spec.ttl_ms ?? 0 })];
       memory.recordHeartbeat(namespace, spec.instance_id);
-      expectResult(
-        memory.write({ kind: 'registerBatch', items: [toRegisterItem(spec)] }),
-        'registered',
-      );
+      expectResult(memory.write({ kind: 'registerBatch', items }), 'registered');
       memory.startChecks(namespace, spec.instance_id);
       return spec.instance_id;
     },

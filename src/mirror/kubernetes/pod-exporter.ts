@@ -14,6 +14,7 @@ import {
   STATE_RANK,
 } from './objects.ts';
 import type { Store } from './reflector.ts';
+import { DEFAULT_WEIGHT } from '../../model/instance/defaults.ts';
 
 export interface PodExporterOptions {
   readonly sink: Pick<SourceSink, 'beginSnapshot' | 'put' | 'remove' | 'endSnapshot'>;
@@ -46,7 +47,6 @@ interface Listing {
  * slice. A pod that is in no slice in between, or lacks the main port, keeps its record this long.
  */
 const REDISTRIBUTION_MS = 2000;
-const DEFAULT_WEIGHT = 100;
 const ADDRESS_TYPES = ['IPv4', 'IPv6', 'FQDN'];
 const LIFECYCLES = { ready: 'SERVING', notReady: 'STARTING', terminating: 'DRAINING' } as const;
 /** The labels that the controller adds to those of the Service, and Rollcall's reserved key. */

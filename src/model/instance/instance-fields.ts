@@ -46,9 +46,9 @@ const TABLE = {
 } as const satisfies Record<keyof Instance, Description>;
 type Table = typeof TABLE;
 
-export const INSTANCE_FIELDS = Object.entries<Description & Table[keyof Table]>(TABLE).map(
-  ([name, row]) => ({ name, ...row }),
-);
+export const INSTANCE_FIELDS = Object.entries<Description & Pick<Table[keyof Table], 'type'>>(
+  TABLE,
+).map(([name, row]) => ({ name, ...row }));
 
 /** The names of the fields whose description matches. */
 type Named<Match> = {

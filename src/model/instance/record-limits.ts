@@ -178,3 +178,5 @@ export const recordLimitSpecs = {
     help: 'maximum custom headers per HTTP check',
   },
 } as const satisfies Record<string, LimitSpec>;
+
+export type RecordLimits = Readonly<Record<keyof typeof recordLimitSpecs, number>>;

@@ -170,12 +170,16 @@ export function parseTags(
   tags: readonly string[],
   limits: { readonly count: number; readonly bytes: number },
 ): readonly string[] {
-  for (const [position, tag] of tags.entries()) {
-    if (tag === '' || tag.length * 3 > limits.bytes || hasToken(tag)) {
-      checkRequiredText(`${field}[${position}]`, tag, limits.bytes);
-    }
-  }
+  checkTags(field, tags, limits.bytes);
   const distinct = tags.length > 1 ? [...new Set(tags)] : tags;
   checkCount(field, distinct.length, 'tags', limits.count);
   return distinct;
+}
+
+export function checkTags(field: string, tags: readonly string[], maxBytes: number): void {
+  for (const [position, tag] of tags.entries()) {
+    if (tag === '' || tag.length * 3 > maxBytes || hasToken(tag)) {
+      checkRequiredText(`${field}[${position}]`, tag, maxBytes);
+    }
+  }
 }

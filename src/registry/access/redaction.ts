@@ -6,12 +6,7 @@ import type { Selector } from '../selector.ts';
 import type { HealthCheck, InstanceRecord } from '../types.ts';
 import type { Grant } from './grant.ts';
 import { canSee, type View, viewOf } from './view.ts';
-
-/**
- * The placeholder for a header value, query string or body in responses. Registrations that contain
- * it are rejected.
- */
-export const REDACTED = '[redacted]';
+import { REDACTED, redactPath } from '../../model/redact-secrets.ts';
 
 /**
  * Returns the services whose check credentials a principal may read, or undefined for all services
@@ -46,12 +41,6 @@ export function redact(record: InstanceRecord, scope: View | undefined): Instanc
   encoded.set(body);
   encoded.set(registryFields, body.length);
   return { ...record, encoded, encodedFrom: 0, bodyLength: body.length };
-}
-
-/** The path of an HTTP check without the content of its query string. */
-export function redactPath(path: string): string {
-  const query = path.indexOf('?') + 1;
-  return query === 0 || query === path.length ? path : path.slice(0, query) + REDACTED;
 }
 
 const hasCredentials = ({ target }: HealthCheck): boolean =>

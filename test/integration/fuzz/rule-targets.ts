@@ -1,5 +1,5 @@
 // Fuzz targets for the cost of validating access rules and health checks.
-import { parseChecks } from '../../../src/api/validation/checks.ts';
+import { parseChecks } from '../../../src/model/instance/check-rules.ts';
 import { RegistryError } from '../../../src/model/registry-error.ts';
 import { EMPTY_HTTP_TARGET, type HttpTarget } from '../../../src/registry/index.ts';
 import { normalizePem } from '../../../src/lib/pem.ts';

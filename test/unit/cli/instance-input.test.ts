@@ -1,12 +1,9 @@
 // Building instances from flags and files.
 import { describe, expect, test } from 'vitest';
-import {
-  defaultInstanceId,
-  instanceFromFlags,
-  instancesFromFile,
-} from '../../../src/cli/options/instance-input.ts';
+import { instanceFromFlags, instancesFromFile } from '../../../src/cli/options/instance-input.ts';
 import { ConfigError } from '../../../src/config/config-error.ts';
 import { FakeContext } from '../../support/cli-context.ts';
+import { defaultInstanceId } from '../../../src/model/instance/defaults.ts';
 
 function fromFile(text: string, namespace?: string) {
   const context = new FakeContext();
@@ -59,9 +56,8 @@ describe('flags', () => {
 
   test('accept check shorthands, and explain an invalid one', () => {
     const flags = { service: 's', host: 'h', port: 80, check: ['http:/up', 'tcp', 'grpc:a.B'] };
-    expect(
-      instanceFromFlags({ ...flags, deregisterAfterMs: 5 }, undefined, new FakeContext()),
-    ).toMatchObject({
+    const withTimeout = { ...flags, deregisterAfterMs: 5 };
+    expect(instanceFromFlags(withTimeout, undefined, new FakeContext())).toMatchObject({
       checks: [{ http: { path: '/up' } }, { tcp: {} }, { grpc: { service: 'a.B' } }],
       deregister_after_ms: 5,
     });
@@ -112,7 +108,7 @@ describe('flags', () => {
   test('keep the id within its limit for a long host', () => {
     const id = defaultInstanceId(
       { service_name: 's', host: 'h'.repeat(253), port: 65_535 },
-      () => 'abcdef01',
+      'abcdef01',
     );
     expect(id).toHaveLength(128);
     expect(id).toMatch(/^s-h+-65535-abcdef01$/);

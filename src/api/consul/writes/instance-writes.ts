@@ -22,15 +22,7 @@ const LIFECYCLES = { serving: 1, starting: 2, draining: 3 } as const;
 
 export function instanceInput(registration: Registration): InstanceInput {
   const instance = instanceOf(registration);
-  return {
-    status: 0,
-    ...instance,
-    lifecycle: LIFECYCLES[instance.lifecycle],
-    checks: instance.checks.map((check) => ({
-      ...check,
-      initialStatus: CHECK_STATUS_BY_NUMBER.indexOf(check.initialStatus),
-    })),
-  };
+  return { status: 0, ...instance, lifecycle: LIFECYCLES[instance.lifecycle] };
 }
 
 /** Registers the instance if `before` is still the current record, or if there still is none. */

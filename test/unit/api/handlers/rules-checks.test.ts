@@ -1,7 +1,6 @@
 // Validation of active health checks: defaults, invalid input and error messages.
 import { describe, expect, test } from 'vitest';
-import type { HealthCheckInput } from '../../../../src/api/validation/request-types.ts';
-import { parseChecks } from '../../../../src/api/validation/checks.ts';
+import { parseChecks } from '../../../../src/model/instance/check-rules.ts';
 import {
   EMPTY_GRPC_TARGET,
   EMPTY_HTTP_TARGET,
@@ -10,6 +9,7 @@ import {
 } from '../../../../src/registry/index.ts';
 import { defaultLimits } from '../../../support/default-limits.ts';
 import { cert, key } from '../../probes/certificate.ts';
+import type { HealthCheckInput } from '../../../../src/model/instance/check-rules.ts';
 
 const tcp: CheckTarget = { kind: 'tcp', port: 0 };
 const grpc: CheckTarget = EMPTY_GRPC_TARGET;
