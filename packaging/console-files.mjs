@@ -6,6 +6,7 @@ import {
   readFileSync,
   renameSync,
   rmdirSync,
+  rmSync,
   writeFileSync,
 } from 'node:fs';
 import { basename, join } from 'node:path';
@@ -26,6 +27,8 @@ export function assembleConsole(folder) {
   // tsc writes console/, lib/ and model/. The page's import map redirects to the last two, and
   // model/ is renamed because the console has a folder of that name.
   renameSync(join(folder, 'model'), join(folder, 'shared'));
+  // The console uses only the types of schema/.
+  rmSync(join(folder, 'schema'), { recursive: true });
   const nested = join(folder, 'console');
   for (const name of readdirSync(nested)) renameSync(join(nested, name), join(folder, name));
   rmdirSync(nested);

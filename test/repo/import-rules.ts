@@ -23,7 +23,7 @@ export const FOLDERS: Readonly<Record<string, readonly string[]>> = {
   transport: ['ports', 'raft', 'registry', 'net/grpc', 'net/http2', 'net/tls', 'telemetry', 'lib'],
   probes: ['ports', 'registry', 'net/grpc', 'lib'],
   // Runs in browsers, so its type check rejects the modules of lib that need Node.
-  console: ['lib'],
+  console: ['schema', 'lib'],
   explain: ['registry', 'lib'],
   consul: ['input', 'schema', 'registry', 'lib'],
   api: [

@@ -14,6 +14,7 @@ const itemOf = (more: Partial<HistoryEntry>) =>
     from: '',
     reason: '',
     change: put(failing),
+    what: '',
     ...more,
   });
 

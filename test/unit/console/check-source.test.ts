@@ -1,8 +1,17 @@
 // The state, schedule and source of probed, initial and reported check results.
 import { expect, test } from 'vitest';
 import { checkSchedule, checkSource, checkState } from '../../../src/console/model/check-source.ts';
+import type { HealthCheck } from '../../../src/console/model/messages.ts';
 
-const result = { name: 'a', status: 'unhealthy', output: '', since_ms: '1', node_id: '' } as const;
+const result = {
+  name: 'a',
+  status: 'unhealthy',
+  output: '',
+  since_ms: '1',
+  checked_at_ms: '1',
+  node_id: '',
+} as const;
+const checkOf = (fields: object): HealthCheck => ({ name: 'a', ...fields }) as HealthCheck;
 
 test.for([
   [{ node_id: 'n2' }, { address: 'db' }, /^n2, probes db$/],
@@ -13,7 +22,7 @@ test.for([
   [{}, { reported: { ttl_ms: 30_000 } }, /^reported by the client, TTL 30 ?s$/],
   [{ name: '_agent_maintenance' }, undefined, /^maintenance mode of the agent$/],
 ] as const)('the result %j of the check %j', ([fields, check, text]) => {
-  expect(checkSource({ ...result, ...fields }, check && { name: 'a', ...check })).toMatch(text);
+  expect(checkSource({ ...result, ...fields }, check && checkOf(check))).toMatch(text);
 });
 
 test('a warning is not shown as passing', () => {
@@ -28,5 +37,5 @@ test.for([
   [{}, 'TCP every 10 s'],
   [{ reported: { ttl_ms: 1000 } }, ''],
 ] as const)('the schedule of the check %j', ([check, text]) => {
-  expect(checkSchedule({ name: 'a', interval_ms: 10_000, ...check })).toBe(text);
+  expect(checkSchedule(checkOf({ interval_ms: 10_000, ...check }))).toBe(text);
 });

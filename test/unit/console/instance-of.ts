@@ -21,6 +21,9 @@ export const instanceOf = (id: string, more: Partial<Instance> = {}): Instance =
   registered_at_ms: '1',
   last_heartbeat_ms: '1',
   maintenance: false,
+  lifecycle: 'serving',
+  checks: [],
+  deregister_after_ms: 0,
   ...more,
 });
 
