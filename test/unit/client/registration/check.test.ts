@@ -78,6 +78,17 @@ test.for([
   expect(checkOf(text)).toMatchObject(check);
 });
 
+test.for([
+  ['/up,tcp', { http: { path: '/up,tcp', port: 0 } }],
+  ['//up', { http: { path: '//up', port: 0 } }],
+  ['tcp:0', { tcp: { port: 0 } }],
+  ['grpc:off', { grpc: { service: 'off' } }],
+] as const)('%s, which --check rejects, keeps its released meaning', async ([text, check]) => {
+  expect(checkOf(text)).toMatchObject(check);
+  // Lets the warning pass before the next test listens.
+  await new Promise((resolve) => process.nextTick(resolve));
+});
+
 test('a check of a TLS server uses TLS, unless it goes to another port or opts out', () => {
   const server = createHttpsServer();
   expect(checkOf('/healthz', server)?.http?.tls).toBe(true);
