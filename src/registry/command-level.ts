@@ -60,7 +60,7 @@ export function summarizeBody(body: InstanceBody): Pick<RegisterItem, 'checks' |
   const { checks } = body;
   const names = checks.length === 0 ? {} : { checks: checks.map(({ name }) => name) };
   const hasLongTimeout = checks.some(({ timeoutMs, intervalMs }) => timeoutMs > intervalMs);
-  let level: number = hasLongTimeout ? REPORTED_CHECKS_LEVEL : 0;
+  let level = hasLongTimeout ? REPORTED_CHECKS_LEVEL : 0;
   for (const field of NEWER_FIELDS) if (body[field.key]) level = Math.max(level, field.level);
   for (const check of checks) level = Math.max(level, levelOfCheck(check));
   return level === 0 ? names : { level, ...names };

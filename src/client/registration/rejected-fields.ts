@@ -4,19 +4,11 @@ import { problemOf } from '../../model/error-catalogue.ts';
 import { ClientError } from '../core/client-error.ts';
 import { warnInvalidOption } from '../core/option-names.ts';
 import type { InstanceSpec } from './registration.ts';
+import { CHECK_FIELDS } from '../../model/instance/check-fields.ts';
 
-const OPTIONAL_FIELDS = new Set([
-  'name',
-  'address',
-  'method',
-  'headers',
-  'host',
-  'expected_statuses',
-  'warning_statuses',
-  'body',
-  'body_contains',
-  'max_redirects',
-]);
+const OPTIONAL_FIELDS = new Set<string>(
+  CHECK_FIELDS.filter(({ isStrict }) => !isStrict).map(({ name }) => name),
+);
 const CHECK_FIELD = /checks\[(\d+)\]\.(http\.)?(\w+)$/;
 
 /** Returns the instance without the field that `error` names, and warns. Rethrows other errors. */
