@@ -79,7 +79,7 @@ export const sdkBundle: RolldownOptions = {
     format: 'cjs',
     strict: true,
     entryFileNames: 'commonjs/[name].js',
-    chunkFileNames: 'commonjs/parts/[name].js',
+    chunkFileNames: 'commonjs/parts/rollcall.js',
     comments: false,
     intro: ({ isEntry }) => (isEntry ? PROVIDE_REQUIRE : ''),
     outro: ({ isEntry }) => (isEntry ? REMOVE_REQUIRE : ''),
