@@ -16,7 +16,7 @@ import { canSee } from '../access/view.ts';
 import { setHealth } from '../apply-health.ts';
 import { findInstance, type InstanceEntry } from '../catalog.ts';
 import { LIFECYCLE_NUMBER, lifecycleFromNumber } from '../codec/lifecycle.ts';
-import { FIRST_LEVEL } from '../command-level.ts';
+import { FIRST_LEVEL, NEWEST_LEVEL, REPORTED_CHECKS_LEVEL } from '../command-level.ts';
 import type {
   ApplyResult,
   CommandHeader,
@@ -106,11 +106,13 @@ function itemFromArray(array: unknown): RegisterItem {
   if (fields.length === 6) return item;
   const checks = asList(fields[6], 'check names');
   const level = fields[7];
-  if (checks.length === 0 && level === 12) return { level, ...item };
+  const isNumbered =
+    typeof level === 'number' && level >= REPORTED_CHECKS_LEVEL && level <= NEWEST_LEVEL;
+  if (checks.length === 0 && isNumbered) return { level, ...item };
   if (checks.length === 0) throw new MalformedArrayError('check names: must not be empty');
   const checked = { checks: checks.map((name) => asText(name, 'check name')), ...item };
   if (fields.length === 7) return checked;
-  if (level === true || level === 12) return { level: level === true ? 9 : level, ...checked };
+  if (level === true || isNumbered) return { level: level === true ? 9 : level, ...checked };
   throw new MalformedArrayError('register item: unknown level');
 }
 
