@@ -2,6 +2,7 @@
 // that re-export it (ADR 0038).
 import { readFileSync } from 'node:fs';
 import { posix, resolve } from 'node:path';
+import { minifySync } from 'oxc-minify';
 import protobuf from 'protobufjs';
 import type { Plugin, RolldownOptions } from 'rolldown';
 import { PROTO_OPTIONS, PUBLIC_FILES } from '../src/schema/proto-options.ts';
@@ -33,6 +34,13 @@ const requireTracing: Plugin = {
       /(?<=\?\?= )import\(['"]@opentelemetry\/api['"]\)/,
       `(async () => { try { return require('@opentelemetry/api'); } catch {} })()`,
     ),
+};
+
+/** msgpackr is the largest part of the test registry. Rollcall's own code stays readable. */
+const minifyMsgpackr: Plugin = {
+  name: 'minify-msgpackr',
+  transform: (code, id) =>
+    /node_modules.msgpackr/.test(id) ? minifySync(id, code, { module: true }).code : undefined,
 };
 
 /** Adds the ES module of each entry with its types, and the license of what is bundled. */
@@ -72,14 +80,16 @@ export const sdkBundle: RolldownOptions = {
   external: /^(?!\.|\/|\0|msgpackr|fastest-levenshtein)/,
   resolve: { alias: { 'msgpackr/pack': resolve('node_modules/msgpackr/index.js') } },
   transform: { target: 'es2023' },
-  plugins: [embedProtos, requireTracing, packageFiles],
+  plugins: [embedProtos, requireTracing, minifyMsgpackr, packageFiles],
   logLevel: 'warn',
   output: {
     dir: 'dist',
     format: 'cjs',
     strict: true,
     entryFileNames: 'commonjs/[name].js',
-    chunkFileNames: 'commonjs/parts/rollcall.js',
+    // By default, the shared chunk is named after whichever module comes last.
+    chunkFileNames: ({ moduleIds }) =>
+      `commonjs/parts/${moduleIds.length > 1 ? 'rollcall' : '[name]'}.js`,
     comments: false,
     intro: ({ isEntry }) => (isEntry ? PROVIDE_REQUIRE : ''),
     outro: ({ isEntry }) => (isEntry ? REMOVE_REQUIRE : ''),
