@@ -19,6 +19,7 @@ import { client } from './workloads/client.ts';
 import { cold } from './workloads/cold.ts';
 import { consul, consulWaiting } from './workloads/consul.ts';
 import { definitions, definitionStalls } from './workloads/definitions.ts';
+import { massFailover, rollingSplit } from './workloads/routing.ts';
 import { dns, flood } from './workloads/dns.ts';
 import { failover, handover, pausing } from './workloads/failover.ts';
 import { growth } from './workloads/growth.ts';
@@ -75,6 +76,8 @@ const workloads: readonly Workload[] = [
   stalls,
   definitions,
   definitionStalls,
+  massFailover,
+  rollingSplit,
   dns,
   flood,
 ];

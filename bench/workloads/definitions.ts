@@ -1,13 +1,8 @@
 // The cost of service definitions: registration with 1000 of them as a ratio to a cluster without,
 // and the longest event-loop stall of the commands that change the most records.
 import { setTimeout as sleep } from 'node:timers/promises';
-import { limitSpecs } from '../../src/config/limits.ts';
 import { defined } from '../../src/lib/assert.ts';
-import {
-  MAX_DEFINITIONS,
-  MAX_MEMBERS_PER_DEFINITION,
-  NEWEST_LEVEL,
-} from '../../src/registry/index.ts';
+import { NEWEST_LEVEL } from '../../src/registry/index.ts';
 import type { Definition } from '../../src/schema/gen/rollcall/v1/Definition.ts';
 import {
   clusterClient,
@@ -28,12 +23,14 @@ const CATALOGUE_SIZE = 200_000;
 /** Wait after a response, so that the probe can log the iteration that sent it. */
 const SETTLE_MS = 100;
 
-const MEMBER_LIMIT = limitSpecs.maxDefinitionMembers.default;
+const DEFINITIONS = 1000;
+const BATCH_SIZE = 1000;
 
-const range = (count: number): readonly number[] => Array.from({ length: count }, (_, at) => at);
+export const range = (count: number): readonly number[] =>
+  Array.from({ length: count }, (_, at) => at);
 
 /** The leader's address, once the cluster accepts definitions. */
-async function leaderOf(target: Target): Promise<string> {
+export async function leaderOf(target: Target): Promise<string> {
   const address = defined(target.addresses[(await target.leader()) ?? 0], 'a leader');
   using cluster = clusterClient(address);
   const isReady = async (): Promise<boolean> =>
@@ -42,7 +39,7 @@ async function leaderOf(target: Target): Promise<string> {
   return address;
 }
 
-async function putAll(address: string, all: readonly Definition[]): Promise<void> {
+export async function putAll(address: string, all: readonly Definition[]): Promise<void> {
   using client = definitionsClient(address);
   for (const definition of all) await rpc(client, 'PutDefinition', { definition });
 }
@@ -66,8 +63,8 @@ async function updateInstances(target: Target, { seconds, inFlight, round, prefi
     operation: (_caller, sequence) =>
       target.register(
         connection,
-        `${prefix}s-${sequence % MAX_DEFINITIONS}`,
-        `${prefix}-${sequence % (3 * MAX_DEFINITIONS)}`,
+        `${prefix}s-${sequence % DEFINITIONS}`,
+        `${prefix}-${sequence % (3 * DEFINITIONS)}`,
         `${round}.${sequence}`,
       ),
   });
@@ -79,13 +76,13 @@ export const definitions: Workload = {
   name: 'definitions',
   summary: 'registrations with 1000 definitions, as a ratio to a cluster without',
   inFlight: [16, 256],
-  flags: [`--limit-max-definition-members=${3 * MAX_DEFINITIONS}`],
+  flags: [`--limit-max-definition-members=${3 * DEFINITIONS}`],
   peers: [],
   async run(target, { seconds, inFlight, round }) {
     const start = defined(target.startAnother?.bind(target), 'a second cluster');
     const clusters = await Promise.all([start(), start()]);
     try {
-      const all = range(MAX_DEFINITIONS).map((at) => ({
+      const all = range(DEFINITIONS).map((at) => ({
         name: `service-${at}`,
         selector: { services: [`pods-${at}`], metadata: { protocol: 'grpc' } },
         ports: [{ port: 80, target_port: 8080 }],
@@ -133,7 +130,7 @@ export const definitions: Workload = {
  * largest size that counts once.
  */
 const batchOf = (namespace: string, app: string, version: string, labelled: number) => ({
-  instances: range(MAX_MEMBERS_PER_DEFINITION).map((at) => ({
+  instances: range(BATCH_SIZE).map((at) => ({
     namespace,
     service_name: 'pods',
     instance_id: `pod-${at}`,
@@ -172,7 +169,7 @@ async function measureStalls(
     figures.push(figure(name, longestStall(), 'ms', 'lower'));
   };
   const register = (app: string, version = 'v1') =>
-    rpc(registry, 'RegisterBatch', batchOf('default', app, version, MEMBER_LIMIT));
+    rpc(registry, 'RegisterBatch', batchOf('default', app, version, BATCH_SIZE));
   const deleteAll = async (all: readonly Definition[]): Promise<void> => {
     for (const { namespace = '', name = '' } of all)
       await rpc(client, 'DeleteDefinition', { namespace, name });
@@ -201,9 +198,9 @@ async function measureStalls(
 
   // In an empty namespace, so that the setup does not search the catalogue a thousand times.
   const namespace = 'overlap';
-  const overlapping = selecting('all', MAX_DEFINITIONS).map((one) => ({ ...one, namespace }));
+  const overlapping = selecting('all', DEFINITIONS).map((one) => ({ ...one, namespace }));
   const registerAll = (version: string) =>
-    rpc(registry, 'RegisterBatch', batchOf(namespace, 'all', version, MAX_MEMBERS_PER_DEFINITION));
+    rpc(registry, 'RegisterBatch', batchOf(namespace, 'all', version, BATCH_SIZE));
   await putAll(address, overlapping);
   await measure('a batch that all 1000 selectors match', () => registerAll('v1'));
   await measure('a batch that changes their copies', () => registerAll('v2'));

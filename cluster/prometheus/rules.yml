@@ -144,7 +144,7 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "A service definition has reached a limit: some instances were not copied or reweighted"
-          description: "`rollcall status` names it. Narrow it or raise max_definition_members, then apply it again."
+          description: "`rollcall status` names it. Narrow it or raise max_definition_members."
       - alert: RollcallServiceUnavailable
         # Every node reports every service, so `max` yields one alert for each service.
         expr: 'max by (namespace, service) (rollcall_service_instances{status="healthy"}) < 1'

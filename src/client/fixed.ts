@@ -70,6 +70,7 @@ function recordOf(name: string, instance: FixedInstance): Instance__Output {
     registered_weight: 0,
     copy_of: '',
     condition: '',
+    subset: '',
     permanent: false,
     origin: null,
     ports: {},

@@ -69,11 +69,11 @@ export const limitSpecs = {
     help: 'maximum metadata pairs per selector',
   },
   maxDefinitionMembers: {
-    default: 500,
+    default: 250_000,
     min: 100,
-    max: 20_000,
+    max: 5_000_000,
     unit: 'count',
-    help: 'maximum instances that service definitions copy or reweight, each counted once per KiB of its size; one write can change them all, so a higher limit can block a node for longer; takes effect when a definition is next written',
+    help: 'maximum copies that service definitions make, each counted once per KiB of its size; every namespace keeps an equal share, and every subset of a service gets min_healthy copies regardless',
   },
   messageInBytes: {
     default: 4 * MIB,

@@ -164,6 +164,8 @@ export interface NodeLimits {
    */
   readonly ringChanges: number;
   readonly maxWatches: number;
+  /** Limit on copies. Default: the highest that a definition was put with. */
+  readonly maxDefinitionMembers?: number;
   /** Maximum size of a message to a client. Default 3 MiB. */
   readonly messageOutBytes?: number;
   /** Limit on pending writes from this node's clients (resourceExhausted). Default 10 000. */

@@ -1,6 +1,8 @@
 // Applies commands to the state, with the semantics documented in registry.proto. Rejections and
 // no-ops are decided first, without writing. A command that changes instances increments the
 // revision, and its changes form one atomic group.
+import { queueAll } from './definitions/defined-services.ts';
+import { FOLLOW_UP_LEVEL } from './command-level.ts';
 import { nextRevision } from '../lib/ids.ts';
 import { sweepFlags } from './agent-flags.ts';
 import type { Command, CommandBody, CommandHeader } from './command.ts';
@@ -28,6 +30,7 @@ export interface StateMachine {
 
 export function raiseLevel(state: RegistryState, level: number): void {
   if (level <= state.level) return;
+  if (state.level < FOLLOW_UP_LEVEL && level >= FOLLOW_UP_LEVEL) queueAll(state.definitions);
   state.level = level;
   queueServices(state);
 }

@@ -1,7 +1,7 @@
 // The in-memory catalogue. Instances are indexed by (namespace, id). Each service has one sorted
 // list per status, so a lookup by service and status reads only matching instances.
 import { defined } from '../lib/assert.ts';
-import { isCopyId } from '../model/copy-id.ts';
+import { isCopyId, parseCopyId } from '../model/copy-id.ts';
 import { type Revision, revision } from '../lib/ids.ts';
 import { tagsOf } from './codec/body-scan.ts';
 import { agentOf } from './codec/origin-codec.ts';
@@ -13,6 +13,8 @@ import type { InstanceRecord, Status } from './types.ts';
 /** An instance's slot in the catalogue. Each change replaces its record. */
 export interface InstanceEntry extends RecordHash {
   record: InstanceRecord;
+  /** A cache that only definitions/members.ts fills, and which each change of the record clears. */
+  member?: unknown;
 }
 
 /** A service with at least one instance. */
@@ -23,6 +25,8 @@ export interface ServiceEntry {
   readonly byStatus: Map<Status, SortedList<InstanceEntry>>;
   /** Number of instances, in any status. */
   total: number;
+  /** How many of them are copies. */
+  copies: number;
   /** Revision of the last change that touched the service. */
   revision: Revision;
   /**
@@ -48,6 +52,9 @@ interface NamespaceEntry {
   readonly sortedServices: SortedList<ServiceEntry>;
   /** The instances of each agent (agents.ts), sorted by id. */
   readonly agents: Map<string, SortedList<InstanceEntry>>;
+  /** By the id of their original. The order differs between nodes. */
+  readonly copies: Map<string, Set<InstanceEntry>>;
+  copyCost: number;
 }
 
 export interface Catalog {
@@ -60,6 +67,8 @@ export interface Catalog {
   readonly inMaintenance: Map<string, Set<InstanceEntry>>;
   /** The number of registered instances, excluding copies made by service definitions. */
   instanceCount: number;
+  /** The `recordCost` of all copies. */
+  copyCost: number;
 }
 
 const idOf = (entry: InstanceEntry): string => entry.record.instanceId;
@@ -71,6 +80,7 @@ export function emptyCatalog(): Catalog {
     sortedNamespaces: sortedList<NamespaceEntry>(nameOf),
     inMaintenance: new Map(),
     instanceCount: 0,
+    copyCost: 0,
   };
 }
 
@@ -105,15 +115,19 @@ export function addInstance(catalog: Catalog, entry: InstanceEntry): ServiceEntr
       services: new Map(),
       sortedServices: sortedList<ServiceEntry>(nameOf),
       agents: new Map(),
+      copies: new Map(),
+      copyCost: 0,
     };
     catalog.namespaces.set(name, namespace);
     insert(catalog.sortedNamespaces, namespace);
   }
   namespace.instances.set(instanceId, entry);
-  if (!isCopyId(instanceId)) catalog.instanceCount += 1;
   indexMaintenance(catalog, entry, entry.record);
   moveToAgent(namespace, entry, '', agentOf(entry.record));
-  return addToService(namespace, entry);
+  const service = addToService(namespace, entry);
+  if (isCopyId(instanceId)) indexCopy(catalog, namespace, entry, 1);
+  else catalog.instanceCount += 1;
+  return service;
 }
 
 /** Removes an entry, and its service and namespace if they become empty. */
@@ -124,7 +138,8 @@ export function removeInstance(catalog: Catalog, entry: InstanceEntry): void {
     'the namespace of a registered instance must exist',
   );
   namespace.instances.delete(record.instanceId);
-  if (!isCopyId(record.instanceId)) catalog.instanceCount -= 1;
+  if (isCopyId(record.instanceId)) indexCopy(catalog, namespace, entry, -1);
+  else catalog.instanceCount -= 1;
   unindexMaintenance(catalog, entry);
   moveToAgent(namespace, entry, agentOf(record), '');
   removeFromService(namespace, entry);
@@ -149,6 +164,9 @@ export function replaceInstance(
   );
   unindexMaintenance(catalog, entry);
   indexMaintenance(catalog, entry, record);
+  if (entry.member !== undefined) entry.member = undefined;
+  if (isCopyId(record.instanceId))
+    addCopyCost(catalog, namespace, recordCost(record) - recordCost(entry.record));
   moveToAgent(namespace, entry, agentOf(entry.record), agentOf(record));
   const service = namespace.services.get(record.serviceName);
   if (record.serviceName !== entry.record.serviceName || service === undefined) {
@@ -166,6 +184,38 @@ export function replaceInstance(
   }
   countTags(service, record, 1);
   return service;
+}
+
+/** What a record counts towards the limits of service definitions: 1 per KiB. */
+export const recordCost = ({ bodyLength }: InstanceRecord): number => 1 + (bodyLength >>> 10);
+
+const NO_COPIES: ReadonlySet<InstanceEntry> = new Set();
+
+export const copiesOf = (
+  catalog: Catalog,
+  namespace: string,
+  originalId: string,
+): ReadonlySet<InstanceEntry> =>
+  catalog.namespaces.get(namespace)?.copies.get(originalId) ?? NO_COPIES;
+
+function addCopyCost(catalog: Catalog, namespace: NamespaceEntry, cost: number): void {
+  catalog.copyCost += cost;
+  namespace.copyCost += cost;
+}
+
+function indexCopy(
+  catalog: Catalog,
+  namespace: NamespaceEntry,
+  entry: InstanceEntry,
+  difference: 1 | -1,
+): void {
+  const { instanceId, serviceName } = entry.record;
+  const originalId = parseCopyId(instanceId)?.originalId ?? '';
+  defined(namespace.services.get(serviceName), 'a copy has a service').copies += difference;
+  addCopyCost(catalog, namespace, difference * recordCost(entry.record));
+  const copies = namespace.copies.get(originalId) ?? new Set();
+  if (difference > 0) namespace.copies.set(originalId, copies.add(entry));
+  else if (copies.delete(entry) && copies.size === 0) namespace.copies.delete(originalId);
 }
 
 /** Updates the index by agent. '' means no agent. */
@@ -210,6 +260,7 @@ function addToService(namespace: NamespaceEntry, entry: InstanceEntry): ServiceE
       name,
       byStatus: new Map(),
       total: 0,
+      copies: 0,
       revision: revision(0),
       lastRemoval: undefined,
       tags: undefined,

@@ -4,7 +4,7 @@ import type { Revision } from '../lib/ids.ts';
 import type { Ipv4Range } from '../lib/ipv4.ts';
 import type { Permission, Rule } from './access/access-rule.ts';
 import type { Credential } from './access/grant.ts';
-import type { Definition, DefinitionStatus } from './definitions/definition.ts';
+import type { Scan, Definition, DefinitionStatus } from './definitions/definition.ts';
 import type { CheckStatus, RecordedResult, Lifecycle } from './types.ts';
 
 /**
@@ -228,7 +228,22 @@ export interface PutDefinition {
    * The instances that the selector matched when the receiving node searched its catalogue, and the
    * revision at which the search began. Not part of the fingerprint.
    */
-  readonly scan: { readonly revision: Revision; readonly instanceIds: readonly string[] };
+  readonly scan: Scan;
+}
+
+/** The leader continues work that earlier entries have deferred. Requires command level 16. */
+export interface ResolveDefinitions {
+  readonly kind: 'resolveDefinitions';
+  /** The leader's `max_definition_members` setting. */
+  readonly memberLimit: number;
+  readonly services: readonly {
+    readonly namespace: string;
+    readonly name: string;
+    /** The version of the definition for which the scan was made. */
+    readonly version: number;
+    /** The selected instances that have no copy, if the definition is incomplete. */
+    readonly scan: Scan | undefined;
+  }[];
 }
 /** Since level 11. */
 export interface DeleteDefinition {
@@ -253,7 +268,8 @@ export type CommandBody =
   | ChangeGrant
   | RevokeGrant
   | PutDefinition
-  | DeleteDefinition;
+  | DeleteDefinition
+  | ResolveDefinitions;
 /** The kind is a part of stored deduplication keys (record-codec.ts), so it cannot be renamed. */
 export type CommandKind = CommandBody['kind'];
 

@@ -141,6 +141,8 @@ export interface Names {
 
 /** A query of the journal. */
 export interface JournalQuery {
+  /** Omits the changes with `Change.isReweight`. */
+  readonly skipsReweights?: true;
   /** '*' means all namespaces. */
   readonly namespace: string;
   /** Matches the instance's service before or after the change; '' matches any. */

@@ -12,6 +12,7 @@ export {
   summarizeBody,
   AGENT_EXPIRY_LEVEL,
   DEFINITIONS_LEVEL,
+  FOLLOW_UP_LEVEL,
   FIRST_LEVEL,
   GRANT_CHANGES_LEVEL,
   QUIESCENCE_LEVEL,
@@ -49,11 +50,11 @@ export { type DefinitionChange, encodeDefinition } from './codec/definition-code
 export {
   type Definition,
   type DefinitionStatus,
-  MAX_DEFINITIONS,
-  MAX_MEMBERS_PER_DEFINITION,
   type PortMap,
   type Subset,
 } from './definitions/definition.ts';
+export { maxDefinitions } from './definitions/defined-services.ts';
+export { MAX_MEMBERS_PER_DEFINITION } from './definitions/legacy/members.ts';
 export type { DefinitionTable, VersionedDefinition } from './definitions/definition-table.ts';
 export { ownStatus, recordCondition } from './status.ts';
 export { findReportedCheck, hasMissedTtl } from './health.ts';

@@ -37,6 +37,7 @@ interface BlockIndex {
   readonly newestMs: number;
   readonly instances: ArrayLike<number>;
   readonly services: ArrayLike<number>;
+  readonly reweights: readonly number[] | undefined;
 }
 
 const openIndex = ({ number, open }: Journal): BlockIndex => ({ number, ...open });
@@ -55,9 +56,14 @@ function findChanges(
 ): readonly number[] {
   const matches = queryFilter(query);
   const found: number[] = [];
-  const search = ({ number, newestMs, instances, services }: BlockIndex): void => {
+  const search = ({ number, newestMs, instances, services, reweights = [] }: BlockIndex): void => {
     if (newestMs < query.sinceMs || positionOf(number, 0) >= beforePos) return;
+    let skipped = query.skipsReweights ? reweights.length : 0;
     for (let at = instances.length - 1; at >= 0 && found.length < limit; at--) {
+      if (skipped > 0 && reweights[skipped - 1] === at) {
+        skipped -= 1;
+        continue;
+      }
       const position = positionOf(number, at);
       const isMatch = position < beforePos && matches(instances[at] ?? 0, services[at] ?? 0);
       if (isMatch && isVisible(position)) found.push(position);

@@ -33,6 +33,11 @@ import type { Change, InstanceRecord } from './types.ts';
 
 /** All nodes must apply the same limits, so changing any requires a new command level. */
 const RETAINED_CHANGES = 100_000;
+/**
+ * Changes of a weight alone do not count as retained changes, but reads at a past revision need
+ * them. This limit on all entries leaves room for four of them per change.
+ */
+const MAX_ENTRIES = 500_000;
 export const BLOCK_CHANGES = 64;
 const BLOCK_BYTES = 32 << 10;
 
@@ -46,6 +51,7 @@ interface OpenBlock {
   /** The `instanceHash` and the `serviceHash` of each entry, for searches. */
   readonly instances: number[];
   readonly services: number[];
+  reweights: number[] | undefined;
   /** The most recently computed service hash, cached for the next entry. */
   last:
     | { readonly namespace: string; readonly serviceName: string; readonly hash: number }
@@ -62,8 +68,9 @@ interface OpenBlock {
 export interface Journal {
   /** Closed blocks, oldest first. */
   readonly blocks: Block[];
-  /** Number of changes in the closed blocks. */
+  /** Number of changes in the closed blocks, and how many of them are reweights. */
   count: number;
+  reweights: number;
   /** Number of the open block. */
   number: number;
   open: OpenBlock;
@@ -73,6 +80,7 @@ const emptyBlock = (): OpenBlock => ({
   entries: [],
   instances: [],
   services: [],
+  reweights: undefined,
   last: undefined,
   newestMs: 0,
   bytes: 0,
@@ -83,6 +91,7 @@ const emptyBlock = (): OpenBlock => ({
 export const emptyJournal = (): Journal => ({
   blocks: [],
   count: 0,
+  reweights: 0,
   number: 0,
   open: emptyBlock(),
 });
@@ -100,7 +109,8 @@ export function appendToJournal(
   at: Revision,
 ): void {
   const { journal } = state;
-  for (const { before, after, reason, actor } of changes) {
+  for (const { before, after, reason, actor, isReweight } of changes) {
+    if (isReweight) (journal.open.reweights ??= []).push(journal.open.entries.length);
     const record = after ?? before;
     assert(record !== undefined, 'a change must have a before or an after');
     const { namespace, instanceId } = record;
@@ -167,21 +177,37 @@ function closeBlock({ journal, tracker }: JournalState): void {
     services: Uint32Array.from(head.services),
     ...addHashed(tracker, blockKey(number), value, hash),
   });
-  journal.count += head.instances.length;
+  count(journal, head, 1);
   journal.number = number + 1;
   journal.open = emptyBlock();
   for (;;) {
     const [oldest] = blocks;
-    if (oldest === undefined || journal.count - oldest.instances.length < RETAINED_CHANGES) return;
+    if (oldest === undefined || !isEvictable(journal, oldest)) return;
     deleteUnverified(tracker, blockKey(oldest.number), oldest);
-    journal.count -= oldest.instances.length;
+    count(journal, oldest, -1);
     blocks.shift();
   }
 }
 
+function count(
+  journal: Journal,
+  { instances, reweights }: BlockHead | OpenHead,
+  sign: 1 | -1,
+): void {
+  journal.count += sign * instances.length;
+  journal.reweights += sign * (reweights?.length ?? 0);
+}
+
+function isEvictable(journal: Journal, oldest: Block): boolean {
+  const entries = journal.count - oldest.instances.length;
+  const reweights = journal.reweights - (oldest.reweights?.length ?? 0);
+  return entries - reweights >= RETAINED_CHANGES || entries >= MAX_ENTRIES;
+}
+
 const NO_REVISION = revision(0);
 
-const headOf = ({ entries, newestMs, instances, services }: OpenBlock): OpenHead => ({
+const headOf = ({ entries, newestMs, instances, services, reweights }: OpenBlock): OpenHead => ({
+  reweights,
   revision: entries[0]?.revision ?? NO_REVISION,
   oldestMs: entries[0]?.atMs ?? 0,
   newestMs,
@@ -268,7 +294,7 @@ export function journalLoader(state: JournalState) {
     finish(): void {
       if (last === undefined) return;
       journal.blocks.sort((one, other) => one.number - other.number);
-      for (const { instances } of journal.blocks) journal.count += instances.length;
+      for (const block of journal.blocks) count(journal, block, 1);
       journal.number = last.number + 1;
       reopenBlock(state, loadBlockEntries(last.value));
     },
@@ -285,7 +311,8 @@ function reopenBlock({ journal, tracker }: JournalState, entries: readonly Journ
   if (newest === undefined || isFull(open)) return;
   subtractHash(tracker, newest);
   journal.blocks.pop();
-  journal.count -= entries.length;
+  count(journal, newest, -1);
+  open.reweights = newest.reweights?.slice();
   journal.number = newest.number;
   journal.open = open;
 }

@@ -1,14 +1,15 @@
 // Builds the registry state from stored records incrementally, so that loading a million records
 // does not block the event loop. Used both at startup and to install a snapshot.
+import { linkMembers } from './definitions/legacy/members.ts';
 import { assert } from '../lib/assert.ts';
 import { revision } from '../lib/ids.ts';
 import { loadFlag } from './agent-flags.ts';
 import { deduplicationLoader, emptyDeduplicationTable } from './deduplication.ts';
 import { addInstance, emptyCatalog, findService, type InstanceEntry } from './catalog.ts';
-import { FIRST_LEVEL } from './command-level.ts';
+import { FIRST_LEVEL, FOLLOW_UP_LEVEL } from './command-level.ts';
 import type { LoadedRegistry, RegistryLoader } from './contract.ts';
 import { emptyGrants, loadAccessRecord } from './access/grants.ts';
-import { definitionsLoader, emptyDefinitions } from './definitions/defined-services.ts';
+import { emptyDefinitions, loadDefinedService, queueAll } from './definitions/defined-services.ts';
 import { loadLoggedChange } from './definitions/definition-log.ts';
 import { emptyJournal, journalLoader } from './journal.ts';
 import { emptyOverrides, overridesLoader } from './overrides.ts';
@@ -65,7 +66,6 @@ export function createRegistryLoader(): RegistryLoader {
   const overrides = overridesLoader(state.overrides, state.tracker);
   const addresses = addressesLoader(state.addresses, state.tracker);
   const journal = journalLoader(state);
-  const definitions = definitionsLoader(state);
   /**
    * Last-removal records (`s/` keys) that arrived before the service's instances. Empty if records
    * are in key order.
@@ -76,13 +76,12 @@ export function createRegistryLoader(): RegistryLoader {
   const loadRecord = ({ key: rawKey, value }: StoredRecord): void => {
     assert(value !== undefined, 'a snapshot or stored state must not contain deletions');
     const key = parseKey(rawKey);
-    if (key.type === 'i')
-      definitions.addInstance(loadInstanceRecord(state, rawKey, key, value, intern));
+    if (key.type === 'i') loadInstanceRecord(state, rawKey, key, value, intern);
     else if (key.type === 'd') dedup.add(rawKey, value);
     else if (key.type === 'o') overrides.add(rawKey, instanceKey(key.scope, key.name), value);
     else if (key.type === 'm') loadFlag(state, rawKey, value);
     else if (key.type === 'v') addresses.add(rawKey, value);
-    else if (key.type === 'f') definitions.add(rawKey, value);
+    else if (key.type === 'f') loadDefinedService(state, rawKey, value);
     else if (key.type === 'h')
       loadLoggedChange(state.definitions.log, state.tracker, rawKey, value);
     else if (key.type === 'j') journal.add(rawKey, value);
@@ -108,10 +107,11 @@ export function createRegistryLoader(): RegistryLoader {
       dedup.finish();
       overrides.finish();
       journal.finish();
-      definitions.finish();
       state.revision = meta.revision;
       state.registryTimeMs = meta.registryTimeMs;
       state.level = meta.level ?? FIRST_LEVEL;
+      if (state.level < FOLLOW_UP_LEVEL) linkMembers(state.definitions, state.catalog);
+      else queueAll(state.definitions);
       addresses.finish(state);
       if (currentHash(state) !== meta.hash) return undefined;
       const loaded = { instanceCount: state.catalog.instanceCount } as LoadedRegistry;

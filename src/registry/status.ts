@@ -1,5 +1,5 @@
 // Derives an instance's status from four independent inputs: lifecycle, maintenance override, lease
-// liveness and health check results. Only a traffic split overrides it (definitions/resolution.ts).
+// liveness and health check results. Only a traffic split overrides it (definitions/plan.ts).
 import { type Condition, deriveCondition } from '../model/condition.ts';
 import { decodeWithoutMetadata } from './codec/instance-codec.ts';
 import type { Health, InstanceRecord, Lifecycle, Status } from './types.ts';

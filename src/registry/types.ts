@@ -114,6 +114,8 @@ export interface Change {
    */
   readonly beforeServiceRevision?: Revision;
   readonly afterServiceRevision?: Revision;
+  /** Set if a split has changed only the weight or subset. History omits such changes. */
+  readonly isReweight?: true;
 }
 
 /** The changes of one revision: an atomic group that is never split. */

@@ -16,7 +16,6 @@ import {
   decodeCommand,
   decodeInstance,
   encodeCommand,
-  type InstanceBody,
   NEWEST_LEVEL,
   type Registry,
   registryDefaults,
@@ -29,6 +28,7 @@ import { openStateStore } from '../../src/storage/state/state-store.ts';
 import { decodeMessage, encodeFrames } from '../../src/transport/wire.ts';
 import { backupParts } from '../support/backups.ts';
 import { tempDir } from '../support/disposable.ts';
+import { drawInstanceBody } from '../support/field-draws.ts';
 import { declarationsIn, drawDeclared, type DrawRules, pick } from '../support/type-draws.ts';
 import { unusualText } from '../support/unusual-text.ts';
 import { bootstrapGrant } from '../unit/registry/access-fixture.ts';
@@ -63,10 +63,11 @@ function rulesFor(random: Random, registry: Registry): DrawRules {
       namespace: () => namespace,
       ttlMs: () => pick(random, [0, 0, 1000]),
       ifVersion: () => 1,
-      memberLimit: () => 1000,
+      memberLimit: () => pick(random, [1000, 2000]),
       ranges: () => ['10.0.0.0/8'],
       permissions: () => [pick(random, PERMISSIONS)],
       view: () => undefined,
+      CheckStatus: () => pick(random, ['healthy', 'warning', 'unhealthy']),
       Ipv4Range: () => DEFAULT_VIRTUAL_RANGE,
       RegistryLimits: () => registryDefaults,
       Revision: () => pick(random, [0, ...Array.from(registry.records(), (one) => one.generation)]),
@@ -76,7 +77,7 @@ function rulesFor(random: Random, registry: Registry): DrawRules {
         statuses: [],
       }),
       RegisterItem() {
-        const body = drawDeclared(rules, 'InstanceBody') as InstanceBody;
+        const body = drawInstanceBody(rules);
         const item = itemOf(body);
         expect({ permanent: false, origin: undefined, ...decodeInstance(item.body) }).toMatchObject(
           wellFormed(body),

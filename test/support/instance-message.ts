@@ -12,6 +12,7 @@ export const instanceMessage = (fields: Partial<Instance__Output> = {}): Instanc
   version: '',
   copy_of: '',
   condition: '',
+  subset: '',
   permanent: false,
   origin: null,
   registered_weight: 0,

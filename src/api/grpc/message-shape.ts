@@ -108,6 +108,7 @@ const OUTPUT_ONLY: ReadonlySet<string> = new Set([
   'Instance.maintenance',
   'Instance.copy_of',
   'Instance.condition',
+  'Instance.subset',
   'Definition.status',
   'Member.learner',
   'Member.replica',

@@ -9,7 +9,8 @@ import {
   DEFINITIONS_LEVEL,
   type DefinitionStatus,
   type DeleteDefinition,
-  MAX_DEFINITIONS,
+  FOLLOW_UP_LEVEL,
+  maxDefinitions,
   MAX_MEMBERS_PER_DEFINITION,
   type PutDefinition,
   type Selector,
@@ -38,6 +39,11 @@ type Written = Extract<ApplyResult, { readonly kind: 'definitionWritten' }>;
 
 /** A definition has at most 16 KiB, so a full page stays below the default message limit. */
 const MAX_PAGE_SIZE = 100;
+const LEGACY_LIMIT = { default: 500, max: 20_000 };
+/** A write waits for its follow-up entries at most this long, and this part of its deadline. */
+const MAX_WAIT_MS = 10_000;
+const WAIT_FRACTION = 0.8;
+const POLL_MS = 10;
 
 export async function putDefinition(
   context: CallContext,
@@ -66,7 +72,11 @@ export async function putDefinition(
     );
   }
   const scan = await node.slicer.run(
-    node.registry.definitions.scan(definition, principal.grant?.number),
+    node.registry.definitions.scan(
+      definition,
+      principal.grant?.number,
+      dryRun ? Infinity : undefined,
+    ),
   );
   const command = {
     kind: 'putDefinition',
@@ -74,7 +84,7 @@ export async function putDefinition(
     ifVersion,
     ifAbsent,
     scan,
-    memberLimit: limits.maxDefinitionMembers,
+    memberLimit: memberLimit(context),
   } as const;
   const author = {
     actor: principal.name,
@@ -82,7 +92,7 @@ export async function putDefinition(
     unixTimeMs: Math.floor(clock.unixNow()),
   };
   const { revision, version, status } = dryRun
-    ? throwIfRejected(node.registry.definitions.preview(command, author), principal, limits)
+    ? throwIfRejected(node.registry.definitions.preview(command, author), principal, context)
     : await write(context, command, requestId, caller);
   return response(revision, { definition, version }, status);
 }
@@ -181,10 +191,64 @@ async function write(
     caller,
     (options) => context.node.writes.execute(command, options),
   );
-  return throwIfRejected(result, principal, context.limits);
+  const written = throwIfRejected(result, principal, context);
+  if (!written.status.incomplete || context.node.registry.level < FOLLOW_UP_LEVEL) return written;
+  return completed(
+    context,
+    command.kind === 'putDefinition' ? command.definition : command,
+    written,
+    caller,
+  );
 }
 
-function throwIfRejected(result: ApplyResult, principal: Principal, limits: ApiLimits): Written {
+/**
+ * Waits for the follow-up entries of a write. The write is committed, so whatever ends the wait
+ * early, the client gets its result, marked as incomplete.
+ */
+async function completed(
+  context: CallContext,
+  { namespace, name }: { readonly namespace: string; readonly name: string },
+  written: Written,
+  caller: Caller,
+): Promise<Written> {
+  const {
+    clock,
+    node: { registry },
+  } = context;
+  const { signal, deadline = Infinity } = caller.cancellable();
+  const endMs = clock.now() + Math.min(MAX_WAIT_MS, WAIT_FRACTION * (deadline - clock.now()));
+  try {
+    // A follower may get the result before it has applied the entry.
+    await authorizeRead(
+      context,
+      { ...readOptions(parseCurrentRead(defaultRead), caller), deadline: endMs },
+      caller,
+    );
+  } catch (error) {
+    if (error instanceof RegistryError) return written;
+    throw error;
+  }
+  while (registry.definitions.isPending(namespace, name)) {
+    if (signal.aborted || clock.now() >= endMs) return written;
+    await new Promise<void>((resolve) => {
+      clock.after(POLL_MS, resolve);
+    });
+  }
+  return {
+    ...written,
+    revision: registry.revision,
+    status: registry.definitions.status(namespace, name),
+  };
+}
+
+/** Below FOLLOW_UP_LEVEL one entry can rewrite every member, so the range of 0.3.0 applies. */
+function memberLimit({ node, limits: { maxDefinitionMembers: limit } }: CallContext): number {
+  return node.registry.level < FOLLOW_UP_LEVEL && limit > LEGACY_LIMIT.max
+    ? LEGACY_LIMIT.default
+    : limit;
+}
+
+function throwIfRejected(result: ApplyResult, principal: Principal, context: CallContext): Written {
   if (result.kind === 'definitionWritten') return result;
   if (result.kind !== 'definitionRejected') throw toError(result, principal);
   const { why, version } = result;
@@ -193,9 +257,9 @@ function throwIfRejected(result: ApplyResult, principal: Principal, limits: ApiL
   const messages = {
     exists: 'name: the service already has a definition',
     version: `version: does not match: ${current}`,
-    definitions: `limit: too many service definitions in the cluster, limit ${MAX_DEFINITIONS}`,
+    definitions: `limit: too many service definitions in the cluster, limit ${maxDefinitions(context.node.registry.level)}`,
     members: `limit: the definition would copy or reweight too many instances, limit ${MAX_MEMBERS_PER_DEFINITION}`,
-    capacity: `limit: too many copied or reweighted instances in the cluster, limit ${limits.maxDefinitionMembers}: narrow the definitions, or raise max_definition_members`,
+    capacity: `limit: too many copied or reweighted instances in the cluster, limit ${memberLimit(context)}: narrow the definitions, or raise max_definition_members`,
   };
   if (why === 'exists') throw new RegistryError('alreadyExists', messages[why], { field: 'name' });
   const condition = why === 'version' ? 'version_mismatch' : undefined;

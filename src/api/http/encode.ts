@@ -49,6 +49,7 @@ export function encodeInstance(encoded: Uint8Array): string {
     permanent: instance.permanent ?? false,
     origin: instance.origin ?? null,
     condition: instance.condition,
+    subset: instance.subset,
   } satisfies EveryField);
 }
 

@@ -3,7 +3,6 @@ import { invalidArgument } from '../../model/registry-error.ts';
 import {
   type Definition,
   encodeDefinition,
-  MAX_MEMBERS_PER_DEFINITION,
   type PortMap,
   type Selector,
   type Subset,
@@ -16,6 +15,7 @@ import { checkCount, checkLabel, checkPort, parseNamespace } from '../../model/v
 export const MAX_PORT_MAPS = 64;
 export const MAX_SUBSETS = 8;
 export const MAX_FAILOVER = 8;
+const MAX_MIN_HEALTHY = 1000;
 const MAX_BYTES = 16_384;
 
 type DefinitionInput = InputOf<'Definition'>;
@@ -30,8 +30,8 @@ export function parseDefinition(input: DefinitionInput, limits: ApiLimits): Defi
   const namespace = parseNamespace('definition.namespace', input.namespace, limits.labelBytes);
   checkLabel('definition.name', name, limits.labelBytes);
   const scope = { namespace, name, limits };
-  if (minHealthy > MAX_MEMBERS_PER_DEFINITION) {
-    throw invalidArgument('definition.min_healthy', `is ${minHealthy}`, MAX_MEMBERS_PER_DEFINITION);
+  if (minHealthy > MAX_MIN_HEALTHY) {
+    throw invalidArgument('definition.min_healthy', `is ${minHealthy}`, MAX_MIN_HEALTHY);
   }
   const definition = {
     namespace,

@@ -20,7 +20,7 @@ const failoverText = ({ failover, status }: Definition): string =>
     .join(', ');
 
 const INCOMPLETE =
-  'a limit was reached, so some instances were not copied or reweighted: narrow the definition or raise max_definition_members, then apply it again';
+  'some instances are not copied or reweighted yet: if this lasts, a limit was reached, and rollcall status gives the remedy';
 
 /** `state`, such as `created`, is printed after the name in the first line. */
 export function definitionDetails(definition: Definition, state: string): string {

@@ -179,10 +179,11 @@ export class Picker {
     for (const instance of instances) {
       const key = keyOf(instance);
       const known = before.get(key);
-      const { weight, version, registeredWeight } = known?.instance ?? instance;
+      const { weight, version, subset, registeredWeight } = known?.instance ?? instance;
       const isSplit = registeredWeight > 0 || instance.registeredWeight > 0;
       mayHaveChangedSubset ||=
-        isSplit && (weight !== instance.weight || version !== instance.version);
+        isSplit &&
+        (weight !== instance.weight || version !== instance.version || subset !== instance.subset);
       known?.update(instance);
       this.#endpoints.set(key, known ?? new Endpoint(instance, addedAtMs));
     }

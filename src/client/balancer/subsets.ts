@@ -11,15 +11,23 @@ export interface Subset extends ZoneTables {
 /** Without a split, all endpoints form one subset. */
 export function subsetsOf(endpoints: readonly Endpoint[], zone: string | undefined): Subset[] {
   const isSplit = endpoints.some(({ instance }) => instance.registeredWeight > 0);
-  return (isSplit ? inferSubsets(endpoints) : [endpoints]).map((group) =>
+  return (isSplit ? groupBySubset(endpoints) : [endpoints]).map((group) =>
     Object.assign(splitByZone(group, zone), {
       weight: group.reduce((sum, { weight }) => sum + weight, 0),
     }),
   );
 }
 
+/** Sorted by name, because the state of each subset's policy is kept by position. */
+function groupBySubset(endpoints: readonly Endpoint[]): Endpoint[][] {
+  const membersOf = (name: string | undefined): Endpoint[] =>
+    endpoints.filter(({ instance }) => instance.subset === name);
+  const names = new Set(endpoints.flatMap(({ instance }) => instance.subset ?? []));
+  return [...[...names].toSorted().map(membersOf), ...inferSubsets(membersOf(undefined))];
+}
+
 /**
- * Groups endpoints by scale factor and version. Records do not name their subset, but a split
+ * Groups endpoints by scale factor and version. Older nodes do not name the subset, but their split
  * scales all weights in a subset by the same factor. The version distinguishes subsets whose
  * factors are equal, such as one canary with 10% of the traffic and nine instances with 90%.
  */

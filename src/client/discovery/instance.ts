@@ -28,6 +28,8 @@ export interface Instance {
   readonly weight: number;
   /** While a traffic split sets `weight`, the weight that was registered; otherwise 0. */
   readonly registeredWeight: number;
+  /** The instance's subset of a traffic split. Absent without one, and with nodes up to 0.3.0. */
+  readonly subset?: string;
   /**
    * For a copy that a service definition has made, the id of the original; otherwise ''. A copy has
    * the id `ORIGINAL@SERVICE`.
@@ -75,6 +77,7 @@ export function instanceFrom(record: Instance__Output): Instance {
     zone: record.zone,
     weight: record.weight,
     registeredWeight: record.registered_weight,
+    ...(record.subset && { subset: record.subset }),
     copyOf: record.copy_of,
     ports: record.ports,
     generation: record.generation,

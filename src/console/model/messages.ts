@@ -31,7 +31,13 @@ type Added =
   | 'age_ms'
   | 'current'
   | 'membership_index';
-type AddedToInstance = 'condition' | 'copy_of' | 'registered_weight' | 'permanent' | 'origin';
+type AddedToInstance =
+  | 'condition'
+  | 'subset'
+  | 'copy_of'
+  | 'registered_weight'
+  | 'permanent'
+  | 'origin';
 
 export type Instance = Json<Instance__Output>;
 export type Status = Instance['status'];

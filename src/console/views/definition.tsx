@@ -35,7 +35,7 @@ export function DefinitionFacts({ session, namespace, name }: DefinitionProps): 
       {status.incomplete ? (
         <p class="outage" role="alert">
           The definition is incomplete: a limit was reached, so some instances were not copied or
-          reweighted. Narrow the definition or raise max_definition_members, then apply it again.
+          reweighted. Narrow the definition or raise max_definition_members.
         </p>
       ) : undefined}
       <dl class="facts">

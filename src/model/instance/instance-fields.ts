@@ -40,6 +40,7 @@ const TABLE = {
   lifecycle: { type: 'lifecycle', isState: true },
   copy_of: { type: 'text', isState: true },
   condition: { type: 'text', isState: true },
+  subset: { type: 'text', isState: true },
   registered_weight: { type: 'count', isState: true },
   permanent: { type: 'boolean', flag: '--permanent', level: 12 },
   origin: { type: 'origin', level: 12 },

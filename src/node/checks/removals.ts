@@ -123,8 +123,10 @@ export class Removals {
       size >= MASS_FAILURE_MIN && 2 * size > this.#timed.size ? MASS_FAILURE_DELAY_MS : 0;
     const due = [...this.#failing]
       .filter((one) => this.#isDue(...one, delayMs) && this.#isConfirmed(one[0]))
-      .slice(0, MAX_ITEMS);
-    if (due.length > 0) this.#remove(due.map(([instance]) => instance));
+      .slice(0, MAX_ITEMS)
+      .map(([instance]) => instance);
+    if (due.length > 0)
+      this.#remove(this.#node.registry.definitions.batchOf(due, ({ record }) => record));
   }
 
   /** Requests a confirmation if there is no recent one. */

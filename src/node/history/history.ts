@@ -62,7 +62,9 @@ export class History {
    * or `behind` if a journal block was evicted from memory but is not on disk yet.
    */
   read(query: JournalQuery, beforePosition: number, max: number): Promise<HistoryPage> {
-    return this.#withReadLimit(() => this.#read(query, beforePosition, max));
+    return this.#withReadLimit(() =>
+      this.#read({ ...query, skipsReweights: true }, beforePosition, max),
+    );
   }
 
   /**

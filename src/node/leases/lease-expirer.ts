@@ -31,7 +31,7 @@ export interface LeaseState {
   readonly find: (namespace: string, instanceId: string) => number | undefined;
 }
 
-interface Context extends Pick<Environment, 'clock'> {
+interface Context extends Pick<Environment, 'clock' | 'registry'> {
   readonly core: RaftHandle;
   readonly applier: Applier;
   readonly proposals: Proposals;
@@ -172,7 +172,13 @@ export class LeaseExpirer {
   #takeConfirmed(): readonly OverdueLease[] {
     const { index } = this.#node.applier;
     const next = this.#confirmed.slice(0, MAX_ITEMS_PER_ENTRY);
-    const taken = next.filter(({ logEnd }) => logEnd <= index);
+    const taken = this.#node.registry.definitions.batchOf(
+      next.filter(({ logEnd }) => logEnd <= index),
+      ({ handle }) => {
+        const slot = this.#slots.resolve(handle);
+        return slot === undefined ? undefined : this.#slots.record(slot);
+      },
+    );
     this.#confirmed = this.#confirmed.slice(taken.length);
     return taken;
   }

@@ -72,7 +72,9 @@ function definitionMetrics(table: DefinitionTable): NodeMetrics['definitions'] {
       .map(({ namespace, name }) => ({
         namespace,
         name,
-        isActive: table.status(namespace, name).activeFailover.length > 0,
+        isActive:
+          table.copiesIn(namespace, name) > 0 &&
+          table.status(namespace, name).activeFailover.length > 0,
       })),
   };
 }

@@ -1,4 +1,5 @@
 // Describes why this node is unhealthy, for Status and for requests that time out.
+import { FOLLOW_UP_LEVEL } from '../../registry/index.ts';
 import { certificateProblems } from './certificate-expiry.ts';
 import type { Checks } from '../checks/checks.ts';
 import type { Environment } from '../runtime/environment.ts';
@@ -41,6 +42,8 @@ const OUTDATED =
 
 /** The maximum number of incomplete service definitions listed in the problem message. */
 const MAX_NAMED = 5;
+/** The use of `max_definition_members` from which the status warns. */
+const WARNING_FRACTION = 0.8;
 
 export class Problems {
   readonly #node: Context;
@@ -102,10 +105,19 @@ export class Problems {
   }
 
   #incompleteDefinitions(): string | undefined {
-    const names = this.#node.registry.definitions.incomplete();
-    if (names.length === 0) return undefined;
+    const { definitions, level } = this.#node.registry;
+    const { used, limit } = definitions;
+    const names = definitions.incomplete();
+    const remedy =
+      level < FOLLOW_UP_LEVEL
+        ? 'finish the upgrade of all nodes'
+        : 'narrow the service definitions or raise max_definition_members';
+    if (names.length === 0) {
+      const isNear = level >= FOLLOW_UP_LEVEL && limit > 0 && used >= WARNING_FRACTION * limit;
+      return isNear ? `service definitions use ${used} of ${limit} copies: ${remedy}` : undefined;
+    }
     const more = names.length > MAX_NAMED ? ` and ${names.length - MAX_NAMED} more` : '';
-    return `a limit has left instances of ${names.slice(0, MAX_NAMED).join(', ')}${more} without a copy or weight: narrow the service definitions or raise max_definition_members, then put the listed definitions again`;
+    return `a limit has left instances of ${names.slice(0, MAX_NAMED).join(', ')}${more} without a copy or weight: ${remedy}`;
   }
 
   /** Explains why this node is not, or not yet, taking part in a cluster. */

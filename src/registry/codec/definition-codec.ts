@@ -1,6 +1,7 @@
 // Encodes service definitions as positional arrays: in commands, in results, and in the state store
 // under `f/<namespace>/<name>`, with their audit log under `h/definitions/<sequence>`.
 import {
+  added,
   convert,
   flag,
   list,
@@ -15,6 +16,7 @@ import type { Revision } from '../../lib/ids.ts';
 import { pack } from '../../lib/positional.ts';
 import { compareBytewise } from '../byte-order.ts';
 import type { Definition, DefinitionStatus } from '../definitions/definition.ts';
+import { DEFAULT_SCALE } from '../definitions/weights.ts';
 import { selectAll, type Selector } from '../selector.ts';
 
 export const definitionKey = (namespace: string, name: string): string => `f/${namespace}/${name}`;
@@ -82,8 +84,12 @@ export interface StoredDefinition
   extends Pick<DefinitionStatus, 'incomplete' | 'updatedAtMs' | 'updatedBy'> {
   readonly definition: Definition;
   readonly version: number;
-  /** The `max_definition_members` setting of the node that received the last put. */
+  /** The `max_definition_members` setting in the last put or follow-up entry. */
   readonly memberLimit: number;
+  /** The total weight of one percent of the split. */
+  readonly scale: number;
+  /** A tombstone: it has no rules, and stays until the service's records are restored. */
+  readonly isDeleted: boolean;
 }
 
 export const { store: storeDefinition, load: loadDefinition } = versioned<StoredDefinition>(
@@ -95,6 +101,8 @@ export const { store: storeDefinition, load: loadDefinition } = versioned<Stored
     updatedAtMs: uint,
     updatedBy: text,
     memberLimit: uint,
+    scale: added(uint, DEFAULT_SCALE),
+    isDeleted: added(flag, false),
   },
 );
 

@@ -130,6 +130,7 @@ function decode(encoded: Uint8Array, hasMetadata: boolean): DecodedInstance {
     copyOf: '',
     registeredWeight: 0,
     condition: '',
+    subset: '',
   };
   while (reader.pos < reader.len) {
     const key = reader.uint32();
@@ -230,6 +231,7 @@ function readRegistryField(draft: Draft, reader: Reader, field: number): boolean
   else if (field === 23) draft.copyOf = reader.string();
   else if (field === 24) draft.registeredWeight = reader.uint32();
   else if (field === 27) draft.condition = reader.string();
+  else if (field === 28) draft.subset = reader.string();
   else return false;
   return true;
 }

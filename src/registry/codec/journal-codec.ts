@@ -1,6 +1,6 @@
 // Storage format of journal blocks, under `j/changes/<number>`. Each block starts with an index of
 // its entries, so startup and searches need not decode the entries.
-import { binary, list, revisionField, uint, versioned } from '../../lib/codec.ts';
+import { added, binary, list, revisionField, uint, versioned } from '../../lib/codec.ts';
 import { type Revision, revision } from '../../lib/ids.ts';
 import {
   asFields,
@@ -73,6 +73,8 @@ export interface BlockHead {
   /** The `instanceHash` and the `serviceHash` of each entry, for searches. */
   readonly instances: Uint32Array;
   readonly services: Uint32Array;
+  /** The indexes of the entries with `Change.isReweight`; undefined if there are none. */
+  readonly reweights: readonly number[] | undefined;
 }
 
 /** The head of a block that is still being filled. */
@@ -88,6 +90,7 @@ const block = versioned('journal block', {
   instances: list(uint),
   services: list(uint),
   entries: binary,
+  reweights: added(list(uint), undefined),
 });
 
 export function storeBlock(head: OpenHead, entries: readonly JournalEntry[]): Uint8Array {

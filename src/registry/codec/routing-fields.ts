@@ -12,6 +12,7 @@ const WEIGHT = 12;
 const COPY_OF = 23;
 const REGISTERED_WEIGHT = 24;
 const CONDITION = 27;
+const SUBSET = 28;
 
 /** Indexed by the enum values in rollcall/v1/registry.proto. */
 export const STATUS_BY_NUMBER: readonly (Status | undefined)[] = [
@@ -31,6 +32,7 @@ export interface RoutingFields {
    */
   readonly weight: number;
   readonly registeredWeight: number;
+  readonly subset: string;
 }
 
 type Encoded = Pick<InstanceRecord, 'encoded' | 'bodyLength'>;
@@ -43,6 +45,7 @@ export function withRouting(body: Uint8Array, fields: RoutingFields): Uint8Array
   writeNumber(writer, WEIGHT, fields.weight);
   writeText(writer, COPY_OF, fields.copyOf);
   writeNumber(writer, REGISTERED_WEIGHT, fields.registeredWeight);
+  writeText(writer, SUBSET, fields.subset);
   return writer.view();
 }
 
@@ -56,16 +59,20 @@ export const hasRouting = ({ encoded, bodyLength }: Encoded): boolean =>
  */
 export function readRouting({ encoded, bodyLength }: Encoded): {
   readonly weight: number;
+  readonly subset: string;
   readonly status: Status | undefined;
   readonly end: number;
 } {
   const reader = new protobuf.Reader(encoded).skip(bodyLength);
   let weight = 0;
+  let subset = '';
   for (;;) {
     const end = reader.pos;
     const key = reader.uint32();
-    if (key >>> 3 === STATUS) return { weight, status: STATUS_BY_NUMBER[reader.uint32()], end };
+    if (key >>> 3 === STATUS)
+      return { weight, subset, status: STATUS_BY_NUMBER[reader.uint32()], end };
     if (key >>> 3 === WEIGHT) weight = reader.uint32();
+    else if (key >>> 3 === SUBSET) subset = reader.string();
     else reader.skipType(key & 7);
   }
 }

@@ -4,10 +4,12 @@ import type { Variant } from '../../lib/codec.ts';
 import type { Revision } from '../../lib/ids.ts';
 import type { Grant } from '../access/grant.ts';
 import { updateFlags } from '../agent-flags.ts';
-import { JOURNAL_LEVEL } from '../command-level.ts';
+import { FOLLOW_UP_LEVEL, JOURNAL_LEVEL } from '../command-level.ts';
 import type { ApplyResult, CommandHeader, RegisterItem, RegistryLimits } from '../command.ts';
 import type { ApplyOutcome } from '../contract.ts';
 import { followChanges } from '../definitions/follow-changes.ts';
+import * as legacy from '../definitions/legacy/follow-changes.ts';
+import { RecordWriter } from '../definitions/record-writer.ts';
 import { appendToJournal } from '../journal.ts';
 import type { RegistryState } from '../registry-state.ts';
 import type { Change, RevisionChanges } from '../types.ts';
@@ -77,8 +79,11 @@ export function commitWrite(
   at: Revision,
 ): RevisionChanges {
   assert(direct.length > 0, 'a write must produce a change');
-  const changes =
-    state.definitions.count === 0 ? direct : followChanges(state, direct, at, header.actor);
+  if (state.definitions.count === 0)
+    return commit(state, header, { revision: at, changes: direct });
+  const writer = new RecordWriter(state, at, header.actor, direct);
+  (state.level < FOLLOW_UP_LEVEL ? legacy.followChanges : followChanges)(state, writer);
+  const { changes } = writer;
   const group: RevisionChanges =
     changes.length === direct.length
       ? { revision: at, changes }

@@ -3,6 +3,8 @@ import {
   flag,
   inline,
   list,
+  maybe,
+  struct,
   optional,
   refine,
   revisionField,
@@ -14,10 +16,12 @@ import { denyDefinition } from '../access/authorize.ts';
 import { canSee } from '../access/view.ts';
 import { definitionCodec, encodeDefinition } from '../codec/definition-codec.ts';
 import { rangeLayout } from '../codec/record-codec.ts';
-import { DEFINITIONS_LEVEL } from '../command-level.ts';
-import type { Allocate, DeleteDefinition, PutDefinition } from '../command.ts';
+import { DEFINITIONS_LEVEL, FOLLOW_UP_LEVEL } from '../command-level.ts';
+import type { Allocate, DeleteDefinition, PutDefinition, ResolveDefinitions } from '../command.ts';
 import { applyDefinition, type DefinitionCommand } from '../definitions/apply-definition.ts';
 import { findDefined } from '../definitions/defined-services.ts';
+import { applyFollowUp } from '../definitions/follow-up.ts';
+import { RecordWriter } from '../definitions/record-writer.ts';
 import { allocate, needsAllocationCommand } from '../virtual-addresses.ts';
 import { type CommandSpec, commit, updated } from './command-spec.ts';
 
@@ -31,7 +35,8 @@ const apply: CommandSpec<DefinitionCommand>['apply'] = (state, header, body, at)
   return { result, group: commit(state, header, { revision: at, changes, isDerived: true }) };
 };
 
-const scan = inline('scan', { revision: revisionField, instanceIds: list(text) });
+const scanLayout = { revision: revisionField, instanceIds: list(text) };
+const scan = inline('scan', scanLayout);
 
 export const putDefinition: CommandSpec<PutDefinition> = {
   codec: [
@@ -61,6 +66,34 @@ export const deleteDefinition: CommandSpec<DeleteDefinition> = {
   },
   apply,
   canSeeResult: ({ view }, { namespace, name }) => canSee(view, namespace, name),
+};
+
+const services = list(
+  struct('service', {
+    namespace: text,
+    name: text,
+    version: uint,
+    scan: maybe(struct('scan', scanLayout)),
+  }),
+);
+
+export const resolveDefinitions: CommandSpec<ResolveDefinitions> = {
+  codec: [16, { memberLimit: uint, services }],
+  level: () => FOLLOW_UP_LEVEL,
+  sizeBytes: (body) =>
+    body.services.reduce((sum, one) => sum + 128 * (1 + (one.scan?.instanceIds.length ?? 0)), 0),
+  needsDiskSpace: false,
+  authorize: 'internal',
+  apply(state, header, body, at) {
+    const writer = new RecordWriter(state, at, header.actor, []);
+    applyFollowUp(state, writer, body);
+    const { changes } = writer;
+    const group =
+      changes.length === 0
+        ? undefined
+        : commit(state, header, { revision: at, changes, isDerived: true });
+    return { result: updated(state, changes.length), group };
+  },
 };
 
 export const allocateVirtualAddresses: CommandSpec<Allocate> = {

@@ -1,15 +1,12 @@
-// The stored definitions and their members. Only the definitions and the instance records are
-// replicated. The members and indexes are derived from them, and rebuilt when the state is loaded.
+// The stored definitions. The indexes are derived from them, and rebuilt when the state is loaded.
 import { defined } from '../../lib/assert.ts';
-import { parseCopyId } from '../../model/copy-id.ts';
-import { type Catalog, findInstance, type InstanceEntry } from '../catalog.ts';
 import {
   definitionKey,
   loadDefinition,
   type StoredDefinition,
   storeDefinition,
 } from '../codec/definition-codec.ts';
-import { hasRouting, registeredWeightOf } from '../codec/routing-fields.ts';
+import { FOLLOW_UP_LEVEL } from '../command-level.ts';
 import {
   addRecord,
   deleteRecord,
@@ -18,40 +15,23 @@ import {
   replaceRecord,
   hashLoadedRecord,
 } from '../record-tracker.ts';
-import { ownStatus } from '../status.ts';
-import type { InstanceRecord } from '../types.ts';
-import { type Definition, selects, subsetOf } from './definition.ts';
+import type { Catalog } from '../catalog.ts';
 import type { DefinitionLog } from './definition-log.ts';
+import type { Member } from './legacy/member.ts';
 import { type Conditions, conditionsOf, SelectorIndex } from './selector-index.ts';
-
-/**
- * A copied or reweighted instance. `own`: registered under the service's name, and a member only
- * while there is a split. `selected` and `failover`: a copy.
- */
-export interface Member {
-  readonly role: 'own' | 'selected' | 'failover';
-  readonly original: InstanceEntry;
-  /** What the service's clients see: the original or its copy. Undefined until it is written. */
-  published: InstanceEntry | undefined;
-  /** What the member counts towards `Definitions.limit`. */
-  readonly cost: number;
-  readonly subset: number;
-  readonly registeredWeight: number;
-  /** The original's own health, regardless of any split. */
-  readonly isHealthy: boolean;
-}
+import { WorkQueue } from './work-queue.ts';
 
 export interface DefinedService extends RecordHash {
   readonly key: string;
   stored: StoredDefinition;
   conditions: Conditions | undefined;
-  /** By the original's id. The order differs between nodes. */
+  /** For legacy/, by the original's id. The order differs between nodes. */
   readonly members: Map<string, Member>;
 }
 
 export interface DefinedNamespace {
   readonly services: Map<string, DefinedService>;
-  /** By an original's id, the services that it is a member of, sorted by name. */
+  /** For legacy/: by an original's id, the services that it is a member of, sorted by name. */
   readonly memberships: Map<string, readonly DefinedService[]>;
   /** Built on first use after a definition has changed. */
   indexes: Indexes | undefined;
@@ -68,20 +48,25 @@ export interface Definitions {
   readonly namespaces: Map<string, DefinedNamespace>;
   readonly log: DefinitionLog;
   count: number;
-  /** The total cost of all members. */
+  /** For legacy/: the total cost of all members. */
   used: number;
-  /**
-   * The limit on `used`: the highest that a stored definition was put with. One command can rewrite
-   * all members, so it bounds the duration of `apply`.
-   */
+  /** The highest `memberLimit` of the stored definitions. */
   limit: number;
+  readonly queue: WorkQueue<DefinedService>;
+  /** The services whose stored definition is marked as incomplete. */
+  readonly incomplete: Set<DefinedService>;
 }
 
 /** The part of the registry state that this module uses. */
 interface State {
   readonly definitions: Definitions;
   readonly tracker: RecordTracker;
+  readonly catalog: Catalog;
+  readonly level: number;
 }
+
+/** All nodes must apply the same limit, so changing it requires a new command level. */
+export const maxDefinitions = (level: number): number => (level < FOLLOW_UP_LEVEL ? 1000 : 10_000);
 
 export const emptyDefinitions = (): Definitions => ({
   namespaces: new Map(),
@@ -89,10 +74,42 @@ export const emptyDefinitions = (): Definitions => ({
   count: 0,
   used: 0,
   limit: 0,
+  queue: new WorkQueue(),
+  incomplete: new Set(),
 });
 
-/** Never negative, so that lowering the limit removes no member. */
-export const freeCapacity = ({ limit, used }: Definitions): number => Math.max(0, limit - used);
+/** The cost that further copies may have. A namespace keeps an equal share whatever others use. */
+export function freeCapacity(
+  { catalog, definitions }: State,
+  namespace: string,
+  limit: number,
+): number {
+  const share = limit / Math.max(1, definitions.namespaces.size);
+  return Math.max(
+    limit - catalog.copyCost,
+    share - (catalog.namespaces.get(namespace)?.copyCost ?? 0),
+  );
+}
+
+/** Like `findDefined`, without a deleted definition whose copies are still being removed. */
+export function findStored(
+  definitions: Definitions,
+  namespace: string,
+  name: string,
+): StoredDefinition | undefined {
+  const stored = findDefined(definitions, namespace, name)?.stored;
+  return stored?.isDeleted ? undefined : stored;
+}
+
+/** The services that fail over to this one. */
+export function dependentsOf(
+  { namespaces }: Definitions,
+  namespace: string,
+  name: string,
+): readonly DefinedService[] {
+  const found = namespaces.get(namespace);
+  return (found && indexesOf(found).dependents.get(name)) ?? [];
+}
 
 export const findDefined = (
   { namespaces }: Definitions,
@@ -102,12 +119,6 @@ export const findDefined = (
 
 export const byKey = (one: DefinedService, other: DefinedService): number =>
   one.key < other.key ? -1 : 1;
-
-export const idOf = (member: Member): string => member.original.record.instanceId;
-
-/** The order of a service's members differs between nodes, and the order of changes must not. */
-export const sortedById = (members: readonly Member[]): readonly Member[] =>
-  members.toSorted((one, other) => (idOf(one) < idOf(other) ? -1 : 1));
 
 export function indexesOf(namespace: DefinedNamespace): Indexes {
   if (namespace.indexes !== undefined) return namespace.indexes;
@@ -122,58 +133,11 @@ export function indexesOf(namespace: DefinedNamespace): Indexes {
   return namespace.indexes;
 }
 
-/** The most that one port mapping adds to a copy: its name, its number and their framing. */
-const PORT_BYTES = 72;
-
-export const costOf = ({ ports }: Definition, { bodyLength }: InstanceRecord): number =>
-  1 + ((bodyLength + PORT_BYTES * ports.length) >>> 10);
-
-export function newMember(
-  definition: Definition,
-  role: Member['role'],
-  original: InstanceEntry,
-): Member {
-  const { record } = original;
-  return {
-    role,
-    original,
-    published: role === 'own' ? original : undefined,
-    cost: costOf(definition, record),
-    subset: subsetOf(definition, record),
-    registeredWeight: registeredWeightOf(record),
-    isHealthy: ownStatus(record) === 'healthy',
-  };
-}
-
-const namespaceOf = ({ namespaces }: Definitions, { stored }: DefinedService): DefinedNamespace =>
+export const namespaceOf = (
+  { namespaces }: Definitions,
+  { stored }: DefinedService,
+): DefinedNamespace =>
   defined(namespaces.get(stored.definition.namespace), 'a definition has a namespace');
-
-/** Adds a member, or replaces the one with the same original. */
-export function setMember(definitions: Definitions, service: DefinedService, member: Member): void {
-  const { instanceId } = member.original.record;
-  const previous = service.members.get(instanceId);
-  service.members.set(instanceId, member);
-  definitions.used += member.cost - (previous?.cost ?? 0);
-  if (previous !== undefined) return;
-  const { memberships } = namespaceOf(definitions, service);
-  const services = memberships.get(instanceId) ?? [];
-  const position = services.findLastIndex(({ key }) => key < service.key) + 1;
-  memberships.set(instanceId, services.toSpliced(position, 0, service));
-}
-
-export function deleteMember(
-  definitions: Definitions,
-  service: DefinedService,
-  { original, cost }: Member,
-): void {
-  const { instanceId } = original.record;
-  service.members.delete(instanceId);
-  definitions.used -= cost;
-  const { memberships } = namespaceOf(definitions, service);
-  const remaining = memberships.get(instanceId)?.filter((other) => other !== service) ?? [];
-  if (remaining.length === 0) memberships.delete(instanceId);
-  else memberships.set(instanceId, remaining);
-}
 
 function addService(
   definitions: Definitions,
@@ -193,13 +157,14 @@ function addService(
   namespace.services.set(definition.name, service);
   namespace.indexes = undefined;
   definitions.count += 1;
+  if (stored.incomplete) definitions.incomplete.add(service);
   definitions.limit = Math.max(definitions.limit, stored.memberLimit);
   return service;
 }
 
 /** Creates or replaces the stored definition. The members stay as they are. */
 export function saveDefinition(
-  { definitions, tracker }: State,
+  { definitions, tracker, level }: State,
   stored: StoredDefinition,
 ): DefinedService {
   const { definition } = stored;
@@ -209,12 +174,17 @@ export function saveDefinition(
     return addService(definitions, stored, (key) => addRecord(tracker, key, value));
   }
   replaceRecord(tracker, service.key, service, storeDefinition(service.stored), value);
-  if (definition !== service.stored.definition || service.stored.incomplete) {
+  if (
+    definition !== service.stored.definition ||
+    (service.stored.incomplete && level < FOLLOW_UP_LEVEL)
+  ) {
     service.conditions = conditionsOf(definition);
     namespaceOf(definitions, service).indexes = undefined;
   }
   const isNewLimit = stored.memberLimit !== service.stored.memberLimit;
   service.stored = stored;
+  if (stored.incomplete) definitions.incomplete.add(service);
+  else definitions.incomplete.delete(service);
   if (isNewLimit) updateLimit(definitions);
   return service;
 }
@@ -228,6 +198,7 @@ export function dropDefinition({ definitions, tracker }: State, service: Defined
   namespace.indexes = undefined;
   if (namespace.services.size === 0) definitions.namespaces.delete(definition.namespace);
   definitions.count -= 1;
+  definitions.incomplete.delete(service);
   updateLimit(definitions);
 }
 
@@ -240,29 +211,20 @@ export function* definedServices({ namespaces }: Definitions): Generator<Defined
   for (const { services } of namespaces.values()) yield* services.values();
 }
 
-/** Loads records from a state store or snapshot, in any order. Call `finish` after the last one. */
-export function definitionsLoader(state: State & { readonly catalog: Catalog }) {
-  const { definitions, tracker, catalog } = state;
-  const published: InstanceEntry[] = [];
-  const linkMember = (entry: InstanceEntry): void => {
-    const { namespace, serviceName, instanceId } = entry.record;
-    const originalId = parseCopyId(instanceId)?.originalId ?? instanceId;
-    const service = findDefined(definitions, namespace, serviceName);
-    const original = findInstance(catalog, namespace, originalId);
-    // A missing record shows up as a hash mismatch.
-    if (service === undefined || original === undefined) return;
-    const { definition } = service.stored;
-    const copyRole = selects(definition, original.record) ? 'selected' : 'failover';
-    const member = newMember(definition, original === entry ? 'own' : copyRole, original);
-    setMember(definitions, service, { ...member, published: entry });
-  };
-  return {
-    add(key: string, value: Uint8Array): void {
-      addService(definitions, loadDefinition(value), () => hashLoadedRecord(tracker, key, value));
-    },
-    addInstance(entry: InstanceEntry): void {
-      if (hasRouting(entry.record)) published.push(entry);
-    },
-    finish: (): void => published.forEach(linkMember),
-  };
+/** Loads a record from a state store or snapshot. */
+export function loadDefinedService(
+  { definitions, tracker }: State,
+  key: string,
+  value: Uint8Array,
+): void {
+  addService(definitions, loadDefinition(value), () => hashLoadedRecord(tracker, key, value));
+}
+
+/** Called when the state is loaded at FOLLOW_UP_LEVEL or above, and when it reaches that level. */
+export function queueAll(definitions: Definitions): void {
+  for (const { memberships } of definitions.namespaces.values()) memberships.clear();
+  for (const service of definedServices(definitions)) {
+    service.members.clear();
+    definitions.queue.add(service);
+  }
 }

@@ -1,10 +1,15 @@
 // Summarizes the result of a service definition: as it is now, or as a put would leave it.
 import { countByStatus, findService } from '../catalog.ts';
 import type { StoredDefinition } from '../codec/definition-codec.ts';
+import { hasRouting } from '../codec/routing-fields.ts';
+import { FOLLOW_UP_LEVEL } from '../command-level.ts';
 import type { RegistryState } from '../registry-state.ts';
-import { findDefined, type Member } from './defined-services.ts';
-import type { DefinitionStatus } from './definition.ts';
-import { isServing, type Plan } from './plan.ts';
+import { findStored, freeCapacity } from './defined-services.ts';
+import type { Scan, DefinitionStatus } from './definition.ts';
+import { FailoverSources } from './failover-sources.ts';
+import { isServing, type Member, membersOf } from './members.ts';
+import { Membership } from './membership.ts';
+import { lacksCopy, selectedEntries } from './selection.ts';
 
 const NO_DEFINITION = {
   copies: 0,
@@ -15,42 +20,64 @@ const NO_DEFINITION = {
   updatedBy: '',
 } as const;
 
-const getsTraffic = ({ published }: Member): boolean => published?.record.status === 'healthy';
+/** Whether copies are missing because of a limit, rather than waiting for a follow-up entry. */
+export const isLimited = (
+  state: RegistryState,
+  { incomplete, definition, memberLimit }: StoredDefinition,
+): boolean =>
+  incomplete &&
+  (state.level < FOLLOW_UP_LEVEL || freeCapacity(state, definition.namespace, memberLimit) <= 0);
+
+const hasShare = ({ published }: Member): boolean =>
+  published?.record.status === 'healthy' && hasRouting(published.record);
 
 /** For a service without a definition, only `healthy` and `total` are set. */
 export function currentStatus(
-  { catalog, definitions }: RegistryState,
+  state: RegistryState,
   namespace: string,
   name: string,
 ): DefinitionStatus {
-  const entry = findService(catalog, namespace, name);
-  const service = findDefined(definitions, namespace, name);
+  const entry = findService(state.catalog, namespace, name);
+  const counts = { healthy: entry ? countByStatus(entry, 'healthy') : 0, total: entry?.total ?? 0 };
+  const stored = findStored(state.definitions, namespace, name);
+  if (stored === undefined) return { ...counts, ...NO_DEFINITION };
+  const { definition } = stored;
+  const members = entry?.copies || definition.split.length > 0 ? membersOf(state, definition) : [];
   return {
-    healthy: entry === undefined ? 0 : countByStatus(entry, 'healthy'),
-    total: entry?.total ?? 0,
-    ...(service
-      ? summarize(service.stored, [...service.members.values()], getsTraffic)
-      : NO_DEFINITION),
+    ...counts,
+    ...summarize(stored, members, hasShare),
+    incomplete: isLimited(state, stored),
   };
 }
 
-/** `others` is the number of the service's instances that are not members. */
-export const plannedStatus = (
+/** `scan` must name every selected instance. */
+export function previewStatus(
+  state: RegistryState,
   stored: StoredDefinition,
-  { members, shares, serving, isIncomplete }: Plan,
-  others: number,
-): DefinitionStatus => ({
-  healthy: serving,
-  total: others + members.length,
-  ...summarize(stored, members, (member) => isServing(member, shares)),
-  incomplete: isIncomplete,
-});
+  scan: Scan,
+): DefinitionStatus {
+  const { catalog } = state;
+  const { definition } = stored;
+  const membership = new Membership(
+    state,
+    { stored, sources: new FailoverSources(state), allowance: Number.POSITIVE_INFINITY },
+    selectedEntries(catalog, definition, scan).filter((one) => lacksCopy(catalog, definition, one)),
+  );
+  const { members, shares } = membership;
+  const getsTraffic = (member: Member): boolean => isServing(member, shares);
+  return {
+    healthy: members.filter(getsTraffic).length,
+    total: members.length,
+    ...summarize(stored, members, getsTraffic),
+    incomplete: membership.isLimited,
+  };
+}
 
-function summarize(
-  { definition, incomplete, updatedAtMs, updatedBy }: StoredDefinition,
-  members: readonly Member[],
-  isHealthy: (member: Member) => boolean,
-): Omit<DefinitionStatus, 'healthy' | 'total'> {
+export function summarize<T extends Pick<Member, 'role' | 'subset' | 'original'>>(
+  { definition, updatedAtMs, updatedBy }: StoredDefinition,
+  members: readonly T[],
+  isHealthy: (member: T) => boolean,
+): Omit<DefinitionStatus, 'healthy' | 'total' | 'incomplete'> {
   const { split, failover } = definition;
   const splitHealthy = split.length === 0 ? [] : [0, ...split.map(() => 0)];
   const active = new Set<string>();
@@ -63,5 +90,5 @@ function summarize(
       splitHealthy[subset] = (splitHealthy[subset] ?? 0) + 1;
   }
   const activeFailover = failover.filter((name) => active.has(name));
-  return { copies, activeFailover, splitHealthy, incomplete, updatedAtMs, updatedBy };
+  return { copies, activeFailover, splitHealthy, updatedAtMs, updatedBy };
 }

@@ -1,26 +1,21 @@
 // Read access to the service definitions, for the node and the APIs.
 import { type Revision, revision } from '../../lib/ids.ts';
 import type { Steps } from '../../lib/time-slicing.ts';
-import { copyId } from '../../model/copy-id.ts';
 import { mayDefine } from '../access/authorize.ts';
+import { copiesOf, findInstance, findService, recordCost } from '../catalog.ts';
 import type { DefinitionChange } from '../codec/definition-codec.ts';
-import type { ApplyResult, CommandHeader, PutDefinition } from '../command.ts';
+import { FOLLOW_UP_LEVEL } from '../command-level.ts';
+import type { ApplyResult, CommandHeader, PutDefinition, ResolveDefinitions } from '../command.ts';
 import { checkAccess } from '../commands/command-table.ts';
 import type { RegistryState } from '../registry-state.ts';
+import type { InstanceRecord } from '../types.ts';
 import { previewPut } from './apply-definition.ts';
-import {
-  type DefinedService,
-  definedServices,
-  findDefined,
-  indexesOf,
-} from './defined-services.ts';
-import { currentStatus } from './definition-status.ts';
-import {
-  type Definition,
-  type DefinitionStatus,
-  MAX_MEMBERS_PER_DEFINITION,
-  selects,
-} from './definition.ts';
+import { dependentsOf, findDefined, findStored, indexesOf } from './defined-services.ts';
+import { currentStatus, isLimited } from './definition-status.ts';
+import { type Scan, type Definition, type DefinitionStatus, selects } from './definition.ts';
+import { needsFollowUp, prepareFollowUp } from './follow-up.ts';
+import { ENTRY_BUDGET } from './resolver.ts';
+import { scanNamespace } from './selection.ts';
 
 export interface VersionedDefinition {
   readonly definition: Definition;
@@ -37,20 +32,27 @@ export interface DefinitionTable {
   changes(): readonly DefinitionChange[];
   /** The ids of an instance's current copies. */
   copiesOf(namespace: string, instanceId: string): readonly string[];
-  /** Whether the instance is in the service because failover is active. */
+  /** Whether the instance's copy is in the service because failover is active. */
   isFailoverMember(namespace: string, name: string, originalId: string): boolean;
   /** Number of the service's instances that are copies. */
   copiesIn(namespace: string, name: string): number;
   /** The definitions that a limit has affected, as `namespace/name`. */
   incomplete(): readonly string[];
-  /** The total cost of all members, and the limit on it; 0 without definitions. */
+  /** The total cost of all copies, and the limit on it; 0 without definitions. */
   readonly used: number;
   readonly limit: number;
   /**
    * Searches the namespace for the instances that a definition selects. Skips the search if `grant`
    * may not put the definition, so that its duration reveals nothing.
    */
-  scan(definition: Definition, grant?: Revision): Steps<PutDefinition['scan']>;
+  scan(definition: Definition, grant?: Revision, limit?: number): Steps<Scan>;
+  /** Whether the leader must propose a follow-up entry. `memberLimit` is its setting. */
+  needsFollowUp(memberLimit: number): boolean;
+  prepareFollowUp(memberLimit: number): Steps<ResolveDefinitions>;
+  /** Whether the service, or one that fails over to it, waits for a follow-up entry. */
+  isPending(namespace: string, name: string): boolean;
+  /** The first items, at least one, that one entry can remove together with their derived work. */
+  batchOf<T>(items: readonly T[], recordOf: (item: T) => InstanceRecord | undefined): readonly T[];
   /** The result that the put would have now. */
   preview(
     body: PutDefinition,
@@ -58,73 +60,82 @@ export interface DefinitionTable {
   ): ApplyResult;
 }
 
-const INSTANCES_PER_STEP = 256;
-
 export function definitionTable(state: RegistryState): DefinitionTable {
-  const find = (namespace: string, name: string): DefinedService | undefined =>
-    findDefined(state.definitions, namespace, name);
   return {
-    get: (namespace, name) => find(namespace, name)?.stored,
-    list(wanted) {
-      const { namespaces } = state.definitions;
-      return (wanted === '*' ? [...namespaces.keys()].toSorted() : [wanted]).flatMap((name) => {
-        const namespace = namespaces.get(name);
-        return namespace ? indexesOf(namespace).sorted.map(({ stored }) => stored) : [];
-      });
-    },
+    get: (namespace, name) => findStored(state.definitions, namespace, name),
+    list: (namespace) => list(state, namespace),
     status: (namespace, name) => currentStatus(state, namespace, name),
     changes: () => state.definitions.log.map(({ change }) => change).toReversed(),
     copiesOf: (namespace, instanceId) =>
-      (state.definitions.namespaces.get(namespace)?.memberships.get(instanceId) ?? [])
-        .filter(({ members }) => members.get(instanceId)?.role !== 'own')
-        .map(({ stored }) => copyId(instanceId, stored.definition.name)),
-    isFailoverMember: (namespace, name, originalId) =>
-      find(namespace, name)?.members.get(originalId)?.role === 'failover',
-    copiesIn(namespace, name) {
-      let copies = 0;
-      for (const { role } of find(namespace, name)?.members.values() ?? [])
-        if (role !== 'own') copies += 1;
-      return copies;
+      Array.from(copiesOf(state.catalog, namespace, instanceId), ({ record }) => record.instanceId),
+    isFailoverMember(namespace, name, originalId) {
+      const stored = findStored(state.definitions, namespace, name);
+      const original = findInstance(state.catalog, namespace, originalId);
+      return (
+        stored !== undefined &&
+        original !== undefined &&
+        !selects(stored.definition, original.record)
+      );
     },
+    copiesIn: (namespace, name) => findService(state.catalog, namespace, name)?.copies ?? 0,
     incomplete: () =>
-      [...definedServices(state.definitions)]
-        .filter(({ stored }) => stored.incomplete)
+      [...state.definitions.incomplete]
+        .filter(({ stored }) => isLimited(state, stored))
         .map(({ stored: { definition } }) => `${definition.namespace}/${definition.name}`)
         .toSorted(),
     get used() {
-      return state.definitions.used;
+      return state.level < FOLLOW_UP_LEVEL ? state.definitions.used : state.catalog.copyCost;
     },
     get limit() {
       return state.definitions.limit;
     },
-    scan: (definition, grant) => scan(state, definition, grant),
+    *scan(definition, grant, limit) {
+      // If this node's grants are outdated and the put is permitted, `apply` examines every record.
+      if (!mayDefine(state, definition, grant)) return { revision: revision(0), instanceIds: [] };
+      return yield* scanNamespace(state, definition, { limit });
+    },
+    needsFollowUp: (memberLimit) => needsFollowUp(state, memberLimit),
+    prepareFollowUp: (memberLimit) => prepareFollowUp(state, memberLimit),
+    isPending(namespace, name) {
+      const { definitions } = state;
+      const services = [
+        findDefined(definitions, namespace, name),
+        ...dependentsOf(definitions, namespace, name),
+      ];
+      return services.some((service) => service !== undefined && definitions.queue.has(service));
+    },
+    batchOf(items, recordOf) {
+      if (state.definitions.count === 0) return items;
+      let work = 0;
+      const last = items.findIndex(
+        (item) => (work += removalWork(state, recordOf(item))) >= ENTRY_BUDGET,
+      );
+      return last < 0 ? items : items.slice(0, last + 1);
+    },
     preview: (body, author) =>
       checkAccess(state, body, author.grant) ?? previewPut(state, body, author),
   };
 }
 
-/**
- * The catalogue may change between steps. A record that the scan misses for that reason has a later
- * revision, so `apply` examines it. One id more than the limit is enough to reject the put.
- */
-function* scan(
-  state: RegistryState,
-  definition: Definition,
-  grant: Revision | undefined,
-): Steps<PutDefinition['scan']> {
-  const instanceIds: string[] = [];
-  // If this node's grants are outdated and the put is permitted, `apply` examines every record.
-  if (!mayDefine(state, definition, grant)) return { revision: revision(0), instanceIds };
-  const { revision: startedAt } = state;
-  const namespace = definition.selector && state.catalog.namespaces.get(definition.namespace);
-  let visited = 0;
-  for (const { record } of namespace?.instances.values() ?? []) {
-    if (
-      selects(definition, record) &&
-      instanceIds.push(record.instanceId) > MAX_MEMBERS_PER_DEFINITION
-    )
-      break;
-    if (++visited % INSTANCES_PER_STEP === 0) yield INSTANCES_PER_STEP;
-  }
-  return { revision: startedAt, instanceIds };
+function list(
+  { definitions: { namespaces } }: RegistryState,
+  wanted: string,
+): readonly VersionedDefinition[] {
+  return (wanted === '*' ? [...namespaces.keys()].toSorted() : [wanted])
+    .flatMap((name) => {
+      const namespace = namespaces.get(name);
+      return namespace ? indexesOf(namespace).sorted.map(({ stored }) => stored) : [];
+    })
+    .filter(({ isDeleted }) => !isDeleted);
+}
+
+/** Each service that loses the instance may need a failover copy as well. */
+function removalWork(
+  { catalog, definitions }: RegistryState,
+  record: InstanceRecord | undefined,
+): number {
+  if (record === undefined) return 0;
+  const { namespace, instanceId, serviceName } = record;
+  const own = findDefined(definitions, namespace, serviceName) === undefined ? 0 : 1;
+  return 2 * recordCost(record) * (own + copiesOf(catalog, namespace, instanceId).size);
 }

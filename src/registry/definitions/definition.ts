@@ -1,15 +1,11 @@
 // A service definition (docs/adr/0044): which instances are members of a service, how its traffic
 // is split, and where it fails over. The functions here depend only on a definition and one record.
+import type { Revision } from '../../lib/ids.ts';
 import { isCopyId } from '../../model/copy-id.ts';
 import { DATACENTER_KEY } from '../../model/mirror-status.ts';
 import { hasMetadataKey, portsOf } from '../codec/body-scan.ts';
 import { matchesAttributes, type Selector } from '../selector.ts';
 import type { InstanceRecord } from '../types.ts';
-
-/** All nodes must apply the same limits, so changing any requires a new command level. */
-export const MAX_DEFINITIONS = 1000;
-/** Copied or reweighted instances of one service. */
-export const MAX_MEMBERS_PER_DEFINITION = 1000;
 
 export interface PortMap {
   /** May be '' for the first port. */
@@ -37,6 +33,14 @@ export interface Definition {
   readonly failover: readonly string[];
   /** At least 1. */
   readonly minHealthy: number;
+}
+
+/** The result of a search for the instances that a selector matches (selection.ts). */
+export interface Scan {
+  /** The revision at which the search began. */
+  readonly revision: Revision;
+  /** More than MAX_SCAN_IDS mean that there may be others. */
+  readonly instanceIds: readonly string[];
 }
 
 /** The result of a definition at one revision. See DefinitionStatus in routing.proto. */
@@ -77,3 +81,22 @@ export function sharesOf({ split }: Definition): readonly number[] {
   const shares = split.map(({ percent }) => percent);
   return [...shares, shares.reduce((rest, share) => rest - share, 100)];
 }
+
+/** If the subsets take all traffic but have no healthy member, the other members serve. */
+export const fallbackShares = (shares: readonly number[]): readonly number[] => [
+  ...shares.slice(0, -1),
+  shares.at(-1) || 100,
+];
+
+export const withoutRules = ({
+  namespace,
+  name,
+}: Pick<Definition, 'namespace' | 'name'>): Definition => ({
+  namespace,
+  name,
+  selector: undefined,
+  ports: [],
+  split: [],
+  failover: [],
+  minHealthy: 1,
+});

@@ -1,43 +1,30 @@
-// The instances that services can fail over to, collected once per command. They do not depend on
-// the order in which the command updates the services.
-import { isCopyId } from '../../model/copy-id.ts';
-import { type Catalog, entriesOf, findService, type InstanceEntry } from '../catalog.ts';
-import {
-  type DefinedService,
-  type Definitions,
-  findDefined,
-  sortedById,
-} from './defined-services.ts';
-import { MAX_MEMBERS_PER_DEFINITION, sharesOf } from './definition.ts';
+// The instances that services can fail over to, collected once per command.
+import { roundRobin } from './round-robin.ts';
+import { findService, type InstanceEntry } from '../catalog.ts';
+import { instanceHash } from '../codec/journal-codec.ts';
+import type { RegistryState } from '../registry-state.ts';
+import { findDefined } from './defined-services.ts';
+import { fallbackShares, sharesOf, withoutRules } from './definition.ts';
+import { isServing, type Member, membersOf } from './members.ts';
 
-/**
- * Limit on the instances that one command examines without copying them, because these count
- * towards no other limit. Changing it requires a new command level.
- */
-const MAX_SKIPPED = 20_000;
-
-interface State {
-  readonly catalog: Catalog;
-  readonly definitions: Definitions;
+/** The instances that are registered under a service's name and get traffic there. */
+export interface Source {
+  readonly members: ReadonlyMap<InstanceEntry, Member>;
+  /** The subsets that have such instances, largest share first. */
+  readonly subsets: readonly (readonly Member[])[];
+  readonly shares: readonly number[];
 }
 
-interface Source {
-  /** Sorted by id. */
-  readonly entries: readonly InstanceEntry[];
-  /** There are more than a service can have as members. */
-  readonly isTruncated: boolean;
-}
+const UNDEFINED = withoutRules({ namespace: '', name: '' });
 
 export class FailoverSources {
-  readonly #state: State;
+  readonly #state: RegistryState;
   readonly #sources = new Map<string, Source>();
-  #skipped = 0;
 
-  constructor(state: State) {
+  constructor(state: RegistryState) {
     this.#state = state;
   }
 
-  /** The instances that are registered under the name and get traffic there. */
   of(namespace: string, name: string): Source {
     const key = `${namespace}/${name}`;
     const source = this.#sources.get(key) ?? this.#collect(namespace, name);
@@ -45,39 +32,41 @@ export class FailoverSources {
     return source;
   }
 
-  /** Counts an instance that does not join. Returns false once the limit is reached. */
-  maySkip(): boolean {
-    return ++this.#skipped <= MAX_SKIPPED;
-  }
-
   #collect(namespace: string, name: string): Source {
     const { catalog, definitions } = this.#state;
-    const service = findDefined(definitions, namespace, name);
-    if (service !== undefined && service.stored.definition.split.length > 0)
-      return ofSplit(service);
-    const entries: InstanceEntry[] = [];
-    for (const entry of entriesOf(findService(catalog, namespace, name), ['healthy'])) {
-      if (isCopyId(entry.record.instanceId)) continue;
-      if (entries.length === MAX_MEMBERS_PER_DEFINITION) return { entries, isTruncated: true };
-      entries.push(entry);
-    }
-    return { entries, isTruncated: false };
+    const definition = findDefined(definitions, namespace, name)?.stored.definition ?? UNDEFINED;
+    const own = membersOf(this.#state, definition, findService(catalog, namespace, name)).filter(
+      ({ role }) => role === 'own',
+    );
+    const stated = sharesOf(definition);
+    const shares = own.some((member) => isServing(member, stated))
+      ? stated
+      : fallbackShares(stated);
+    const serving = own.filter((member) => isServing(member, shares));
+    const subsets = [...shares.entries()]
+      .toSorted(([, one], [, other]) => other - one)
+      .map(([at]) => serving.filter(({ subset }) => subset === at))
+      .filter(({ length }) => length > 0);
+    return {
+      members: new Map(serving.map((member) => [member.original, member])),
+      subsets,
+      shares,
+    };
   }
 }
 
 /**
- * Uses the members rather than their records, which the command may not have updated yet. If none
- * has a share, those outside all subsets serve, as in the service itself.
+ * The order in which a service copies the source. Every subset comes early, and services start at
+ * different instances, so that their first copies do not all load the same one.
  */
-function ofSplit({ stored: { definition }, members }: DefinedService): Source {
-  const shares = sharesOf(definition);
-  const healthy = [...members.values()].filter(
-    ({ role, isHealthy }) => role === 'own' && isHealthy,
-  );
-  const serving = healthy.filter(({ subset }) => shares[subset] !== 0);
-  const chosen =
-    serving.length > 0
-      ? serving
-      : healthy.filter(({ subset }) => subset === definition.split.length);
-  return { entries: sortedById(chosen).map(({ original }) => original), isTruncated: false };
+export function copyOrder({ subsets }: Source, service: string): Iterable<Member> {
+  const start = instanceHash(service);
+  return roundRobin(subsets.map((members) => rotated(members, start)));
+}
+
+function* rotated(members: readonly Member[], start: number): Generator<Member> {
+  for (let at = 0; at < members.length; at++) {
+    const member = members[(start + at) % members.length];
+    if (member !== undefined) yield member;
+  }
 }

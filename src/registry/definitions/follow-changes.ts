@@ -1,112 +1,220 @@
-// Updates the defined services after a command has changed registered instances.
-import type { Revision } from '../../lib/ids.ts';
-import { findInstance, type InstanceEntry } from '../catalog.ts';
+// Updates the defined services after a command has changed registered instances. The records of the
+// changed instances come first, at a constant cost each. The resolver then does what the budget allows.
+import { defined } from '../../lib/assert.ts';
+import {
+  copiesOf,
+  entriesOf,
+  findInstance,
+  findService,
+  type InstanceEntry,
+  recordCost,
+} from '../catalog.ts';
 import type { RegistryState } from '../registry-state.ts';
-import type { Change } from '../types.ts';
+import { ownStatus, recordCondition } from '../status.ts';
+import type { Change, InstanceRecord } from '../types.ts';
 import {
   byKey,
-  costOf,
   type DefinedNamespace,
   type DefinedService,
-  type Definitions,
-  deleteMember,
+  findDefined,
   freeCapacity,
   indexesOf,
-  type Member,
-  newMember,
+  saveDefinition,
 } from './defined-services.ts';
-import { MAX_MEMBERS_PER_DEFINITION, selects } from './definition.ts';
-import { NO_LONGER_MATCHES, Resolution } from './resolution.ts';
+import { type Definition, selects, sharesOf, subsetOf } from './definition.ts';
+import {
+  isListedAs,
+  isServing,
+  type Listing,
+  listingOf,
+  type Member,
+  memberOf,
+  newMember,
+  subsetName,
+  unweightedListing,
+} from './members.ts';
+import { NO_LONGER_MATCHES, type RecordWriter } from './record-writer.ts';
+import { listedHealthy, Resolver } from './resolver.ts';
+import { lacksCopy } from './selection.ts';
+
+/**
+ * The cost of the copies that follow their originals in the revision of a batch. It does not apply
+ * to removals, or to the existing copies of the first instance. Changing it requires a new command
+ * level.
+ */
+const COPY_BUDGET = 1000;
 
 interface Update {
-  readonly definitions: Definitions;
-  readonly resolution: Resolution;
-  /** The services to settle. */
-  readonly affected: Set<DefinedService>;
+  readonly state: RegistryState;
+  readonly writer: RecordWriter;
+  /** The services to resolve, and whether the command has changed a healthy instance of theirs. */
+  readonly affected: Map<DefinedService, boolean>;
+  budget: number;
 }
 
-/** Returns the command's changes followed by those that the definitions add. */
-export function followChanges(
-  state: RegistryState,
-  changes: readonly Change[],
-  at: Revision,
-  actor: string,
-): readonly Change[] {
-  const { definitions, catalog } = state;
-  const resolution = new Resolution(state, at, actor, changes);
-  const update = { definitions, resolution, affected: new Set<DefinedService>() };
-  const targets = new Set<readonly DefinedService[]>();
-  for (const change of changes) {
+/** Adds the changes that follow from those that the writer already has. */
+export function followChanges(state: RegistryState, writer: RecordWriter): void {
+  const update: Update = { state, writer, affected: new Map(), budget: COPY_BUDGET };
+  const { affected } = update;
+  const dependents = new Set<readonly DefinedService[]>();
+  for (const change of writer.changes.slice()) {
     const record = change.after ?? change.before;
-    const namespace = record && definitions.namespaces.get(record.namespace);
+    const namespace = record && state.definitions.namespaces.get(record.namespace);
     if (record === undefined || namespace === undefined) continue;
-    const entry = change.after && findInstance(catalog, record.namespace, record.instanceId);
-    for (const service of namespace.memberships.get(record.instanceId) ?? []) {
-      const member = service.members.get(record.instanceId);
-      if (member !== undefined) updateMember(update, service, member, change);
-    }
-    if (entry !== undefined) addMemberships(update, namespace, entry, change.reason);
+    updateCopies(update, namespace, record, change);
+    if (change.after !== undefined) publish(update, namespace, record, change);
     for (const one of [change.before, change.after]) {
       const own = one && namespace.services.get(one.serviceName);
-      if (own !== undefined && own.stored.definition.failover.length > 0) update.affected.add(own);
-      const dependents = one && indexesOf(namespace).dependents.get(one.serviceName);
-      if (dependents !== undefined) targets.add(dependents);
+      if (own !== undefined) affect(update, own, change.before);
+      const services = one && indexesOf(namespace).dependents.get(one.serviceName);
+      if (services !== undefined) dependents.add(services);
     }
   }
-  for (const dependents of targets) for (const service of dependents) update.affected.add(service);
-  for (const service of [...update.affected].toSorted(byKey)) resolution.settle(service, 'split');
-  return resolution.changes;
+  for (const service of [...dependents].flat()) {
+    if (mayFailOver(state, service.stored.definition)) affect(update, service, undefined);
+  }
+  if (affected.size === 0) return;
+  const services = [...affected.keys()].toSorted(byKey);
+  new Resolver(state, writer).run(
+    services.map((service) => ({
+      service,
+      reason: 'split',
+      hasHealthyChange: affected.get(service) === true,
+    })),
+  );
 }
 
-/** Keeps or releases an existing member whose original has changed. */
-function updateMember(
-  { definitions, resolution, affected }: Update,
+function affect(
+  { affected }: Update,
   service: DefinedService,
-  member: Member,
+  record: InstanceRecord | undefined,
+): void {
+  affected.set(service, record?.status === 'healthy' || affected.get(service) === true);
+}
+
+/** A quick test of the first instances, because thousands of services may have the same source. */
+function mayFailOver(state: RegistryState, definition: Definition): boolean {
+  const { namespace, name, minHealthy } = definition;
+  const shares = sharesOf(definition);
+  let serving = 0;
+  for (const entry of entriesOf(findService(state.catalog, namespace, name), ['healthy'])) {
+    const member = memberOf(state, definition, entry);
+    if (member.role === 'failover' || !member.hasPort || !isServing(member, shares)) break;
+    if (++serving === minHealthy) return false;
+  }
+  return true;
+}
+
+function updateCopies(
+  update: Update,
+  { services }: DefinedNamespace,
+  record: InstanceRecord,
   { after, reason }: Change,
 ): void {
-  const { definition } = service.stored;
-  affected.add(service);
-  const staysInRole =
-    after !== undefined &&
-    (member.role === 'own'
-      ? after.serviceName === definition.name
-      : after.serviceName !== definition.name &&
-        selects(definition, after) === (member.role === 'selected'));
-  if (staysInRole && costOf(definition, after) - member.cost <= freeCapacity(definitions)) {
-    resolution.admit(service, newMember(definition, member.role, member.original), reason);
-  } else if (member.role === 'own') {
-    // The command has already removed the record, or written it with its registered weight.
-    deleteMember(definitions, service, member);
-  } else {
-    resolution.release(service, member, after === undefined ? reason : NO_LONGER_MATCHES);
+  const { state, writer } = update;
+  const isDue = update.budget > 0 || after === undefined;
+  const copies = copiesOf(state.catalog, record.namespace, record.instanceId);
+  for (const copy of isDue ? [...copies].toSorted(byService) : copies) {
+    const service = defined(services.get(copy.record.serviceName), 'a copy has a definition');
+    affect(update, service, copy.record);
+    if (!isDue) continue;
+    update.budget -= recordCost(record);
+    if (after === undefined) writer.remove(copy.record, reason);
+    else updateCopy(update, copy, memberOf(state, service.stored.definition, copy), reason);
   }
 }
 
-/** Adds a changed instance to the services that it is not a member of yet. */
-function addMemberships(
-  { definitions, resolution, affected }: Update,
+const byService = (one: InstanceEntry, other: InstanceEntry): number =>
+  one.record.serviceName < other.record.serviceName ? -1 : 1;
+
+function updateCopy(
+  { state, writer }: Update,
+  copy: InstanceEntry,
+  member: Member,
+  reason: string,
+): void {
+  const { role, record, status, isOutdated } = member;
+  if (!isOutdated && status === copy.record.status) return;
+  if (role === 'selected' || staysInFailover(state, member)) {
+    const listing = provisionalListing(member, member.listing);
+    if (!isListedAs(member, listing)) writer.put(member, listing, reason);
+    return;
+  }
+  // The SDK keeps a failed instance as a last resort, and recognizes it by the reason.
+  const hasFailed =
+    status !== 'healthy' && recordCondition(record, record.encoded, status) !== 'maintenance';
+  writer.remove(copy.record, (hasFailed && reason) || NO_LONGER_MATCHES);
+}
+
+function staysInFailover({ definitions }: RegistryState, member: Member): boolean {
+  const { definition, record } = member;
+  if (!definition.failover.includes(record.serviceName) || !isServing(member, sharesOf(definition)))
+    return false;
+  const source = findDefined(definitions, record.namespace, record.serviceName)?.stored.definition;
+  return source === undefined || sharesOf(source)[subsetOf(source, record)] !== 0;
+}
+
+/** Until the service is resolved, a member keeps its weight, and a new one has the lowest. */
+function provisionalListing(member: Member, previous: Listing | undefined): Listing {
+  const { definition } = member;
+  if (definition.split.length === 0 || !isServing(member, sharesOf(definition)))
+    return unweightedListing(member);
+  const subset = subsetName(member);
+  return previous?.status === 'healthy' && previous.subset === subset
+    ? previous
+    : { status: 'healthy', weight: 1, subset };
+}
+
+/** Applies its service's split to a changed instance, and copies it where it is newly selected. */
+function publish(
+  update: Update,
   namespace: DefinedNamespace,
+  record: InstanceRecord,
+  { before, reason }: Change,
+): void {
+  const { state, writer } = update;
+  const entry = defined(
+    findInstance(state.catalog, record.namespace, record.instanceId),
+    'a written instance exists',
+  );
+  const own = namespace.services.get(record.serviceName)?.stored.definition;
+  if (own !== undefined && own.split.length > 0) {
+    const member = memberOf(state, own, entry);
+    const previous = before?.serviceName === own.name ? listingOf(before) : undefined;
+    writer.put(member, provisionalListing(member, previous), reason);
+  }
+  for (const service of indexesOf(namespace).selectors.candidates(record, false))
+    offer(update, service, entry, reason);
+}
+
+function offer(
+  update: Update,
+  service: DefinedService,
   entry: InstanceEntry,
   reason: string,
 ): void {
+  const { state, writer } = update;
+  const { stored } = service;
+  const { definition } = stored;
   const { record } = entry;
-  const join = (service: DefinedService, role: 'own' | 'selected'): void => {
-    const { members, stored } = service;
-    const { definition } = stored;
-    const fits =
-      members.size < MAX_MEMBERS_PER_DEFINITION &&
-      costOf(definition, record) <= freeCapacity(definitions);
-    if ((!fits && stored.incomplete) || members.has(record.instanceId)) return;
-    if (role === 'selected' && !selects(definition, record)) return;
-    if (!fits) return resolution.markIncomplete(service);
-    resolution.admit(service, newMember(definition, role, entry), reason);
-    affected.add(service);
-  };
-  const own = namespace.services.get(record.serviceName);
-  if (own !== undefined && own.stored.definition.split.length > 0) join(own, 'own');
-  // Without capacity, a match could only mark a service as incomplete.
-  const { selectors } = indexesOf(namespace);
-  const isFull = freeCapacity(definitions) === 0;
-  for (const service of selectors.candidates(record, isFull)) join(service, 'selected');
+  const fits =
+    update.budget > 0 && freeCapacity(state, definition.namespace, stored.memberLimit) > 0;
+  if (!fits && !rescues(state, service, record)) {
+    // The leader's scan confirms the match.
+    if (!stored.incomplete && lacksCopy(state.catalog, definition, entry))
+      saveDefinition(state, { ...stored, incomplete: true });
+    return affect(update, service, record);
+  }
+  if (!selects(definition, record) || !lacksCopy(state.catalog, definition, entry)) return;
+  const member = newMember(state, definition, entry);
+  writer.put(member, provisionalListing(member, undefined), reason);
+  update.budget -= recordCost(record);
+  affect(update, service, undefined);
+}
+
+/** Whether the service is empty, and the instance could get its traffic. */
+function rescues(state: RegistryState, service: DefinedService, record: InstanceRecord): boolean {
+  const { definition } = service.stored;
+  if (listedHealthy(state, service) > 0 || ownStatus(record) !== 'healthy') return false;
+  return sharesOf(definition)[subsetOf(definition, record)] !== 0;
 }

@@ -1,107 +1,150 @@
-// Decides which failover instances join a service and which weight each member has. Read-only.
-import { type Catalog, countByStatus, findService, type InstanceEntry } from '../catalog.ts';
-import { type Member, newMember } from './defined-services.ts';
-import { type Definition, MAX_MEMBERS_PER_DEFINITION, selects, sharesOf } from './definition.ts';
-import type { FailoverSources } from './failover-sources.ts';
+// Compares a service's records with what its definition requires, and lists the writes. Read-only.
+import { recordCost } from '../catalog.ts';
+import type { FailoverSources, Source } from './failover-sources.ts';
+import {
+  isListedAs,
+  isServing,
+  type Listing,
+  type Member,
+  subsetName,
+  unweightedListing,
+} from './members.ts';
+import type { Membership, MembershipInput } from './membership.ts';
+import { assignWeights, chooseScale, DEFAULT_SCALE, sum } from './weights.ts';
 
-/** The total weight of one percent. 100 percent fit in the 16 bits of a DNS SRV weight. */
-const WEIGHT_PER_PERCENT = 600;
-
-export interface PlanInput {
-  readonly definition: Definition;
-  /** The service's own and selected members, and any failover members of the last plan. */
-  readonly members: ReadonlyMap<string, Member>;
-  /** Healthy instances registered under the name that are not among `members`. */
-  readonly otherHealthy: number;
-  /** The cost that failover members may have together. */
-  readonly capacity: number;
+export interface Write {
+  readonly member: Member;
+  /** Undefined removes the copy. */
+  readonly listing: Listing | undefined;
 }
 
-export interface Plan {
+interface Plan {
+  readonly writes: readonly Write[];
+  /** Writes remain for a later log entry. */
+  readonly isDeferred: boolean;
+  readonly scale: number;
+}
+
+/** Members that divide a percentage of the traffic by their registered weights. */
+interface Group {
+  readonly name: string;
+  readonly percent: number;
   readonly members: readonly Member[];
-  /** A limit has kept a failover instance out. */
-  readonly isIncomplete: boolean;
-  /** The percentage of each subset, followed by that of the other members. */
-  readonly shares: readonly number[];
-  /** Number of instances that get traffic. */
-  readonly serving: number;
 }
 
-export function planService(sources: FailoverSources, input: PlanInput): Plan {
-  const shares = sharesOf(input.definition);
-  const plan = planWith(sources, input, shares);
-  if (plan.serving > 0 || shares.at(-1) !== 0) return plan;
-  // The subsets take all traffic but have no healthy member, so the other members serve.
-  return planWith(sources, input, [...shares.slice(0, -1), 100]);
-}
-
-export const isServing = ({ isHealthy, subset }: Member, shares: readonly number[]): boolean =>
-  isHealthy && shares[subset] !== 0;
-
-function planWith(sources: FailoverSources, input: PlanInput, shares: readonly number[]): Plan {
-  const { definition } = input;
-  const members: Member[] = [];
-  let { otherHealthy: serving, capacity } = input;
-  for (const member of input.members.values()) {
-    if (member.role === 'failover') continue;
-    members.push(member);
-    if (isServing(member, shares)) serving += 1;
+export function planWrites(
+  membership: Membership,
+  { stored, sources, allowance }: MembershipInput,
+): Plan {
+  const { members, obsolete, shares } = membership;
+  const subsets = shares.map((): Member[] => []);
+  const idle: Member[] = [];
+  for (const member of members)
+    (isServing(member, shares) ? subsets[member.subset] : idle)?.push(member);
+  const groups = subsets.flatMap((subset, at) => groupsOf(subset, shares[at] ?? 0, sources));
+  const removals = Array.from(obsolete.values(), (member) => ({ member, listing: undefined }));
+  const withdrawals = [...removals, ...writesFor(idle, unweightedListing)];
+  if (shares.length === 1 && groups.length <= 1) {
+    const writes = writesFor(subsets[0] ?? [], unweightedListing);
+    return { ...takeShare([withdrawals, writes], allowance), scale: DEFAULT_SCALE };
   }
-  for (const name of definition.failover) {
-    if (serving >= definition.minHealthy) break;
-    const { entries, isTruncated } = sources.of(definition.namespace, name);
-    const incomplete = (): Plan => ({ members, isIncomplete: true, shares, serving });
-    for (const entry of entries) {
-      const member = candidateOf(input, entry);
-      if (member === undefined || !isServing(member, shares)) {
-        if (sources.maySkip()) continue;
-        return incomplete();
-      }
-      if (member.cost > capacity || members.length >= MAX_MEMBERS_PER_DEFINITION)
-        return incomplete();
-      members.push(member);
-      capacity -= member.cost;
-      serving += 1;
-    }
-    if (isTruncated) return incomplete();
-  }
-  return { members, isIncomplete: false, shares, serving };
+  const weighted = groups.map((group) => ({
+    group,
+    percent: group.percent,
+    registered: group.members.map(({ registeredWeight }) => registeredWeight),
+    current: group.members.map(({ listing }) =>
+      listing?.status === 'healthy' && listing.subset === group.name ? listing.weight : 0,
+    ),
+  }));
+  const scale = chooseScale(weighted, stored.scale);
+  const lists = weighted.map((subset) => {
+    const weights = assignWeights(subset, scale);
+    const { group } = subset;
+    return writesFor(group.members, (_, at) => ({
+      status: 'healthy',
+      weight: weights[at] ?? 1,
+      subset: group.name,
+    }));
+  });
+  return { ...takeShare([withdrawals, ...lists], allowance), scale };
 }
 
-/** The failover member for an instance; undefined if the selector covers it. */
-function candidateOf({ definition, members }: PlanInput, entry: InstanceEntry): Member | undefined {
-  const known = members.get(entry.record.instanceId);
-  if (known?.role === 'failover') return known;
-  return selects(definition, entry.record) ? undefined : newMember(definition, 'failover', entry);
-}
-
-/** Returns a function that gives a member's weight; 0 if the definition has no split. */
-export function weigher({ members, shares }: Plan): (member: Member) => number {
-  if (shares.length === 1) return () => 0;
-  const sums = shares.map(() => 0);
-  for (const { isHealthy, subset, registeredWeight } of members) {
-    if (isHealthy) sums[subset] = (sums[subset] ?? 0) + registeredWeight;
-  }
-  return (member) => {
-    const { subset, registeredWeight } = member;
-    if (!isServing(member, shares)) return registeredWeight;
-    const total = WEIGHT_PER_PERCENT * (shares[subset] ?? 0);
-    return Math.max(1, Math.round((total * registeredWeight) / (sums[subset] ?? 1)));
+/**
+ * Divides a subset further where it has failed over to a service with a split. That service keeps
+ * the share of its registered weights, and its own percentages apply within that share.
+ */
+function groupsOf(
+  members: readonly Member[],
+  percent: number,
+  sources: FailoverSources,
+): readonly Group[] {
+  const [first] = members;
+  if (first === undefined) return [];
+  const name = subsetName(first);
+  // Failover copies come last.
+  if (members.at(-1)?.role !== 'failover') return [{ name, percent, members }];
+  const percentOf = (some: readonly Member[]): number =>
+    (percent * weightOf(some)) / weightOf(members);
+  const splitSourceOf = ({ role, record }: Member): Source | undefined => {
+    const source =
+      role === 'failover' ? sources.of(record.namespace, record.serviceName) : undefined;
+    return source !== undefined && source.subsets.length > 1 ? source : undefined;
   };
+  return [...groupBy(members, splitSourceOf)].flatMap(([source, copies]) => {
+    if (source === undefined) return [{ name, percent: percentOf(copies), members: copies }];
+    const parts = [...groupBy(copies, ({ original }) => source.members.get(original)?.subset ?? 0)];
+    const unit = percentOf(copies) / sum(parts.map(([at]) => source.shares[at] ?? 0));
+    return parts.map(([at, part]) => ({
+      name: `${name}/${part[0]?.record.serviceName}/${at + 1}`,
+      percent: unit * (source.shares[at] ?? 0),
+      members: part,
+    }));
+  });
 }
 
-/** Counts the service's instances that are not members: all of them, and the healthy ones. */
-export function countOthers(
-  catalog: Catalog,
-  { namespace, name }: Definition,
-  members: Iterable<Member>,
-): { readonly total: number; readonly healthy: number } {
-  const service = findService(catalog, namespace, name);
-  let total = service?.total ?? 0;
-  let healthy = service === undefined ? 0 : countByStatus(service, 'healthy');
-  for (const { published } of members) {
-    if (published !== undefined) total -= 1;
-    if (published?.record.status === 'healthy') healthy -= 1;
+const weightOf = (members: readonly Member[]): number =>
+  sum(members.map(({ registeredWeight }) => registeredWeight));
+
+function groupBy<K>(members: readonly Member[], keyOf: (member: Member) => K): Map<K, Member[]> {
+  const groups = new Map<K, Member[]>();
+  for (const member of members) {
+    const key = keyOf(member);
+    if (groups.get(key)?.push(member) === undefined) groups.set(key, [member]);
   }
-  return { total, healthy };
+  return groups;
+}
+
+function writesFor(
+  members: readonly Member[],
+  wanted: (member: Member, at: number) => Listing,
+): readonly Write[] {
+  const writes: Write[] = [];
+  let at = 0;
+  for (const member of members) {
+    const listing = wanted(member, at++);
+    if (!isListedAs(member, listing)) writes.push({ member, listing });
+  }
+  return writes;
+}
+
+/** `Membership` has already limited the new copies. */
+const costOf = ({ member }: Write): number => (member.published ? recordCost(member.record) : 0);
+
+/**
+ * Takes the same fraction of each list, and at least one write. Traffic therefore moves evenly from
+ * the old shares to the new ones, and a service that gets other instances is never empty.
+ */
+function takeShare(lists: readonly (readonly Write[])[], allowance: number): Omit<Plan, 'scale'> {
+  const costs = lists.map((writes) => sum(writes.map(costOf)));
+  const total = sum(costs);
+  if (total <= allowance) return { writes: lists.flat(), isDeferred: false };
+  const writes = lists.flatMap((list, at) => {
+    let remaining = (allowance * (costs[at] ?? 0)) / total;
+    return list.filter((write) => {
+      const isTaken = remaining > 0 || write.member.published === undefined;
+      remaining -= costOf(write);
+      return isTaken;
+    });
+  });
+  return { writes, isDeferred: writes.length < sum(lists.map(({ length }) => length)) };
 }

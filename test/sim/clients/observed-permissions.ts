@@ -36,6 +36,7 @@ function rightsFor(body: CommandBody): readonly string[] {
     case 'recordChecks':
     case 'markMissedTtl':
     case 'allocateVirtualAddresses':
+    case 'resolveDefinitions':
     case 'makeGrant':
     case 'changeGrant':
     case 'revokeGrant':

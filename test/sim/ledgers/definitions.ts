@@ -7,7 +7,11 @@ import {
   ownStatus,
   type Registry,
 } from '../../../src/registry/index.ts';
-import { checkDefinitions, type ModelInstance } from '../../support/checkers/definition-checker.ts';
+import {
+  checkDefinitions,
+  type DefinedState,
+  type ModelInstance,
+} from '../../support/checkers/definition-checker.ts';
 import type { Violation } from '../../support/checkers/history.ts';
 import { NO_LIMIT, selectorOf } from '../../unit/registry/fixtures.ts';
 
@@ -37,23 +41,25 @@ function decode(record: InstanceRecord): Decoded {
 export const seenIn = (registry: Registry): readonly ModelInstance[] =>
   registry.list(EVERYTHING, undefined, NO_LIMIT).records.map((record) => decode(record).seen);
 
+export function definedState(node: string, registry: Registry): DefinedState {
+  const { definitions, revision } = registry;
+  return {
+    where: `${node} at revision ${revision}`,
+    definitions: definitions.list('default').map(({ definition }) => ({
+      ...definition,
+      status: definitions.status('default', definition.name),
+    })),
+    registered: Array.from(registry.records(), (record) => decode(record).registered),
+    seen: seenIn(registry),
+  };
+}
+
 export function observeDefinitions(
   node: string,
   registry: Registry,
   fail: (violation: Violation) => void,
 ): void {
-  const check = (): void => {
-    const { definitions, revision } = registry;
-    checkDefinitions({
-      where: `${node} at revision ${revision}`,
-      definitions: definitions.list('default').map(({ definition }) => ({
-        ...definition,
-        status: definitions.status('default', definition.name),
-      })),
-      registered: Array.from(registry.records(), (record) => decode(record).registered),
-      seen: seenIn(registry),
-    }).forEach(fail);
-  };
+  const check = (): void => checkDefinitions(definedState(node, registry)).forEach(fail);
   const apply = registry.apply.bind(registry);
   const replace = registry.replace.bind(registry);
   registry.apply = (command) => {

@@ -43,6 +43,15 @@ export interface ModelInstance extends Omit<ModelSelector, 'services'> {
   readonly generation: number;
   readonly ttlMs: number;
   readonly checks: readonly unknown[];
+  readonly subset?: string;
+  /** Expected instances only: the unrounded weight, if the service's weights may deviate from it. */
+  readonly fairWeight?: number;
+  /** Expected instances only: the subset in the service that this copy has failed over to. */
+  readonly remote?: {
+    readonly service: string;
+    readonly position: number;
+    readonly percent: number;
+  };
 }
 
 /** The fields of DefinitionStatus that depend only on the instances. */
@@ -62,6 +71,7 @@ export interface Resolution {
 const WEIGHT_PER_PERCENT = 600;
 const DATACENTER_KEY = 'rollcall.datacenter';
 const MAX_VIOLATIONS = 5;
+const MAX_EXACT = 10;
 
 const isHealthy = ({ status }: ModelInstance): boolean => status === 'healthy';
 const sum = (numbers: readonly number[]): number => numbers.reduce((all, one) => all + one, 0);
@@ -123,17 +133,66 @@ function applySplit(
   members: readonly ModelInstance[],
   rest: number,
 ): readonly ModelInstance[] {
-  if (definition.split.length === 0) return members;
-  return members.map((registered) => {
-    const member = { ...registered, registeredWeight: registered.weight };
-    if (!isHealthy(member)) return member;
-    const percent = percentOf(definition, member, rest);
-    if (percent === 0) return { ...member, status: 'starting' };
-    const subset = subsetOf(definition, member);
-    const peers = members.filter((one) => isHealthy(one) && subsetOf(definition, one) === subset);
-    const total = sum(peers.map(({ weight }) => weight));
-    const weight = Math.max(1, Math.round((WEIGHT_PER_PERCENT * percent * member.weight) / total));
-    return { ...member, weight };
+  const nameOf = (one: ModelInstance): string => String(subsetOf(definition, one) + 1 || 'rest');
+  const serving = members.filter((one) => isHealthy(one) && percentOf(definition, one, rest) > 0);
+  const parts = groups(serving, nameOf).flatMap((subset) =>
+    groups(subset, ({ remote }) => remote?.service).flatMap((ofSource) => {
+      const divided = groups(ofSource, ({ remote }) => remote?.position);
+      const total = sum(divided.map(([one]) => one?.remote?.percent ?? 1));
+      return divided.map((part) => ({
+        part,
+        fraction:
+          (weightOf(ofSource) / weightOf(subset)) * ((part[0]?.remote?.percent ?? 1) / total),
+      }));
+    }),
+  );
+  const hasSplit = definition.split.length > 0;
+  if (!hasSplit && parts.length <= 1) return members;
+  const isExact = parts.every(({ part }) => part.length <= MAX_EXACT && !part[0]?.remote);
+  const weighted = new Map<ModelInstance, ModelInstance>();
+  for (const { part, fraction } of parts) {
+    const total = weightOf(part);
+    for (const one of part) {
+      const { weight, remote } = one;
+      const fairWeight =
+        (WEIGHT_PER_PERCENT * percentOf(definition, one, rest) * fraction * weight) / total;
+      const subset = nameOf(one) + (remote ? `/${remote.service}/${remote.position}` : '');
+      weighted.set(one, {
+        ...one,
+        subset,
+        registeredWeight: weight,
+        weight: Math.max(1, Math.round(fairWeight)),
+        ...(!isExact && { fairWeight }),
+      });
+    }
+  }
+  const idle = (one: ModelInstance): ModelInstance => ({
+    ...one,
+    subset: nameOf(one),
+    registeredWeight: one.weight,
+    status: isHealthy(one) ? 'starting' : one.status,
+  });
+  return members.map((one) => weighted.get(one) ?? (hasSplit ? idle(one) : one));
+}
+
+const weightOf = (instances: readonly ModelInstance[]): number =>
+  sum(instances.map(({ weight }) => weight));
+
+const groups = (
+  instances: readonly ModelInstance[],
+  keyOf: (instance: ModelInstance) => unknown,
+): readonly (readonly ModelInstance[])[] =>
+  Array.from(new Set(instances.map(keyOf)), (key) => instances.filter((one) => keyOf(one) === key));
+
+/** Marks the instances of a failover service whose split divides them. */
+function withRemote(
+  source: ModelDefinition,
+  serving: readonly ModelInstance[],
+): readonly ModelInstance[] {
+  if (groups(serving, (one) => subsetOf(source, one)).length <= 1) return serving;
+  return serving.map((one) => {
+    const position = subsetOf(source, one) + 1 || source.split.length + 1;
+    return { ...one, remote: { service: source.name, position, percent: percentOf(source, one) } };
   });
 }
 
@@ -164,10 +223,12 @@ export function resolveService(
   ];
   const activeFailover: string[] = [];
   for (const service of failover) {
-    if (applySplit(definition, members, rest).filter(isHealthy).length >= minHealthy) break;
+    const serving = applySplit(definition, members, rest).filter(isHealthy);
+    if (serving.filter(({ port }) => port > 0).length >= minHealthy) break;
     const source = definitions.find((one) => one.name === service);
     const usable = registered.filter((one) => one.serviceName === service && isHealthy(one));
-    const joining = (source === undefined ? usable : servingIn(source, usable))
+    const joining = (source === undefined ? usable : withRemote(source, servingIn(source, usable)))
+      .filter(({ port }) => port > 0 || serving.length < minHealthy)
       .filter((one) => percentOf(definition, one, rest) > 0)
       .filter((one) => !members.some(({ copyOf }) => copyOf === one.instanceId));
     members.push(...joining.map((one) => copyInto(name, one)));
@@ -214,6 +275,7 @@ const COMPARED = Object.entries<(instance: ModelInstance) => string | number>({
   status: (one) => one.status,
   weight: (one) => one.weight,
   registered_weight: (one) => one.registeredWeight,
+  subset: (one) => one.subset ?? '',
   copy_of: (one) => one.copyOf,
   generation: (one) => one.generation,
   host: (one) => one.host,
@@ -238,11 +300,42 @@ export function differences(
     const wanted = missing.get(one.instanceId);
     if (wanted === undefined) return [`${one.instanceId} must not exist`];
     missing.delete(one.instanceId);
-    return COMPARED.filter(([, read]) => read(one) !== read(wanted)).map(
-      ([field, read]) => `${one.instanceId} has ${field} ${read(one)}, not ${read(wanted)}`,
+    const tolerated =
+      wanted.fairWeight !== undefined && one.fairWeight === undefined ? 'weight' : '';
+    return COMPARED.filter(
+      ([field, read]) => field !== tolerated && read(one) !== read(wanted),
+    ).map(([field, read]) => `${one.instanceId} has ${field} ${read(one)}, not ${read(wanted)}`);
+  });
+  found.push(...Array.from(missing.keys(), (id) => `${id} is missing`));
+  return found.length > 0 ? found : unfairWeights(actual, expected);
+}
+
+/** At any scale, a subset is within half a point of its share, and a member within 20% of its own. */
+function unfairWeights(
+  actual: readonly ModelInstance[],
+  expected: readonly ModelInstance[],
+): readonly string[] {
+  const weights = new Map(actual.map((one) => [one.instanceId, one.fairWeight ?? one.weight]));
+  const seen = (some: readonly ModelInstance[]): number =>
+    sum(some.map(({ instanceId }) => weights.get(instanceId) ?? 0));
+  const fair = (some: readonly ModelInstance[]): number =>
+    sum(some.map(({ fairWeight }) => fairWeight ?? 0));
+  const inexact = expected.filter(({ fairWeight }) => fairWeight !== undefined);
+  return groups(inexact, ({ serviceName }) => serviceName).flatMap((all) => {
+    const scale = seen(all) / fair(all);
+    const error = (some: readonly ModelInstance[]): number =>
+      Math.abs(seen(some) - scale * fair(some));
+    return [
+      // A small subset rounds each weight on its own.
+      ...groups(all, ({ subset }) => subset).filter(
+        (some) => error(some) > 0.005 * seen(all) + MAX_EXACT,
+      ),
+      ...all.map((one) => [one]).filter((one) => error(one) > 0.22 * scale * fair(one) + 1),
+    ].map(
+      (some) =>
+        `${some.length} with ${some[0]?.instanceId} have weight ${seen(some)}, not ${scale * fair(some)}`,
     );
   });
-  return [...found, ...Array.from(missing.keys(), (id) => `${id} is missing`)];
 }
 
 /** A namespace at one point in the log. */

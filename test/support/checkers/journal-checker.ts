@@ -76,13 +76,25 @@ export function checkJournals(
   return found;
 }
 
+/** A content is the service, status, generation and revision, followed by other fields. */
+const withoutRevision = (content = ''): string => content.split(' ').toSpliced(3, 1).join(' ');
+
+/** History omits a change of a derived weight alone. Only the simulator knows the earlier content. */
+const isReweight = ({ kind, mark, content, was }: ChangeRecord): boolean =>
+  kind === 'put' &&
+  (mark === 'split' || mark === 'definition') &&
+  (was === undefined || withoutRevision(was) === withoutRevision(content));
+
 function differenceFrom(
   changes: readonly ChangeRecord[],
   observed: readonly ChangeRecord[] | undefined,
   isWitnessed: boolean,
 ): ((revision: number) => string) | undefined {
   if (observed === undefined) return undefined;
-  const changed = withoutMoves(observed);
+  const recorded = new Set(changes.map(({ instanceId }) => instanceId));
+  const changed = withoutMoves(observed).filter(
+    (one) => recorded.has(one.instanceId) || !isReweight(one),
+  );
   const details = isWitnessed ? commonDetails(changed) : [];
   const [actual, expected] = [text(changes, details), text(changed, details)];
   if (actual === expected) return undefined;

@@ -117,10 +117,10 @@ test('a delete with an outdated version is rejected', async () => {
 
 test('History has each change of a definition once, in order with the entries', async () => {
   const namespace = 'audited';
-  await register(namespace);
+  await register(namespace, { version: 'v2' });
   await put({ namespace, name: 'payment', failover: ['west'] });
   await put({ namespace, name: 'payment', failover: ['west'] });
-  await put({ namespace, name: 'payment', split: [{ ...v2, percent: 10 }], ports: [{ port: 80 }] });
+  await put({ namespace, name: 'payment', split: [{ ...v2, percent: 0 }], ports: [{ port: 80 }] });
   await rpc(client, 'DeleteDefinition', { namespace, name: 'payment' });
   for (const page_size of [1, 2, 100]) {
     const rows: string[] = [];
@@ -134,10 +134,10 @@ test('History has each change of a definition once, in order with the entries', 
       page_token = page.next_page_token;
     } while (page_token !== '');
     expect(rows).toEqual([
-      'weight 100,',
+      'now healthy,',
       'definition 2 removed',
-      'weight 54000,',
-      'definition 2: split 10% to version v2; ports 80',
+      'now starting,',
+      'definition 2: split 0% to version v2; ports 80',
       'definition 1: failover to west (min_healthy 1)',
       'registered at',
     ]);
@@ -367,16 +367,39 @@ test('a drain waits for a watcher that lags behind the deletion of a definition'
 
 test('a revision that is too large for one message arrives as a reset', async () => {
   const namespace = 'large';
-  for (const name of ['a', 'b', 'c']) await put({ namespace, ...FROM_PAYMENT, name });
-  using all = await watch({ namespace });
-  using one = await watch({ namespace, services: ['a'] });
-  const instances = Array.from({ length: 1000 }, (_, at) =>
-    instance({ namespace, instance_id: `p${at}` }),
+  await register(namespace);
+  await Promise.all(
+    Array.from({ length: 250 }, (_, at) => put({ namespace, ...FROM_PAYMENT, name: `s${at}` })),
   );
-  await rpc(registry, 'RegisterBatch', { instances });
+  using all = await watch({ namespace });
+  using one = await watch({ namespace, services: ['s0'] });
+  await register(namespace, {
+    tags: Array.from({ length: 14 }, (_, at) => String(at).padEnd(1000, 'x')),
+  });
   for (const { messages } of [all, one])
-    await received('the batch', () => messages.at(-1)?.more === false);
+    await received('the change', () => messages.at(-1)?.more === false);
   expect(all.messages[0]?.reset).toBe(true);
-  expect(all.messages.flatMap(({ changes }) => changes)).toHaveLength(4000);
-  expect(one.messages).toMatchObject([{ reset: false, changes: { length: 1000 } }]);
+  expect(all.messages.flatMap(({ changes }) => changes)).toHaveLength(251);
+  expect(one.messages).toMatchObject([{ reset: false, changes: { length: 1 } }]);
+});
+
+test('a write returns once its follow-up entries are done, and History omits weights', async () => {
+  const target = { namespace: 'fleet', name: 'payment' };
+  for (const version of ['v1', 'v2']) {
+    const instances = Array.from({ length: 900 }, (_, at) =>
+      instance({ namespace: 'fleet', instance_id: `${version}-${at}`, version }),
+    );
+    await rpc(registry, 'RegisterBatch', { instances });
+  }
+  const split = (percent: number) =>
+    put({ ...target, split: [{ selector: { version: 'v2' }, percent }] });
+  const { revision } = http.env.node.registry;
+  await split(10);
+  const { entries } = await rpc(registry, 'History', { namespace: 'fleet', page_size: 5 });
+  expect(entries[0]?.revision).toBe(String(revision));
+  expect((await split(0)).definition?.status).toMatchObject({
+    split_healthy: [0, 900],
+    incomplete: false,
+  });
+  expect(await rpc(client, 'DeleteDefinition', target)).toMatchObject({ healthy: 1800 });
 });

@@ -46,6 +46,7 @@ export class NaiveAccess {
       case 'recordChecks':
       case 'markMissedTtl':
       case 'allocateVirtualAddresses':
+      case 'resolveDefinitions':
         return undefined;
       case 'reportCheck':
       case 'setAgentMaintenance':

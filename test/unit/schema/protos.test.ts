@@ -75,6 +75,7 @@ describe('the proto folder', () => {
       lifecycle: 22,
       copy_of: 23,
       condition: 27,
+      subset: 28,
       registered_weight: 24,
       permanent: 25,
       origin: 26,

@@ -111,7 +111,7 @@ class Definer {
       const action = { kind: 'register', ids: [id], service, ttlMs: LONG_TTL_MS } as const;
       const response = await write(this.#ctx, { ...job, fields }, { ...action, ...COMMON });
       const { host = '', port = 0 } = instanceOf(id, service, LONG_TTL_MS, mark);
-      const names = { service_name: service, instance_id: id, copy_of: '', region: '' };
+      const names = { service_name: service, instance_id: id, copy_of: '', subset: '', region: '' };
       const state = { status: 'HEALTHY', generation: String(response?.generations[0]) } as const;
       const rest = { host, port, ttl_ms: LONG_TTL_MS, registered_weight: 0, checks: [] };
       this.#registered.set(id, modelOf({ ...fields, ...names, ...state, ...rest }));
@@ -210,6 +210,7 @@ type Compared =
   | 'weight'
   | 'registered_weight'
   | 'copy_of'
+  | 'subset'
   | 'status'
   | 'generation'
   | 'ttl_ms'
@@ -223,6 +224,7 @@ const modelOf = (instance: Pick<Instance__Output, Compared>): ModelInstance => (
   metadata: new Map(Object.entries(instance.metadata)),
   registeredWeight: instance.registered_weight,
   copyOf: instance.copy_of,
+  subset: instance.subset,
   status: instance.status.toLowerCase(),
   generation: Number(instance.generation),
   ttlMs: instance.ttl_ms,

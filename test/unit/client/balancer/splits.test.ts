@@ -4,6 +4,9 @@ import { describe, expect, test } from 'vitest';
 import type { Picked } from '../../../../src/client/balancer/picked.ts';
 import { Picker } from '../../../../src/client/balancer/picker.ts';
 import { type PolicyName, policyNames } from '../../../../src/client/balancer/policies.ts';
+import { Endpoint } from '../../../../src/client/balancer/endpoint.ts';
+import { subsetsOf } from '../../../../src/client/balancer/subsets.ts';
+import { instanceFrom } from '../../../../src/client/discovery/instance.ts';
 import { FilteredView } from '../../../../src/client/discovery/filtered-view.ts';
 import { WatchedService } from '../../../../src/client/discovery/watched-service.ts';
 import { ManualClock } from '../../../../src/client/testing/manual-clock.ts';
@@ -188,4 +191,12 @@ test('without a split, a change of version does not disturb the rotation', () =>
     return picked?.instance.id;
   });
   expect(new Set(ids)).toEqual(new Set(['0', '1', '2']));
+});
+
+test('a named subset stays one subset although its weights differ', () => {
+  const endpoints = (['rest', '1', 'rest'] as const).map((subset, at) => {
+    const record = instanceMessage({ subset, weight: 500 + 50 * at, registered_weight: 100 });
+    return new Endpoint(instanceFrom(record), 0);
+  });
+  expect(subsetsOf(endpoints, undefined).map(({ weight }) => weight)).toEqual([550, 1100]);
 });

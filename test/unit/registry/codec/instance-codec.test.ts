@@ -153,7 +153,7 @@ function asProto(client: InstanceBody, server: RegistryFields): Record<string, u
   };
 }
 
-const UNROUTED = { copyOf: '', registeredWeight: 0, condition: '' };
+const UNROUTED = { copyOf: '', registeredWeight: 0, condition: '', subset: '' };
 
 describe('the encoded instance', () => {
   test('decodes with the .proto file to the original fields', () => {

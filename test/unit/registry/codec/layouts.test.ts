@@ -48,6 +48,7 @@ const COMMANDS: Record<CommandKind, readonly Fields[]> = {
   recordChecks: [[6, [[...ref, 'up', ...checkResult]]]],
   markMissedTtl: [0, 21].map((removeAtMs) => [7, [[...ref, removeAtMs]]]),
   allocateVirtualAddresses: [[8, 256, 24]],
+  resolveDefinitions: [null, [7, ['a']]].map((scan) => [16, 500, [['ns', 'web', 3, scan]]]),
   makeGrant: [[1, 'digest'], [2], [3, ['::1/128']]].map((credential, purpose) => [
     9,
     'ci',

@@ -14,6 +14,8 @@ import {
 import { NO_LIMIT, rev, selectorOf, type Session, sessionOf } from '../fixtures.ts';
 
 export const MEMBER_LIMIT = 2000;
+/** The command level of 0.3.0, at which one entry resolves everything. */
+export const LEGACY_LEVEL = 13;
 
 export const newSession = (level = NEWEST_LEVEL): Session => sessionOf({}, undefined, level);
 
@@ -40,6 +42,31 @@ export function put({ definitions }: Registry, fields: Partial<Definition> = {})
     scan,
     memberLimit: MEMBER_LIMIT,
   };
+}
+
+/** The follow-up entry that a leader would propose now, if any. */
+export const followUp = (
+  { definitions }: Registry,
+  memberLimit: number,
+): CommandBody | undefined =>
+  definitions.needsFollowUp(memberLimit)
+    ? runSteps(definitions.prepareFollowUp(memberLimit))
+    : undefined;
+
+/** Applies follow-up entries until no work remains. */
+export function finish(
+  {
+    registry,
+    apply,
+  }: { readonly registry: Registry; readonly apply: (body: CommandBody) => unknown },
+  memberLimit: number,
+): void {
+  for (let entries = 0; entries < 1000; entries++) {
+    const body = followUp(registry, memberLimit);
+    if (body === undefined) return;
+    apply(body);
+  }
+  throw new Error('the follow-up entries do not end');
 }
 
 export const undefine = (name = 'web'): CommandBody => ({

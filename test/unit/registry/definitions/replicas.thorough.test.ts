@@ -24,6 +24,7 @@ import {
 import {
   instancesOf,
   label,
+  LEGACY_LEVEL,
   MEMBER_LIMIT,
   newSession,
   portMap,
@@ -95,8 +96,12 @@ const step: fc.Arbitrary<Step> = fc.oneof(
 const AUTHOR = { actor: '', unixTimeMs: 0 };
 
 /** Applies each step to a registry and to a replica that is reloaded before every third step. */
-function run(steps: readonly Step[], check: (registry: Registry) => void): Registry {
-  const { registry, apply, contents } = newSession();
+function run(
+  steps: readonly Step[],
+  check: (registry: Registry) => void,
+  level?: number,
+): Registry {
+  const { registry, apply, contents } = newSession(level);
   let replica = createRegistry(registryDefaults, contents());
   for (const [position, one] of steps.entries()) {
     if (position % 3 === 0) replica = createRegistry(registryDefaults, contents());
@@ -165,7 +170,7 @@ test('replicas agree on which definition gets the last capacity', () => {
   const count = ({ definitions }: Registry): void =>
     void (incomplete += definitions.incomplete().length);
   const steps = fc.sample(step, { numRuns: 90, seed: 1 });
-  const registry = run([...fill, ...steps], count);
+  const registry = run([...fill, ...steps], count, LEGACY_LEVEL);
   expect(
     registry.list(selectorOf({ services: ['full'] }), undefined, NO_LIMIT).records,
   ).toHaveLength(fillers.length + small.length);

@@ -3,7 +3,7 @@ import { describe, expect, test } from 'vitest';
 import {
   type ApplyOutcome,
   fingerprintOf,
-  MAX_DEFINITIONS,
+  maxDefinitions,
   MAX_MEMBERS_PER_DEFINITION,
   withLastHeartbeat,
   decodeInstance,
@@ -23,6 +23,7 @@ import {
 import {
   instancesOf,
   label,
+  LEGACY_LEVEL,
   MEMBER_LIMIT,
   newSession,
   portMap,
@@ -222,32 +223,6 @@ describe('failover', () => {
       'removed w@web silent',
     ]);
   });
-
-  test('stays within the limit when a put turns selected copies into failover copies', () => {
-    const { registry, apply } = newSession();
-    apply(
-      registerBatch(
-        ...many(2, { serviceName: 'a' }),
-        own('b', { serviceName: 'b', lifecycle: 'starting' }),
-      ),
-    );
-    const from = (name: string, failover: string[]) => ({
-      ...put(registry, { selector: selectorOf({ services: [name] }), failover }),
-      memberLimit: 2,
-    });
-    apply(from('a', []));
-    expect(apply(from('b', ['a'])).result).toMatchObject({
-      status: { copies: 2, incomplete: true },
-    });
-  });
-
-  test('gives up after skipping a bounded number of instances in one command', () => {
-    const { registry, apply } = newSession();
-    for (let at = 0; at < 30; at++)
-      apply(put(registry, { name: `s${at}`, split: [subset('v1', 0)], failover: ['west'] }));
-    apply(registerBatch(...many(MAX_MEMBERS_PER_DEFINITION, west('', 'v1'))));
-    expect(registry.definitions.incomplete()).toHaveLength(10);
-  });
 });
 
 test('a delete with a version removes only that version', () => {
@@ -279,9 +254,35 @@ test('the version increases only with a change, and guards a put', () => {
   expect(apply(undefine()).result).toMatchObject({ version: 0 });
 });
 
-describe('limits', () => {
+describe('limits below the level of follow-up entries', () => {
+  test('stays within the limit when a put turns selected copies into failover copies', () => {
+    const { registry, apply } = newSession(LEGACY_LEVEL);
+    apply(
+      registerBatch(
+        ...many(2, { serviceName: 'a' }),
+        own('b', { serviceName: 'b', lifecycle: 'starting' }),
+      ),
+    );
+    const from = (name: string, failover: string[]) => ({
+      ...put(registry, { selector: selectorOf({ services: [name] }), failover }),
+      memberLimit: 2,
+    });
+    apply(from('a', []));
+    expect(apply(from('b', ['a'])).result).toMatchObject({
+      status: { copies: 2, incomplete: true },
+    });
+  });
+
+  test('gives up after skipping a bounded number of instances in one command', () => {
+    const { registry, apply } = newSession(LEGACY_LEVEL);
+    for (let at = 0; at < 30; at++)
+      apply(put(registry, { name: `s${at}`, split: [subset('v1', 0)], failover: ['west'] }));
+    apply(registerBatch(...many(MAX_MEMBERS_PER_DEFINITION, west('', 'v1'))));
+    expect(registry.definitions.incomplete()).toHaveLength(10);
+  });
+
   test('reject a put, which then changes nothing', () => {
-    const { registry, apply } = newSession();
+    const { registry, apply } = newSession(LEGACY_LEVEL);
     apply(registerBatch(...many(MAX_MEMBERS_PER_DEFINITION, label('x'))));
     const fitting = MEMBER_LIMIT / MAX_MEMBERS_PER_DEFINITION;
     for (let at = 0; at < fitting; at++) apply(put(registry, { name: `s${at}`, selector }));
@@ -290,7 +291,8 @@ describe('limits', () => {
     expect(registry.meta().hash).toBe(hash);
     apply(register(label('x')));
     expect(apply(put(registry, { name: 's0', selector })).result).toMatchObject({ why: 'members' });
-    for (let at = fitting; at < MAX_DEFINITIONS; at++) apply(put(registry, { name: `s${at}` }));
+    for (let at = fitting; at < maxDefinitions(registry.level); at++)
+      apply(put(registry, { name: `s${at}` }));
     expect(apply(put(registry)).result).toMatchObject({ why: 'definitions' });
     apply(undefine('s0'));
     const log = registry.definitions.changes();
@@ -302,7 +304,7 @@ describe('limits', () => {
   });
 
   test('follow the highest setting that a definition was put with, and keep members if lowered', () => {
-    const { registry, apply } = newSession();
+    const { registry, apply } = newSession(LEGACY_LEVEL);
     apply({ ...put(registry, { selector }), memberLimit: 1 });
     apply(put(registry, { name: 'other' }));
     apply(registerBatch(...many(2, label('x'))));
@@ -312,7 +314,7 @@ describe('limits', () => {
   });
 
   test('reject a put whose scan stopped at the limit, even if an instance has left since', () => {
-    const { registry, apply } = newSession();
+    const { registry, apply } = newSession(LEGACY_LEVEL);
     apply(registerBatch(...many(MAX_MEMBERS_PER_DEFINITION + 2, label('x'))));
     const command = put(registry, { selector });
     apply(deregister('i0'));
@@ -320,7 +322,7 @@ describe('limits', () => {
   });
 
   test('mark a definition as incomplete again after a put has cleared that', () => {
-    const { registry, apply } = newSession();
+    const { registry, apply } = newSession(LEGACY_LEVEL);
     const limited = () => ({ ...put(registry, { selector }), memberLimit: 1 });
     apply(limited());
     for (const round of ['first', 'second']) {
@@ -333,7 +335,7 @@ describe('limits', () => {
   });
 
   test('leave a registration without a copy, and report that until the next put', () => {
-    const { registry, apply } = newSession();
+    const { registry, apply } = newSession(LEGACY_LEVEL);
     apply(put(registry, { selector }));
     apply(registerBatch(...many(MAX_MEMBERS_PER_DEFINITION, label('x'))));
     expect(registry.definitions.incomplete()).toEqual([]);

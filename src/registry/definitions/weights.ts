@@ -1,0 +1,119 @@
+// Turns the percentages of a split into weights, changing as few as possible (docs/adr/0068). All
+// nodes must compute the same weights, so any change here requires a new command level.
+
+/** The usual total weight of one percent. */
+export const DEFAULT_SCALE = 600;
+/** The limit of a DNS SRV weight. */
+const MAX_WEIGHT = 65_535;
+/** The lowest mean weight in a service. It bounds the effect of rounding on an instance's load. */
+const MIN_MEAN_WEIGHT = 10;
+/** Up to this size, every member of a subset has its fair weight. */
+const MAX_EXACT = 10;
+/** In a larger subset, how far a member may be from its fair weight. */
+const MEMBER_TOLERANCE = 0.2;
+/** How far past its fair weight a member is moved, so that it need not move again soon. */
+const OVERSHOOT = 0.1;
+/** How far a subset may be from its total. Shares then stay within 0.25 percentage points. */
+const TOTAL_TOLERANCE = 0.005;
+/** A subset that is this far from its total has a new percentage, and starts again from fair. */
+const RESET_DEVIATION = 0.025;
+
+/** The members of a subset that get traffic. */
+export interface WeightedSubset {
+  readonly percent: number;
+  readonly registered: readonly number[];
+  /** 0 for a member that has no weight in this subset yet. */
+  readonly current: readonly number[];
+}
+
+export const sum = (numbers: readonly number[]): number =>
+  numbers.reduce((all, one) => all + one, 0);
+const highest = (numbers: readonly number[]): number =>
+  numbers.reduce((all, one) => Math.max(all, one), 0);
+const clamp = (weight: number): number => Math.max(1, Math.min(MAX_WEIGHT, weight));
+
+/** The total weight of one percent. A new scale rewrites all members, so it leaves room to grow. */
+export function chooseScale(subsets: readonly WeightedSubset[], current: number): number {
+  if (subsets.length === 0) return current;
+  const members = sum(subsets.map(({ registered }) => registered.length));
+  let min = (MIN_MEAN_WEIGHT * members) / sum(subsets.map(({ percent }) => percent));
+  let roomy = 1.25 * min;
+  let max = Number.POSITIVE_INFINITY;
+  for (const { percent, registered } of subsets) {
+    min = Math.max(min, registered.length / percent);
+    roomy = Math.max(roomy, (2 * registered.length) / percent);
+    max = Math.min(max, (MAX_WEIGHT * sum(registered)) / (percent * highest(registered)));
+  }
+  if (min <= DEFAULT_SCALE / 2) return DEFAULT_SCALE;
+  if (min <= current && current <= max) return current;
+  return Math.max(DEFAULT_SCALE, Math.floor(Math.min(roomy, (min + max) / 2, max)));
+}
+
+export function assignWeights(
+  { percent, registered, current }: WeightedSubset,
+  scale: number,
+): readonly number[] {
+  if (registered.length <= MAX_EXACT) {
+    const all = sum(registered);
+    return registered.map((weight) => clamp(Math.round((scale * percent * weight) / all)));
+  }
+  const fair = fairWeights(registered, scale * percent);
+  const total = Math.round(sum(fair));
+  const weights = resetOutliers(fair, current);
+  const missing = total - sum(weights);
+  if (Math.abs(missing) <= TOTAL_TOLERANCE * total) return weights;
+  if (Math.abs(missing) > Math.max(RESET_DEVIATION * total, 3 * highest(fair)))
+    return resetOutliers(fair, []);
+  return distribute(missing, weights, fair);
+}
+
+/** Divides the total by registered weight. The others make up for members that are raised to 1. */
+function fairWeights(registered: readonly number[], total: number): readonly number[] {
+  let factor = total / sum(registered);
+  for (let raised = 0; ; ) {
+    let [count, others] = [0, 0];
+    for (const weight of registered) {
+      if (weight * factor < 1) count += 1;
+      else others += weight;
+    }
+    if (count <= raised || others === 0) break;
+    raised = count;
+    factor = (total - raised) / others;
+  }
+  return registered.map((weight) => clamp(weight * factor));
+}
+
+/** Carries each rounding error over to the next member, so that the errors do not add up. */
+function resetOutliers(fair: readonly number[], current: readonly number[]): number[] {
+  let error = 0;
+  return fair.map((exact, at) => {
+    const weight = current[at] ?? 0;
+    if (weight > 0 && Math.abs(weight - exact) < Math.max(1, MEMBER_TOLERANCE * exact))
+      return weight;
+    const rounded = clamp(Math.round(exact + error));
+    error += exact - rounded;
+    return rounded;
+  });
+}
+
+/** Adds `missing`, which may be negative, to the members that can take most of it. */
+function distribute(
+  missing: number,
+  weights: number[],
+  fair: readonly number[],
+): readonly number[] {
+  const sign = Math.sign(missing);
+  const steps = fair.map((exact, at) => {
+    const bound =
+      sign * Math.max(Math.ceil(sign * exact), Math.floor(sign * exact + OVERSHOOT * exact));
+    return { at, size: sign * (clamp(bound) - (weights[at] ?? 0)) };
+  });
+  let remaining = Math.abs(missing);
+  for (const { at, size } of steps.toSorted((one, other) => other.size - one.size)) {
+    const step = Math.min(size, remaining);
+    if (step <= 0) break;
+    weights[at] = (weights[at] ?? 0) + sign * step;
+    remaining -= step;
+  }
+  return weights;
+}
