@@ -81,6 +81,20 @@ export const impliedWeights = (weight: number): Weights => ({
   Warning: 1,
 });
 
+/** A split's weight is not scaled down, because rounding would distort a small share. */
+function weightsOf(
+  { weight, registeredWeight }: EntryInstance,
+  stated: readonly number[] = [],
+): Weights {
+  const implied = impliedWeights(registeredWeight || weight);
+  const [Passing = implied.Passing, Warning = implied.Warning] = stated;
+  if (!registeredWeight) return { Passing, Warning };
+  return {
+    Passing: weight,
+    Warning: Math.min(0xffff, Math.ceil((weight * Warning) / (Passing || 1))),
+  };
+}
+
 /** `identity` is `identityOf(instance)`. */
 export function serviceOf(
   instance: EntryInstance,
@@ -89,8 +103,6 @@ export function serviceOf(
   const { host, port, tags, region, zone } = instance;
   const details = identity?.details ?? {};
   const address = details.address ?? host;
-  const implied = impliedWeights(instance.weight);
-  const [passing = implied.Passing, warning = implied.Warning] = details.weights ?? [];
   const tagged =
     identity === undefined || details.node !== undefined
       ? details.taggedAddresses
@@ -104,7 +116,7 @@ export function serviceOf(
     ...(tagged === undefined ? {} : { TaggedAddresses: tagged }),
     Meta: identity === undefined ? nativeMeta(instance) : Object.fromEntries(instance.metadata),
     Port: port,
-    Weights: { Passing: instance.registeredWeight ? implied.Passing : passing, Warning: warning },
+    Weights: weightsOf(instance, details.weights),
     EnableTagOverride: details.tagOverride ?? false,
     ...(hasLocality ? { Locality: { Region: region, Zone: zone } } : {}),
     CreateIndex: instance.generation + 1,

@@ -55,6 +55,7 @@ export function consulEndpoint(encoded: Uint8Array, warningIds: ReadonlySet<stri
     ...endpoint,
     healthy: endpoint.healthy && status === 'healthy',
     weight: Math.min(Math.max(weight, 0), MAX_WEIGHT),
+    isSplit: instance.registeredWeight > 0,
     tags: tags.map((tag) => tag.toLowerCase()),
   };
 }

@@ -16,6 +16,22 @@ export interface Answer {
   readonly additional: Section;
   /** Set if the records may be rotated for load balancing. No name may point into them. */
   readonly rotates?: true;
+  /** Under a traffic split, the sum of the weights up to and including each record. */
+  readonly weightSums?: readonly number[];
+}
+
+/** Its multiples spread evenly, so neighbouring offsets get different records. */
+const GOLDEN_RATIO = (Math.sqrt(5) - 1) / 2;
+
+/** The index of the record to send first, which is the only one that many programs use. */
+export function firstRecord(answer: Answer, offset: number): number {
+  const { rotates, weightSums } = answer;
+  if (weightSums === undefined) return rotates ? offset % answer.records.ends.length : 0;
+  const position = ((offset * GOLDEN_RATIO) % 1) * (weightSums.at(-1) ?? 0);
+  return Math.max(
+    0,
+    weightSums.findIndex((sum) => sum > position),
+  );
 }
 
 export const TTL_SECONDS = 5;
@@ -87,17 +103,23 @@ export const typeOf = (address: string): number =>
 /** A or AAAA records, each address once. */
 export function addressRecords(
   type: number,
-  endpoints: readonly Pick<Endpoint, 'address'>[],
+  endpoints: readonly (Pick<Endpoint, 'address'> & Partial<Endpoint>)[],
   ttlSeconds = TTL_SECONDS,
 ): Answer {
-  const seen = new Set<string>();
-  for (const { address } of endpoints) {
+  const weights = new Map<string, number>();
+  for (const { address, weight = 0 } of endpoints) {
     if (records.full) break;
-    if (address === '' || typeOf(address) !== type || seen.has(address)) continue;
-    seen.add(address);
-    records.add(QNAME, type, address, ttlSeconds);
+    if (address === '' || typeOf(address) !== type) continue;
+    if (!weights.has(address)) records.add(QNAME, type, address, ttlSeconds);
+    weights.set(address, (weights.get(address) ?? 0) + weight);
   }
-  return { ...finish(), rotates: true };
+  if (endpoints[0]?.isSplit !== true) return { ...finish(), rotates: true };
+  let sum = 0;
+  return {
+    ...finish(),
+    rotates: true,
+    weightSums: Array.from(weights.values(), (one) => (sum += one)),
+  };
 }
 
 /** A PTR, CNAME or NS record, with the address of its target unless that is ''. */

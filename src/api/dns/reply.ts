@@ -1,6 +1,6 @@
 // Assembles a response from the echoed question section, the records and the SOA record.
 import type { EdnsOptions, ParsedQuery, Question } from './query.ts';
-import { type Answer, MAX_MESSAGE_BYTES, type Section } from './records.ts';
+import { type Answer, firstRecord, MAX_MESSAGE_BYTES, type Section } from './records.ts';
 import {
   RCODE,
   HEADER_BYTES,
@@ -44,7 +44,7 @@ export interface ReplyOptions {
   readonly transport: 'udp' | 'tcp';
   /** The SOA serial, which increases when the zone changes. */
   readonly serial: number;
-  /** The index of the first record in this response, modulo the number of records. */
+  /** Selects the first record in this response. */
   readonly rotationOffset: number;
 }
 
@@ -106,7 +106,7 @@ export class ReplyWriter {
     const capacity = limit - end - optBytes - soaBytes;
     const isPartial = answer.records.bytes.length > capacity;
     const usable = transport === 'tcp' ? capacity - FORWARDING_BYTES : capacity;
-    const first = answer.rotates === undefined ? 0 : rotationOffset % answer.records.ends.length;
+    const first = firstRecord(answer, rotationOffset);
     const records = countFitting(answer.records, isPartial ? usable : capacity, first);
     const recordBytes = lengthOf(answer.records, records, first);
     const additional = isPartial ? 0 : countFitting(answer.additional, usable - recordBytes);

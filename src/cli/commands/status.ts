@@ -1,6 +1,13 @@
 // `rollcall status`: shows the status that each node reports, and the problems of mirrors.
+import { overloadWarnings } from '../output/definition-warnings.ts';
 import type { Command } from 'commander';
-import { allGrants, expiringSoon, type RegistryClient, mergeErrors } from '../../client/index.ts';
+import {
+  allGrants,
+  expiringSoon,
+  fetchAllPages,
+  type RegistryClient,
+  mergeErrors,
+} from '../../client/index.ts';
 import type { StatusResponse__Output as StatusResponse } from '../../schema/gen/rollcall/v1/StatusResponse.ts';
 import {
   addClientOptions,
@@ -85,8 +92,21 @@ async function showStatus(flags: StatusFlags, context: CliContext): Promise<void
         context.warn(printable(`${node.node_id}: ${problem}`));
     }
     for (const { sentence } of mirrors) context.warn(printable(sentence));
-    if (nodes.some(({ leader_id: leader }) => leader !== '')) await warnOfGrants(client, context);
+    if (nodes.every(({ leader_id: leader }) => leader === '')) return;
+    await Promise.all([warnOfGrants(client, context), warnOfSplits(client, context)]);
   });
+}
+
+async function warnOfSplits(client: RegistryClient, context: CliContext): Promise<void> {
+  const list = await bestEffort(() =>
+    fetchAllPages((page_token) =>
+      client.definitions.list({ namespace: '*', page_token }, { timeoutMs: ATTEMPT_TIMEOUT_MS }),
+    ),
+  );
+  for (const definition of list?.pages.flatMap(({ definitions }) => definitions) ?? []) {
+    for (const warning of overloadWarnings(definition))
+      context.warn(printable(`${definition.namespace}/${definition.name}: ${warning}`));
+  }
 }
 
 async function warnOfGrants(client: RegistryClient, context: CliContext): Promise<void> {

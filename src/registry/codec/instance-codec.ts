@@ -147,6 +147,8 @@ function decode(encoded: Uint8Array, hasMetadata: boolean): DecodedInstance {
 export interface EndpointFields
   extends Pick<InstanceBody, 'instanceId' | 'host' | 'port' | 'ports' | 'weight'> {
   readonly healthy: boolean;
+  /** A traffic split has set the weight. */
+  readonly isSplit: boolean;
 }
 
 const NO_PORTS: ReadonlyMap<string, number> = new Map();
@@ -154,7 +156,15 @@ const NO_PORTS: ReadonlyMap<string, number> = new Map();
 /** Skips all other fields, so its cost does not depend on metadata, tags and checks. */
 export function decodeEndpoint(encoded: Uint8Array): EndpointFields {
   const reader = protobuf.Reader.create(encoded);
-  const fields = { instanceId: '', host: '', port: 0, ports: NO_PORTS, weight: 0, healthy: true };
+  const fields = {
+    instanceId: '',
+    host: '',
+    port: 0,
+    ports: NO_PORTS,
+    weight: 0,
+    healthy: true,
+    isSplit: false,
+  };
   let ports: Map<string, number> | undefined;
   while (reader.pos < reader.len) {
     const key = reader.uint32();
@@ -164,6 +174,7 @@ export function decodeEndpoint(encoded: Uint8Array): EndpointFields {
     else if (field === 5) fields.port = reader.uint32();
     else if (field === 6) fields.healthy = STATUS_BY_NUMBER[reader.uint32()] === 'healthy';
     else if (field === 12) fields.weight = reader.uint32();
+    else if (field === 24) fields.isSplit = reader.uint32() > 0;
     else if (field === 13) readMapEntry((ports ??= new Map()), reader, 0, () => reader.uint32());
     else reader.skipType(key & 7);
   }

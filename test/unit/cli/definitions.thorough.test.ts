@@ -243,3 +243,20 @@ test('lookups accept the longest id of a copy, and show its original and weight'
     expect((await env.cli(`${command} ${id}@${name}`)).out).toContain(`${id}@${name}`);
   }
 });
+
+test('split and status warn of a share far above the size of its subset', async () => {
+  await using env = await setup();
+  const more = Array.from({ length: 8 }, (_, at) => ({
+    service_name: 'pay',
+    instance_id: `new-${at}`,
+    host: '127.0.0.1',
+    port: 81,
+    version: 'v2',
+  }));
+  await env.cli('register --file f', JSON.stringify(more));
+  const warning = 'the subset others has 1 of 10 healthy instances, but gets 90% of the traffic';
+  expect((await env.cli('split pay v2=10')).err).toContain(warning);
+  expect((await env.cli('status')).err).toContain(`default/pay: ${warning}`);
+  await env.cli('split pay v2=80');
+  expect((await env.cli('status')).err).not.toContain('subset');
+});

@@ -11,7 +11,8 @@ import {
 import { disposeAfterAll } from '../../../support/hooks.ts';
 import { pollUntil } from '../../../support/poll.ts';
 import { makeGrant } from '../../registry/access-fixture.ts';
-import { deregister } from '../../registry/fixtures.ts';
+import { put as putDefinition } from '../../registry/definitions/definition-fixture.ts';
+import { deregister, selectorOf } from '../../registry/fixtures.ts';
 import { fromAgent, startConsulFixture } from '../consul/consul-fixture.ts';
 import { newestLevel } from '../grpc/server-fixture.ts';
 import { startDnsFixture } from './dns-fixture.ts';
@@ -225,6 +226,36 @@ test('a drain does not wait for answers with TTL 0', async () => {
   const target = { namespace: 'default', instanceId: 'leaving', revision };
   expect(await node.drains.wait(target, { untilMs: performance.now() + 4000 })).toBe(0);
   expect(await resolve('leaving.service.consul', 'A')).toBe('NXDOMAIN');
+});
+
+async function splitShop(Name: string, percent: number, canary: object = {}): Promise<void> {
+  const base = { Name, Port: 1 };
+  await put('agent/service/register', { ...base, ID: `${Name}1`, Address: '127.0.1.1' });
+  await put('agent/service/register', {
+    ...base,
+    ID: `${Name}2`,
+    Address: '127.0.1.2',
+    Tags: ['new'],
+    ...canary,
+  });
+  const split = [{ selector: selectorOf({ tags: ['new'] }), percent }];
+  await node.writes.execute(putDefinition(node.registry, { name: Name, split }), WRITE);
+}
+
+test('a split keeps its precision in both of Consul’s weights', async () => {
+  const Check = { TTL: '1h', Status: 'warning' };
+  await splitShop('warned', 1, { Weights: { Passing: 4, Warning: 2 }, Check });
+  expect(await resolve('warned.service.consul', 'SRV')).toMatch(/^SRV 1 300 .*, SRV 1 59400 /);
+});
+
+test('under a split, the first address follows the weights', async () => {
+  await splitShop('shop', 10);
+  let canary = 0;
+  for (let query = 0; query < 400; query++) {
+    const { answers = [] } = await dns.query('shop.service.consul', 'A');
+    if (answers.map(textOf)[0] === 'A 127.0.1.2') canary += 1;
+  }
+  expect(Math.abs(canary - 45)).toBeLessThan(40);
 });
 
 test('the zone is not served unless it is enabled', async () => {
