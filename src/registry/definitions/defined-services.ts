@@ -62,7 +62,6 @@ interface State {
   readonly definitions: Definitions;
   readonly tracker: RecordTracker;
   readonly catalog: Catalog;
-  readonly level: number;
 }
 
 /** All nodes must apply the same limit, so changing it requires a new command level. */
@@ -164,7 +163,7 @@ function addService(
 
 /** Creates or replaces the stored definition. The members stay as they are. */
 export function saveDefinition(
-  { definitions, tracker, level }: State,
+  { definitions, tracker }: State,
   stored: StoredDefinition,
 ): DefinedService {
   const { definition } = stored;
@@ -174,10 +173,7 @@ export function saveDefinition(
     return addService(definitions, stored, (key) => addRecord(tracker, key, value));
   }
   replaceRecord(tracker, service.key, service, storeDefinition(service.stored), value);
-  if (
-    definition !== service.stored.definition ||
-    (service.stored.incomplete && level < FOLLOW_UP_LEVEL)
-  ) {
+  if (definition !== service.stored.definition) {
     service.conditions = conditionsOf(definition);
     namespaceOf(definitions, service).indexes = undefined;
   }

@@ -36,6 +36,7 @@ import {
 import { NO_LONGER_MATCHES, type RecordWriter } from './record-writer.ts';
 import { listedHealthy, Resolver } from './resolver.ts';
 import { lacksCopy } from './selection.ts';
+import { Exclusions } from './selector-index.ts';
 
 /**
  * The cost of the copies that follow their originals in the revision of a batch. It does not apply
@@ -49,19 +50,28 @@ interface Update {
   readonly writer: RecordWriter;
   /** The services to resolve, and whether the command has changed a healthy instance of theirs. */
   readonly affected: Map<DefinedService, boolean>;
+  /** The services that will scan for their matches anyway. */
+  readonly scanning: Exclusions<DefinedService>;
   budget: number;
 }
 
 /** Adds the changes that follow from those that the writer already has. */
 export function followChanges(state: RegistryState, writer: RecordWriter): void {
-  const update: Update = { state, writer, affected: new Map(), budget: COPY_BUDGET };
-  const { affected } = update;
+  const affected = new Map<DefinedService, boolean>();
+  const scanning = new Exclusions<DefinedService>(
+    (one) => one.stored.incomplete && affected.get(one) === true && listedHealthy(state, one) > 0,
+  );
+  const update: Update = { state, writer, affected, scanning, budget: COPY_BUDGET };
+  const outdated = new Set<DefinedNamespace>();
   const dependents = new Set<readonly DefinedService[]>();
   for (const change of writer.changes.slice()) {
     const record = change.after ?? change.before;
     const namespace = record && state.definitions.namespaces.get(record.namespace);
     if (record === undefined || namespace === undefined) continue;
-    updateCopies(update, namespace, record, change);
+    if (update.budget > 0 || change.after === undefined)
+      updateCopies(update, namespace, record, change);
+    else if (copiesOf(state.catalog, record.namespace, record.instanceId).size > 0)
+      outdated.add(namespace);
     if (change.after !== undefined) publish(update, namespace, record, change);
     for (const one of [change.before, change.after]) {
       const own = one && namespace.services.get(one.serviceName);
@@ -70,8 +80,22 @@ export function followChanges(state: RegistryState, writer: RecordWriter): void 
       if (services !== undefined) dependents.add(services);
     }
   }
-  for (const service of [...dependents].flat()) {
+  resolveAffected(update, [...dependents].flat(), [...outdated]);
+}
+
+function resolveAffected(
+  update: Update,
+  dependents: readonly DefinedService[],
+  outdated: readonly DefinedNamespace[],
+): void {
+  const { state, writer, affected } = update;
+  for (const service of dependents) {
     if (mayFailOver(state, service.stored.definition)) affect(update, service, undefined);
+  }
+  // Visiting each outdated copy could take far longer than visiting each service.
+  for (const service of outdated.flatMap(({ services }) => [...services.values()])) {
+    const { namespace, name } = service.stored.definition;
+    if (findService(state.catalog, namespace, name)?.copies) affect(update, service, undefined);
   }
   if (affected.size === 0) return;
   const services = [...affected.keys()].toSorted(byKey);
@@ -112,12 +136,10 @@ function updateCopies(
   { after, reason }: Change,
 ): void {
   const { state, writer } = update;
-  const isDue = update.budget > 0 || after === undefined;
   const copies = copiesOf(state.catalog, record.namespace, record.instanceId);
-  for (const copy of isDue ? [...copies].toSorted(byService) : copies) {
+  for (const copy of [...copies].toSorted(byService)) {
     const service = defined(services.get(copy.record.serviceName), 'a copy has a definition');
     affect(update, service, copy.record);
-    if (!isDue) continue;
     update.budget -= recordCost(record);
     if (after === undefined) writer.remove(copy.record, reason);
     else updateCopy(update, copy, memberOf(state, service.stored.definition, copy), reason);
@@ -183,7 +205,8 @@ function publish(
     const previous = before?.serviceName === own.name ? listingOf(before) : undefined;
     writer.put(member, provisionalListing(member, previous), reason);
   }
-  for (const service of indexesOf(namespace).selectors.candidates(record, false))
+  const exclusions = update.budget > 0 ? undefined : update.scanning;
+  for (const service of indexesOf(namespace).selectors.candidates(record, exclusions))
     offer(update, service, entry, reason);
 }
 

@@ -164,10 +164,8 @@ function possibleMatches(
   if (namespace === undefined) return matches;
   const { selectors } = indexesOf(namespace);
   for (const service of changedServices(catalog, name, [], 0)) {
-    if (service.total === service.copies) continue;
     for (const entry of entriesOf(service, STATUSES)) {
-      for (const match of selectors.candidates(entry.record, false))
-        matches.get(match)?.push(entry);
+      for (const match of selectors.candidates(entry.record)) matches.get(match)?.push(entry);
     }
   }
   return matches;

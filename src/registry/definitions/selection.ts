@@ -13,6 +13,7 @@ import {
 } from '../catalog.ts';
 import type { RegistryState } from '../registry-state.ts';
 import { STATUSES } from '../selector.ts';
+import { cursorFrom } from '../sorted-list.ts';
 import { ownStatus } from '../status.ts';
 import { type Scan, type Definition, selects, subsetOf } from './definition.ts';
 
@@ -40,17 +41,46 @@ export function* scanNamespace(
 ): Steps<Scan> {
   const healthy = Array.from({ length: definition.split.length + 1 }, (): string[] => []);
   const others: string[] = [];
-  const namespace = definition.selector && catalog.namespaces.get(definition.namespace);
-  let visited = 0;
-  for (const entry of namespace?.instances.values() ?? []) {
-    const { record } = entry;
-    if (selects(definition, record) && (!onlyMissing || lacksCopy(catalog, definition, entry))) {
+  const { namespace, selector } = definition;
+  for (const page of pagesOf(selector ? servicesOf(catalog, namespace, selector.services) : [])) {
+    for (const entry of page) {
+      const { record } = entry;
+      if (!selects(definition, record) || (onlyMissing && !lacksCopy(catalog, definition, entry)))
+        continue;
       const ids = ownStatus(record) === 'healthy' ? healthy[subsetOf(definition, record)] : others;
       if (ids !== undefined && ids.length < limit) ids.push(record.instanceId);
     }
-    if (++visited % INSTANCES_PER_STEP === 0) yield INSTANCES_PER_STEP;
+    yield page.length;
   }
   return { revision, instanceIds: [...roundRobin<string>(healthy), ...others].slice(0, limit) };
+}
+
+/** The services may change between pages. */
+function* pagesOf(services: readonly ServiceEntry[]): Generator<readonly InstanceEntry[]> {
+  let page: InstanceEntry[] = [];
+  for (const list of services.flatMap(({ byStatus }) => [...byStatus.values()])) {
+    let next = cursorFrom(list, undefined, false);
+    for (let entry = next(); entry !== undefined; entry = next()) {
+      if (page.push(entry) < INSTANCES_PER_STEP) continue;
+      yield page;
+      page = [];
+      next = cursorFrom(list, entry.record.instanceId, true);
+    }
+  }
+  yield page;
+}
+
+/** The named services, or all without names, except those that have only copies. */
+function servicesOf(
+  catalog: Catalog,
+  namespace: string,
+  names: readonly string[],
+): readonly ServiceEntry[] {
+  const services =
+    names.length > 0
+      ? names.flatMap((name) => findService(catalog, namespace, name) ?? [])
+      : [...(catalog.namespaces.get(namespace)?.services.values() ?? [])];
+  return services.filter(({ total, copies }) => total > copies);
 }
 
 /** The services that have changed after the revision, in the same order on all nodes. */
@@ -60,11 +90,7 @@ export function changedServices(
   names: readonly string[],
   after: number,
 ): readonly ServiceEntry[] {
-  const services =
-    names.length > 0
-      ? names.flatMap((name) => findService(catalog, namespace, name) ?? [])
-      : [...(catalog.namespaces.get(namespace)?.services.values() ?? [])];
-  return services
+  return servicesOf(catalog, namespace, names)
     .filter(({ revision }) => revision > after)
     .toSorted((one, other) => (one.name < other.name ? -1 : 1));
 }

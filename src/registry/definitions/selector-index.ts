@@ -61,13 +61,10 @@ interface Filed<T> {
 
 interface Indexed {
   readonly conditions: Conditions | undefined;
-  readonly stored: { readonly incomplete: boolean };
 }
 
 export class SelectorIndex<T extends Indexed> {
   readonly #byHash = new Map<number, Filed<T>[]>();
-  /** The same, without the definitions that were incomplete when the hash was last looked up. */
-  readonly #completeByHash = new Map<number, readonly Filed<T>[]>();
 
   /** `items` must be sorted by name. */
   constructor(items: readonly T[]) {
@@ -89,11 +86,8 @@ export class SelectorIndex<T extends Indexed> {
     }
   }
 
-  /**
-   * Hashes can collide, so the caller must confirm each match, and may get an item twice.
-   * `onlyComplete` leaves out incomplete definitions.
-   */
-  candidates(record: InstanceRecord, onlyComplete: boolean): readonly T[] {
+  /** Hashes can collide, so the caller must confirm each match, and may get an item twice. */
+  candidates(record: InstanceRecord, exclusions?: Exclusions<T>): readonly T[] {
     const found: T[] = [];
     if (this.#byHash.size === 0) return found;
     const hashes = hashesOf(record);
@@ -101,19 +95,29 @@ export class SelectorIndex<T extends Indexed> {
     for (const hash of hashes) {
       const filed = this.#byHash.get(hash);
       if (filed === undefined) continue;
-      for (const { item, others } of onlyComplete ? this.#complete(hash, filed) : filed) {
+      for (const { item, others } of exclusions?.remaining(filed) ?? filed) {
         if (others.every(isMet)) found.push(item);
       }
     }
     return found;
   }
+}
 
-  /** A definition becomes complete again only in a put, which replaces the index. */
-  #complete(hash: number, all: readonly Filed<T>[]): readonly Filed<T>[] {
-    const complete = (this.#completeByHash.get(hash) ?? all).filter(
-      ({ item }) => !item.stored.incomplete,
-    );
-    this.#completeByHash.set(hash, complete);
-    return complete;
+/**
+ * The items that one command need not find again. Each is dropped once, so a batch that a thousand
+ * selectors match does not visit every pair.
+ */
+export class Exclusions<T> {
+  readonly #isExcluded: (item: T) => boolean;
+  readonly #remaining = new Map<readonly Filed<T>[], readonly Filed<T>[]>();
+
+  constructor(isExcluded: (item: T) => boolean) {
+    this.#isExcluded = isExcluded;
+  }
+
+  remaining(all: readonly Filed<T>[]): readonly Filed<T>[] {
+    const some = (this.#remaining.get(all) ?? all).filter(({ item }) => !this.#isExcluded(item));
+    this.#remaining.set(all, some);
+    return some;
   }
 }

@@ -1,4 +1,5 @@
 // Updates the defined services after a command has changed registered instances.
+import { Exclusions } from '../selector-index.ts';
 import type { Member } from './member.ts';
 import { NO_LONGER_MATCHES, type RecordWriter } from '../record-writer.ts';
 import {
@@ -26,13 +27,15 @@ interface Update {
   readonly resolution: Resolution;
   /** The services to settle. */
   readonly affected: Set<DefinedService>;
+  readonly incomplete: Exclusions<DefinedService>;
 }
 
 /** Adds the changes that follow from those that the writer already has. */
 export function followChanges(state: RegistryState, writer: RecordWriter): void {
   const { definitions, catalog } = state;
   const resolution = new Resolution(state, writer);
-  const update = { definitions, resolution, affected: new Set<DefinedService>() };
+  const incomplete = new Exclusions<DefinedService>(({ stored }) => stored.incomplete);
+  const update = { incomplete, definitions, resolution, affected: new Set<DefinedService>() };
   const targets = new Set<readonly DefinedService[]>();
   for (const change of writer.changes.slice()) {
     const record = change.after ?? change.before;
@@ -82,7 +85,7 @@ function updateMember(
 
 /** Adds a changed instance to the services that it is not a member of yet. */
 function addMemberships(
-  { definitions, resolution, affected }: Update,
+  { incomplete, definitions, resolution, affected }: Update,
   namespace: DefinedNamespace,
   entry: InstanceEntry,
   reason: string,
@@ -105,5 +108,6 @@ function addMemberships(
   // Without capacity, a match could only mark a service as incomplete.
   const { selectors } = indexesOf(namespace);
   const isFull = freeCapacity(definitions) === 0;
-  for (const service of selectors.candidates(record, isFull)) join(service, 'selected');
+  for (const service of selectors.candidates(record, isFull ? incomplete : undefined))
+    join(service, 'selected');
 }
