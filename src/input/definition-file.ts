@@ -29,13 +29,22 @@ export interface DefinitionFile {
 export function readDefinitionFile(text: string): DefinitionFile {
   try {
     // JSON Lines, as `define --json` prints them, become YAML documents.
-    const documents = parseRawDocuments(text.replaceAll(/(?<=\}\r?\n)(?=\{)/g, '---\n'));
+    const documents = parseRawDocuments(text.replaceAll(/(?<=\}\r?\n)(?=\{)/g, '---\n'), isSkipped);
     return readItems(documents.flatMap(itemsOf));
   } catch (error) {
     // YAML reads `{{ .Values.name }}` as nested mappings, so its errors would be misleading.
-    if (!/^[^#"'\n]*\{\{/m.test(text)) throw error;
+    if (!text.split(/^---/m).some(isTemplate)) throw error;
     throw new InputError('', 'is a template: render it first, as with helm template');
   }
+}
+
+const isSkipped = (type: RawMap): boolean =>
+  !['Service', 'List', 'ServiceList'].includes(kindOf(type));
+
+/** Other kinds may contain templates as data, as Prometheus rules do. */
+function isTemplate(document: string): boolean {
+  const kind = /^kind: *["']?(\w+)/m.exec(document)?.[1];
+  return (kind === undefined || !isSkipped({ kind })) && /^[^#"'\n]*\{\{/m.test(document);
 }
 
 /** Flattens lists and API responses. */

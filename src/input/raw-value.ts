@@ -2,7 +2,7 @@
 // keeps its zero. Field readers convert the text.
 import { parse as parseJson } from 'lossless-json';
 import { messageOf } from '../lib/errors.ts';
-import { parseYamlDocuments } from './yaml-documents.ts';
+import { parseYamlDocuments, type SkipsType } from './yaml-documents.ts';
 import type { RawValue } from '../model/values/fields.ts';
 
 export { isRawMap, type RawMap, type RawValue } from '../model/values/fields.ts';
@@ -15,13 +15,13 @@ const keepText = (text: string): string => text;
  * Parses all documents in the text, trying JSON first because it is faster. Throws a one-line Error
  * with the position.
  */
-export function parseRawDocuments(text: string): readonly RawValue[] {
+export function parseRawDocuments(text: string, skips?: SkipsType): readonly RawValue[] {
   if (text.length > MAX_CHARACTERS) {
     throw new Error(`it has ${text.length} characters, limit ${MAX_CHARACTERS}`);
   }
   // Accept classic Mac OS line endings (CR), which the parsers do not support.
   const lines = text.includes('\n') ? text : text.replaceAll('\r', '\n');
-  return jsonDocument(lines) ?? yamlDocuments(lines);
+  return jsonDocument(lines) ?? yamlDocuments(lines, skips);
 }
 
 /**
@@ -54,9 +54,9 @@ export function parseRawJson(text: string, positionOf = (at: number): number => 
   }
 }
 
-function yamlDocuments(text: string): readonly RawValue[] {
+function yamlDocuments(text: string, skips: SkipsType | undefined): readonly RawValue[] {
   try {
-    return parseYamlDocuments(text);
+    return parseYamlDocuments(text, false, skips);
   } catch (cause) {
     throw new Error(likelyCause(text) ?? messageOf(cause), { cause });
   }

@@ -54,6 +54,10 @@ const USED = {
 } as const;
 const NESTED_FIELDS: readonly string[] = [...USED.metadata, ...USED.spec, ...USED.port];
 
+/** The other fields of a ServiceSpec. */
+const SPEC_FIELD =
+  /^(?:type|(?:clusterIP|external|internal|ipFamil|loadBalancer|sessionAffinity)\w*|allocateLoadBalancerNodePorts|healthCheckNodePort|publishNotReadyAddresses|trafficDistribution)$/;
+
 const readPort = integerReader(1, 65_535);
 const readProtocol = oneOf(['TCP', 'UDP', 'SCTP']);
 
@@ -127,6 +131,13 @@ function readMapping(
 function readLabels(spec: RawMap): Readonly<Record<string, string>> {
   const { selector = {} } = spec;
   if (selector === null) {
+    // An unknown field beside an empty selector is most likely a label that lacks its indentation.
+    if (
+      Object.keys(spec).every(
+        (key) => key === 'selector' || key === 'ports' || SPEC_FIELD.test(key),
+      )
+    )
+      return {};
     throw new InputError('spec.selector', 'is empty: indent the labels below it, or omit it');
   }
   if (isRawMap(selector) && isRawMap(selector['matchLabels'])) {

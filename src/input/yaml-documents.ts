@@ -10,6 +10,9 @@ export type YamlValue =
   | readonly YamlValue[]
   | { readonly [key: string]: YamlValue };
 
+/** Whether the caller ignores Kubernetes objects of this type. */
+export type SkipsType = (type: { readonly kind: string; readonly apiVersion: string }) => boolean;
+
 /** The message may quote the input. */
 export class YamlError extends Error {
   override readonly name = 'YamlError';
@@ -34,10 +37,14 @@ const plainTags = ['int', 'float', 'bool'].map((name) => ({
 
 /**
  * Throws a YamlError. Unless `isLenient`, a warning such as an unknown tag is an error, because the
- * value would be misread. An alias shares the value of its anchor.
+ * value would be misread. An alias shares the value of its anchor. A document that the
+ * caller `skips` is reduced to its type.
  */
-export const parseYamlDocuments = (text: string, isLenient = false): readonly YamlValue[] =>
-  new YamlReader(text).documents(isLenient);
+export const parseYamlDocuments = (
+  text: string,
+  isLenient = false,
+  skips?: SkipsType,
+): readonly YamlValue[] => new YamlReader(text, skips).documents(isLenient);
 
 interface Anchor {
   /** Undefined until the end of the anchored node. */
@@ -55,8 +62,12 @@ class YamlReader {
   #size = 0;
   /** The part of `#size` that comes from aliases. */
   #expanded = 0;
+  readonly #skips: SkipsType | undefined;
+  /** True within a skipped object, which may be an item of a List. */
+  #allowsDuplicates = false;
 
-  constructor(text: string) {
+  constructor(text: string, skips: SkipsType | undefined) {
+    this.#skips = skips;
     this.#text = text;
   }
 
@@ -71,12 +82,30 @@ class YamlReader {
       lineCounter: this.#lines,
       logLevel: 'silent',
     });
-    return parsed.map(({ errors, warnings, contents }) => {
+    return parsed.map(({ errors, warnings, contents, range }) => {
       const problem = errors[0] ?? (isLenient ? undefined : warnings[0]);
-      if (problem) throw this.#error(problem.message.split('\n')[0] ?? '', problem.pos[0]);
       this.#anchors.clear();
+      this.#allowsDuplicates = false;
+      const skipped = this.#skippedType(contents);
+      // After a syntax error, the tree may lack a second object that the text has.
+      if (skipped && (this.#text.slice(range[0], range[2]).match(/^kind:/gm)?.length ?? 0) <= 1)
+        return skipped;
+      if (problem) throw this.#error(problem.message.split('\n')[0] ?? '', problem.pos[0]);
       return this.#read(contents);
     });
+  }
+
+  /** A repeated `kind` is never skipped: it indicates two objects without `---` between them. */
+  #skippedType(node: ParsedNode | null): Parameters<SkipsType>[0] | undefined {
+    const { isMap, isScalar } = this.#yaml;
+    if (this.#skips === undefined || !isMap(node)) return undefined;
+    const [kind, apiVersion] = ['kind', 'apiVersion'].map((name) => {
+      const [first, second] = node.items.filter(({ key }) => isScalar(key) && key.value === name);
+      return second === undefined && isScalar(first?.value) ? first.value.source : undefined;
+    });
+    return kind && apiVersion && this.#skips({ kind, apiVersion })
+      ? { kind, apiVersion }
+      : undefined;
   }
 
   #read(node: ParsedNode | null): YamlValue {
@@ -118,6 +147,8 @@ class YamlReader {
   #readMapping(node: YAMLMap.Parsed): YamlValue {
     const entries = new Map<string, YamlValue>();
     const ownKeys = new Set<YamlValue>();
+    const allowedDuplicates = this.#allowsDuplicates;
+    this.#allowsDuplicates ||= this.#skippedType(node) !== undefined;
     for (const { key, value } of node.items) {
       const [start, end] = key.range;
       const name = this.#read(key);
@@ -127,12 +158,14 @@ class YamlReader {
           this.#merge(entries, value, start);
           continue;
         }
-        if (ownKeys.has(name)) throw this.#error('Map keys must be unique', start);
+        if (ownKeys.has(name) && !this.#allowsDuplicates)
+          throw this.#error('Map keys must be unique', start);
         ownKeys.add(name);
       }
       const isText = name === null || typeof name === 'string';
       entries.set(isText ? (name ?? '') : this.#text.slice(start, end), this.#read(value));
     }
+    this.#allowsDuplicates = allowedDuplicates;
     return Object.fromEntries(entries);
   }
 

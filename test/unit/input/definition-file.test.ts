@@ -162,3 +162,32 @@ describe('a Definition', () => {
     expect(() => read(text)).toThrow(message);
   });
 });
+
+describe('a document of another kind', () => {
+  const other = 'apiVersion: v1\nkind: ConfigMap\ndata:\n  rule: |\n    {{ $labels.job }}\n';
+  const web = withPorts('{port: 80, targetPort: 8080}');
+
+  test.for(['labels: {a: b, a: b}', 'a: !!binary YQ==', 'a: *none', 'a: [b'])(
+    'cannot fail the file with %s',
+    (line) => {
+      expect(read(`${other}${line}\n---\n${web}`)).toMatchObject({
+        contents: [WEB],
+        warnings: ['skipped other kinds: ConfigMap'],
+      });
+    },
+  );
+
+  test('may repeat a key within a List', () => {
+    const list = 'kind: List\nitems: [{apiVersion: v1, kind: Secret, data: {a: b, a: c}}]';
+    expect(read(`${list}\n---\n${web}`).contents).toEqual([WEB]);
+  });
+
+  test('hides neither the error of a Service nor a missing separator', () => {
+    expect(() => read(`${other}---\n${withPorts('{name: a}')}`)).toThrow('port: is missing');
+    expect(() => read(other + web)).toThrow('Map keys must be unique');
+  });
+});
+
+test('a null selector is no selector', () => {
+  expect(read(service('selector: null\ntype: ClusterIP')).contents).toMatchObject([{ labels: {} }]);
+});
