@@ -8,6 +8,14 @@ image:
   pullPolicy: IfNotPresent
 imagePullSecrets: []
 
+# Replace `rollcall` in the name RELEASE-rollcall, or the whole name. Cannot be changed later.
+nameOverride: ""
+fullnameOverride: ""
+
+server:
+  # false runs only the mirror, for the registry at sync.endpoints.
+  enabled: true
+
 # 1 to 7. After the first install, a change also needs `rollcall member` commands.
 replicas: 3
 # Cannot be changed after the first install. Certificates must be issued for it.
@@ -25,6 +33,8 @@ config: {}
 tls:
   # Enables mutual TLS. A Secret with ca.crt, and POD.crt and POD.key for each pod.
   secret: ""
+  # Instead, pod N uses the Secret SECRET-N with ca.crt, tls.crt and tls.key, as from cert-manager.
+  perPod: false
   # `optional` also accepts plaintext, to enable TLS on a running cluster.
   mode: required
 
@@ -63,6 +73,39 @@ nodeSelector: {}
 tolerations: []
 priorityClassName: ""
 podAnnotations: {}
+podLabels: {}
+# A podAntiAffinity replaces antiAffinity. The mirror gets only the nodeAffinity.
+affinity: {}
+# Fields that replace those of the restricted defaults, such as runAsUser. null removes a field.
+# podSecurityContext: {}
+# securityContext: {}
+# For the servers and the mirror.
+extraEnv: []
+extraVolumes: []
+extraVolumeMounts: []
+# How long a terminating server keeps serving before it receives SIGTERM.
+preStopSeconds: 5
+
+# The Service for clients. Enable TLS and access control before you expose it.
+service:
+  # ClusterIP (the default), NodePort or LoadBalancer.
+  type: ""
+  annotations: {}
+  clusterIP: ""
+  externalTrafficPolicy: ""
+  loadBalancerClass: ""
+  loadBalancerSourceRanges: []
+
+# Of the servers, which need no permissions. The mirror has its own.
+serviceAccount:
+  create: false
+  name: ""
+  annotations: {}
+
+# A cluster-scoped ValidatingAdmissionPolicy that rejects a new clusterId and the removal of several
+# replicas. `auto` adds it where Helm cannot check these itself, as under Argo CD.
+admissionPolicy:
+  enabled: auto
 
 # Needs the Prometheus Operator.
 serviceMonitor:
@@ -80,6 +123,10 @@ sync:
   # Required: up to 32 characters, and not `mirror`. It must be unique among the mirrors of the
   # registry, and among those in this Kubernetes cluster.
   name: ""
+  # The host:port addresses of another registry than this release's.
+  endpoints: []
+  # Sets --pod-labels, and allows the mirror to list and watch all pods.
+  exportPodLabels: false
   # Further arguments, such as --only=shop/payment.
   extraArgs: []
   # With TLS: a Secret with ca.crt, tls.crt and tls.key of a client.

@@ -1,8 +1,16 @@
+{{/* Newer values may be absent, because `helm upgrade --reuse-values` ignores their defaults. */}}
+
+{{/* Empty if the release has only the mirror. */}}
+{{- define "rollcall.hasServers" -}}
+{{- if dig "enabled" true (.Values.server | default dict) }}true{{ end -}}
+{{- end -}}
+
 {{/* The name of the StatefulSet and the client Service. Kubernetes appends up to 11 characters. */}}
 {{- define "rollcall.name" -}}
-{{- $name := ternary .Release.Name (printf "%s-rollcall" .Release.Name) (contains "rollcall" .Release.Name) -}}
+{{- $chart := .Values.nameOverride | default "rollcall" -}}
+{{- $name := .Values.fullnameOverride | default (ternary .Release.Name (printf "%s-%s" .Release.Name $chart) (contains $chart .Release.Name)) -}}
 {{- if not (regexMatch "^[a-z][a-z0-9-]{0,51}$" $name) -}}
-{{- fail (printf "the name %s must start with a letter and have at most 52 letters, digits and hyphens: choose another release name" $name) -}}
+{{- fail (printf "the name %s must start with a letter and have at most 52 letters, digits and hyphens: choose another release name or fullnameOverride" $name) -}}
 {{- end -}}
 {{- $name -}}
 {{- end -}}
@@ -43,14 +51,13 @@ helm.sh/chart: rollcall-{{ (first .).Chart.Version }}
 # Service links would set variables such as ROLLCALL_PORT, which look like settings.
 enableServiceLinks: false
 securityContext:
-  runAsNonRoot: true
-  # The image names its user, and runAsNonRoot can check only a number.
-  runAsUser: 1000
-  runAsGroup: 1000
-  fsGroup: 1000
-  fsGroupChangePolicy: OnRootMismatch
-  seccompProfile:
-    type: RuntimeDefault
+  {{- $context := dict "runAsNonRoot" true "seccompProfile" (dict "type" "RuntimeDefault") }}
+  {{- /* The image names its user, and runAsNonRoot can check only a number. OpenShift assigns one. */}}
+  {{- if not (.Capabilities.APIVersions.Has "security.openshift.io/v1") }}
+  {{- $context = merge $context (dict "runAsUser" 1000 "runAsGroup" 1000 "fsGroup" 1000) }}
+  {{- end }}
+  {{- $_ := set $context "fsGroupChangePolicy" "OnRootMismatch" }}
+  {{- include "rollcall.override" (list $context .Values.podSecurityContext) | nindent 2 }}
 {{- range $key := list "imagePullSecrets" "nodeSelector" "tolerations" "priorityClassName" }}
 {{- with get $.Values $key }}
 {{ dict $key . | toYaml }}
@@ -66,10 +73,8 @@ securityContext:
 image: {{ printf "%s:%s" $repository $tag | quote }}
 imagePullPolicy: {{ .Values.image.pullPolicy }}
 securityContext:
-  allowPrivilegeEscalation: false
-  readOnlyRootFilesystem: true
-  capabilities:
-    drop: [ALL]
+  {{- $context := dict "allowPrivilegeEscalation" false "readOnlyRootFilesystem" true "capabilities" (dict "drop" (list "ALL")) }}
+  {{- include "rollcall.override" (list $context .Values.securityContext) | nindent 2 }}
 {{- end -}}
 
 {{/* Fails if a client's certificate does not match the TLS settings. Takes (list $ KEY). */}}
@@ -81,4 +86,39 @@ securityContext:
 {{- else if and $secret (not $tls.secret) -}}
 {{- fail (printf "%s.tlsSecret needs tls.secret: the nodes do not use TLS" (last .)) -}}
 {{- end -}}
+{{- end -}}
+
+{{/* Takes (list DEFAULTS OVERRIDES). An override of null removes the field. */}}
+{{- define "rollcall.override" -}}
+{{- $fields := first . -}}
+{{- range $key, $value := last . -}}
+{{- $_ := set $fields $key $value -}}
+{{- if kindIs "invalid" $value }}{{ $_ = unset $fields $key }}{{ end -}}
+{{- end -}}
+{{ toYaml $fields }}
+{{- end -}}
+
+{{/* Takes (list $ COMPONENT). podLabels cannot replace the labels of the selector. */}}
+{{- define "rollcall.podLabels" -}}
+{{ merge (include "rollcall.selector" . | fromYaml) ((first .).Values.podLabels | default dict) | toYaml }}
+{{- end -}}
+
+{{/* The configuration file. JSON, because toYaml writes large numbers with an exponent. */}}
+{{- define "rollcall.config" -}}
+{{- $config := deepCopy .Values.config -}}
+{{- /* YAML reads an unquoted on or off as a boolean. */ -}}
+{{- range $key := list "expiry_brake" "http_host_check" -}}
+{{- if kindIs "bool" (get $config $key) -}}
+{{- $_ := set $config $key (ternary "on" "off" (get $config $key)) -}}
+{{- end -}}
+{{- end -}}
+{{ toJson $config }}
+{{- end -}}
+
+{{/* config.shutdown_ms in seconds. Other notations count as the setting's maximum. */}}
+{{- define "rollcall.shutdownSeconds" -}}
+{{- $text := .Values.config.shutdown_ms | default 5000 | toString -}}
+{{- $number := regexFind "^[0-9]+" $text -}}
+{{- $unitMs := get (dict "" 1 "ms" 1 "s" 1000 "m" 60000) (trimPrefix $number $text) -}}
+{{- if $unitMs }}{{ div (add (mul (atoi $number) $unitMs) 999) 1000 }}{{ else }}600{{ end -}}
 {{- end -}}

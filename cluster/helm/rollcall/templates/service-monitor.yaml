@@ -1,4 +1,4 @@
-{{- if .Values.serviceMonitor.enabled -}}
+{{- if and (include "rollcall.hasServers" .) .Values.serviceMonitor.enabled -}}
 {{- include "rollcall.checkClientTls" (list . "serviceMonitor") -}}
 {{- $labels := include "rollcall.labels" (list . "server") | fromYaml -}}
 apiVersion: monitoring.coreos.com/v1

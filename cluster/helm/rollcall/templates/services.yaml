@@ -1,3 +1,4 @@
+{{- if include "rollcall.hasServers" . -}}
 {{- $name := include "rollcall.name" . -}}
 apiVersion: v1
 kind: Service
@@ -24,7 +25,16 @@ metadata:
   namespace: {{ .Release.Namespace | quote }}
   labels:
     {{- include "rollcall.labels" (list . "server") | nindent 4 }}
+  {{- with (.Values.service).annotations }}
+  annotations:
+    {{- toYaml . | nindent 4 }}
+  {{- end }}
 spec:
+  {{- range $key, $value := omit (.Values.service | default dict) "annotations" }}
+  {{- if $value }}
+  {{ $key }}: {{ toJson $value }}
+  {{- end }}
+  {{- end }}
   selector:
     {{- include "rollcall.selector" (list . "server") | nindent 4 }}
   ports:
@@ -35,3 +45,4 @@ spec:
     {{- if .Values.consul.enabled }}
     - { name: consul, port: 8500, targetPort: consul }
     {{- end }}
+{{- end }}

@@ -1,5 +1,7 @@
+{{- if include "rollcall.hasServers" . -}}
 {{- $name := include "rollcall.name" . -}}
 {{- $host := printf "$(POD_NAME).%s" (include "rollcall.peerDomain" .) -}}
+{{- $delay := int (dig "preStopSeconds" 5 .Values.AsMap) -}}
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
@@ -19,19 +21,33 @@ spec:
   template:
     metadata:
       labels:
-        {{- include "rollcall.selector" (list . "server") | nindent 8 }}
+        {{- include "rollcall.podLabels" (list . "server") | nindent 8 }}
       annotations:
-        checksum/config: {{ toJson .Values.config | sha256sum | quote }}
+        # Part of the pod, so that a pod which a rollout has not reached keeps its configuration.
+        rollcall/config: {{ include "rollcall.config" . | quote }}
         {{- with .Values.podAnnotations }}
         {{- toYaml . | nindent 8 }}
         {{- end }}
     spec:
       {{- include "rollcall.pod" . | nindent 6 }}
       automountServiceAccountToken: false
-      {{- if ne .Values.antiAffinity "none" }}
+      {{- with .Values.serviceAccount }}
+      {{- if or .create .name }}
+      serviceAccountName: {{ .name | default $name | quote }}
+      {{- end }}
+      {{- end }}
+      terminationGracePeriodSeconds: {{ max 30 (add $delay (include "rollcall.shutdownSeconds" .) 5) }}
+      {{- $affinity := .Values.affinity | default dict }}
+      {{- $spreads := and (ne .Values.antiAffinity "none") (not (hasKey $affinity "podAntiAffinity")) }}
+      {{- if or $affinity $spreads }}
+      affinity:
+        {{- with .Values.affinity }}
+        {{- toYaml . | nindent 8 }}
+        {{- end }}
+      {{- end }}
+      {{- if $spreads }}
       {{- $labels := include "rollcall.selector" (list . "server") | fromYaml }}
       {{- $term := dict "topologyKey" "kubernetes.io/hostname" "labelSelector" (dict "matchLabels" $labels) }}
-      affinity:
         podAntiAffinity:
           {{- if eq .Values.antiAffinity "required" }}
           requiredDuringSchedulingIgnoredDuringExecution:
@@ -84,7 +100,7 @@ spec:
                 configMapKeyRef: { name: {{ $name }}, key: join }
             {{- /* Variables rather than flags, so that they also apply to `kubectl exec`. */}}
             {{- if .Values.tls.secret }}
-            - { name: ROLLCALL_TLS_CA, value: /etc/rollcall/tls/ca.crt }
+            - { name: ROLLCALL_TLS_CA, value: /etc/rollcall/tls/{{ if .Values.tls.perPod }}$(POD_NAME)-{{ end }}ca.crt }
             - { name: ROLLCALL_TLS_CERT, value: /etc/rollcall/tls/$(POD_NAME).crt }
             - { name: ROLLCALL_TLS_KEY, value: /etc/rollcall/tls/$(POD_NAME).key }
             {{- end }}
@@ -92,6 +108,19 @@ spec:
             - { name: ROLLCALL_TOKEN_FILE, value: /etc/rollcall/token/token }
             {{- end }}
             - { name: ROLLCALL_ENDPOINTS, value: "{{ $host }}:7400" }
+            {{- with .Values.extraEnv }}
+            {{- toYaml . | nindent 12 }}
+            {{- end }}
+          {{- if $delay }}
+          # The node keeps serving until kube-proxy has removed the pod from the Service.
+          lifecycle:
+            preStop:
+              {{- if semverCompare ">=1.30.0-0" .Capabilities.KubeVersion.Version }}
+              sleep: { seconds: {{ $delay }} }
+              {{- else }}
+              exec: { command: [sleep, "{{ $delay }}"] }
+              {{- end }}
+          {{- end }}
           ports:
             - { name: grpc, containerPort: 7400 }
             - { name: peer, containerPort: 7401 }
@@ -128,6 +157,9 @@ spec:
           volumeMounts:
             - { name: data, mountPath: /var/lib/rollcall }
             - { name: tmp, mountPath: /tmp }
+            {{- with .Values.extraVolumeMounts }}
+            {{- toYaml . | nindent 12 }}
+            {{- end }}
             {{- if .Values.backup.claimName }}
             - { name: backup, mountPath: /var/backups/rollcall }
             {{- end }}
@@ -140,12 +172,34 @@ spec:
             {{- end }}
       volumes:
         - { name: tmp, emptyDir: {} }
+        {{- with .Values.extraVolumes }}
+        {{- toYaml . | nindent 8 }}
+        {{- end }}
         {{- with .Values.backup.claimName }}
         - { name: backup, persistentVolumeClaim: { claimName: {{ quote . }} } }
         {{- end }}
-        - { name: config, configMap: { name: {{ $name }} } }
-        {{- with .Values.tls.secret }}
-        - { name: tls, secret: { secretName: {{ quote . }}, defaultMode: 288 } } # 0440
+        - name: config
+          downwardAPI:
+            items:
+              - path: config.json
+                fieldRef: { fieldPath: "metadata.annotations['rollcall/config']" }
+        {{- if .Values.tls.perPod }}
+        - name: tls
+          projected:
+            defaultMode: 288 # 0440
+            # One for each possible replica, so that scaling restarts no pod.
+            sources:
+              {{- range $i := until 7 }}
+              - secret:
+                  name: {{ required "tls.perPod needs tls.secret" $.Values.tls.secret }}-{{ $i }}
+                  optional: true
+                  items:
+                    - { key: ca.crt, path: {{ $name }}-{{ $i }}-ca.crt }
+                    - { key: tls.crt, path: {{ $name }}-{{ $i }}.crt }
+                    - { key: tls.key, path: {{ $name }}-{{ $i }}.key }
+              {{- end }}
+        {{- else if .Values.tls.secret }}
+        - { name: tls, secret: { secretName: {{ quote .Values.tls.secret }}, defaultMode: 288 } } # 0440
         {{- end }}
         {{- with .Values.tokens.adminSecret }}
         - { name: token, secret: { secretName: {{ quote . }}, defaultMode: 288 } } # 0440
@@ -163,3 +217,4 @@ spec:
         resources:
           requests:
             storage: {{ .Values.storage.size }}
+{{- end }}

@@ -1,5 +1,10 @@
+{{- if not (or (include "rollcall.hasServers" .) (and .Values.sync.enabled .Values.sync.endpoints)) -}}
+{{- fail "server.enabled=false needs sync.enabled and sync.endpoints, the addresses of the registry" -}}
+{{- end -}}
 {{- if .Values.sync.enabled -}}
+{{- if not .Values.sync.endpoints -}}
 {{- include "rollcall.checkClientTls" (list . "sync") -}}
+{{- end -}}
 {{- $name := printf "%s-sync" (include "rollcall.name" .) -}}
 {{- /* Roles for the whole Kubernetes cluster need a name that is unique across namespaces. */ -}}
 {{- $role := printf "%s:%s" .Release.Namespace $name -}}
@@ -19,7 +24,7 @@ metadata:
     {{- include "rollcall.labels" (list . "sync") | nindent 4 }}
 rules:
   - apiGroups: [""]
-    resources: [services]
+    resources: [services{{ if .Values.sync.exportPodLabels }}, pods{{ end }}]
     verbs: [list, watch]
   - apiGroups: [discovery.k8s.io]
     resources: [endpointslices]
@@ -50,7 +55,7 @@ spec:
   template:
     metadata:
       labels:
-        {{- include "rollcall.selector" (list . "sync") | nindent 8 }}
+        {{- include "rollcall.podLabels" (list . "sync") | nindent 8 }}
       {{- with .Values.podAnnotations }}
       annotations:
         {{- toYaml . | nindent 8 }}
@@ -58,6 +63,9 @@ spec:
     spec:
       {{- include "rollcall.pod" . | nindent 6 }}
       serviceAccountName: {{ $name }}
+      {{- with (.Values.affinity).nodeAffinity }}
+      affinity: { nodeAffinity: {{ toJson . }} }
+      {{- end }}
       containers:
         - name: sync
           {{- include "rollcall.container" . | nindent 10 }}
@@ -65,8 +73,11 @@ spec:
             - mirror
             - kubernetes
             - --name={{ required "sync.name is required: choose a name for this Kubernetes cluster" .Values.sync.name }}
-            - --endpoints={{ include "rollcall.endpoints" . }}
+            - --endpoints={{ join "," .Values.sync.endpoints | default (include "rollcall.endpoints" .) }}
             - --json
+            {{- if .Values.sync.exportPodLabels }}
+            - --pod-labels
+            {{- end }}
             {{- if .Values.sync.tlsSecret }}
             - --tls-ca=/etc/rollcall/tls/ca.crt
             - --tls-cert=/etc/rollcall/tls/tls.crt
@@ -78,10 +89,17 @@ spec:
             {{- range .Values.sync.extraArgs }}
             - {{ quote . }}
             {{- end }}
+          {{- with .Values.extraEnv }}
+          env:
+            {{- toYaml . | nindent 12 }}
+          {{- end }}
           resources:
             {{- toYaml .Values.sync.resources | nindent 12 }}
           volumeMounts:
             - { name: tmp, mountPath: /tmp }
+            {{- with .Values.extraVolumeMounts }}
+            {{- toYaml . | nindent 12 }}
+            {{- end }}
             {{- if .Values.sync.tlsSecret }}
             - { name: tls, mountPath: /etc/rollcall/tls, readOnly: true }
             {{- end }}
@@ -90,6 +108,9 @@ spec:
             {{- end }}
       volumes:
         - { name: tmp, emptyDir: {} }
+        {{- with .Values.extraVolumes }}
+        {{- toYaml . | nindent 8 }}
+        {{- end }}
         {{- with .Values.sync.tlsSecret }}
         - { name: tls, secret: { secretName: {{ quote . }}, defaultMode: 288 } } # 0440
         {{- end }}

@@ -17,7 +17,7 @@ config:
   expiry_brake: off
   http_host_check: off
   limits: { connections: 1000000 }
-tls: { secret: nodes, mode: optional }
+tls: { secret: nodes, mode: optional, perPod: true }
 tokens: { adminSecret: admin }
 backup: { claimName: backups }
 storage: { size: 10Gi, className: fast }
@@ -33,6 +33,19 @@ nodeSelector: { pool: registry }
 tolerations: [{ key: dedicated, operator: Exists }]
 priorityClassName: system-cluster-critical
 podAnnotations: { example.com/team: platform }
+enabled: true
+podLabels: { team: platform, app.kubernetes.io/name: ignored }
+podSecurityContext: { runAsUser: 1000680000, fsGroup: null }
+securityContext: { readOnlyRootFilesystem: false }
+affinity:
+  nodeAffinity:
+    requiredDuringSchedulingIgnoredDuringExecution:
+      nodeSelectorTerms: [{ matchExpressions: [{ key: pool, operator: Exists }] }]
+extraEnv: [{ name: TZ, value: UTC }]
+extraVolumes: [{ name: extra, emptyDir: {} }]
+extraVolumeMounts: [{ name: extra, mountPath: /extra }]
+service: { type: LoadBalancer, annotations: { a: b }, loadBalancerSourceRanges: [192.0.2.0/24] }
+serviceAccount: { create: true, annotations: { a: b } }
 serviceMonitor:
   enabled: true
   interval: 30s
@@ -42,6 +55,7 @@ serviceMonitor:
 sync:
   enabled: true
   name: east
+  exportPodLabels: true
   extraArgs: [--only=shop/payment]
   tlsSecret: sync-tls
   tokenSecret: sync-token

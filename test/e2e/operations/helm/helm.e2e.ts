@@ -10,6 +10,7 @@ import {
 } from '../../../support/kubernetes.ts';
 import { print } from '../../../support/print.ts';
 import { FULL, scenario } from '../../../support/scenario.ts';
+import { stuckRollout, variants, withoutLookup } from './deployment.ts';
 import { isIsolated } from './isolation.ts';
 import { Kubelet } from './kubelet.ts';
 import { stepsOf } from './lifecycle.ts';
@@ -56,5 +57,8 @@ async function runRelease({ signal, skip }: TestContext, secure: boolean): Promi
 scenario('chart: invalid values', () => rejectInvalidValues(cluster));
 scenario('chart: default values', () => validate(cluster, 'default'));
 scenario('chart: all options', () => validate(cluster, 'all'));
+scenario('chart: without lookup', () => withoutLookup(cluster));
+scenario('chart: stuck rollout', () => stuckRollout(cluster));
+scenario('chart: variants', () => variants(cluster, directory));
 scenario('pods: plaintext', (context) => runRelease(context, false), FULL);
 scenario('pods: TLS and tokens', (context) => runRelease(context, true), FULL);

@@ -12,6 +12,7 @@ interface Metadata {
   readonly name: string;
   readonly uid: string;
   readonly deletionTimestamp?: string;
+  readonly annotations?: Readonly<Record<string, string>>;
   readonly labels?: Readonly<Record<string, string>>;
 }
 
@@ -43,6 +44,12 @@ interface Container {
 export interface Volume {
   readonly name: string;
   readonly configMap?: { readonly name: string };
+  readonly downwardAPI?: {
+    readonly items: readonly {
+      readonly path: string;
+      readonly fieldRef: { readonly fieldPath: string };
+    }[];
+  };
   readonly secret?: { readonly secretName: string };
   readonly persistentVolumeClaim?: { readonly claimName: string };
   /** The service account's credentials. */

@@ -73,7 +73,14 @@ async function volumeId(
 }
 
 async function filesOf(cluster: KubernetesCluster, pod: Pod, volume: Volume): Promise<Files> {
-  const { configMap, secret, projected } = volume;
+  const { configMap, secret, projected, downwardAPI } = volume;
+  if (downwardAPI !== undefined) {
+    const annotation = (path: string): string =>
+      defined(pod.metadata.annotations?.[path.split("'")[1] ?? ''], path);
+    return Object.fromEntries(
+      downwardAPI.items.map(({ path, fieldRef }) => [path, annotation(fieldRef.fieldPath)]),
+    );
+  }
   if (configMap !== undefined) return dataOf(cluster, 'configmaps', configMap.name);
   if (secret !== undefined) {
     const entries = Object.entries(await dataOf(cluster, 'secrets', secret.secretName));

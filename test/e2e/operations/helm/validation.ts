@@ -7,8 +7,8 @@ import type { KubernetesCluster } from '../../../support/kubernetes.ts';
 import { pollUntil } from '../../../support/poll.ts';
 import { repositoryRoot } from '../../../support/repository-root.ts';
 
-const CHART = join(repositoryRoot(), 'cluster/helm/rollcall');
-const IMAGE = '--set-string=image.repository=registry.example.com/rollcall,image.tag=1';
+export const CHART = join(repositoryRoot(), 'cluster/helm/rollcall');
+export const IMAGE = '--set-string=image.repository=registry.example.com/rollcall,image.tag=1';
 const ALL = `--values=${join(repositoryRoot(), 'test/e2e/operations/helm/all-options.yaml')}`;
 
 /** Accepts any ServiceMonitor. The real definition belongs to the Prometheus Operator. */
@@ -42,6 +42,9 @@ const INVALID = [
   ['config.node_id=n1', 'node_id'],
   ['config.log_level=loud', '/config/log_level'],
   ['config.backup_keep=3', 'need backup.claimName'],
+  ['config.election_ms=abc', '/config/election_ms'],
+  ['server.enabled=false', 'sync.endpoints'],
+  ['tls.perPod=true', 'needs tls.secret'],
   ['replicas=8', '/replicas'],
   ['replicas=three', '/replicas'],
   ['storage.size=4GB', '/storage/size'],
