@@ -18,7 +18,7 @@ export {
 export { awaitDrain } from './core/drain.ts';
 export { parseEndpointOrder, randomSpread } from './core/endpoint-list.ts';
 export { watchGrantExpiry, expiringSoon } from './core/grant-expiry.ts';
-export { allGrants } from './core/grants.ts';
+export { allGrants, ownGrant } from './core/grants.ts';
 export { createRegistryApi } from './core/registry-api.ts';
 export { Outage } from './core/outage.ts';
 export { NoInstanceError } from './core/no-instance-error.ts';

@@ -7,8 +7,8 @@ import { FreshnessCheckedWatch } from './freshness-checked-watch.ts';
 import { Drains } from './drains.ts';
 import type { Lease } from './lease.ts';
 import type { MirrorOptions } from './options.ts';
-import { type Entry, isMissing, isWithdrawal, RecordTable, type Write } from './record-table.ts';
-import { RemovalGuard } from './removal-guard.ts';
+import { type Entry, isWithdrawal, RecordTable, type Write } from './record-table.ts';
+import { REMOVAL_HOLD_MS, RemovalGuard } from './removal-guard.ts';
 import type { SourceSink } from './source.ts';
 import { StatusReporter, summarize } from './status-reporter.ts';
 import { runTogether } from './tasks.ts';
@@ -42,6 +42,7 @@ export class ActiveMirror {
   /** When the oldest change was marked that is in no round yet, and that is in the current one. */
   #markedMs: number | undefined;
   #writingSinceMs: number | undefined;
+  #holdsUntilMs = Number.POSITIVE_INFINITY;
   #roundTripMs = 0;
   #writeDelayMs = 0;
   #wasSynced = false;
@@ -206,7 +207,7 @@ export class ActiveMirror {
       const write = this.#plan(entry);
       const withdraws = write !== undefined && isWithdrawal(write);
       // A withdrawal needs freshness too, or it would overtake the registration of a replacement.
-      const isHeld = this.#guard.isEngaged && isMissing(entry);
+      const isHeld = this.#guard.isEngaged && table.isMissing(entry);
       const isAllowed = isFresh && !isHeld && (!withdraws || table.isComplete);
       if (withdraws && isAllowed && ++updates > UPDATES_PER_ROUND) continue;
       table.dirty.delete(entry);
@@ -221,10 +222,13 @@ export class ActiveMirror {
     const [table, guard] = [this.#table, this.#guard];
     if (this.#options.guardsRemovals !== true || !table.isComplete) return;
     const wasEngaged = guard.isEngaged;
-    if (!wasEngaged && ![...table.dirty].some(isMissing)) return;
-    guard.update(table.countMissing(), table.records);
+    if (!wasEngaged && ![...table.dirty].some((entry) => table.isMissing(entry))) return;
+    guard.update(...table.countMissing());
     if (wasEngaged && !guard.isEngaged) table.markAll();
-    if (!wasEngaged && guard.isEngaged) this.#options.log('warn', 'removals-held', guard.problem);
+    if (wasEngaged || !guard.isEngaged) return;
+    const { log, removalHoldMs = REMOVAL_HOLD_MS } = this.#options;
+    if (!this.#isPermanent) this.#holdsUntilMs = this.#runtime.now() + removalHoldMs;
+    log('warn', 'removals-held', guard.problem);
   }
 
   /** Drains a withdrawn instance before a successor with the same id replaces its record. */
@@ -251,6 +255,8 @@ export class ActiveMirror {
         });
       }
       this.#drains.expire();
+      const isHoldOver = this.#guard.isEngaged && this.#holdsUntilMs <= this.#runtime.now();
+      if (isHoldOver && this.#table.isComplete) this.#table.confirmRemovals();
       await this.#runtime.sleep(TICK_MS, signal);
     }
   }

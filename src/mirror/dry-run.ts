@@ -2,7 +2,7 @@
 import { FreshnessCheckedWatch } from './freshness-checked-watch.ts';
 import type { MirrorOptions } from './options.ts';
 import { serviceOf } from './record-body.ts';
-import { isMissing, RecordTable, type Write } from './record-table.ts';
+import { RecordTable, type Write } from './record-table.ts';
 import { RemovalGuard } from './removal-guard.ts';
 import { SourceError, type SourceSink } from './source.ts';
 import { runTogether } from './tasks.ts';
@@ -65,8 +65,10 @@ export async function planSync(options: MirrorOptions): Promise<Plan> {
   ]);
   if (failure !== undefined) throw failure;
   const guard = new RemovalGuard('the source');
-  if (options.guardsRemovals === true) guard.update(table.countMissing(), table.records);
-  const entries = [...table.entries()].filter((entry) => !guard.isEngaged || !isMissing(entry));
+  if (options.guardsRemovals === true) guard.update(...table.countMissing());
+  const entries = [...table.entries()].filter(
+    (entry) => !guard.isEngaged || !table.isMissing(entry),
+  );
   const writes = entries.flatMap((entry) => table.plan(entry) ?? []);
   const skipped = [...table.problems(), ...(options.source.skipped?.values() ?? [])];
   if (guard.isEngaged) skipped.push(guard.problem);

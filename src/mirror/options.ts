@@ -9,6 +9,8 @@ export interface MirrorOptions extends TableOptions {
   readonly source: MirrorSource;
   /** Holds back a mass removal; see RemovalGuard. Default: false. */
   readonly guardsRemovals?: boolean;
+  /** For how long, unless the records are permanent. Default: REMOVAL_HOLD_MS. */
+  readonly removalHoldMs?: number;
   /** Identifies this process among all mirror processes, in printable ASCII. */
   readonly process: string;
   readonly requestId: () => string;

@@ -4,7 +4,7 @@ import { WatchReducer } from '../model/watch-reducer.ts';
 import type { WatchResponse__Output } from '../schema/gen/rollcall/v1/WatchResponse.ts';
 import { isLocalId, isOwnedBy, localId } from './record.ts';
 import { encodeBody, registeredBody, serviceOf } from './record-body.ts';
-import type { Lifecycle, SourceRecord } from './source.ts';
+import type { Lifecycle, MirrorSource, SourceRecord } from './source.ts';
 
 const MAX_RECORDS = 100_000;
 const MAX_SERVICE_LENGTH = 63;
@@ -31,6 +31,8 @@ export interface Entry {
   sourceId: string | undefined;
   /** The record in the source. */
   desired: Desired | undefined;
+  /** The record is known to be removed from the source, not merely absent from a snapshot. */
+  isRemoved: boolean;
   /** The local record, or `foreign` if the mirror does not own the one with this id. */
   actual: Actual | 'foreign' | undefined;
   /** The local revision as of which `actual` is known. */
@@ -58,6 +60,7 @@ export interface TableOptions {
   readonly origin?: string;
   /** Default: MAX_RECORDS. */
   readonly maxRecords?: number;
+  readonly source?: Pick<MirrorSource, 'selects'>;
 }
 
 export interface TableListener {
@@ -90,7 +93,7 @@ export class RecordTable {
   #hasLocal = false;
 
   constructor(options: TableOptions, listener: TableListener) {
-    this.#options = { maxRecords: MAX_RECORDS, origin: '', ...options };
+    this.#options = { maxRecords: MAX_RECORDS, origin: '', source: {}, ...options };
     this.#listener = listener;
   }
 
@@ -114,11 +117,25 @@ export class RecordTable {
     return this.#desiredCount + this.#overflow.size;
   }
 
-  /** The number of those local records that the source no longer has. Visits every entry. */
-  countMissing(): number {
+  /** True if the source has stopped listing a record of the mirror, without a known reason. */
+  isMissing(entry: Entry): boolean {
+    const actual = ownRecord(entry);
+    if (entry.desired !== undefined || entry.isRemoved || actual === undefined) return false;
+    return this.#options.source.selects?.(entry.namespace, serviceOf(actual.body)) ?? true;
+  }
+
+  /** The arguments of `RemovalGuard.update`. Visits every entry. */
+  countMissing(): readonly [missing: number, records: number] {
     let count = 0;
-    for (const entry of this.#entries.values()) count += Number(isMissing(entry));
-    return count;
+    for (const entry of this.#entries.values()) count += Number(this.isMissing(entry));
+    // Replacements count before they are registered, so that a rollout is no mass removal.
+    return [count, this.#options.origin === '' ? count + this.#desiredCount : this.records];
+  }
+
+  /** Accepts that the missing records were removed. */
+  confirmRemovals(): void {
+    for (const entry of this.#entries.values()) entry.isRemoved ||= this.isMissing(entry);
+    this.markAll();
   }
 
   get skipped(): number {
@@ -173,6 +190,7 @@ export class RecordTable {
     if (id !== `${name}:${sourceId}`) entry.sourceId = sourceId;
     if (before === undefined) this.#desiredCount++;
     const snapshot = this.#snapshot;
+    entry.isRemoved = false;
     entry.desired = { body: shared(body, ownRecord(entry)), lifecycle, isReplaced, snapshot };
     if (lifecycle !== 'SERVING' && before?.lifecycle === 'SERVING') {
       this.#listener.onWithdrawn(entry);
@@ -187,7 +205,10 @@ export class RecordTable {
     const key = keyOf(namespace, this.#localId(sourceId));
     this.#overflow.delete(key);
     const entry = this.#entries.get(key);
-    if (entry?.desired !== undefined) this.#withdraw(entry);
+    if (entry === undefined) return;
+    // Consul sends no events, so its source infers every removal from a list.
+    entry.isRemoved = this.#options.origin === '';
+    if (entry.desired !== undefined) this.#withdraw(entry);
   }
 
   endSnapshot(): void {
@@ -347,6 +368,7 @@ export class RecordTable {
         id,
         sourceId: undefined,
         desired: undefined,
+        isRemoved: false,
         actual: undefined,
         revision: 0,
       };
@@ -358,10 +380,6 @@ export class RecordTable {
 
 export const ownRecord = ({ actual }: Entry): Actual | undefined =>
   actual === 'foreign' ? undefined : actual;
-
-/** True if the mirror owns a local record that the source no longer has. */
-export const isMissing = (entry: Entry): boolean =>
-  entry.desired === undefined && ownRecord(entry) !== undefined;
 
 /** True if the record exists on both sides and is equal. */
 export function isInSync(entry: Entry): boolean {

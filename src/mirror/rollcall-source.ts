@@ -7,7 +7,10 @@ import { DATACENTER_KEY, MIRROR_SERVICE } from '../model/mirror-status.ts';
 import type { Instance__Output } from '../schema/gen/rollcall/v1/Instance.ts';
 import { FreshnessCheckedWatch, readRevision } from './freshness-checked-watch.ts';
 import { isSelected, selectorFor, type ServicePattern } from './service-pattern.ts';
+import type { MirrorOptions } from './options.ts';
+import { SkippedItems } from './skipped-items.ts';
 import type { Lifecycle, MirrorSource, SourceSink } from './source.ts';
+import { SplitWeights } from './split-weights.ts';
 import { runTogether } from './tasks.ts';
 
 export interface RollcallSourceOptions {
@@ -17,6 +20,7 @@ export interface RollcallSourceOptions {
   readonly only: readonly ServicePattern[];
   /** The pause between linearizable reads, in milliseconds. Default: 1000. */
   readonly probeMs?: number;
+  readonly log?: MirrorOptions['log'];
   /** Called once for each pattern that matches no instance of the first snapshot. */
   readonly onUnmatched?: (pattern: ServicePattern) => void;
 }
@@ -26,12 +30,27 @@ export class RollcallSource implements MirrorSource {
   readonly #client: RegistryClient;
   readonly #options: RollcallSourceOptions;
   readonly #unmatched: Set<ServicePattern>;
+  readonly #skipped: SkippedItems;
+  #weights = new SplitWeights();
 
   constructor(client: RegistryClient, options: RollcallSourceOptions) {
     this.description = `rollcall ${client.endpoints.join(',')}`;
     this.#client = client;
     this.#options = options;
     this.#unmatched = new Set(options.only);
+    this.#skipped = new SkippedItems(
+      () => client.runtime.now(),
+      (problem) => options.log?.('warn', 'skipped', `skipped ${problem}`),
+    );
+  }
+
+  get skipped(): ReadonlyMap<string, string> {
+    return this.#skipped.problems;
+  }
+
+  selects(namespace: string, service: string): boolean {
+    const { only, name } = this.#options;
+    return isSelected(only, namespace, service.slice(0, -`-${name}`.length));
   }
 
   async probe(signal: AbortSignal): Promise<void> {
@@ -42,6 +61,7 @@ export class RollcallSource implements MirrorSource {
     const { runtime } = this.#client;
     const { only, probeMs = 1000 } = this.#options;
     const reducer = new WatchReducer();
+    const flush = (): void => this.#weights.flush((record) => sink.put(record));
     let hasMessage = false;
     /** Precedes the snapshot request. The snapshot is linearizable, so it is current as of then. */
     let requestedMs = runtime.now();
@@ -54,15 +74,21 @@ export class RollcallSource implements MirrorSource {
         watchProblem = undefined;
         hasMessage = true;
         reducer.apply(message, {
-          onSnapshotStart: () => sink.beginSnapshot(),
+          onSnapshotStart: () => {
+            this.#weights = new SplitWeights();
+            this.#skipped.clear();
+            sink.beginSnapshot();
+          },
           onChange: (instance, { kind }) => this.#deliver(instance, kind === 'REMOVE', sink),
           onSnapshotEnd: () => {
             for (const pattern of this.#unmatched) this.#options.onUnmatched?.(pattern);
             this.#unmatched.clear();
+            flush();
             sink.endSnapshot();
             sink.markCurrentAsOf(requestedMs);
           },
         });
+        if (reducer.isComplete) flush();
       },
       onCurrent: (asOfMs) => sink.markCurrentAsOf(asOfMs),
       onError: (error) => {
@@ -92,13 +118,28 @@ export class RollcallSource implements MirrorSource {
   #deliver(instance: Instance__Output, isRemoved: boolean, sink: SourceSink): void {
     const { name } = this.#options;
     const { namespace, instance_id: id } = instance;
+    const isExported = !isRemoved && this.#isExported(instance);
     // An instance without a port cannot be called, and its record would be rejected.
-    if (isRemoved || !this.#isExported(instance) || instance.port === 0) {
+    const isPortless = isExported && instance.port === 0;
+    const key = `${namespace}/${id}`;
+    this.#skipped.replace(key, isPortless ? [`${key}: it has no port: register it with one`] : []);
+    if (!isExported || isPortless) {
+      this.#weights.remove(namespace, id);
       return sink.remove(namespace, id);
     }
     instance.service_name += `-${name}`;
     instance.metadata[DATACENTER_KEY] = name;
-    sink.put({ namespace, id, lifecycle: lifecycleOf(instance), fields: instance });
+    const record = { namespace, id, lifecycle: lifecycleOf(instance), fields: instance };
+    const registeredWeight = instance.registered_weight || instance.weight;
+    const hasNoShare = instance.condition === 'zero_share';
+    if (instance.registered_weight === 0 && !hasNoShare) {
+      this.#weights.remove(namespace, id);
+      return sink.put(record);
+    }
+    // Older sources name no subset, but scale all its weights by one factor.
+    const subset = instance.subset || `x${instance.weight / registeredWeight}`;
+    const isAvailable = hasNoShare || instance.status === 'HEALTHY';
+    this.#weights.put({ record, registeredWeight, subset, isAvailable });
   }
 
   #isExported({ namespace, service_name: service, metadata }: Instance__Output): boolean {

@@ -73,6 +73,8 @@ export interface MirrorSource {
   observeLocal?(message: WatchResponse__Output): void;
   /** A new local watch is about to start, so its earlier messages are outdated. */
   forgetLocal?(): void;
+  /** False for a local service that `--only` excludes. Its removal is never held back. */
+  selects?(namespace: string, service: string): boolean;
   /** No removal in the source waits for `inUse`, so local drains are not awaited. */
   readonly hasNoDrains?: boolean;
   /** Why the source itself leaves out instances, by any key. */

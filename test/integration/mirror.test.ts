@@ -316,7 +316,7 @@ test.concurrent('copies and split weights are mirrored, and local ones cause no 
   await east.client.definitions.put({ definition: { name: 'canary-west', split: half } });
   await using mirror = startMirror(west, east);
   await mirror.logs('synced: 3 records, 0 skipped');
-  expect(await weights(east, 'payment-west')).toEqual(await weights(west, 'payment'));
+  expect(await weights(east, 'payment-west')).toEqual([180, 20]);
   expect(await east.statuses()).toMatch(/^west:a HEALTHY, west:b_payment\.[0-9a-f]{20} HEALTHY$/);
   expect(await east.statuses('front')).toBe('west:b@front HEALTHY');
   expect((await east.list('canary-west'))[0]?.registered_weight).toBe(100);
@@ -342,4 +342,23 @@ test('a drain waits for a local caller no longer than the TTL', async () => {
   const startedMs = performance.now();
   expect(await pendingAfter(west, 'a', 8000)).toBe(0);
   expect(performance.now() - startedMs).toBeGreaterThan(1900);
+});
+
+test('a split in the source keeps the total weight of the service', async () => {
+  await using west = await startSite();
+  await using east = await startSite();
+  await west.put(record('a'), record('b'), record('c'), record('d', { version: 'v2' }));
+  await using _ = startMirror(west, east);
+  for (const [percent, expected] of [
+    [10, '120,120,120,40'],
+    [1, '132,132,132,4'],
+    [100, '400'],
+  ] as const) {
+    const split = [{ selector: { version: 'v2' }, percent }];
+    await west.client.definitions.put({ definition: { name: 'payment', split } });
+    await until(expected, async () => {
+      const healthy = (await east.list('payment-west')).filter((one) => one.status === 'HEALTHY');
+      return healthy.map(({ weight }) => weight).join() === expected;
+    });
+  }
 });

@@ -19,6 +19,7 @@ import { addMirrorKubernetes } from '../mirror/kubernetes-command.ts';
 import { printPlan, processName } from '../mirror/shared-steps.ts';
 import {
   addSourceOptions,
+  forceOption,
   mirrorNameArg,
   sourceClient,
   sourceFailure,
@@ -47,6 +48,7 @@ interface MirrorFlags extends SourceFlags {
   /** In seconds. */
   readonly staleAfter: number;
   readonly dryRun?: true;
+  readonly force?: true;
 }
 
 export function addMirror(program: Command, context: CliContext): void {
@@ -64,6 +66,7 @@ export function addMirror(program: Command, context: CliContext): void {
     .requiredOption('--name <name>', 'name of the source, such as west', mirrorNameArg);
   addSourceOptions(run)
     .addOption(staleAfterOption(30, '30s'))
+    .addOption(forceOption())
     .option('--dry-run', 'print the changes of the first sync and exit');
   addClientOptions(run, { namespace: false }).action((flags: MirrorFlags) =>
     mirrorRollcall(flags, context),
@@ -113,6 +116,8 @@ async function mirrorRollcall(flags: MirrorFlags, context: CliContext): Promise<
   const { name, only = [], json = false } = flags;
   const log = proxyLog(context, json);
   const warn: Warn = (line, category) => log.write('warn', category, line);
+  const logEvent: MirrorOptions['log'] = (level, event, text) =>
+    log.write(level, event, text, { mirror: name });
   const remote = sourceClient(flags, context, (line, category) =>
     warn(`source: ${line}`, category),
   );
@@ -136,11 +141,17 @@ async function mirrorRollcall(flags: MirrorFlags, context: CliContext): Promise<
         const options: MirrorOptions = {
           name,
           client,
-          source: new RollcallSource(remote, { name, only, onUnmatched }),
+          source: new RollcallSource(remote, {
+            name,
+            only,
+            onUnmatched,
+            ...(!flags.dryRun && { log: logEvent }),
+          }),
+          guardsRemovals: flags.force !== true,
           staleAfterMs: Math.round(flags.staleAfter * 1000),
           process: processName(context),
           requestId: () => newRequestId(context),
-          log: (level, event, text) => log.write(level, event, text, { mirror: name }),
+          log: logEvent,
         };
         if (flags.dryRun === true) return printPlan(await planSync(options), json, context);
         context.ignoreClosedOutput();

@@ -28,6 +28,7 @@ import { formatTable } from '../output/table.ts';
 import { proxyLog } from '../proxy/proxy-log.ts';
 import { addConsulAccessOptions, type ConsulAccessFlags, consulAccess } from './consul-access.ts';
 import { printPlan, processName } from './shared-steps.ts';
+import { forceOption } from './source-options.ts';
 
 interface ConsulFlags extends ClientFlags, ConsulAccessFlags {
   readonly bothWays?: true;
@@ -59,7 +60,7 @@ export function addMirrorConsul(mirror: Command, context: CliContext): void {
     .option('--both-ways', "also write this cluster's instances to Consul's catalog")
     .option('--dry-run', 'list the changes and what cannot be migrated, and exit')
     .option('--remove', 'delete the records of the stopped mirror on both sides, and exit')
-    .option('--force', 'allow the removal of more than half of 10 or more records at once');
+    .addOption(forceOption());
   addClientOptions(addConsulAccessOptions(command), { namespace: false }).action(
     (url: string, flags: ConsulFlags) => mirrorConsul(url, flags, context),
   );

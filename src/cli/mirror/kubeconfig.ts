@@ -29,7 +29,7 @@ interface KubeconfigFile {
 
 type Kind = 'cluster' | 'user' | 'context';
 
-const isMapping = (value: unknown): value is Readonly<Record<string, unknown>> =>
+export const isMapping = (value: unknown): value is Readonly<Record<string, unknown>> =>
   typeof value === 'object' && value !== null && !Array.isArray(value);
 
 /** '' if the field is absent. */

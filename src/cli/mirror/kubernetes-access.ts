@@ -8,7 +8,9 @@ import { formatAddress } from '../../lib/address.ts';
 import { cleanPath, unquote } from '../../lib/unquote.ts';
 import type { KubernetesAccess } from '../../mirror/kubernetes/api-client.ts';
 import type { CliContext } from '../context.ts';
+import { ExecPlugin } from './exec-plugin.ts';
 import {
+  isMapping,
   type KubeconfigContext,
   type KubeconfigEntry,
   missingFile,
@@ -30,7 +32,6 @@ const SERVICE_ACCOUNT_DIRECTORY = '/var/run/secrets/kubernetes.io/serviceaccount
 const USE_PROXY = 'run kubectl proxy and set --from 127.0.0.1:8001';
 /** Ignoring one of these would use another identity or route than kubectl does. */
 const UNSUPPORTED = {
-  exec: 'exec plugins are',
   'auth-provider': 'auth providers are',
   username: 'basic authentication is',
   as: 'impersonation is',
@@ -96,16 +97,32 @@ function serverUrl(subject: string, written: string, defaultScheme: string): str
   return url.origin + url.pathname.replace(/\/+$/, '');
 }
 
-function accessOf({ cluster, user }: KubeconfigContext, { runtime }: Context): KubernetesAccess {
+function accessOf({ cluster, user }: KubeconfigContext, context: Context): KubernetesAccess {
   const url = serverUrl(cluster.subject, textField(cluster.fields, 'server'), 'https');
   rejectUnsupported(cluster);
   // Like kubectl, the mirror sends no credentials without TLS.
   if (url.startsWith('http:')) return { url };
   if (user !== undefined) rejectUnsupported(user);
+  const token = rereading(() => (user === undefined ? '' : readToken(user)), context.runtime);
+  const tls = rereading(() => readTls(cluster, user), context.runtime);
+  // As in kubectl, static credentials take precedence over a plugin.
+  if (!user?.fields['exec'] || token() !== '' || tls().cert) return { url, token, tls };
+  return { url, tls, plugin: new ExecPlugin(user, clusterInfo(url, cluster), context) };
+}
+
+/** `spec.cluster` of an ExecCredential. */
+function clusterInfo(server: string, cluster: KubeconfigEntry): object {
+  const { ca, servername, rejectUnauthorized } = readTls(cluster, undefined);
+  const extension = [cluster.fields['extensions']]
+    .flat()
+    .filter(isMapping)
+    .find(({ name }) => name === 'client.authentication.k8s.io/exec');
   return {
-    url,
-    token: rereading(() => (user === undefined ? '' : readToken(user)), runtime),
-    tls: rereading(() => readTls(cluster, user), runtime),
+    server,
+    'tls-server-name': servername,
+    'insecure-skip-tls-verify': rejectUnauthorized === false,
+    'certificate-authority-data': ca && Buffer.from(String(ca)).toString('base64'),
+    config: extension?.['extension'],
   };
 }
 

@@ -4,7 +4,7 @@ import { ConfigError } from '../../config/config-error.ts';
 import type { CliContext } from '../context.ts';
 import { addClientOptions, durationArg } from '../options/client-options.ts';
 import type { KubernetesFlags } from './kubernetes-mirror.ts';
-import { mirrorNameArg, onlyOption, staleAfterOption } from './source-options.ts';
+import { forceOption, mirrorNameArg, onlyOption, staleAfterOption } from './source-options.ts';
 
 const MAX_SETTLE_S = 60;
 
@@ -36,6 +36,11 @@ export function addMirrorKubernetes(mirror: Command, context: CliContext): void 
         .default(2, '2s'),
     )
     .addOption(staleAfterOption(900, '15m'))
+    .option(
+      '--pod-labels',
+      'also export the labels and version of pods; needs list and watch on pods',
+    )
+    .addOption(forceOption())
     .option('--dry-run', 'print the changes of the first sync on both sides and exit');
   addClientOptions(command, { namespace: false }).action(async (flags: KubernetesFlags) => {
     if (flags.namespace !== undefined) {

@@ -32,6 +32,8 @@ export interface KubernetesFlags extends ClientFlags, KubernetesAccessFlags {
   /** In seconds. */
   readonly staleAfter: number;
   readonly dryRun?: true;
+  readonly podLabels?: true;
+  readonly force?: true;
 }
 
 interface Run {
@@ -61,12 +63,24 @@ function mirrorOptions(
   { flags, context, client, api }: Run,
   log: MirrorOptions['log'],
 ): MirrorOptions & { readonly source: KubernetesSource } {
-  const { name, only = [], dryRun: isReadOnly = false } = flags;
+  const { name, only = [], dryRun: isReadOnly = false, podLabels = false } = flags;
+  const guardsRemovals = flags.force !== true;
   const settleMs = Math.round(flags.settle * 1000);
   return {
     name,
     client,
-    source: new KubernetesSource({ name, only, client, api, settleMs, isReadOnly, log }),
+    source: new KubernetesSource({
+      name,
+      only,
+      client,
+      api,
+      settleMs,
+      isReadOnly,
+      podLabels,
+      guardsRemovals,
+      log,
+    }),
+    guardsRemovals,
     staleAfterMs: Math.round(flags.staleAfter * 1000),
     process: processName(context),
     requestId: () => newRequestId(context),
@@ -93,7 +107,13 @@ async function dryRun(run: Run): Promise<void> {
   const { flags, context, client, api } = run;
   const { name, only = [] } = flags;
   const records = await planSync(mirrorOptions(run, () => undefined));
-  const { slices, skipped } = await planImport({ name, only, client, api });
+  const { slices, skipped } = await planImport({
+    name,
+    only,
+    client,
+    api,
+    guardsRemovals: !flags.force,
+  });
   const plan = { changes: records.changes, skipped: [...records.skipped, ...skipped] };
   if (flags.json === true) return context.print(jsonText({ ...plan, slices }));
   printPlan(plan, false, context);

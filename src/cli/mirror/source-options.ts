@@ -54,6 +54,9 @@ export const onlyOption = (): Option =>
     'only NAMESPACE/SERVICE, where a trailing * matches any suffix; may be repeated',
   ).argParser(patternsArg);
 
+export const forceOption = (): Option =>
+  new Option('--force', 'allow the removal of more than half of 10 or more records at once');
+
 /** Its value is in seconds. `shown` is the default as the help text shows it. */
 export const staleAfterOption = (defaultSeconds: number, shown: string): Option =>
   new Option('--stale-after <time>', 'how long the records outlive an outage of the source')

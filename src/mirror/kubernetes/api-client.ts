@@ -2,17 +2,32 @@
 // redirects, so the token goes to one address only.
 import { Agent, type IncomingMessage } from 'node:http';
 import { Agent as TlsAgent } from 'node:https';
+import { setTimeout as delay } from 'node:timers/promises';
 import type { ConnectionOptions } from 'node:tls';
 import { ClientError } from '../../client/index.ts';
 import { errorCode, messageOf } from '../../lib/errors.ts';
 import { exchange, readText } from '../http-exchange.ts';
 import { type KubernetesObject, MANAGER, type Resource } from './objects.ts';
 
+export interface Credentials {
+  /** '' for none. */
+  readonly token: string;
+  readonly keyPair?: { readonly cert: string; readonly key: string };
+}
+
+export interface CredentialPlugin {
+  /** Rejects with a ClientError. */
+  credentials(signal: AbortSignal): Promise<Credentials>;
+  /** The API server has rejected these credentials. */
+  invalidate(credentials: Credentials): void;
+}
+
 export interface KubernetesAccess {
   /** The API server, without a trailing slash. */
   readonly url: string;
   /** Returns the current token, or '' for none. */
   readonly token?: () => string;
+  readonly plugin?: CredentialPlugin;
   /** Returns the current TLS settings. */
   readonly tls?: () => Pick<
     ConnectionOptions,
@@ -77,6 +92,7 @@ const PAGE_SIZE = 100;
 /** Well above the 1.5 MiB that etcd stores for one object. */
 const MAX_EVENT_LENGTH = 16 << 20;
 const MAX_ERROR_LENGTH = 300;
+const MAX_RETRY_AFTER_MS = 300_000;
 
 /** True for 410 Gone: the server no longer has the history that a watch or a list needs. */
 export const isGone = (error: unknown): boolean =>
@@ -87,6 +103,8 @@ export class KubernetesClient {
   readonly url: string;
   readonly #access: KubernetesAccess;
   readonly #agent: Agent;
+  /** No request is sent before this monotonic time, which Retry-After sets. */
+  #pausedUntilMs = 0;
 
   constructor(access: KubernetesAccess) {
     this.url = access.url;
@@ -208,19 +226,38 @@ export class KubernetesClient {
     const path = `${resource.group}${scope}/${resource.plural}${name ? `/${name}` : ''}`;
     const url = new URL(this.url + path);
     url.search = new URLSearchParams(query).toString();
-    const token = this.#access.token?.() ?? '';
+    while (!signal.aborted && performance.now() < this.#pausedUntilMs) {
+      // The exchange reports a cancellation.
+      await delay(this.#pausedUntilMs - performance.now(), undefined, { signal }).catch(
+        () => undefined,
+      );
+    }
+    const { plugin } = this.#access;
+    const issued = plugin && (await plugin.credentials(signal));
+    const token = issued?.token ?? this.#access.token?.() ?? '';
     const headers = {
-      accept: 'application/json',
+      accept: acceptOf(call),
       'user-agent': 'rollcall-mirror',
       ...(body && { 'content-type': 'application/apply-patch+yaml' }),
       ...(token !== '' && { authorization: `Bearer ${token}` }),
     };
-    const options = { ...this.#access.tls?.(), agent: this.#agent, method: METHODS[verb], headers };
+    const options = {
+      ...this.#access.tls?.(),
+      ...issued?.keyPair,
+      agent: this.#agent,
+      method: METHODS[verb],
+      headers,
+    };
     const timeoutMs = call.timeoutMs ?? REQUEST_TIMEOUT_MS;
     try {
       return await exchange({ url, options, body, signal, timeoutMs }, async (response) => {
         const { statusCode = 0 } = response;
         if (statusCode >= 200 && statusCode < 300) return read(response);
+        if (statusCode === 401 && issued) plugin?.invalidate(issued);
+        this.#pausedUntilMs = Math.max(
+          this.#pausedUntilMs,
+          performance.now() + retryAfterMs(response),
+        );
         const message = messageIn(await readText(response));
         throw statusError(statusCode, token ? message.replaceAll(token, '<token>') : message, call);
       });
@@ -228,6 +265,20 @@ export class KubernetesClient {
       throw error instanceof ClientError ? error : connectionError(error);
     }
   }
+}
+
+function acceptOf({ resource, verb }: Call): string {
+  if (resource.isMetadataOnly !== true) return 'application/json';
+  const kind = `PartialObjectMetadata${verb === 'list' ? 'List' : ''}`;
+  return `application/json;as=${kind};g=meta.k8s.io;v=v1,application/json`;
+}
+
+/** The header has seconds or a date (RFC 9110). */
+function retryAfterMs({ statusCode = 0, headers }: IncomingMessage): number {
+  if (statusCode !== 429 && statusCode < 500) return 0;
+  const text = headers['retry-after'] ?? '';
+  const delayMs = /^\d+$/.test(text) ? Number(text) * 1000 : Date.parse(text) - Date.now();
+  return Math.min(delayMs || 0, MAX_RETRY_AFTER_MS);
 }
 
 const final = (problem: string, status: string): ClientError =>

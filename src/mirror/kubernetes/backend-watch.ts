@@ -10,6 +10,7 @@ import { runTogether } from '../tasks.ts';
 import { type Backend, backendOf, type Backends, isWithdrawn } from './backend.ts';
 import type { DrainHolds } from './drain-holds.ts';
 import { keyOf } from './objects.ts';
+import { unreadableOf } from './read-permission.ts';
 
 export interface BackendWatchOptions {
   readonly client: RegistryClient;
@@ -17,6 +18,8 @@ export interface BackendWatchOptions {
   readonly name: string;
   readonly holds: DrainHolds;
   onChange(service: string): void;
+  /** A snapshot may lack instances whose removal was never received. Precedes `onChange`. */
+  onGap(service: string): void;
   /** Why the watch fails; '' once it works. */
   onProblem(problem: string): void;
 }
@@ -43,6 +46,7 @@ export class BackendWatch {
   #current: Subscription | undefined;
   /** Replaces the current one once it has caught up with it. */
   #next: Subscription | undefined;
+  #unreadable: ReadonlySet<string> = new Set();
 
   constructor(options: BackendWatchOptions) {
     this.#options = options;
@@ -51,6 +55,11 @@ export class BackendWatch {
   /** Undefined until a snapshot of the service has arrived. */
   backendsOf(service: string): Backends | undefined {
     return this.#current?.services.get(service);
+  }
+
+  /** True if the service looks empty because the token may not read it. */
+  isUnreadable(service: string): boolean {
+    return this.#unreadable.has(service) && this.backendsOf(service)?.size === 0;
   }
 
   select(services: readonly ServicePattern[]): void {
@@ -80,10 +89,23 @@ export class BackendWatch {
           // The mirror reports an outage of the local cluster.
           if (!(error instanceof ClientError)) throw error;
         }
+        await this.#checkPermissions(signal);
         await client.runtime.sleep(CHECK_MS, signal);
       }
     };
     await runTogether(stop, [check, () => this.#failure.promise]).finally(() => this.select([]));
+  }
+
+  async #checkPermissions(signal: AbortSignal): Promise<void> {
+    const empty = [...(this.#current?.keys ?? [])].filter(
+      (key) => this.backendsOf(key)?.size === 0,
+    );
+    const before = this.#unreadable;
+    const now = (await unreadableOf(this.#options.client, empty, signal)) ?? before;
+    this.#unreadable = now;
+    for (const key of [...before, ...now]) {
+      if (before.has(key) !== now.has(key)) this.#options.onChange(key);
+    }
   }
 
   #subscribe(services: readonly ServicePattern[], keys: ReadonlySet<string>): Subscription {
@@ -148,9 +170,12 @@ export class BackendWatch {
 
   #reportReplacement(before: Services | undefined, now: Services): void {
     for (const [key, backends] of now) {
+      let hasGap = before?.has(key) !== true;
       for (const [id, backend] of before?.get(key) ?? []) {
+        hasGap ||= !backends.has(id);
         if (isWithdrawn(backend, backends.get(id))) this.#options.holds.hold(key, id);
       }
+      if (hasGap) this.#options.onGap(key);
       this.#options.onChange(key);
     }
   }

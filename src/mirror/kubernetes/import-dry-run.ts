@@ -3,8 +3,10 @@ import { fetchAllPages, type RegistryClient } from '../../client/index.ts';
 import { asSourceError } from '../source.ts';
 import type { KubernetesClient } from './api-client.ts';
 import { type Backend, backendOf } from './backend.ts';
+import { HeldEndpoints } from './held-endpoints.ts';
 import { keyOf, type Service } from './objects.ts';
 import { OwnSlices } from './own-slices.ts';
+import { unreadableOf, unreadableProblem } from './read-permission.ts';
 import { importedServices, isImported, ownSlices, type Scope } from './scope.ts';
 import { planSlices, type SliceWrite } from './slice-plan.ts';
 
@@ -18,6 +20,7 @@ interface PlannedSlice extends Pick<SliceWrite, 'action' | 'name'> {
 interface DryRunOptions extends Scope {
   readonly api: KubernetesClient;
   readonly client: RegistryClient;
+  readonly guardsRemovals: boolean;
 }
 
 /** Rejects with a SourceError if Kubernetes fails, and with a ClientError if Rollcall does. */
@@ -33,10 +36,21 @@ export async function planImport(
   actual.replace((await api.list(ownSlices(options), signal).catch(asSourceError)).items);
   const slices: PlannedSlice[] = [];
   const skipped: string[] = [];
+  const unreadable = await unreadableOf(options.client, [...services.keys()], signal);
   for (const key of new Set([...services.keys(), ...actual.services()])) {
     const service = services.get(key);
     const backends = service ? await readBackends(options, service) : new Map();
-    const { writes, problems } = planSlices(mirror, service, backends, actual.of(key));
+    const held = service && options.guardsRemovals ? new HeldEndpoints(actual.of(key)) : undefined;
+    const kept = held?.update(backends);
+    const reason = unreadable?.has(key) ? unreadableProblem(key) : kept;
+    if (reason) skipped.push(`import of ${key}: ${reason}`);
+    const { writes, problems } = planSlices(
+      mirror,
+      service,
+      backends,
+      actual.of(key),
+      held?.addresses,
+    );
     const [namespace = '', serviceName = ''] = key.split('/');
     for (const { action, name, content } of writes) {
       const endpoints = content.endpoints.length;

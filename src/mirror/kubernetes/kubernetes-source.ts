@@ -1,23 +1,26 @@
 // A Kubernetes cluster as the source of a mirror, and as the target of its imported services.
 import { ClientError, type RegistryClient } from '../../client/index.ts';
 import type { MirrorOptions } from '../options.ts';
+import { isSelected } from '../service-pattern.ts';
 import { SkippedItems } from '../skipped-items.ts';
 import type { MirrorSource, SourceSink } from '../source.ts';
 import { runTogether } from '../tasks.ts';
-import { SERVICES, type Slice, SLICES } from './objects.ts';
+import { PODS, SERVICES, SLICES } from './objects.ts';
 import { PodExporter } from './pod-exporter.ts';
-import { Reflector, type ReflectorOptions, type Store } from './reflector.ts';
-import { exportedSlices, namespaceOf, type Scope } from './scope.ts';
+import { Reflector, type ReflectorOptions } from './reflector.ts';
+import { allPods, exportedServices, exportedSlices, namespaceOf, type Scope } from './scope.ts';
 import { SliceImporter } from './slice-importer.ts';
 
 export interface KubernetesSourceOptions
   extends Scope,
     Omit<ReflectorOptions, 'runtime'>,
-    Pick<MirrorOptions, 'log'> {
+    Pick<MirrorOptions, 'log' | 'guardsRemovals' | 'removalHoldMs'> {
   /** The client of the local cluster. */
   readonly client: RegistryClient;
   /** See SliceImporterOptions. */
   readonly settleMs: number;
+  /** See PodExporterOptions. */
+  readonly podLabels?: boolean;
   /** Writes nothing to Kubernetes. Default: false. */
   readonly isReadOnly?: boolean;
   /** The pause between proofs of freshness. Default: 2000. */
@@ -58,8 +61,12 @@ export class KubernetesSource implements MirrorSource {
     return this.#importer?.problem ?? '';
   }
 
+  selects(namespace: string, service: string): boolean {
+    return isSelected(this.#options.only, namespace, service);
+  }
+
   async probe(signal: AbortSignal): Promise<void> {
-    for (const resource of [SLICES, SERVICES]) {
+    for (const resource of [SLICES, SERVICES, ...(this.#options.podLabels ? [PODS] : [])]) {
       await this.#options.api.probeWatch(resource, namespaceOf(this.#options), signal);
     }
   }
@@ -87,19 +94,20 @@ export class KubernetesSource implements MirrorSource {
     const { runtime } = this.#options.client;
     const options = { ...this.#options, runtime, skipped: this.#skipped };
     this.#skipped.clear();
-    const exporter = new PodExporter({ ...options, sink });
-    const store: Store<Slice> = {
-      replace(slices) {
-        exporter.replace(slices);
-        sink.markCurrentAsOf(runtime.now());
-      },
-      put: (slice) => exporter.put(slice),
-      remove: (slice) => exporter.remove(slice),
+    const isCurrent = (): boolean => exported.every((one) => one.isCurrent);
+    const endSnapshot = (): void => {
+      sink.endSnapshot();
+      if (isCurrent()) sink.markCurrentAsOf(runtime.now());
     };
-    const pods = new Reflector(exportedSlices(options), store, options);
+    const exporter = new PodExporter({ ...options, sink: { ...sink, endSnapshot } });
+    const exported = [
+      new Reflector(exportedSlices(options), exporter, options),
+      new Reflector(exportedServices(options), exporter.labelled, options),
+      ...(options.podLabels ? [new Reflector(allPods(options), exporter.pods, options)] : []),
+    ];
     const importer = options.isReadOnly === true ? undefined : new SliceImporter(options);
     this.#importer = importer;
-    const reflectors = [pods, ...(importer?.reflectors ?? [])];
+    const reflectors = [...exported, ...(importer?.reflectors ?? [])];
     const report = (problem: string): void => sink.reportProbe({ problem });
     // A watch that has silently lost its connection counts as current only until its deadline.
     const probeRegularly = async (signal: AbortSignal): Promise<void> => {
@@ -107,7 +115,7 @@ export class KubernetesSource implements MirrorSource {
         const sentMs = runtime.now();
         try {
           await options.api.probe(SLICES, namespaceOf(options), signal);
-          if (pods.isCurrent) sink.markCurrentAsOf(sentMs);
+          if (isCurrent()) sink.markCurrentAsOf(sentMs);
           const isHealthy = reflectors.every(({ problem }) => problem === '');
           if (isHealthy) sink.reportProbe({ roundTripMs: runtime.now() - sentMs });
         } catch (error) {
@@ -119,7 +127,7 @@ export class KubernetesSource implements MirrorSource {
     };
     const flushRegularly = async (signal: AbortSignal): Promise<void> => {
       while (!signal.aborted) {
-        if (pods.isCurrent) exporter.flush();
+        if (isCurrent()) exporter.flush();
         await runtime.sleep(FLUSH_MS, signal);
       }
     };

@@ -33,6 +33,11 @@ export interface Service extends KubernetesObject {
   readonly uid: string;
   readonly type: string;
   readonly isTerminating: boolean;
+  readonly hasSelector: boolean;
+  /** IPv4, IPv6 or both. */
+  readonly ipFamilies: readonly string[];
+  /** The `targetPort` of each port, by the port's name. */
+  readonly targets: ReadonlyMap<string, number | string | undefined>;
   readonly ports: readonly Port[];
 }
 
@@ -64,6 +69,8 @@ export interface Resource<T> {
   /** The path of the API group and version. */
   readonly group: string;
   readonly plural: string;
+  /** The server may omit everything but the metadata. */
+  readonly isMetadataOnly?: boolean;
   /** Throws if the JSON is not such an object. */
   parse(json: unknown): T;
 }
@@ -79,10 +86,18 @@ interface ObjectJson {
   };
 }
 
-type PortsJson = readonly Partial<Port>[] | null | undefined;
+type PortsJson =
+  | readonly (Partial<Port> & { readonly targetPort?: number | string })[]
+  | null
+  | undefined;
 
 interface ServiceJson extends ObjectJson {
-  readonly spec: { readonly type?: string; readonly ports?: PortsJson };
+  readonly spec: {
+    readonly type?: string;
+    readonly ports?: PortsJson;
+    readonly selector?: object | null;
+    readonly ipFamilies?: readonly string[] | null;
+  };
 }
 
 interface EndpointJson {
@@ -135,8 +150,18 @@ export const SERVICES: Resource<Service> = {
       type: spec.type ?? 'ClusterIP',
       isTerminating: Boolean(metadata.deletionTimestamp),
       ports: portsOf(spec.ports),
+      hasSelector: Object.keys(spec.selector ?? {}).length > 0,
+      ipFamilies: spec.ipFamilies ?? ['IPv4', 'IPv6'],
+      targets: new Map(spec.ports?.map((one) => [one.name ?? '', one.targetPort ?? one.port])),
     };
   },
+};
+
+export const PODS: Resource<KubernetesObject> = {
+  group: '/api/v1',
+  plural: 'pods',
+  isMetadataOnly: true,
+  parse: (json) => objectOf(json as ObjectJson),
 };
 
 export const SLICES: Resource<Slice> = {

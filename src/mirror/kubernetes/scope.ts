@@ -4,9 +4,11 @@ import type { Collection } from './api-client.ts';
 import {
   EXPORT_LABEL,
   IMPORT_LABEL,
+  type KubernetesObject,
   MANAGED_BY_LABEL,
   MANAGER,
   MIRROR_LABEL,
+  PODS,
   type Service,
   SERVICES,
   type Slice,
@@ -28,6 +30,18 @@ export const exportedSlices = (scope: Scope): Collection<Slice> => ({
   resource: SLICES,
   namespace: namespaceOf(scope),
   labelSelector: `${EXPORT_LABEL}=true,${MANAGED_BY_LABEL}!=${MANAGER}`,
+});
+
+export const exportedServices = (scope: Scope): Collection<Service> => ({
+  resource: SERVICES,
+  namespace: namespaceOf(scope),
+  labelSelector: `${EXPORT_LABEL}=true`,
+});
+
+export const allPods = (scope: Scope): Collection<KubernetesObject> => ({
+  resource: PODS,
+  namespace: namespaceOf(scope),
+  labelSelector: '',
 });
 
 export const importedServices = (scope: Scope): Collection<Service> => ({

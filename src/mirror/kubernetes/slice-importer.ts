@@ -4,17 +4,25 @@ import { ClientError, type RegistryClient } from '../../client/index.ts';
 import { defined } from '../../lib/assert.ts';
 import { deferred } from '../../lib/deferred.ts';
 import { ALL_IN_USE } from '../../model/instances-in-use.ts';
+import type { MirrorOptions } from '../options.ts';
+import { REMOVAL_HOLD_MS } from '../removal-guard.ts';
 import type { SkippedItems } from '../skipped-items.ts';
 import { runTogether } from '../tasks.ts';
 import { BackendWatch } from './backend-watch.ts';
 import { DrainHolds } from './drain-holds.ts';
+import type { Backends } from './backend.ts';
+import { HeldEndpoints } from './held-endpoints.ts';
 import { keyOf, type Service, type Slice, type SliceContent, SLICES } from './objects.ts';
 import { OwnSlices } from './own-slices.ts';
+import { unreadableProblem } from './read-permission.ts';
 import { Reflector, type ReflectorOptions } from './reflector.ts';
 import { importedServices, isImported, ownSlices, type Scope } from './scope.ts';
 import { isSameContent, planSlices, sliceManifest, type SliceWrite } from './slice-plan.ts';
 
-export interface SliceImporterOptions extends Scope, ReflectorOptions {
+export interface SliceImporterOptions
+  extends Scope,
+    ReflectorOptions,
+    Pick<MirrorOptions, 'log' | 'guardsRemovals' | 'removalHoldMs'> {
   readonly client: RegistryClient;
   readonly skipped: SkippedItems;
   /** How long a drain still waits after the slice was written. */
@@ -26,6 +34,13 @@ interface Failure {
   readonly delayMs: number;
   /** Infinity once the retry is due. */
   retryAtMs: number;
+}
+
+/** A snapshot whose removals the guard has yet to check, or holds back. */
+interface Gap {
+  readonly held?: HeldEndpoints;
+  readonly problem: string;
+  readonly untilMs: number;
 }
 
 const CONCURRENT_SERVICES = 8;
@@ -47,6 +62,7 @@ export class SliceImporter {
   readonly #changed = new Set<string>();
   readonly #repairs = new Map<string, { readonly count: number; readonly untilMs: number }>();
   readonly #failures = new Map<string, Failure>();
+  readonly #gaps = new Map<string, Gap>();
   readonly #slices = new OwnSlices((key) => this.#mark(key));
   /** What was applied to each slice that an admission webhook has stored differently. */
   readonly #mutated = new Map<
@@ -68,6 +84,10 @@ export class SliceImporter {
       ...options,
       holds: this.#holds,
       onChange: (key) => this.#markChanged(key),
+      onGap: (key) => {
+        if (options.guardsRemovals === true)
+          this.#gaps.set(key, { problem: '', untilMs: Infinity });
+      },
       onProblem: (problem) => {
         this.#watchProblem = problem && `import: local cluster: ${problem}`;
         options.skipped.replace('import', problem ? [this.#watchProblem] : []);
@@ -100,7 +120,8 @@ export class SliceImporter {
   /** Why slices are behind Rollcall, or ''. */
   get problem(): string {
     const [failure] = this.#failures.values();
-    return this.#watchProblem || (failure?.problem ?? '');
+    const gap = [...this.#gaps.values()].find(({ problem }) => problem !== '');
+    return this.#watchProblem || ((failure ?? gap)?.problem ?? '');
   }
 
   /** Runs until the signal is aborted. The caller runs the reflectors. */
@@ -152,6 +173,11 @@ export class SliceImporter {
       for (const [key, { untilMs }] of this.#repairs) {
         if (untilMs <= runtime.now()) this.#repairs.delete(key);
       }
+      for (const [key, { untilMs }] of this.#gaps) {
+        if (untilMs > runtime.now() || this.#backends.isUnreadable(key)) continue;
+        this.#gaps.delete(key);
+        this.#markChanged(key);
+      }
       if (this.isStarting || this.#dirty.size > 0) this.#wakeWorkers();
       await runtime.sleep(TICK_MS, signal);
     }
@@ -200,7 +226,8 @@ export class SliceImporter {
     const hasChanged = this.#changed.delete(key);
     if (!hasChanged && Number.isFinite(earlier?.retryAtMs)) return;
     const { sequence } = this.#holds;
-    const { writes, problems } = planSlices(name, service, backends, this.#slices.of(key));
+    const held = this.#guardRemovals(key, backends);
+    const { writes, problems } = planSlices(name, service, backends, this.#slices.of(key), held);
     const unwritten = new Set(writes);
     let failure: ClientError | undefined;
     let hasWritten = false;
@@ -217,7 +244,10 @@ export class SliceImporter {
     }
     if (signal.aborted) return;
     const delayMs = earlier ? Math.min(2 * earlier.delayMs, MAX_RETRY_MS) : FIRST_RETRY_MS;
-    if (![...unwritten].some(({ withdraws }) => withdraws)) this.#holds.markWritten(key, sequence);
+    // Held endpoints still receive traffic. No drain waits for a watcher that may not read it.
+    if (held !== undefined && !this.#backends.isUnreadable(key)) this.#holds.narrow(key);
+    else if (![...unwritten].some(({ withdraws }) => withdraws))
+      this.#holds.markWritten(key, sequence);
     else if (failure?.fate === 'final' || delayMs === MAX_RETRY_MS) this.#holds.narrow(key);
     const group = `import of ${key}`;
     const all = problems.map((problem) => `${group}: ${problem}`);
@@ -229,6 +259,24 @@ export class SliceImporter {
       all.push(problem);
     }
     skipped.replace(group, all);
+  }
+
+  /** Returns the addresses that must stay in the slices, if any, and reports why. */
+  #guardRemovals(key: string, backends: Backends): ReadonlySet<string> | undefined {
+    const { skipped, runtime, log, removalHoldMs = REMOVAL_HOLD_MS } = this.#options;
+    const isImporting = this.#services.has(key);
+    const gap = isImporting ? this.#gaps.get(key) : undefined;
+    const held = gap && (gap.held ?? new HeldEndpoints(this.#slices.of(key)));
+    const kept = held?.update(backends) ?? '';
+    const isUnreadable = isImporting && this.#backends.isUnreadable(key);
+    const reason = isUnreadable ? unreadableProblem(key) : kept;
+    const problem = `import of ${key}: ${reason}`;
+    skipped.replace(`removals of ${key}`, reason === '' ? [] : [problem]);
+    if (gap === undefined || held === undefined || kept === '') return void this.#gaps.delete(key);
+    if (gap.held === undefined) log('warn', 'removals-held', problem);
+    const untilMs = isUnreadable ? Infinity : Math.min(gap.untilMs, runtime.now() + removalHoldMs);
+    this.#gaps.set(key, { held, problem, untilMs });
+    return held.addresses;
   }
 
   /** Counts a write that no change required. Returns a problem if they are frequent, or else ''. */

@@ -45,23 +45,39 @@ interface Group {
 const MAX_ENDPOINTS = 100;
 const HASH_DIGITS = 10;
 
-/** `actual` are the slices of the mirror `name`. Without a Service, all of them are removed. */
+/**
+ * `actual` are the slices of the mirror `name`. Without a Service, all of them are removed. The
+ * addresses in `held` stay in their slices although no instance has them.
+ */
 export function planSlices(
   name: string,
   service: Service | undefined,
   backends: Backends,
   actual: ReadonlyMap<string, Slice>,
+  held: ReadonlySet<string> = new Set(),
 ): SlicePlan {
   const problems: string[] = [];
   const desired = new Map<string, SliceContent>();
   if (service?.type === 'ExternalName') problems.push('an ExternalName Service has no endpoints');
   else if (service !== undefined) {
-    for (const group of groupsOf(service, backends, problems)) {
+    const groups = [...groupsOf(service, backends, problems)];
+    problems.push(...unservedPorts(service, groups));
+    for (const group of groups) {
       const { addressType, ports } = group;
-      for (const [slice, endpoints] of distribute(group, prefixOf(name, service, group), actual)) {
+      for (const [slice, endpoints] of distribute(
+        group,
+        prefixOf(name, service, group),
+        actual,
+        held,
+      )) {
         if (endpoints.length > 0) desired.set(slice, { addressType, ports, endpoints });
       }
     }
+  }
+  for (const slice of held.size > 0 ? actual.values() : []) {
+    const endpoints = slice.endpoints.filter(({ address }) => held.has(address));
+    if (endpoints.length > 0 && !desired.has(slice.name))
+      desired.set(slice.name, { ...slice, endpoints });
   }
   const writes: SliceWrite[] = [];
   for (const slice of new Set([...desired.keys(), ...actual.keys()])) {
@@ -72,9 +88,34 @@ export function planSlices(
 }
 
 /** Ports match by name. The only port, or the one that PORT_LABEL names, gets the main port. */
-function targetPort({ ports, labels }: Service, name: string, backend: Backend): number {
+function portByName({ ports, labels }: Service, name: string, backend: Backend): number {
   if (Object.hasOwn(backend.ports, name)) return backend.ports[name] ?? 0;
   return ports.length === 1 || labels[PORT_LABEL] === name ? backend.port : 0;
+}
+
+/** The instance's port for a port of the Service, or 0. */
+function targetPort(service: Service, name: string, backend: Backend): number {
+  const named = portByName(service, name, backend);
+  if (named > 0) return named;
+  const target = service.targets.get(name) ?? 0;
+  // Ports with one target, such as 53/UDP and 53/TCP, lead to the same port of the instance.
+  const twins = service.ports.filter((one) => service.targets.get(one.name) === target);
+  const shared = twins.map((one) => portByName(service, one.name, backend)).find(Boolean);
+  if (shared !== undefined) return shared;
+  if (typeof target === 'string') {
+    if (Object.hasOwn(backend.ports, target)) return backend.ports[target] ?? 0;
+  } else if (target === backend.port || Object.values(backend.ports).includes(target))
+    return target;
+  return twins.length === service.ports.length ? backend.port : 0;
+}
+
+function unservedPorts(service: Service, groups: readonly Group[]): readonly string[] {
+  if (groups.length === 0) return [];
+  const served = new Set(groups.flatMap(({ ports }) => ports.map(({ name }) => name)));
+  const remedy = `set its targetPort to a port of the instances, or set the label ${PORT_LABEL}`;
+  return service.ports
+    .filter(({ name }) => !served.has(name))
+    .map(({ name }) => `no instance has the port ${name}: ${remedy}`);
 }
 
 function groupsOf(service: Service, backends: Backends, problems: string[]): Iterable<Group> {
@@ -95,6 +136,10 @@ function groupsOf(service: Service, backends: Backends, problems: string[]): Ite
       continue;
     }
     const addressType = address.includes(':') ? 'IPv6' : 'IPv4';
+    if (!service.ipFamilies.includes(addressType)) {
+      problems.push(`${id}: the Service has no ${addressType} address: check its ipFamilies`);
+      continue;
+    }
     const key = `${addressType} ${numbers.join(' ')}`;
     let group = groups.get(key);
     if (group === undefined) {
@@ -149,13 +194,15 @@ function distribute(
   group: Group,
   prefix: string,
   actual: ReadonlyMap<string, Slice>,
+  held: ReadonlySet<string>,
 ): ReadonlyMap<string, readonly Endpoint[]> {
   const unplaced = group.endpoints;
   const slices = new Map<string, Endpoint[]>();
   for (const name of [...actual.keys()].filter((one) => one.startsWith(prefix)).toSorted()) {
     const kept: Endpoint[] = [];
-    for (const { address } of actual.get(name)?.endpoints ?? []) {
-      const endpoint = unplaced.get(address);
+    for (const listed of actual.get(name)?.endpoints ?? []) {
+      const { address } = listed;
+      const endpoint = held.has(address) ? listed : unplaced.get(address);
       if (endpoint !== undefined) kept.push(endpoint);
       unplaced.delete(address);
     }

@@ -6,6 +6,8 @@ import {
   kubernetesAccess,
   type KubernetesAccessFlags,
 } from '../../../src/cli/mirror/kubernetes-access.ts';
+import { KubernetesClient } from '../../../src/mirror/kubernetes/api-client.ts';
+import { SERVICES } from '../../../src/mirror/kubernetes/objects.ts';
 import { systemRuntime } from '../../../src/server/system-clock.ts';
 import { Certificates } from '../../support/certificates.ts';
 import { run } from '../../support/cli-run.ts';
@@ -15,7 +17,7 @@ import {
   serviceObject,
   sliceObject,
 } from '../../support/kubernetes-objects.ts';
-import { ApiStandIn } from '../mirror/kubernetes/api-stand-in.ts';
+import { ApiStandIn, respond } from '../mirror/kubernetes/api-stand-in.ts';
 import { record, startSite } from '../mirror/mirror-fixture.ts';
 import { runAt } from './live-cli.ts';
 
@@ -112,7 +114,7 @@ test('plain HTTP gets no credentials', () => {
 });
 
 test.for([
-  ['exec plugins are not supported: run kubectl proxy', config('', 'exec: {command: aws}')],
+  ['exec.apiVersion: use', config('', 'exec: {command: aws}')],
   ['impersonation is not supported', config('', 'token: secret, as: admin')],
   ['proxy-url is not supported', config('proxy-url: "http://secret@127.0.0.1:1"', '')],
   ['config view --raw', config('certificate-authority-data: DATA+OMITTED', '')],
@@ -180,3 +182,46 @@ test.for([
     err: expect.stringContaining(remedy),
   });
 });
+
+function withPlugin(script: string, url?: string) {
+  const exec = {
+    apiVersion: 'client.authentication.k8s.io/v1',
+    command: process.execPath,
+    args: ['-p', script],
+    env: [{ name: 'FILE', value: files.path('credential') }],
+  };
+  const cluster = 'certificate-authority: ca.crt, tls-server-name: kubernetes.test';
+  const kubeconfig = write('exec', config(cluster, `exec: ${JSON.stringify(exec)}`, url));
+  const api = new KubernetesClient(access({ kubeconfig }));
+  return {
+    probe: () => api.probe(SERVICES, '*', new AbortController().signal),
+    [Symbol.dispose]: () => api.close(),
+  };
+}
+
+test('an exec plugin runs again when its token expires or is rejected', async () => {
+  using server = await ApiStandIn.start({ cert: read('server.crt'), key: read('server.key') });
+  using api = withPlugin('fs.readFileSync(process.env.FILE, "utf8")', server.url);
+  const sent: unknown[] = [];
+  server.intercept = ({ headers }, response) =>
+    sent.push(headers.authorization) === 3 && respond(response, 401, {});
+  for (const token of 'abcd') {
+    const expirationTimestamp = `${token === 'a' ? 2001 : 2999}-01-01T00:00:00Z`;
+    write('credential', JSON.stringify({ status: { token, expirationTimestamp } }));
+    nowMs += 1000;
+    await api.probe().catch(() => undefined);
+  }
+  expect(sent).toEqual(['Bearer a', 'Bearer b', 'Bearer b', 'Bearer d']);
+});
+
+test.for([
+  ['"secret"', /printed no JSON: expected an ExecCredential$/],
+  ['console.error("log in"); process.exitCode = 3; "secret"', /failed with 3: log in$/],
+] as const)(
+  'the failure of the plugin %s is reported without its output',
+  async ([script, problem]) => {
+    using server = await ApiStandIn.start({ cert: read('server.crt'), key: read('server.key') });
+    using api = withPlugin(script, server.url);
+    await expect(api.probe()).rejects.toThrow(problem);
+  },
+);

@@ -201,3 +201,23 @@ test('a new snapshot waits until no drain is pending', async () => {
   await caller.release();
   await until('the snapshot', () => it.follows.length === 2);
 });
+
+const TWELVE = Array.from({ length: 12 }, (_, n) => `i${n}`);
+
+test('a mass removal by a snapshot is held for a limited time', async () => {
+  await using script = await startScripted({ removalHoldMs: 1 });
+  await script.sync(...TWELVE);
+  await script.sync();
+  await script.mirror.logs('keeping 12 of 12');
+  await script.east.shows('');
+});
+
+test('replacements and reported removals are never held', async () => {
+  await using script = await startScripted();
+  await script.sync(...TWELVE.map((id) => `old-${id}`));
+  await script.sync(...TWELVE);
+  await until('the replacement', async () => !(await script.east.statuses()).includes('old'));
+  for (const id of TWELVE) script.remove(id);
+  await script.east.shows('');
+  expect(script.mirror.logged.join()).not.toContain('keeping');
+});

@@ -65,15 +65,17 @@ export function startMirror(from: Address, to: Address, options: StartOptions = 
   const { client = clientFor([to.address]) } = options;
   const stop = new AbortController();
   const logged: string[] = [];
+  const log: MirrorOptions['log'] = (_level, _event, text) => void logged.push(text);
   const running = runMirror(
     {
       name,
       client,
-      source: new RollcallSource(remote, { name, only, probeMs: 50 }),
+      source: new RollcallSource(remote, { name, only, probeMs: 50, log }),
+      guardsRemovals: true,
       staleAfterMs: 30_000,
       process: randomUUID(),
       requestId: randomUUID,
-      log: (_level, _event, text) => void logged.push(text),
+      log,
       ...options,
     },
     stop.signal,

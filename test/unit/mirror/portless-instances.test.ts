@@ -34,5 +34,5 @@ test('a mirror skips the instance, and copies the others', async () => {
   await using east = await startSite();
   await using mirror = startMirror(west, east);
   await east.shows('west:b HEALTHY');
-  expect(mirror.logged.join('\n')).not.toContain('port');
+  await mirror.logs('skipped default/a: it has no port');
 });

@@ -83,6 +83,36 @@ export async function dryRun(environment: Environment): Promise<string> {
   return 'lists the changes of both sides and makes none';
 }
 
+export async function podLabels(environment: Environment): Promise<string> {
+  const { kubernetes } = environment;
+  const ports = [
+    { name: 'a', port: 53, protocol: 'UDP' },
+    { name: 'web', port: 9090 },
+    { name: 'reloader-web', port: 8080 },
+  ];
+  const flags = '--name labels --only reviews --pod-labels --kubeconfig';
+  await rejects(
+    runTool(environment.command(`mirror kubernetes ${flags} ${environment.kubeconfig}`)),
+    /not allowed to list pods/,
+  );
+  using mirror = environment.startMirror(`${flags} ${kubernetes.kubeconfig}`);
+  await mirror.prints('synced: ');
+  await kubernetes.apply(
+    serviceObject('reviews', EXPORTED, { selector: { app: 'reviews' }, ports }),
+  );
+  await environment.addPod('reviews', 'reviews-1', '192.0.2.10');
+  const read = async (): Promise<string> =>
+    (await environment.instances('reviews'))
+      .map((one) => `${one.port} ${one.metadata['app']} ${one.version}`)
+      .join();
+  await environment.shows('9090 reviews ', read);
+  await kubernetes.kubectl(['label', 'pod', 'reviews-1', 'version=v2']);
+  await environment.shows('9090 reviews v2', read);
+  await kubernetes.kubectl(['delete', 'service', 'reviews']);
+  await environment.shows('', read);
+  return 'the first TCP port, and labels that follow the pod';
+}
+
 export async function pods(environment: Environment): Promise<string> {
   const { kubernetes } = environment;
   const ports = [
@@ -141,15 +171,12 @@ export async function instances(environment: Environment): Promise<string> {
       .map((one) => `${one.addressType} ${one.endpoints?.length}`)
       .toSorted()
       .join(', ');
-  await environment.shows('IPv4 1, IPv4 100, IPv4 100, IPv4 50, IPv6 1', sizes);
-  match(
-    endpointsText(await environment.slices('payment')),
-    /^192.0.2.21:9001 unready, .*2001:db8::1:9000 ready$/,
-  );
-  await environment.shows('4', async () => String((await environment.status())?.skipped));
+  await environment.shows('IPv4 1, IPv4 100, IPv4 100, IPv4 50', sizes);
+  match(endpointsText(await environment.slices('payment')), /^192.0.2.21:9001 unready, /);
+  await environment.shows('5', async () => String((await environment.status())?.skipped));
   match(
     await runTool(environment.command('mirrors --json')),
-    /import of default\/payment: rejected-\d/,
+    /import of default\/payment: (rejected-\d|v6): /,
   );
 
   const drain = { timeout_ms: 30_000 };
@@ -166,10 +193,10 @@ export async function instances(environment: Environment): Promise<string> {
     'kubernetes.io/service-name=payment',
     '--wait=false',
   ]);
-  await environment.shows('252', async () =>
+  await environment.shows('251', async () =>
     String((await environment.slices('payment')).flatMap((one) => one.endpoints).length),
   );
   await kubernetes.kubectl(['label', 'service', 'payment', 'rollcall/import-']);
   await environment.showsEndpoints('payment', '');
-  return `split at 100, two families, 4 skipped, deleted slices restored; a drain took ${drainMs} ms`;
+  return `split at 100, 5 skipped, deleted slices restored; a drain took ${drainMs} ms`;
 }

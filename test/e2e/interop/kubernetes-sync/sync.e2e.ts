@@ -10,7 +10,7 @@ import { ProcessCluster } from '../../../support/process-cluster.ts';
 import { FULL, scenario, stopAtFirstFailure } from '../../../support/scenario.ts';
 import { Environment, installAccount } from './environment.ts';
 import { Faults } from './faults.ts';
-import { dryRun, instances, permissions, pods } from './mapping.ts';
+import { dryRun, instances, permissions, podLabels, pods } from './mapping.ts';
 
 let tools: KubernetesTools;
 let environment: Environment;
@@ -29,6 +29,7 @@ aroundAll(async (runSteps) => {
 stopAtFirstFailure();
 scenario('permissions', () => permissions(environment));
 scenario('dry run', () => dryRun(environment));
+scenario('pod labels', () => podLabels(environment));
 scenario('pods to Rollcall', () => {
   faults = new Faults(environment, environment.startMirror());
   return pods(environment);

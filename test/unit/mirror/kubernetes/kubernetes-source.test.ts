@@ -24,7 +24,7 @@ const vm = (n: number, service = 'payment') =>
 
 const isPayment = (url = '') => url.includes('/payment-');
 
-async function start() {
+async function start(removalHoldMs = 60_000) {
   const [server, site] = await Promise.all([ApiStandIn.start(), startSite()]);
   const api = new KubernetesClient({ url: server.url });
   const common = { name: 'k8s', client: site.client, log: () => undefined };
@@ -32,6 +32,8 @@ async function start() {
     ...common,
     api,
     only: [],
+    guardsRemovals: true,
+    removalHoldMs,
     settleMs: SETTLE_MS,
     retryMs: 5,
     probeMs: 10,
@@ -229,4 +231,41 @@ test('more Services than a connection may have watches are imported, and others 
   for (const name of names) server.put(serviceObject(name, IMPORTED), 'DELETED');
   await mirror.shows('192.0.2.1:8080 ready, 198.18.0.1:8080 ready, 198.18.0.2:8080 ready');
   expect(server.writes).toBe(1 + 2 * names.length);
+});
+
+test('slices stay while the token may not read their service', async () => {
+  await using mirror = await start();
+  const { server, site, source } = mirror;
+  const { access } = site.client;
+  await access.create({ name: 'local', proof: 'NETWORK', networks: ['any'], allow: ['all:*'] });
+  await access.bootstrap({});
+  await access.change({ name: 'local', allow: ['register,deregister:default/rollcall-mirror'] });
+  await until('the report', () => source.denial.includes('allow read:default/payment'));
+  await until('the status', async () => (await site.mirror())?.state === 'lagging');
+  expect(server.writes).toBe(1);
+});
+
+test('slices stay while instances register again with an empty registry', async () => {
+  await using mirror = await start();
+  const { server, site, source } = mirror;
+  await site.put(vm(3));
+  await until('the third endpoint', () => server.endpoints().includes('.3:'));
+  const before = server.endpoints();
+  await mirror.restart(() =>
+    Promise.all([1, 2, 3].map((n) => site.client.deregister({ instance_id: `vm-${n}` }))),
+  );
+  await until('the report', () => source.denial.includes('keeping 3 of 3'));
+  await site.put(vm(4));
+  await mirror.shows(`${before}, 198.18.0.4:8080 ready`);
+  await site.put(vm(1));
+  await mirror.shows('198.18.0.1:8080 ready, 198.18.0.4:8080 ready');
+  expect(source.denial).toBe('');
+});
+
+test('held endpoints are removed if no instance returns', async () => {
+  await using mirror = await start(1);
+  await mirror.restart(() =>
+    Promise.all([1, 2].map((n) => mirror.site.client.deregister({ instance_id: `vm-${n}` }))),
+  );
+  await mirror.shows('');
 });

@@ -1,10 +1,10 @@
 // The mapping from EndpointSlices to records.
 import { expect, test } from 'vitest';
-import { SLICES } from '../../../../src/mirror/kubernetes/objects.ts';
+import { SERVICES, SLICES } from '../../../../src/mirror/kubernetes/objects.ts';
 import { PodExporter } from '../../../../src/mirror/kubernetes/pod-exporter.ts';
 import { SkippedItems } from '../../../../src/mirror/skipped-items.ts';
 import type { SourceRecord } from '../../../../src/mirror/source.ts';
-import { podEndpoint, sliceObject } from '../../../support/kubernetes-objects.ts';
+import { podEndpoint, serviceObject, sliceObject } from '../../../support/kubernetes-objects.ts';
 
 const slice = (...args: Parameters<typeof sliceObject>) => SLICES.parse(sliceObject(...args));
 const pod = podEndpoint('p', '192.0.2.1');
@@ -25,6 +25,8 @@ function start() {
   };
   const only = [{ namespace: 'default', service: 'web*' }];
   const exporter = new PodExporter({ sink, skipped, only, runtime: clock });
+  exporter.labelled.replace([]);
+  exporter.replace([]);
   const shown = () =>
     [...records.values()].map(({ id, fields, lifecycle }) => `${id} ${fields.host} ${lifecycle}`);
   return { exporter, records, clock, skipped, shown };
@@ -46,7 +48,7 @@ test('a record has the ports, zone and labels, and only selected services have r
   exporter.replace([
     slice('web', 'a', [{ addresses: ['192.0.2.1'], zone: 'z' }], { ports, labels }),
     slice('web', 'new', null, { ports: null }),
-    slice('web2', 'b', [pod], { ports, labels: { 'rollcall/port': 'http' } }),
+    slice('web2', 'b', [pod], { ports, labels: { 'rollcall/port': 'admin' } }),
     slice('other', 'c', [pod]),
   ]);
   expect(
@@ -58,8 +60,8 @@ test('a record has the ports, zone and labels, and only selected services have r
       fields.metadata,
     ]),
   ).toEqual([
-    ['web:192.0.2.1', 81, { http: 80, admin: 81 }, 'z', { team: 'shop' }],
-    ['web2:p', 80, { http: 80, admin: 81 }, '', {}],
+    ['web:192.0.2.1', 80, { http: 80, admin: 81 }, 'z', { team: 'shop' }],
+    ['web2:p', 81, { http: 80, admin: 81 }, '', {}],
   ]);
 });
 
@@ -125,4 +127,36 @@ test('a pod without the main port is reported until it is gone', () => {
   expect(skipped.problems.size).toBe(1);
   exporter.replace([]);
   expect(skipped.problems.size).toBe(0);
+});
+
+test("the main port is the Service's first TCP port, even if the slice arrives first", () => {
+  const { exporter, records } = start();
+  const all = [{ name: 'a', port: 53, protocol: 'UDP' }, ...ports];
+  const labels = { 'endpointslice.kubernetes.io/managed-by': 'endpointslice-controller.k8s.io' };
+  exporter.put(slice('web', 'a', [pod], { ports: all.toReversed(), labels }));
+  expect(records.size).toBe(0);
+  exporter.labelled.put(SERVICES.parse(serviceObject('web', {}, { ports: all })));
+  expect(records.get('web:p')?.fields.port).toBe(80);
+});
+
+test.for([
+  [{}, 'label its Endpoints'],
+  [{ type: 'ExternalName' }, 'ExternalName'],
+] as const)('the Service %j without slices is reported', ([spec, problem]) => {
+  const { exporter, skipped } = start();
+  const service = SERVICES.parse(serviceObject('web', {}, spec));
+  exporter.labelled.replace([service]);
+  expect([...skipped.problems.values()].join()).toContain(problem);
+  exporter.labelled.remove(service);
+  expect(skipped.problems.size).toBe(0);
+});
+
+test('labels beyond the limits of metadata are omitted and reported', () => {
+  const { exporter, records, skipped } = start();
+  const keys = ['x'.repeat(134), ...Array.from({ length: 64 }, (_, n) => `k${n}`)];
+  exporter.put(
+    slice('web', 'a', [pod], { labels: Object.fromEntries(keys.map((key) => [key, ''])) }),
+  );
+  expect(Object.keys(records.get('web:p')?.fields.metadata ?? {})).toEqual(keys.slice(1, -1));
+  expect([...skipped.problems.values()].join()).toContain('k63, xxx');
 });

@@ -97,3 +97,14 @@ test.for([
     expect(follower.calls).toEqual(['list 101']);
   },
 );
+
+test('no request is sent until Retry-After has passed', async () => {
+  using server = await ApiStandIn.start();
+  server.intercept = (_, response) => respond(response.setHeader('retry-after', '300'), 429, {});
+  await using follower = follow(server);
+  await until('the rejection', () => follower.problems.length > 0);
+  server.intercept = (_, response) => respond(response, 429, {});
+  await using other = follow(server);
+  await until('the retries of another client', () => other.problems.length > 3);
+  expect(follower.problems).toHaveLength(1);
+});

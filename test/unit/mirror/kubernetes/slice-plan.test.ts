@@ -84,12 +84,27 @@ test('addresses are canonical and listed once, and those that Kubernetes rejects
 });
 
 const HTTP = { name: 'http', port: 80 };
+const DNS = {
+  ports: [
+    { name: 'udp', port: 53, protocol: 'UDP' },
+    { name: 'tcp', port: 53 },
+  ],
+};
 const BOTH = { ports: [HTTP, { name: 'admin', port: 81 }] };
 
 test.for([
   [{ ports: [HTTP] }, {}, {}, '192.0.2.1:1 ready'],
   [{ ports: [HTTP] }, {}, { http: 2 }, '192.0.2.1:2 ready'],
-  [BOTH, {}, { admin: 3 }, '192.0.2.1:3 ready'],
+  [{ ports: [{ ...HTTP, targetPort: 1 }, BOTH.ports[1]] }, {}, { admin: 3 }, '192.0.2.1:1+3 ready'],
+  [
+    { ports: [{ ...HTTP, targetPort: 'web' }, BOTH.ports[1]] },
+    {},
+    { web: 2, other: 81 },
+    '192.0.2.1:2+81 ready',
+  ],
+  [DNS, { 'rollcall/port': 'udp' }, {}, '192.0.2.1:1+1 ready'],
+  [DNS, {}, {}, '192.0.2.1:1+1 ready'],
+  [{ ipFamilies: ['IPv6'] }, {}, {}, ''],
   [BOTH, { 'rollcall/port': 'http' }, { admin: 3 }, '192.0.2.1:1+3 ready'],
   [{ ports: null }, {}, {}, '192.0.2.1: ready'],
   [BOTH, {}, {}, ''],
@@ -101,3 +116,10 @@ test.for([
     expect([endpoints, problems.length]).toEqual([expected, expected === '' ? 1 : 0]);
   },
 );
+
+test('a port that no instance serves is reported', () => {
+  expect(importing(BOTH)({ ports: { admin: 3 } })).toMatchObject({
+    endpoints: '192.0.2.1:3 ready',
+    problems: [expect.stringContaining('no instance has the port http')],
+  });
+});
