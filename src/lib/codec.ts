@@ -151,18 +151,20 @@ function row<T>(name: string, layout: object, tag?: number, kind?: string): Arra
     if (trailing === undefined) minLength = maxLength;
     return { key, what: `${name}.${key}`, at, encode, decode, trailing, fallback, width };
   });
+  // Copying an array of the right size is faster than growing one.
+  const template: Fields = Array.from({ length: minLength }, (_, at) => (at === 0 ? tag : null));
   return {
     encode(object) {
-      const fields: unknown[] = tag === undefined ? [] : [tag];
+      const fields = template.slice();
       let length = minLength;
-      for (const { key, encode, trailing, fallback, width } of slots) {
+      for (const { key, at, encode, trailing, fallback, width } of slots) {
         const value = (object as Record<string, unknown>)[key];
         if (trailing !== undefined) {
           if (value === undefined) break;
-          if (value !== fallback) length = fields.length + 1;
+          if (value !== fallback) length = at + 1;
         }
-        if (width === undefined) fields.push(encode === identity ? value : encode(value));
-        else fields.push(...(encode(value) as Fields));
+        if (width === undefined) fields[at] = encode === identity ? value : encode(value);
+        else fields.splice(at, width, ...(encode(value) as Fields));
       }
       return fields.length > length ? fields.slice(0, length) : fields;
     },

@@ -43,9 +43,10 @@ export function hashRecord(key: string, value: Uint8Array): Hash64 {
     b = mixB(b, unit);
   }
   const aligned = value.length & ~3;
-  const words = new DataView(value.buffer, value.byteOffset, aligned);
+  // For a short value, creating the view costs more than it saves.
+  const words = aligned > 128 ? new DataView(value.buffer, value.byteOffset, aligned) : undefined;
   for (let index = 0; index < aligned; index += 4) {
-    const word = words.getInt32(index, true);
+    const word = words === undefined ? wordAt(value, index) : words.getInt32(index, true);
     a = mixA(a, word);
     b = mixB(b, word);
   }
@@ -66,6 +67,12 @@ export function hashRecord(key: string, value: Uint8Array): Hash64 {
   return { a, b };
 }
 
+const wordAt = (bytes: Uint8Array, at: number): number =>
+  (bytes[at] ?? 0) |
+  ((bytes[at + 1] ?? 0) << 8) |
+  ((bytes[at + 2] ?? 0) << 16) |
+  ((bytes[at + 3] ?? 0) << 24);
+
 /**
  * The last one to three bytes, zero-padded. The length is also hashed, so padding cannot be
  * confused with content.
@@ -84,8 +91,11 @@ export function hashText(hash: Hash64): string {
   return laneText(hash.a) + laneText(hash.b);
 }
 
+/** `toString(16)` is a runtime call, and every write with a request id has a fingerprint. */
+const HEX = Array.from({ length: 256 }, (_, byte) => byte.toString(16).padStart(2, '0'));
+
 function laneText(lane: number): string {
-  return (lane >>> 0).toString(16).padStart(8, '0');
+  return `${HEX[lane >>> 24]}${HEX[(lane >>> 16) & 255]}${HEX[(lane >>> 8) & 255]}${HEX[lane & 255]}`;
 }
 
 /** The replicated state other than the records. */

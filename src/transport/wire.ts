@@ -126,15 +126,14 @@ const helloCodec: Codec<{ hello: Hello; link: number | undefined }, Fields> = {
   },
 };
 
-const framesCodec: Codec<{ frames: readonly PeerFrame[] }, Fields> = {
-  encode: ({ frames }) => frames.map(frameToArray),
-  decode: (wire, what) => ({ frames: asList(wire, what).map(frameFromArray) }),
-};
+type Handshake = Exclude<Payload, { kind: 'frames' }>;
 
-const payloadCodec = union<Payload>('payload', {
+/** The tag of the payload [tag, ...frames]. */
+const FRAMES = 2;
+
+const handshake = union<Handshake>('payload', {
   hello: [0, helloCodec],
   refusal: [1, { refusal: inline('refusal', { reason: rejectionReasons, message: text }) }],
-  frames: [2, framesCodec],
   bulk: [3, { bulk: inline('bulk', { nodeId: nodeIdField, link: uint }) }],
 });
 
@@ -151,7 +150,9 @@ export const encodeRejection = (refusal: Rejection): Buffer =>
  * Throws InvariantError if a single frame does not fit; its producer must respect the limit.
  */
 export function encodeFrames(frames: readonly PeerFrame[], maxBytes: number): readonly Buffer[] {
-  const packed = packView(payloadCodec.encode({ kind: 'frames', frames }));
+  const fields: unknown[] = [FRAMES];
+  for (const frame of frames) fields.push(frameToArray(frame));
+  const packed = packView(fields);
   if (packed.length + MAX_HEADER_BYTES <= maxBytes) return [toPeerMessage(packed)];
   assert(frames.length > 1, `a peer frame of ${packed.length} bytes exceeds ${maxBytes}`);
   const half = frames.length >>> 1;
@@ -179,15 +180,17 @@ export function decodeMessage(message: Uint8Array): readonly Payload[] {
 
 function readPayload(bytes: Uint8Array): Payload {
   try {
-    return payloadCodec.decode(unpack(bytes));
+    const fields = asList(unpack(bytes), 'payload');
+    if (fields[0] !== FRAMES) return handshake.decode(fields);
+    return { kind: 'frames', frames: fields.slice(1).map(frameFromArray) };
   } catch (cause) {
     if (!(cause instanceof MalformedArrayError)) throw cause;
     throw new WireError(cause.message, { cause });
   }
 }
 
-const encodePayload = (payload: Payload): Buffer =>
-  toPeerMessage(packView(payloadCodec.encode(payload)));
+const encodePayload = (payload: Handshake): Buffer =>
+  toPeerMessage(packView(handshake.encode(payload)));
 
 /** Prefixes the payload with tag and length. Copies it, because the packer reuses its buffer. */
 function toPeerMessage(payload: Uint8Array): Buffer {
