@@ -5,7 +5,7 @@ import { asList } from '../../lib/positional.ts';
 import { ALL_SERVICES, isDnsRule, type Rule } from '../access/access-rule.ts';
 import { deniedResult } from '../access/authorize.ts';
 import { appendGrantChange } from '../access/grant-changes.ts';
-import { allowsAllOf, apiViewOf, type Grant } from '../access/grant.ts';
+import { allowsAllOf, apiViewOf, type Grant, isExpired } from '../access/grant.ts';
 import { dropGrant, enableAccessControl, putGrant } from '../access/grants.ts';
 import type { GrantChange } from '../codec/grant-change-codec.ts';
 import { credentialCodec, rulesCodec } from '../codec/grant-codec.ts';
@@ -140,9 +140,6 @@ function isTokenInUse({ level, grants }: RegistryState, { name, credential }: Ma
   const owner = grants.byDigest.get(credential.digest);
   return owner !== undefined && owner.name !== name;
 }
-
-const isExpired = ({ expiresAtMs }: Grant, unixTimeMs: number): boolean =>
-  expiresAtMs !== 0 && expiresAtMs <= unixTimeMs;
 
 /** Records the change in the audit log, and advances the revision to that of the result. */
 function commitGrant(
