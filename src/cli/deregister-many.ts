@@ -1,4 +1,5 @@
 // `rollcall deregister` with several ids or a file: one call and one outcome for each instance.
+import { instanceAddress } from '../lib/address.ts';
 import type { RegistryClient } from '../client/index.ts';
 import { ConfigError } from '../config/config-error.ts';
 import { defaultLimits } from '../config/limits.ts';
@@ -24,7 +25,7 @@ import type { CliContext } from './context.ts';
 import { listAllInstances } from './list-instances.ts';
 import { type ClientFlags, newRequestId, withClient } from './options/client-options.ts';
 import { type DrainFlags, pendingText } from './options/drain-option.ts';
-import { inNamespace, instanceAddress, parseFile } from './options/instance-input.ts';
+import { inNamespace, parseFile } from './options/instance-input.ts';
 import { warnOfIgnoredNamespace } from './options/namespace-warning.ts';
 import { referenceOf } from './options/qualified-id.ts';
 import { shellGlobError } from './options/shell-glob.ts';

@@ -1,6 +1,6 @@
 // Summarizes the difference between two versions of an instance record in readable text.
+import { instanceAddress } from '../lib/address.ts';
 import { AGENT_MAINTENANCE } from '../model/condition.ts';
-import { formatAddress } from '../lib/address.ts';
 import { isCopyId } from '../model/copy-id.ts';
 import {
   decodeInstance,
@@ -43,10 +43,7 @@ const additionText = (record: InstanceRecord): string =>
     ? `copied by the definition of ${record.serviceName}, at ${addressOf(record)}`
     : `registered at ${addressOf(record)}`;
 
-function addressOf(record: InstanceRecord): string {
-  const instance = decodeInstance(record.encoded);
-  return instance.port === 0 ? instance.host : formatAddress(instance);
-}
+const addressOf = ({ encoded }: InstanceRecord): string => instanceAddress(decodeInstance(encoded));
 
 /** Describes changes of service, maintenance, lifecycle and heartbeat state. */
 function stateChanges(before: InstanceRecord, after: InstanceRecord): readonly string[] {

@@ -9,7 +9,7 @@ import {
 } from '../model/condition.ts';
 import { noTrafficReason } from '../model/no-traffic-reason.ts';
 import { DEFAULT_NAMESPACE } from '../model/label.ts';
-import { printable } from '../lib/printable.ts';
+import { shellWord, printable } from '../lib/printable.ts';
 import {
   decodeEndpoint,
   recordCondition,
@@ -131,10 +131,6 @@ function consulMaintenanceOf({
   const argument = shellWord(printable(mode.id ?? plainId));
   return { reason: printable(mode.reason), command: `consul maint -disable -service ${argument}` };
 }
-
-/** A Consul ID is arbitrary text, and the user may copy the command into a shell. */
-const shellWord = (text: string): string =>
-  /^[\w.:-]+$/.test(text) ? text : `'${text.replaceAll("'", String.raw`'\''`)}'`;
 
 const resultOf = ({ health }: InstanceRecord, check: string): RecordedResult | undefined =>
   health?.checks.find(({ name }) => name === check)?.result;

@@ -10,6 +10,10 @@ export function formatAddress({ host, port }: Address): string {
   return host.includes(':') ? `[${host}]:${port}` : `${host}:${port}`;
 }
 
+/** An instance from another system may have no port. */
+export const instanceAddress = (instance: Address): string =>
+  instance.port === 0 ? instance.host : formatAddress(instance);
+
 /**
  * Expects text validated by config/address.ts. Invalid text yields an address that sockets reject.
  */

@@ -99,3 +99,4 @@ export {
 export type * from './types.ts';
 export { canSee, canSeeAllIn, canSeeAnyIn, type View } from './access/view.ts';
 export type { ServiceCount, ServiceCounts } from './service-counts.ts';
+export { noSuchInstance, noSuchInstanceAt, rejectionError } from './rejection-error.ts';

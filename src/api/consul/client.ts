@@ -1,6 +1,6 @@
 // Identifies the client of a Consul request: its token, and the address that is its agent.
+import { canonicalIp } from '../../model/endpoint.ts';
 import type { IncomingMessage } from 'node:http';
-import { isIP, SocketAddress } from 'node:net';
 import type { ConsulSettings } from '../../config/consul-settings.ts';
 import { rangeMatcher } from '../../lib/address-range.ts';
 import { headerOf } from '../http/call.ts';
@@ -30,13 +30,13 @@ export function agentAddressReader({
 }: ConsulSettings): (request: IncomingMessage) => string {
   const isProxy = proxies.length === 0 ? () => false : rangeMatcher(proxies);
   return (request) => {
-    let address = canonicalIp(request.socket.remoteAddress ?? '');
+    let address = agentAddress(request.socket.remoteAddress ?? '');
     if (address === undefined) throw badRequest('The connection is closed');
     // Each proxy appends its client's address. Entries before the first untrusted one, counting
     // from the end, may be forged.
     const hops = headerOf(request, 'x-forwarded-for').split(',');
     for (let hop = hops.pop(); hop && isProxy(address); hop = hops.pop()) {
-      address = canonicalIp(withoutPort(hop.trim()));
+      address = agentAddress(withoutPort(hop.trim()));
       if (address === undefined) throw badRequest('X-Forwarded-For: must list IP addresses');
     }
     return address === '127.0.0.1' || address === '::1' ? advertisedHost.toLowerCase() : address;
@@ -46,10 +46,6 @@ export function agentAddressReader({
 const withoutPort = (hop: string): string =>
   hop.replace(/^(?:\[(.*)\]|([\d.]+))(?::\d+)?$/, '$1$2');
 
-/** Drops an IPv6 zone, and converts an IPv4-mapped address to IPv4. */
-function canonicalIp(text: string): string | undefined {
-  const family = isIP(text);
-  if (family !== 6) return family === 4 ? text : undefined;
-  const { address } = new SocketAddress({ family: 'ipv6', address: text.replace(/%.*/, '') });
-  return address.replace(/^::ffff:(?=\d+\.)/, '');
-}
+/** An IPv6 zone names an interface of this host, not the client. */
+const agentAddress = (text: string): string | undefined =>
+  canonicalIp(text.includes(':') ? text.replace(/%.*/, '') : text);

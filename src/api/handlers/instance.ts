@@ -1,9 +1,10 @@
 // The GetInstance handler.
 import type { Revision } from '../../lib/ids.ts';
-import { RegistryError } from '../../model/registry-error.ts';
 import type { Steps } from '../../lib/time-slicing.ts';
 import type { CallOptions, ReadOptions } from '../../ports/registry-node.ts';
 import {
+  noSuchInstanceAt,
+  noSuchInstance,
   type InstanceRecord,
   redact,
   secretScope,
@@ -20,12 +21,6 @@ import { pinRevision } from './pin-revision.ts';
 import type { InputOf } from '../validation/request-types.ts';
 import { parseRead } from '../validation/request.ts';
 import { checkInstanceOrCopyId, parseNamespace } from '../../model/values/text.ts';
-
-/** The message suggests `explain`, which every API offers. */
-export const noSuchInstance = (): RegistryError =>
-  new RegistryError('notFound', 'no such instance: use explain to see what happened to it', {
-    condition: 'no_such_instance',
-  });
 
 export async function getInstance(
   context: CallContext,
@@ -96,7 +91,7 @@ async function getAtRevision(
   }
   const record = await slicer.run(read());
   if (record === undefined || !canSee(viewOf(principal), namespace, record.serviceName)) {
-    throw new RegistryError('notFound', `no such instance at revision ${at}`);
+    throw noSuchInstanceAt(at);
   }
   const redacted = redact(record, secretScope(principal.grant));
   return {

@@ -1,9 +1,10 @@
 // Handlers for instance writes. Each validates the request, submits a command to the node and maps
 // the result to a response.
-import { formatAddress } from '../../lib/address.ts';
 import { revision } from '../../lib/ids.ts';
-import { RegistryError, invalidArgument } from '../../model/registry-error.ts';
+import { RegistryError } from '../../model/registry-error.ts';
 import {
+  rejectionError,
+  noSuchInstance,
   type ApplyResult,
   type CommandBody,
   findReportedCheck,
@@ -17,7 +18,6 @@ import type { CallContext, Caller } from './caller.ts';
 import { checkDrainable, withDrain, parseDrain } from './drains.ts';
 import { submitAsClient, type Principal, viewOf } from '../auth/principal.ts';
 import { authorizeSharedNames, mayUseSharedName } from '../auth/shared-names.ts';
-import { noSuchInstance } from './instance.ts';
 import type {
   DeregisterInput,
   InputOf,
@@ -179,49 +179,6 @@ const hasKind = <Kind extends ApplyResult['kind']>(
  * like any other result.
  */
 export function toError(result: ApplyResult, principal: Principal): Error {
-  switch (result.kind) {
-    case 'notFound':
-      return noSuchInstance();
-    case 'generationNotCurrent': {
-      const [rest, condition] =
-        result.current === 0
-          ? ([': no such instance', 'no_such_instance'] as const)
-          : [` the current generation, which is ${result.current}`];
-      const details = { reason: 'generation', field: 'generation', condition } as const;
-      return new RegistryError('failedPrecondition', `generation: does not match${rest}`, details);
-    }
-    case 'taken': {
-      const { instanceId, serviceName, generation } = result.holder;
-      return new RegistryError(
-        'alreadyExists',
-        `instance_id: ${instanceId} is held by ${serviceName} at ${formatAddress(result.holder)}, generation ${generation}`,
-        { field: 'instance_id' },
-      );
-    }
-    case 'requestIdReused':
-      return invalidArgument('request_id', 'was used for another request');
-    case 'tooManyInstances':
-      return new RegistryError(
-        'resourceExhausted',
-        `too many instances in the cluster, limit ${result.limit}`,
-        { condition: 'instance_limit', retryAfterMs: TOO_MANY_INSTANCES_RETRY_MS },
-      );
-    case 'unknownCaller':
-    case 'denied':
-      return accessDenied(result, principal);
-    case 'registered':
-    case 'deregistered':
-    case 'statusSet':
-    case 'expired':
-    case 'updated':
-    case 'granted':
-    case 'revoked':
-    case 'notGranted':
-    case 'definitionWritten':
-    case 'definitionRejected':
-      return new Error(`unexpected result of a write: ${result.kind}`);
-  }
+  const isDenial = result.kind === 'unknownCaller' || result.kind === 'denied';
+  return isDenial ? accessDenied(result, principal) : rejectionError(result);
 }
-
-/** A long retry delay, because capacity is freed only as fast as TTLs expire. */
-const TOO_MANY_INSTANCES_RETRY_MS = 10_000;

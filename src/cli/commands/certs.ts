@@ -1,4 +1,5 @@
 // `rollcall certs …`: creates a cluster CA and issues node and client certificates.
+import { expandPath } from '../../config/path-settings.ts';
 import type { Command } from 'commander';
 import { ConfigError } from '../../config/config-error.ts';
 import { DEFAULT_CLUSTER } from '../../config/address-lists.ts';
@@ -16,7 +17,6 @@ import type { CertificateAuthority } from '../../net/tls/certificate.ts';
 import { type CliContext, CommandFailed } from '../context.ts';
 import { collect, durationArg } from '../options/client-options.ts';
 import { EXIT } from '../../lib/exit-codes.ts';
-import { expandPath } from '../options/home-expansion.ts';
 import {
   CA_DAYS,
   LEAF_DAYS,

@@ -1,5 +1,6 @@
 // `rollcall services`, `instances` and `get`. The list commands fetch all pages at a single
 // revision.
+import { instanceAddress } from '../../lib/address.ts';
 import { conditionLabel } from '../../model/condition.ts';
 import type { Command } from 'commander';
 import { fetchAllPages } from '../../client/index.ts';
@@ -12,7 +13,6 @@ import { ID_HELP } from '../options/qualified-id.ts';
 import { type CliContext, CommandFailed } from '../context.ts';
 import { EXIT } from '../../lib/exit-codes.ts';
 import { explainNotFound, warnOfEmptyList } from '../output/empty-list-hint.ts';
-import { instanceAddress } from '../options/instance-input.ts';
 import { jsonLine } from '../output/json-output.ts';
 import { checkRevision, revisionOption } from '../options/revision-option.ts';
 import { formatColumns } from '../output/table.ts';

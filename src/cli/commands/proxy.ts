@@ -1,4 +1,5 @@
 // `rollcall proxy`: a load balancer on a stable address, for clients without registry integration.
+import { expandPath } from '../../config/path-settings.ts';
 import { isIP } from 'node:net';
 import { type Command, InvalidArgumentError, Option } from 'commander';
 import {
@@ -32,7 +33,6 @@ import {
   integerArg,
   withClient,
 } from '../options/client-options.ts';
-import { expandPath } from '../options/home-expansion.ts';
 import type { CliContext } from '../context.ts';
 import { explainNoPort, explainEmptyList } from '../output/empty-list-hint.ts';
 import { checkListeners } from '../../server/listen-check.ts';

@@ -1,4 +1,5 @@
 // `rollcall snapshot …`: saves, inspects and restores backups of the registry.
+import { expandPath } from '../../config/path-settings.ts';
 import { statSync } from 'node:fs';
 import type { Command } from 'commander';
 import { takeBackup } from '../../client/index.ts';
@@ -12,12 +13,11 @@ import type { BackupSummary, ExistingFile } from '../../storage/offline/backup-f
 import { accessJson, accessReport } from '../output/access-report.ts';
 import { addClientOptions, type ClientFlags, withClient } from '../options/client-options.ts';
 import { type CliContext, CommandFailed } from '../context.ts';
-import { expandPath } from '../options/home-expansion.ts';
 import { runOffline } from '../offline.ts';
 import { aboveRevisionOption, addNodeOptions, loadNodeTarget } from '../options/node-options.ts';
 import { withBinaryOutput } from '../options/output-option.ts';
 import { formatBytes } from '../output/table.ts';
-import { printable } from '../../lib/printable.ts';
+import { shellWord, printable } from '../../lib/printable.ts';
 
 interface SaveFlags extends ClientFlags {
   readonly stale?: true;
@@ -208,9 +208,6 @@ async function readBackup<T>(
     }),
   );
 }
-
-const shellWord = (text: string): string =>
-  /^[\w./-]+$/.test(text) ? text : `'${text.replaceAll("'", "'\\''")}'`;
 
 async function inspectSnapshot(file: string, json: boolean, context: CliContext): Promise<void> {
   const { inspectBackup } = await import('../../storage/offline/backup-contents.ts');

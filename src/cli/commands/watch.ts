@@ -1,4 +1,5 @@
 // `rollcall watch`: streams committed changes until interrupted, failing over between nodes.
+import { instanceAddress } from '../../lib/address.ts';
 import { reachesRevision, startsSnapshot } from '../../model/watch-reducer.ts';
 import { type Command, Option } from 'commander';
 import { Outage, watch } from '../../client/index.ts';
@@ -13,7 +14,6 @@ import {
   withClient,
 } from '../options/client-options.ts';
 import type { CliContext } from '../context.ts';
-import { instanceAddress } from '../options/instance-input.ts';
 import { warnOfEmptyList } from '../output/empty-list-hint.ts';
 import { jsonLine } from '../output/json-output.ts';
 import { STALE_AFTER_MS } from '../../model/freshness.ts';

@@ -1,6 +1,7 @@
 // Decides which instances run on the machine that --host names. One machine may be registered under
 // several names and addresses.
-import { isIP, isIPv6, SocketAddress } from 'node:net';
+import { canonicalIp } from '../../model/endpoint.ts';
+import { isIP } from 'node:net';
 import { parseCopyId } from '../../model/copy-id.ts';
 import { errorCode } from '../../lib/errors.ts';
 import { nearestWord } from '../../lib/nearest-word.ts';
@@ -20,9 +21,7 @@ const NO_SUCH_NAME = new Set(['ENOTFOUND', 'ENODATA', 'EINVAL']);
 
 /** One spelling for each address: compressed IPv6, and IPv4 instead of an IPv4-mapped address. */
 function canonical(host: string): string {
-  if (!isIPv6(host)) return host.toLowerCase();
-  const { address } = new SocketAddress({ address: host, family: 'ipv6' });
-  return address.replace(/^::ffff:(?=\d+\.)/, '');
+  return canonicalIp(host.replace(/%.*/, '')) ?? host.toLowerCase();
 }
 
 const spellingsOf = ({ host, origin }: Location): readonly string[] =>

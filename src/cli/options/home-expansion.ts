@@ -1,7 +1,5 @@
 // Tilde expansion for `--data-dir=~/x`: a shell expands ~ only at the start of a word.
-import { ConfigError } from '../../config/config-error.ts';
-import { expandHome } from '../../input/home-path.ts';
-import { messageOf } from '../../lib/errors.ts';
+import { expandPath } from '../../config/path-settings.ts';
 
 const PATH_OPTIONS = new Set([
   '--data-dir',
@@ -33,13 +31,4 @@ export function expandArgs(args: readonly string[], home: string | undefined): r
     const before = args[position - 1] ?? '';
     return PATH_OPTIONS.has(before) ? expandPath(before, arg, home) : arg;
   });
-}
-
-/** `option` names the source of the path in errors. */
-export function expandPath(option: string, path: string, home: string | undefined): string {
-  try {
-    return expandHome(path, home);
-  } catch (error) {
-    throw new ConfigError(`${option}: ${messageOf(error)}`);
-  }
 }

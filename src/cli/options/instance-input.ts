@@ -1,11 +1,9 @@
 // Builds instances from flags or from a JSON or YAML file. The registry validates the values.
 import { createHash } from 'node:crypto';
 import type { InstanceSpec } from '../../client/index.ts';
-import { parseAddress } from '../../config/address.ts';
 import { ConfigError } from '../../config/config-error.ts';
 import { defaultLimits } from '../../config/limits.ts';
 import { readConsulFile } from '../../consul/definition-file.ts';
-import { formatAddress } from '../../lib/address.ts';
 import { messageOf } from '../../lib/errors.ts';
 import { inputName } from '../../lib/input-name.ts';
 import { DEFAULT_NAMESPACE } from '../../model/label.ts';
@@ -217,13 +215,3 @@ export const withDefaultTtl = (instance: InstanceSpec): InstanceSpec =>
   needsNoHeartbeat(instance) && !instance.permanent && !instance.origin?.agent
     ? { ...instance, ttl_ms: DEFAULT_TTL_MS }
     : instance;
-
-/** Formats host:port for display, with IPv6 addresses in brackets. */
-export function instanceAddress(instance: {
-  readonly host: string;
-  readonly port: number;
-}): string {
-  if (instance.port === 0) return instance.host;
-  const text = formatAddress(instance);
-  return parseAddress(text) === undefined ? `${instance.host}:${instance.port}` : text;
-}

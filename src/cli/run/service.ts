@@ -1,5 +1,6 @@
 // Manages the registration of a running program: registers it once it accepts connections, and
 // deregisters it before it stops.
+import { instanceAddress } from '../../lib/address.ts';
 import {
   ClientError,
   Registrar,
@@ -10,7 +11,6 @@ import {
 import { newRequestId } from '../options/client-options.ts';
 import type { CliContext } from '../context.ts';
 import { pendingText } from '../options/drain-option.ts';
-import { instanceAddress } from '../options/instance-input.ts';
 import { printable } from '../../lib/printable.ts';
 
 export interface ServiceOptions {

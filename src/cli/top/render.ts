@@ -1,9 +1,9 @@
 // Rendering and key handling for `top`, independent of the terminal.
+import { instanceAddress } from '../../lib/address.ts';
 import { CATEGORIES, categoryOf, conditionLabel } from '../../model/condition.ts';
 import { styleText } from 'node:util';
 import type { Instance__Output } from '../../schema/gen/rollcall/v1/Instance.ts';
 import { plural } from '../../lib/plural.ts';
-import { instanceAddress } from '../options/instance-input.ts';
 import { truncateLine, formatTable } from '../output/table.ts';
 import { countStates, type InstanceTracker, type ServiceRow } from './instance-tracker.ts';
 

@@ -1,4 +1,5 @@
 // Explain and History for the in-memory registry, with the same text as the cluster.
+import { invalidArgument } from '../../model/registry-error.ts';
 import { runSteps, type Steps } from '../../lib/time-slicing.ts';
 import { describeDiff } from '../../explain/difference.ts';
 import { explainInstance, explainService } from '../../explain/explanation.ts';
@@ -8,8 +9,7 @@ import type { ExplainResponse__Output } from '../../schema/gen/rollcall/v1/Expla
 import type { HistoryEntry__Output } from '../../schema/gen/rollcall/v1/HistoryEntry.ts';
 import type { HistoryRequest } from '../../schema/gen/rollcall/v1/HistoryRequest.ts';
 import type { HistoryResponse__Output } from '../../schema/gen/rollcall/v1/HistoryResponse.ts';
-import { ClientError } from '../core/client-error.ts';
-import { toProto, STATUS_NAMES } from './record-conversion.ts';
+import { toClientError, toProto, STATUS_NAMES } from './record-conversion.ts';
 
 type Query = Pick<PastChange, 'namespace' | 'instanceId' | 'serviceName'>;
 
@@ -71,8 +71,9 @@ export async function explain(
   { namespace: given, instance_id: id = '', service_name: service = '' }: ExplainRequest,
 ): Promise<ExplainResponse__Output> {
   if ((id === '') === (service === '')) {
-    const details = { fate: 'final', status: 'INVALID_ARGUMENT' } as const;
-    throw new ClientError('instance_id: set either instance_id or service_name, not both', details);
+    throw toClientError(
+      invalidArgument('instance_id', 'set either instance_id or service_name, not both'),
+    );
   }
   const namespace = given || 'default';
   const { registry, clock, journal } = memory;

@@ -1,5 +1,11 @@
 // Reads of the in-memory registry. It keeps every change, so any revision can be read.
-import type { RevisionChanges, InstanceRecord, Selector } from '../../registry/index.ts';
+import {
+  noSuchInstanceAt,
+  noSuchInstance,
+  type RevisionChanges,
+  type InstanceRecord,
+  type Selector,
+} from '../../registry/index.ts';
 import type { GetInstanceRequest } from '../../schema/gen/rollcall/v1/GetInstanceRequest.ts';
 import type { GetInstanceResponse__Output } from '../../schema/gen/rollcall/v1/GetInstanceResponse.ts';
 import type { ListInstancesRequest } from '../../schema/gen/rollcall/v1/ListInstancesRequest.ts';
@@ -7,10 +13,9 @@ import type { ListInstancesResponse__Output } from '../../schema/gen/rollcall/v1
 import type { ListServicesRequest } from '../../schema/gen/rollcall/v1/ListServicesRequest.ts';
 import type { ListServicesResponse__Output } from '../../schema/gen/rollcall/v1/ListServicesResponse.ts';
 import type { ReadOptions } from '../../schema/gen/rollcall/v1/ReadOptions.ts';
-import { ClientError } from '../core/client-error.ts';
 import { futureRevisionError } from '../discovery/queries.ts';
 import { NO_LIMIT, type MemoryRegistry } from './memory-registry.ts';
-import { toProto, checkResults, toSelector } from './record-conversion.ts';
+import { toClientError, toProto, checkResults, toSelector } from './record-conversion.ts';
 
 /** A revision to read at. `undo` lists the later changes, which are reverted to reconstruct it. */
 interface RevisionView {
@@ -59,7 +64,7 @@ export function getInstance(
     const { revision } = view;
     return { revision, instance: toProto(record), age_ms: 0, checks: checkResults(record) };
   }
-  throw new ClientError('no such instance', { fate: 'final', status: 'NOT_FOUND' });
+  throw toClientError(view.undo ? noSuchInstanceAt(view.revision) : noSuchInstance());
 }
 
 function viewAt(memory: MemoryRegistry, read?: ReadOptions | null): RevisionView {

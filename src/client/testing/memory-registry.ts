@@ -1,6 +1,7 @@
 // An in-memory registry: the cluster's state machine plus leases, watches and drains, on a manual
 // clock. It has no log, quorum or disk.
 import {
+  rejectionError,
   type ApplyResult,
   type RevisionChanges,
   type CommandBody,
@@ -14,10 +15,9 @@ import {
 import { type Revision, revision } from '../../lib/ids.ts';
 import type { Change__Output } from '../../schema/gen/rollcall/v1/Change.ts';
 import type { WatchResponse__Output } from '../../schema/gen/rollcall/v1/WatchResponse.ts';
-import { ClientError } from '../core/client-error.ts';
 import type { WatchOptions } from '../core/watch.ts';
 import { MemoryJournal } from './memory-history.ts';
-import { toProto, toSelector } from './record-conversion.ts';
+import { toClientError, toProto, toSelector } from './record-conversion.ts';
 import type { ManualClock } from './manual-clock.ts';
 
 type CheckState = NonNullable<InstanceRecord['health']>['checks'][number];
@@ -28,8 +28,6 @@ interface Watcher {
   acknowledged: number;
   readonly inUse: WatchOptions['inUse'];
 }
-
-type Rejected = Exclude<ApplyResult['kind'], 'registered' | 'deregistered' | 'statusSet'>;
 
 const POLL_INTERVAL_MS = 500;
 const PROGRESS_MS = 5000;
@@ -294,31 +292,13 @@ function visibleChanges(
   });
 }
 
-const STATUS_OF: Readonly<Record<Rejected, string>> = {
-  taken: 'ALREADY_EXISTS',
-  notFound: 'NOT_FOUND',
-  generationNotCurrent: 'FAILED_PRECONDITION',
-  requestIdReused: 'INVALID_ARGUMENT',
-  tooManyInstances: 'RESOURCE_EXHAUSTED',
-  expired: 'INTERNAL',
-  updated: 'INTERNAL',
-  granted: 'INTERNAL',
-  revoked: 'INTERNAL',
-  notGranted: 'FAILED_PRECONDITION',
-  definitionWritten: 'INTERNAL',
-  definitionRejected: 'FAILED_PRECONDITION',
-  unknownCaller: 'UNAUTHENTICATED',
-  denied: 'PERMISSION_DENIED',
-};
-
 /** Returns the result if it has the expected kind; any other is a rejection. */
 export function expectResult<Kind extends 'registered' | 'deregistered' | 'statusSet'>(
   result: ApplyResult,
   kind: Kind,
 ): Extract<ApplyResult, { readonly kind: Kind }> {
   if (result.kind === kind) return result as Extract<ApplyResult, { readonly kind: Kind }>;
-  const status = STATUS_OF[result.kind as Rejected] ?? 'INTERNAL';
-  throw new ClientError(`rejected: ${result.kind}`, { fate: 'final', status });
+  throw toClientError(rejectionError(result));
 }
 
 export const generationFrom = (text: string | number | { toString(): string } = 0): Revision =>

@@ -1,4 +1,6 @@
 // Converts instance records between protobuf messages and the state machine's types.
+import { statusOf } from '../../model/error-catalogue.ts';
+import { invalidArgument, type RegistryError } from '../../model/registry-error.ts';
 import protobuf from 'protobufjs/minimal.js';
 import {
   summarizeBody,
@@ -64,8 +66,7 @@ export function toRegisterItem(
   overrides: { ttlMs?: number } = {},
 ): RegisterItem {
   if (!instance.service_name || !instance.host || !instance.port) {
-    const parts = { fate: 'final', status: 'INVALID_ARGUMENT' } as const;
-    throw new ClientError('instance: needs service_name, host and port', parts);
+    throw toClientError(invalidArgument('instance', 'needs service_name, host and port'));
   }
   const request = clientConstructors().Registry.service.Register.requestSerialize({ instance });
   // The request has one field, whose tag takes one byte.
@@ -101,3 +102,11 @@ export const toSelector = (input: ProtoSelector): Selector => ({
   version: input.version ?? '',
   statuses: [],
 });
+
+/** The error that a client of a real node would get. */
+export const toClientError = (error: RegistryError): ClientError =>
+  new ClientError(error.message, {
+    fate: 'final',
+    status: statusOf(error.reason).toUpperCase(),
+    details: error,
+  });

@@ -1,6 +1,7 @@
 // Operator actions on an instance, with their required permission, effect and API request.
+import { instanceAddress } from '../../lib/address.ts';
 import type { Call } from '../api-client/request.ts';
-import { addressOf, type Service } from './catalogue.ts';
+import { type Service } from './catalogue.ts';
 import type { Instance } from './messages.ts';
 import type { Permission } from './permissions.ts';
 import { pluralize } from './format.ts';
@@ -36,7 +37,7 @@ export function actionsFor(instance: Instance, service: Service | undefined): re
     ? {
         name: 'End maintenance',
         permission: 'operate',
-        effect: [`Clients use ${addressOf(instance)} again as soon as it is healthy.`],
+        effect: [`Clients use ${instanceAddress(instance)} again as soon as it is healthy.`],
         isDestructive: false,
         request: setStatusRequest({ maintenance: 'off' }),
       }
@@ -44,7 +45,7 @@ export function actionsFor(instance: Instance, service: Service | undefined): re
         name: 'Maintenance',
         permission: 'operate',
         effect: [
-          `Clients stop using ${addressOf(instance)} until maintenance is ended, regardless of the status that the instance reports.`,
+          `Clients stop using ${instanceAddress(instance)} until maintenance is ended, regardless of the status that the instance reports.`,
           remaining,
         ],
         isDestructive: false,
@@ -54,7 +55,7 @@ export function actionsFor(instance: Instance, service: Service | undefined): re
     name: 'Drain',
     permission: 'register',
     effect: [
-      `Clients stop using ${addressOf(instance)}. It stays registered as draining until it reports healthy again.`,
+      `Clients stop using ${instanceAddress(instance)}. It stays registered as draining until it reports healthy again.`,
       remaining,
     ],
     isDestructive: false,
@@ -64,7 +65,7 @@ export function actionsFor(instance: Instance, service: Service | undefined): re
     name: 'Deregister',
     permission: 'deregister',
     effect: [
-      `${id} is removed, and clients stop using ${addressOf(instance)}. A process that still runs there may register again.`,
+      `${id} is removed, and clients stop using ${instanceAddress(instance)}. A process that still runs there may register again.`,
       remaining,
     ],
     isDestructive: true,

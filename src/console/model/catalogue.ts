@@ -1,5 +1,6 @@
 // The console's copy of the registry, updated from the watch stream. A removed instance stays for a
 // while, marked as gone with its reason, so that rows do not vanish while being read.
+import { instanceAddress } from '../../lib/address.ts';
 import { WatchReducer } from '../../model/watch-reducer.ts';
 import { displayStatus, STATUSES } from './display-status.ts';
 import { type Counts, type Entry, type Group, zeroCounts } from './group.ts';
@@ -27,8 +28,6 @@ const KEEP_REMOVED_MS = 60_000;
 const MAX_EVENTS = 200;
 
 const keyOf = (namespace: string, name: string): string => `${namespace}/${name}`;
-export const addressOf = ({ host, port }: Instance): string =>
-  port === 0 ? host : `${host.includes(':') ? `[${host}]` : host}:${port}`;
 export const totalOf = (counts: Counts): number =>
   Object.values(counts).reduce((sum, count) => sum + count, 0);
 
@@ -221,7 +220,7 @@ const searchTextOf = (instance: Instance): string =>
   [
     instance.service_name,
     instance.instance_id,
-    addressOf(instance),
+    instanceAddress(instance),
     instance.namespace,
     instance.version,
     instance.zone,

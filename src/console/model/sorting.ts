@@ -1,5 +1,5 @@
 // Sort orders of the console's tables. An order is a column name, with a leading `-` if reversed.
-import { addressOf } from './catalogue.ts';
+import { instanceAddress } from '../../lib/address.ts';
 import type { Entry, Group } from './group.ts';
 import { displayStatus, type DisplayStatus } from './display-status.ts';
 import { compareKeys, naturalKey } from './natural-order.ts';
@@ -54,7 +54,7 @@ export const INSTANCE_COLUMNS: SortColumns<Entry> = {
   state: ({ instance }) => STATUS_RANKS[displayStatus(instance)],
   id: ({ instance }) => instance.instance_id,
   service: ({ instance }) => instance.service_name,
-  address: ({ instance }) => addressOf(instance),
+  address: ({ instance }) => instanceAddress(instance),
   version: ({ instance }) => instance.version,
   zone: ({ instance }) => instance.zone,
   registered: ({ instance }) => Number(instance.registered_at_ms),

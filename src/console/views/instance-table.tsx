@@ -1,9 +1,9 @@
 // The sortable table of the instances of a service or a host, with a status filter. An instance
 // that gets no traffic is followed by a row with the reason.
+import { instanceAddress } from '../../lib/address.ts';
 import type { VNode } from 'preact';
 import { useMemo } from 'preact/hooks';
 import type { Session } from '../api-client/session.ts';
-import { addressOf } from '../model/catalogue.ts';
 import type { Entry, Group } from '../model/group.ts';
 import { reasonLabel } from '../model/changes.ts';
 import { type Route, writeRoute } from '../model/route.ts';
@@ -115,7 +115,7 @@ function cellsOf(entry: Entry, prefixes: ReadonlyMap<string, number>, isHost: bo
           <CopyOf instance={instance} />
         </span>
       </td>
-      <TextCell text={addressOf(instance)} />
+      <TextCell text={instanceAddress(instance)} />
       <TextCell text={instance.version} />
       {isHost ? (
         <td>

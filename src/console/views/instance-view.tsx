@@ -1,7 +1,7 @@
 // The instance view: address, status with its explanation, metadata and permitted actions.
+import { instanceAddress } from '../../lib/address.ts';
 import type { ComponentChildren, VNode } from 'preact';
 import type { Session } from '../api-client/session.ts';
-import { addressOf } from '../model/catalogue.ts';
 import type { Entry } from '../model/group.ts';
 import { checkSchedule, checkSource, checkState } from '../model/check-source.ts';
 import type { Explanation, InstanceResponse, Instance } from '../model/messages.ts';
@@ -101,7 +101,7 @@ const Facts = ({ entry: { instance }, fetched }: FactsProps): VNode => (
   <>
     <dl class="facts">
       <Fact name="Address">
-        <code>{addressOf(instance)}</code>
+        <code>{instanceAddress(instance)}</code>
       </Fact>
       <Fact name="Host">
         <Link to={toHost(instance.host)}>{instance.host}</Link>

@@ -1,8 +1,9 @@
 // The lists of services and of hosts, with the instances that match a search under each row.
+import { instanceAddress } from '../../lib/address.ts';
 import type { VNode } from 'preact';
 import { useMemo } from 'preact/hooks';
 import type { Session } from '../api-client/session.ts';
-import { addressOf, type Service, sumCounts, totalOf } from '../model/catalogue.ts';
+import { type Service, sumCounts, totalOf } from '../model/catalogue.ts';
 import type { Entry, Group } from '../model/group.ts';
 import { pluralize } from '../model/format.ts';
 import { sortByText } from '../model/natural-order.ts';
@@ -144,7 +145,8 @@ function instanceCells(
       </td>
       <td>{view === 'hosts' ? instance.namespace : ''}</td>
       <td>
-        <StatusBadge entry={entry} /> <span class="muted wide-only">{addressOf(instance)}</span>
+        <StatusBadge entry={entry} />{' '}
+        <span class="muted wide-only">{instanceAddress(instance)}</span>
       </td>
       <TextCell text={view === 'hosts' ? instance.service_name : instance.version} />
       <TextCell text={instance.zone} />

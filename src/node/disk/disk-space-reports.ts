@@ -1,5 +1,6 @@
 // Tracks which members are low on disk space. Every node reports to all others, so that any future
 // leader knows. The leader decides whether to accept writes that need space (docs/adr/0019).
+import { joinNames } from '../../lib/plural.ts';
 import type { NodeId } from '../../lib/ids.ts';
 import type { Hello } from '../../ports/peer-protocol.ts';
 import { RESERVE_SETTING, type DiskReserve } from './disk-reserve.ts';
@@ -101,8 +102,3 @@ export class DiskSpaceReports implements Component {
 }
 
 const isOrAre = ({ length }: readonly unknown[]): string => (length === 1 ? 'is' : 'are');
-
-function joinNames(names: readonly string[]): string {
-  if (names.length < 2) return names.join('');
-  return `${names.slice(0, -1).join(', ')} and ${names.at(-1)}`;
-}

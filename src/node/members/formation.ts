@@ -5,6 +5,7 @@
 // Adopting a record that a peer has already written is safe: it was written only because every
 // member in it, including this incarnation of this node, had proposed it, and a node that has
 // written a record never proposes another.
+import { joinNames } from '../../lib/plural.ts';
 import type { NodeId } from '../../lib/ids.ts';
 import { bootstrapRecord } from '../../ports/cluster-record.ts';
 import type {
@@ -95,13 +96,7 @@ export function createFormation(options: FormationOptions): Formation {
       }
       const uuid = proposal()?.clusterUuid;
       const pending = others.filter((peer) => received.get(peer)?.proposedUuid !== uuid);
-      return `the cluster has not formed: waiting for ${joinNames(pending)} to reach every member`;
+      return `the cluster has not formed: waiting for ${joinNames(pending) || 'no member'} to reach every member`;
     },
   };
-}
-
-/** `n1`, `n1 and n2`, `n1, n2 and n3`. */
-function joinNames(names: readonly string[]): string {
-  const last = names.at(-1) ?? 'no member';
-  return names.length < 2 ? last : `${names.slice(0, -1).join(', ')} and ${last}`;
 }

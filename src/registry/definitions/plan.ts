@@ -1,4 +1,5 @@
 // Compares a service's records with what its definition requires, and lists the writes. Read-only.
+import { groupBy } from '../../lib/group-by.ts';
 import { recordCost } from '../catalog.ts';
 import type { FailoverSources, Source } from './failover-sources.ts';
 import {
@@ -95,7 +96,7 @@ function groupsOf(
     const parts = [...groupBy(copies, ({ original }) => source.members.get(original)?.subset ?? 0)];
     const unit = percentOf(copies) / sum(parts.map(([at]) => source.shares[at] ?? 0));
     return parts.map(([at, part]) => ({
-      name: `${name}/${part[0]?.record.serviceName}/${at + 1}`,
+      name: `${name}/${part[0].record.serviceName}/${at + 1}`,
       percent: unit * (source.shares[at] ?? 0),
       members: part,
     }));
@@ -104,15 +105,6 @@ function groupsOf(
 
 const weightOf = (members: readonly Member[]): number =>
   sum(members.map(({ registeredWeight }) => registeredWeight));
-
-function groupBy<K>(members: readonly Member[], keyOf: (member: Member) => K): Map<K, Member[]> {
-  const groups = new Map<K, Member[]>();
-  for (const member of members) {
-    const key = keyOf(member);
-    if (groups.get(key)?.push(member) === undefined) groups.set(key, [member]);
-  }
-  return groups;
-}
 
 function writesFor(
   members: readonly Member[],
