@@ -103,9 +103,9 @@ serviceAccount:
   annotations: {}
 
 # A cluster-scoped ValidatingAdmissionPolicy that rejects a new clusterId and the removal of several
-# replicas. `auto` adds it where Helm cannot check these itself, as under Argo CD.
+# replicas. Enable it where Helm cannot check these itself, as under Argo CD.
 admissionPolicy:
-  enabled: auto
+  enabled: false
 
 # Needs the Prometheus Operator.
 serviceMonitor:

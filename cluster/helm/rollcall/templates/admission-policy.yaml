@@ -1,10 +1,5 @@
 {{- /* The checks of configmap.yaml, for tools that render the chart without `lookup`. */ -}}
-{{- $enabled := dig "admissionPolicy" "enabled" "auto" .Values.AsMap -}}
-{{- if kindIs "string" $enabled -}}
-{{- /* Every namespace has this ConfigMap. */ -}}
-{{- $hasLookup := lookup "v1" "ConfigMap" .Release.Namespace "kube-root-ca.crt" -}}
-{{- $enabled = and (not $hasLookup) (semverCompare ">=1.30.0-0" .Capabilities.KubeVersion.Version) -}}
-{{- end -}}
+{{- $enabled := dig "admissionPolicy" "enabled" false .Values.AsMap -}}
 {{- if and $enabled (include "rollcall.hasServers" .) -}}
 {{- $name := include "rollcall.name" . -}}
 {{- $policy := printf "%s.%s" $name .Release.Namespace -}}

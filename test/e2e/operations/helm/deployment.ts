@@ -17,7 +17,7 @@ export async function withoutLookup(cluster: KubernetesCluster): Promise<string>
       CHART,
       IMAGE,
       '-n=gitops',
-      `--set=${values}`,
+      `--set=admissionPolicy.enabled=true,${values}`,
     ]);
     return cluster.kubectl(['apply', '--filename=-', ...flags], { input });
   };
