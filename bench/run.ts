@@ -19,6 +19,7 @@ import { client } from './workloads/client.ts';
 import { cold } from './workloads/cold.ts';
 import { consul, consulWaiting } from './workloads/consul.ts';
 import { definitions, definitionStalls } from './workloads/definitions.ts';
+import { fleet } from './workloads/fleet.ts';
 import { massFailover, rollingSplit } from './workloads/routing.ts';
 import { dns, flood } from './workloads/dns.ts';
 import { failover, handover, pausing } from './workloads/failover.ts';
@@ -76,6 +77,7 @@ const workloads: readonly Workload[] = [
   stalls,
   definitions,
   definitionStalls,
+  fleet,
   massFailover,
   rollingSplit,
   dns,
@@ -235,7 +237,7 @@ async function main(names: readonly string[], options: BenchOptions): Promise<vo
           seconds: Number(options.seconds),
           rounds: Number(options.rounds),
           inFlight,
-          restart: options.cold && restart,
+          restart: (options.cold ?? workload.cold) && restart,
         }),
       );
     } finally {

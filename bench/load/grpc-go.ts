@@ -13,8 +13,9 @@ import { type Changes, connectionsFor, type FanOut } from './watchers.ts';
 
 const sourceOf = (path: string): string => readFileSync(join(repositoryRoot(), path), 'utf8');
 
-function build(): string {
-  const main = sourceOf('bench/grpc-go/main.go');
+/** Builds a program of bench/grpc-go, and returns the path of its executable. */
+export function buildClient(file: string): string {
+  const main = sourceOf(`bench/grpc-go/${file}`);
   const digest = createHash('sha256').update(main).digest('hex').slice(0, 8);
   return buildGo({
     name: `grpc-go-client-${digest}`,
@@ -46,7 +47,7 @@ export async function publishWithGo(
     seconds,
   };
   const args = Object.entries(flags).map(([name, value]) => `-${name}=${value}`);
-  const { stdout } = spawn(build(), args, { stdio: ['ignore', 'pipe', 'inherit'] });
+  const { stdout } = spawn(buildClient('main.go'), args, { stdio: ['ignore', 'pipe', 'inherit'] });
   let cpuBefore = 0;
   for await (const line of createInterface(stdout)) {
     if (line === 'ready') {

@@ -44,6 +44,8 @@ export interface Workload {
   readonly tokens?: true;
   /** The workload needs warmed-up servers. */
   readonly warm?: true;
+  /** Each round needs new clusters, as with `--cold`. */
+  readonly cold?: true;
   /**
    * The workload is light enough to run on all systems concurrently, so that host noise affects
    * them equally.
