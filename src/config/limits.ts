@@ -73,7 +73,7 @@ export const limitSpecs = {
     min: 100,
     max: 5_000_000,
     unit: 'count',
-    help: 'maximum copies that service definitions make, each counted once per KiB of its size; every namespace keeps an equal share, and every subset of a service gets min_healthy copies regardless',
+    help: 'maximum copies that service definitions make, each counted once per KiB of its size; it is exceeded where necessary to give every namespace and service an equal share',
   },
   messageInBytes: {
     default: 4 * MIB,

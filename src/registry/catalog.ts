@@ -27,6 +27,7 @@ export interface ServiceEntry {
   total: number;
   /** How many of them are copies. */
   copies: number;
+  copyCost: number;
   /** Revision of the last change that touched the service. */
   revision: Revision;
   /**
@@ -166,7 +167,7 @@ export function replaceInstance(
   indexMaintenance(catalog, entry, record);
   if (entry.member !== undefined) entry.member = undefined;
   if (isCopyId(record.instanceId))
-    addCopyCost(catalog, namespace, recordCost(record) - recordCost(entry.record));
+    addCopyCost(catalog, namespace, record, recordCost(record) - recordCost(entry.record));
   moveToAgent(namespace, entry, agentOf(entry.record), agentOf(record));
   const service = namespace.services.get(record.serviceName);
   if (record.serviceName !== entry.record.serviceName || service === undefined) {
@@ -198,7 +199,13 @@ export const copiesOf = (
 ): ReadonlySet<InstanceEntry> =>
   catalog.namespaces.get(namespace)?.copies.get(originalId) ?? NO_COPIES;
 
-function addCopyCost(catalog: Catalog, namespace: NamespaceEntry, cost: number): void {
+function addCopyCost(
+  catalog: Catalog,
+  namespace: NamespaceEntry,
+  { serviceName }: InstanceRecord,
+  cost: number,
+): void {
+  defined(namespace.services.get(serviceName), 'a copy has a service').copyCost += cost;
   catalog.copyCost += cost;
   namespace.copyCost += cost;
 }
@@ -212,7 +219,7 @@ function indexCopy(
   const { instanceId, serviceName } = entry.record;
   const originalId = parseCopyId(instanceId)?.originalId ?? '';
   defined(namespace.services.get(serviceName), 'a copy has a service').copies += difference;
-  addCopyCost(catalog, namespace, difference * recordCost(entry.record));
+  addCopyCost(catalog, namespace, entry.record, difference * recordCost(entry.record));
   const copies = namespace.copies.get(originalId) ?? new Set();
   if (difference > 0) namespace.copies.set(originalId, copies.add(entry));
   else if (copies.delete(entry) && copies.size === 0) namespace.copies.delete(originalId);
@@ -261,6 +268,7 @@ function addToService(namespace: NamespaceEntry, entry: InstanceEntry): ServiceE
       byStatus: new Map(),
       total: 0,
       copies: 0,
+      copyCost: 0,
       revision: revision(0),
       lastRemoval: undefined,
       tags: undefined,

@@ -77,16 +77,22 @@ export const emptyDefinitions = (): Definitions => ({
   incomplete: new Set(),
 });
 
-/** The cost that further copies may have. A namespace keeps an equal share whatever others use. */
+/**
+ * The cost that further copies in the service may have. Whatever others use, each namespace keeps an
+ * equal share of the limit, and each of its defined services an equal share of that.
+ */
 export function freeCapacity(
-  { catalog, definitions }: State,
-  namespace: string,
+  { catalog, definitions: { namespaces } }: State,
+  { namespace, name }: StoredDefinition['definition'],
   limit: number,
 ): number {
-  const share = limit / Math.max(1, definitions.namespaces.size);
+  const share = limit / Math.max(1, namespaces.size);
+  const used = catalog.namespaces.get(namespace);
   return Math.max(
     limit - catalog.copyCost,
-    share - (catalog.namespaces.get(namespace)?.copyCost ?? 0),
+    share - (used?.copyCost ?? 0),
+    share / (namespaces.get(namespace)?.services.size ?? 1) -
+      (used?.services.get(name)?.copyCost ?? 0),
   );
 }
 

@@ -26,7 +26,7 @@ export const isLimited = (
   { incomplete, definition, memberLimit }: StoredDefinition,
 ): boolean =>
   incomplete &&
-  (state.level < FOLLOW_UP_LEVEL || freeCapacity(state, definition.namespace, memberLimit) <= 0);
+  (state.level < FOLLOW_UP_LEVEL || freeCapacity(state, definition, memberLimit) <= 0);
 
 const hasShare = ({ published }: Member): boolean =>
   published?.record.status === 'healthy' && hasRouting(published.record);

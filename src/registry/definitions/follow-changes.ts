@@ -220,8 +220,7 @@ function offer(
   const { stored } = service;
   const { definition } = stored;
   const { record } = entry;
-  const fits =
-    update.budget > 0 && freeCapacity(state, definition.namespace, stored.memberLimit) > 0;
+  const fits = update.budget > 0 && freeCapacity(state, definition, stored.memberLimit) > 0;
   if (!fits && !rescues(state, service, record)) {
     // The leader's scan confirms the match.
     if (!stored.incomplete && lacksCopy(state.catalog, definition, entry))

@@ -15,8 +15,7 @@ export function needsFollowUp(state: RegistryState, memberLimit: number): boolea
   if (state.level < FOLLOW_UP_LEVEL) return false;
   const { queue, incomplete } = state.definitions;
   for (const service of incomplete) {
-    if (freeCapacity(state, service.stored.definition.namespace, memberLimit) > 0)
-      queue.add(service);
+    if (freeCapacity(state, service.stored.definition, memberLimit) > 0) queue.add(service);
   }
   return !queue.isEmpty;
 }

@@ -46,7 +46,7 @@ export class Membership {
     this.#state = state;
     this.#definition = definition;
     this.#allowance = allowance;
-    this.#capacity = freeCapacity(state, definition.namespace, stored.memberLimit);
+    this.#capacity = freeCapacity(state, definition, stored.memberLimit);
     this.shares = sharesOf(definition);
     for (const member of membersOf(state, definition)) {
       if (member.role === 'failover') this.obsolete.set(member.original, member);

@@ -126,12 +126,15 @@ const costOf = ({ member }: Write): number => (member.published ? recordCost(mem
  * Takes the same fraction of each list, and at least one write. Traffic therefore moves evenly from
  * the old shares to the new ones, and a service that gets other instances is never empty.
  */
-function takeShare(lists: readonly (readonly Write[])[], allowance: number): Omit<Plan, 'scale'> {
-  const costs = lists.map((writes) => sum(writes.map(costOf)));
-  const total = sum(costs);
-  if (total <= allowance) return { writes: lists.flat(), isDeferred: false };
-  const writes = lists.flatMap((list, at) => {
-    let remaining = (allowance * (costs[at] ?? 0)) / total;
+function takeShare(all: readonly (readonly Write[])[], allowance: number): Omit<Plan, 'scale'> {
+  const total = sum(all.map((list) => sum(list.map(costOf))));
+  if (total <= allowance) return { writes: all.flat(), isDeferred: false };
+  // Members also leave their former subsets evenly.
+  const lists = all.flatMap((list) => [
+    ...groupBy(list, ({ member }) => member.listing?.subset).values(),
+  ]);
+  const writes = lists.flatMap((list) => {
+    let remaining = (allowance * sum(list.map(costOf))) / total;
     return list.filter((write) => {
       const isTaken = remaining > 0 || write.member.published === undefined;
       remaining -= costOf(write);

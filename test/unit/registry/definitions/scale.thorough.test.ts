@@ -138,12 +138,12 @@ test('1200 services fail over in the revision that takes their instances', () =>
   expect(registry.definitions.used).toBe(0);
 });
 
-test('at the limit, a service gets min_healthy copies, then freed capacity; a namespace its share', () => {
+test('at the limit, each service and namespace gets an equal share, and then freed capacity', () => {
   const { registry, add, define, write, healthy } = fleet(100);
   add('v1', 100, { serviceName: 'west' });
   define({ name: 'first', failover: ['west'] });
   define({ failover: ['west'], minHealthy: 3 });
-  expect([healthy(), registry.definitions.incomplete()]).toEqual([3, ['default/web']]);
+  expect([healthy(), registry.definitions.incomplete()]).toEqual([50, ['default/web']]);
   write(register({ serviceName: 'first' }));
   expect([healthy(), registry.definitions.incomplete()]).toEqual([100, []]);
   add('v1', 80, { namespace: 'bank', serviceName: 'west' });
@@ -201,4 +201,21 @@ test('derived weights neither hide nor evict the other changes in the journal', 
   expect(
     registry.journal.find({ ...query, skipsReweights: true }, Infinity, Infinity),
   ).toHaveLength(1000);
+});
+
+test('a canary gets no extra traffic while a large failover or split ends', () => {
+  const { add, define, write, entries } = fleet();
+  const highestShare = (): number => Math.max(...entries.splice(0).map(({ share }) => share || 0));
+  add('v1', 1600, { serviceName: 'spare' });
+  add('v2', 400, { serviceName: 'spare' });
+  define({ name: 'spare', split: [subset('v2', 1)] });
+  define({ failover: ['spare'] });
+  entries.length = 0;
+  add('w', 1600, { version: 'v1' });
+  expect(highestShare()).toBeLessThan(1.2);
+  add('a', 400, { version: 'v2' });
+  define({ split: [subset('v2', 1)] });
+  entries.length = 0;
+  write(undefine());
+  expect(highestShare()).toBeLessThan(20.5);
 });
