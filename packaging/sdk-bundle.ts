@@ -36,11 +36,28 @@ const requireTracing: Plugin = {
     ),
 };
 
-/** msgpackr is the largest part of the test registry. Rollcall's own code stays readable. */
+/** msgpackr is the largest part of the test registry. */
 const minifyMsgpackr: Plugin = {
   name: 'minify-msgpackr',
   transform: (code, id) =>
     /node_modules.msgpackr/.test(id) ? minifySync(id, code, { module: true }).code : undefined,
+};
+
+/**
+ * The test registry contains the whole state machine, so its local variables get short names. Its
+ * functions and lines stay for stack traces, and the SDK itself stays readable.
+ */
+const shortenTestRegistry: Plugin = {
+  name: 'shorten-test-registry',
+  renderChunk(code, { fileName }) {
+    if (!fileName.endsWith('test-registry.js')) return undefined;
+    const options = {
+      compress: false,
+      mangle: { toplevel: false },
+      codegen: { removeWhitespace: false },
+    };
+    return minifySync(fileName, code, options).code;
+  },
 };
 
 /** Adds the ES module of each entry with its types, and the license of what is bundled. */
@@ -80,7 +97,7 @@ export const sdkBundle: RolldownOptions = {
   external: /^(?!\.|\/|\0|msgpackr|fastest-levenshtein)/,
   resolve: { alias: { 'msgpackr/pack': resolve('node_modules/msgpackr/index.js') } },
   transform: { target: 'es2023' },
-  plugins: [embedProtos, requireTracing, minifyMsgpackr, packageFiles],
+  plugins: [embedProtos, requireTracing, minifyMsgpackr, shortenTestRegistry, packageFiles],
   logLevel: 'warn',
   output: {
     dir: 'dist',
