@@ -63,8 +63,8 @@ class FakeHost implements ProgramHost {
     return false;
   }
 
-  canConnect(): Promise<boolean> {
-    return Promise.resolve(this.listens);
+  probePort(): Promise<'open' | 'closed'> {
+    return Promise.resolve(this.listens ? 'open' : 'closed');
   }
 
   /** Simulates a signal to this process. */

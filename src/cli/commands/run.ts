@@ -25,6 +25,7 @@ interface RunFlags extends ClientFlags, InstanceSourceFlags {
   readonly ifAbsent?: true;
   readonly drainMs: number;
   readonly minDrain: number;
+  readonly portWait?: number;
   readonly stopSignal?: NodeJS.Signals;
   readonly killAfter?: number;
 }
@@ -64,6 +65,11 @@ export function addRun(rootCommand: Command, context: CliContext): void {
       )
         .argParser(duration)
         .default(DRAIN_MS),
+    )
+    .option(
+      '--port-wait <time>',
+      'make the instance healthy after this long even if its port refuses connections (default: never)',
+      duration,
     )
     .option(
       '--min-drain <time>',
@@ -123,7 +129,14 @@ async function run(args: readonly string[], flags: RunFlags, context: CliContext
     const instances = async (): Promise<readonly InstanceSpec[]> =>
       (file ?? host) ? initial : instancesFor(await advertisedHost('::', client));
     const ifAbsent = flags.ifAbsent === true;
-    const service = new ServiceLifecycle({ client, instances, ifAbsent, context, log });
+    const service = new ServiceLifecycle({
+      client,
+      instances,
+      ifAbsent,
+      portWaitMs: flags.portWait,
+      context,
+      log,
+    });
     const { drainMs, minDrain: minDrainMs, stopSignal, killAfter: killAfterMs } = flags;
     const options = { drainMs, minDrainMs, stopSignal, killAfterMs };
     return new Supervisor(service, options, context, log).run(args);

@@ -9,6 +9,7 @@ import { CommandFailed } from '../context.ts';
 import { isInForeground } from './process-table.ts';
 import { ProcessTree } from './process-tree.ts';
 import {
+  type PortState,
   STOP_SIGNALS,
   isStopSignal,
   FORWARDED_SIGNALS,
@@ -17,6 +18,7 @@ import {
   type RunningProgram,
 } from './program-host.ts';
 import { startWatchdog } from './watchdog.ts';
+import { isClosedLocally } from './closed-port.ts';
 
 /** Shell exit codes for a program that is missing or not executable. */
 const NOT_FOUND = 127;
@@ -29,7 +31,7 @@ export const processHost: ProgramHost = {
     for (const signal of [...STOP_SIGNALS, ...FORWARDED_SIGNALS])
       process.on(signal, () => listener(signal));
   },
-  canConnect,
+  probePort,
   isInForeground,
 };
 
@@ -126,7 +128,7 @@ const findProgram = (file: string): string | undefined =>
  * Probes a TCP port. Closes with a FIN and reads whatever the server sends, because a TCP reset
  * would crash some servers.
  */
-function canConnect(host: string, port: number): Promise<boolean> {
+function probePort(host: string, port: number): Promise<PortState> {
   const socket = connect({ host, port });
   const timeout = setTimeout(() => socket.destroy(), CONNECT_TIMEOUT_MS).unref();
   return new Promise((resolve) => {
@@ -135,12 +137,12 @@ function canConnect(host: string, port: number): Promise<boolean> {
       timeout.refresh();
       if (isAccepted) socket.resume().unref().end();
       else socket.destroy();
-      resolve(isAccepted);
+      resolve(isAccepted ? 'open' : 'closed');
     });
-    socket.on('error', () => undefined);
+    socket.on('error', (error) => resolve(isClosedLocally(error, port) ? 'closed' : 'unknown'));
     socket.once('close', () => {
       clearTimeout(timeout);
-      resolve(false);
+      resolve('unknown');
     });
   });
 }

@@ -34,6 +34,8 @@ export interface ProgramEvents {
   readonly warn?: (line: string) => void;
 }
 
+export type PortState = 'open' | 'closed' | 'unknown';
+
 export interface ProgramHost {
   /**
    * Starts a program that inherits the standard streams. The program is killed if this process
@@ -47,6 +49,9 @@ export interface ProgramHost {
    * this process.
    */
   onSignal(listener: (signal: HandledSignal) => void): void;
-  /** True if the address accepts TCP connections. */
-  canConnect(host: string, port: number): Promise<boolean>;
+  /**
+   * `closed`: an address of this host refuses connections. `unknown`: the result says nothing about
+   * the program, as with a firewall, address translation or a UDP port.
+   */
+  probePort(host: string, port: number): Promise<PortState>;
 }

@@ -12,12 +12,15 @@ import { newRequestId } from '../options/client-options.ts';
 import type { CliContext } from '../context.ts';
 import { pendingText } from '../options/drain-option.ts';
 import { printable } from '../../lib/printable.ts';
+import type { PortState } from './program-host.ts';
 
 export interface ServiceOptions {
   readonly client: RegistryClient;
   /** Rejects with a ClientError while the registry is unavailable. */
   readonly instances: () => Promise<readonly InstanceSpec[]>;
   readonly ifAbsent: boolean;
+  /** The time after which a closed port no longer keeps an instance `starting`. Default: never. */
+  readonly portWaitMs: number | undefined;
   readonly context: CliContext;
   /** Logs a message from this command, as opposed to the program. */
   readonly log: (line: string) => void;
@@ -40,8 +43,8 @@ export interface DeregisterOptions {
 }
 
 /**
- * How long to wait for the program to accept connections. It is then registered anyway: its port
- * may be reachable only from other hosts.
+ * How long to wait for the program to accept connections. It is then registered anyway: as
+ * `starting` if its port is closed, and otherwise as serving, since other hosts may reach the port.
  */
 const PORT_WAIT_MS = 30_000;
 const POLL_MS = 100;
@@ -118,13 +121,48 @@ export class ServiceLifecycle {
     const { log } = this.#options;
     const stop = this.#stop.signal;
     const instances = await this.#instances();
-    for (const instance of instances) await this.#waitForPort(instance);
+    const {
+      context: { runtime },
+      portWaitMs = Infinity,
+    } = this.#options;
+    const startMs = runtime.now();
+    const closed: InstanceSpec[] = [];
+    for (const instance of instances) {
+      const state = await this.#waitForPort(instance, startMs + Math.min(PORT_WAIT_MS, portWaitMs));
+      if (state === 'open') continue;
+      const isStarting = state === 'closed' && portWaitMs > PORT_WAIT_MS && wouldServe(instance);
+      if (isStarting) closed.push(instance);
+      log(
+        `${describe(instance)} is not accepting connections; ${isStarting ? 'it stays starting until it does: limit the wait with --port-wait' : 'registering it anyway'}`,
+      );
+    }
     if (stop.aborted) return;
     this.#mayBeRegistered = true;
-    const registered = await this.#registrar.register(instances, stop);
+    const initial = instances.map(
+      (one): InstanceSpec => (closed.includes(one) ? { ...one, lifecycle: 'STARTING' } : one),
+    );
+    const registered = await this.#registrar.register(initial, stop);
     if (registered === undefined) return;
     log(`registered ${instances.map(describe).join(', ')}`);
-    await this.#registrar.renew(stop);
+    await Promise.all([
+      this.#registrar.renew(stop),
+      ...closed.map((one) => this.#serveOnceOpen(one, startMs + portWaitMs)),
+    ]);
+  }
+
+  async #serveOnceOpen(instance: InstanceSpec, untilMs: number): Promise<void> {
+    const {
+      context: { runtime },
+      log,
+    } = this.#options;
+    const stop = this.#stop.signal;
+    let state: PortState = 'closed';
+    while (state === 'closed' && runtime.now() < untilMs) {
+      state = await this.#waitForPort(instance, Math.min(untilMs, runtime.now() + PORT_WAIT_MS));
+    }
+    if (stop.aborted) return;
+    await this.#registrar.setLifecycle(instance, 'SERVING', stop);
+    log(`${describe(instance)} is serving`);
   }
 
   /** Returns no instances if stopped before the local address could be determined. */
@@ -144,21 +182,21 @@ export class ServiceLifecycle {
   }
 
   /**
-   * Waits until the instance accepts connections. Skipped if it has health checks, which are more
-   * accurate.
+   * Waits until the instance accepts connections, and returns the port's last state. Returns `open`
+   * when stopped, and if the instance has health checks, which are more accurate.
    */
-  async #waitForPort(instance: InstanceSpec): Promise<void> {
-    const { host = '', port = 0, checks = [] } = instance;
-    const { context, log } = this.#options;
+  async #waitForPort(
+    { host = '', port = 0, checks = [] }: InstanceSpec,
+    untilMs: number,
+  ): Promise<PortState> {
+    const { context } = this.#options;
     const stop = this.#stop.signal;
-    const untilMs = context.runtime.now() + PORT_WAIT_MS;
     while (checks.length === 0 && !stop.aborted) {
-      if (await context.host.canConnect(host, port)) return;
-      if (context.runtime.now() >= untilMs) {
-        return log(`${describe(instance)} is not accepting connections; registering it anyway`);
-      }
+      const state = await context.host.probePort(host, port);
+      if (state === 'open' || context.runtime.now() >= untilMs) return state;
       await context.runtime.sleep(POLL_MS, stop);
     }
+    return 'open';
   }
 
   #report(event: RegistrarEvent): void {
@@ -189,6 +227,10 @@ export class ServiceLifecycle {
     }
   }
 }
+
+/** False for an instance without a port, or one that is registered out of rotation. */
+const wouldServe = ({ port, lifecycle, status }: InstanceSpec): boolean =>
+  Boolean(port) && ![lifecycle, status].some((one) => one === 'STARTING' || one === 'DRAINING');
 
 const idOf = ({ instance }: { readonly instance: InstanceSpec }): string =>
   printable(instance.instance_id);

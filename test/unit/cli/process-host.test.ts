@@ -1,4 +1,5 @@
 // The process host of `rollcall run`, with real processes: startup, exit codes and signals.
+import { createSocket } from 'node:dgram';
 import { once } from 'node:events';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { type AddressInfo, createServer, type Socket } from 'node:net';
@@ -92,18 +93,22 @@ test('a port accepts connections only while a server listens', async () => {
   const server = createServer();
   const [port = 0] = await freePorts(1);
   await once(server.listen(port, '127.0.0.1'), 'listening');
-  expect(await processHost.canConnect('127.0.0.1', port)).toBe(true);
+  expect(await processHost.probePort('127.0.0.1', port)).toBe('open');
   await new Promise((resolve) => server.close(resolve));
-  expect(await processHost.canConnect('127.0.0.1', port)).toBe(false);
+  expect(await processHost.probePort('127.0.0.1', port)).toBe('closed');
+  if (process.platform !== 'linux') return;
+  await using udp = createSocket('udp4');
+  await new Promise<void>((resolve) => udp.bind(port, '127.0.0.1', resolve));
+  expect(await processHost.probePort('127.0.0.1', port)).toBe('unknown');
 });
 
 test('the probe of a port does not reset a server that sends first', async () => {
   const server = createServer({ allowHalfOpen: true }).listen(0, '127.0.0.1');
   await once(server, 'listening');
-  const probe = processHost.canConnect('127.0.0.1', (server.address() as AddressInfo).port);
+  const probe = processHost.probePort('127.0.0.1', (server.address() as AddressInfo).port);
   const [socket] = (await once(server, 'connection')) as [Socket];
   // Too much for the socket buffers, so it is written only if the probe reads it.
   socket.resume().end(Buffer.alloc(8 << 20));
-  expect([await once(socket, 'close'), await probe]).toEqual([[false], true]);
+  expect([await once(socket, 'close'), await probe]).toEqual([[false], 'open']);
   server.close();
 });

@@ -168,6 +168,30 @@ describe('rollcall run', () => {
     expect(run.context.err.at(-1)).toBe('rollcall: --zone: 200 bytes, limit 128');
   });
 
+  test.for([
+    ['late', ''],
+    ['limited', '--port-wait 10m'],
+  ] as const)('keeps a program starting while its port is closed: %s', async ([id, flags]) => {
+    const run = new Run(id, flags);
+    let skippedMs = 0;
+    Object.assign(run.context, {
+      runtime: { ...systemRuntime, now: () => systemRuntime.now() + skippedMs },
+    });
+    let state: 'open' | 'closed' = 'closed';
+    run.host.probePort = () => {
+      skippedMs ||= 50_000;
+      return Promise.resolve(state);
+    };
+    await run.logged(`registered ${id}`);
+    expect(registered(id)?.status).toBe('starting');
+    if (flags === '') state = 'open';
+    else skippedMs = 600_000;
+    await run.logged('is serving');
+    expect(registered(id)?.status).toBe('healthy');
+    run.host.end(0);
+    await run.exitCode;
+  });
+
   test('registers nothing before the program accepts connections', async () => {
     const run = new Run('slow');
     run.host.listens = false;
