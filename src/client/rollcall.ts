@@ -29,12 +29,13 @@ import { WatchStreams } from './discovery/watch-streams.ts';
 import { type Logger, createEventEmitter } from './core/events.ts';
 import type { RegistryApi } from './core/registry-api.ts';
 import { isServiceName, validNamespace, validService } from './core/names.ts';
-import { checkOptions, warnUnknownOptions } from './core/option-names.ts';
+import { checkOptions, warnInvalidOption, warnUnknownOptions } from './core/option-names.ts';
 import { Outage } from './core/outage.ts';
 import type { OwnInstance } from './registration/own-instance.ts';
 import { Provider, type RegisterOptions } from './registration/provider.ts';
 import type { OtherServer } from './registration/server-address.ts';
 import { ClientError } from './core/client-error.ts';
+import { POLICY_LIMITS } from '../model/call-policy.ts';
 
 export interface ExplainOptions extends AskOptions {
   /** Default: the client's namespace. */
@@ -68,6 +69,8 @@ const SERVICE_OPTIONS = {
   port: true,
   zone: true,
   protocol: true,
+  timeoutMs: true,
+  maxAttempts: true,
   policy: true,
   affinity: true,
 } as const;
@@ -206,14 +209,36 @@ export class Rollcall {
     const { namespace = this.#namespace, tags = [], port, zone, protocol = 'http' } = options;
     const policy = parsePolicyName(options.policy ?? 'balanced');
     const affinity = parseAffinity(options.affinity);
-    const key = JSON.stringify([namespace, name, tags, port, zone, protocol, policy, affinity]);
+    const limits = {
+      timeoutMs: limitOption('timeoutMs', options.timeoutMs, POLICY_LIMITS.timeout_ms),
+      maxAttempts: limitOption('maxAttempts', options.maxAttempts, POLICY_LIMITS.max_attempts),
+    };
+    const key = JSON.stringify([
+      namespace,
+      name,
+      limits,
+      tags,
+      port,
+      zone,
+      protocol,
+      policy,
+      affinity,
+    ]);
     const known = this.#services.get(key);
     if (known !== undefined) return known;
     const watched = this.#streams.service(validNamespace(namespace), validService(name));
     this.#cache?.add(watched);
     const { runtime } = this.#api;
     const view = new FilteredView(watched, { tags, port }, runtime);
-    const caller = new ServiceCaller({ view, runtime, policy, affinity, zone, protocol });
+    const caller = new ServiceCaller({
+      view,
+      runtime,
+      policy,
+      affinity,
+      zone,
+      protocol,
+      ...limits,
+    });
     const parts = { view, caller, api: this.#api, tags, closed: this.#closed.signal };
     const entry = { service: new Service(parts), caller };
     this.#services.set(key, entry);
@@ -255,4 +280,11 @@ export class Rollcall {
   [Symbol.asyncDispose](): Promise<void> {
     return this.close();
   }
+}
+
+/** Only warns of an invalid value, because `httpAgent` and `grpc` used to ignore these options. */
+function limitOption(name: string, value: number | undefined, max: number): number | undefined {
+  if (value === undefined || (Number.isInteger(value) && value >= 0 && value <= max)) return value;
+  warnInvalidOption(`${name}: must be an integer from 0 to ${max}`);
+  return undefined;
 }

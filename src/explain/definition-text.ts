@@ -3,6 +3,7 @@ import { parseCopyId } from '../model/copy-id.ts';
 import { printable } from '../lib/printable.ts';
 import {
   type PortMapFields,
+  policyText,
   portText,
   type SelectorFields,
   selectorText,
@@ -42,7 +43,7 @@ export function definitionText(
 ): string {
   const found = table.get(namespace, serviceName);
   if (found === undefined) return '';
-  const { selector, split, failover, minHealthy } = found.definition;
+  const { selector, split, failover, minHealthy, callPolicy } = found.definition;
   const status = table.status(namespace, serviceName);
   const { activeFailover, splitHealthy, updatedBy } = status;
   const subsets = split.map((subset) => ({ ...subset, selector: selectorFields(subset.selector) }));
@@ -59,6 +60,7 @@ export function definitionText(
     activeFailover.length === 0 &&
       failover.length > 0 &&
       `It fails over to ${failover.join(', then ')} when ${threshold}.`,
+    callPolicy && `Its call policy is: ${policyText(callPolicy)}.`,
     status.incomplete && 'A limit was reached, so some instances were not copied or reweighted.',
   ];
   return printable(sentences.filter((sentence) => typeof sentence === 'string').join(' '));
@@ -69,13 +71,14 @@ const MAX_CHANGE_LENGTH = 300;
 /** Describes a change to a definition by listing all of its rules after the change. */
 export function definitionChangeText({ definition, version, isDeleted }: DefinitionChange): string {
   if (isDeleted) return `definition ${version} removed`;
-  const { selector, ports, split, failover, minHealthy } = definition;
+  const { selector, ports, split, failover, minHealthy, callPolicy } = definition;
   const rules = [
     selector && `selects ${selectedText(selector)}`,
     split.length > 0 &&
       `split ${split.map((one) => `${one.percent}% to ${selectedText(one.selector)}`).join(', ')}`,
     failover.length > 0 && `failover to ${failover.join(', ')} (min_healthy ${minHealthy})`,
     ports.length > 0 && `ports ${ports.map(portFields).map(portText).join(', ')}`,
+    callPolicy && `call policy ${policyText(callPolicy)}`,
   ].filter((rule) => typeof rule === 'string');
   const text = printable(`definition ${version}: ${rules.join('; ') || 'no rules'}`);
   return text.length > MAX_CHANGE_LENGTH

@@ -20,6 +20,9 @@ import {
 import { type MappingSpec, matchFields, readFields } from './named-fields.ts';
 import { isRawMap, type RawValue } from './raw-value.ts';
 import { parseWholeNumber } from '../model/values/whole-number.ts';
+import type { CallPolicy } from '../schema/gen/rollcall/v1/CallPolicy.ts';
+import { POLICY_LIMITS } from '../model/call-policy.ts';
+import { readMilliseconds } from '../model/values/duration.ts';
 
 export const pathTo = (path: string, key: string): string => (path === '' ? key : `${path}.${key}`);
 
@@ -110,6 +113,19 @@ const readSubset = messageReader<Subset>({
   example: '{selector: {version: v2}, percent: 10}',
 });
 
+const readCallPolicy = messageReader<CallPolicy>({
+  readers: {
+    protocol: reader({ type: 'string' }, (path, value) => readName(path, value).toLowerCase()),
+    timeout_ms: readMilliseconds,
+    max_attempts: integerReader(0, POLICY_LIMITS.max_attempts),
+    ejection_failures: integerReader(0, POLICY_LIMITS.ejection_failures),
+    ejection_ms: readMilliseconds,
+  },
+  suggestions: { retries: 'max_attempts', attempts: 'max_attempts' },
+  unknownHint: 'valid fields: protocol, timeout_ms, max_attempts, ejection_failures, ejection_ms',
+  example: '{timeout_ms: 2s, max_attempts: 3}',
+});
+
 /**
  * Reads a definition. Its name is optional, because an HTTP request has it in the path. Throws
  * InputError.
@@ -123,13 +139,20 @@ export const readDefinition = messageReader<Definition>({
     split: listOf(readSubset),
     failover: readNames,
     min_healthy: integerReader(0, 2 ** 32 - 1),
+    call_policy: readCallPolicy,
     version: readVersion,
     // Set by the registry, and so present in exported definitions.
     status: reader({ type: 'object' }, () => undefined),
   },
-  suggestions: { service: 'name', service_name: 'name', subsets: 'split', select: 'selector' },
+  suggestions: {
+    service: 'name',
+    service_name: 'name',
+    subsets: 'split',
+    select: 'selector',
+    policy: 'call_policy',
+  },
   unknownHint:
-    'valid fields: namespace, name, selector, ports, split, failover, min_healthy, version',
+    'valid fields: namespace, name, selector, ports, split, failover, min_healthy, call_policy, version',
   example: '{name: payment, selector: {metadata: {app: payment}}}',
 });
 

@@ -1,5 +1,7 @@
 // Formats the rules of a service definition, given in the shape that the API returns. Shared by the
 // CLI, the console, Explain and History.
+import { type CallPolicy, DEFAULT_EJECTION_MS } from './call-policy.ts';
+import { plural } from '../lib/plural.ts';
 
 export interface SelectorFields {
   readonly services: readonly string[];
@@ -69,3 +71,23 @@ export function splitShares(
   if (rest === 0 && others === 0) return shares;
   return [...shares, { subset: 'others', percent: rest, state: `${others} healthy` }];
 }
+
+const exactDuration = (ms: number): string => (ms % 1000 === 0 ? `${ms / 1000}s` : `${ms}ms`);
+
+/** For example `grpc, timeout 2s, at most 3 attempts`. '' if the policy sets nothing. */
+export const policyText = ({
+  protocol,
+  timeoutMs,
+  maxAttempts,
+  ejectionFailures,
+  ejectionMs,
+}: CallPolicy): string =>
+  [
+    protocol,
+    timeoutMs && `timeout ${exactDuration(timeoutMs)}`,
+    maxAttempts && `at most ${plural(maxAttempts, 'attempt')}`,
+    ejectionFailures &&
+      `ejection for ${exactDuration(ejectionMs || DEFAULT_EJECTION_MS)} after ${plural(ejectionFailures, 'failure')}`,
+  ]
+    .filter(Boolean)
+    .join(', ');

@@ -12,6 +12,7 @@ import type {
   Selector,
   View,
 } from '../registry/index.ts';
+import type { CallPolicy } from '../model/call-policy.ts';
 
 /** A change as a watcher with one selector sees it: an instance that stops matching is removed. */
 export type ProjectedChange =
@@ -41,6 +42,8 @@ export interface WatchMessage<Change = EncodedChange> {
   readonly ageMs: number;
   /** The log index of the cluster's membership. */
   readonly membershipIndex: number;
+  /** See WatchResponse.call_policies. */
+  readonly callPolicies?: readonly { readonly serviceName: string; readonly policy: CallPolicy }[];
   /** Encoded by WatchFormat.encodeChange, in order. */
   readonly changes: readonly Change[];
 }
@@ -146,6 +149,11 @@ export interface Subscription {
 export interface WatchHub {
   /** Reports each change after the current revision that is in the scope and visible in its view. */
   subscribe(scope: ServiceScope, subscriber: Subscriber): Subscription;
+  /**
+   * Calls the listener within a second after any service definition has changed, which need not
+   * change an instance. Returns the unsubscribe function.
+   */
+  onDefinitionChange(listener: () => void): () => void;
   /**
    * Throws RegistryError: resourceExhausted at the watch limit (default 10 000), invalidArgument
    * for a token that is malformed or belongs to another selector.

@@ -61,6 +61,7 @@ export class Exchange {
   /** The socket whose pending writes the exchange is waiting for. */
   #flushing: Socket | undefined;
   #halfCloseTimer: NodeJS.Timeout | undefined;
+  #callTimer: NodeJS.Timeout | undefined;
 
   constructor(client: Downstream, request: Message, head: RequestHead, parts: AttemptsParts) {
     this.#client = client;
@@ -98,6 +99,7 @@ export class Exchange {
     if (attempts.failure !== undefined && this.#phase === 'awaiting-response') {
       this.#respondWithFailure(attempts.failure.error);
     }
+    this.#updateCallTimer();
     switch (this.#phase) {
       case 'awaiting-response':
       case 'relaying':
@@ -113,6 +115,7 @@ export class Exchange {
 
   /** Releases everything that the exchange still holds. */
   cancel(): void {
+    clearTimeout(this.#callTimer);
     clearTimeout(this.#halfCloseTimer);
     this.#attempts.cancel();
   }
@@ -121,19 +124,31 @@ export class Exchange {
    * Handles the inactivity timeout. Returns false if the response has begun, so that no error
    * response is possible.
    */
-  timeOut(): boolean {
+  timeOut(limit = '--inactivity-ms'): boolean {
     if (this.#phase !== 'awaiting-response') return false;
     const waitsForInstance =
       this.#request.isComplete || this.isBackpressured || this.#isBodyWithheld;
     if (waitsForInstance) {
-      const error = new Error('the instance did not respond within --inactivity-ms');
+      const error = new Error(`the instance did not respond within ${limit}`);
       this.#attempts.picked?.fail(error);
       this.#attempts.finish();
       this.#parts.route.recordFailure(error);
       this.#respond(504, error.message);
-    } else this.#respond(408, 'the request body stalled for longer than --inactivity-ms');
+    } else this.#respond(408, `the request body stalled for longer than ${limit}`);
     this.cancel();
     return true;
+  }
+
+  /** The call's timeout runs until the response is complete or the connection becomes a tunnel. */
+  #updateCallTimer(): void {
+    if (this.#phase !== 'awaiting-response' && this.#phase !== 'relaying')
+      return clearTimeout(this.#callTimer);
+    const { timeoutMs } = this.#parts.route.balancer;
+    if (timeoutMs === 0) return;
+    this.#callTimer ??= setTimeout(() => {
+      if (!this.timeOut(`the call timeout of ${timeoutMs} ms`)) this.#phase = 'broken';
+      this.#client.advance();
+    }, timeoutMs);
   }
 
   get #isRetryable(): boolean {

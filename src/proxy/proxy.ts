@@ -9,6 +9,7 @@ import { HttpServer } from './http-server.ts';
 import { Listener } from './listener.ts';
 import { Route } from './route.ts';
 import { type ServerParts, tcpServer } from './tcp-server.ts';
+import { PolicyServer } from './policy-server.ts';
 
 export interface ProxyOptions extends Pick<ServerParts, 'inactivityMs' | 'reuse'> {
   /** The registry client. The proxy does not close it. */
@@ -20,8 +21,14 @@ export interface ProxyOptions extends Pick<ServerParts, 'inactivityMs' | 'reuse'
   /** How long one instance may take to accept a connection. */
   readonly connectMs: number;
   readonly maxConnections: number;
-  /** If true, parses HTTP and balances each request. Otherwise balances each connection. */
-  readonly http: boolean;
+  /**
+   * If true, parses HTTP and balances each request. If false, balances each connection. If
+   * undefined, the protocol in the service's call policy decides.
+   */
+  readonly http: boolean | undefined;
+  /** Override the services' call policies. */
+  readonly callTimeoutMs?: number | undefined;
+  readonly maxAttempts?: number | undefined;
   /** Session affinity. Without `http`, only `source` applies. */
   readonly affinity?: Affinity | undefined;
   readonly emit: EmitEvent;
@@ -60,6 +67,8 @@ export class Proxy {
     const lbOptions = {
       namespace,
       policy,
+      timeoutMs: this.#options.callTimeoutMs,
+      maxAttempts: this.#options.maxAttempts,
       ...(zone && { zone }),
       ...(port && { port }),
       ...affinityOption(affinity),
@@ -110,6 +119,10 @@ export class Proxy {
   #serverFor(route: Route): Server {
     const { http, runtime } = this.#options;
     const parts = { ...this.#options, connections: this.#connections };
-    return http ? new HttpServer(route, parts, () => runtime.now()) : tcpServer(route, parts);
+    const createHttp = (): Server => new HttpServer(route, parts, () => runtime.now());
+    if (http === true) return createHttp();
+    const tcp = tcpServer(route, parts);
+    // The policy states only the main port's protocol.
+    return http === false || route.name.port ? tcp : new PolicyServer(route, tcp, createHttp);
   }
 }

@@ -19,10 +19,16 @@ export interface ServerParts {
   readonly reuse?: Reuse | undefined;
 }
 
+/** The client's data waits in the kernel until an instance is connected. */
+export const TCP_OPTIONS = {
+  allowHalfOpen: true,
+  pauseOnConnect: true,
+  noDelay: true,
+  ...KEEP_ALIVE,
+};
+
 export function tcpServer(route: Route, parts: ServerParts): Server {
-  // The client's data waits in the kernel until an instance is connected.
-  const options = { allowHalfOpen: true, pauseOnConnect: true, noDelay: true, ...KEEP_ALIVE };
-  return createServer(options, (socket) => {
+  return createServer(TCP_OPTIONS, (socket) => {
     if (parts.connections.admit(socket)) void forward(socket, route, parts);
   });
 }

@@ -12,7 +12,7 @@ import { levelOfCheck } from '../model/instance/stored-check.ts';
 /** The level of a new cluster, and of versions that predate levels. */
 export const FIRST_LEVEL = 1;
 /** The highest level that this version supports. */
-export const NEWEST_LEVEL = 16;
+export const NEWEST_LEVEL = 17;
 /** From this level on, commands carry the client's address and changes are journaled. */
 export const JOURNAL_LEVEL = 5;
 
@@ -54,6 +54,9 @@ export const CONDITION_LEVEL = 15;
 
 /** From this level on, an entry limits its work on definitions, and follow-up entries do the rest. */
 export const FOLLOW_UP_LEVEL = 16;
+
+/** From this level on, a service definition can have a call policy. */
+export const CALL_POLICY_LEVEL = 17;
 
 /** From this level on, grants exist and a command carries the grant that requested it. */
 export const GRANTS_LEVEL = 6;

@@ -252,6 +252,8 @@ export interface DeleteDefinition {
   readonly name: string;
   /** Delete only if this version is current. */
   readonly ifVersion?: number;
+  /** Only with `ifVersion`, which otherwise leaves the call policy in place. */
+  readonly withCallPolicy?: true;
 }
 export type CommandBody =
   | Register

@@ -11,6 +11,7 @@ export {
 export {
   summarizeBody,
   AGENT_EXPIRY_LEVEL,
+  CALL_POLICY_LEVEL,
   DEFINITIONS_LEVEL,
   FOLLOW_UP_LEVEL,
   FIRST_LEVEL,
@@ -52,6 +53,7 @@ export {
   type DefinitionStatus,
   type PortMap,
   type Subset,
+  withEffectivePolicy,
 } from './definitions/definition.ts';
 export { maxDefinitions } from './definitions/defined-services.ts';
 export { MAX_MEMBERS_PER_DEFINITION } from './definitions/legacy/members.ts';

@@ -118,6 +118,7 @@ async function listenerContext(
     limits: config.limits,
     version: softwareVersion(),
     allowRemoteAdmin: config.allowRemoteAdmin,
+    dnsZone: config.dnsZone,
     admitsCertifiedNodes: config.autopilot !== undefined,
     secrets: { random: randomBytes, bootstrapSecret: () => readSecretFile(config.dataDir) },
     connections: new ConnectionLimit(connections, () => node.registry.grants.enabled),

@@ -14,6 +14,7 @@ const TYPES = {
   eds: 'envoy.config.endpoint.v3.ClusterLoadAssignment',
   lds: 'envoy.config.listener.v3.Listener',
   rds: 'envoy.config.route.v3.RouteConfiguration',
+  sds: 'envoy.extensions.transport_sockets.tls.v3.Secret',
 } as const;
 type Type = keyof typeof TYPES;
 
@@ -59,6 +60,7 @@ export interface AdsResponse {
   readonly version: string;
   readonly nonce: string;
   readonly sizeBytes: number;
+  readonly resources: readonly object[];
   readonly names: readonly string[];
   /** By cluster: `address port locality-weight/endpoint-weight`, sorted, then `drop PERCENT`. */
   readonly endpoints: Readonly<Record<string, readonly string[]>>;
@@ -159,6 +161,7 @@ export class AdsClient implements Disposable {
       version: versionInfo,
       nonce,
       sizeBytes: bytes.length,
+      resources,
       names: resources.map(nameOf).toSorted(),
       endpoints: Object.fromEntries(resources.map((one) => [nameOf(one), describeEndpoints(one)])),
     };

@@ -6,10 +6,12 @@ import { frameParts } from '../../net/grpc/message-reader.ts';
 import { withValidText } from '../../registry/index.ts';
 import { putVarint, varintSize } from './encode.ts';
 import { bytesTag, varintTag } from './wire-reader.ts';
+import { encoderOf } from './response-encoder.ts';
 
 const PUT = 1;
 const REMOVE = 2;
 const CHANGES = bytesTag(5);
+const encodePolicy = encoderOf('ServiceCallPolicy');
 
 /**
  * Encodes a Change with its WatchResponse tag and length, so that messages are assembled by
@@ -52,6 +54,7 @@ function encodeMessage(message: WatchMessage<Uint8Array>): Uint8Array {
   if (message.more) head.uint32(varintTag(4)).bool(true);
   head.uint32(varintTag(6)).uint32(message.ageMs);
   head.uint32(varintTag(7)).uint64(message.membershipIndex);
+  for (const one of message.callPolicies ?? []) head.uint32(bytesTag(8)).bytes(encodePolicy(one));
   return frameParts([head.finish(), ...message.changes]);
 }
 

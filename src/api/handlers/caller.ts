@@ -20,6 +20,8 @@ export interface CallContext {
   readonly allowRemoteAdmin: boolean;
   /** Lets a node join under the name in its node certificate, without `member add`. */
   readonly admitsCertifiedNodes?: boolean;
+  /** The domain of the DNS names that xDS clients may use as targets. Default: any. */
+  readonly dnsZone?: string | undefined;
   readonly secrets: Secrets;
   /** Collects the settings and metrics of the server process, if the node runs in one. */
   readonly diagnostics?: () => Promise<MessageOf<'DiagnosticsResponse'>>;

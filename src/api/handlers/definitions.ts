@@ -5,6 +5,7 @@ import { decodePageToken, encodePageToken } from '../../ports/page-token.ts';
 import { digestOf } from '../../ports/watch-token.ts';
 import {
   type ApplyResult,
+  CALL_POLICY_LEVEL,
   canSee,
   DEFINITIONS_LEVEL,
   type DefinitionStatus,
@@ -15,6 +16,7 @@ import {
   type PutDefinition,
   type Selector,
   type VersionedDefinition,
+  withEffectivePolicy,
 } from '../../registry/index.ts';
 import type { MessageOf } from '../../schema/messages.ts';
 import {
@@ -64,12 +66,12 @@ export async function putDefinition(
     ? (await authorizeRead(context, readOptions(parseCurrentRead(defaultRead), caller), caller))
         .principal
     : await resolvePrincipal(context, caller);
-  if (dryRun && node.registry.level < DEFINITIONS_LEVEL) {
+  const [level, feature] = definition.callPolicy
+    ? [CALL_POLICY_LEVEL, 'call policies']
+    : [DEFINITIONS_LEVEL, 'service definitions'];
+  if (dryRun && node.registry.level < level) {
     const reasons = node.status().commandLevelAwaits.join('; ') || 'retry shortly';
-    throw new RegistryError(
-      'unimplemented',
-      `not every node supports service definitions: ${reasons}`,
-    );
+    throw new RegistryError('unimplemented', `not every node supports ${feature}: ${reasons}`);
   }
   const scan = await node.slicer.run(
     node.registry.definitions.scan(
@@ -94,7 +96,12 @@ export async function putDefinition(
   const { revision, version, status } = dryRun
     ? throwIfRejected(node.registry.definitions.preview(command, author), principal, context)
     : await write(context, command, requestId, caller);
-  return response(revision, { definition, version }, status);
+  const existing = node.registry.definitions.get(definition.namespace, definition.name)?.definition;
+  return response(
+    revision,
+    { definition: withEffectivePolicy(definition, existing), version },
+    status,
+  );
 }
 
 export async function deleteDefinition(
@@ -108,11 +115,14 @@ export async function deleteDefinition(
     kind: 'deleteDefinition',
     ...target,
     ...(input.version > 0 && { ifVersion: input.version }),
+    ...(input.version > 0 && input.withCallPolicy && { withCallPolicy: true as const }),
   } as const;
   const { revision, version, status } = await write(context, command, input.requestId, caller);
   const empty = { selector: undefined, ports: [], split: [], failover: [], minHealthy: 0 };
   const definition =
-    version === 0 ? undefined : { ...target, ...empty, version, status: undefined };
+    version === 0
+      ? undefined
+      : { ...target, ...empty, version, status: undefined, callPolicy: undefined };
   return { revision, definition, healthy: status.healthy, total: status.total };
 }
 
@@ -282,6 +292,7 @@ const definitionMessage = (
   status: DefinitionStatus,
 ): MessageOf<'Definition'> => ({
   ...definition,
+  callPolicy: definition.callPolicy,
   selector: definition.selector && selectorMessage(definition.selector),
   split: definition.split.map(({ selector, percent }) => ({
     selector: selectorMessage(selector),

@@ -4,6 +4,7 @@
 import type { ProjectedChange, WatchFormat, WatchMessage } from '../../ports/watch-hub.ts';
 import { jsonText } from '../../lib/json-text.ts';
 import { encodeIdentity, encodeInstance } from './encode.ts';
+import { policyFields } from '../../model/call-policy.ts';
 
 function encodeChange(change: ProjectedChange): string {
   const instance =
@@ -17,7 +18,11 @@ function encodeChange(change: ProjectedChange): string {
 function encodeMessage(message: WatchMessage<string>): Buffer {
   const { revision, resumeToken, reset, more, changes, ageMs, membershipIndex } = message;
   const event = reset ? 'reset' : changes.length > 0 ? 'change' : 'progress';
-  const data = `{"revision":"${revision}","resume_token":"${resumeToken}","reset":${reset},"more":${more},"changes":[${changes.join(',')}],"age_ms":${ageMs},"membership_index":"${membershipIndex}"}`;
+  const policies = (message.callPolicies ?? []).map(({ serviceName, policy }) => ({
+    service_name: serviceName,
+    policy: policyFields(policy),
+  }));
+  const data = `{"revision":"${revision}","resume_token":"${resumeToken}","reset":${reset},"more":${more},"changes":[${changes.join(',')}],"age_ms":${ageMs},"membership_index":"${membershipIndex}","call_policies":${JSON.stringify(policies)}}`;
   return Buffer.from(`event: ${event}\nid: ${resumeToken}\ndata: ${data}\n\n`);
 }
 

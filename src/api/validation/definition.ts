@@ -11,6 +11,12 @@ import type { ApiLimits } from './limits.ts';
 import { parseSelector } from './request.ts';
 import type { InputOf, SelectorInput } from './request-types.ts';
 import { checkCount, checkLabel, checkPort, parseNamespace } from '../../model/values/text.ts';
+import {
+  type CallPolicy,
+  POLICY_LIMITS,
+  policyFields,
+  PROTOCOLS,
+} from '../../model/call-policy.ts';
 
 export const MAX_PORT_MAPS = 64;
 export const MAX_SUBSETS = 8;
@@ -41,6 +47,7 @@ export function parseDefinition(input: DefinitionInput, limits: ApiLimits): Defi
     split: parseSplit(input.split, scope),
     failover: parseFailover(input.failover, scope),
     minHealthy: minHealthy || 1,
+    ...(input.callPolicy && { callPolicy: parseCallPolicy(input.callPolicy) }),
   };
   checkCount('definition', encodeDefinition(definition).length, 'bytes', MAX_BYTES);
   return definition;
@@ -126,4 +133,19 @@ function parseFailover(services: readonly string[], { name, limits }: Scope): re
     if (services.indexOf(service) < position) throw invalidArgument(field, 'appears twice');
   }
   return services;
+}
+
+function parseCallPolicy(policy: CallPolicy): CallPolicy {
+  const path = 'definition.call_policy';
+  if (!['', ...PROTOCOLS].includes(policy.protocol)) {
+    throw invalidArgument(`${path}.protocol`, `is not one of ${PROTOCOLS.join(', ')}`);
+  }
+  for (const [field, limit] of Object.entries(POLICY_LIMITS)) {
+    const value = policyFields(policy)[field as keyof typeof POLICY_LIMITS];
+    if (value > limit) throw invalidArgument(`${path}.${field}`, `is ${value}`, limit);
+  }
+  if (policy.ejectionMs > 0 && policy.ejectionFailures === 0) {
+    throw invalidArgument(`${path}.ejection_failures`, 'is missing: an ejection time requires it');
+  }
+  return policy;
 }

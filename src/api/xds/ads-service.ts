@@ -147,8 +147,13 @@ class AdsStream {
     loadSchema();
     const owner = ownerOf(context, caller);
     this.#cleanups.push(context.node.watches.reserve(owner, this.#fail));
-    const events = { onNack: this.#onNack, onError: this.#fail };
-    const client = { owner, view: viewOf(principal), userAgent: first.userAgent };
+    const events = {
+      onNack: this.#onNack,
+      onInvalidName: this.#onInvalidName,
+      onError: this.#fail,
+    };
+    const { userAgent, zone, clusters } = first;
+    const client = { owner, view: viewOf(principal), userAgent, zone, clusters };
     const session = new XdsSession(this.#services, this.#call, events, client);
     this.#session = session;
     counters.streams++;
@@ -217,6 +222,14 @@ class AdsStream {
   readonly #onNack = (type: ResourceType, message: string): void => {
     const fields = { reason: type, xdsNode: this.#nodeId, detail: forLog(message) };
     this.#services.warn('xds_nack', this.#call.connection.peer, fields);
+  };
+
+  readonly #onInvalidName = (name: string): void => {
+    const detail = `${forLog(name)} cannot name a service: use SERVICE.NAMESPACE or its DNS name`;
+    this.#services.warn('xds_invalid_name', this.#call.connection.peer, {
+      xdsNode: this.#nodeId,
+      detail,
+    });
   };
 
   /** Ends the stream with an error. A property because it is passed as a callback. */

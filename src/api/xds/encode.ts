@@ -4,14 +4,9 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import protobuf from 'protobufjs';
 import { protoDirectory } from '../../schema/protos.ts';
-import { bytesTag } from '../grpc/wire-reader.ts';
-import { type ResourceType, TYPE_PREFIX, TYPE_URLS } from './resource-types.ts';
+import { bytesTag, varintTag } from '../grpc/wire-reader.ts';
+import { type ResourceType, TYPE_URLS } from './resource-types.ts';
 
-const MANAGER = 'extensions.filters.network.http_connection_manager.v3.HttpConnectionManager';
-const ROUTER = 'extensions.filters.http.router.v3.Router';
-const PROTOCOL_OPTIONS = 'extensions.upstreams.http.v3.HttpProtocolOptions';
-const EDS = 3;
-const API_V3 = 2;
 const RESOURCES_TAG = bytesTag(2);
 const ANY_URL_TAG = bytesTag(1);
 const ANY_VALUE_TAG = bytesTag(2);
@@ -21,12 +16,14 @@ let root: protobuf.Root | undefined;
 /** Reads the schema on first use. Throws if the file cannot be read. */
 export function loadSchema(): protobuf.Root {
   const path = 'rollcall/xds/resources.proto';
-  return (root ??= protobuf.parse(readFileSync(join(protoDirectory(), path), 'utf8')).root);
+  return (root ??= protobuf.parse(readFileSync(join(protoDirectory(), path), 'utf8'), {
+    keepCase: true,
+  }).root);
 }
 
 const types = new Map<string, protobuf.Type>();
 
-function encode(name: string, message: object): Buffer {
+export function encode(name: string, message: object): Buffer {
   const type = types.get(name) ?? loadSchema().lookupType(`.rollcall.xds.${name}`);
   types.set(name, type);
   return type.encode(message).finish() as Buffer;
@@ -39,7 +36,7 @@ export const sizeOf = (parts: Resource): number =>
   parts.reduce((sum, { length }) => sum + length, 0);
 
 /** Wraps the parts of a message in an Any without copying them. */
-function resourceOf(type: ResourceType, ...parts: Resource): Resource {
+export function resourceOf(type: ResourceType, ...parts: Resource): Resource {
   const size = sizeOf(parts);
   const any = protobuf.Writer.create().uint32(ANY_URL_TAG).string(TYPE_URLS[type]);
   const head = any.uint32(ANY_VALUE_TAG).uint32(size).finish();
@@ -49,36 +46,6 @@ function resourceOf(type: ResourceType, ...parts: Resource): Resource {
   return [field.finish(), head, ...parts];
 }
 
-/** A listener that routes every call to the cluster of the same name. */
-export function listenerResource(name: string): Resource {
-  const routes = [{ match: { prefix: '' }, route: { cluster: name } }];
-  const value = encode('HttpConnectionManager', {
-    routeConfig: { name, virtualHosts: [{ name, domains: ['*'], routes }] },
-    httpFilters: [{ name: 'router', typedConfig: { typeUrl: TYPE_PREFIX + ROUTER } }],
-  });
-  const apiListener = { apiListener: { typeUrl: TYPE_PREFIX + MANAGER, value } };
-  return resourceOf('lds', encode('Listener', { name, apiListener }));
-}
-
-let clusterFields: Buffer | undefined;
-
-/** Envoy uses the downstream request's protocol upstream, so that gRPC stays HTTP/2. */
-function encodeClusterFields(): Buffer {
-  const value = encode('HttpProtocolOptions', {
-    useDownstreamProtocolConfig: { httpProtocolOptions: {}, http2ProtocolOptions: {} },
-  });
-  return encode('Cluster', {
-    type: EDS,
-    edsClusterConfig: { edsConfig: { ads: {}, resourceApiVersion: API_V3 } },
-    typedExtensionProtocolOptions: {
-      [`envoy.${PROTOCOL_OPTIONS}`]: { typeUrl: TYPE_PREFIX + PROTOCOL_OPTIONS, value },
-    },
-  });
-}
-
-export const clusterResource = (name: string): Resource =>
-  resourceOf('cds', encode('Cluster', { name }), (clusterFields ??= encodeClusterFields()));
-
 /** The last resource built from these endpoints. Most streams use the same name for a service. */
 const assignments = new WeakMap<Uint8Array, { clusterName: string; resource: Resource }>();
 
@@ -86,24 +53,54 @@ const assignments = new WeakMap<Uint8Array, { clusterName: string; resource: Res
 export function assignmentResource(clusterName: string, endpoints: Uint8Array): Resource {
   const last = assignments.get(endpoints);
   if (last?.clusterName === clusterName) return last.resource;
-  const resource = resourceOf('eds', encode('ClusterLoadAssignment', { clusterName }), endpoints);
+  const resource = resourceOf(
+    'eds',
+    encode('ClusterLoadAssignment', { cluster_name: clusterName }),
+    endpoints,
+  );
   assignments.set(endpoints, { clusterName, resource });
   return resource;
 }
 
+/** The parts of an endpoint that do not depend on its weight, as Latin-1. */
+export interface EncodedAddress {
+  readonly locality: string;
+  readonly endpoint: string;
+}
+
+const varint = (value: number): string =>
+  value < 128
+    ? String.fromCodePoint(value)
+    : String.fromCodePoint((value & 127) | 128) + varint(value >>> 7);
+const nested = (field: number, value: string): string =>
+  varint(bytesTag(field)) + varint(value.length) + value;
+
+const firstField = (type: string, message: object): string =>
+  nested(1, encode(`ClusterLoadAssignment.${type}`, message).toString('latin1'));
+
+export function encodeAddress(address: string, port: number, hostname?: string): EncodedAddress {
+  return {
+    locality: firstField('Locality', { sub_zone: `${address}:${port}` }),
+    endpoint: firstField('Endpoint', {
+      address: { socket_address: { address, port_value: port } },
+      hostname,
+    }),
+  };
+}
+
 /**
  * Each endpoint is a locality of its own, because gRPC honours only locality weights and Envoy only
- * endpoint weights.
+ * endpoint weights. With a zone preference one change can alter all weights, so this joins strings:
+ * `endpoints 2 {locality 1, lb_endpoints 2 {endpoint 1, weight 4}, weight 3, priority 5}`.
  */
-export function encodeEndpoint(address: string, portValue: number, weight: number): Buffer {
-  const loadBalancingWeight = { value: weight };
-  const endpoint = { address: { socketAddress: { address, portValue } } };
-  const locality = { subZone: `${address}:${portValue}` };
-  return encode('ClusterLoadAssignment', {
-    endpoints: [
-      { locality, loadBalancingWeight, lbEndpoints: [{ endpoint, loadBalancingWeight }] },
-    ],
-  });
+export function encodeEndpoint(
+  { locality, endpoint }: EncodedAddress,
+  weight: number,
+  priority = 0,
+): string {
+  const value = varint(varintTag(1)) + varint(weight);
+  const last = priority === 0 ? '' : varint(varintTag(5)) + varint(priority);
+  return nested(2, locality + nested(2, endpoint + nested(4, value)) + nested(3, value) + last);
 }
 
 /**
@@ -113,9 +110,12 @@ export function encodeEndpoint(address: string, portValue: number, weight: numbe
  */
 export function encodeNoEndpoints(userAgent: string): Buffer {
   if (userAgent !== 'gRPC Java') return Buffer.alloc(0);
-  const dropOverloads = [{ category: 'no healthy instance', dropPercentage: { numerator: 100 } }];
-  const policy = encode('ClusterLoadAssignment', { policy: { dropOverloads } });
-  return Buffer.concat([encodeEndpoint('127.0.0.1', 0, 1), policy]);
+  const drops = [{ category: 'no healthy instance', drop_percentage: { numerator: 100 } }];
+  const policy = encode('ClusterLoadAssignment', { policy: { drop_overloads: drops } });
+  return Buffer.concat([
+    Buffer.from(encodeEndpoint(encodeAddress('127.0.0.1', 0), 1), 'latin1'),
+    policy,
+  ]);
 }
 
 export const encodeResponse = (
@@ -123,6 +123,6 @@ export const encodeResponse = (
   { versionInfo, nonce }: { readonly versionInfo: string; readonly nonce: string },
   resources: Resource,
 ): Resource => [
-  encode('DiscoveryResponse', { versionInfo, typeUrl: TYPE_URLS[type], nonce }),
+  encode('DiscoveryResponse', { version_info: versionInfo, type_url: TYPE_URLS[type], nonce }),
   ...resources,
 ];

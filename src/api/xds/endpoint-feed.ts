@@ -8,18 +8,26 @@ import type { Subscription } from '../../ports/watch-hub.ts';
 import { type ListPosition, selectAll } from '../../registry/index.ts';
 import type { CallContext } from '../handlers/caller.ts';
 import { AbsentServices } from './absent-services.ts';
-import { EndpointTable } from './endpoint-table.ts';
+import { type ClientTraits, EndpointTable } from './endpoint-table.ts';
 import { SharedHold } from './shared-hold.ts';
 import { ITEMS_PER_STEP, type WorkQueue } from './work-queue.ts';
 
 /** One state of a service. Drains wait while a stream retains its hold. */
 export interface Assignment {
   readonly endpoints: Buffer;
+  readonly count: number;
   readonly hold: SharedHold | undefined;
 }
 
 /** No drain has to wait for a client that has never been sent an endpoint. */
-const ABSENT: Assignment = { endpoints: Buffer.alloc(0), hold: undefined };
+const ABSENT: Assignment = { endpoints: Buffer.alloc(0), count: 0, hold: undefined };
+
+export interface FeedTarget extends XdsTarget {
+  readonly client: ClientTraits;
+}
+
+export const feedKey = ({ portName, service, namespace, client }: FeedTarget): string =>
+  [portName, service, namespace, Number(client.isGrpc), client.zone].join('.');
 
 export interface FeedListener {
   /** Its stream's part of the limit on targets. A feed is counted for its oldest listener. */
@@ -65,8 +73,8 @@ export class EndpointFeeds {
   }
 
   /** Throws resourceExhausted at the limit. The stream has `wanted` names left to subscribe to. */
-  subscribe(target: XdsTarget, listener: FeedListener, wanted: number): EndpointFeed {
-    const key = [target.portName, target.service, target.namespace].join('.');
+  subscribe(target: FeedTarget, listener: FeedListener, wanted: number): EndpointFeed {
+    const key = feedKey(target);
     const known = this.#feeds.get(key);
     if (!known && !this.#limit.acquire(listener.claim, 1, wanted)) throw tooManyTargets();
     const feed = known ?? new EndpointFeed(this.#context, key, target);
@@ -93,7 +101,7 @@ export class EndpointFeed {
   /** Undefined until the service is loaded. */
   current: Assignment | undefined;
   readonly #context: FeedContext;
-  readonly #target: XdsTarget;
+  readonly #target: FeedTarget;
   #subscription: Subscription | undefined;
   #changedIds: Set<string> | undefined;
   #table: EndpointTable | undefined;
@@ -103,7 +111,7 @@ export class EndpointFeed {
   #unknownState: SharedHold | undefined;
   #isClosed = false;
 
-  constructor(context: FeedContext, key: string, target: XdsTarget) {
+  constructor(context: FeedContext, key: string, target: FeedTarget) {
     this.key = key;
     this.#context = context;
     this.#target = target;
@@ -178,10 +186,10 @@ export class EndpointFeed {
     if (this.#isClosed) return false;
     if (this.#unnotified === undefined) {
       const subscription = this.#subscribe();
-      const table = (this.#table ??= new EndpointTable(this.#target.portName));
+      const table = (this.#table ??= new EndpointTable(this.#target.portName, this.#target.client));
       this.#update(table);
       if (!this.isCurrent) return true;
-      this.#publish(table.encoded, subscription);
+      this.#publish(table, subscription);
     }
     this.#notify();
     if (this.#unnotified !== undefined || !this.isCurrent) return true;
@@ -222,11 +230,15 @@ export class EndpointFeed {
   }
 
   /** Runs only while the table equals the registry, so the hold has the table's revision. */
-  #publish(endpoints: Buffer, subscription: Subscription): void {
+  #publish({ encoded: endpoints, size: count }: EndpointTable, subscription: Subscription): void {
     const previous = this.current;
     if (previous?.endpoints.equals(endpoints) === true)
       return previous.hold?.renew(subscription.hold());
-    this.current = { endpoints, hold: new SharedHold(this.#context.clock, subscription.hold()) };
+    this.current = {
+      endpoints,
+      count,
+      hold: new SharedHold(this.#context.clock, subscription.hold()),
+    };
     previous?.hold?.release(0);
   }
 }

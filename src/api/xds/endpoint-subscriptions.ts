@@ -2,10 +2,15 @@
 // which of their states its client may still use.
 import type { Claim } from '../../lib/fair-limit.ts';
 import type { Steps } from '../../lib/time-slicing.ts';
-import { parseXdsName } from '../../model/xds-name.ts';
-import { canSee, type View } from '../../registry/index.ts';
 import { assignmentResource, encodeNoEndpoints, type Resource, sizeOf } from './encode.ts';
-import type { Assignment, EndpointFeed, EndpointFeeds, FeedListener } from './endpoint-feed.ts';
+import {
+  type Assignment,
+  type EndpointFeed,
+  type EndpointFeeds,
+  feedKey,
+  type FeedListener,
+  type FeedTarget,
+} from './endpoint-feed.ts';
 import type { SharedHold } from './shared-hold.ts';
 import { ITEMS_PER_STEP } from './work-queue.ts';
 
@@ -51,7 +56,11 @@ export class EndpointSubscriptions {
   }
 
   /** `resumedAt` is set if the client has these endpoints, as of a revision, from an earlier stream. */
-  *update(names: ReadonlySet<string>, view: View | undefined, resumedAt?: number): Steps<void> {
+  *update(
+    names: ReadonlySet<string>,
+    targetOf: (name: string) => FeedTarget | undefined,
+    resumedAt?: number,
+  ): Steps<void> {
     let count = 0;
     for (const entry of this.#entries.values()) {
       if (!names.has(entry.name)) this.#remove(entry, SETTLE_MS);
@@ -59,10 +68,15 @@ export class EndpointSubscriptions {
     }
     for (const name of names) {
       const entry = this.#entries.get(name) ?? this.#add(name);
-      this.#bind(entry, view, 1 + names.size - this.#entries.size);
+      this.#bind(entry, targetOf(name), 1 + names.size - this.#entries.size);
       if (resumedAt !== undefined) entry.oldest ??= entry.feed?.holdResumed(resumedAt);
       if (++count % ITEMS_PER_STEP === 0) yield ITEMS_PER_STEP;
     }
+  }
+
+  /** The number of endpoints that the client has or is about to be sent; 0 if unknown. */
+  countOf(name: string): number {
+    return this.#entries.get(name)?.feed?.current?.count ?? 0;
   }
 
   /** Sends the endpoints again, even if they are unchanged. */
@@ -161,12 +175,12 @@ export class EndpointSubscriptions {
   }
 
   /** Attaches the entry to its feed if the service is visible, and detaches it otherwise. */
-  #bind(entry: Entry, view: View | undefined, wanted: number): void {
-    const target = parseXdsName(entry.name);
-    const isVisible = target !== undefined && canSee(view, target.namespace, target.service);
-    if (isVisible === (entry.feed !== undefined)) return;
+  #bind(entry: Entry, target: FeedTarget | undefined, wanted: number): void {
+    if ((target && feedKey(target)) === entry.feed?.key) return;
     if (entry.feed !== undefined) this.#feeds.unsubscribe(entry.feed, entry);
-    entry.feed = isVisible ? this.#feeds.subscribe(target, entry, wanted) : undefined;
+    // If the subscription is rejected, `close` must not unsubscribe again.
+    entry.feed = undefined;
+    if (target !== undefined) entry.feed = this.#feeds.subscribe(target, entry, wanted);
     entry.assignment = undefined;
     this.#waiting.delete(entry);
     this.#unsent.add(entry);

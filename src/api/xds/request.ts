@@ -3,6 +3,7 @@ import protobuf from 'protobufjs/minimal.js';
 import { invalidArgument, RegistryError } from '../../model/registry-error.ts';
 import { bytesTag, endOfValue, FieldError, type Reader, readText } from '../grpc/wire-reader.ts';
 import { MAX_NAMES, RESOURCE_TYPES, type ResourceType, TYPE_URLS } from './resource-types.ts';
+import { CLUSTERS_KEY } from '../../model/envoy-defaults.ts';
 
 export interface DiscoveryRequest {
   /** Undefined for a type that the node does not serve. */
@@ -17,12 +18,18 @@ export interface DiscoveryRequest {
   userAgent: string;
   /** `node.metadata["rollcall.token"]`, or ''. */
   token: string;
+  /** `node.locality.zone`, or ''. */
+  zone: string;
+  /** From `node.metadata`: see CLUSTERS_KEY. */
+  readonly clusters: string[];
 }
 
 /** Fits three labels and a port number. */
 const MAX_NAME_LENGTH = 255;
 /** Fields of one request, at the levels that are read. */
 const MAX_FIELDS = 2 * MAX_NAMES;
+/** Bounds the keys of feeds. */
+const MAX_ZONE_LENGTH = 512;
 const START_GROUP = 3;
 const TOKEN_KEY = 'rollcall.token';
 
@@ -82,6 +89,8 @@ function readRequest(reader: RequestReader, length: number): DiscoveryRequest {
     nodeId: '',
     userAgent: '',
     token: '',
+    zone: '',
+    clusters: [],
   };
   reader.fields(length, {
     1: () => (request.versionInfo = reader.text('version_info')),
@@ -118,10 +127,16 @@ function readNode(reader: RequestReader, request: DiscoveryRequest): void {
       2: () => reader.nested({ 3: () => (entry.value = reader.text('node.metadata')) }),
     });
     if (entry.key === TOKEN_KEY) request.token = entry.value;
+    if (entry.key !== CLUSTERS_KEY) return;
+    for (const name of entry.value.split(',', MAX_NAMES + 1)) addName(request.clusters, name);
   };
   reader.nested({
     1: () => (request.nodeId = reader.text('node.id')),
     3: () => reader.nested({ 1: readEntry }),
+    4: () =>
+      reader.nested({
+        2: () => (request.zone = reader.text('node.locality.zone').slice(0, MAX_ZONE_LENGTH)),
+      }),
     6: () => (request.userAgent = reader.text('node.user_agent_name')),
   });
 }

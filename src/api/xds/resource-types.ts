@@ -10,6 +10,7 @@ export const TYPE_URLS = {
   cds: `${TYPE_PREFIX}config.cluster.v3.Cluster`,
   eds: `${TYPE_PREFIX}config.endpoint.v3.ClusterLoadAssignment`,
   lds: `${TYPE_PREFIX}config.listener.v3.Listener`,
+  rds: `${TYPE_PREFIX}config.route.v3.RouteConfiguration`,
 } as const;
 
 export type ResourceType = keyof typeof TYPE_URLS;

@@ -1,5 +1,6 @@
 // The state-of-the-world protocol of one authorized ADS stream. Each resource type has at most one
 // unacknowledged response; changes that arrive in the meantime are coalesced.
+import { isDeepStrictEqual } from 'node:util';
 import type { Claim, FairLimit, Owner } from '../../lib/fair-limit.ts';
 import { RegistryError } from '../../model/registry-error.ts';
 import type { Steps } from '../../lib/time-slicing.ts';
@@ -8,14 +9,8 @@ import type { View } from '../../registry/index.ts';
 import type { CallContext } from '../handlers/caller.ts';
 import type { ClusterFeeds, ClusterSubscription } from './cluster-feed.ts';
 import type { XdsCounters } from './counters.ts';
-import {
-  clusterResource,
-  encodeResponse,
-  listenerResource,
-  type Resource,
-  sizeOf,
-} from './encode.ts';
-import { type EndpointFeeds, tooManyTargets } from './endpoint-feed.ts';
+import { encodeResponse, type Resource, sizeOf } from './encode.ts';
+import { type EndpointFeeds, type FeedTarget, tooManyTargets } from './endpoint-feed.ts';
 import { EndpointSubscriptions } from './endpoint-subscriptions.ts';
 import type { DiscoveryRequest } from './request.ts';
 import {
@@ -26,6 +21,10 @@ import {
 } from './resource-types.ts';
 import { formatVersion, parseVersion } from './version.ts';
 import { ITEMS_PER_STEP, type WorkQueue } from './work-queue.ts';
+import type { ClientTraits } from './endpoint-table.ts';
+import { NameResolver } from './name-resolver.ts';
+import { POLICY_RESOURCES } from './policy-resources.ts';
+import type { CallPolicy } from '../../model/call-policy.ts';
 
 /** What all streams of a listener share. */
 export interface XdsServices {
@@ -37,14 +36,14 @@ export interface XdsServices {
   readonly counters: XdsCounters;
 }
 
-interface SessionClient {
+interface SessionClient extends Pick<DiscoveryRequest, 'userAgent' | 'zone' | 'clusters'> {
   readonly owner: Owner;
   readonly view: View | undefined;
-  readonly userAgent: string;
 }
 
 export interface SessionEvents {
   onNack(type: ResourceType, message: string): void;
+  readonly onInvalidName: (name: string) => void;
   /** The stream must end. */
   onError(error: unknown): void;
 }
@@ -62,8 +61,8 @@ interface TypeState {
   hasNamed: boolean;
   /** The subscription has changed since it was last processed. */
   isChanged: boolean;
-  /** LDS and CDS: the names in the last response, and whether another is due even if they stay. */
-  sent: ReadonlySet<string>;
+  /** Except for EDS: what the last response had, and whether another is due even if that stays. */
+  sent: ReadonlyMap<string, CallPolicy>;
   isResponseDue: boolean;
   unacknowledged: { readonly nonce: string; readonly sentAtMs: number } | undefined;
 }
@@ -72,7 +71,7 @@ const initialState = (): TypeState => ({
   names: undefined,
   hasNamed: false,
   isChanged: false,
-  sent: new Set(),
+  sent: new Map(),
   isResponseDue: true,
   unacknowledged: undefined,
 });
@@ -93,9 +92,20 @@ export class XdsSession {
   readonly #services: XdsServices;
   readonly #call: Call;
   readonly #events: SessionEvents;
-  readonly #types = { cds: initialState(), eds: initialState(), lds: initialState() };
+  readonly #types = {
+    cds: initialState(),
+    eds: initialState(),
+    lds: initialState(),
+    rds: initialState(),
+  };
   readonly #endpoints: EndpointSubscriptions;
   readonly #namesClaim: Claim;
+  readonly #resolver: NameResolver;
+  readonly #traits: ClientTraits;
+  /** If not empty, the clusters of wildcard CDS. */
+  readonly #listedClusters: readonly string[];
+  /** Whether a cluster has depended on the number of its endpoints. */
+  #countsEndpoints = false;
   #view: View | undefined;
   #allClusters: ClusterSubscription | undefined;
   #resumedAt: number | undefined;
@@ -109,7 +119,7 @@ export class XdsSession {
     services: XdsServices,
     call: Call,
     events: SessionEvents,
-    { owner, view, userAgent }: SessionClient,
+    { owner, view, userAgent, zone, clusters }: SessionClient,
   ) {
     this.#services = services;
     this.#call = call;
@@ -117,7 +127,16 @@ export class XdsSession {
     this.#view = view;
     this.#namesClaim = { owner, evict: () => events.onError(tooManyNames()) };
     const claim = { owner, evict: () => events.onError(tooManyTargets()) };
-    this.#endpoints = new EndpointSubscriptions(services.endpoints, claim, userAgent, this.#wake);
+    this.#endpoints = new EndpointSubscriptions(services.endpoints, claim, userAgent, () => {
+      this.#types.cds.isChanged ||= this.#countsEndpoints;
+      this.#wake();
+    });
+    this.#traits = { isGrpc: userAgent.startsWith('gRPC'), zone };
+    this.#listedClusters = clusters;
+    this.#resolver = new NameResolver(services.context, {
+      onChange: this.#refresh,
+      onInvalidName: events.onInvalidName,
+    });
   }
 
   receive(type: ResourceType, request: DiscoveryRequest): void {
@@ -136,15 +155,18 @@ export class XdsSession {
     this.#view = view;
     this.#allClusters?.close();
     this.#allClusters = undefined;
-    for (const type of ['cds', 'eds'] as const) {
-      this.#types[type].isChanged = this.#types[type].names !== undefined;
-    }
-    this.#wake();
+    this.#refresh();
   }
 
+  /** Resolves all names again. */
+  readonly #refresh = (): void => {
+    for (const state of Object.values(this.#types)) state.isChanged = state.names !== undefined;
+    this.#wake();
+  };
+
   /**
-   * While paused, the session tracks subscriptions but sends only listeners, which do not depend on
-   * the state. A gRPC client backs off for ever longer from streams that end without any response.
+   * While paused, the session tracks subscriptions but sends only listeners, which have no
+   * endpoints. A gRPC client backs off for ever longer from streams that end without any response.
    */
   setPaused(isPaused: boolean): void {
     this.#isPaused = isPaused;
@@ -153,6 +175,7 @@ export class XdsSession {
 
   close(): void {
     this.#isClosed = true;
+    this.#resolver.close();
     this.#services.names.release(this.#namesClaim);
     this.#allClusters?.close();
     this.#work = this.#endpoints.close(RECONNECT_MS);
@@ -221,7 +244,12 @@ export class XdsSession {
       const resumedAt = this.#resumedAt;
       this.#resumedAt = undefined;
       eds.isChanged = false;
-      yield* this.#endpoints.update(new Set(eds.names), view, resumedAt);
+      const targetOf = (name: string): FeedTarget | undefined => {
+        const target = this.#resolver.targetOf(name, view);
+        return target && { ...target, client: this.#traits };
+      };
+      yield* this.#endpoints.update(new Set(eds.names), targetOf, resumedAt);
+      this.#types.cds.isChanged ||= this.#countsEndpoints;
     }
     for (const type of RESOURCE_TYPES) {
       const state = this.#types[type];
@@ -237,27 +265,42 @@ export class XdsSession {
   }
 
   /** LDS and CDS responses have every subscribed resource, because absence means deletion. */
-  *#encodeAll(type: 'lds' | 'cds'): Steps<Resource | undefined> {
+  *#encodeAll(type: Exclude<ResourceType, 'eds'>): Steps<Resource | undefined> {
     const state = this.#types[type];
     if (!state.isChanged) return undefined;
     state.isChanged = false;
     const names = new Set(state.names?.filter((name) => name !== WILDCARD));
     if (type === 'cds') this.#addWildcardClusters(names);
     const { sent, isResponseDue } = state;
-    state.sent = names;
     state.isResponseDue = false;
-    const isSame = sent.size === names.size && [...names].every((name) => sent.has(name));
+    const policies = new Map<string, CallPolicy>();
+    const changed = new Set<string>();
+    for (const name of names) {
+      const policy = this.#policyOf(type, name);
+      if (!isDeepStrictEqual(policy, sent.get(name))) changed.add(name);
+      if (policies.set(name, policy).size % ITEMS_PER_STEP === 0) yield ITEMS_PER_STEP;
+    }
+    state.sent = policies;
     // A client that only dropped names needs no response.
-    if (!isResponseDue && (isSame || !isWildcard(state))) return undefined;
+    const hasRemovals = isWildcard(state) && sent.size > names.size;
+    if (!isResponseDue && !hasRemovals && changed.size === 0) return undefined;
     const parts: Uint8Array[] = [];
     let count = 0;
-    for (const name of names) {
-      parts.push(...(type === 'lds' ? listenerResource(name) : clusterResource(name)));
-      // Envoy does not use a new cluster until it receives its endpoints.
-      if (type === 'cds' && !sent.has(name)) this.#endpoints.resend(name);
+    for (const [name, policy] of policies) {
+      parts.push(...POLICY_RESOURCES[type](name, policy, this.#traits.isGrpc));
+      // Envoy does not use a new or changed cluster until it receives its endpoints.
+      if (type === 'cds' && changed.has(name)) this.#endpoints.resend(name);
       if (++count % ITEMS_PER_STEP === 0) yield ITEMS_PER_STEP;
     }
     return parts;
+  }
+
+  /** gRPC would eject even a service's only endpoint, so it gets outlier ejection from two on. */
+  #policyOf(type: ResourceType, name: string): CallPolicy {
+    const policy = this.#resolver.policyOf(name, this.#view);
+    if (type !== 'cds' || !this.#traits.isGrpc || policy.ejectionFailures === 0) return policy;
+    this.#countsEndpoints = true;
+    return this.#endpoints.countOf(name) > 1 ? policy : { ...policy, ejectionFailures: 0 };
   }
 
   #addWildcardClusters(names: Set<string>): void {
@@ -267,6 +310,8 @@ export class XdsSession {
       this.#allClusters = undefined;
       return;
     }
+    for (const name of this.#listedClusters) names.add(name);
+    if (this.#listedClusters.length > 0) return;
     this.#allClusters ??= this.#services.clusters.subscribe(this.#view, () => {
       cds.isChanged = true;
       this.#wake();

@@ -4,7 +4,14 @@ import { addCerts } from './certs.ts';
 import { addCheckData } from './check-data.ts';
 import { addCompletion } from './completion.ts';
 import { addDebug } from './debug.ts';
-import { addDefine, addDefinitions, addFailover, addSplit, addUndefine } from './definitions.ts';
+import {
+  addDefine,
+  addDefinitions,
+  addFailover,
+  addPolicy,
+  addSplit,
+  addUndefine,
+} from './definitions.ts';
 import { addDeregister } from './deregister.ts';
 import { addDev } from './dev.ts';
 import { addExplain } from './explain.ts';
@@ -62,6 +69,7 @@ export function addAllCommands(program: Command, plainContext: CliContext): void
   addDefine(program, context);
   addSplit(program, context);
   addFailover(program, context);
+  addPolicy(program, context);
   addDefinitions(program, context);
   addUndefine(program, context);
   program.commandsGroup('Lookup:');

@@ -1,4 +1,5 @@
-// `rollcall define`, `split`, `failover`, `definitions` and `undefine`: manage service definitions.
+// `rollcall define`, `split`, `failover`, `policy`, `definitions` and `undefine`: manage service
+// definitions.
 import type { Command } from 'commander';
 import {
   ClientError,
@@ -15,7 +16,9 @@ import { timeText } from '../history-pages.ts';
 import {
   addClientOptions,
   type ClientFlags,
+  choiceArg,
   collect,
+  durationArg,
   integerArg,
   newRequestId,
   normalizeName,
@@ -27,6 +30,8 @@ import {
   flagUpdate,
   type MemberFlags,
   membersFromFlags,
+  type PolicyFlags,
+  policyFromFlags,
   subsetsOf,
   updatesFromFile,
   type UserUpdate,
@@ -41,6 +46,7 @@ import {
 import { definitionDetails, definitionTable, qualifiedName } from '../output/definition-text.ts';
 import { definitionWarnings } from '../output/definition-warnings.ts';
 import { jsonLine } from '../output/json-output.ts';
+import { POLICY_LIMITS, PROTOCOLS } from '../../model/call-policy.ts';
 
 interface WriteFlags extends ClientFlags {
   readonly dryRun?: true;
@@ -62,7 +68,7 @@ export function addDefine(program: Command, context: CliContext): void {
     .summary('define a service by label selector, or from Kubernetes Service manifests')
     .description(
       'Define the members and ports of a service. Flags and Kubernetes Service manifests change ' +
-        'only what they state, and keep the split and failover. A Definition in a file replaces ' +
+        'only what they state, and keep the split, failover and call policy. A Definition in a file replaces ' +
         'the whole definition.',
     )
     .argument('[name]', 'service name', normalizeName)
@@ -157,10 +163,50 @@ export function addFailover(program: Command, context: CliContext): void {
   });
 }
 
+export function addPolicy(program: Command, context: CliContext): void {
+  const command = program
+    .command('policy')
+    .summary("set a service's protocol, timeout, retries and outlier ejection")
+    .description(
+      'Set how xDS clients, the SDK and the proxy call a service. Changes only the given ' +
+        "settings; 0 restores the client's default. Envoy needs xds bootstrap --call-policy.",
+    )
+    .argument('<name>', 'service name', normalizeName)
+    .option(
+      '--protocol <name>',
+      'protocol of the main port: http (HTTP/1.1), http2, grpc, or auto to unset it',
+      choiceArg([...PROTOCOLS, 'auto']),
+    )
+    .option(
+      '--call-timeout-ms <n>',
+      'time limit of a call, including retries and streaming',
+      durationArg('milliseconds', 0, POLICY_LIMITS.timeout_ms),
+    )
+    .option(
+      '--max-attempts <n>',
+      'attempts of a call, including the first; 1 disables retries',
+      integerArg(0, POLICY_LIMITS.max_attempts),
+    )
+    .option(
+      '--ejection-failures <n>',
+      'stop calling an instance after this many failures',
+      integerArg(0, POLICY_LIMITS.ejection_failures),
+    )
+    .option(
+      '--ejection-ms <n>',
+      'duration of the first ejection (default: 10s)',
+      durationArg('milliseconds', 0, POLICY_LIMITS.ejection_ms),
+    )
+    .option('--off', 'remove the call policy');
+  addWriteOptions(command).action((name: string, flags: WriteFlags & PolicyFlags) =>
+    applyUpdates([flagUpdate(name, flags.namespace ?? '', policyFromFlags(flags))], flags, context),
+  );
+}
+
 export function addUndefine(program: Command, context: CliContext): void {
   const command = program
     .command('undefine')
-    .summary("remove a service's definition: its selector, ports, split and failover")
+    .summary("remove a service's definition: its selector, ports, split, failover and policy")
     .argument('<name>', 'service name', normalizeName);
   addWriteOptions(command).action((name: string, flags: WriteFlags) =>
     applyUpdates([flagUpdate(name, flags.namespace ?? '', () => ({}))], flags, context),
@@ -264,13 +310,15 @@ function resultText(
 
 async function warningsOf(
   client: RegistryClient,
-  { fileVersion = '0' }: UserUpdate,
+  { fileVersion = '0', source }: UserUpdate,
   { outcome, before, response: { definition } }: UpdateResult,
 ): Promise<readonly string[]> {
   if (definition === null || outcome === 'removed') return [];
   const isOutdated =
     outcome === 'updated' && fileVersion !== '0' && fileVersion !== before?.version;
+  const losesPolicy = source !== '' && before?.call_policy && !definition.call_policy;
   return [
+    ...(losesPolicy ? ['the file has no call_policy, and removes the stored one'] : []),
     ...(isOutdated
       ? [`the file has version ${fileVersion}, and replaces version ${before?.version}`]
       : []),

@@ -38,11 +38,14 @@ import { explainNoPort, explainEmptyList } from '../output/empty-list-hint.ts';
 import { checkListeners } from '../../server/listen-check.ts';
 import { reloadOnHangup } from '../proxy/hangup.ts';
 import { type Level, type ProxyLog, proxyLog } from '../proxy/proxy-log.ts';
+import { POLICY_LIMITS } from '../../model/call-policy.ts';
 
 interface ProxyFlags extends ClientFlags {
   readonly service?: readonly string[];
   readonly listen?: readonly string[];
-  readonly http?: true;
+  readonly http?: boolean;
+  readonly callTimeoutMs?: number;
+  readonly maxAttempts?: number;
   readonly httpReuse?: Reuse;
   readonly inactivityMs?: number;
   readonly policy: PolicyName;
@@ -95,6 +98,17 @@ export function addProxy(program: Command, context: CliContext): void {
       collect,
     )
     .option('--http', 'parse HTTP/1.1 and balance each request separately')
+    .option('--no-http', 'balance connections even if the call policy states the protocol http')
+    .option(
+      '--call-timeout-ms <n>',
+      'time limit of an HTTP request; 0 for none (default: the call policy)',
+      durationArg('milliseconds', 0, POLICY_LIMITS.timeout_ms),
+    )
+    .option(
+      '--max-attempts <n>',
+      'attempts of an idempotent HTTP request (default: the call policy, or 3)',
+      integerArg(1, POLICY_LIMITS.max_attempts),
+    )
     .addOption(
       new Option('--policy <name>', 'load balancing policy')
         .choices(policyNames)
@@ -229,7 +243,9 @@ async function run(flags: ProxyFlags, context: CliContext): Promise<void> {
 
 function forwardingOptions(flags: ProxyFlags): Omit<ProxyOptions, 'client' | 'runtime' | 'emit'> {
   const {
-    http = false,
+    http,
+    callTimeoutMs,
+    maxAttempts,
     httpReuse: reuse,
     policy,
     zone,
@@ -239,7 +255,18 @@ function forwardingOptions(flags: ProxyFlags): Omit<ProxyOptions, 'client' | 'ru
   } = flags;
   if (reuse !== undefined && !http) throw new ConfigError('--http-reuse: requires --http: add it');
   const affinity = affinityOf(flags);
-  return { http, reuse, policy, affinity, zone, connectMs, inactivityMs, maxConnections };
+  return {
+    http,
+    callTimeoutMs,
+    maxAttempts,
+    reuse,
+    policy,
+    affinity,
+    zone,
+    connectMs,
+    inactivityMs,
+    maxConnections,
+  };
 }
 
 function spreadOf({ endpointOrder }: ProxyFlags, context: CliContext): number | undefined {

@@ -7,7 +7,7 @@ import { ConfigError } from '../../config/config-error.ts';
 import { type Address, formatAddress } from '../../lib/address.ts';
 import { defined } from '../../lib/assert.ts';
 import { cleanPath, unquote } from '../../lib/unquote.ts';
-import { parseXdsName } from '../../model/xds-name.ts';
+import { parseXdsDnsName, parseXdsName } from '../../model/xds-name.ts';
 import type { TlsFile } from '../../net/tls/tls-files.ts';
 import { openTls } from '../../config/open-tls.ts';
 import { isInlinePem } from '../../lib/pem.ts';
@@ -28,6 +28,8 @@ interface BootstrapFlags extends ClientFlags {
   readonly route?: readonly EnvoyRoute[];
   readonly serverUri?: string;
   readonly nodeId?: string;
+  readonly zone?: string;
+  readonly callPolicy?: true;
 }
 
 export function addXds(program: Command, context: CliContext): void {
@@ -46,6 +48,11 @@ export function addXds(program: Command, context: CliContext): void {
       'with --envoy: proxy HTTP and gRPC on this port to a service; repeatable (default: receive all services as clusters)',
       addRoute,
     )
+    .option(
+      '--call-policy',
+      "with --route: apply each service's call policy; needs nodes newer than 0.3.0",
+    )
+    .option('--zone <zone>', "the client's zone, whose instances it prefers", normalizeName)
     .addOption(
       new Option('--server-uri <target>', 'gRPC target of the cluster (default: first endpoint)')
         .argParser(normalizeName)
@@ -67,6 +74,8 @@ function bootstrapOf(flags: BootstrapFlags, context: CliContext): object {
     throw new ConfigError('--namespace: has no effect here: name a service as SERVICE.NAMESPACE');
   }
   if (routes.length > 0 && flags.envoy !== true) throw new ConfigError('--route: requires --envoy');
+  if (flags.callPolicy && routes.length === 0)
+    throw new ConfigError('--call-policy: requires --route; other clients need no flag');
   if (serverUri?.includes(',') === true && !/^ipv[46]:/.test(serverUri)) {
     throw new ConfigError(
       '--server-uri: a list needs a scheme, as in ipv4:10.0.0.1:7400,10.0.0.2:7400',
@@ -76,7 +85,7 @@ function bootstrapOf(flags: BootstrapFlags, context: CliContext): object {
   const connection = connectionOf(flags, context);
   if (flags.envoy === true) {
     const addresses = endpoints.map((one) => defined(parseAddress(one), 'a validated endpoint'));
-    return envoyBootstrap(addresses, routes, connection);
+    return envoyBootstrap(addresses, routes, connection, flags.callPolicy === true);
   }
   const first = defined(endpoints[0], 'an endpoint');
   if (serverUri === undefined && endpoints.length > 1) {
@@ -96,7 +105,7 @@ function connectionOf(flags: BootstrapFlags, context: CliContext): XdsConnection
   // Clients report invalid files poorly, so they are validated here.
   if (paths !== undefined) openTls(paths);
   const nodeId = flags.nodeId ?? `client-${context.randomHex(4)}`;
-  return { nodeId, tls, token: loadToken(flags, context)?.current };
+  return { nodeId, zone: flags.zone, tls, token: loadToken(flags, context)?.current };
 }
 
 function pathOf({ sourceName, from }: TlsFile): string {
@@ -107,7 +116,11 @@ function pathOf({ sourceName, from }: TlsFile): string {
 function addRoute(text: string, previous: readonly EnvoyRoute[] = []): readonly EnvoyRoute[] {
   const [address = '', service = '', extra] = unquote(text).toLowerCase().split('=').map(unquote);
   const listen = parseListen(address);
-  if (listen === undefined || extra !== undefined || parseXdsName(service) === undefined) {
+  if (
+    listen === undefined ||
+    extra !== undefined ||
+    (parseXdsName(service) ?? parseXdsDnsName(service)) === undefined
+  ) {
     throw new InvalidArgumentError('Use PORT=SERVICE or IP:PORT=SERVICE, as in 8080=payment.');
   }
   if (previous.some((route) => formatAddress(route.listen) === formatAddress(listen))) {

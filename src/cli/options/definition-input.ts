@@ -36,6 +36,7 @@ const FLAG_PATHS = new Map([
   ['selector.services', '--from'],
   ['ports', '--port'],
   ['min_healthy', '--min-healthy'],
+  ['call_policy.ejection_failures', '--ejection-failures'],
 ]);
 
 export const flagUpdate = (name: string, namespace: string, modify: Modify): UserUpdate => ({
@@ -59,6 +60,34 @@ export function membersFromFlags({ select, from, port }: MemberFlags): Modify {
   };
   const ports = port?.flatMap(commaSeparated).map(portMapOf);
   return (stored) => ({ ...withConditions(stored, conditions), ...(ports && { ports }) });
+}
+
+export interface PolicyFlags {
+  readonly protocol?: string;
+  readonly callTimeoutMs?: number;
+  readonly maxAttempts?: number;
+  readonly ejectionFailures?: number;
+  readonly ejectionMs?: number;
+  readonly off?: true;
+}
+
+export function policyFromFlags(flags: PolicyFlags): Modify {
+  const given = Object.entries({
+    protocol: flags.protocol === 'auto' ? '' : flags.protocol,
+    timeout_ms: flags.callTimeoutMs,
+    max_attempts: flags.maxAttempts,
+    ejection_failures: flags.ejectionFailures,
+    ejection_ms: flags.ejectionMs ?? (flags.ejectionFailures === 0 ? 0 : undefined),
+  }).filter(([, value]) => value !== undefined);
+  if (flags.off ? given.length > 0 : given.length === 0) {
+    throw new ConfigError(
+      'specify either settings or --off, for example: rollcall policy payment --call-timeout-ms 2s --max-attempts 3',
+    );
+  }
+  return (stored) => ({
+    ...stored,
+    call_policy: flags.off ? null : { ...stored.call_policy, ...Object.fromEntries(given) },
+  });
 }
 
 /** Keeps the selector's other conditions. A selector without any is removed. */
@@ -174,7 +203,7 @@ export function updatesFromFile(
     // An incomplete file must not remove a definition.
     if (entry.kind === 'definition' && !hasRules(entry.definition)) {
       throw new ConfigError(
-        `--file: ${source}: has no selector, ports, split or failover: to remove it, use rollcall undefine`,
+        `--file: ${source}: has no selector, ports, split or failover, and no call_policy: to remove it, use rollcall undefine`,
       );
     }
     return { namespace: scope, name: entry.name, source, ...changeOf(entry) };

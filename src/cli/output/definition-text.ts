@@ -2,9 +2,10 @@
 import { DEFAULT_NAMESPACE } from '../../model/label.ts';
 import { plural } from '../../lib/plural.ts';
 import { printable } from '../../lib/printable.ts';
-import { portText, selectorText, splitShares } from '../../model/rule-text.ts';
+import { policyText, portText, selectorText, splitShares } from '../../model/rule-text.ts';
 import type { Definition__Output as Definition } from '../../schema/gen/rollcall/v1/Definition.ts';
 import { formatTable } from './table.ts';
+import { policyFrom } from '../../model/call-policy.ts';
 
 export const qualifiedName = ({
   namespace,
@@ -33,6 +34,7 @@ export function definitionDetails(definition: Definition, state: string): string
       (share) => ['split', `${share.subset}: ${share.percent}%, ${share.state}`] as const,
     ),
     ['failover', failover.length === 0 ? '' : `${failoverText(definition)}, ${below}`],
+    ['policy', policyText(policyFrom(definition.call_policy))],
     ['incomplete', status?.incomplete === true ? INCOMPLETE : ''],
   ];
   const { healthy = 0, total = 0 } = status ?? {};
@@ -48,8 +50,9 @@ export function definitionDetails(definition: Definition, state: string): string
 
 export function definitionTable(definitions: readonly Definition[], showScope: boolean): string {
   const headings = ['service', 'healthy', 'total', 'selector', 'ports', 'split', 'failover'];
+  const showPolicy = definitions.some(({ call_policy }) => call_policy);
   return formatTable(
-    [...(showScope ? ['namespace'] : []), ...headings],
+    [...(showScope ? ['namespace'] : []), ...headings, ...(showPolicy ? ['policy'] : [])],
     definitions.map((definition) => {
       const { namespace, name, selector, ports, status } = definition;
       return [
@@ -63,6 +66,7 @@ export function definitionTable(definitions: readonly Definition[], showScope: b
           .map(({ subset, percent }) => `${subset}: ${percent}%`)
           .join(', '),
         failoverText(definition),
+        ...(showPolicy ? [policyText(policyFrom(definition.call_policy))] : []),
       ];
     }),
   );

@@ -2,6 +2,13 @@
 import { isIP } from 'node:net';
 import type { Address } from '../../lib/address.ts';
 import type { XdsConnection } from './grpc-bootstrap.ts';
+import {
+  circuitBreakers,
+  CLUSTERS_KEY,
+  retryElsewhere,
+  UNLIMITED,
+  UNSENT_RETRY,
+} from '../../model/envoy-defaults.ts';
 
 export interface EnvoyRoute {
   readonly listen: Address;
@@ -29,11 +36,15 @@ const protocolOptions = (fields: object): object => ({
   ),
 });
 
-/** Without routes, Envoy receives a cluster SERVICE.NAMESPACE for every service. */
+/**
+ * Without routes, Envoy receives a cluster SERVICE.NAMESPACE for every service. With `isDynamic`,
+ * the routes and their clusters come from the nodes, which apply the call policies.
+ */
 export function envoyBootstrap(
   endpoints: readonly Address[],
   routes: readonly EnvoyRoute[],
-  { nodeId, token, tls }: XdsConnection,
+  { nodeId, zone, token, tls }: XdsConnection,
+  isDynamic: boolean,
 ): object {
   const header = { key: 'authorization', value: `Bearer ${token}` };
   const grpcService = {
@@ -42,7 +53,12 @@ export function envoyBootstrap(
   };
   const services = [...new Set(routes.map(({ service }) => service))];
   return {
-    node: { id: nodeId, cluster: 'rollcall-client' },
+    node: {
+      id: nodeId,
+      cluster: 'rollcall-client',
+      locality: zone && { zone },
+      metadata: isDynamic ? { [CLUSTERS_KEY]: services.join() } : undefined,
+    },
     dynamic_resources: {
       ads_config: {
         api_type: 'GRPC',
@@ -50,11 +66,11 @@ export function envoyBootstrap(
         set_node_on_first_message_only: true,
         grpc_services: [grpcService],
       },
-      cds_config: routes.length === 0 ? ADS : undefined,
+      cds_config: isDynamic || routes.length === 0 ? ADS : undefined,
     },
     static_resources: {
-      clusters: [adsCluster(endpoints, tls), ...services.map(serviceCluster)],
-      listeners: routes.map(listenerOf),
+      clusters: [adsCluster(endpoints, tls), ...(isDynamic ? [] : services.map(serviceCluster))],
+      listeners: routes.map((route) => listenerOf(route, isDynamic)),
     },
   };
 }
@@ -106,25 +122,19 @@ const serviceCluster = (name: string): object => ({
   name,
   type: 'EDS',
   eds_cluster_config: { eds_config: ADS },
+  circuit_breakers: circuitBreakers((value) => value),
   typed_extension_protocol_options: protocolOptions({
     use_downstream_protocol_config: { http_protocol_options: {}, http2_protocol_options: {} },
   }),
 });
 
-/** Envoy calls a crashed instance until it is removed, so failed connections are retried. */
 const RETRY_POLICY = {
-  retry_on: 'connect-failure,refused-stream',
-  num_retries: 2,
-  host_selection_retry_max_attempts: 3,
-  retry_host_predicate: [
-    {
-      name: 'envoy.retry_host_predicates.previous_hosts',
-      typed_config: typed('retry.host.previous_hosts.v3.PreviousHostsPredicate'),
-    },
-  ],
+  retry_on: UNSENT_RETRY.on,
+  num_retries: UNSENT_RETRY.count,
+  ...retryElsewhere(typed),
 };
 
-function listenerOf({ listen, service }: EnvoyRoute): object {
+function listenerOf({ listen, service }: EnvoyRoute, isDynamic: boolean): object {
   // Envoy's default request and idle timeouts would end gRPC streams.
   const route = { cluster: service, timeout: '0s', retry_policy: RETRY_POLICY };
   const host = { name: service, domains: ['*'], routes: [{ match: { prefix: '' }, route }] };
@@ -132,7 +142,12 @@ function listenerOf({ listen, service }: EnvoyRoute): object {
   const manager = typed('filters.network.http_connection_manager.v3.HttpConnectionManager', {
     stat_prefix: service,
     stream_idle_timeout: '0s',
-    route_config: { virtual_hosts: [host] },
+    http2_protocol_options: { max_concurrent_streams: UNLIMITED },
+    upgrade_configs: [{ upgrade_type: 'websocket' }],
+    http_protocol_options: { accept_http_10: true, default_host_for_http_10: service },
+    ...(isDynamic
+      ? { rds: { route_config_name: service, config_source: ADS } }
+      : { route_config: { virtual_hosts: [host] } }),
     http_filters: [{ name: 'envoy.filters.http.router', typed_config: router }],
   });
   const filter = { name: 'envoy.filters.network.http_connection_manager', typed_config: manager };

@@ -3,6 +3,7 @@
 /** How an xDS client reaches the cluster. */
 export interface XdsConnection {
   readonly nodeId: string;
+  readonly zone?: string | undefined;
   readonly token: string | undefined;
   /** Absolute paths. */
   readonly tls:
@@ -14,7 +15,10 @@ export interface XdsConnection {
 }
 
 /** Lists one server, because gRPC clients do not fail over to a second entry while they run. */
-export function grpcBootstrap(serverUri: string, { nodeId, token, tls }: XdsConnection): object {
+export function grpcBootstrap(
+  serverUri: string,
+  { nodeId, zone, token, tls }: XdsConnection,
+): object {
   const config = {
     ca_certificate_file: tls?.ca,
     certificate_file: tls?.keyPair?.cert,
@@ -27,6 +31,6 @@ export function grpcBootstrap(serverUri: string, { nodeId, token, tls }: XdsConn
       { server_uri: serverUri, channel_creds: [credentials], server_features: ['xds_v3'] },
     ],
     // grpc-js requires a locality.
-    node: { id: nodeId, locality: {}, metadata },
+    node: { id: nodeId, locality: { zone }, metadata },
   };
 }

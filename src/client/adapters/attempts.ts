@@ -3,11 +3,14 @@ import { keyOf } from '../balancer/endpoint.ts';
 import type { Picked } from '../balancer/picked.ts';
 import type { Picker } from '../balancer/picker.ts';
 import type { RetryBudget } from './retry-budget.ts';
+import { IDEMPOTENT_METHODS } from '../../model/call-policy.ts';
 
 export interface AttemptsParts {
   readonly picker: Picker;
   readonly budget: RetryBudget;
   readonly now: () => number;
+  /** The limit for a request that was sent; 0 for the default. */
+  readonly maxAttempts: () => number;
   /** The maximum number of retries of a request that was never sent. Default: 2. */
   readonly maxUnsent?: number | undefined;
   /** The affinity key of the request. */
@@ -17,7 +20,6 @@ export interface AttemptsParts {
 const MAX_RETRIES = 2;
 /** The instance is shutting down, or a gateway cannot reach it. */
 const UNAVAILABLE_STATUSES = new Set([502, 503, 504]);
-const IDEMPOTENT_METHODS = new Set(['GET', 'HEAD', 'OPTIONS', 'PUT', 'DELETE']);
 
 /** True if the status suggests retrying on another instance. */
 export const isUnavailable = (status: number): boolean => UNAVAILABLE_STATUSES.has(status);
@@ -56,7 +58,9 @@ export class Attempts {
    */
   another(wasSent: boolean): Picked | undefined {
     const { picker, budget, now, key, maxUnsent = MAX_RETRIES } = this.#parts;
-    if (this.#tried.size > (wasSent ? MAX_RETRIES : maxUnsent)) return undefined;
+    const maxRetries = (this.#parts.maxAttempts() || MAX_RETRIES + 1) - 1;
+    if (this.#tried.size > (wasSent ? maxRetries : Math.max(maxRetries, maxUnsent)))
+      return undefined;
     const picked = picker.pick(this.#tried, key);
     if (picked === undefined) return undefined;
     if (!wasSent || budget.take(now())) return this.recordAttempt(picked);

@@ -19,6 +19,8 @@ export interface CallerParts {
   readonly affinity: Affinity | undefined;
   readonly zone: string | undefined;
   readonly protocol: 'http' | 'https';
+  readonly timeoutMs: number | undefined;
+  readonly maxAttempts: number | undefined;
 }
 
 /** The longest wait for the registry's first response. Later calls use the cached list. */
@@ -42,6 +44,21 @@ export class ServiceCaller {
   get picker(): Picker {
     this.#picker ??= new Picker(this.#parts);
     return this.#picker;
+  }
+
+  /** The time limit of a call, from the options or the call policy; 0 for none. */
+  get timeoutMs(): number {
+    return this.#parts.timeoutMs ?? this.#parts.view.callPolicy.timeoutMs;
+  }
+
+  /** From the options or the call policy; 0 for the default. */
+  get maxAttempts(): number {
+    return this.#parts.maxAttempts ?? this.#parts.view.callPolicy.maxAttempts;
+  }
+
+  /** The protocol that the call policy states for the main port, or ''. */
+  get statedProtocol(): string {
+    return this.#parts.view.callPolicy.protocol;
   }
 
   /** Summarizes the instances and why some receive no traffic, in one line. */
@@ -108,7 +125,14 @@ export class ServiceCaller {
   tries(maxUnsent?: number, key?: string): Attempts {
     const { picker } = this;
     const now = (): number => this.#parts.runtime.now();
-    return new Attempts({ picker, budget: this.#budget, now, maxUnsent, key });
+    return new Attempts({
+      picker,
+      budget: this.#budget,
+      now,
+      maxUnsent,
+      key,
+      maxAttempts: () => this.maxAttempts,
+    });
   }
 
   fetch(input: string | URL | Request, init?: RequestInit): Promise<Response> {
@@ -119,6 +143,8 @@ export class ServiceCaller {
       protocol,
       attempts: this.tries(undefined, key),
       now: () => runtime.now(),
+      // A signal replaces the call policy's timeout, but not the caller's own.
+      timeoutMs: () => (init?.signal ? (this.#parts.timeoutMs ?? 0) : this.timeoutMs),
       pickFirst: (signal: AbortSignal | undefined) => this.first(signal, key),
     };
     return serviceFetch(parts, input, init);

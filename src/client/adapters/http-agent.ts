@@ -10,6 +10,7 @@ import { IDLE_TIMEOUT_MS } from './idle-timeout.ts';
 
 interface Target {
   host?: string | null;
+  timeout?: number;
   port?: number | string | null;
 }
 
@@ -74,6 +75,9 @@ export class ServiceAgent extends Agent {
         picked.cancel();
         return failRequest(request);
       }
+      const hasOwnTimeout =
+        (target.timeout ?? this.#timeoutMs) !== undefined || request.listenerCount('timeout') > 0;
+      if (!hasOwnTimeout && caller.timeoutMs > 0) limitDuration(request, caller.timeoutMs);
       trackOutcome(request, picked);
       // The Host header is already set to the service name.
       const { host, port } = picked;
@@ -103,6 +107,14 @@ async function pickUnlessDestroyed(request: ClientRequest, caller: ServiceCaller
   } finally {
     Reflect.deleteProperty(request, 'destroy');
   }
+}
+
+function limitDuration(request: ClientRequest, timeoutMs: number): void {
+  const timer = setTimeout(() => {
+    const error = new Error(`the call exceeded its timeout of ${timeoutMs} ms`);
+    request.destroy(Object.assign(error, { name: 'TimeoutError', code: 'ETIMEDOUT' }));
+  }, timeoutMs).unref();
+  request.once('close', () => clearTimeout(timer));
 }
 
 /** Fails a request that has no socket, with the events that node:http would emit. */

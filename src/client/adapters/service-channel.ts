@@ -16,6 +16,7 @@ import type { Instance } from '../discovery/instance.ts';
 import type { ServiceCaller } from './caller.ts';
 import { type GrpcCopy, grpcCopyOf } from './grpc-copy.ts';
 import { type ChannelCall, PendingCall } from './pending-call.ts';
+import { retryingCall } from './retrying-call.ts';
 
 type CallArguments = Parameters<ChannelInterface['createCall']>;
 
@@ -77,19 +78,20 @@ export class ServiceChannel implements ChannelInterface {
     setMaxListeners(0, this.#closed.signal);
   }
 
-  createCall(...args: CallArguments): ChannelCall {
+  createCall(...given: CallArguments): ChannelCall {
     if (this.#closed.signal.aborted) throw new Error('Channel has been shut down');
     const { caller } = this.#parts;
+    const args = this.#withTimeout(given);
     // An affinity key is in the metadata, which is not known until the call starts.
     const ready = caller.hasAffinity ? undefined : this.#pickConnected().ready;
-    if (ready !== undefined) return this.#callTo(ready, args);
+    if (ready !== undefined) return this.#begin(ready, args);
     return new PendingCall({
       pick: (signal, metadata) =>
         this.#firstReady(
           signal,
           caller.keyOf((name) => metadata.get(name).join('; ')),
         ),
-      begin: (picked) => this.#callTo(picked, args),
+      begin: (picked) => this.#begin(picked, this.#withTimeout(args)),
       trailers: new this.#grpc.Metadata(),
       deadline: args[1],
       closed: this.#closed.signal,
@@ -183,6 +185,34 @@ export class ServiceChannel implements ChannelInterface {
       await Promise.race(connecting.map(nextStateChange));
       signal.throwIfAborted();
     }
+  }
+
+  /** Whether the application's own service config has such a key, which overrides the call policy. */
+  #configures(key: RegExp): boolean {
+    return key.test(this.#parts.options['grpc.service_config'] ?? '');
+  }
+
+  #withTimeout(args: CallArguments): CallArguments {
+    const { timeoutMs } = this.#parts.caller;
+    if (timeoutMs === 0 || args[1] !== Infinity || this.#configures(/"timeout"/)) return args;
+    return args.with(1, Date.now() + timeoutMs) as CallArguments;
+  }
+
+  #begin(picked: Picked, args: CallArguments): ChannelCall {
+    const { caller, options } = this.#parts;
+    const call = this.#callTo(picked, args);
+    if (
+      caller.maxAttempts < 2 ||
+      options['grpc.enable_retries'] === 0 ||
+      this.#configures(/"(retry|hedging)Policy"/)
+    )
+      return call;
+    const attempts = caller.tries();
+    attempts.recordAttempt(picked);
+    return retryingCall(call, () => {
+      const next = this.#closed.signal.aborted ? undefined : attempts.another(true);
+      return next && this.#callTo(next, args);
+    });
   }
 
   #callTo(picked: Picked, [method, deadline, , parent, flags]: CallArguments): ChannelCall {

@@ -10,6 +10,8 @@ export interface FetchParts {
   readonly protocol: 'http' | 'https';
   readonly attempts: Attempts;
   readonly now: () => number;
+  /** 0 for none. Known once the list has loaded. */
+  readonly timeoutMs: () => number;
   /** Picks the first attempt's instance once the list has loaded. Throws if none is available. */
   pickFirst(signal: AbortSignal | undefined): Promise<Picked>;
 }
@@ -41,7 +43,7 @@ async function send(
 ): Promise<Response> {
   const { name: service, protocol } = parts;
   const { target, init, mayRetry } = request;
-  const signal = init.signal ?? (target instanceof Request ? target.signal : undefined);
+  let signal = init.signal ?? (target instanceof Request ? target.signal : undefined);
   const record = (picked: Picked): Picked => {
     progress.tried.push(picked.instance);
     return picked;
@@ -55,6 +57,7 @@ async function send(
     parts.attempts.pickForRedirect(previous);
   const given = init.dispatcher as Dispatcher | undefined;
   let picked = record(parts.attempts.recordAttempt(await parts.pickFirst(signal)));
+  signal = withTimeout(signal, parts.timeoutMs());
   for (;;) {
     const { headers } = progress;
     const exchange = new Exchange(picked, {
@@ -69,7 +72,11 @@ async function send(
     // The cast is safe because fetch calls only the dispatcher's `dispatch` method.
     const dispatcher = exchange as object as NonNullable<RequestInit['dispatcher']>;
     try {
-      const response = await fetch(target, { ...init, dispatcher });
+      const response = await fetch(target, {
+        ...init,
+        ...(parts.timeoutMs() > 0 && { signal: signal ?? null }),
+        dispatcher,
+      });
       const next = mayRetry && isUnavailable(response.status) ? pickNext(true) : undefined;
       if (next === undefined) return response;
       await response.body?.cancel();
@@ -83,6 +90,14 @@ async function send(
       picked = next;
     }
   }
+}
+
+function withTimeout(signal: AbortSignal | undefined, timeoutMs: number): AbortSignal | undefined {
+  if (timeoutMs === 0) return signal;
+  const timeout = AbortSignal.timeout(timeoutMs);
+  if (signal === undefined) return timeout;
+  // Node 20 garbage-collects a timeout signal to which only `AbortSignal.any` refers.
+  return Object.assign(AbortSignal.any([signal, timeout]), { timeout });
 }
 
 /** Matches a plain absolute path. It cannot change the origin, so it need not be parsed here. */

@@ -1,10 +1,10 @@
 // A per-instance circuit breaker. The registry may take seconds to detect a failure, and cannot
 // detect one that affects only some clients.
 import { OutcomeWindow } from './outcome-window.ts';
+import { DEFAULT_EJECTION_MS } from '../../model/call-policy.ts';
 
 const MAX_FAILURES_IN_A_ROW = 3;
 const MIN_SUCCESS_RATE = 0.8;
-const FIRST_COOLDOWN_MS = 10_000;
 const MAX_COOLDOWN_MS = 300_000;
 
 export class Breaker {
@@ -56,9 +56,13 @@ export class Breaker {
     if (this.#openedAtMs !== undefined && startedAtMs > this.#openedAtMs) this.#close();
   }
 
-  /** Records a failure. Returns true if the threshold for opening is reached. */
-  recordFailure(nowMs: number): boolean {
+  /**
+   * Records a failure. Returns true if the threshold for opening is reached: `maxInARow`, or the
+   * default thresholds if that is 0.
+   */
+  recordFailure(nowMs: number, maxInARow: number): boolean {
     this.#failuresInARow += 1;
+    if (maxInARow > 0) return this.#failuresInARow >= maxInARow;
     this.#outcomes ??= new OutcomeWindow(nowMs);
     this.#outcomes.add(false, nowMs);
     return (
@@ -67,9 +71,9 @@ export class Breaker {
     );
   }
 
-  open(nowMs: number): void {
+  open(nowMs: number, firstCooldownMs: number): void {
     const doubled = Math.min(this.#cooldownMs * 2, MAX_COOLDOWN_MS);
-    this.#cooldownMs = Math.max(doubled, FIRST_COOLDOWN_MS);
+    this.#cooldownMs = Math.max(doubled, firstCooldownMs || DEFAULT_EJECTION_MS);
     this.#openedAtMs = nowMs;
     this.#probedAtMs = undefined;
   }

@@ -100,11 +100,12 @@ export class Picker {
       endpoint.recordFailure(nowMs);
       if (endpoint.instance.probation) this.#parts.view.reportFailure(endpoint.instance);
       const { breaker } = endpoint;
-      const isOverThreshold = breaker.recordFailure(nowMs);
+      const { ejectionFailures, ejectionMs } = this.#parts.view.callPolicy;
+      const isOverThreshold = breaker.recordFailure(nowMs, ejectionFailures);
       // A refused connection always opens the breaker. Other failures eject at most half of the
       // instances, since a shared dependency may be at fault.
       const opens = breaker.isOpen ? wasProbe : refused || (isOverThreshold && this.#canEject);
-      if (opens) breaker.open(nowMs);
+      if (opens) breaker.open(nowMs, ejectionMs);
     },
   };
 

@@ -1,7 +1,7 @@
-// Zone-aware routing. Assumes that clients are spread evenly over the zones, so each zone needs an
-// equal share of the capacity. A zone with less sends its excess to zones with more.
+// Divides a subset's endpoints into those of the client's zone and those that take its excess.
 import type { Endpoint } from './endpoint.ts';
 import { type WeightedEndpoint, WeightTable } from './weight-table.ts';
+import { zoneShares } from '../../model/zone-shares.ts';
 
 export interface ZoneTables {
   readonly local: WeightTable;
@@ -28,18 +28,18 @@ export function splitByZone(
   }
   const total = [...weights.values()].reduce((sum, weight) => sum + weight, 0);
   if (ownZone === undefined || total === 0) return { local: all, localShare: 1, remote: all, all };
-  const fairShare = total / new Set([...weights.keys(), ownZone]).size;
+  const shares = zoneShares(weights, ownZone);
   const isLocal = ({ endpoint }: WeightedEndpoint): boolean => endpoint.instance.zone === ownZone;
   const spareCapacity = ({ endpoint, weight }: WeightedEndpoint): WeightedEndpoint => {
-    const zoneWeight = weights.get(endpoint.instance.zone) ?? 0;
+    const { zone } = endpoint.instance;
     return {
       endpoint,
-      weight: zoneWeight <= fairShare ? 0 : (weight * (zoneWeight - fairShare)) / zoneWeight,
+      weight: (weight * total * (shares.get(zone) ?? 0)) / (weights.get(zone) || 1),
     };
   };
   return {
     local: new WeightTable(weightedEndpoints.filter(isLocal)),
-    localShare: Math.min(1, (weights.get(ownZone) ?? 0) / fairShare),
+    localShare: shares.get(ownZone) ?? 0,
     remote: new WeightTable(weightedEndpoints.filter((one) => !isLocal(one)).map(spareCapacity)),
     all,
   };

@@ -4,6 +4,7 @@ import type { DefinitionResponse__Output } from '../../schema/gen/rollcall/v1/De
 import { ClientError } from './client-error.ts';
 import type { RegistryClient } from './registry-client.ts';
 import { backoffMs } from './retry.ts';
+import { hasSettings } from '../../model/call-policy.ts';
 
 export interface DefinitionUpdate {
   readonly namespace: string;
@@ -55,9 +56,19 @@ async function attemptUpdate(
   const before = found?.definition ?? undefined;
   const version = before?.version ?? '0';
   const definition = { ...modify(before ?? {}), namespace, name, version, status: null };
+  const hadPolicy = hasSettings(before?.call_policy);
+  // Only an empty policy removes the stored one, and only a cluster that has one is sure to accept it.
+  if (!hasSettings(definition.call_policy)) definition.call_policy = hadPolicy ? {} : null;
+  else if (!hadPolicy) await requirePolicySupport(client, definition);
   if (!hasRules(definition)) {
     if (found === undefined) return { outcome: 'absent', before, response: NO_DEFINITION };
-    const request = { namespace, name, version, request_id: newRequestId() };
+    const request = {
+      namespace,
+      name,
+      version,
+      with_call_policy: hadPolicy,
+      request_id: newRequestId(),
+    };
     const response = dryRun ? found : await client.definitions.delete(request);
     return { outcome: 'removed', before, response };
   }
@@ -69,6 +80,18 @@ async function attemptUpdate(
   return { outcome: before === undefined ? 'created' : change, before, response };
 }
 
+/** An older node would ignore the policy and report success. */
+async function requirePolicySupport(client: RegistryClient, definition: Definition): Promise<void> {
+  const preview = await client.definitions
+    .put({ definition, dry_run: true })
+    .catch(rethrowAsNotApplied);
+  if (preview.definition?.call_policy) return;
+  throw new ClientError('the cluster does not support call policies: upgrade its nodes', {
+    fate: 'final',
+    status: 'UNIMPLEMENTED',
+  });
+}
+
 const NO_DEFINITION = { revision: '0', definition: null, healthy: 0, total: 0 };
 
 /** False for a definition that has no effect. */
@@ -77,8 +100,11 @@ export const hasRules = ({
   ports = [],
   split = [],
   failover = [],
+  call_policy,
 }: Definition): boolean =>
-  (selector ?? null) !== null || ports.length + split.length + failover.length > 0;
+  (selector ?? null) !== null ||
+  ports.length + split.length + failover.length > 0 ||
+  hasSettings(call_policy);
 
 async function findDefinition(
   client: RegistryClient,

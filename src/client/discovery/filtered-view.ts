@@ -7,6 +7,7 @@ import type { ClientRuntime } from '../core/runtime.ts';
 import type { WatchedService } from './watched-service.ts';
 import type { Instance } from './instance.ts';
 import type { ListListener, Freshness, ReadyOptions, ServiceView } from './service-view.ts';
+import type { CallPolicy } from '../../model/call-policy.ts';
 
 export interface Filter {
   /** An instance must have all of these. */
@@ -42,6 +43,10 @@ export class FilteredView implements ServiceView {
 
   get instances(): readonly Instance[] {
     return this.#instances;
+  }
+
+  get callPolicy(): CallPolicy {
+    return this.#service.callPolicy;
   }
 
   get freshness(): Freshness {

@@ -2,6 +2,7 @@
 // depend on. Backed by the registry, a static list or the test registry.
 import type { Exclusion } from '../adapters/exclusions.ts';
 import type { Instance } from './instance.ts';
+import type { CallPolicy } from '../../model/call-policy.ts';
 
 export interface Freshness {
   /** True while the watch is connected to a node that is current. If false, the list is the last known state. */
@@ -35,6 +36,7 @@ export interface ServiceView {
   /** The instances that receive traffic, unordered. The same array until the list changes. */
   readonly instances: readonly Instance[];
   readonly freshness: Freshness;
+  readonly callPolicy: CallPolicy;
   /**
    * Resolves once `min` instances receive traffic. Rejects with the signal's reason, or with a
    * ClientError if the registry rejects the watch.

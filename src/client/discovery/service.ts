@@ -35,6 +35,10 @@ export interface ServiceOptions {
   readonly zone?: string;
   /** The URL scheme that `fetch` uses. Default: `http`. */
   readonly protocol?: 'http' | 'https';
+  /** The time limit of a call, or 0 for none. Default: the service's call policy. */
+  readonly timeoutMs?: number | undefined;
+  /** The attempts of a call, including the first. Default: the service's call policy. */
+  readonly maxAttempts?: number | undefined;
 }
 
 export interface PickOptions {

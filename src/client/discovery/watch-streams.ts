@@ -12,6 +12,7 @@ import type { RegistryApi } from '../core/registry-api.ts';
 import type { Outage } from '../core/outage.ts';
 import { combineHolds } from './drain-holds.ts';
 import { type FetchChecks, type WatchStatus, WatchedService } from './watched-service.ts';
+import { policyFrom } from '../../model/call-policy.ts';
 
 interface Stream extends WatchStatus {
   live: boolean;
@@ -185,6 +186,7 @@ export class WatchStreams {
     const ageMs = message.age_ms === UNKNOWN_AGE_MS ? Number.POSITIVE_INFINITY : message.age_ms;
     const confirmedMs = this.#api.runtime.now() - ageMs;
     stream.lastMessageMs = isSnapshot ? confirmedMs : Math.max(stream.lastMessageMs, confirmedMs);
+    if (!stream.isReplaced && (isSnapshot || changes.length === 0)) setPolicies(stream, message);
     this.#dispatch(
       stream,
       Number(message.revision),
@@ -314,4 +316,12 @@ export class WatchStreams {
 function markOffline(stream: Stream): void {
   stream.live = false;
   for (const service of stream.services) if (service.watchStatus === stream) service.markOffline();
+}
+
+function setPolicies({ services }: Stream, { call_policies }: WatchResponse__Output): void {
+  for (const service of services) {
+    service.callPolicy = policyFrom(
+      call_policies.find((one) => one.service_name === service.name)?.policy,
+    );
+  }
 }

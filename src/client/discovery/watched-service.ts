@@ -10,6 +10,7 @@ import { ClientError } from '../core/client-error.ts';
 import type { ClientRuntime } from '../core/runtime.ts';
 import { DrainHolds } from './drain-holds.ts';
 import { type Instance, instanceFrom } from './instance.ts';
+import { NO_POLICY } from '../../model/call-policy.ts';
 
 /** The watch that supplies the records. Several services may share it. */
 export interface WatchStatus {
@@ -76,6 +77,7 @@ export class WatchedService {
   watchStatus: WatchStatus | undefined;
   /** The revision of the cached records; -1 until the registry has sent a snapshot. */
   revision = -1;
+  callPolicy = NO_POLICY;
   /** The error with which the registry rejected the watch, if any. */
   rejection: ClientError | undefined;
   /** The instances that this process still uses, whose drains must wait. */

@@ -266,6 +266,7 @@ const message = (
   changes,
   age_ms: 0,
   membership_index: '0',
+  call_policies: [],
 });
 
 const put = (record: InstanceRecord, reason: string, actor: string): Change__Output => ({

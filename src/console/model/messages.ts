@@ -30,6 +30,8 @@ type Added =
   | 'definition_changes'
   | 'age_ms'
   | 'current'
+  | 'call_policies'
+  | 'call_policy'
   | 'membership_index';
 type AddedToInstance =
   | 'condition'

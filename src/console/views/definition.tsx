@@ -1,12 +1,13 @@
 // The definition of a service: its selector, ports, traffic split and failover.
 import type { VNode } from 'preact';
-import { portText, selectorText, splitShares } from '../../model/rule-text.ts';
+import { policyText, portText, selectorText, splitShares } from '../../model/rule-text.ts';
 import type { Session } from '../api-client/session.ts';
 import { pluralize } from '../model/format.ts';
 import type { Definition } from '../model/messages.ts';
 import { Badge } from './badges.tsx';
 import { Link, toService } from './link.tsx';
 import { isUnsupported, useResponse } from './use-response.ts';
+import { policyFrom } from '../../model/call-policy.ts';
 
 interface DefinitionProps {
   readonly session: Session;
@@ -27,6 +28,7 @@ export function DefinitionFacts({ session, namespace, name }: DefinitionProps): 
   if (value === undefined || isUnsupported(problem)) return undefined;
   const { definition } = value;
   const { selector, ports, split, failover, status } = definition;
+  const policy = policyText(policyFrom(definition.call_policy));
   const shares = splitShares(split, status.split_healthy).map(
     ({ subset, percent, state }) => `${percent}% ${subset} (${state})`,
   );
@@ -43,6 +45,7 @@ export function DefinitionFacts({ session, namespace, name }: DefinitionProps): 
         {ports.length === 0 ? undefined : <Lines name="Ports" lines={ports.map(portText)} />}
         {split.length === 0 ? undefined : <Lines name="Split" lines={shares} />}
         {failover.length === 0 ? undefined : <Failover definition={definition} />}
+        {policy === '' ? undefined : <Lines name="Call policy" lines={[policy]} />}
       </dl>
     </section>
   );

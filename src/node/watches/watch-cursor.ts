@@ -94,6 +94,8 @@ export class Watcher implements WatchCursor, StateHolder {
   inUse: ReadonlySet<string> | undefined;
   readonly progressMs: number | undefined;
   #isProgressDue: boolean;
+  /** Keeps a progress notification due, because messages with changes have no call policies. */
+  #arePoliciesDue = false;
   #watcherGroup: WatcherGroup<Watcher>;
   readonly #source: WatchSource;
   #format: WatchFormat;
@@ -259,6 +261,13 @@ export class Watcher implements WatchCursor, StateHolder {
     this.#source.hub.schedule(this);
   }
 
+  /** Schedules a progress notification for its call policies, even if the watcher is never idle. */
+  requestPolicies(): void {
+    if (this.progressMs === undefined || this.selector.services.length === 0) return;
+    this.#isProgressDue = this.#arePoliciesDue = true;
+    this.#source.hub.schedule(this);
+  }
+
   /** Sends until the sink is full or the time slice ends. Returns true if there is more to send. */
   pump(isSliceOver: () => boolean): boolean {
     for (let sent = 0; sent < MESSAGES_PER_SLICE; sent++) {
@@ -310,7 +319,9 @@ export class Watcher implements WatchCursor, StateHolder {
 
   #sendProgress(): void {
     const { ring, messages } = this.#source;
-    const header = { revision: ring.last, reset: false, more: false };
+    this.#arePoliciesDue = false;
+    const callPolicies = messages.callPolicies(this.#watcherGroup);
+    const header = { revision: ring.last, reset: false, more: false, callPolicies };
     this.#send(messages.encode(this.#watcherGroup, this.#format, [], header), ring.last);
   }
 
@@ -410,7 +421,7 @@ export class Watcher implements WatchCursor, StateHolder {
   #send(message: Uint8Array, sentRevision: Revision): void {
     this.#lastSentMs = this.#source.node.clock.now();
     this.#sentRevision = sentRevision;
-    this.#isProgressDue = false;
+    this.#isProgressDue = this.#arePoliciesDue;
     this.#guarded(() => {
       if (!this.#sink.write(message)) this.#blocked = true;
     });

@@ -3,7 +3,7 @@
 // evicted entries are rebuilt on demand.
 import { UNKNOWN_AGE_MS } from '../../model/freshness.ts';
 import type { Revision } from '../../lib/ids.ts';
-import type { RevisionChanges } from '../../registry/index.ts';
+import { canSee, type Registry, type RevisionChanges } from '../../registry/index.ts';
 import type { WatcherGroup } from './watcher-group.ts';
 import type {
   EncodedChange,
@@ -18,6 +18,7 @@ import type { Freshness } from '../runtime/freshness.ts';
 import type { MembershipView } from '../runtime/membership.ts';
 
 interface Context {
+  readonly registry: Pick<Registry, 'definitions'>;
   readonly peers: Peers;
   readonly freshness: Freshness;
   readonly membership: MembershipView;
@@ -132,13 +133,24 @@ export class WatchMessages {
     watcherGroup: MessageGroup,
     format: WatchFormat,
     changes: readonly ProjectedChange[],
-    header: { readonly revision: Revision; readonly reset: boolean; readonly more: boolean },
+    header: Pick<WatchMessage, 'revision' | 'reset' | 'more' | 'callPolicies'>,
   ): Uint8Array {
     return format.encodeMessage({
       resumeToken: this.token(watcherGroup, header.revision, header.more),
       changes: changes.map((change) => format.encodeChange(change)),
       ...header,
       ...this.#stamp,
+    });
+  }
+
+  /** The call policies of the services that the group names and may read. */
+  callPolicies({
+    selector: { namespace, services, view },
+  }: MessageGroup): NonNullable<WatchMessage['callPolicies']> {
+    return services.flatMap((serviceName) => {
+      const policy = this.#node.registry.definitions.get(namespace, serviceName)?.definition
+        .callPolicy;
+      return policy && canSee(view, namespace, serviceName) ? { serviceName, policy } : [];
     });
   }
 

@@ -95,11 +95,14 @@ export class NodeWatchHub implements WatchHub, WatchPublisher {
   #endError: RegistryError | undefined;
   /** What the last tick found. Watchers learn of a change at once. */
   #condition = '';
+  #definitionChanges: number;
+  readonly #definitionListeners = new Set<() => void>();
 
   /** Starts at the registry's current revision. */
   constructor(node: Context, limits: WatchLimits) {
     this.#node = node;
     this.#limits = limits;
+    this.#definitionChanges = node.registry.definitions.changeCount;
     this.#slots = new FairLimit(limits.maxWatches);
     this.#ring = new WatchRing({
       evictedRevision: node.registry.revision,
@@ -158,6 +161,8 @@ export class NodeWatchHub implements WatchHub, WatchPublisher {
     this.#watchers.set(watcher, release);
     if (acknowledges) this.#node.holders.joined(watcher);
     this.#watcherGroups.join(watcherGroup, watcher);
+    // A resume token does not record which call policies the client has.
+    if (resumeAt !== undefined && this.#definitionChanges > 0) watcher.requestPolicies();
     if (watcher.waiting) this.#waiting.add(watcher);
     else this.schedule(watcher);
     return watcher;
@@ -176,6 +181,11 @@ export class NodeWatchHub implements WatchHub, WatchPublisher {
 
   subscribe(scope: ServiceScope, subscriber: Subscriber): Subscription {
     return this.#subscriptions.subscribe(scope, subscriber);
+  }
+
+  onDefinitionChange(listener: () => void): () => void {
+    this.#definitionListeners.add(listener);
+    return () => this.#definitionListeners.delete(listener);
   }
 
   changesAbove(revision: Revision): readonly RevisionChanges[] | undefined {
@@ -214,6 +224,7 @@ export class NodeWatchHub implements WatchHub, WatchPublisher {
 
   tick(nowMs: number): void {
     this.pins.evict();
+    this.#pollDefinitions();
     const { ageMs, membershipIndex } = this.#messages.restamp();
     const condition = `${ageMs > STALE_AFTER_MS} ${membershipIndex}`;
     const hasChanged = condition !== this.#condition;
@@ -227,6 +238,14 @@ export class NodeWatchHub implements WatchHub, WatchPublisher {
         progressMs === undefined ? usualMs : hasChanged ? 0 : progressMs,
       );
     }
+  }
+
+  #pollDefinitions(): void {
+    const { changeCount } = this.#node.registry.definitions;
+    if (changeCount === this.#definitionChanges) return;
+    this.#definitionChanges = changeCount;
+    for (const watcher of this.#watchers.keys()) watcher.requestPolicies();
+    for (const listener of this.#definitionListeners) listener();
   }
 
   endAll(error: RegistryError): void {

@@ -81,6 +81,7 @@ export function* readStatePart(
     revision: at,
     reset: after === undefined,
     more,
+    callPolicies: more ? [] : messages.callPolicies(watcherGroup),
     ...messages.restamp(),
   });
   return { message, more, last: records.at(-1) };

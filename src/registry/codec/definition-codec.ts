@@ -6,6 +6,7 @@ import {
   flag,
   list,
   maybe,
+  optional,
   revisionField,
   struct,
   text,
@@ -53,6 +54,15 @@ export const definitionCodec = convert(
     split: list(struct('subset', { selector: selectorCodec, percent: uint })),
     failover: list(text),
     minHealthy: uint,
+    callPolicy: optional(
+      struct('call policy', {
+        protocol: text,
+        timeoutMs: uint,
+        maxAttempts: uint,
+        ejectionFailures: uint,
+        ejectionMs: uint,
+      }),
+    ),
   }),
   (definition: Definition) => definition,
   (definition) => {

@@ -3,6 +3,7 @@ import {
   flag,
   inline,
   list,
+  literal,
   maybe,
   struct,
   optional,
@@ -16,7 +17,7 @@ import { denyDefinition } from '../access/authorize.ts';
 import { canSee } from '../access/view.ts';
 import { definitionCodec, encodeDefinition } from '../codec/definition-codec.ts';
 import { rangeLayout } from '../codec/record-codec.ts';
-import { DEFINITIONS_LEVEL, FOLLOW_UP_LEVEL } from '../command-level.ts';
+import { CALL_POLICY_LEVEL, DEFINITIONS_LEVEL, FOLLOW_UP_LEVEL } from '../command-level.ts';
 import type { Allocate, DeleteDefinition, PutDefinition, ResolveDefinitions } from '../command.ts';
 import { applyDefinition, type DefinitionCommand } from '../definitions/apply-definition.ts';
 import { findDefined } from '../definitions/defined-services.ts';
@@ -43,7 +44,7 @@ export const putDefinition: CommandSpec<PutDefinition> = {
     12,
     { definition: definitionCodec, ifVersion: uint, ifAbsent: flag, scan, memberLimit: uint },
   ],
-  level: () => DEFINITIONS_LEVEL,
+  level: ({ definition }) => (definition.callPolicy ? CALL_POLICY_LEVEL : DEFINITIONS_LEVEL),
   sizeBytes: putBytes,
   pendingBytes: putBytes,
   needsDiskSpace: true,
@@ -56,8 +57,8 @@ export const putDefinition: CommandSpec<PutDefinition> = {
 const ifVersion = optional(refine(uint, (version) => version > 0, 'must be omitted if 0'));
 
 export const deleteDefinition: CommandSpec<DeleteDefinition> = {
-  codec: [13, { namespace: text, name: text, ifVersion }],
-  level: () => DEFINITIONS_LEVEL,
+  codec: [13, { namespace: text, name: text, ifVersion, withCallPolicy: optional(literal(true)) }],
+  level: ({ withCallPolicy }) => (withCallPolicy ? CALL_POLICY_LEVEL : DEFINITIONS_LEVEL),
   sizeBytes: () => 256,
   needsDiskSpace: false,
   authorize(state, grant, body) {

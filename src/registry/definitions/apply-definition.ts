@@ -16,7 +16,13 @@ import {
 } from './defined-services.ts';
 import { highestVersion, logChange } from './definition-log.ts';
 import { currentStatus, previewStatus } from './definition-status.ts';
-import { type Scan, type Definition, type DefinitionStatus, withoutRules } from './definition.ts';
+import {
+  type Scan,
+  type Definition,
+  type DefinitionStatus,
+  withEffectivePolicy,
+  withoutRules,
+} from './definition.ts';
 import * as legacy from './legacy/put.ts';
 import { DEFINITION_CHANGED, RecordWriter } from './record-writer.ts';
 import { Resolver } from './resolver.ts';
@@ -29,12 +35,13 @@ type Rejection = Extract<ApplyResult, { readonly kind: 'definitionRejected' }>['
 /** Returns the definition to store. */
 function checkPut(
   state: RegistryState,
-  body: PutDefinition,
+  body: Omit<PutDefinition, 'kind' | 'scan'>,
   author: Author,
 ): StoredDefinition | Rejection {
   const { definitions, level } = state;
-  const { definition, ifVersion, memberLimit } = body;
-  const existing = findStored(definitions, definition.namespace, definition.name);
+  const { ifVersion, memberLimit } = body;
+  const existing = findStored(definitions, body.definition.namespace, body.definition.name);
+  const definition = withEffectivePolicy(body.definition, existing?.definition);
   const version = existing?.version ?? 0;
   if (ifVersion !== 0 && ifVersion !== version) return 'version';
   if (body.ifAbsent && existing !== undefined) return 'exists';
@@ -58,8 +65,19 @@ function checkPut(
 }
 
 /** Returns a tombstone, which stays until the service has no copies and no derived weights. */
-function checkDelete(body: DeleteDefinition, version: number): StoredDefinition | Rejection {
+function checkDelete(
+  state: RegistryState,
+  body: DeleteDefinition,
+  author: Author,
+): StoredDefinition | Rejection {
+  const existing = findStored(state.definitions, body.namespace, body.name);
+  const version = existing?.version ?? 0;
   if ((body.ifVersion ?? version) !== version) return 'version';
+  // A client that does not know call policies deletes a definition when it removes the last rule.
+  if (existing?.definition.callPolicy && body.ifVersion !== undefined && !body.withCallPolicy) {
+    const put = { definition: withoutRules(body), ifVersion: version, ifAbsent: false };
+    return checkPut(state, { ...put, memberLimit: existing.memberLimit }, author);
+  }
   return {
     definition: withoutRules(body),
     version,
@@ -106,7 +124,7 @@ export function applyDefinition(
   const isPut = body.kind === 'putDefinition';
   const { namespace, name } = isPut ? body.definition : body;
   const existing = findStored(state.definitions, namespace, name);
-  const stored = isPut ? checkPut(state, body, header) : checkDelete(body, existing?.version ?? 0);
+  const stored = isPut ? checkPut(state, body, header) : checkDelete(state, body, header);
   if (typeof stored === 'string') return { result: rejected(state, stored, existing), changes };
   const resolve = state.level < FOLLOW_UP_LEVEL ? legacy.resolveWrite : resolveWrite;
   const status = resolve(

@@ -30,6 +30,8 @@ export interface DefinitionTable {
   status(namespace: string, name: string): DefinitionStatus;
   /** The audit log of puts and deletes, newest first. */
   changes(): readonly DefinitionChange[];
+  /** The number of puts and deletes that have ever changed a definition. */
+  readonly changeCount: number;
   /** The ids of an instance's current copies. */
   copiesOf(namespace: string, instanceId: string): readonly string[];
   /** Whether the instance's copy is in the service because failover is active. */
@@ -85,6 +87,9 @@ export function definitionTable(state: RegistryState): DefinitionTable {
         .toSorted(),
     get used() {
       return state.level < FOLLOW_UP_LEVEL ? state.definitions.used : state.catalog.copyCost;
+    },
+    get changeCount() {
+      return state.definitions.log.at(-1)?.change.sequence ?? 0;
     },
     get limit() {
       return state.definitions.limit;

@@ -6,6 +6,7 @@ import { DATACENTER_KEY } from '../../model/mirror-status.ts';
 import { hasMetadataKey, portsOf } from '../codec/body-scan.ts';
 import { matchesAttributes, type Selector } from '../selector.ts';
 import type { InstanceRecord } from '../types.ts';
+import { type CallPolicy, hasSettings } from '../../model/call-policy.ts';
 
 export interface PortMap {
   /** May be '' for the first port. */
@@ -33,6 +34,8 @@ export interface Definition {
   readonly failover: readonly string[];
   /** At least 1. */
   readonly minHealthy: number;
+  /** Never empty once stored. For a put, see `withEffectivePolicy`. */
+  readonly callPolicy?: CallPolicy | undefined;
 }
 
 /** The result of a search for the instances that a selector matches (selection.ts). */
@@ -100,3 +103,12 @@ export const withoutRules = ({
   failover: [],
   minHealthy: 1,
 });
+
+/** What a put stores: without a call policy it keeps the existing one, and an empty one removes it. */
+export function withEffectivePolicy(
+  sent: Definition,
+  existing: Definition | undefined,
+): Definition {
+  const { callPolicy = existing?.callPolicy, ...rules } = sent;
+  return hasSettings(callPolicy) ? { ...rules, callPolicy } : rules;
+}

@@ -164,16 +164,30 @@ async function defineServices({ endpoints }: ProcessCluster): Promise<void> {
     { selector: { version: 'v3' }, percent: 0 },
   ];
   const ports = [{ name: 'web', port: 80, target_name: 'admin' }];
+  // Level 17.
+  const policy = {
+    protocol: 'grpc',
+    timeout_ms: 2000,
+    max_attempts: 5,
+    ejection_failures: 2,
+    ejection_ms: 30_000,
+  };
   for (const definition of [
-    { name: 'shop', split },
+    { name: 'shop', split, call_policy: policy },
     { name: 'canary', selector: { version: 'v2' }, ports },
     { name: 'standby', failover: ['shop'], min_healthy: 2 },
-    { name: 'deleted', selector: { services: ['shop'] } },
+    { name: 'deleted', selector: { services: ['shop'] }, call_policy: policy },
   ]) {
     const request = { definition, request_id: `golden-${definition.name}` };
-    await rpc(client, 'putDefinition', request, TIMEOUT_MS);
+    const written = await rpc(client, 'putDefinition', request, TIMEOUT_MS);
+    if (definition.name !== 'deleted') continue;
+    const removal = {
+      name: 'deleted',
+      version: written.definition?.version ?? 0,
+      with_call_policy: true,
+    };
+    await rpc(client, 'deleteDefinition', { ...removal, request_id: 'golden' }, TIMEOUT_MS);
   }
-  await rpc(client, 'deleteDefinition', { name: 'deleted', request_id: 'golden' }, TIMEOUT_MS);
 }
 
 /** Level 12: origins, reported checks in each status, and an agent in maintenance mode. */

@@ -11,7 +11,7 @@ function recordAt(host: string): InstanceRecord {
 }
 
 test('an instance beyond the limit is listed once another one leaves', () => {
-  const table = new EndpointTable('');
+  const table = new EndpointTable('', { isGrpc: false, zone: '' });
   const first = recordAt('10.0.0.1');
   for (let id = 0; id < MAX_XDS_INSTANCES; id++) table.update(String(id), first);
   table.update('gone', recordAt('10.0.0.2'));

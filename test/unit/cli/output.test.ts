@@ -110,6 +110,7 @@ describe('a watch message', () => {
     more: false,
     changes: [],
     age_ms: 250,
+    call_policies: [],
     membership_index: '1',
   };
 

@@ -88,6 +88,7 @@ describe('the proto folder', () => {
       changes: 5,
       age_ms: 6,
       membership_index: 7,
+      call_policies: 8,
     });
     expect(numbersOf('Selector')).toEqual({
       namespace: 1,

@@ -13,11 +13,21 @@ interface Options {
 
 export class Backend implements Disposable {
   readonly name: string;
+  /** `failing` responds with UNAVAILABLE or 503. `holding` responds only on `release`. */
+  mode: 'serving' | 'failing' | 'holding' = 'serving';
+  readonly held: (() => void)[] = [];
   readonly #latencyMs: number;
   readonly #server = createServer({ noDelay: true }, (socket) => this.#accept(socket));
   readonly #grpc = createHttp2Server().on('stream', (stream) => this.#serveGrpc(stream));
   readonly #http = createHttpServer({ keepAliveTimeout: 0 }, (_, response) =>
-    this.#serve(response, () => response.end(this.name)),
+    this.#serve(response, () => {
+      response.statusCode = this.mode === 'failing' ? 503 : 200;
+      response.end(this.name);
+    }),
+  ).on('upgrade', (_, socket) =>
+    socket.end(
+      'HTTP/1.1 101 Switching Protocols\r\nConnection: upgrade\r\nUpgrade: websocket\r\n\r\n',
+    ),
   );
   readonly #sockets = new Set<Socket>();
   readonly #inFlight = new Set<Promise<void>>();
@@ -31,7 +41,7 @@ export class Backend implements Disposable {
   static async start(name: string, options: Options = {}): Promise<Backend> {
     const { host = '127.0.0.1', port = 0, latencyMs = 0 } = options;
     const backend = new Backend(name, latencyMs);
-    await once(backend.#server.listen(port, host), 'listening');
+    await once(backend.#server.listen(port, host, 2048), 'listening');
     return backend;
   }
 
@@ -39,6 +49,11 @@ export class Backend implements Disposable {
   get address(): { readonly host: string; readonly port: number } {
     const { address: host, port } = this.#server.address() as AddressInfo;
     return { host, port };
+  }
+
+  release(): void {
+    this.mode = 'serving';
+    for (const finish of this.held.splice(0)) finish();
   }
 
   /** Fails new calls, and resolves once the others have finished. */
@@ -66,6 +81,11 @@ export class Backend implements Disposable {
   #serveGrpc(stream: ServerHttp2Stream): void {
     stream.on('error', () => undefined).resume();
     this.#serve(stream, () => {
+      if (this.mode === 'failing')
+        return stream.respond(
+          { 'content-type': 'application/grpc', 'grpc-status': '14' },
+          { endStream: true },
+        );
       const { length } = this.name;
       stream.respond({ 'content-type': 'application/grpc' }, { waitForTrailers: true });
       stream.once('wantTrailers', () => stream.sendTrailers({ 'grpc-status': '0' }));
@@ -79,6 +99,8 @@ export class Backend implements Disposable {
     const call = new Promise<void>((resolve) => response.once('close', resolve));
     this.#inFlight.add(call);
     void call.then(() => this.#inFlight.delete(call));
-    setTimeout(() => response.destroyed || respond(), this.#latencyMs);
+    const finish = (): void => void (response.destroyed || respond());
+    if (this.mode === 'holding') this.held.push(finish);
+    else setTimeout(finish, this.#latencyMs);
   }
 }

@@ -15,6 +15,8 @@ export interface ClientOptions {
   readonly targets: readonly string[];
   /** For `rollcall xds bootstrap`. */
   readonly flags?: readonly string[];
+  /** Lets gRPC clients retry, and gives Envoy its routes over RDS. Omits wildcard CDS. */
+  readonly withCallPolicy?: boolean;
   readonly withoutNode?: boolean;
   /** Adds Python and Node clients that list the nodes in the `ipv4:` form. */
   readonly withAddressList?: boolean;
@@ -28,14 +30,14 @@ class GrpcClient implements XdsClient {
   #lastId = 0;
   isReady = false;
 
-  constructor(name: string, command: readonly string[], bootstrap: string) {
+  constructor(name: string, command: readonly string[], env: NodeJS.ProcessEnv) {
     this.name = name;
     const onLine = (line: string): void => {
       const [id = '', ...outcome] = line.split(' ');
       this.isReady ||= id === 'ready';
       this.#pending.get(id)?.(outcome.join(' '));
     };
-    this.program = new SpawnedProgram(command, { env: { GRPC_XDS_BOOTSTRAP: bootstrap }, onLine });
+    this.program = new SpawnedProgram(command, { env, onLine });
   }
 
   call(target: string): Promise<string> {
@@ -66,7 +68,7 @@ export class Clients implements Disposable {
 
   async start({ python, go, java, node, envoy }: Installation): Promise<void> {
     const { endpoints, port } = this.#cluster;
-    const { withoutNode = false, withAddressList = false } = this.#options;
+    const { withoutNode = false, withAddressList = false, withCallPolicy = false } = this.#options;
     // Without the host name, a client of one node cannot be expected to survive the node's failure.
     if (isIsolated || !withAddressList) {
       const server = isIsolated ? `${CLUSTER_NAME}:${port}` : (endpoints[0] ?? '');
@@ -80,9 +82,9 @@ export class Clients implements Disposable {
       ]);
     }
     if (envoy === undefined) return;
-    for (const targets of [this.#options.targets, undefined]) {
+    for (const targets of [this.#options.targets, ...(withCallPolicy ? [] : [undefined])]) {
       const proxy = await Envoy.start(envoy, targets, (name, flags) =>
-        this.#bootstrap(name, flags),
+        this.#bootstrap(name, withCallPolicy ? [...flags, '--call-policy'] : flags),
       );
       this.envoys.push(proxy);
       this.all.push(...proxy.clients);
@@ -125,7 +127,11 @@ export class Clients implements Disposable {
     for (const [language, command] of Object.entries(commands)) {
       if (command === undefined) continue;
       const name = language + suffix;
-      const client = new GrpcClient(name, command, await this.#bootstrap(name, flags));
+      const env = {
+        GRPC_XDS_BOOTSTRAP: await this.#bootstrap(name, flags),
+        ...(this.#options.withCallPolicy && { RETRIES: '1' }),
+      };
+      const client = new GrpcClient(name, command, env);
       this.all.push(client);
       await client.program.until(`${name} to start`, () => client.isReady, TIMEOUT_MS);
     }

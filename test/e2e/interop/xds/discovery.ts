@@ -13,7 +13,7 @@ const TARGETS = ['late', 'payment', 'payment.shop', 'admin.payment.shop', 'weigh
 const SAMPLE_CALLS = 400;
 
 /** Backends that run until the scenario ends. */
-class Backends implements Disposable {
+export class Backends implements Disposable {
   readonly #cluster: Cluster;
   readonly #started: Backend[] = [];
 
@@ -39,14 +39,18 @@ class Backends implements Disposable {
   }
 }
 
-interface Fixture {
+export interface Fixture {
   readonly cluster: Cluster;
   readonly clients: Clients;
   readonly backends: Backends;
 }
 
 /** Allows five standard deviations of the binomial distribution: about one false alarm in 10^6. */
-function assertShares(clients: Clients, target: string, shares: Readonly<Record<string, number>>) {
+export function assertShares(
+  clients: Clients,
+  target: string,
+  shares: Readonly<Record<string, number>>,
+) {
   return clients.each(async (client) => {
     const counts = await sample(client, target, SAMPLE_CALLS);
     const actual = JSON.stringify([...counts]);

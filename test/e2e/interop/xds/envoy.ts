@@ -23,6 +23,7 @@ function wildcardListener(port: number): object {
   const manager = {
     '@type': `${TYPES}.network.http_connection_manager.v3.HttpConnectionManager`,
     stat_prefix: 'all',
+    http2_protocol_options: { max_concurrent_streams: 2048 },
     route_config: { validate_clusters: false, virtual_hosts: [host] },
     http_filters: [{ name: 'router', typed_config: router }],
   };
@@ -48,6 +49,7 @@ async function httpCall(port: number, headers: Readonly<Record<string, string>>)
 export class Envoy {
   /** One for gRPC and one for HTTP/1.1. */
   readonly clients: readonly XdsClient[];
+  readonly portOf: (target: string) => number;
   readonly #name: string;
   readonly #program: SpawnedProgram;
   readonly #adminPort: number;
@@ -60,6 +62,7 @@ export class Envoy {
     portOf: (target: string) => number,
   ) {
     this.#name = name;
+    this.portOf = portOf;
     this.#program = program;
     this.#adminPort = adminPort;
     const grpc = (target: string) =>

@@ -1,9 +1,12 @@
-// Calls a backend with grpc-js, without retries.
+// Calls a backend with grpc-js, without retries unless the variable RETRIES is set.
 import { Client, credentials, Metadata } from '@grpc/grpc-js';
 
 export const CALL_TIMEOUT_MS = 10_000;
 
-const OPTIONS = { 'grpc.enable_retries': 0, 'grpc.enable_http_proxy': 0 };
+const OPTIONS = {
+  'grpc.enable_retries': Number('RETRIES' in process.env),
+  'grpc.enable_http_proxy': 0,
+};
 const serialize = (request: Buffer): Buffer => request;
 /** Decodes a short StringValue. */
 const deserialize = (response: Buffer): string => response.toString('utf8', 2);

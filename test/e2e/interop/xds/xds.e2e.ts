@@ -10,6 +10,8 @@ import { defineClusterName } from './isolation.ts';
 import { behindHaproxy, sdkWithOneName, withoutBalancer } from './node-faults.ts';
 import { rolling } from './rolling.ts';
 import { mtls, tokens } from './security.ts';
+import { callPolicy } from './call-policy.ts';
+import { directParity } from './direct-parity.ts';
 
 beforeAll(async () => {
   if (isIsolated) await defineClusterName();
@@ -25,6 +27,17 @@ describe.for(['builtin', 'grpc-js'] as const)('%s', FULL, (grpcServer) => {
     scenario(name, async () => run({ grpcServer, installation: await installAll(), quick: false }));
   }
 });
+
+for (const [name, run] of Object.entries({
+  'call policy': callPolicy,
+  'direct parity': directParity,
+})) {
+  scenario(
+    name,
+    async () => run({ grpcServer: 'builtin', installation: await installAll(), quick: false }),
+    FULL,
+  );
+}
 
 describe('node faults', FULL, () => {
   beforeEach(({ skip }) => skip(!isIsolated, 'node faults need namespaces'));

@@ -25,6 +25,7 @@ const recorded = recordMessage(
     reset: false,
     more: false,
     age_ms: 250,
+    call_policies: [],
     membership_index: '1',
     changes: [
       { kind: 'PUT', instance, reason: '', actor: 'ann' },

@@ -57,7 +57,7 @@ describe('resources', () => {
 
   test('exist for unknown services, and wildcard LDS is empty', async () => {
     using client = new AdsClient(env.address);
-    client.subscribe('rds', ['ignored']);
+    client.subscribe('sds', ['ignored']);
     client.subscribe('lds', []);
     client.subscribe('cds', ['nothing']);
     expect((await client.accept('lds')).names).toEqual([]);

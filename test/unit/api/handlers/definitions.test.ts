@@ -23,6 +23,7 @@ test('a retry of a put that may still commit is not reported as failed', async (
     minHealthy: 0,
     version: revision(0),
     status: undefined,
+    callPolicy: undefined,
   };
   const request = { definition, requestId: 'r', dryRun: false, ifAbsent: false };
   const context = adminContext({ node, clock: cluster.running(leader).clock });

@@ -9,7 +9,7 @@ import grpc
 
 @functools.cache
 def method_of(target):
-    channel = grpc.insecure_channel(target, [("grpc.enable_retries", 0)])
+    channel = grpc.insecure_channel(target, [("grpc.enable_retries", int("RETRIES" in os.environ))])
     return channel, channel.unary_unary("/interop.Provider/Name")
 
 

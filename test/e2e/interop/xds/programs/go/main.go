@@ -34,8 +34,11 @@ func main() {
 	for lines := bufio.NewScanner(os.Stdin); lines.Scan(); {
 		id, target, _ := strings.Cut(lines.Text(), " ")
 		if channels[target] == nil {
-			plaintext := grpc.WithTransportCredentials(insecure.NewCredentials())
-			channel, err := grpc.NewClient(target, plaintext, grpc.WithDisableRetry())
+			options := []grpc.DialOption{grpc.WithTransportCredentials(insecure.NewCredentials())}
+			if os.Getenv("RETRIES") == "" {
+				options = append(options, grpc.WithDisableRetry())
+			}
+			channel, err := grpc.NewClient(target, options...)
 			if err != nil {
 				log.Fatal(err)
 			}

@@ -24,9 +24,11 @@ public class Client {
           .build();
 
   static Channel dial(String target) {
-    return Grpc.newChannelBuilder(target, InsecureChannelCredentials.create())
-        .disableRetry()
-        .build();
+    var builder = Grpc.newChannelBuilder(target, InsecureChannelCredentials.create());
+    if (System.getenv("RETRIES") == null) {
+      builder.disableRetry();
+    }
+    return builder.build();
   }
 
   static String call(Channel channel) {
