@@ -29,6 +29,7 @@ import {
   readFields,
 } from './named-fields.ts';
 import { isRawMap, parseRawDocuments, type RawMap, type RawValue } from './raw-value.ts';
+import { MAX_WEIGHT } from '../model/instance/defaults.ts';
 import { INSTANCE_FIELDS } from '../model/instance/instance-fields.ts';
 
 /** An instance with all required fields. The id is optional. */
@@ -65,6 +66,8 @@ export const REQUIRED_FIELDS = {
 
 const READER_BY_TYPE = {
   ...READERS,
+  // The only counts of an instance are its weights.
+  count: integerReader(0, MAX_WEIGHT),
   host: readHost,
   status: oneOf(['STATUS_UNSPECIFIED', 'STARTING', 'HEALTHY', 'UNHEALTHY', 'DRAINING']),
   lifecycle: oneOf(['UNSPECIFIED', 'SERVING', 'STARTING', 'DRAINING']),

@@ -7,7 +7,7 @@ import { parseInteger, parsePort } from '../core/number-field.ts';
 import { warnInvalidOption } from '../core/option-names.ts';
 import { type Check, toCheckProto } from './check.ts';
 import type { BoundAddress } from './server-address.ts';
-import { DEFAULT_TTL_MS, defaultInstanceId } from '../../model/instance/defaults.ts';
+import { DEFAULT_TTL_MS, defaultInstanceId, MAX_WEIGHT } from '../../model/instance/defaults.ts';
 
 export type { Check };
 
@@ -100,7 +100,7 @@ export function buildInstance(input: DefinitionInput, random: string): InstanceS
     version,
     region,
     zone,
-    weight: parseInteger('weight', weight, 0, MAX_UINT32),
+    weight: parseInteger('weight', weight, 0, MAX_WEIGHT),
     metadata: { ...metadata },
     tags: [...tags],
     ports: Object.fromEntries(named),

@@ -7,6 +7,8 @@ import type { HealthCheck } from './stored-check.ts';
 
 export const DEFAULT_TTL_MS = 30_000;
 export const DEFAULT_WEIGHT = 100;
+/** DNS SRV weights have 16 bits. A node may set a lower limit. */
+export const MAX_WEIGHT = 65_535;
 const MAX_ID_LENGTH = 128;
 
 const clamp = (value: number, min: number, max: number): number =>

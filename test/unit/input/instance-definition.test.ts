@@ -148,3 +148,8 @@ describe('an instance', () => {
     expect(() => readInstanceDefinitions(long)).toThrow('it has 8388610 characters, limit 8388608');
   });
 });
+
+test.for(['weight', 'registered_weight'])('the error for %s names its real range', (field) => {
+  const text = `{service_name: s, host: h, port: 1, ${field}: 1.5}`;
+  expect(() => readInstanceDefinitions(text)).toThrow('0 to 65535');
+});
