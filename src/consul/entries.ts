@@ -1,6 +1,8 @@
 // Presents an instance, whether native, mirrored or registered through the Consul-compatible API,
 // as Consul's node, service and checks.
 import { isIP } from 'node:net';
+import { parseCopyId } from '../model/copy-id.ts';
+import { SUBSET_KEY } from '../model/mirror-status.ts';
 import { decodeInstance, type InstanceRecord } from '../registry/index.ts';
 import { type ConsulIdentity, identityOf, type TaggedAddresses, type TextMap } from './details.ts';
 import { checksOf } from './entry-checks.ts';
@@ -81,14 +83,23 @@ export const impliedWeights = (weight: number): Weights => ({
   Warning: 1,
 });
 
+/**
+ * Whether a split has set the weight, here or in a mirror's source. A copy of a mirrored record has
+ * the scale of the other members until its service weights them all.
+ */
+export const hasSplitWeight = ({
+  registeredWeight,
+  metadata,
+  instanceId,
+}: EntryInstance): boolean =>
+  Boolean(registeredWeight || (metadata.get(SUBSET_KEY) && parseCopyId(instanceId) === undefined));
+
 /** A split's weight is not scaled down, because rounding would distort a small share. */
-function weightsOf(
-  { weight, registeredWeight }: EntryInstance,
-  stated: readonly number[] = [],
-): Weights {
+function weightsOf(instance: EntryInstance, stated: readonly number[] = []): Weights {
+  const { weight, registeredWeight } = instance;
   const implied = impliedWeights(registeredWeight || weight);
   const [Passing = implied.Passing, Warning = implied.Warning] = stated;
-  if (!registeredWeight) return { Passing, Warning };
+  if (!hasSplitWeight(instance)) return { Passing, Warning };
   return {
     Passing: weight,
     Warning: Math.min(0xffff, Math.ceil((weight * Warning) / (Passing || 1))),

@@ -2,8 +2,9 @@
 import { TOKEN_REMEDY } from '../model/error-catalogue.ts';
 import { WatchReducer } from '../model/watch-reducer.ts';
 import { ClientError, type InstancesInUse, type RegistryClient } from '../client/index.ts';
+import { recordLimitSpecs } from '../model/instance/record-limits.ts';
 import { DEFAULT_NAMESPACE } from '../model/label.ts';
-import { DATACENTER_KEY, MIRROR_SERVICE } from '../model/mirror-status.ts';
+import { DATACENTER_KEY, MIRROR_KEY, MIRROR_SERVICE, SUBSET_KEY } from '../model/mirror-status.ts';
 import type { Instance__Output } from '../schema/gen/rollcall/v1/Instance.ts';
 import { FreshnessCheckedWatch, readRevision } from './freshness-checked-watch.ts';
 import { isSelected, selectorFor, type ServicePattern } from './service-pattern.ts';
@@ -138,6 +139,7 @@ export class RollcallSource implements MirrorSource {
     }
     // Older sources name no subset, but scale all its weights by one factor.
     const subset = instance.subset || `x${instance.weight / registeredWeight}`;
+    markSubset(instance);
     const isAvailable = hasNoShare || instance.status === 'HEALTHY';
     this.#weights.put({ record, registeredWeight, subset, isAvailable });
   }
@@ -151,6 +153,12 @@ export class RollcallSource implements MirrorSource {
     }
     return isSelected(only, namespace, service);
   }
+}
+
+/** Adds no key that would get the record rejected. The writer adds one pair, for MIRROR_KEY. */
+function markSubset({ metadata, subset }: Instance__Output): void {
+  const pairs = Object.keys(metadata).filter((key) => key !== MIRROR_KEY).length + 1;
+  if (pairs < recordLimitSpecs.metadataPairs.max) metadata[SUBSET_KEY] = subset || 'unnamed';
 }
 
 /** UNHEALTHY cannot be registered, so it becomes STARTING. */

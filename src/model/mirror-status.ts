@@ -6,6 +6,8 @@ import { durationText } from '../lib/time-text.ts';
 export const MIRROR_KEY = 'rollcall.mirror';
 /** The metadata key of a record from another data centre. Such a record is not mirrored again. */
 export const DATACENTER_KEY = 'rollcall.datacenter';
+/** The metadata key that names a mirrored record's subset, if a split in its source weights it. */
+export const SUBSET_KEY = 'rollcall.subset';
 /** The service, in the default namespace, that has one instance for each active mirror. */
 export const MIRROR_SERVICE = 'rollcall-mirror';
 

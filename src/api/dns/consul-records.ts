@@ -1,27 +1,27 @@
 // The endpoints and the resource records of the `consul.` zone.
 import { identityOf } from '../../consul/details.ts';
-import { serviceOf } from '../../consul/entries.ts';
+import { hasSplitWeight, serviceOf } from '../../consul/entries.ts';
 import { MAX_LABEL_BYTES } from '../../model/label.ts';
-import { decodeInstance } from '../../registry/index.ts';
+import { decodeEndpoint, decodeInstance } from '../../registry/index.ts';
 import { addressName } from './consul-names.ts';
 import { type Endpoint, wireAddress } from './endpoint.ts';
 import {
   addressRecords,
   type Answer,
-  FIXED_SRV_BYTES,
+  hasSplit,
   MAX_MESSAGE_BYTES,
   nameRecord,
   NO_RECORDS,
   SectionWriter,
   typeOf,
 } from './records.ts';
+import { SplitSample } from './split-sample.ts';
 import type { HostPort } from './thread-messages.ts';
-import { HEADER_BYTES, MAX_NAME_BYTES, RR_TYPE, wireLabels } from './wire.ts';
+import { MAX_NAME_BYTES, MAX_SRV_WEIGHT, RR_TYPE, wireLabels } from './wire.ts';
 
 /** Clients do not cache these answers, so drains do not wait for them to expire. */
 export const CONSUL_TTL_SECONDS = 0;
 const SRV_PRIORITY = 1;
-const MAX_WEIGHT = 0xffff;
 const NO_PORTS: ReadonlyMap<string, number> = new Map();
 
 /** `target` is set only for a host name. A host that DNS cannot represent is never returned. */
@@ -54,14 +54,19 @@ export function consulEndpoint(encoded: Uint8Array, warningIds: ReadonlySet<stri
   return {
     ...endpoint,
     healthy: endpoint.healthy && status === 'healthy',
-    weight: Math.min(Math.max(weight, 0), MAX_WEIGHT),
-    isSplit: instance.registeredWeight > 0,
+    weight: Math.min(Math.max(weight, 0), MAX_SRV_WEIGHT),
+    subset: hasSplitWeight(instance) ? decodeEndpoint(encoded).subset : undefined,
     tags: tags.map((tag) => tag.toLowerCase()),
   };
 }
 
 const records = new SectionWriter();
 const additional = new SectionWriter();
+const finish = (): Answer => ({
+  records: records.finish(),
+  additional: additional.finish(),
+  rotates: true,
+});
 
 /** The answer to any type other than SRV: addresses, or a CNAME if no endpoint has an address. */
 export function hostRecords(type: number, endpoints: readonly Endpoint[]): Answer {
@@ -69,15 +74,8 @@ export function hostRecords(type: number, endpoints: readonly Endpoint[]): Answe
   if (first !== undefined && endpoints.every(({ address }) => address === '')) {
     return nameRecord(RR_TYPE.cname, first.target, '', CONSUL_TTL_SECONDS);
   }
-  if (type === RR_TYPE.a || type === RR_TYPE.aaaa) {
-    return addressRecords(type, endpoints, CONSUL_TTL_SECONDS);
-  }
-  if (type !== RR_TYPE.any) return NO_RECORDS;
-  for (const address of new Set(endpoints.map((endpoint) => endpoint.address))) {
-    if (records.full) break;
-    if (address !== '') records.add(HEADER_BYTES, typeOf(address), address, CONSUL_TTL_SECONDS);
-  }
-  return { records: records.finish(), additional: NO_RECORDS.additional, rotates: true };
+  const wantsAddresses = type === RR_TYPE.a || type === RR_TYPE.aaaa || type === RR_TYPE.any;
+  return wantsAddresses ? addressRecords(type, endpoints, CONSUL_TTL_SECONDS) : NO_RECORDS;
 }
 
 /**
@@ -87,18 +85,28 @@ export function hostRecords(type: number, endpoints: readonly Endpoint[]): Answe
 export function consulSrvRecords(endpoints: readonly Endpoint[], datacenter: string): Answer {
   /** The (weight, port) pairs already written for each target, to skip duplicate records. */
   const seen = new Map<string, Set<number>>();
-  for (const { address, weight, port, target: hostName } of endpoints) {
+  const targetOf = ({ address, target }: Endpoint): string =>
+    address === '' ? target : addressName(address, datacenter);
+  for (const endpoint of endpoints) {
     if (records.full) break;
-    const target = address === '' ? hostName : addressName(address, datacenter);
+    const { address, weight, port } = endpoint;
+    const target = targetOf(endpoint);
     const known = seen.get(target) ?? new Set();
     if (known.has((weight << 16) | port)) continue;
     seen.set(target, known.add((weight << 16) | port));
-    records.begin(HEADER_BYTES, RR_TYPE.srv, FIXED_SRV_BYTES + target.length, CONSUL_TTL_SECONDS);
-    records.uint16(SRV_PRIORITY).uint16(weight).uint16(port);
-    records.text(target);
+    records.addSrv({ target, port, weight }, SRV_PRIORITY, CONSUL_TTL_SECONDS);
     const isFull = records.length + additional.length > MAX_MESSAGE_BYTES;
     if (address === '' || known.size > 1 || isFull) continue;
     additional.add(target, typeOf(address), address, CONSUL_TTL_SECONDS);
   }
-  return { records: records.finish(), additional: additional.finish(), rotates: true };
+  if (!hasSplit(endpoints)) return finish();
+  let split: SplitSample | undefined;
+  const sample = (capacityBytes: number, rotationOffset: number): Answer => {
+    split ??= new SplitSample(endpoints, (one) => ({ ...one, target: targetOf(one) }));
+    for (const data of split.take(capacityBytes, rotationOffset)) {
+      records.addSrv(data, SRV_PRIORITY, CONSUL_TTL_SECONDS);
+    }
+    return finish();
+  };
+  return { ...finish(), sample };
 }

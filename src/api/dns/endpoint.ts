@@ -18,8 +18,8 @@ export interface Endpoint {
   readonly port: number;
   readonly ports: ReadonlyMap<string, number>;
   readonly weight: number;
-  /** A traffic split has set the weight. */
-  readonly isSplit?: boolean;
+  /** Set if a traffic split has set the weight. */
+  readonly subset?: string | undefined;
   /** In lower case. Only endpoints of the `consul.` zone have tags. */
   readonly tags?: readonly string[];
 }
@@ -28,11 +28,11 @@ export const wireAddress = (host: string): string => addressBytes(host)?.toStrin
 
 /** `domain` is the parent domain of the service's instance names. */
 export function endpointOf(instance: EndpointFields, domain: string): Endpoint {
-  const { instanceId: id, healthy, host, port, ports, weight, isSplit } = instance;
+  const { instanceId: id, healthy, host, port, ports, weight, subset } = instance;
   const address = wireAddress(host);
   const label = labelOf(id, host);
   const target = address === '' ? `${wireLabels(host.split('.'))}\0` : wireLabels([label]) + domain;
-  return { id, healthy, label, target, address, port, ports, weight, isSplit };
+  return { id, healthy, label, target, address, port, ports, weight, subset };
 }
 
 /** Represents a service's virtual address as an endpoint that is always healthy. */

@@ -1,7 +1,8 @@
 // Encodes the resource records that follow the question section. The records are built once and
-// reused until the service changes, and only up to the maximum message size.
+// reused until the service changes, and without a split only up to the maximum message size.
 import { portOf } from '../../model/endpoint.ts';
 import type { Endpoint } from './endpoint.ts';
+import { SplitSample, type SrvData } from './split-sample.ts';
 import { CLASS_IN, MAX_POINTER_OFFSET, HEADER_BYTES, compressionPointer, RR_TYPE } from './wire.ts';
 
 export interface Section {
@@ -18,6 +19,8 @@ export interface Answer {
   readonly rotates?: true;
   /** Under a traffic split, the sum of the weights up to and including each record. */
   readonly weightSums?: readonly number[];
+  /** Under a traffic split, builds the answer to send instead if `records` does not fit. */
+  readonly sample?: (capacityBytes: number, rotationOffset: number) => Answer;
 }
 
 /** Its multiples spread evenly, so neighbouring offsets get different records. */
@@ -26,12 +29,15 @@ const GOLDEN_RATIO = (Math.sqrt(5) - 1) / 2;
 /** The index of the record to send first, which is the only one that many programs use. */
 export function firstRecord(answer: Answer, offset: number): number {
   const { rotates, weightSums } = answer;
-  if (weightSums === undefined) return rotates ? offset % answer.records.ends.length : 0;
+  if (weightSums === undefined) return rotates ? offset % (answer.records.ends.length || 1) : 0;
   const position = ((offset * GOLDEN_RATIO) % 1) * (weightSums.at(-1) ?? 0);
-  return Math.max(
-    0,
-    weightSums.findIndex((sum) => sum > position),
-  );
+  let low = 0;
+  for (let high = weightSums.length - 1; low < high; ) {
+    const middle = (low + high) >>> 1;
+    if ((weightSums[middle] ?? 0) > position) high = middle;
+    else low = middle + 1;
+  }
+  return low;
 }
 
 export const TTL_SECONDS = 5;
@@ -39,12 +45,12 @@ export const MAX_MESSAGE_BYTES = 65_535;
 /** TYPE, CLASS, TTL and RDLENGTH. */
 const FIXED_BYTES = 10;
 /** Priority, weight and port. */
-export const FIXED_SRV_BYTES = 6;
+const FIXED_SRV_BYTES = 6;
 const MAX_RECORD_BYTES = 600;
 
 /** A scratch buffer that is reused for every answer. `finish` returns a copy of its content. */
 export class SectionWriter {
-  readonly #bytes = Buffer.allocUnsafe(MAX_MESSAGE_BYTES + MAX_RECORD_BYTES);
+  #bytes = Buffer.allocUnsafe(MAX_MESSAGE_BYTES + MAX_RECORD_BYTES);
   #ends: number[] = [];
   length = 0;
 
@@ -58,6 +64,9 @@ export class SectionWriter {
 
   /** Starts a record. `owner`: a name in wire format, or the offset of one in the message. */
   begin(owner: string | number, type: number, rdLength: number, ttlSeconds = TTL_SECONDS): this {
+    if (this.length + MAX_RECORD_BYTES > this.#bytes.length) {
+      this.#bytes = Buffer.concat([this.#bytes], 2 * this.#bytes.length);
+    }
     if (typeof owner === 'number') this.uint16(compressionPointer(owner));
     else this.text(owner);
     this.#ends.push(this.length + FIXED_BYTES + rdLength);
@@ -66,6 +75,11 @@ export class SectionWriter {
 
   add(owner: string | number, type: number, data: string, ttlSeconds = TTL_SECONDS): this {
     return this.begin(owner, type, data.length, ttlSeconds).text(data);
+  }
+
+  addSrv({ target, port, weight }: SrvData, priority = 0, ttlSeconds = TTL_SECONDS): this {
+    this.begin(QNAME, RR_TYPE.srv, FIXED_SRV_BYTES + target.length, ttlSeconds);
+    return this.uint16(priority).uint16(weight).uint16(port).text(target);
   }
 
   uint16(value: number): this {
@@ -100,20 +114,27 @@ export const NO_RECORDS: Answer = finish();
 export const typeOf = (address: string): number =>
   address.length === 4 ? RR_TYPE.a : RR_TYPE.aaaa;
 
-/** A or AAAA records, each address once. */
+export const hasSplit = (endpoints: readonly Partial<Endpoint>[]): boolean =>
+  endpoints.some(({ subset }) => subset !== undefined);
+
+/**
+ * A or AAAA records, or both for ANY, each address once. Under a split none is left out, because
+ * a response may start at any of them.
+ */
 export function addressRecords(
   type: number,
   endpoints: readonly (Pick<Endpoint, 'address'> & Partial<Endpoint>)[],
   ttlSeconds = TTL_SECONDS,
 ): Answer {
+  const isSplit = hasSplit(endpoints);
   const weights = new Map<string, number>();
   for (const { address, weight = 0 } of endpoints) {
-    if (records.full) break;
-    if (address === '' || typeOf(address) !== type) continue;
-    if (!weights.has(address)) records.add(QNAME, type, address, ttlSeconds);
+    if (records.full && !isSplit) break;
+    if (address === '' || (typeOf(address) !== type && type !== RR_TYPE.any)) continue;
+    if (!weights.has(address)) records.add(QNAME, typeOf(address), address, ttlSeconds);
     weights.set(address, (weights.get(address) ?? 0) + weight);
   }
-  if (endpoints[0]?.isSplit !== true) return { ...finish(), rotates: true };
+  if (!isSplit) return { ...finish(), rotates: true };
   let sum = 0;
   return {
     ...finish(),
@@ -164,12 +185,20 @@ export function srvRecords(
       if (known.has((weight << 16) | port)) continue;
       seen.set(target, known.add((weight << 16) | port));
     }
-    records.begin(QNAME, RR_TYPE.srv, FIXED_SRV_BYTES + target.length);
-    records.uint16(0).uint16(weight).uint16(port);
-    const offset = start + records.length;
-    records.text(target);
+    records.addSrv({ target, port, weight });
+    const offset = start + records.length - target.length;
     if (address === '' || records.length + additional.length > MAX_MESSAGE_BYTES) continue;
     additional.add(offset > MAX_POINTER_OFFSET ? target : offset, typeOf(address), address);
   }
-  return finish();
+  if (!hasSplit(endpoints)) return finish();
+  let split: SplitSample | undefined;
+  const sample = (capacityBytes: number): Answer => {
+    split ??= new SplitSample(
+      endpoints.filter((one) => portOf(one, portName) !== undefined),
+      (one) => ({ ...one, port: portOf(one, portName) ?? 0 }),
+    );
+    for (const data of split.take(capacityBytes, 0)) records.addSrv(data);
+    return finish();
+  };
+  return { ...finish(), sample };
 }

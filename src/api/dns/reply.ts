@@ -99,13 +99,15 @@ export class ReplyWriter {
     reply: Reply,
     { transport, serial, rotationOffset }: ReplyOptions,
   ): Response {
-    const { code, answer, soa, zoneBytes = this.#zoneBytes } = reply;
+    const { code, answer: complete, soa, zoneBytes = this.#zoneBytes } = reply;
     const optBytes = edns === undefined ? 0 : OPT_RECORD_BYTES;
     const soaBytes = soa === 'none' ? 0 : this.#soa.length;
     const limit = transport === 'udp' ? udpLimit(edns) : MAX_MESSAGE_BYTES;
     const capacity = limit - end - optBytes - soaBytes;
-    const isPartial = answer.records.bytes.length > capacity;
+    const isPartial = complete.records.bytes.length > capacity;
     const usable = transport === 'tcp' ? capacity - FORWARDING_BYTES : capacity;
+    const answer =
+      isPartial && complete.sample ? complete.sample(usable, rotationOffset) : complete;
     const first = firstRecord(answer, rotationOffset);
     const records = countFitting(answer.records, isPartial ? usable : capacity, first);
     const recordBytes = lengthOf(answer.records, records, first);

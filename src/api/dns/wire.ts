@@ -26,6 +26,7 @@ export const RCODE = {
   badVersion: 16,
 } as const;
 
+export const MAX_SRV_WEIGHT = 0xffff;
 export const CLASS_IN = 1;
 export const HEADER_BYTES = 12;
 /** The maximum name length, including length octets and the root label (RFC 1035, section 3.1). */

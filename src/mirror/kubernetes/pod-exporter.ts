@@ -1,6 +1,6 @@
 // Export to Rollcall: merges the EndpointSlices of each Service into one record for each pod.
 import type { ClientRuntime } from '../../client/index.ts';
-import { DATACENTER_KEY } from '../../model/mirror-status.ts';
+import { DATACENTER_KEY, SUBSET_KEY } from '../../model/mirror-status.ts';
 import { isSelected, type ServicePattern } from '../service-pattern.ts';
 import type { SkippedItems } from '../skipped-items.ts';
 import type { SourceRecord, SourceSink } from '../source.ts';
@@ -62,12 +62,13 @@ const MAX_KEY_BYTES = recordLimitSpecs.metadataKeyBytes.max;
 const MAX_LABELS = recordLimitSpecs.metadataPairs.max - 1;
 const ADDRESS_TYPES = ['IPv4', 'IPv6', 'FQDN'];
 const LIFECYCLES = { ready: 'SERVING', notReady: 'STARTING', terminating: 'DRAINING' } as const;
-/** The labels that the controller adds to those of the Service, and Rollcall's reserved key. */
+/** The labels that the controller adds to those of the Service, and Rollcall's reserved keys. */
 const OMITTED_LABELS = new Set([
   SERVICE_NAME_LABEL,
   MANAGED_BY_LABEL,
   'service.kubernetes.io/headless',
   DATACENTER_KEY,
+  SUBSET_KEY,
 ]);
 
 export class PodExporter implements Store<Slice> {

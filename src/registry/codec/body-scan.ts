@@ -2,6 +2,7 @@
 // summaries use this, so the catalogue can keep each record only in encoded form.
 import protobuf from 'protobufjs/minimal.js';
 import { assert } from '../../lib/assert.ts';
+import { SUBSET_KEY } from '../../model/mirror-status.ts';
 import { readMapEntry } from './protobuf-fields.ts';
 import type { InstanceRecord } from '../types.ts';
 
@@ -55,19 +56,33 @@ export function tagsOf(record: InstanceRecord): readonly string[] {
   return tags;
 }
 
-/** `key` must be ASCII and shorter than 128 bytes, so that its length takes one byte. */
-export function hasMetadataKey(record: InstanceRecord, key: string): boolean {
+type Body = Pick<InstanceRecord, 'encoded' | 'bodyLength'>;
+
+/**
+ * The bytes of a metadata entry after its key. `key` must be ASCII and shorter than 128 bytes, so
+ * that its length takes one byte.
+ */
+function findMetadata(record: Body, key: string): Uint8Array | undefined {
   const { encoded } = record;
-  let isFound = false;
-  scanBody(record, (field, start) => {
+  let found: Uint8Array | undefined;
+  scanBody(record, (field, start, end) => {
     if (field === METADATA && encoded[start + 1] === key.length) {
       let at = 0;
       while (at < key.length && encoded[start + 2 + at] === key.charCodeAt(at)) at++;
-      isFound = at === key.length;
+      if (at === key.length) found = encoded.subarray(start + 2 + at, end);
     }
-    return !isFound && field <= METADATA;
+    return found === undefined && field <= METADATA;
   });
-  return isFound;
+  return found;
+}
+
+export const hasMetadataKey = (record: Body, key: string): boolean =>
+  findMetadata(record, key) !== undefined;
+
+/** The subset that a mirrored record has in its source, or ''. */
+export function remoteSubsetOf(record: Body): string {
+  const value = findMetadata(record, SUBSET_KEY);
+  return value?.length ? new protobuf.Reader(value).skip(1).string() : '';
 }
 
 export interface Ports {

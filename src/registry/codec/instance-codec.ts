@@ -3,6 +3,7 @@
 // concatenating protobuf messages merges their fields.
 import protobuf from 'protobufjs/minimal.js';
 import { revision } from '../../lib/ids.ts';
+import { remoteSubsetOf } from './body-scan.ts';
 import { ByteWriter } from './byte-writer.ts';
 import { readCheck, writeCheck } from './check-codec.ts';
 import { encodeInstance, type RegistryFields } from './instance-writer.ts';
@@ -147,13 +148,13 @@ function decode(encoded: Uint8Array, hasMetadata: boolean): DecodedInstance {
 export interface EndpointFields
   extends Pick<InstanceBody, 'instanceId' | 'host' | 'port' | 'ports' | 'weight'> {
   readonly healthy: boolean;
-  /** A traffic split has set the weight. */
-  readonly isSplit: boolean;
+  /** Set if a traffic split has set the weight, here or in a mirror's source. */
+  readonly subset: string | undefined;
 }
 
 const NO_PORTS: ReadonlyMap<string, number> = new Map();
 
-/** Skips all other fields, so its cost does not depend on metadata, tags and checks. */
+/** Skips all other fields, so it decodes no tags, checks or user metadata. */
 export function decodeEndpoint(encoded: Uint8Array): EndpointFields {
   const reader = protobuf.Reader.create(encoded);
   const fields = {
@@ -163,8 +164,10 @@ export function decodeEndpoint(encoded: Uint8Array): EndpointFields {
     ports: NO_PORTS,
     weight: 0,
     healthy: true,
-    isSplit: false,
+    subset: undefined as string | undefined,
   };
+  let isSplit = false;
+  let metadataEnd = 0;
   let ports: Map<string, number> | undefined;
   while (reader.pos < reader.len) {
     const key = reader.uint32();
@@ -174,10 +177,15 @@ export function decodeEndpoint(encoded: Uint8Array): EndpointFields {
     else if (field === 5) fields.port = reader.uint32();
     else if (field === 6) fields.healthy = STATUS_BY_NUMBER[reader.uint32()] === 'healthy';
     else if (field === 12) fields.weight = reader.uint32();
-    else if (field === 24) fields.isSplit = reader.uint32() > 0;
+    else if (field === 24) isSplit = reader.uint32() > 0;
+    else if (field === 28) fields.subset = reader.string();
+    else if (field === 7) metadataEnd = reader.skipType(key & 7).pos;
     else if (field === 13) readMapEntry((ports ??= new Map()), reader, 0, () => reader.uint32());
     else reader.skipType(key & 7);
   }
+  // Before command level 16, subsets have no name and differ only in their weights.
+  if (isSplit) fields.subset ??= `x${fields.weight}`;
+  else fields.subset = remoteSubsetOf({ encoded, bodyLength: metadataEnd }) || undefined;
   fields.ports = ports ?? NO_PORTS;
   return fields;
 }

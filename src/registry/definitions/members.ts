@@ -3,7 +3,7 @@
 import { defined } from '../../lib/assert.ts';
 import { parseCopyId } from '../../model/copy-id.ts';
 import { type Catalog, findInstance, findService, type InstanceEntry } from '../catalog.ts';
-import { portsOf, sameBytes } from '../codec/body-scan.ts';
+import { portsOf, remoteSubsetOf, sameBytes } from '../codec/body-scan.ts';
 import { readCondition, readRouting, registeredWeightOf } from '../codec/routing-fields.ts';
 import { type RegistryState, storedCondition } from '../registry-state.ts';
 import { STATUSES } from '../selector.ts';
@@ -36,6 +36,8 @@ export interface Member {
   readonly isOutdated: boolean;
   /** See `subsetOf`. */
   readonly subset: number;
+  /** See `remoteSubsetOf`. */
+  readonly remoteSubset: string;
   readonly registeredWeight: number;
   /** The original's own status, regardless of any split. */
   readonly status: Status;
@@ -63,6 +65,7 @@ export function newMember(
     listing: published && listingOf(published.record),
     isOutdated: !isOwn && !(published && isCurrentCopy(state, published.record, record, ports)),
     subset: subsetOf(definition, record),
+    remoteSubset: remoteSubsetOf(record),
     registeredWeight: registeredWeightOf(record),
     status: ownStatus(record),
     hasPort: Boolean(ports[0]?.targetPort || ports[0]?.targetName || portsOf(record).port),

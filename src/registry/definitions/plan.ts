@@ -45,7 +45,7 @@ export function planWrites(
   const groups = subsets.flatMap((subset, at) => groupsOf(subset, shares[at] ?? 0, sources));
   const removals = Array.from(obsolete.values(), (member) => ({ member, listing: undefined }));
   const withdrawals = [...removals, ...writesFor(idle, unweightedListing)];
-  if (shares.length === 1 && groups.length <= 1) {
+  if (shares.length === 1 && groups.length <= 1 && !mixesRemoteSplit(subsets[0] ?? [])) {
     const writes = writesFor(subsets[0] ?? [], unweightedListing);
     return { ...takeShare([withdrawals, writes], allowance), scale: DEFAULT_SCALE };
   }
@@ -72,7 +72,8 @@ export function planWrites(
 
 /**
  * Divides a subset further where it has failed over to a service with a split. That service keeps
- * the share of its registered weights, and its own percentages apply within that share.
+ * the share of its registered weights, and its own percentages apply within that share. The
+ * registered weights of a mirrored split already contain its percentages.
  */
 function groupsOf(
   members: readonly Member[],
@@ -83,7 +84,8 @@ function groupsOf(
   if (first === undefined) return [];
   const name = subsetName(first);
   // Failover copies come last.
-  if (members.at(-1)?.role !== 'failover') return [{ name, percent, members }];
+  if (members.at(-1)?.role !== 'failover' && !mixesRemoteSplit(members))
+    return [{ name, percent, members }];
   const percentOf = (some: readonly Member[]): number =>
     (percent * weightOf(some)) / weightOf(members);
   const splitSourceOf = ({ role, record }: Member): Source | undefined => {
@@ -92,7 +94,15 @@ function groupsOf(
     return source !== undefined && source.subsets.length > 1 ? source : undefined;
   };
   return [...groupBy(members, splitSourceOf)].flatMap(([source, copies]) => {
-    if (source === undefined) return [{ name, percent: percentOf(copies), members: copies }];
+    if (source === undefined) {
+      const nameOf = ({ record, remoteSubset }: Member): string =>
+        remoteSubset === '' ? name : `${name}/${record.serviceName}/${remoteSubset}`;
+      return Array.from(groupBy(copies, nameOf), ([partName, part]) => ({
+        name: partName,
+        percent: percentOf(part),
+        members: part,
+      }));
+    }
     const parts = [...groupBy(copies, ({ original }) => source.members.get(original)?.subset ?? 0)];
     const unit = percentOf(copies) / sum(parts.map(([at]) => source.shares[at] ?? 0));
     return parts.map(([at, part]) => ({
@@ -102,6 +112,11 @@ function groupsOf(
     }));
   });
 }
+
+/** Without copies, a mirrored service keeps the weights that its mirror has registered. */
+const mixesRemoteSplit = (members: readonly Member[]): boolean =>
+  members.some(({ remoteSubset }) => remoteSubset !== '') &&
+  members.some(({ role }) => role !== 'own');
 
 const weightOf = (members: readonly Member[]): number =>
   sum(members.map(({ registeredWeight }) => registeredWeight));
