@@ -17,7 +17,7 @@ import { busy } from './workloads/busy.ts';
 import { checks, grpcChecks, tcpChecks } from './workloads/checks.ts';
 import { client } from './workloads/client.ts';
 import { cold } from './workloads/cold.ts';
-import { consul, consulWaiting } from './workloads/consul.ts';
+import { consul, consulGo, consulWaiting } from './workloads/consul.ts';
 import { definitions, definitionStalls } from './workloads/definitions.ts';
 import { fleet } from './workloads/fleet.ts';
 import { massFailover, rollingSplit } from './workloads/routing.ts';
@@ -71,6 +71,7 @@ const workloads: readonly Workload[] = [
   proxy,
   http,
   consul,
+  consulGo,
   consulWaiting,
   xds,
   hidden,

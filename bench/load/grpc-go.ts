@@ -1,4 +1,4 @@
-// Builds and runs bench/grpc-go, which makes and watches changes through standard Go clients.
+// Builds the load programs that use standard Go clients, and runs the one for watches.
 import { spawn } from 'node:child_process';
 import { createHash } from 'node:crypto';
 import { readFileSync } from 'node:fs';
@@ -13,12 +13,24 @@ import { type Changes, connectionsFor, type FanOut } from './watchers.ts';
 
 const sourceOf = (path: string): string => readFileSync(join(repositoryRoot(), path), 'utf8');
 
+const digestOf = (source: string): string =>
+  createHash('sha256').update(source).digest('hex').slice(0, 8);
+
+export function buildConsulClient(): string {
+  const main = sourceOf('bench/consul-api/main.go');
+  return buildGo({
+    name: `consul-client-${digestOf(main)}`,
+    module: 'github.com/hashicorp/consul/api',
+    version: '1.34.5',
+    main,
+  });
+}
+
 /** Builds a program of bench/grpc-go, and returns the path of its executable. */
 export function buildClient(file: string): string {
   const main = sourceOf(`bench/grpc-go/${file}`);
-  const digest = createHash('sha256').update(main).digest('hex').slice(0, 8);
   return buildGo({
-    name: `grpc-go-client-${digest}`,
+    name: `grpc-go-client-${digestOf(main)}`,
     module: 'go.etcd.io/etcd/client/v3',
     version: ETCD_VERSION,
     main,

@@ -1,9 +1,12 @@
 // The same requests to the leader's Consul HTTP API on Rollcall and on Consul: registrations,
 // consistent lists, and blocking queries.
+import { execFile } from 'node:child_process';
+import { promisify } from 'node:util';
 import { performance } from 'node:perf_hooks';
 import { setTimeout as delay } from 'node:timers/promises';
 import { assert, defined } from '../../src/lib/assert.ts';
 import { percentile } from '../load/closed-loop.ts';
+import { buildConsulClient } from '../load/grpc-go.ts';
 import { type HttpConnection, openHttp } from '../load/http-connection.ts';
 import { type Load, measure, type Measured } from '../load/http-load.ts';
 import { cpuSeconds } from '../load/process-cpu.ts';
@@ -167,6 +170,37 @@ export const consul: Workload = {
           figure(`${generatorLoadName}, ${name}`, result.generatorLoad, '', 'lower'),
         ]),
         ...fanOut,
+      ],
+    };
+  },
+};
+
+export const consulGo: Workload = {
+  ...common,
+  name: 'consul-go',
+  summary: "`consul` through Consul's Go client, which decodes every response (needs Go)",
+  async run(target, { seconds, inFlight, round }) {
+    const program = buildConsulClient();
+    const server = await leaderOf(target);
+    await warmUp(target, { ...server, inFlight, seconds });
+    const flags = {
+      address: server.address,
+      prefix: `go-${round}`,
+      'in-flight': inFlight,
+      watchers: WATCHERS,
+      duration: `${seconds}s`,
+    };
+    const args = Object.entries(flags).map(([name, value]) => `-${name}=${value}`);
+    const { stdout } = await promisify(execFile)(program, args);
+    const { rates, fanOutMs } = JSON.parse(stdout) as {
+      rates: Record<string, number>;
+      fanOutMs: number;
+    };
+    return {
+      void: undefined,
+      figures: [
+        ...Object.entries(rates).map(([name, rate]) => figure(name, rate, '/s', 'higher')),
+        figure(`change to the last of ${WATCHERS} blocking queries, p50`, fanOutMs, 'ms', 'lower'),
       ],
     };
   },
