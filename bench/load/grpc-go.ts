@@ -21,7 +21,8 @@ export function buildConsulClient(): string {
   return buildGo({
     name: `consul-client-${digestOf(main)}`,
     module: 'github.com/hashicorp/consul/api',
-    version: '1.34.5',
+    // Consul 1.7 rejects the fields that later clients send.
+    version: '1.4.0',
     main,
   });
 }

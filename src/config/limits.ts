@@ -111,7 +111,7 @@ export const limitSpecs = {
     help: 'maximum services with instance counts in /metrics, four series each; services without a healthy instance come first, and 0 disables the counts',
   },
   maxWatches: {
-    default: 10_000,
+    default: 36_000,
     min: 1,
     max: 1_000_000,
     unit: 'count',

@@ -75,6 +75,8 @@ export interface WatchSink {
  * invalid.
  */
 export interface WatchOpenOptions {
+  /** Watches with the same connection send their progress notifications together. */
+  readonly connection?: object | undefined;
   /** Includes the watcher's visible scope. */
   readonly selector: Selector;
   /** '' starts with the full current state. */

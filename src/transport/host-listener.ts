@@ -5,6 +5,12 @@ import type { Server } from 'node:net';
 import { retryEphemeral } from '../lib/ephemeral-port.ts';
 import { errorCode } from '../lib/errors.ts';
 
+/**
+ * The kernel lowers this to its own limit. With Node's default of 511, a fleet that connects at once
+ * has to retransmit for many seconds.
+ */
+const BACKLOG = 65_535;
+
 export interface HostListener {
   readonly port: number;
   /** Resolves once the port is free and every connection has ended. */
@@ -56,7 +62,7 @@ const resolveAll = (host: string): Promise<readonly { readonly address: string }
 function listen(server: Server, host: string, port: number): Promise<number> {
   return new Promise((resolve, reject) => {
     server.once('error', reject);
-    server.listen({ host, port, exclusive: true }, () => {
+    server.listen({ host, port, exclusive: true, backlog: BACKLOG }, () => {
       server.off('error', reject);
       const address = server.address();
       resolve(typeof address === 'object' && address !== null ? address.port : port);

@@ -7,6 +7,7 @@ import { whileAuthenticated } from '../auth/stream-reauthorization.ts';
 import { type HandlerContext, checkMessageSize, failCall, streamCaller, unary } from './call.ts';
 import { decoderOf, slicedDecoderOf } from './request-decoder.ts';
 import { encodeHeartbeatResponse } from './encode.ts';
+import { HeartbeatBatches } from './heartbeat-batches.ts';
 import type { OpenStreams } from '../handlers/open-streams.ts';
 
 /**
@@ -25,15 +26,20 @@ const STEP_FAILURES = 1024;
 const decodeHeartbeat = decoderOf('HeartbeatRequest');
 const decodeInSteps = slicedDecoderOf('HeartbeatRequest');
 
+type Handler = (bytes: Buffer, caller: Caller) => Promise<Buffer>;
+
 export function heartbeatHandlers(context: HandlerContext, streams: OpenStreams) {
+  const batches = new HeartbeatBatches(context.clock);
+  const handle: Handler = (bytes, caller) => handleHeartbeat(context, batches, bytes, caller);
   return {
-    Heartbeat: unary(context, (bytes, caller) => handleHeartbeat(context, bytes, caller)),
-    HeartbeatStream: heartbeatStream(context, streams),
+    Heartbeat: unary(context, handle),
+    HeartbeatStream: heartbeatStream(context, streams, handle),
   };
 }
 
 async function handleHeartbeat(
   context: HandlerContext,
+  batches: HeartbeatBatches,
   bytes: Buffer,
   caller: Caller,
 ): Promise<Buffer> {
@@ -41,6 +47,8 @@ async function handleHeartbeat(
     checkMessageSize(context, bytes).length <= MAX_UNSLICED_BYTES
       ? decodeHeartbeat(bytes, context.limits)
       : await context.node.slicer.run(decodeInSteps(bytes, context.limits));
+  const turn = caller.socket && batches.join(caller.socket);
+  if (turn !== undefined) await turn;
   const { result, beats } = await heartbeat(context, request.beats, caller);
   if (result.failures.length <= STEP_FAILURES) return encodeHeartbeatResponse(result, beats);
   return context.node.slicer.run(encodeInSteps({ result, beats }));
@@ -61,7 +69,7 @@ function* encodeInSteps({ result, beats }: HeartbeatOutcome): Steps<Buffer> {
  * Applies backpressure: reads only while fewer than `heartbeatStreamPending` requests are in flight
  * and the client is consuming responses.
  */
-function heartbeatStream(context: HandlerContext, streams: OpenStreams): Method {
+function heartbeatStream(context: HandlerContext, streams: OpenStreams, handle: Handler): Method {
   const begin = (call: Call): void => {
     const controller = new AbortController();
     const caller = streamCaller(call, context.clock, controller.signal);
@@ -97,7 +105,7 @@ function heartbeatStream(context: HandlerContext, streams: OpenStreams): Method 
       } else if (!isFull()) call.resume();
     };
     const respond = async (bytes: Buffer, previous: Promise<void>): Promise<void> => {
-      const outcome = await settle(handleHeartbeat(context, bytes, caller));
+      const outcome = await settle(handle(bytes, caller));
       await previous;
       pending -= 1;
       pendingBytes -= bytes.length;

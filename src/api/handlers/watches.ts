@@ -58,6 +58,7 @@ export async function openWatch(
     redactingFormat(watcher.format, secretScope(grant, selector));
   const cursor = node.watches.open({
     sink: watcher.sink,
+    connection: caller.socket,
     owner: ownerOf(context, caller),
     format: formatFor(principal),
     selector: scoped,

@@ -64,6 +64,9 @@ export function createAcceptor(server: Server, rules: AcceptorRules): TlsAccepto
   server.removeAllListeners('connection');
   const open = new Set<Socket>();
   const idle = new Set<Socket>();
+  const startHandshake = onePerIteration((socket) => {
+    for (const listener of tlsHandlers) listener.call(server, socket);
+  });
   server.on('connection', (socket: Socket) => {
     const destroy = (): void => void socket.destroy();
     addresses.set(socket, addressOf(socket));
@@ -87,10 +90,28 @@ export function createAcceptor(server: Server, rules: AcceptorRules): TlsAccepto
       }
       socket.unshift(first);
       if (first[0] !== HANDSHAKE_RECORD) rules.onPlaintext(socket);
-      else for (const listener of tlsHandlers) listener.call(server, socket);
+      else startHandshake(socket);
     });
   });
   return { closeIdle: () => destroyAll(idle), closeAll: () => destroyAll(open) };
+}
+
+/**
+ * A handshake takes milliseconds, and those of a fleet can arrive together. Starting one in each
+ * event loop iteration lets replication and heartbeats go between them.
+ */
+function onePerIteration(start: OnConnection): OnConnection {
+  const waiting: Socket[] = [];
+  const next = (): void => {
+    const socket = waiting.shift();
+    if (waiting.length > 0) setImmediate(next);
+    if (socket?.destroyed === false) start(socket);
+  };
+  return (socket) => {
+    // An error destroys the socket, and must not be thrown while it waits.
+    socket.on('error', () => undefined);
+    if (waiting.push(socket) === 1) setImmediate(next);
+  };
 }
 
 /**

@@ -254,11 +254,12 @@ export class Watcher implements WatchCursor, StateHolder {
   }
 
   /** Schedules a progress notification if the watcher is current and was idle for `idleMs`. */
-  requestProgress(nowMs: number, idleMs: number): void {
-    if (this.#position.kind !== 'current' || this.#blocked) return;
-    if (nowMs - this.#lastSentMs < idleMs) return;
+  requestProgress(nowMs: number, idleMs: number): boolean {
+    if (this.#position.kind !== 'current' || this.#blocked) return false;
+    if (nowMs - this.#lastSentMs < idleMs) return false;
     this.#isProgressDue = true;
     this.#source.hub.schedule(this);
+    return true;
   }
 
   /** Schedules a progress notification for its call policies, even if the watcher is never idle. */
@@ -359,8 +360,8 @@ export class Watcher implements WatchCursor, StateHolder {
       this.#merging = this.#backlog.groups > mergeBehind;
     }
     if (this.#merging) return this.#sendMerged(from);
-    let upTo = from;
-    for (const group of groupsFrom(ring, from)) {
+    let upTo = revision(Math.min(this.#watcherGroup.matches.next(from) - 1, ring.last));
+    for (const group of groupsFrom(ring, nextRevision(upTo))) {
       if (this.#resetIfOversized(group)) return true;
       upTo = group.revision;
       const message = messages.messageFor(this.#watcherGroup, this.#format, group);

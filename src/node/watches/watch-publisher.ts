@@ -1,6 +1,7 @@
 // The watch hub: takes each change group from the apply loop and wakes the matching watchers. They
 // run in their own time slices, so that no watcher slows down the apply loop or another watcher
 // (docs/adr/0009).
+import { SetMap } from '../../lib/set-map.ts';
 import { assert } from '../../lib/assert.ts';
 import { anonymousOwner, FairLimit, type Owner } from '../../lib/fair-limit.ts';
 import { STALE_AFTER_MS } from '../../model/freshness.ts';
@@ -71,7 +72,7 @@ const WATCHERS_PER_SLICE = 256;
 const NO_VIEW = Buffer.alloc(0);
 /**
  * By default, a progress notification follows 3 to 4.9 s after the last message, staggered across
- * watchers.
+ * connections.
  */
 const PROGRESS_AFTER_MS = 3000;
 const PROGRESS_JITTER_MS = 900;
@@ -88,6 +89,7 @@ export class NodeWatchHub implements WatchHub, WatchPublisher {
   readonly #slots: FairLimit;
   /** Each watcher, with the function that releases its slot. */
   readonly #watchers = new Map<Watcher, () => void>();
+  readonly #byConnection = new SetMap<object, Watcher>();
   /** Watchers whose resume token is ahead of this node's revision. */
   readonly #waiting = new Set<Watcher>();
   /** Watchers that have something to send. */
@@ -148,7 +150,7 @@ export class NodeWatchHub implements WatchHub, WatchPublisher {
     const resumeAt = this.#resumeAt(resumeToken, selector);
     const release = this.reserve(options.owner ?? anonymousOwner(), (error) => watcher.end(error));
     // After the reservation, which may evict the group's last watcher.
-    const watcherGroup = this.#watcherGroups.groupFor(selector);
+    const watcherGroup = this.#watcherGroups.groupFor(selector, this.#ring.last);
     const watcher: Watcher = new Watcher({
       source: this.#source,
       watcherGroup,
@@ -158,7 +160,12 @@ export class NodeWatchHub implements WatchHub, WatchPublisher {
       progressMs,
       hasForeignState: resumeToken !== '' && resumeAt === undefined,
     });
-    this.#watchers.set(watcher, release);
+    const { connection = watcher } = options;
+    this.#byConnection.add(connection, watcher);
+    this.#watchers.set(watcher, () => {
+      release();
+      this.#byConnection.delete(connection, watcher);
+    });
     if (acknowledges) this.#node.holders.joined(watcher);
     this.#watcherGroups.join(watcherGroup, watcher);
     // A resume token does not record which call policies the client has.
@@ -202,6 +209,7 @@ export class NodeWatchHub implements WatchHub, WatchPublisher {
     this.#messages.begin(group);
     for (const watcherGroup of this.#watcherGroups.candidates(group)) {
       if (!this.#messages.matches(watcherGroup, group)) continue;
+      watcherGroup.matches.add(group.revision);
       for (const watcher of watcherGroup.watchers) watcher.onMatch(group.revision);
     }
     for (const watcher of this.#waiting) {
@@ -230,13 +238,19 @@ export class NodeWatchHub implements WatchHub, WatchPublisher {
     const hasChanged = condition !== this.#condition;
     this.#condition = condition;
     let index = 0;
-    for (const watcher of this.#watchers.keys()) {
+    for (const connection of this.#byConnection.keys()) {
+      const watchers = this.#byConnection.get(connection);
       const usualMs = PROGRESS_AFTER_MS + ((index++ * 37) % PROGRESS_JITTER_MS);
-      const { progressMs } = watcher;
-      watcher.requestProgress(
-        nowMs,
-        progressMs === undefined ? usualMs : hasChanged ? 0 : progressMs,
-      );
+      let isDue = false;
+      for (const watcher of watchers) {
+        const { progressMs } = watcher;
+        const idleMs = progressMs === undefined ? usualMs : hasChanged ? 0 : progressMs;
+        if (watcher.requestProgress(nowMs, idleMs)) isDue = true;
+      }
+      if (!isDue) continue;
+      // The others send theirs early, so that the connection's messages share one socket write.
+      for (const watcher of watchers)
+        watcher.requestProgress(nowMs, (watcher.progressMs ?? usualMs) / 2);
     }
   }
 
@@ -264,7 +278,7 @@ export class NodeWatchHub implements WatchHub, WatchPublisher {
    */
   #resumeAt(token: string, selector: Selector): ResumeFrom | undefined {
     if (token === '') return undefined;
-    const watcherGroup = this.#watcherGroups.groupFor(selector);
+    const watcherGroup = this.#watcherGroups.groupFor(selector, this.#ring.last);
     const point = decodeResumeToken(token, watcherGroup.digest);
     // Another cluster's revisions mean nothing here.
     if (point.clusterUuid !== this.#node.peers.clusterUuid) return undefined;
@@ -283,7 +297,7 @@ export class NodeWatchHub implements WatchHub, WatchPublisher {
   /** Moves a watcher whose visible scope has changed to its new group. */
   move(watcher: Watcher, selector: Selector): WatcherGroup<Watcher> {
     this.#watcherGroups.leave(watcher.watcherGroup, watcher);
-    const watcherGroup = this.#watcherGroups.groupFor(selector);
+    const watcherGroup = this.#watcherGroups.groupFor(selector, this.#ring.last);
     this.#watcherGroups.join(watcherGroup, watcher);
     return watcherGroup;
   }

@@ -2,6 +2,7 @@
 import type { RevisionChanges, Selector } from '../../registry/index.ts';
 import { canonicalSelector } from '../../registry/index.ts';
 import { digestOf, selectorDigest } from '../../ports/watch-token.ts';
+import { MatchLog } from './match-log.ts';
 import { ServiceIndex } from './service-index.ts';
 
 /** All watchers (`R`) with the same selector. They share encoded messages. */
@@ -14,6 +15,7 @@ export interface WatcherGroup<R> {
   /** The digest of the view (the services that the client may read); undefined if unrestricted. */
   readonly viewDigest: Uint8Array | undefined;
   readonly watchers: Set<R>;
+  readonly matches: MatchLog;
 }
 
 export class WatcherGroupIndex<R> {
@@ -21,7 +23,7 @@ export class WatcherGroupIndex<R> {
   readonly #byService = new ServiceIndex<WatcherGroup<R>>();
 
   /** Returns the selector's group, or a new one if there is none. `join` adds a watcher to it. */
-  groupFor(selector: Selector): WatcherGroup<R> {
+  groupFor(selector: Selector, lastRevision: number): WatcherGroup<R> {
     const canonical = canonicalSelector(selector);
     const known = this.#byCanonical.get(canonical);
     if (known !== undefined) return known;
@@ -32,6 +34,7 @@ export class WatcherGroupIndex<R> {
       digest: selectorDigest(selector),
       viewDigest: view && digestOf(view.key),
       watchers: new Set<R>(),
+      matches: new MatchLog(lastRevision + 1),
     };
   }
 

@@ -115,7 +115,10 @@ test('a watch gets a large state over several loop iterations, then every change
 test('a watch that resumes far back skips unrelated changes over several loop iterations', () => {
   const env = new WatchFixture({ ringChanges: 200_000 });
   const parts = { services: ['quiet'] };
-  const token = env.watch(parts).last?.resumeToken;
+  const first = env.watch(parts);
+  const token = first.last?.resumeToken;
+  // While a selector has a watcher, the hub remembers its matches and need not search.
+  first.cursor?.close();
   const batch = Array.from({ length: 1000 }, (_, index) => `i${index}`);
   for (let port = 1; port <= 100; port++) {
     env.publish(env.catalogue.register(...batch.map((id) => ({ id, port }))));

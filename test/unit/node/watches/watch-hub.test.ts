@@ -367,3 +367,30 @@ describe('the watch lifecycle', () => {
     expect(() => env.open()).toThrow(error);
   });
 });
+
+test('the watches of one connection send their progress notifications together', () => {
+  const env = new WatchFixture();
+  const options = { selector: selectAll('default'), format: env.format, acknowledges: false };
+  const shared = {};
+  const sinks = [shared, shared, {}].map((connection) => {
+    const sink = new Watcher();
+    env.hub.open({ ...options, resumeToken: '', sink, connection });
+    env.clock.flush();
+    env.clock.advance(1000);
+    return sink;
+  });
+  env.hub.tick(env.clock.now());
+  env.clock.flush();
+  expect(sinks.map(({ received }) => received.length)).toEqual([2, 2, 1]);
+});
+
+test('a lagging watcher gets each of its changes, beyond those that its group remembers', () => {
+  const env = new WatchFixture();
+  const watcher = env.watch({ services: ['s0'] });
+  for (let at = 1; at <= 300; at++)
+    env.publish(env.catalogue.register({ id: `i${at}`, service: `s${at % 3}` }));
+  env.clock.flush();
+  expect(watcher.received.map(({ revision }) => revision)).toEqual(
+    Array.from({ length: 101 }, (_, at) => 3 * at),
+  );
+});

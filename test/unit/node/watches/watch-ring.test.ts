@@ -70,7 +70,7 @@ describe('the ring', () => {
 describe('the watcher group index', () => {
   const index = new WatcherGroupIndex<string>();
   const join = (name: string, parts: Parameters<typeof selector>[0]) => {
-    const watcherGroup = index.groupFor(selector(parts));
+    const watcherGroup = index.groupFor(selector(parts), 0);
     index.join(watcherGroup, name);
     return watcherGroup;
   };
