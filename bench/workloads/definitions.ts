@@ -204,9 +204,6 @@ async function measureStalls(
   await putAll(address, overlapping);
   await measure('a batch that all 1000 selectors match', () => registerAll('v1'));
   await measure('a batch that changes their copies', () => registerAll('v2'));
-  await deleteAll(overlapping);
-  // The next round's puts must not find these instances.
-  await rpc(registry, 'RegisterBatch', batchOf(namespace, 'all', 'v1', 0));
   return figures;
 }
 
@@ -215,6 +212,7 @@ export const definitionStalls: Workload = {
   summary:
     'the longest event-loop stall of commands that change every copy, with 200,000 instances',
   inFlight: [1],
+  cold: true,
   nodeFlags: probeFlags,
   peers: [],
   async run(target) {

@@ -158,8 +158,10 @@ function resolveWrite(
   const { namespace, name } = stored.definition;
   if (stored.isDeleted && findDefined(state.definitions, namespace, name) === undefined)
     return currentStatus(state, namespace, name);
+  const written = saveDefinition(state, stored);
+  state.definitions.queue.expedite(written);
   const isDeferred = new Resolver(state, writer).run([
-    { service: saveDefinition(state, stored), reason: DEFINITION_CHANGED, scan },
+    { service: written, reason: DEFINITION_CHANGED, scan },
     // A split decides which of the service's instances other services fail over to.
     ...dependentsOf(state.definitions, namespace, name).map((service) => ({
       service,

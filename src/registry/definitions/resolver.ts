@@ -65,12 +65,12 @@ export class Resolver {
     let isDeferred = false;
     for (const [at, task] of tasks.entries()) {
       const { service } = task;
-      if (this.#budget > 0 || listedHealthy(this.#state, service) === 0) {
-        queue.delete(service);
-        if (this.#resolve(task, Math.max(1, this.#budget / (tasks.length - at)))) continue;
-      }
-      queue.add(service);
-      isDeferred = true;
+      const hasTurn = this.#budget > 0 || listedHealthy(this.#state, service) === 0;
+      const isDone =
+        hasTurn && this.#resolve(task, Math.max(1, this.#budget / (tasks.length - at)));
+      if (hasTurn) queue.endTurn(service, isDone);
+      else queue.add(service);
+      isDeferred ||= !isDone;
     }
     return isDeferred;
   }

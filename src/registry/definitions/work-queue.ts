@@ -7,34 +7,53 @@ interface Queued {
 }
 
 export class WorkQueue<T extends Queued> {
-  readonly #namespaces = new Map<string, Set<T>>();
+  readonly #lanes = new Map<string, Set<T>>();
+  readonly #awaited = new WeakSet<T>();
 
   get isEmpty(): boolean {
-    return this.#namespaces.size === 0;
+    return this.#lanes.size === 0;
   }
 
   has(service: T): boolean {
-    return this.#namespaces.get(service.stored.definition.namespace)?.has(service) === true;
+    return this.#lanes.get(this.#laneOf(service))?.has(service) === true;
   }
 
   /** A service that is already queued keeps its place. */
   add(service: T): void {
-    const { namespace } = service.stored.definition;
-    this.#namespaces.set(namespace, (this.#namespaces.get(namespace) ?? new Set<T>()).add(service));
+    const lane = this.#laneOf(service);
+    this.#lanes.set(lane, (this.#lanes.get(lane) ?? new Set<T>()).add(service));
   }
 
-  /** The service has had its turn, so its namespace moves to the end. */
-  delete(service: T): void {
-    const { namespace } = service.stored.definition;
-    const services = this.#namespaces.get(namespace);
+  /** A client waits for this service, as for a rollback, so it bypasses its namespace's backlog. */
+  expedite(service: T): void {
+    this.#remove(service);
+    this.#awaited.add(service);
+    this.add(service);
+  }
+
+  /** Moves the service's lane to the end, and the service too unless it is done. */
+  endTurn(service: T, isDone: boolean): void {
+    this.#remove(service);
+    if (isDone) this.#awaited.delete(service);
+    else this.add(service);
+  }
+
+  #remove(service: T): void {
+    const lane = this.#laneOf(service);
+    const services = this.#lanes.get(lane);
     if (services?.delete(service) !== true) return;
-    this.#namespaces.delete(namespace);
-    if (services.size > 0) this.#namespaces.set(namespace, services);
+    this.#lanes.delete(lane);
+    if (services.size > 0) this.#lanes.set(lane, services);
+  }
+
+  #laneOf(service: T): string {
+    const { namespace } = service.stored.definition;
+    return this.#awaited.has(service) ? `${namespace}/awaited` : namespace;
   }
 
   first(count: number): readonly T[] {
     const services: T[] = [];
-    for (const service of roundRobin<T>(this.#namespaces.values()))
+    for (const service of roundRobin<T>(this.#lanes.values()))
       if (services.push(service) === count) break;
     return services;
   }

@@ -1,5 +1,6 @@
 // Definitions at the size of a fleet and at their limits. The tests count records, not time.
 import { expect, test } from 'vitest';
+import { runSteps } from '../../../../src/lib/time-slicing.ts';
 import {
   type CommandBody,
   decodeInstance,
@@ -218,4 +219,18 @@ test('a canary gets no extra traffic while a large failover or split ends', () =
   entries.length = 0;
   write(undefine());
   expect(highestShare()).toBeLessThan(20.5);
+});
+
+test('neither a rollback nor another namespace waits for a backlog', () => {
+  const { registry, add, define, apply } = fleet();
+  const sources = ['default', 'other'].flatMap((namespace) =>
+    range(20).map((at) => ({ namespace, serviceName: 'west', instanceId: `w${at}` })),
+  );
+  for (const at of range(400)) define({ name: `s${at}`, failover: ['west'] });
+  define({ namespace: 'other', name: 'pay', failover: ['west'] });
+  add('v2', 600);
+  apply(registerBatch(...sources));
+  apply(put(registry, { split: [subset('v2', 0)] }));
+  const { services } = runSteps(registry.definitions.prepareFollowUp(250_000));
+  expect(services.map(({ name }) => name)).toEqual(expect.arrayContaining(['web', 'pay']));
 });
