@@ -34,7 +34,7 @@ import { unusualText } from '../support/unusual-text.ts';
 import { bootstrapGrant } from '../unit/registry/access-fixture.ts';
 import { commandOf, itemOf } from '../unit/registry/fixtures.ts';
 
-const declarations = declarationsIn('src/registry');
+const declarations = new Map([...declarationsIn('src/model'), ...declarationsIn('src/registry')]);
 
 /** The expected value: only lone surrogates change. */
 function wellFormed<T>(value: T): T {
@@ -92,6 +92,7 @@ function rulesFor(random: Random, registry: Registry): DrawRules {
 function drawBody(rules: DrawRules): CommandBody {
   const body = drawDeclared(rules, 'CommandBody') as CommandBody;
   if (body.kind === 'putDefinition') return { ...body, ifVersion: 0 };
+  if ('withCallPolicy' in body) return { ...body, ifVersion: 1 };
   return 'keepsFlag' in body ? { ...body, reason: undefined } : body;
 }
 
