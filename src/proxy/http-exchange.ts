@@ -152,6 +152,7 @@ export class Exchange {
   }
 
   get #isRetryable(): boolean {
+    if (this.#parts.route.balancer.maxAttempts === 1) return false;
     const bytes = Math.max(this.#head.contentLength, this.#request.bodyBytes);
     return this.#head.isIdempotent && !this.#hasInterim && bytes <= MAX_RETAINED_BYTES;
   }

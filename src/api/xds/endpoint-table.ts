@@ -140,45 +140,27 @@ export class EndpointTable {
   }
 
   /**
-   * Applies the zone preference within each subset of a split, so that the subsets keep their
-   * shares. Returns false if no subset spans several zones.
+   * Applies the zone preference. Returns false if there is one zone, or while a split divides the
+   * traffic: a client would give the share of a failed instance to the canary instead of a standby.
    */
   #assignShares(): boolean {
-    const subsets = new Map<string, Map<string, number>>();
-    let total = 0;
-    for (const {
-      endpoint: { subset, zone, weight },
-      address,
-    } of this.#listed.values()) {
-      const zones = subsets.get(subset) ?? new Map<string, number>();
-      subsets.set(subset, zones.set(zone, (zones.get(zone) ?? 0) + weight));
-      total += weight;
+    const zones = new Map<string, number>();
+    const subsets = new Set<string>();
+    for (const { endpoint, address } of this.#listed.values()) {
+      zones.set(endpoint.zone, (zones.get(endpoint.zone) ?? 0) + endpoint.weight);
+      subsets.add(endpoint.subset);
       address.share = 0;
     }
-    if ([...subsets.values()].every(({ size }) => size === 1)) return false;
-    const factors = new Map(
-      Array.from(subsets, ([name, zones]) => [name, weightFactors(zones, this.#client.zone)]),
-    );
+    if (zones.size <= 1 || subsets.size > 1) return false;
+    const shares = zoneShares(zones, this.#client.zone);
     for (const {
-      endpoint: { subset, zone, weight },
+      endpoint: { zone, weight },
       address,
     } of this.#listed.values()) {
-      address.share += (weight * (factors.get(subset)?.get(zone) ?? 0)) / total;
+      address.share += (weight * (shares.get(zone) ?? 0)) / (zones.get(zone) ?? 1);
     }
     return true;
   }
-}
-
-/** For each zone, the factor on its weights. The sum of all weights stays the same. */
-function weightFactors(
-  weights: ReadonlyMap<string, number>,
-  ownZone: string,
-): ReadonlyMap<string, number> {
-  const total = [...weights.values()].reduce((sum, weight) => sum + weight, 0);
-  const shares = zoneShares(weights, ownZone);
-  return new Map(
-    Array.from(weights, ([zone, weight]) => [zone, (total * (shares.get(zone) ?? 0)) / weight]),
-  );
 }
 
 /** Below command level 16 a split does not name its subsets, so its zones are ignored. */

@@ -19,6 +19,13 @@ const API_V3 = 2;
  */
 const GRPC_BACKOFF_MS = 40;
 const GRPC_INTERVAL_MS_PER_FAILURE = 125;
+/** gRPC's C core ends a call 1 to 2 s before a configured timeout (grpc/grpc#40633). */
+const C_CORE_EARLY_MS = 2000;
+
+export interface ClientKind {
+  readonly isGrpc: boolean;
+  readonly isCCore: boolean;
+}
 
 const uint = (value: number): object => ({ value });
 const duration = (ms: number): object => ({
@@ -37,10 +44,15 @@ const routeConfig = (name: string, routes: readonly object[]): object => ({
 });
 
 /** For gRPC: a listener that routes every call to the cluster of the same name (gRFCs A31, A44). */
-function listener(name: string, { timeoutMs, maxAttempts }: CallPolicy): Resource {
+function listener(
+  name: string,
+  { timeoutMs, maxAttempts }: CallPolicy,
+  { isCCore }: ClientKind,
+): Resource {
+  const limitMs = timeoutMs + (isCCore ? C_CORE_EARLY_MS : 0);
   const route = {
     cluster: name,
-    ...(timeoutMs > 0 && { max_stream_duration: { max_stream_duration: duration(timeoutMs) } }),
+    ...(timeoutMs > 0 && { max_stream_duration: { max_stream_duration: duration(limitMs) } }),
     ...(maxAttempts > 1 && {
       retry_policy: {
         retry_on: 'unavailable',
@@ -143,7 +155,7 @@ const clusterFields = (policy: CallPolicy, isGrpc: boolean): Buffer =>
 
 let defaultFields: Buffer | undefined;
 
-function cluster(name: string, policy: CallPolicy, isGrpc: boolean): Resource {
+function cluster(name: string, policy: CallPolicy, { isGrpc }: ClientKind): Resource {
   const fields =
     policy === NO_POLICY
       ? (defaultFields ??= clusterFields(policy, isGrpc))

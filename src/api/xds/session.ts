@@ -23,7 +23,7 @@ import { formatVersion, parseVersion } from './version.ts';
 import { ITEMS_PER_STEP, type WorkQueue } from './work-queue.ts';
 import type { ClientTraits } from './endpoint-table.ts';
 import { NameResolver } from './name-resolver.ts';
-import { POLICY_RESOURCES } from './policy-resources.ts';
+import { type ClientKind, POLICY_RESOURCES } from './policy-resources.ts';
 import type { CallPolicy } from '../../model/call-policy.ts';
 
 /** What all streams of a listener share. */
@@ -101,7 +101,7 @@ export class XdsSession {
   readonly #endpoints: EndpointSubscriptions;
   readonly #namesClaim: Claim;
   readonly #resolver: NameResolver;
-  readonly #traits: ClientTraits;
+  readonly #traits: ClientTraits & ClientKind;
   /** If not empty, the clusters of wildcard CDS. */
   readonly #listedClusters: readonly string[];
   /** Whether a cluster has depended on the number of its endpoints. */
@@ -131,7 +131,11 @@ export class XdsSession {
       this.#types.cds.isChanged ||= this.#countsEndpoints;
       this.#wake();
     });
-    this.#traits = { isGrpc: userAgent.startsWith('gRPC'), zone };
+    this.#traits = {
+      isGrpc: userAgent.startsWith('gRPC'),
+      isCCore: userAgent.startsWith('gRPC C-core'),
+      zone,
+    };
     this.#listedClusters = clusters;
     this.#resolver = new NameResolver(services.context, {
       onChange: this.#refresh,
@@ -287,7 +291,7 @@ export class XdsSession {
     const parts: Uint8Array[] = [];
     let count = 0;
     for (const [name, policy] of policies) {
-      parts.push(...POLICY_RESOURCES[type](name, policy, this.#traits.isGrpc));
+      parts.push(...POLICY_RESOURCES[type](name, policy, this.#traits));
       // Envoy does not use a new or changed cluster until it receives its endpoints.
       if (type === 'cds' && changed.has(name)) this.#endpoints.resend(name);
       if (++count % ITEMS_PER_STEP === 0) yield ITEMS_PER_STEP;

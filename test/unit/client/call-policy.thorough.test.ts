@@ -1,6 +1,7 @@
 // A call policy, from the CLI through a real node to the SDK and the proxy.
 import { once } from 'node:events';
-import { get } from 'node:http';
+import { createServer, get } from 'node:http';
+import type { AddressInfo } from 'node:net';
 import {
   Client,
   credentials,
@@ -192,3 +193,18 @@ test.for(['data', 'end'])(
     expect(await grpcCaller(name)()).toBe('abc');
   },
 );
+
+test('with one attempt, the proxy does not repeat a request that a reused connection lost', async () => {
+  let lost = 0;
+  const server = createServer((request, response) => {
+    if (request.url !== '/lost') return void response.end();
+    lost += 1;
+    request.socket.destroy();
+  }).listen(0, '127.0.0.1');
+  onTestFinished(() => server.close().closeAllConnections());
+  await once(server, 'listening');
+  await add('single', (server.address() as AddressInfo).port);
+  const url = await proxyUrl('single', { http: true, maxAttempts: 1 });
+  await (await fetch(url)).text();
+  expect([(await fetch(`${url}/lost`)).status, lost]).toEqual([502, 1]);
+});

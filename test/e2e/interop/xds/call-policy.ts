@@ -39,7 +39,7 @@ async function failingInstance({ cluster, clients, backends }: Fixture): Promise
 
 async function onlyInstance({ cluster, clients, backends }: Fixture): Promise<void> {
   await cluster.rollcall(
-    'policy single --ejection-failures 1 --ejection-ms 5m --call-timeout-ms 2s',
+    'policy single --ejection-failures 1 --ejection-ms 5m --call-timeout-ms 1s',
   );
   const backend = await backends.serve('single', 'only');
   await backends.serve('single', 'other');
@@ -49,9 +49,11 @@ async function onlyInstance({ cluster, clients, backends }: Fixture): Promise<vo
   // Without the policy's timeout, the calls would then succeed.
   const timer = setTimeout(() => backend.release(), CALL_TIMEOUT_MS - 2000);
   for (let round = 0; round < 2; round++) {
-    await clients.each(async (client) =>
-      assert.match(await client.call('single'), /^error (4|14|504) /),
-    );
+    await clients.each(async (client) => {
+      const startMs = performance.now();
+      assert.match(await client.call('single'), /^error (4|14|504) /);
+      assert.ok(performance.now() - startMs > 900, 'the timeout ended the call early');
+    });
   }
   clearTimeout(timer);
   backend.release();
@@ -78,9 +80,10 @@ async function zones({ cluster, clients, backends }: Fixture): Promise<void> {
   await clients.reach('zoned', 'near');
   await cluster.rollcall('split zoned v2=30');
   await backends.serve('zoned', 'canary', { zone: 'west', version: 'v2' });
-  await clients.reach('zoned', 'canary', 'near');
-  await assertShares(clients, 'zoned', { canary: 0.3, near: 0.7 });
+  await clients.reach('zoned', 'canary', 'far', 'near');
+  await assertShares(clients, 'zoned', { canary: 0.3, far: 0.35, near: 0.35 });
   await cluster.rollcall('deregister canary --drain-ms 30000');
+  await assertOnly(clients, 'zoned', 'near');
   near.mode = 'failing';
   await assertOnly(clients, 'zoned', 'far');
 }

@@ -81,17 +81,37 @@ test('an address that returns is a new endpoint for gRPC', async () => {
   expect(after.resources).not.toEqual(before.resources);
 });
 
-test('the zone preference keeps the shares of a split, and spills over', async () => {
+test('the zone preference spills over, and yields to a split', async () => {
   await add('zoned', 1, { zone: 'a' });
   await add('zoned', 2, { zone: 'b' });
-  await add('zoned', 3, { zone: 'b', version: 'v2' });
   await cli('split zoned v2=10');
   using client = subscriber('zoned', { ...GRPC, locality: { zone: 'a' } });
   const percents = async () =>
     (await client.endpoints())?.map((one) => Math.round(Number(one.split('/')[1]) / 1e6));
-  expect(await percents()).toEqual([90, 0, 10]);
+  expect(await percents()).toEqual([100, 0]);
   await add('zoned', 4, { zone: 'b' });
-  expect(await percents()).toEqual([60, 15, 10, 15]);
+  expect(await percents()).toEqual([67, 17, 17]);
+  await add('zoned', 5, { zone: 'b', version: 'v2' });
+  expect((await client.endpoints())?.map((one) => Number(one.split('/')[1]))).toEqual([
+    18_000, 18_000, 18_000, 6000,
+  ]);
+});
+
+test('the C core, whose timeouts end up to 2 s early, gets that much longer', async () => {
+  await cli('policy timed --call-timeout-ms 1s');
+  for (const [node, seconds] of [
+    [GRPC, 3],
+    [{ userAgentName: 'gRPC Go' }, 1],
+  ] as const) {
+    using client = new AdsClient(env.address);
+    client.subscribe('lds', ['timed'], { node });
+    const [listener] = (await client.accept('lds')).resources;
+    const { apiListener } = listener as { apiListener: { apiListener: { value: string } } };
+    // RouteAction.max_stream_duration, in the encoded connection manager.
+    expect(Buffer.from(apiListener.apiListener.value, 'base64').toString('hex')).toContain(
+      `a202060a04080${seconds}1000`,
+    );
+  }
 });
 
 test('a cluster has no call limit, and gRPC cannot eject the only endpoint', async () => {
