@@ -1,6 +1,11 @@
 // Fails if a command level is added without simulated clients that use it.
 import { expect, test } from 'vitest';
-import { GRANT_CHANGES_LEVEL, NEWEST_LEVEL, QUIESCENCE_LEVEL } from '../../src/registry/index.ts';
+import {
+  CONDITION_LEVEL,
+  GRANT_CHANGES_LEVEL,
+  NEWEST_LEVEL,
+  QUIESCENCE_LEVEL,
+} from '../../src/registry/command-level.ts';
 import { drawCampaignPlan } from './plan/plan.ts';
 import { runPlan } from './run-plan.ts';
 
@@ -9,7 +14,8 @@ const MAX_SEED = 10;
 test('the simulated clients commit commands of every level', async () => {
   const unused = new Set(Array.from({ length: NEWEST_LEVEL }, (_, at) => at + 1));
   // These change how earlier commands are applied, and add none.
-  for (const level of [QUIESCENCE_LEVEL, GRANT_CHANGES_LEVEL]) unused.delete(level);
+  for (const level of [QUIESCENCE_LEVEL, GRANT_CHANGES_LEVEL, CONDITION_LEVEL])
+    unused.delete(level);
   for (let seed = 3; seed <= MAX_SEED && unused.size > 0; seed++) {
     const { violations, levels } = await runPlan(drawCampaignPlan(seed, 7000));
     expect(violations).toEqual([]);

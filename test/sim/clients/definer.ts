@@ -1,4 +1,5 @@
 // Puts and deletes service definitions. The outcomes are checked by replaying the committed log.
+import { NO_POLICY } from '../../../src/model/call-policy.ts';
 import type { Random } from '../../../src/lib/random.ts';
 import { runSteps } from '../../../src/lib/time-slicing.ts';
 import type { CommandBody, Definition, Selector } from '../../../src/registry/index.ts';
@@ -15,6 +16,7 @@ const ATTEMPTS = 2;
 /** No run reaches it. */
 const MEMBER_LIMIT = 4000;
 const MAX_SCAN_AGE_MS = 300;
+const CALL_POLICY = { ...NO_POLICY, timeoutMs: 1000, maxAttempts: 3 };
 
 export async function changeDefinition(
   env: ClientContext,
@@ -58,10 +60,18 @@ function bodyOf(env: ClientContext, random: Random, change: Change): CommandBody
   const definitions = anyMachine(env, random).node?.registry.definitions;
   if (definitions === undefined) return undefined;
   const condition = random.next();
+  const stored = definitions.get(namespace, name);
+  // Simulated services never defer work, so this follow-up, however late, must change nothing.
+  if (env.guard === undefined && stored !== undefined && condition > 0.8 && condition <= 0.9) {
+    const scan = runSteps(definitions.scan(stored.definition));
+    const services = [{ namespace, name, version: stored.version, scan }];
+    return { kind: 'resolveDefinitions', memberLimit: MEMBER_LIMIT, services };
+  }
+  const hasPolicy = condition > 0.6 && condition <= 0.8;
   return {
     kind: 'putDefinition',
-    definition,
-    ifVersion: condition < 0.2 ? (definitions.get(namespace, name)?.version ?? 1) : 0,
+    definition: hasPolicy ? { ...definition, callPolicy: CALL_POLICY } : definition,
+    ifVersion: condition < 0.2 ? (stored?.version ?? 1) : 0,
     ifAbsent: condition > 0.9,
     memberLimit: MEMBER_LIMIT,
     scan: runSteps(definitions.scan(definition)),

@@ -72,7 +72,10 @@ export class NaiveDefinitions {
     const version = known?.version ?? 0;
     if (body.kind === 'deleteDefinition') this.#stored.delete(name);
     else {
-      const { definition, ifAbsent, ifVersion } = body;
+      const { ifAbsent, ifVersion } = body;
+      // A put without a call policy keeps the stored one.
+      const callPolicy = body.definition.callPolicy ?? known?.definition.callPolicy;
+      const definition = { ...body.definition, ...(callPolicy && { callPolicy }) };
       const rejection = { kind: 'definitionRejected', revision: rev(now), version } as const;
       if (ifAbsent && known !== undefined) return { ...rejection, why: 'exists' };
       if (ifVersion !== 0 && ifVersion !== version) return { ...rejection, why: 'version' };
