@@ -196,8 +196,8 @@ describe('the documentation checks', () => {
     expect(missingHeadings(faulty)).toEqual(['"Pray" in docs/operations/recovery.md']);
   });
 
-  test('docs/operations/monitoring.md lists only log events that exist', () => {
-    const page = pageOf('operations/monitoring.md');
+  test('docs/reference/diagnostics.md lists only log events that exist', () => {
+    const page = pageOf('reference/diagnostics.md');
     expect(unloggedEvents(page)).toEqual([]);
     expect(unloggedEvents(page.replace('`clock_gap`', '`clock_gone`'))).toEqual(['clock_gone']);
   });
