@@ -1,4 +1,4 @@
-// Runs the curl commands of docs/reference/http.md and the README verbatim against a real server.
+// Runs the curl commands of http.md and health-checks.md verbatim against a real server.
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest';
 import { commandsOf, runCommands } from '../support/harness/runbook.ts';
 import { freePorts } from '../support/free-ports.ts';
@@ -53,7 +53,7 @@ describe('the manual’s commands for curl', () => {
     expect(await run('http', 'deregister')).toContain('"existed":true');
   });
 
-  test('README.md: a stopped service leaves the rotation with a reason', async () => {
+  test('health-checks.md: a stopped service leaves the rotation with a reason', async () => {
     const url = `http://127.0.0.1:${httpPort}/v1/instances/payment-7`;
     const untilOutput = (output: string): string =>
       `until command curl -sS ${url} | grep -q '"output":"${output}"'; do :; done`;
