@@ -22,8 +22,8 @@ export function addDev(program: Command, context: CliContext): void {
     .description(
       'Run a local cluster, one process per node, until Ctrl-C. Data is kept between ' +
         'runs.\n' +
-        'Node k uses port base + 10 (k - 1) for clients, the next two ports for peers and ' +
-        'HTTP, and base + 53 + 10 (k - 1) for DNS.\n' +
+        'Node k uses port base + 10 (k - 1) for clients, the next three ports for peers, ' +
+        'HTTP and the Consul API (nodes 1 to 5), and base + 53 + 10 (k - 1) for DNS.\n' +
         'Other server settings, such as --virtual-cidr ' +
         'or ROLLCALL_VIRTUAL_CIDR, apply to all nodes: see rollcall server --help.',
     )

@@ -54,7 +54,7 @@ interface MirrorFlags extends SourceFlags {
 export function addMirror(program: Command, context: CliContext): void {
   const mirror = program
     .command('mirror')
-    .summary('copy instances from another data centre, Consul or Kubernetes');
+    .summary('copy instances from another datacenter, Consul or Kubernetes');
   const run = mirror
     .command('rollcall')
     .summary('mirror another Rollcall cluster')
