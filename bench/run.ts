@@ -12,6 +12,7 @@ import { startCoreDns } from './targets/coredns.ts';
 import { startEtcd } from './targets/etcd.ts';
 import { startRollcall } from './targets/rollcall.ts';
 import type { Peer, Target } from './targets/target.ts';
+import { agent } from './workloads/agent.ts';
 import { bulk } from './workloads/bulk.ts';
 import { busy } from './workloads/busy.ts';
 import { checks, grpcChecks, tcpChecks } from './workloads/checks.ts';
@@ -58,6 +59,7 @@ const workloads: readonly Workload[] = [
   growth,
   idle,
   idleCycle,
+  agent,
   checks,
   tcpChecks,
   grpcChecks,

@@ -55,7 +55,7 @@ async function measureIdle(targets: readonly Target[], accepted: ConnectionCount
 }
 
 /** Starts a worker with healthy instances and returns their ports. */
-async function startServices(accepted: ConnectionCounter) {
+export async function startServices(accepted: ConnectionCounter) {
   const code = new URL('../load/checked-services.js', import.meta.url);
   const thread = new Worker(code, { workerData: accepted });
   const [ports] = (await once(thread, 'message')) as [CheckedPorts];

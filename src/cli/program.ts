@@ -84,11 +84,12 @@ export async function runProgram(
 }
 
 /**
- * For `rollcall server`, loads no other command, so that a node does not keep unused code in memory
- * for its lifetime.
+ * For `rollcall server` and `agent`, loads no other command, so that the process does not keep
+ * unused code in memory for its lifetime.
  */
 async function commandsFor([first]: readonly string[]): Promise<AddCommands> {
   if (first === 'server') return addServer;
+  if (first === 'agent') return (await import('./commands/agent.ts')).addOnlyAgent;
   return (await import('./commands/all.ts')).addAllCommands;
 }
 

@@ -2,7 +2,7 @@
 import { InputError } from '../model/values/input-error.ts';
 import type { RawValue } from '../input/raw-value.ts';
 import type { CheckStatus, CheckTarget, ReportedTarget } from '../registry/index.ts';
-import { readProbe } from './check-probe.ts';
+import { type ProbeOptions, readProbe } from './check-probe.ts';
 import { Fields, type ObjectSpec, objectSpec } from './json-fields.ts';
 import { NODE_MAINTENANCE_ID, SERF_CHECK_ID, SERVICE_MAINTENANCE_PREFIX } from './names.ts';
 
@@ -53,6 +53,7 @@ const AGENT_CHECK = objectSpec(
     'GRPC',
     'GRPCUseTLS',
     'TLSServerName',
+    'TLSSkipVerify',
     'Interval',
     'Timeout',
     'SuccessBeforePassing',
@@ -62,7 +63,6 @@ const AGENT_CHECK = objectSpec(
     'Partition',
     // Accepted, with no effect.
     'FailuresBeforeWarning',
-    'TLSSkipVerify',
     'H2PingUseTLS',
     'OutputMaxSize',
     'Shell',
@@ -90,7 +90,7 @@ export const checkFields = (path: string, value: RawValue | undefined): CheckFie
 const KINDS = ['TTL', 'HTTP', 'TCP', 'GRPC'] as const;
 const MAX_COUNT = 2 ** 31 - 1;
 
-export function readAgentCheck(fields: CheckFields): CheckDefinition {
+export function readAgentCheck(fields: CheckFields, options: ProbeOptions = {}): CheckDefinition {
   const ttlMs = fields.duration('TTL');
   const intervalMs = fields.duration('Interval');
   const [kind, other] = KINDS.filter((one) => (one === 'TTL' ? ttlMs > 0 : fields.text(one)));
@@ -118,7 +118,9 @@ export function readAgentCheck(fields: CheckFields): CheckDefinition {
     failuresBeforeCritical: fields.integer('FailuresBeforeCritical', MAX_COUNT),
     successBeforePassing: fields.integer('SuccessBeforePassing', MAX_COUNT),
     deregisterAfterMs: fields.duration('DeregisterCriticalServiceAfter'),
-    ...(kind === 'TTL' ? { target: { kind: 'reported', ttlMs } } : readProbe(kind, fields)),
+    ...(kind === 'TTL'
+      ? { target: { kind: 'reported', ttlMs } }
+      : readProbe(kind, fields, options)),
   };
 }
 

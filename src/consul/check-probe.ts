@@ -1,13 +1,21 @@
 // Parses what an active Consul check probes: the URL of an HTTP check, or the address of a TCP or
 // gRPC check. Errors do not quote a URL, which may contain a password.
 import { unescape } from 'node:querystring';
+import { isWildcard } from '../lib/address.ts';
 import { hostProblem } from '../model/values/host.ts';
 import type { RawValue } from '../input/raw-value.ts';
 import { type CheckTarget, EMPTY_GRPC_TARGET, EMPTY_HTTP_TARGET } from '../registry/index.ts';
 import { type Fields, readText } from './json-fields.ts';
 
 type Kind = 'HTTP' | 'TCP' | 'GRPC';
-type Option = 'Method' | 'Header' | 'Body' | 'DisableRedirects' | 'GRPCUseTLS' | 'TLSServerName';
+type Option =
+  | 'Method'
+  | 'Header'
+  | 'Body'
+  | 'DisableRedirects'
+  | 'GRPCUseTLS'
+  | 'TLSServerName'
+  | 'TLSSkipVerify';
 type CheckFields = Pick<Fields<Kind | Option>, 'text' | 'flag' | 'map' | 'error'>;
 
 interface Probe {
@@ -21,8 +29,31 @@ const MAX_PORT = 65_535;
 /** A Consul agent runs checks on the service's own host, where these addresses reach that host. */
 const AGENT_HOSTS = new Set(['', 'localhost', '127.0.0.1', '::1', '0.0.0.0', '::']);
 
-export function readProbe(kind: Kind, fields: CheckFields): Probe {
-  if (kind === 'HTTP') return readHttp(fields);
+export interface ProbeOptions {
+  /** The check runs on the service's host, so a loopback address keeps its meaning. */
+  readonly isOnHost?: boolean;
+  /** Verifies certificates unless the check sets TLSSkipVerify, as Consul does. */
+  readonly verifiesTls?: boolean;
+}
+
+export function readProbe(kind: Kind, fields: CheckFields, options: ProbeOptions): Probe {
+  const { host: given, target } = kind === 'HTTP' ? readHttp(fields) : readHostPort(kind, fields);
+  const local = options.isOnHost ? given || 'localhost' : '';
+  const host = AGENT_HOSTS.has(given) ? local : given;
+  if (
+    target.kind === 'tcp' ||
+    !target.tls ||
+    !options.verifiesTls ||
+    fields.flag('TLSSkipVerify')
+  ) {
+    return { host, target };
+  }
+  // Consul expects the name in the check's address, whatever the Host header is.
+  const tlsServerName = target.tlsServerName || given;
+  return { host, target: { ...target, tlsVerify: true, tlsServerName } };
+}
+
+function readHostPort(kind: Kind, fields: CheckFields): Probe {
   const match = /^(\[[^\]]*\]|[^:/]*):(\d{1,5})(?:\/(.*))?$/.exec(fields.text(kind));
   const [, name = '', digits, service] = match ?? [];
   if (digits === undefined || (kind === 'TCP' && service !== undefined)) {
@@ -43,7 +74,7 @@ function readAddress(
 ): { readonly host: string; readonly port: number } {
   if (port < 1 || port > MAX_PORT) throw fields.error(kind, `the port must be 1 to ${MAX_PORT}`);
   const host = plainHost(name);
-  if (AGENT_HOSTS.has(host)) return { host: '', port };
+  if (AGENT_HOSTS.has(host)) return { host: isWildcard(host) ? '' : host, port };
   const problem = hostProblem(host);
   if (problem !== undefined) throw fields.error(kind, `the host ${problem}`);
   return { host, port };

@@ -15,7 +15,7 @@ export function readConsulFile(file: RawMap, limits: MappingLimits): readonly In
   const services = itemsOf(file, 'service').map(([path, value]) => {
     const service = readAgentService(path, value);
     if (service.address !== '') return service;
-    const fix = 'set it, or run consul services register on the host against --listen-consul';
+    const fix = 'set it, or run rollcall agent --config-dir on the host';
     throw new InputError(`${path}.address`, `is missing: ${fix}`);
   });
   const separate = itemsOf(file, 'check').map(([path, value]) => {
@@ -40,7 +40,7 @@ export function readConsulFile(file: RawMap, limits: MappingLimits): readonly In
 }
 
 /** The values under a key and under its plural, each with its path. */
-const itemsOf = (file: RawMap, singular: string): readonly (readonly [string, RawValue])[] =>
+export const itemsOf = (file: RawMap, singular: string): readonly (readonly [string, RawValue])[] =>
   [singular, `${singular}s`].flatMap((key): (readonly [string, RawValue])[] => {
     const value = file[key] ?? [];
     if (!Array.isArray(value)) return [[key, value]];

@@ -5,12 +5,14 @@ import { isRawMap, type RawMap, type RawValue } from './raw-value.ts';
 export const isConsulFile = (document: RawValue): document is RawMap =>
   isRawMap(document) && [document['service'], document['services']].flat().some(isRawMap);
 
+/** For text that could not be read as instances. */
+export const hclError = (text: string): string | undefined =>
+  /^[ \t]*"?(?:service|check)s?"?\s*(?:=\s*[[{]|\{)/m.test(text)
+    ? 'is Consul HCL: use rollcall agent --config-dir with its directory, or a JSON file'
+    : undefined;
+
 /** Returns an error message, or undefined if the document is not in a known foreign format. */
 export function foreignFormatError(document: RawValue): string | undefined {
-  // HCL has no colons, so YAML parses it as a single string.
-  if (typeof document === 'string' && /^services?\s*\{/.test(document)) {
-    return "is Consul HCL: use Consul's JSON format, or YAML with service_name, host and port";
-  }
   if (isConsulRequest(document)) {
     return 'is a Consul service definition: wrap it in {"service": …} for --file, or use service_name, host and port';
   }

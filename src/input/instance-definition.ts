@@ -18,7 +18,7 @@ import {
   readName,
   readText,
 } from '../model/values/fields.ts';
-import { foreignFormatError, isConsulFile } from './foreign-format.ts';
+import { foreignFormatError, hclError, isConsulFile } from './foreign-format.ts';
 import {
   protoName,
   suggestedField,
@@ -123,15 +123,20 @@ export function readInstanceDefinitions(
   onIgnored?: OnIgnored,
   readConsulFile?: (file: RawMap) => readonly InstanceDefinition[],
 ): readonly InstanceDefinition[] {
-  const documents = parseRawDocuments(text);
-  const consulFiles = documents.filter(isConsulFile).filter((one) => !isWrapper(one));
-  if (readConsulFile !== undefined && consulFiles.length === documents.length) {
-    return consulFiles.flatMap((file) => readConsulFile(file));
+  try {
+    const documents = parseRawDocuments(text);
+    const consulFiles = documents.filter(isConsulFile).filter((one) => !isWrapper(one));
+    if (readConsulFile !== undefined && consulFiles.length === documents.length) {
+      return consulFiles.flatMap((file) => readConsulFile(file));
+    }
+    const items = documents.flatMap((document) => extractInstances(document, onIgnored));
+    return items.map((item, position) =>
+      readInstance(items.length === 1 ? '' : `instances[${position}]`, item),
+    );
+  } catch (error) {
+    const problem = hclError(text);
+    throw problem === undefined ? error : new InputError('', problem);
   }
-  const items = documents.flatMap((document) => extractInstances(document, onIgnored));
-  return items.map((item, position) =>
-    readInstance(items.length === 1 ? '' : `instances[${position}]`, item),
-  );
 }
 
 const isWrapper = (document: RawValue): boolean =>

@@ -45,6 +45,7 @@ export const FOLDERS: Readonly<Record<string, readonly string[]>> = {
   // The SDK's in-memory test registry reuses the real state machine.
   'client/testing': ['client', 'explain', 'registry', 'schema', 'lib'],
   proxy: ['client', 'schema', 'lib'],
+  agent: ['consul', 'client', 'ports', 'registry', 'schema', 'config', 'input', 'lib'],
   mirror: ['consul', 'client', 'schema', 'lib'],
   server: [
     'api',
@@ -66,6 +67,8 @@ export const FOLDERS: Readonly<Record<string, readonly string[]>> = {
     'server',
     'proxy',
     'mirror',
+    'agent',
+    'probes',
     'storage',
     'registry',
     'client',

@@ -1,5 +1,6 @@
 // Registers all commands, in the order in which the help lists them.
 import type { Command } from 'commander';
+import { addAgent } from './agent.ts';
 import { addCerts } from './certs.ts';
 import { addCheckData } from './check-data.ts';
 import { addCompletion } from './completion.ts';
@@ -65,6 +66,7 @@ export function addAllCommands(program: Command, plainContext: CliContext): void
   addReportCheck(program, context);
   addMaintenance(program, context);
   addRun(program, context);
+  addAgent(program, context);
   program.commandsGroup('Traffic:');
   addDefine(program, context);
   addSplit(program, context);

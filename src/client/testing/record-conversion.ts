@@ -15,6 +15,7 @@ import { clientConstructors } from '../../schema/clients.ts';
 import type { CheckResult__Output } from '../../schema/gen/rollcall/v1/CheckResult.ts';
 import type { Instance__Output } from '../../schema/gen/rollcall/v1/Instance.ts';
 import type { Selector as ProtoSelector } from '../../schema/gen/rollcall/v1/Selector.ts';
+import { instanceBytes } from '../../schema/instance-bytes.ts';
 import { ClientError } from '../core/client-error.ts';
 import type { InstanceSpec } from '../registration/registration.ts';
 import { messageOf } from '../../lib/errors.ts';
@@ -68,9 +69,7 @@ export function toRegisterItem(
   if (!instance.service_name || !instance.host || !instance.port) {
     throw toClientError(invalidArgument('instance', 'needs service_name, host and port'));
   }
-  const request = clientConstructors().Registry.service.Register.requestSerialize({ instance });
-  // The request has one field, whose tag takes one byte.
-  const input = decodeInstance(protobuf.Reader.create(request).skip(1).bytes());
+  const input = decodeInstance(instanceBytes(instance));
   const body = { ...parseOrWarn(input), ...overrides };
   const { namespace, serviceName, instanceId, ttlMs } = body;
   const item = { namespace, serviceName, instanceId, lifecycle: input.lifecycle, ttlMs };

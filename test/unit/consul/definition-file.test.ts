@@ -49,6 +49,8 @@ test.each([
   [{ service: web, checks: [{ name: 'a', ttl: '5s', service_id: 'x' }] }, 'not in this file'],
   [web, 'is a Consul service definition: wrap it in {"service": …}'],
   ['service {\n  name = "web"\n}', 'is Consul HCL: use'],
+  ['# web\nservice {\n  name = "web" # a\n  port = 80\n}', 'is Consul HCL: use'],
+  ['service = {\n  name = "web"\n}', 'is Consul HCL: use'],
 ])('%j is rejected', (file, message) => {
   expect(() => read(file)).toThrow(message);
 });

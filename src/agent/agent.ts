@@ -1,0 +1,218 @@
+// The host agent's loop. It applies each new configuration atomically, sends check results as they
+// change, and renews the services three times per TTL (ADR 0074).
+import { ClientError, register, runBounded } from '../client/index.ts';
+import { CheckRunner, type RunCheck } from './check-runner.ts';
+import type { AgentConfig } from './config-dir.ts';
+import type { HostService, LocalCheck } from './host-service.ts';
+import { deregister, ServiceSync, type SyncContext, type SyncScope } from './service-sync.ts';
+import {
+  eachInstance,
+  inheritedResult,
+  type Predecessor,
+  readCopy,
+  readRecord,
+  statusName,
+} from './takeover.ts';
+
+export interface AgentOptions extends SyncContext {
+  readonly runCheck: RunCheck;
+  readonly configDir: string;
+  readonly ttlMs: number;
+}
+
+const CONCURRENCY = 16;
+const RETRY_MS = 1000;
+/** Every sixth renewal also repeats the passing results. */
+const RENEWALS_PER_FULL_SYNC = 6;
+
+async function forEach<T>(items: Iterable<T>, work: (item: T) => Promise<void>): Promise<void> {
+  const failure = await runBounded([...items], CONCURRENCY, work);
+  if (failure !== undefined) throw failure;
+}
+
+export class Agent {
+  readonly #options: AgentOptions;
+  readonly #checks: CheckRunner;
+  #config: AgentConfig | undefined;
+  #pending: AgentConfig | undefined;
+  #services = new Map<string, ServiceSync>();
+  /** Services that are no longer configured, and not yet deregistered. */
+  readonly #leaving = new Map<string, ServiceSync>();
+  #wake = new AbortController();
+  #renewals = 0;
+  #renewAtMs = 0;
+  #sweepAtMs = Number.POSITIVE_INFINITY;
+  /** The status of the last error that was logged; undefined while calls succeed. */
+  #problem: string | undefined;
+
+  constructor(options: AgentOptions) {
+    this.#options = options;
+    this.#checks = new CheckRunner(options.client.runtime, options.runCheck, (check, result) => {
+      const subject = `check ${check.definition.name} of ${check.owner || 'the host'}`;
+      const status = statusName(result.status).toLowerCase();
+      const text = `${subject} is ${status}${result.output && `: ${result.output}`}`;
+      options.log(result.status === 'healthy' ? 'info' : 'warn', 'check', text);
+      this.#wake.abort();
+    });
+  }
+
+  /** Takes effect once the registry has accepted all of its services. */
+  configure(config: AgentConfig): void {
+    this.#pending = config;
+    this.#wake.abort();
+  }
+
+  /**
+   * Runs until stopped, through outages of any length, and leaves the services registered. Rejects
+   * with ClientError if the registry rejects the first configuration.
+   */
+  async run(stop: AbortSignal): Promise<void> {
+    const { runtime } = this.#options.client;
+    stop.addEventListener('abort', () => this.#wake.abort());
+    try {
+      while (!stop.aborted) {
+        this.#wake = new AbortController();
+        const isSynced = await this.#iterate();
+        const pauseMs = Math.max(0, this.#renewAtMs - runtime.now());
+        await runtime.sleep(isSynced ? pauseMs : RETRY_MS, this.#wake.signal);
+      }
+    } finally {
+      this.#checks.replace([]);
+    }
+  }
+
+  deregisterAll(): Promise<void> {
+    for (const [key, one] of this.#services) this.#leaving.set(key, one);
+    return this.#removeLeaving();
+  }
+
+  /** Returns false if a retry may help. A step that fails does not prevent the renewals. */
+  async #iterate(): Promise<boolean> {
+    const { log } = this.#options;
+    const errors: ClientError[] = [];
+    const onError = (error: unknown): void => {
+      if (!(error instanceof ClientError)) throw error;
+      if (error.fate === 'final' && this.#config === undefined) throw error;
+      errors.push(error);
+    };
+    await this.#applyPending().catch(onError);
+    await this.#sync().catch(onError);
+    await this.#removeLeaving().catch(onError);
+    await this.#sweep().catch(onError);
+    const [error] = errors;
+    if (error?.status !== this.#problem) {
+      if (error === undefined) log('info', 'synced', 'the registry is up to date again');
+      else log('warn', 'sync-failed', `cannot update the registry, retrying: ${error.message}`);
+    }
+    this.#problem = error?.status;
+    return errors.every(({ fate }) => fate === 'final');
+  }
+
+  async #applyPending(): Promise<void> {
+    const config = this.#pending;
+    if (config === undefined) return;
+    try {
+      await this.#apply(config);
+    } catch (cause) {
+      if (!(cause instanceof ClientError) || cause.fate !== 'final') throw cause;
+      const message = describeRejection(cause, config.services);
+      if (this.#config === undefined) throw new ClientError(message, cause);
+      this.#options.log('warn', 'reload-failed', `nothing was reloaded: ${message}`);
+    }
+    if (this.#pending === config) this.#pending = undefined;
+  }
+
+  async #apply(config: AgentConfig): Promise<void> {
+    const { client, newRequestId, log } = this.#options;
+    const records = new Map<string, Predecessor | undefined>();
+    await forEach(config.services, async ({ key, instance }) => {
+      records.set(key, (await readRecord(client, instance)) ?? (await readCopy(client, instance)));
+    });
+    const planned = config.services.map((service) => {
+      const before = records.get(service.key);
+      const resultOf = (check: LocalCheck) => inheritedResult(service, check, before);
+      const sync = new ServiceSync(this.#options, this.#checks, service);
+      const checks = service.checks.map((check) => [check, resultOf(check)] as const);
+      return { sync, checks, instance: sync.prepare(before, resultOf) };
+    });
+    if (planned.length > 0) {
+      const instances = planned.map(({ instance }) => instance);
+      const { generations } = await register(client, instances, newRequestId());
+      for (const [at, { sync }] of planned.entries()) sync.generation = generations[at] ?? '0';
+    }
+    for (const [key, one] of this.#services) this.#leaving.set(key, one);
+    this.#services = new Map(planned.map(({ sync }) => [sync.service.key, sync]));
+    for (const key of this.#services.keys()) this.#leaving.delete(key);
+    this.#checks.replace(planned.flatMap(({ checks }) => checks));
+    if (this.#config === undefined) this.#scheduleSweep();
+    this.#config = config;
+    this.#renewAtMs = 0;
+    const count = `${planned.length} service${planned.length === 1 ? '' : 's'}`;
+    log('info', 'registered', `registered ${count} of ${config.address}`);
+  }
+
+  async #sync(): Promise<void> {
+    const { client, ttlMs } = this.#options;
+    const nowMs = client.runtime.now();
+    let scope: SyncScope = 'changes';
+    if (nowMs >= this.#renewAtMs) {
+      const ttls = this.#config?.services.map((service) => service.ttlMs) ?? [];
+      this.#renewAtMs = nowMs + Math.min(ttlMs, ...ttls) / 3;
+      scope = ++this.#renewals % RENEWALS_PER_FULL_SYNC === 0 ? 'all' : 'renewal';
+    }
+    if (this.#problem !== undefined) {
+      // The outage may have been a restore.
+      scope = 'all';
+      this.#scheduleSweep();
+    }
+    await forEach(this.#services.values(), async (one) => {
+      if (await one.sync(scope)) this.#scheduleSweep();
+    });
+  }
+
+  #removeLeaving(): Promise<void> {
+    return forEach(this.#leaving.values(), async ({ service, generation }) => {
+      await deregister(this.#options, service.instance, generation);
+      this.#leaving.delete(service.key);
+    });
+  }
+
+  #scheduleSweep(): void {
+    const { client, ttlMs } = this.#options;
+    this.#sweepAtMs = client.runtime.now() + (2 + client.runtime.random()) * ttlMs;
+  }
+
+  /**
+   * Deregisters the services whose files were removed while the agent was stopped, or since the
+   * backup. They have expired by now, so only unhealthy instances have to be listed.
+   */
+  async #sweep(): Promise<void> {
+    const { client, configDir } = this.#options;
+    if (client.runtime.now() < this.#sweepAtMs) return;
+    this.#sweepAtMs = Number.POSITIVE_INFINITY;
+    const marker = JSON.stringify({ configDir }).slice(1, -1);
+    for await (const one of eachInstance(client, { namespace: '*', statuses: ['UNHEALTHY'] })) {
+      const { origin, namespace, instance_id: id } = one;
+      const isOwn = origin?.agent === this.#config?.address && origin?.details.includes(marker);
+      if (isOwn && !this.#services.has(`${namespace}/${id}`)) {
+        await deregister(this.#options, one, one.generation);
+      }
+      // The list may be long.
+      if (client.runtime.now() >= this.#renewAtMs) await this.#sync();
+    }
+  }
+}
+
+/** Names the file of the service that the registry rejected. */
+function describeRejection(error: ClientError, services: readonly HostService[]): string {
+  const [path, position = 0] = /^instance(?:s\[(\d+)\]|\b)/.exec(error.field ?? '') ?? [];
+  const service = path
+    ? services[Number(position)]
+    : services.find(
+        ({ instance: one }) => error.resource === `${one.namespace}/${one.service_name}`,
+      );
+  if (service === undefined) return error.message;
+  const problem = error.message.replace(/instances\[\d+\]/, 'instance');
+  const note = error.field?.endsWith('.checks') ? ', including the one that the agent adds' : '';
+  return `${service.file}: ${service.instance.instance_id}: ${problem}${note}`;
+}
