@@ -1,0 +1,85 @@
+// Package rollcall registers and discovers services in a Rollcall registry.
+//
+// [Client.Register] keeps an instance registered, and [Client.Watch] keeps a local list of a
+// service's healthy instances. Both fail over between nodes and outlast an outage of the registry.
+// All methods are safe for concurrent use. Use [google.golang.org/grpc/status.Code] to classify an
+// error that the registry returned.
+package rollcall
+
+import (
+	"context"
+	"errors"
+	"log/slog"
+	"sync"
+)
+
+var (
+	// ErrClosed is returned by a Client, Service or Registration that was shut down.
+	ErrClosed = errors.New("rollcall: closed")
+	// ErrFenced means that another process has registered the instance's ID.
+	ErrFenced = errors.New("rollcall: another process has registered this instance id")
+	// ErrNoInstance means that a service has no instance that may receive traffic.
+	ErrNoInstance = errors.New("rollcall: no healthy instance")
+	// ErrOutcomeUnknown means that a write got no definite response, and may have been applied.
+	ErrOutcomeUnknown = errors.New("rollcall: outcome unknown")
+	// ErrDrainIncomplete means that an instance is deregistered, but may still receive requests.
+	ErrDrainIncomplete = errors.New("rollcall: watchers may still use the instance")
+)
+
+// A Client is a connection to a cluster. One is enough for a process.
+type Client struct {
+	namespace string
+	log       *slog.Logger
+	nodes     *nodes
+	watchCtx  context.Context
+	stopWatch context.CancelFunc
+	watches   sync.WaitGroup
+	close     func() error
+
+	mu            sync.Mutex
+	closed        bool
+	registrations map[*Registration]struct{}
+}
+
+// New returns a client. It fails only for an invalid configuration, and connects on first use.
+func New(config Config) (*Client, error) {
+	config, err := config.withDefaults()
+	if err != nil {
+		return nil, err
+	}
+	nodes, err := newNodes(config)
+	if err != nil {
+		return nil, err
+	}
+	c := &Client{
+		namespace:     config.Namespace,
+		log:           config.Logger,
+		nodes:         nodes,
+		registrations: map[*Registration]struct{}{},
+	}
+	c.watchCtx, c.stopWatch = context.WithCancel(context.Background())
+	c.close = sync.OnceValue(c.shutdown)
+	return c, nil
+}
+
+// Close deregisters and drains the remaining instances, for at most 15 s, and ends all watches.
+func (c *Client) Close() error { return c.close() }
+
+func (c *Client) shutdown() error {
+	c.mu.Lock()
+	c.closed = true
+	results := make(chan error, len(c.registrations))
+	for r := range c.registrations {
+		go func() { results <- r.Deregister(context.Background()) }()
+	}
+	c.mu.Unlock()
+	var err error
+	for range cap(results) {
+		err = errors.Join(err, <-results)
+	}
+	// Watches end last, because the requests that are served during a drain may need them.
+	c.stopWatch()
+	c.watches.Wait()
+	c.nodes.close()
+	return err
+}

@@ -1,0 +1,78 @@
+package rollcall
+
+import (
+	"context"
+	"crypto/rand"
+	"errors"
+	"fmt"
+	"time"
+
+	"rollcall.local/rollcall/internal/wire"
+)
+
+const (
+	// Also the time for which a node waits in one call.
+	drainTimeout = 15 * time.Second
+	// An unavailable registry must not use up the time that a supervisor allows for a shutdown.
+	removalTimeout = 5 * time.Second
+)
+
+// Deregister removes the instance and drains it: it returns once every watcher has stopped using
+// it. Keep serving until then. If ctx has no deadline, the limit is 15 s.
+//
+// The error is [ErrDrainIncomplete] if only the wait failed. After any other error, the instance
+// expires after its TTL at the latest. A fenced instance is left alone. Later calls return the
+// result of the first.
+func (r *Registration) Deregister(ctx context.Context) error {
+	r.deregisterOnce.Do(func() {
+		r.stop(ErrClosed)
+		<-r.stopped
+		if err := r.deregister(ctx); err != nil && !isOtherGeneration(err) {
+			r.deregisterErr = fmt.Errorf("rollcall: deregister %s: %w", r.ID(), err)
+		}
+		r.client.mu.Lock()
+		defer r.client.mu.Unlock()
+		delete(r.client.registrations, r)
+	})
+	return r.deregisterErr
+}
+
+func (r *Registration) deregister(ctx context.Context) error {
+	if _, ok := ctx.Deadline(); !ok {
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithTimeout(ctx, drainTimeout)
+		defer cancel()
+	}
+	removalCtx, cancel := context.WithTimeout(ctx, removalTimeout)
+	defer cancel()
+	if err := r.confirm(removalCtx); err != nil {
+		return err
+	}
+	// Generation 0 would match the instance of any process.
+	if r.Generation() == 0 || errors.Is(context.Cause(r.ctx), ErrFenced) {
+		return nil
+	}
+	request := &wire.DeregisterRequest{
+		Namespace: r.record.Namespace, InstanceId: r.ID(), Generation: r.Generation(), RequestId: rand.Text(),
+	}
+	var response wire.DeregisterResponse
+	call := &rpc{method: "Registry/Deregister", request: request, response: &response}
+	// The removal is a call of its own, because a long wait would hide a frozen node.
+	if err := r.client.nodes.call(removalCtx, call); err != nil {
+		return err
+	}
+	request.Drain, call.timeout = &wire.Drain{}, drainTimeout+attemptTimeout
+	for {
+		if err := r.client.nodes.call(ctx, call); err != nil {
+			// Not wrapped: the outcome of the removal is known.
+			return fmt.Errorf("%w: %v", ErrDrainIncomplete, err)
+		}
+		if response.WatchersPending == 0 {
+			return nil
+		}
+		// A node that shuts down responds early.
+		if !sleep(ctx, 250*time.Millisecond) {
+			return fmt.Errorf("%w: %d pending", ErrDrainIncomplete, response.WatchersPending)
+		}
+	}
+}

@@ -1,0 +1,152 @@
+package rollcall
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"maps"
+	"math"
+	"math/rand/v2"
+	"net"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"rollcall.local/rollcall/internal/wire"
+)
+
+// An Instance is one address of a service. Registration requires only Service and Port.
+type Instance struct {
+	Service string
+	// ID is unique in the namespace. Default: service-host-port- and 8 random hex digits.
+	ID string
+	// Host defaults to this host's address on the route to the registry.
+	Host string
+	Port int
+	// Ports are additional named ports.
+	Ports map[string]int
+	// Weight is the relative share of traffic; 0 means 100. In a watch, it reflects traffic splits.
+	Weight                int
+	Version, Region, Zone string
+	Tags                  []string
+	Metadata              map[string]string
+}
+
+// Addr returns host:port.
+func (i Instance) Addr() string { return net.JoinHostPort(i.Host, strconv.Itoa(i.Port)) }
+
+// A RegisterOption configures [Client.Register].
+type RegisterOption struct{ apply func(*wire.Instance) }
+
+// WithTTL sets the time without a heartbeat after which the instance expires. Default: 30 s.
+func WithTTL(ttl time.Duration) RegisterOption {
+	return RegisterOption{func(record *wire.Instance) {
+		// The registry rejects 1 ms, whereas 0 would mean no TTL for an instance with checks.
+		record.TtlMs = cmp.Or(toUint32(ttl.Milliseconds()), 1)
+	}}
+}
+
+// WithStatus sets the initial status. Default: [Healthy].
+func WithStatus(status Status) RegisterOption {
+	return RegisterOption{func(record *wire.Instance) { record.Lifecycle = status.lifecycle() }}
+}
+
+// WithHTTPCheck makes the registry request a path, such as /healthz, on the instance's port.
+func WithHTTPCheck(path string) RegisterOption {
+	return withCheck(&wire.HealthCheck{Kind: &wire.HealthCheck_Http{Http: &wire.HttpCheck{Path: path}}})
+}
+
+// WithTCPCheck makes the registry connect to the instance's port.
+func WithTCPCheck() RegisterOption {
+	return withCheck(&wire.HealthCheck{Kind: &wire.HealthCheck_Tcp{Tcp: &wire.TcpCheck{}}})
+}
+
+// WithGRPCCheck makes the registry call grpc.health.v1 on the instance's port.
+func WithGRPCCheck() RegisterOption {
+	return withCheck(&wire.HealthCheck{Kind: &wire.HealthCheck_Grpc{Grpc: &wire.GrpcCheck{}}})
+}
+
+func withCheck(check *wire.HealthCheck) RegisterOption {
+	return RegisterOption{func(record *wire.Instance) { record.Checks = append(record.Checks, check) }}
+}
+
+// Status is the state that an instance reports for itself.
+type Status int32
+
+// Only a Healthy instance receives traffic.
+const (
+	Starting = Status(wire.Status_STARTING)
+	Healthy  = Status(wire.Status_HEALTHY)
+	Draining = Status(wire.Status_DRAINING)
+)
+
+func (s Status) String() string { return strings.ToLower(wire.Status(s).String()) }
+
+func (s Status) lifecycle() wire.Instance_Lifecycle {
+	switch s {
+	case Starting:
+		return wire.Instance_STARTING
+	case Draining:
+		return wire.Instance_DRAINING
+	}
+	return wire.Instance_SERVING
+}
+
+func (i Instance) toWire(namespace string) *wire.Instance {
+	const maxIDLength = 128
+	suffix := fmt.Sprintf("-%d-%08x", i.Port, rand.Uint32())
+	id := fmt.Sprintf("%.*s%s", maxIDLength-len(suffix), i.Service+"-"+i.Host, suffix)
+	ports := make(map[string]uint32, len(i.Ports))
+	for name, port := range i.Ports {
+		ports[name] = toUint32(port)
+	}
+	return &wire.Instance{
+		Namespace: namespace, ServiceName: i.Service, InstanceId: cmp.Or(i.ID, id),
+		Host: i.Host, Port: toUint32(i.Port), Ports: ports, Weight: toUint32(i.Weight),
+		Version: i.Version, Region: i.Region, Zone: i.Zone,
+		Tags: slices.Clone(i.Tags), Metadata: maps.Clone(i.Metadata),
+		TtlMs: 30_000, Lifecycle: wire.Instance_SERVING,
+	}
+}
+
+// toUint32 maps a number that is out of range to one that the registry rejects.
+func toUint32[N int | int64](n N) uint32 { return uint32(min(uint64(n), math.MaxUint32)) }
+
+func fromWire(record *wire.Instance) Instance {
+	ports := make(map[string]int, len(record.Ports))
+	for name, port := range record.Ports {
+		ports[name] = int(port)
+	}
+	return Instance{
+		Service: record.ServiceName, ID: record.InstanceId,
+		Host: record.Host, Port: int(record.Port), Ports: ports, Weight: int(record.Weight),
+		Version: record.Version, Region: record.Region, Zone: record.Zone,
+		Tags: record.Tags, Metadata: record.Metadata,
+	}
+}
+
+// advertisedHost returns the local address on the route to the registry. An endpoint on loopback
+// may be one node of a larger cluster, so the routes to the other members count too.
+func (n *nodes) advertisedHost(ctx context.Context) (string, error) {
+	var response wire.StatusResponse
+	call := &rpc{method: "Cluster/Status", request: &wire.StatusRequest{}, response: &response}
+	if err := n.call(ctx, call); err != nil {
+		return "", err
+	}
+	addresses := []string{call.address}
+	for _, member := range response.Members {
+		addresses = append(addresses, member.ClientAddress)
+	}
+	for _, address := range addresses {
+		// Connecting a UDP socket selects a route, and sends nothing.
+		if socket, err := new(net.Dialer).DialContext(ctx, "udp", address); err == nil {
+			ip := socket.LocalAddr().(*net.UDPAddr).IP
+			_ = socket.Close()
+			if !ip.IsLoopback() {
+				return ip.String(), nil
+			}
+		}
+	}
+	return "127.0.0.1", ctx.Err()
+}

@@ -1,0 +1,163 @@
+package rollcall
+
+import (
+	"context"
+	"log/slog"
+	"net"
+	"net/url"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/backoff"
+)
+
+const (
+	connectTimeout = 2 * time.Second
+	// Long enough for the resolver to try its second name server.
+	lookupTimeout = 10 * time.Second
+)
+
+// A conn is a connection to one node. It closes when its last user has released it.
+type conn struct {
+	*grpc.ClientConn
+	address string
+	users   atomic.Int32
+}
+
+func (c *conn) release() {
+	if c.users.Add(-1) == 0 {
+		_ = c.Close()
+	}
+}
+
+// nodes keeps one connection for new calls, and replaces it with one to the next node when a call
+// fails. gRPC's own balancing would stay with a frozen or partitioned node, which remains connected.
+type nodes struct {
+	endpoints []string
+	tls       TLS
+	options   []grpc.DialOption
+	log       *slog.Logger
+
+	dialing  chan struct{} // A cancellable lock for the next three fields.
+	next     int
+	endpoint string
+	untried  []string // The remaining addresses of endpoint.
+
+	mu      sync.Mutex
+	current *conn
+	closed  bool
+}
+
+func newNodes(config Config) (*nodes, error) {
+	if _, err := config.TLS.load(); err != nil {
+		return nil, err
+	}
+	options := []grpc.DialOption{
+		grpc.WithNoProxy(),
+		grpc.WithConnectParams(grpc.ConnectParams{
+			Backoff:           backoff.DefaultConfig,
+			MinConnectTimeout: connectTimeout,
+		}),
+	}
+	if config.Token != "" {
+		token := &tokenSource{source: config.Token}
+		if err := token.reload(); err != nil {
+			return nil, err
+		}
+		options = append(options, grpc.WithPerRPCCredentials(token))
+	}
+	return &nodes{
+		endpoints: config.Endpoints,
+		tls:       config.TLS,
+		options:   options,
+		log:       config.Logger,
+		dialing:   make(chan struct{}, 1),
+	}, nil
+}
+
+// acquire returns the current connection, which the caller must release.
+func (n *nodes) acquire(ctx context.Context) (*conn, error) {
+	select {
+	case n.dialing <- struct{}{}:
+		defer func() { <-n.dialing }()
+	case <-ctx.Done():
+		return nil, ctx.Err()
+	}
+	if c := n.share(); c != nil {
+		return c, nil
+	}
+	c, err := n.dialNext(ctx)
+	if err != nil {
+		return nil, err
+	}
+	c.users.Add(1)
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	if !n.closed {
+		c.users.Add(1)
+		n.current = c
+	}
+	return c, nil
+}
+
+func (n *nodes) share() *conn {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	if n.current != nil {
+		n.current.users.Add(1)
+	}
+	return n.current
+}
+
+func (n *nodes) dialNext(ctx context.Context) (*conn, error) {
+	if len(n.untried) == 0 {
+		n.endpoint = n.endpoints[n.next]
+		n.next = (n.next + 1) % len(n.endpoints)
+		ctx, cancel := context.WithTimeout(ctx, lookupTimeout)
+		defer cancel()
+		host, port, _ := net.SplitHostPort(n.endpoint)
+		ips, err := net.DefaultResolver.LookupHost(ctx, host)
+		if err != nil {
+			return nil, err
+		}
+		for _, ip := range ips {
+			n.untried = append(n.untried, net.JoinHostPort(ip, port))
+		}
+		shuffle(n.untried)
+	}
+	address := n.untried[0]
+	n.untried = n.untried[1:]
+	security, err := n.tls.load()
+	if err != nil {
+		return nil, err
+	}
+	options := []grpc.DialOption{grpc.WithAuthority(n.endpoint), grpc.WithTransportCredentials(security)}
+	channel, err := grpc.NewClient("passthrough:///"+url.PathEscape(address), append(options, n.options...)...)
+	if err != nil {
+		return nil, err
+	}
+	return &conn{ClientConn: channel, address: address}, nil
+}
+
+// failOver sends new calls to the next node, unless they have left c already. Open calls continue.
+func (n *nodes) failOver(c *conn) {
+	n.mu.Lock()
+	isCurrent := c != nil && n.current == c
+	if isCurrent {
+		n.current = nil
+	}
+	n.mu.Unlock()
+	if isCurrent {
+		c.release()
+	}
+}
+
+func (n *nodes) close() {
+	n.mu.Lock()
+	n.closed = true
+	c := n.current
+	n.mu.Unlock()
+	n.failOver(c)
+}

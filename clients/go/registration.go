@@ -1,0 +1,242 @@
+package rollcall
+
+import (
+	"context"
+	"crypto/rand"
+	"errors"
+	"fmt"
+	"math"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
+	"google.golang.org/protobuf/proto"
+
+	"rollcall.local/rollcall/internal/wire"
+)
+
+// A Registration is an instance that this process keeps registered.
+type Registration struct {
+	client     *Client
+	record     *wire.Instance
+	generation atomic.Uint64
+	ctx        context.Context // Its cause is ErrFenced or ErrClosed.
+	stop       context.CancelCauseFunc
+	fenced     chan struct{}
+
+	// The heartbeat loop owns these until it closes stopped.
+	interval    time.Duration
+	unconfirmed bool // A Register call has not succeeded yet, but may have been applied.
+	stopped     chan struct{}
+
+	mu                sync.Mutex
+	lifecycle         wire.Instance_Lifecycle
+	lifecycleRevision uint64
+
+	deregisterOnce sync.Once
+	deregisterErr  error
+}
+
+// Register registers an instance, sends its heartbeats, and registers it again if the registry
+// loses it. Call it once the port accepts connections.
+//
+// While the registry is unavailable, Register retries until ctx ends. After it has returned, ctx
+// has no effect: the registration lasts until [Registration.Deregister] or [Client.Close].
+func (c *Client) Register(ctx context.Context, instance Instance, options ...RegisterOption) (*Registration, error) {
+	r := &Registration{client: c, fenced: make(chan struct{}), stopped: make(chan struct{})}
+	r.ctx, r.stop = context.WithCancelCause(context.Background())
+	c.mu.Lock()
+	if c.closed {
+		c.mu.Unlock()
+		return nil, ErrClosed
+	}
+	c.registrations[r] = struct{}{}
+	c.mu.Unlock()
+
+	began := time.Now()
+	if err := r.start(ctx, instance, options); err != nil {
+		close(r.stopped)
+		// If this cleanup fails too, an attempt that was applied expires after its TTL.
+		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), time.Second)
+		defer cancel()
+		_ = r.Deregister(ctx)
+		return nil, fmt.Errorf("rollcall: register %s: %w", instance.Service, err)
+	}
+	go r.renew(began)
+	return r, nil
+}
+
+// ID returns the instance's ID.
+func (r *Registration) ID() string { return r.record.InstanceId }
+
+// Generation returns the fencing token of the latest registration.
+func (r *Registration) Generation() uint64 { return r.generation.Load() }
+
+// Fenced is closed when another process has registered the ID. Heartbeats have then stopped.
+func (r *Registration) Fenced() <-chan struct{} { return r.fenced }
+
+// SetStatus changes the status, also for later re-registrations. It retries until ctx ends.
+func (r *Registration) SetStatus(ctx context.Context, to Status) error {
+	if to != Starting && to != Healthy && to != Draining {
+		return fmt.Errorf("rollcall: invalid status %d: use Starting, Healthy or Draining", to)
+	}
+	ctx, cancel := r.whileActive(ctx)
+	defer cancel()
+	// Until the write is applied, no record from the journal may override it.
+	r.setLifecycle(to.lifecycle(), math.MaxUint64)
+	for r.ctx.Err() == nil {
+		request := &wire.SetStatusRequest{
+			Namespace: r.record.Namespace, InstanceId: r.ID(), Generation: r.Generation(),
+			Status: wire.Status(to), RequestId: rand.Text(),
+		}
+		var response wire.SetStatusResponse
+		err := r.client.nodes.call(ctx, &rpc{method: "Registry/SetStatus", request: request, response: &response})
+		if err == nil {
+			r.setLifecycle(to.lifecycle(), response.Revision)
+			return nil
+		}
+		if status.Code(err) != codes.NotFound && !isOtherGeneration(err) {
+			return fmt.Errorf("rollcall: set status of %s: %w", r.ID(), err)
+		}
+		// The next heartbeat registers the instance again, or finds it fenced.
+		if !sleep(ctx, time.Second) {
+			return context.Cause(ctx)
+		}
+	}
+	return context.Cause(r.ctx)
+}
+
+func (r *Registration) setLifecycle(lifecycle wire.Instance_Lifecycle, revision uint64) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.lifecycle, r.lifecycleRevision = lifecycle, revision
+}
+
+// whileActive derives a context that also ends with the registration.
+func (r *Registration) whileActive(ctx context.Context) (context.Context, context.CancelFunc) {
+	ctx, cancel := context.WithCancelCause(ctx)
+	detach := context.AfterFunc(r.ctx, func() { cancel(context.Cause(r.ctx)) })
+	return ctx, func() { detach(); cancel(nil) }
+}
+
+func (r *Registration) start(ctx context.Context, instance Instance, options []RegisterOption) (err error) {
+	ctx, cancel := r.whileActive(ctx)
+	defer cancel()
+	if instance.Host == "" {
+		if instance.Host, err = r.client.nodes.advertisedHost(ctx); err != nil {
+			return err
+		}
+	}
+	r.record = instance.toWire(r.client.namespace)
+	for _, option := range options {
+		option.apply(r.record)
+	}
+	// gRPC reports invalid UTF-8 as an internal error, which would be retried.
+	if _, err := proto.Marshal(r.record); err != nil {
+		return err
+	}
+	r.setLifecycle(r.record.Lifecycle, 0)
+	return r.register(ctx)
+}
+
+func (r *Registration) register(ctx context.Context) error {
+	request := &wire.RegisterRequest{Instance: proto.CloneOf(r.record), RequestId: rand.Text()}
+	r.mu.Lock()
+	request.Instance.Lifecycle = r.lifecycle
+	r.mu.Unlock()
+	var response wire.RegisterResponse
+	err := r.client.nodes.call(ctx, &rpc{method: "Registry/Register", request: request, response: &response})
+	if err != nil {
+		r.unconfirmed = r.unconfirmed || errors.Is(err, ErrOutcomeUnknown)
+		return err
+	}
+	r.unconfirmed = false
+	r.generation.Store(response.Generation)
+	r.interval = time.Duration(response.HeartbeatIntervalMs) * time.Millisecond
+	return nil
+}
+
+// renew counts each interval from the start of the previous call. After an outage, a response may
+// be the stored result of an early attempt, and the immediate heartbeat detects an expiry since.
+func (r *Registration) renew(began time.Time) {
+	defer close(r.stopped)
+	var last error
+	for sleep(r.ctx, r.interval-time.Since(began)) {
+		began = time.Now()
+		err := r.heartbeat()
+		if errors.Is(err, ErrFenced) {
+			r.client.log.Warn(err.Error(), "id", r.ID())
+			r.stop(ErrFenced)
+			close(r.fenced)
+		} else if err != nil && r.ctx.Err() == nil && status.Code(err) != status.Code(last) {
+			r.client.log.Warn("rollcall: renewal was rejected, retrying", "id", r.ID(), "error", err)
+		}
+		last = err
+	}
+}
+
+func (r *Registration) heartbeat() error {
+	if err := r.confirm(r.ctx); err != nil {
+		return err
+	}
+	beat := &wire.Beat{Namespace: r.record.Namespace, InstanceId: r.ID(), Generation: r.Generation()}
+	var response wire.HeartbeatResponse
+	err := r.client.nodes.call(r.ctx, &rpc{
+		method:   "Registry/Heartbeat",
+		request:  &wire.HeartbeatRequest{Beats: []*wire.Beat{beat}},
+		response: &response,
+		// Allows for WAN latency, but leaves a frozen node within a short TTL.
+		timeout: min(attemptTimeout, max(time.Second, r.interval)),
+	})
+	if err != nil || len(response.Failures) == 0 {
+		return err
+	}
+	if response.Failures[0].Reason == wire.BeatFailure_FENCED {
+		return ErrFenced
+	}
+	r.recallLifecycle()
+	if err := r.register(r.ctx); err != nil {
+		return err
+	}
+	r.client.log.Warn("rollcall: registered again, because the registry had lost the instance", "id", r.ID())
+	return nil
+}
+
+// confirm adopts the generation that a Register call with an unknown outcome has created.
+func (r *Registration) confirm(ctx context.Context) error {
+	if !r.unconfirmed {
+		return nil
+	}
+	request := &wire.GetInstanceRequest{Namespace: r.record.Namespace, InstanceId: r.ID()}
+	var response wire.GetInstanceResponse
+	err := r.client.nodes.call(ctx, &rpc{method: "Registry/GetInstance", request: request, response: &response})
+	if err != nil && status.Code(err) != codes.NotFound {
+		return err
+	}
+	if found, own := response.Instance, r.record; found != nil &&
+		found.ServiceName == own.ServiceName && found.Host == own.Host && found.Port == own.Port {
+		r.generation.Store(found.Generation)
+	}
+	r.unconfirmed = false
+	return nil
+}
+
+// recallLifecycle reads the lost instance from the journal, if possible, so that an instance that
+// an operator has drained does not return to rotation.
+func (r *Registration) recallLifecycle() {
+	ctx, cancel := context.WithTimeout(r.ctx, attemptTimeout)
+	defer cancel()
+	request := &wire.HistoryRequest{Namespace: r.record.Namespace, InstanceId: r.ID(), PageSize: 1}
+	var response wire.HistoryResponse
+	_ = r.client.nodes.call(ctx, &rpc{method: "Registry/History", request: request, response: &response})
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	for _, entry := range response.Entries {
+		lost := entry.GetChange().GetInstance()
+		if lost.GetGeneration() == r.Generation() && lost.GetRevision() > r.lifecycleRevision {
+			r.lifecycle = lost.GetLifecycle()
+		}
+	}
+}

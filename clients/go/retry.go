@@ -1,0 +1,112 @@
+package rollcall
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"math/rand/v2"
+	"strings"
+	"time"
+
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
+	"google.golang.org/protobuf/proto"
+)
+
+// A node reports a missing quorum within 2 s, so one that takes longer than this is stuck.
+const attemptTimeout = 3 * time.Second
+
+// An rpc is a unary call. All its attempts send the same request, and so the same request id.
+type rpc struct {
+	method            string
+	request, response proto.Message
+	timeout           time.Duration // Of one attempt. Default: attemptTimeout.
+	address           string        // Set to the node of the last attempt.
+}
+
+// call retries on one node after another, until a node accepts or rejects the call or ctx ends.
+func (n *nodes) call(ctx context.Context, call *rpc) error {
+	_, isWrite := call.request.(interface{ GetRequestId() string })
+	for failures := 0; ; failures++ {
+		err := n.attempt(ctx, call)
+		switch {
+		case err == nil:
+			if failures > len(n.endpoints) {
+				n.log.Info("rollcall: the registry is available again", "method", call.method)
+			}
+			return nil
+		case isRejection(err):
+			// A denial does not show whether an earlier attempt was applied.
+			code := status.Code(err)
+			if failures == 0 || (code != codes.Unauthenticated && code != codes.PermissionDenied) {
+				return err
+			}
+		case sleep(ctx, retryDelay(failures, time.Second)):
+			if failures == len(n.endpoints) {
+				n.log.Warn("rollcall: the registry is unavailable, retrying", "method", call.method, "error", err)
+			}
+			continue
+		default:
+			err = fmt.Errorf("%w (last attempt: %w)", context.Cause(ctx), err)
+		}
+		if isWrite {
+			return fmt.Errorf("%w: %w", ErrOutcomeUnknown, err)
+		}
+		return err
+	}
+}
+
+func (n *nodes) attempt(ctx context.Context, call *rpc) error {
+	c, err := n.acquire(ctx)
+	if err != nil {
+		return err
+	}
+	defer c.release()
+	call.address = c.address
+	attemptCtx, cancel := context.WithTimeout(ctx, cmp.Or(call.timeout, attemptTimeout))
+	defer cancel()
+	err = c.Invoke(attemptCtx, "/rollcall.v1."+call.method, call.request, call.response)
+	// New connections would add to the load of a cluster that is at a limit.
+	if dependsOnNode(err) && status.Code(err) != codes.ResourceExhausted && ctx.Err() != context.Canceled {
+		n.failOver(c)
+	}
+	return err
+}
+
+// isRejection reports whether an immediate retry is pointless.
+func isRejection(err error) bool {
+	switch status.Code(err) {
+	case codes.InvalidArgument, codes.NotFound, codes.AlreadyExists, codes.FailedPrecondition,
+		codes.OutOfRange, codes.Unimplemented, codes.Unauthenticated, codes.PermissionDenied:
+		return true
+	}
+	return false
+}
+
+// dependsOnNode reports whether another node, or a new TLS handshake, may give another result.
+func dependsOnNode(err error) bool {
+	switch status.Code(err) {
+	case codes.OK, codes.InvalidArgument, codes.NotFound, codes.PermissionDenied:
+		return false
+	}
+	return !isOtherGeneration(err)
+}
+
+func isOtherGeneration(err error) bool {
+	s := status.Convert(err)
+	return s.Code() == codes.FailedPrecondition && strings.HasPrefix(s.Message(), "generation:")
+}
+
+// retryDelay is exponential backoff with full jitter.
+func retryDelay(failures int, limit time.Duration) time.Duration {
+	return rand.N(min(limit, 25*time.Millisecond<<min(failures, 10)))
+}
+
+// sleep returns false if ctx has ended.
+func sleep(ctx context.Context, d time.Duration) bool {
+	select {
+	case <-time.After(d):
+	case <-ctx.Done():
+	}
+	return ctx.Err() == nil
+}

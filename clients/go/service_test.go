@@ -1,0 +1,105 @@
+package rollcall
+
+// The conformance suite tests the client against real nodes: npm run suite -- clients.
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"net"
+	"net/http"
+	"net/http/httptest"
+	"slices"
+	"testing"
+
+	"rollcall.local/rollcall/internal/wire"
+)
+
+func newService(t *testing.T) *Service {
+	s := &Service{name: "pay", inFlight: map[target]int{}, changed: make(chan struct{})}
+	s.ctx, s.stop = context.WithCancel(t.Context())
+	return s
+}
+
+// replace leaves the service with one instance, or with none for port 0.
+func replace(s *Service, id string, port int) {
+	instance := &wire.Instance{InstanceId: id, Host: "127.0.0.1", Port: uint32(port), Weight: 1}
+	s.apply(true, []*wire.Change{{Kind: wire.Change_PUT, Instance: instance}})
+}
+
+func wantInUse(t *testing.T, s *Service, want ...string) {
+	t.Helper()
+	if got := s.acknowledgement(1).GetPartial().GetInUse(); !slices.Equal(got, want) {
+		t.Fatalf("in use: got %v, want %v", got, want)
+	}
+}
+
+func TestTransportHoldsDrainUntilBodyIsRead(t *testing.T) {
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if r.URL.Path == "/old" {
+			http.Redirect(w, r, "/new", http.StatusFound)
+		}
+		fmt.Fprint(w, r.Host, r.URL.Path)
+	}))
+	defer server.Close()
+	s := newService(t)
+	replace(s, "a", server.Listener.Addr().(*net.TCPAddr).Port)
+	web := http.Client{Transport: s.Transport(nil)}
+	response, err := web.Get("http://pay/old")
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer response.Body.Close()
+	replace(s, "a", 0)
+	wantInUse(t, s, "a")
+	if body, _ := io.ReadAll(response.Body); string(body) != "pay/new" {
+		t.Errorf("body: got %q", body)
+	}
+	wantInUse(t, s)
+	if _, err := web.Head("http://pay/"); !errors.Is(err, ErrNoInstance) {
+		t.Errorf("empty service: got %v", err)
+	}
+	if _, err := web.Head(server.URL); err != nil {
+		t.Errorf("other host: got %v", err)
+	}
+}
+
+func TestMovedInstanceStaysInUse(t *testing.T) {
+	s := newService(t)
+	replace(s, "a", 1)
+	_, done, _ := s.Pick(t.Context())
+	replace(s, "a", 2)
+	wantInUse(t, s, "a")
+	done()
+	done()
+	wantInUse(t, s)
+}
+
+func TestTooManyInUseBecomeWildcard(t *testing.T) {
+	s := newService(t)
+	for i := range 258 {
+		replace(s, fmt.Sprint(i), 1)
+		s.Pick(t.Context())
+	}
+	wantInUse(t, s, "*")
+}
+
+func TestUpdatesYieldLatestListUntilClosed(t *testing.T) {
+	s := newService(t)
+	replace(s, "a", 1)
+	var seen []string
+	for instances, err := range s.Updates(t.Context()) {
+		if err != nil {
+			seen = append(seen, err.Error())
+		} else if seen = append(seen, instances[0].ID); len(seen) == 1 {
+			replace(s, "b", 1)
+			replace(s, "c", 1)
+		} else {
+			s.Close()
+		}
+	}
+	if want := []string{"a", "c", ErrClosed.Error()}; !slices.Equal(seen, want) {
+		t.Errorf("got %v, want %v", seen, want)
+	}
+}

@@ -1,0 +1,230 @@
+package rollcall
+
+import (
+	"context"
+	"fmt"
+	"time"
+
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/status"
+
+	"rollcall.local/rollcall/internal/wire"
+)
+
+const (
+	progressInterval = 2 * time.Second
+	staleAfter       = 3 * time.Second
+	// A progress message may be 1 s late.
+	idleTimeout = 3500 * time.Millisecond
+	// Nodes before 0.4.0 report no age, and may be silent for 5 s, even after a resume.
+	legacyIdleTimeout = 6500 * time.Millisecond
+	// A drain must learn of the new stream from one node before it loses the old one on another.
+	overlap = 500 * time.Millisecond
+	// Leaves time to rotate a token.
+	rejectionDelay = 5 * time.Second
+)
+
+// A watch feeds a Service from one stream after another.
+type watch struct {
+	client   *Client
+	service  *Service
+	selector *wire.Selector
+	token    string      // Of the last complete state.
+	active   *stream     // Nil while disconnected.
+	search   *time.Timer // Fires when it is time to try the next node.
+	failures int         // Since the last message from a current node.
+	logged   error
+}
+
+type stream struct {
+	conn     *conn
+	cancel   context.CancelFunc
+	messages chan *wire.WatchResponse
+	err      error // Set before messages is closed.
+	inReset  bool
+	buffer   []*wire.Change
+	applied  uint64 // Guarded by the service's lock.
+}
+
+func (w *watch) run() {
+	w.search = time.NewTimer(0)
+	for w.service.ctx.Err() == nil {
+		var messages <-chan *wire.WatchResponse
+		if w.active != nil {
+			messages = w.active.messages
+		}
+		select {
+		case <-w.service.ctx.Done():
+		case <-w.search.C:
+			w.move()
+		case message, ok := <-messages:
+			if ok {
+				w.receive(message)
+			} else {
+				w.fail(w.active.conn, w.active.err)
+				w.active = nil
+			}
+		}
+	}
+}
+
+// move tries the next node. The old stream stays open, so that drains keep waiting for this
+// watcher. It is not read meanwhile, so the new one continues exactly at the token.
+func (w *watch) move() {
+	if w.active != nil {
+		w.client.nodes.failOver(w.active.conn)
+	}
+	c, err := w.client.nodes.acquire(w.service.ctx)
+	if err != nil {
+		w.fail(nil, err)
+		return
+	}
+	next := w.open(c)
+	select {
+	case <-time.After(legacyIdleTimeout):
+		next.cancel()
+		w.fail(c, fmt.Errorf("%s did not respond in time", c.address))
+	case first, ok := <-next.messages:
+		if !ok {
+			w.fail(c, next.err)
+			return
+		}
+		if ageOf(first) > staleAfter {
+			w.fail(c, fmt.Errorf("%s is not current", c.address))
+			if w.active != nil {
+				next.cancel()
+				return
+			}
+		}
+		if w.active != nil {
+			time.AfterFunc(overlap, w.active.cancel)
+		}
+		w.active = next
+		w.receive(first)
+	}
+}
+
+func (w *watch) receive(message *wire.WatchResponse) {
+	age := ageOf(message)
+	if age <= staleAfter {
+		if w.logged != nil {
+			w.client.log.Info("rollcall: watch has resumed", "service", w.service.name)
+		}
+		w.failures, w.logged = 0, nil
+		if age == 0 || message.More {
+			w.search.Reset(legacyIdleTimeout)
+		} else {
+			w.search.Reset(idleTimeout)
+		}
+	} else if w.failures == 0 {
+		w.fail(w.active.conn, fmt.Errorf("%s is not current", w.active.conn.address))
+	}
+
+	from := w.active
+	if message.Reset_ {
+		from.inReset, from.buffer = true, nil
+	}
+	from.buffer = append(from.buffer, message.Changes...)
+	if message.More {
+		return
+	}
+	s := w.service
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if from.inReset || len(from.buffer) > 0 {
+		s.apply(from.inReset, from.buffer)
+		from.inReset, from.buffer, from.applied = false, nil, message.Revision
+	}
+	w.token, s.err = message.ResumeToken, nil
+	if confirmed := time.Now().Add(-age); confirmed.After(s.confirmed) {
+		s.confirmed = confirmed
+	}
+}
+
+// fail records an error, and schedules the next attempt.
+func (w *watch) fail(c *conn, err error) {
+	s := w.service
+	if s.ctx.Err() != nil {
+		return
+	}
+	if dependsOnNode(err) {
+		w.client.nodes.failOver(c)
+	}
+	w.search.Reset(retryDelay(w.failures, staleAfter))
+	w.failures++
+	isNew := w.logged == nil && w.failures > len(w.client.nodes.endpoints)
+	if isRejection(err) {
+		// After a rotation, the first retry already has the new token.
+		if w.failures > 1 {
+			w.search.Reset(rejectionDelay)
+		}
+		isNew = status.Code(err) != status.Code(w.logged)
+	}
+	if isNew {
+		w.logged = err
+		w.client.log.Warn("rollcall: watch failed, keeping the last list", "service", s.name, "error", err)
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.err = err
+	s.notify()
+}
+
+// open starts a stream, which releases c when it ends.
+func (w *watch) open(c *conn) *stream {
+	s := w.service
+	s.mu.Lock()
+	first, changed := s.acknowledgement(0), s.changed
+	s.mu.Unlock()
+	first.Selector, first.ResumeToken, first.Acknowledges = w.selector, w.token, true
+	first.ProgressIntervalMs = uint32(progressInterval.Milliseconds())
+	if w.failures >= len(w.client.nodes.endpoints) {
+		// Without a quorum, a node's local state is better than none.
+		first.Read = &wire.ReadOptions{Consistency: wire.Consistency_STALE}
+	}
+	ctx, cancel := context.WithCancel(s.ctx)
+	next := &stream{conn: c, cancel: cancel, messages: make(chan *wire.WatchResponse)}
+	w.client.watches.Go(func() {
+		defer c.release()
+		defer cancel()
+		defer close(next.messages)
+		bidi := &grpc.StreamDesc{ClientStreams: true, ServerStreams: true}
+		var call grpc.ClientStream
+		if call, next.err = c.NewStream(ctx, bidi, "/rollcall.v1.Registry/Watch"); next.err == nil {
+			go next.send(call, s, first, changed)
+			next.err = next.read(ctx, call)
+		}
+	})
+	return next
+}
+
+func (st *stream) read(ctx context.Context, call grpc.ClientStream) error {
+	for {
+		message := new(wire.WatchResponse)
+		if err := call.RecvMsg(message); err != nil {
+			return err
+		}
+		select {
+		case st.messages <- message:
+		case <-ctx.Done(): // RecvMsg returns once it has reset the stream.
+		}
+	}
+}
+
+// send sends the request, and an acknowledgement after each change. read reports its errors.
+func (st *stream) send(call grpc.ClientStream, s *Service, request *wire.WatchRequest, changed <-chan struct{}) {
+	for call.SendMsg(request) == nil {
+		select {
+		case <-changed:
+		case <-call.Context().Done():
+			return
+		}
+		s.mu.Lock()
+		request, changed = s.acknowledgement(st.applied), s.changed
+		s.mu.Unlock()
+	}
+}
+
+func ageOf(message *wire.WatchResponse) time.Duration {
+	return time.Duration(message.AgeMs) * time.Millisecond
+}

@@ -1,0 +1,62 @@
+"""The library's exceptions, and the classification of gRPC errors."""
+
+from grpc import RpcError, StatusCode
+
+
+class RollcallError(Exception):
+    """The base class. ``code`` is the gRPC status, if the error has one."""
+
+    def __init__(self, message: str, code: StatusCode | None = None) -> None:
+        super().__init__(message)
+        self.code = code
+
+
+class RejectedError(RollcallError):
+    """The registry rejected the call, as for an invalid field or token."""
+
+
+class UnavailableError(RollcallError):
+    """No node completed the call in time."""
+
+
+class OutcomeUnknownError(RollcallError):
+    """A write got no definite response, and may have been applied."""
+
+
+class FencedError(RollcallError):
+    """Another process has registered the instance's id."""
+
+
+class NoInstanceError(RollcallError):
+    """The service has no instance that may receive traffic."""
+
+
+class ClosedError(RollcallError):
+    """The client, service or registration was shut down."""
+
+
+DENIALS = {StatusCode.UNAUTHENTICATED, StatusCode.PERMISSION_DENIED}
+_REJECTIONS = DENIALS | {
+    StatusCode.INVALID_ARGUMENT,
+    StatusCode.NOT_FOUND,
+    StatusCode.ALREADY_EXISTS,
+    StatusCode.FAILED_PRECONDITION,
+    StatusCode.OUT_OF_RANGE,
+    StatusCode.UNIMPLEMENTED,
+}
+
+
+def from_grpc(error: RpcError, address: str) -> RollcallError:
+    if error.code() in _REJECTIONS:
+        return RejectedError(error.details() or error.code().name, error.code())
+    return UnavailableError(f"{address}: {error.details()}", error.code())
+
+
+def is_other_generation(error: RollcallError) -> bool:
+    return error.code is StatusCode.FAILED_PRECONDITION and str(error).startswith("generation:")
+
+
+def depends_on_node(error: RollcallError) -> bool:
+    """Whether another node, or a new TLS handshake, may give another result."""
+    same = (StatusCode.INVALID_ARGUMENT, StatusCode.NOT_FOUND, StatusCode.PERMISSION_DENIED)
+    return error.code not in same and not is_other_generation(error)

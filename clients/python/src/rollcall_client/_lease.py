@@ -1,0 +1,187 @@
+"""The calls that create, renew and end one registration."""
+
+import math
+import secrets
+import threading
+import time
+from contextlib import suppress
+from operator import attrgetter
+
+from grpc import StatusCode
+
+from . import _wire_pb2 as wire
+from ._errors import (
+    ClosedError,
+    FencedError,
+    OutcomeUnknownError,
+    RejectedError,
+    RollcallError,
+    is_other_generation,
+)
+from ._nodes import ATTEMPT_TIMEOUT, Nodes, log
+
+# Also the time for which a node waits in one call.
+DRAIN_TIMEOUT = 15.0
+_MAX_ID_LENGTH = 128
+
+
+class Lease:
+    def __init__(self, nodes: Nodes, record: wire.Instance) -> None:
+        self.id = record.instance_id
+        self.generation = 0
+        self.interval = 0.0
+        self.stop = threading.Event()
+        self._nodes = nodes
+        self._record = record
+        self._namespace = record.namespace
+        self._unconfirmed = False  # A Register call has not succeeded, but may have been applied.
+        self._removal: wire.DeregisterRequest | None = None
+        self._lock = threading.Lock()  # Guards the lifecycle and its revision.
+        self._lifecycle = record.lifecycle
+        self._lifecycle_revision = 0.0
+
+    def register(self) -> None:
+        record = self._record
+        record.host = record.host or self._nodes.advertised_host(self.stop)
+        if not self.id:
+            suffix = f"-{record.port}-{secrets.token_hex(4)}"
+            prefix = f"{record.service_name}-{record.host}"[: _MAX_ID_LENGTH - len(suffix)]
+            self.id = record.instance_id = prefix + suffix
+        record.lifecycle = self._lifecycle
+        request = wire.RegisterRequest(instance=record, request_id=secrets.token_hex(16))
+        if self.stop.is_set():
+            raise ClosedError(f"{self.id} was deregistered")
+        try:
+            response = self._nodes.call(
+                "Registry/Register", request, wire.RegisterResponse, stop=self.stop
+            )
+        except OutcomeUnknownError:
+            self._unconfirmed = True
+            raise
+        self._unconfirmed = False
+        self.generation, self.interval = response.generation, response.heartbeat_interval_ms / 1000
+
+    def renew(self) -> None:
+        self._confirm(time.monotonic() + ATTEMPT_TIMEOUT)
+        beat = wire.Beat(namespace=self._namespace, instance_id=self.id, generation=self.generation)
+        response = self._nodes.call(
+            "Registry/Heartbeat",
+            wire.HeartbeatRequest(beats=[beat]),
+            wire.HeartbeatResponse,
+            stop=self.stop,
+            # Allows for WAN latency, but leaves a frozen node within a short TTL.
+            attempt_timeout=min(ATTEMPT_TIMEOUT, max(1, self.interval)),
+        )
+        if not response.failures:
+            return
+        if response.failures[0].reason == wire.BeatFailure.FENCED:
+            raise FencedError(f"another process has registered the id {self.id}")
+        with suppress(RollcallError):
+            self._recall_lifecycle()
+        self.register()
+        log.warning("registered %s again, because the registry had lost it", self.id)
+
+    def set_status(
+        self, status: "wire.Status", lifecycle: "wire.Instance.Lifecycle", deadline: float
+    ) -> bool:
+        """Returns False if the instance must be registered first, or has been fenced."""
+        with self._lock:
+            # Until the write is applied, no record from the journal may override it.
+            self._lifecycle, self._lifecycle_revision = lifecycle, math.inf
+        if not self.generation:
+            return False
+        request = wire.SetStatusRequest(
+            namespace=self._namespace,
+            instance_id=self.id,
+            generation=self.generation,
+            status=status,
+            request_id=secrets.token_hex(16),
+        )
+        try:
+            response = self._nodes.call(
+                "Registry/SetStatus",
+                request,
+                wire.SetStatusResponse,
+                deadline=deadline,
+                stop=self.stop,
+            )
+        except RejectedError as error:
+            if error.code is StatusCode.NOT_FOUND or is_other_generation(error):
+                return False
+            raise
+        with self._lock:
+            self._lifecycle, self._lifecycle_revision = lifecycle, response.revision
+        return True
+
+    def remove(self, deadline: float) -> None:
+        """A call of its own, because the long wait of a drain would hide a frozen node."""
+        self._confirm(deadline)
+        if not self.generation:  # It would match the instance of any process.
+            return
+        request = wire.DeregisterRequest(
+            namespace=self._namespace,
+            instance_id=self.id,
+            generation=self.generation,
+            request_id=secrets.token_hex(16),
+        )
+        try:
+            self._nodes.call(
+                "Registry/Deregister", request, wire.DeregisterResponse, deadline=deadline
+            )
+        except RejectedError as error:
+            if not is_other_generation(error):
+                raise
+        else:
+            request.drain.SetInParent()
+            self._removal = request
+
+    def drain(self, deadline: float) -> bool:
+        """Returns whether every watcher has stopped using the removed instance."""
+        if self._removal is None:
+            return True
+        with suppress(RollcallError):
+            while time.monotonic() < deadline:
+                response = self._nodes.call(
+                    "Registry/Deregister",
+                    self._removal,
+                    wire.DeregisterResponse,
+                    deadline=deadline,
+                    attempt_timeout=DRAIN_TIMEOUT + ATTEMPT_TIMEOUT,
+                )
+                if not response.watchers_pending:
+                    return True
+                time.sleep(0.1)  # A node that shuts down responds early.
+        log.warning("%s is deregistered, but watchers may still use it", self.id)
+        return False
+
+    def _confirm(self, deadline: float) -> None:
+        """Adopts the generation that a Register call with an unknown outcome has created."""
+        if not self._unconfirmed:
+            return
+        request = wire.GetInstanceRequest(namespace=self._namespace, instance_id=self.id)
+        try:
+            found = self._nodes.call(
+                "Registry/GetInstance", request, wire.GetInstanceResponse, deadline=deadline
+            ).instance
+        except RejectedError as error:
+            if error.code is not StatusCode.NOT_FOUND:
+                raise
+        else:
+            identity = attrgetter("service_name", "host", "port")
+            if identity(found) == identity(self._record):
+                self.generation = found.generation
+        self._unconfirmed = False
+
+    def _recall_lifecycle(self) -> None:
+        """Reads the journal, so that an instance that an operator has drained stays drained."""
+        response = self._nodes.call(
+            "Registry/History",
+            wire.HistoryRequest(namespace=self._namespace, instance_id=self.id, page_size=1),
+            wire.HistoryResponse,
+            deadline=time.monotonic() + ATTEMPT_TIMEOUT,
+            stop=self.stop,
+        )
+        with self._lock:
+            for lost in (entry.change.instance for entry in response.entries):
+                if lost.generation == self.generation and lost.revision > self._lifecycle_revision:
+                    self._lifecycle = lost.lifecycle

@@ -1,0 +1,207 @@
+"""The application's handle on a registration, and the thread that renews it."""
+
+from __future__ import annotations
+
+import asyncio
+import threading
+import time
+from collections.abc import Callable, Sequence
+from typing import Literal
+
+from . import _wire_pb2 as wire
+from ._errors import ClosedError, FencedError, OutcomeUnknownError, RollcallError
+from ._lease import DRAIN_TIMEOUT, Lease
+from ._monitor import Monitor
+from ._nodes import ATTEMPT_TIMEOUT, Nodes, log
+
+Status = Literal["starting", "healthy", "draining"]
+
+_STATUSES = {
+    "starting": (wire.STARTING, wire.Instance.STARTING),
+    "healthy": (wire.HEALTHY, wire.Instance.SERVING),
+    "draining": (wire.DRAINING, wire.Instance.DRAINING),
+}
+# How long an unavailable registry may delay the start or the shutdown of a service.
+_OUTAGE_TIMEOUT = 5.0
+
+
+def parse_status(status: Status) -> tuple[wire.Status, wire.Instance.Lifecycle]:
+    if status not in _STATUSES:
+        raise ValueError(f"status: invalid value {status!r}: use starting, healthy or draining")
+    return _STATUSES[status]
+
+
+class Registration:
+    """An instance that this process keeps registered, from ``Client.register``.
+
+    As a context manager, it calls ``ready(5)`` on entry and ``deregister()`` on exit. A rejected
+    registration therefore raises, whereas an unavailable registry does not prevent the start.
+    """
+
+    def __init__(
+        self,
+        nodes: Nodes,
+        record: wire.Instance,
+        on_fenced: Callable[[], object] | None,
+        on_close: Callable[[Registration], None],
+    ) -> None:
+        self._nodes = nodes
+        self._lease = Lease(nodes, record)
+        self._on_fenced = on_fenced
+        self._on_close = on_close
+        self._monitor = Monitor()
+        self._error: RollcallError | None = None  # Why the registration has ended.
+        self._leaving = threading.RLock()
+        self._removed: bool | None = None
+        self._drained: bool | None = None
+        self._thread = threading.Thread(target=self._run, name="rollcall-heartbeat", daemon=True)
+        self._thread.start()
+
+    @property
+    def id(self) -> str:
+        """The instance's id. A default id may be empty until ``ready`` returns True."""
+        return self._lease.id
+
+    @property
+    def generation(self) -> int:
+        """The fencing token of the latest registration; 0 before the first."""
+        return self._lease.generation
+
+    @property
+    def fenced(self) -> bool:
+        """Whether another process has registered the id. Heartbeats have then stopped."""
+        return isinstance(self._error, FencedError)
+
+    def ready(self, timeout: float | None = None) -> bool:
+        """Waits for the first registration. Returns False if it is still being retried.
+
+        Raises RejectedError, FencedError or ClosedError if the registration has ended.
+        """
+        self._nodes.claim()
+        return self._monitor.until(self._is_registered, timeout)
+
+    async def aready(self, timeout: float | None = None) -> bool:
+        self._nodes.claim()
+        return await self._monitor.auntil(self._is_registered, timeout)
+
+    def set_status(self, status: Status, timeout: float = 30) -> None:
+        """Changes the status, also for later re-registrations.
+
+        Raises OutcomeUnknownError after the timeout; call it again then.
+        """
+        self._nodes.claim()
+        deadline = time.monotonic() + timeout
+        while not self._error:
+            if self._lease.set_status(*parse_status(status), deadline):
+                return
+            if time.monotonic() >= deadline:
+                raise OutcomeUnknownError(f"status {status}: the instance is not registered yet")
+            self._lease.stop.wait(0.25)
+        raise self._error
+
+    async def aset_status(self, status: Status, timeout: float = 30) -> None:
+        await asyncio.to_thread(self.set_status, status, timeout)
+
+    def deregister(self, timeout: float = DRAIN_TIMEOUT) -> bool:
+        """Removes the instance, and waits until every watcher has stopped using it.
+
+        Keep serving until it returns. A shutdown must go on, so it logs a failure or timeout and
+        returns False. A fenced instance is left alone. Later calls return the first result.
+        """
+        return not self._nodes.inherited and deregister_all([self], timeout)
+
+    async def aderegister(self, timeout: float = DRAIN_TIMEOUT) -> bool:
+        return await asyncio.to_thread(self.deregister, timeout)
+
+    def __enter__(self) -> Registration:
+        try:
+            self.ready(_OUTAGE_TIMEOUT)
+        except BaseException:
+            self.deregister()
+            raise
+        return self
+
+    def __exit__(self, *_: object) -> None:
+        self.deregister()
+
+    async def __aenter__(self) -> Registration:
+        try:
+            await self.aready(_OUTAGE_TIMEOUT)
+        except BaseException:
+            await self.aderegister()
+            raise
+        return self
+
+    async def __aexit__(self, *_: object) -> None:
+        await self.aderegister()
+
+    def _is_registered(self) -> bool:
+        if self._error:
+            raise self._error
+        return self.generation > 0
+
+    def _end(self, error: RollcallError) -> None:
+        with self._monitor:
+            self._error = self._error or error
+            self._lease.stop.set()
+            self._monitor.notify_all()
+
+    def _run(self) -> None:
+        lease = self._lease
+        began = time.monotonic()
+        try:
+            lease.register()
+        except RollcallError as error:
+            if not lease.stop.is_set():
+                log.error("registration of %s was rejected: %s", self.id or "an instance", error)
+            self._end(error)
+        self._monitor.notify_all()
+        logged = None
+        # Each interval counts from the start of the previous call. After an outage, a response may
+        # be the stored result of an early attempt, and the immediate heartbeat detects an expiry.
+        while not lease.stop.wait(began + lease.interval - time.monotonic()):
+            began = time.monotonic()
+            try:
+                lease.renew()
+                logged = None
+            except FencedError as error:
+                log.warning("%s", error)
+                self._end(error)
+                if self._on_fenced:
+                    self._on_fenced()
+            except RollcallError as error:
+                if error.code is not logged and not lease.stop.is_set():
+                    log.warning("renewal of %s was rejected, retrying: %s", self.id, error)
+                logged = error.code
+
+    def _remove(self, deadline: float) -> None:
+        with self._leaving:
+            if self._removed is not None:
+                return
+            try:
+                if not self.fenced:
+                    # A Register call in flight must not overtake the removal.
+                    self._thread.join(ATTEMPT_TIMEOUT + 1)
+                    self._lease.remove(deadline)
+                self._removed = True
+            except RollcallError as error:
+                log.warning("%s may stay registered until its TTL expires: %s", self.id, error)
+                self._removed = False
+
+    def _drain(self, deadline: float) -> bool:
+        with self._leaving:
+            if self._drained is None:
+                self._drained = bool(self._removed) and self._lease.drain(deadline)
+        self._on_close(self)
+        return self._drained
+
+
+def deregister_all(registrations: Sequence[Registration], timeout: float) -> bool:
+    """Overlaps the drains without new threads, which cannot be started at interpreter exit."""
+    began = time.monotonic()
+    for registration in registrations:
+        registration._end(ClosedError("the instance was deregistered"))
+    for registration in registrations:
+        registration._remove(began + _OUTAGE_TIMEOUT)
+    drained = [registration._drain(began + timeout) for registration in registrations]
+    return all(drained)

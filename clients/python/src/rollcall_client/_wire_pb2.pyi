@@ -1,0 +1,336 @@
+from google.protobuf.internal import containers as _containers
+from google.protobuf.internal import enum_type_wrapper as _enum_type_wrapper
+from google.protobuf import descriptor as _descriptor
+from google.protobuf import message as _message
+from typing import ClassVar as _ClassVar, Iterable as _Iterable, Mapping as _Mapping, Optional as _Optional, Union as _Union
+
+BOUNDED: Consistency
+DESCRIPTOR: _descriptor.FileDescriptor
+DRAINING: Status
+HEALTHY: Status
+LINEARIZABLE: Consistency
+STALE: Consistency
+STARTING: Status
+STATUS_UNSPECIFIED: Status
+UNHEALTHY: Status
+
+class Beat(_message.Message):
+    __slots__ = ["generation", "instance_id", "namespace"]
+    GENERATION_FIELD_NUMBER: _ClassVar[int]
+    INSTANCE_ID_FIELD_NUMBER: _ClassVar[int]
+    NAMESPACE_FIELD_NUMBER: _ClassVar[int]
+    generation: int
+    instance_id: str
+    namespace: str
+    def __init__(self, namespace: _Optional[str] = ..., instance_id: _Optional[str] = ..., generation: _Optional[int] = ...) -> None: ...
+
+class BeatFailure(_message.Message):
+    __slots__ = ["reason"]
+    class Reason(int, metaclass=_enum_type_wrapper.EnumTypeWrapper):
+        __slots__ = []
+    FENCED: BeatFailure.Reason
+    REASON_FIELD_NUMBER: _ClassVar[int]
+    UNKNOWN: BeatFailure.Reason
+    UNSPECIFIED: BeatFailure.Reason
+    reason: BeatFailure.Reason
+    def __init__(self, reason: _Optional[_Union[BeatFailure.Reason, str]] = ...) -> None: ...
+
+class Change(_message.Message):
+    __slots__ = ["instance", "kind"]
+    class Kind(int, metaclass=_enum_type_wrapper.EnumTypeWrapper):
+        __slots__ = []
+    INSTANCE_FIELD_NUMBER: _ClassVar[int]
+    KIND_FIELD_NUMBER: _ClassVar[int]
+    PUT: Change.Kind
+    REMOVE: Change.Kind
+    UNSPECIFIED: Change.Kind
+    instance: Instance
+    kind: Change.Kind
+    def __init__(self, kind: _Optional[_Union[Change.Kind, str]] = ..., instance: _Optional[_Union[Instance, _Mapping]] = ...) -> None: ...
+
+class DeregisterRequest(_message.Message):
+    __slots__ = ["drain", "generation", "instance_id", "namespace", "request_id"]
+    DRAIN_FIELD_NUMBER: _ClassVar[int]
+    GENERATION_FIELD_NUMBER: _ClassVar[int]
+    INSTANCE_ID_FIELD_NUMBER: _ClassVar[int]
+    NAMESPACE_FIELD_NUMBER: _ClassVar[int]
+    REQUEST_ID_FIELD_NUMBER: _ClassVar[int]
+    drain: Drain
+    generation: int
+    instance_id: str
+    namespace: str
+    request_id: str
+    def __init__(self, namespace: _Optional[str] = ..., instance_id: _Optional[str] = ..., generation: _Optional[int] = ..., request_id: _Optional[str] = ..., drain: _Optional[_Union[Drain, _Mapping]] = ...) -> None: ...
+
+class DeregisterResponse(_message.Message):
+    __slots__ = ["watchers_pending"]
+    WATCHERS_PENDING_FIELD_NUMBER: _ClassVar[int]
+    watchers_pending: int
+    def __init__(self, watchers_pending: _Optional[int] = ...) -> None: ...
+
+class Drain(_message.Message):
+    __slots__ = []
+    def __init__(self) -> None: ...
+
+class GetInstanceRequest(_message.Message):
+    __slots__ = ["instance_id", "namespace"]
+    INSTANCE_ID_FIELD_NUMBER: _ClassVar[int]
+    NAMESPACE_FIELD_NUMBER: _ClassVar[int]
+    instance_id: str
+    namespace: str
+    def __init__(self, namespace: _Optional[str] = ..., instance_id: _Optional[str] = ...) -> None: ...
+
+class GetInstanceResponse(_message.Message):
+    __slots__ = ["instance"]
+    INSTANCE_FIELD_NUMBER: _ClassVar[int]
+    instance: Instance
+    def __init__(self, instance: _Optional[_Union[Instance, _Mapping]] = ...) -> None: ...
+
+class GrpcCheck(_message.Message):
+    __slots__ = []
+    def __init__(self) -> None: ...
+
+class HealthCheck(_message.Message):
+    __slots__ = ["grpc", "http", "tcp"]
+    GRPC_FIELD_NUMBER: _ClassVar[int]
+    HTTP_FIELD_NUMBER: _ClassVar[int]
+    TCP_FIELD_NUMBER: _ClassVar[int]
+    grpc: GrpcCheck
+    http: HttpCheck
+    tcp: TcpCheck
+    def __init__(self, http: _Optional[_Union[HttpCheck, _Mapping]] = ..., tcp: _Optional[_Union[TcpCheck, _Mapping]] = ..., grpc: _Optional[_Union[GrpcCheck, _Mapping]] = ...) -> None: ...
+
+class HeartbeatRequest(_message.Message):
+    __slots__ = ["beats"]
+    BEATS_FIELD_NUMBER: _ClassVar[int]
+    beats: _containers.RepeatedCompositeFieldContainer[Beat]
+    def __init__(self, beats: _Optional[_Iterable[_Union[Beat, _Mapping]]] = ...) -> None: ...
+
+class HeartbeatResponse(_message.Message):
+    __slots__ = ["failures"]
+    FAILURES_FIELD_NUMBER: _ClassVar[int]
+    failures: _containers.RepeatedCompositeFieldContainer[BeatFailure]
+    def __init__(self, failures: _Optional[_Iterable[_Union[BeatFailure, _Mapping]]] = ...) -> None: ...
+
+class HistoryEntry(_message.Message):
+    __slots__ = ["change"]
+    CHANGE_FIELD_NUMBER: _ClassVar[int]
+    change: Change
+    def __init__(self, change: _Optional[_Union[Change, _Mapping]] = ...) -> None: ...
+
+class HistoryRequest(_message.Message):
+    __slots__ = ["instance_id", "namespace", "page_size"]
+    INSTANCE_ID_FIELD_NUMBER: _ClassVar[int]
+    NAMESPACE_FIELD_NUMBER: _ClassVar[int]
+    PAGE_SIZE_FIELD_NUMBER: _ClassVar[int]
+    instance_id: str
+    namespace: str
+    page_size: int
+    def __init__(self, namespace: _Optional[str] = ..., instance_id: _Optional[str] = ..., page_size: _Optional[int] = ...) -> None: ...
+
+class HistoryResponse(_message.Message):
+    __slots__ = ["entries"]
+    ENTRIES_FIELD_NUMBER: _ClassVar[int]
+    entries: _containers.RepeatedCompositeFieldContainer[HistoryEntry]
+    def __init__(self, entries: _Optional[_Iterable[_Union[HistoryEntry, _Mapping]]] = ...) -> None: ...
+
+class HttpCheck(_message.Message):
+    __slots__ = ["path"]
+    PATH_FIELD_NUMBER: _ClassVar[int]
+    path: str
+    def __init__(self, path: _Optional[str] = ...) -> None: ...
+
+class Instance(_message.Message):
+    __slots__ = ["checks", "generation", "host", "instance_id", "lifecycle", "metadata", "namespace", "port", "ports", "region", "revision", "service_name", "tags", "ttl_ms", "version", "weight", "zone"]
+    class Lifecycle(int, metaclass=_enum_type_wrapper.EnumTypeWrapper):
+        __slots__ = []
+    class MetadataEntry(_message.Message):
+        __slots__ = ["key", "value"]
+        KEY_FIELD_NUMBER: _ClassVar[int]
+        VALUE_FIELD_NUMBER: _ClassVar[int]
+        key: str
+        value: str
+        def __init__(self, key: _Optional[str] = ..., value: _Optional[str] = ...) -> None: ...
+    class PortsEntry(_message.Message):
+        __slots__ = ["key", "value"]
+        KEY_FIELD_NUMBER: _ClassVar[int]
+        VALUE_FIELD_NUMBER: _ClassVar[int]
+        key: str
+        value: int
+        def __init__(self, key: _Optional[str] = ..., value: _Optional[int] = ...) -> None: ...
+    CHECKS_FIELD_NUMBER: _ClassVar[int]
+    DRAINING: Instance.Lifecycle
+    GENERATION_FIELD_NUMBER: _ClassVar[int]
+    HOST_FIELD_NUMBER: _ClassVar[int]
+    INSTANCE_ID_FIELD_NUMBER: _ClassVar[int]
+    LIFECYCLE_FIELD_NUMBER: _ClassVar[int]
+    METADATA_FIELD_NUMBER: _ClassVar[int]
+    NAMESPACE_FIELD_NUMBER: _ClassVar[int]
+    PORTS_FIELD_NUMBER: _ClassVar[int]
+    PORT_FIELD_NUMBER: _ClassVar[int]
+    REGION_FIELD_NUMBER: _ClassVar[int]
+    REVISION_FIELD_NUMBER: _ClassVar[int]
+    SERVICE_NAME_FIELD_NUMBER: _ClassVar[int]
+    SERVING: Instance.Lifecycle
+    STARTING: Instance.Lifecycle
+    TAGS_FIELD_NUMBER: _ClassVar[int]
+    TTL_MS_FIELD_NUMBER: _ClassVar[int]
+    UNSPECIFIED: Instance.Lifecycle
+    VERSION_FIELD_NUMBER: _ClassVar[int]
+    WEIGHT_FIELD_NUMBER: _ClassVar[int]
+    ZONE_FIELD_NUMBER: _ClassVar[int]
+    checks: _containers.RepeatedCompositeFieldContainer[HealthCheck]
+    generation: int
+    host: str
+    instance_id: str
+    lifecycle: Instance.Lifecycle
+    metadata: _containers.ScalarMap[str, str]
+    namespace: str
+    port: int
+    ports: _containers.ScalarMap[str, int]
+    region: str
+    revision: int
+    service_name: str
+    tags: _containers.RepeatedScalarFieldContainer[str]
+    ttl_ms: int
+    version: str
+    weight: int
+    zone: str
+    def __init__(self, namespace: _Optional[str] = ..., service_name: _Optional[str] = ..., instance_id: _Optional[str] = ..., host: _Optional[str] = ..., port: _Optional[int] = ..., metadata: _Optional[_Mapping[str, str]] = ..., tags: _Optional[_Iterable[str]] = ..., version: _Optional[str] = ..., region: _Optional[str] = ..., zone: _Optional[str] = ..., weight: _Optional[int] = ..., ports: _Optional[_Mapping[str, int]] = ..., checks: _Optional[_Iterable[_Union[HealthCheck, _Mapping]]] = ..., ttl_ms: _Optional[int] = ..., generation: _Optional[int] = ..., revision: _Optional[int] = ..., lifecycle: _Optional[_Union[Instance.Lifecycle, str]] = ...) -> None: ...
+
+class Member(_message.Message):
+    __slots__ = ["client_address"]
+    CLIENT_ADDRESS_FIELD_NUMBER: _ClassVar[int]
+    client_address: str
+    def __init__(self, client_address: _Optional[str] = ...) -> None: ...
+
+class PartialAcknowledgement(_message.Message):
+    __slots__ = ["in_use", "revision"]
+    IN_USE_FIELD_NUMBER: _ClassVar[int]
+    REVISION_FIELD_NUMBER: _ClassVar[int]
+    in_use: _containers.RepeatedScalarFieldContainer[str]
+    revision: int
+    def __init__(self, revision: _Optional[int] = ..., in_use: _Optional[_Iterable[str]] = ...) -> None: ...
+
+class ReadOptions(_message.Message):
+    __slots__ = ["consistency"]
+    CONSISTENCY_FIELD_NUMBER: _ClassVar[int]
+    consistency: Consistency
+    def __init__(self, consistency: _Optional[_Union[Consistency, str]] = ...) -> None: ...
+
+class RegisterRequest(_message.Message):
+    __slots__ = ["instance", "request_id"]
+    INSTANCE_FIELD_NUMBER: _ClassVar[int]
+    REQUEST_ID_FIELD_NUMBER: _ClassVar[int]
+    instance: Instance
+    request_id: str
+    def __init__(self, instance: _Optional[_Union[Instance, _Mapping]] = ..., request_id: _Optional[str] = ...) -> None: ...
+
+class RegisterResponse(_message.Message):
+    __slots__ = ["generation", "heartbeat_interval_ms"]
+    GENERATION_FIELD_NUMBER: _ClassVar[int]
+    HEARTBEAT_INTERVAL_MS_FIELD_NUMBER: _ClassVar[int]
+    generation: int
+    heartbeat_interval_ms: int
+    def __init__(self, generation: _Optional[int] = ..., heartbeat_interval_ms: _Optional[int] = ...) -> None: ...
+
+class Selector(_message.Message):
+    __slots__ = ["healthy_only", "metadata", "namespace", "region", "services", "tags", "version", "zone"]
+    class MetadataEntry(_message.Message):
+        __slots__ = ["key", "value"]
+        KEY_FIELD_NUMBER: _ClassVar[int]
+        VALUE_FIELD_NUMBER: _ClassVar[int]
+        key: str
+        value: str
+        def __init__(self, key: _Optional[str] = ..., value: _Optional[str] = ...) -> None: ...
+    HEALTHY_ONLY_FIELD_NUMBER: _ClassVar[int]
+    METADATA_FIELD_NUMBER: _ClassVar[int]
+    NAMESPACE_FIELD_NUMBER: _ClassVar[int]
+    REGION_FIELD_NUMBER: _ClassVar[int]
+    SERVICES_FIELD_NUMBER: _ClassVar[int]
+    TAGS_FIELD_NUMBER: _ClassVar[int]
+    VERSION_FIELD_NUMBER: _ClassVar[int]
+    ZONE_FIELD_NUMBER: _ClassVar[int]
+    healthy_only: bool
+    metadata: _containers.ScalarMap[str, str]
+    namespace: str
+    region: str
+    services: _containers.RepeatedScalarFieldContainer[str]
+    tags: _containers.RepeatedScalarFieldContainer[str]
+    version: str
+    zone: str
+    def __init__(self, namespace: _Optional[str] = ..., services: _Optional[_Iterable[str]] = ..., healthy_only: bool = ..., tags: _Optional[_Iterable[str]] = ..., metadata: _Optional[_Mapping[str, str]] = ..., zone: _Optional[str] = ..., region: _Optional[str] = ..., version: _Optional[str] = ...) -> None: ...
+
+class SetStatusRequest(_message.Message):
+    __slots__ = ["generation", "instance_id", "namespace", "request_id", "status"]
+    GENERATION_FIELD_NUMBER: _ClassVar[int]
+    INSTANCE_ID_FIELD_NUMBER: _ClassVar[int]
+    NAMESPACE_FIELD_NUMBER: _ClassVar[int]
+    REQUEST_ID_FIELD_NUMBER: _ClassVar[int]
+    STATUS_FIELD_NUMBER: _ClassVar[int]
+    generation: int
+    instance_id: str
+    namespace: str
+    request_id: str
+    status: Status
+    def __init__(self, namespace: _Optional[str] = ..., instance_id: _Optional[str] = ..., generation: _Optional[int] = ..., status: _Optional[_Union[Status, str]] = ..., request_id: _Optional[str] = ...) -> None: ...
+
+class SetStatusResponse(_message.Message):
+    __slots__ = ["revision"]
+    REVISION_FIELD_NUMBER: _ClassVar[int]
+    revision: int
+    def __init__(self, revision: _Optional[int] = ...) -> None: ...
+
+class StatusRequest(_message.Message):
+    __slots__ = []
+    def __init__(self) -> None: ...
+
+class StatusResponse(_message.Message):
+    __slots__ = ["members"]
+    MEMBERS_FIELD_NUMBER: _ClassVar[int]
+    members: _containers.RepeatedCompositeFieldContainer[Member]
+    def __init__(self, members: _Optional[_Iterable[_Union[Member, _Mapping]]] = ...) -> None: ...
+
+class TcpCheck(_message.Message):
+    __slots__ = []
+    def __init__(self) -> None: ...
+
+class WatchRequest(_message.Message):
+    __slots__ = ["acknowledge", "acknowledges", "partial", "progress_interval_ms", "read", "resume_token", "selector"]
+    ACKNOWLEDGES_FIELD_NUMBER: _ClassVar[int]
+    ACKNOWLEDGE_FIELD_NUMBER: _ClassVar[int]
+    PARTIAL_FIELD_NUMBER: _ClassVar[int]
+    PROGRESS_INTERVAL_MS_FIELD_NUMBER: _ClassVar[int]
+    READ_FIELD_NUMBER: _ClassVar[int]
+    RESUME_TOKEN_FIELD_NUMBER: _ClassVar[int]
+    SELECTOR_FIELD_NUMBER: _ClassVar[int]
+    acknowledge: int
+    acknowledges: bool
+    partial: PartialAcknowledgement
+    progress_interval_ms: int
+    read: ReadOptions
+    resume_token: str
+    selector: Selector
+    def __init__(self, selector: _Optional[_Union[Selector, _Mapping]] = ..., resume_token: _Optional[str] = ..., acknowledge: _Optional[int] = ..., read: _Optional[_Union[ReadOptions, _Mapping]] = ..., acknowledges: bool = ..., partial: _Optional[_Union[PartialAcknowledgement, _Mapping]] = ..., progress_interval_ms: _Optional[int] = ...) -> None: ...
+
+class WatchResponse(_message.Message):
+    __slots__ = ["age_ms", "changes", "more", "reset", "resume_token", "revision"]
+    AGE_MS_FIELD_NUMBER: _ClassVar[int]
+    CHANGES_FIELD_NUMBER: _ClassVar[int]
+    MORE_FIELD_NUMBER: _ClassVar[int]
+    RESET_FIELD_NUMBER: _ClassVar[int]
+    RESUME_TOKEN_FIELD_NUMBER: _ClassVar[int]
+    REVISION_FIELD_NUMBER: _ClassVar[int]
+    age_ms: int
+    changes: _containers.RepeatedCompositeFieldContainer[Change]
+    more: bool
+    reset: bool
+    resume_token: str
+    revision: int
+    def __init__(self, revision: _Optional[int] = ..., resume_token: _Optional[str] = ..., reset: bool = ..., more: bool = ..., changes: _Optional[_Iterable[_Union[Change, _Mapping]]] = ..., age_ms: _Optional[int] = ...) -> None: ...
+
+class Status(int, metaclass=_enum_type_wrapper.EnumTypeWrapper):
+    __slots__ = []
+
+class Consistency(int, metaclass=_enum_type_wrapper.EnumTypeWrapper):
+    __slots__ = []
