@@ -34,6 +34,10 @@ export const suites: Readonly<Record<string, Program | Scenarios>> = {
     file: './e2e/faults/chaos/run.js',
     about: 'seeded random faults under load, on real processes',
   },
+  clients: {
+    scenarios: 'interop/clients/clients.e2e.ts',
+    about: 'conformance of the Node, Go and Python clients',
+  },
   cluster: {
     file: './e2e/faults/cluster/run.js',
     about: 'cluster tests: kills, pauses, replacements, disk faults',

@@ -1,0 +1,93 @@
+// The conformance suite of the Node, Go and Python clients (docs/reference/client-protocol.md).
+// Each scenario drives all clients at once through the same fault.
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest';
+import { tempDir } from '../../../support/disposable.ts';
+import { FULL } from '../../../support/scenario.ts';
+import { Builds } from '../../operations/upgrade/builds.ts';
+import * as discovery from './discovery.ts';
+import * as examples from './examples.ts';
+import { install, type Installation, PROGRAMS } from './installation.ts';
+import * as faults from './node-faults.ts';
+import * as registration from './registration.ts';
+import * as settings from './settings.ts';
+import { CLIENTS, generate, shell } from './toolchain.ts';
+
+// Scenarios mostly wait for timeouts.
+vi.setConfig({ maxConcurrency: 3 });
+
+const scratch = tempDir('clients');
+let setup: Installation;
+beforeAll(async () => {
+  setup = await install(scratch.path);
+});
+afterAll(() => scratch[Symbol.dispose]());
+
+describe.concurrent('static checks', () => {
+  test('gofmt, go vet and go test pass', () =>
+    shell(
+      join(CLIENTS, 'go'),
+      `if gofmt -l . "${PROGRAMS}" | grep .; then exit 1; fi; go vet ./...; go test -vet=off .`,
+    ));
+
+  test('ruff and mypy pass', () =>
+    shell(
+      join(CLIENTS, 'python'),
+      `set -- src ../../examples/fastapi "${PROGRAMS}"
+      ruff check --no-cache --config pyproject.toml "$@"
+      ruff format --no-cache --config pyproject.toml --diff "$@"
+      mypy --cache-dir /dev/null "$@"`,
+      setup.python.newest,
+    ));
+
+  test('the generated code matches clients/wire.proto', async () => {
+    using fresh = tempDir('generated');
+    for (const path of await generate(fresh.path)) {
+      const read = (root: string): string => readFileSync(join(root, path), 'utf8');
+      expect(read(CLIENTS), `${path}: run npm run gen:clients`).toBe(read(fresh.path));
+    }
+  });
+});
+
+const ANY_RELEASE = Object.entries({
+  'a frozen node costs no registration and no change': faults.frozenNode,
+  'a drain that a request outlasts is reported as incomplete': registration.drainWaits,
+  'a killed leader costs no registration and no change': faults.killedLeader,
+  'a client starts, serves and stops while the registry is down': faults.outage,
+  'a client gets a list without a quorum': faults.noQuorum,
+  'a rolling replacement with a leader kill fails no request': registration.rollingReplacement,
+  'a lost registration returns with its last status': registration.lostRegistration,
+  'a fenced client leaves its successor alone': registration.fencing,
+  'a request delays the drain of its instance only, also after a resume':
+    discovery.acknowledgements,
+  'a watch that is too far behind gets a multi-part state': discovery.largeReset,
+  'picks follow weights, filters and splits, including 0 %': discovery.weights,
+  'mTLS and tokens work, and a token file can be rotated': settings.credentials,
+});
+
+const THIS_RELEASE = Object.entries({
+  'a partitioned node costs no registration and no change': faults.partitionedNode,
+  'a watch leaves a stale node behind a load balancer': faults.staleNodeBehindBalancer,
+  'the servers of the guides and FastAPI drain before their port closes': examples.guides,
+  'a write keeps its request id across retries, and only then': registration.requestIds,
+  'a watch resumes at its token, and never shows a partial state': discovery.interruptedReset,
+  'a client watches more services than one connection allows': discovery.manyWatches,
+  'a node is rejected until the CA file trusts it': settings.untrustedNode,
+  'environment variables apply, and invalid ones are named': settings.environment,
+  'the stub examples register on every run': examples.stubs,
+  'gunicorn workers each watch with a preloaded client': examples.gunicorn,
+  'a forked child neither uses nor ends the client of its parent': examples.forkAfterUse,
+});
+
+describe('this release', () => {
+  for (const [name, run] of [...ANY_RELEASE, ...THIS_RELEASE])
+    test.concurrent(name, () => run(setup));
+});
+
+describe('release 0.3.0', FULL, () => {
+  const builds = new Builds();
+  afterAll(() => builds.remove());
+  for (const [name, run] of ANY_RELEASE)
+    test.concurrent(name, () => run({ ...setup, main: builds.mainOf('a6967ec') }));
+});

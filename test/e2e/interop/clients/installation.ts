@@ -1,0 +1,53 @@
+// Installs the clients outside the checkout, with the commands of their guides.
+import { copyFileSync, mkdirSync, readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { defined } from '../../../../src/lib/assert.ts';
+import { condaInstall } from '../../../support/conda.ts';
+import { repositoryRoot } from '../../../support/repository-root.ts';
+import { shell, toolchain } from './toolchain.ts';
+
+const HERE = 'test/e2e/interop/clients';
+export const PROGRAMS = join(repositoryRoot(), HERE, 'programs');
+
+export interface Installation {
+  /** A Go module that depends on the client. */
+  readonly goModule: string;
+  /** The programs of two virtual environments, at both ends of the supported versions. */
+  readonly python: { readonly oldest: string; readonly newest: string };
+  /** The command of each client's driver. */
+  readonly drivers: Readonly<Record<string, readonly string[]>>;
+}
+
+/** The first code block of a page that contains `text`. */
+export function codeBlock(page: string, text: string): string {
+  const content = readFileSync(join(repositoryRoot(), 'docs', page), 'utf8');
+  const blocks = [...content.matchAll(/^```\w*\n([^]*?)^```$/gm)].map(([, code = '']) => code);
+  const block = blocks.find((code) => code.includes(text));
+  return defined(block, `${page} has ${text}`).replaceAll('/path/to/rollcall', repositoryRoot());
+}
+
+export async function install(directory: string): Promise<Installation> {
+  const goModule = join(directory, 'go');
+  mkdirSync(goModule);
+  copyFileSync(join(PROGRAMS, 'driver.go'), join(goModule, 'main.go'));
+  const goEdit = codeBlock('guides/go.md', 'go mod edit');
+  const [pipInstall] = codeBlock('guides/python.md', 'pip install').split('\n');
+  const venv = async (name: string, interpreter: string): Promise<string> => {
+    const pins = join(repositoryRoot(), HERE, `requirements-${name}.txt`);
+    const script = `python -m venv ${name}; ${name}/bin/${pipInstall} -q --no-compile -r "${pins}"`;
+    await shell(directory, script, interpreter);
+    return join(directory, name, 'bin');
+  };
+  const [, oldest, newest] = await Promise.all([
+    shell(goModule, `go mod init example.com/app\n${goEdit}go build -o driver`),
+    venv('oldest', toolchain()),
+    venv('newest', condaInstall('python=3.14.8')),
+  ]);
+  const drivers = {
+    node: [process.execPath, join(repositoryRoot(), 'build', HERE, 'programs/driver.js')],
+    go: [join(goModule, 'driver')],
+    python: [join(oldest, 'python'), join(PROGRAMS, 'driver.py')],
+    asyncio: [join(newest, 'python'), join(PROGRAMS, 'driver.py'), '--asyncio'],
+  };
+  return { goModule, python: { oldest, newest }, drivers };
+}

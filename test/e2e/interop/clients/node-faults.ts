@@ -1,0 +1,92 @@
+// Clients keep their registrations and watches while nodes fail.
+import assert from 'node:assert/strict';
+import { rmSync } from 'node:fs';
+import { until } from '../../../support/poll.ts';
+import { startSocketRelay } from '../../../support/socket-relay.ts';
+import { Fixture, type Scenario } from './fixture.ts';
+
+/** Leaves 5 s for a busy host, after an interval of 4 s and an attempt of 3 s. */
+const TTL_MS = 12_000;
+
+const survives =
+  (first: 'leader' | 'follower', inject: (fixture: Fixture) => void): Scenario =>
+  async (setup) => {
+    await using fixture = await Fixture.start(setup, { first, relaysPeers: true });
+    using clients = fixture.drivers();
+    await clients.register('pay', TTL_MS);
+    await clients.watch('pay', clients.names);
+    const revisions = async (): Promise<string[]> =>
+      (await fixture.instances('pay')).map((one) => `${one.instance_id} ${one.revision}`);
+    const before = await revisions();
+    inject(fixture);
+    await fixture.outlast(TTL_MS);
+    assert.deepEqual(await revisions(), before);
+    await fixture.put('pay', 'new');
+    await clients.list([...clients.names, 'new']);
+  };
+
+export const frozenNode = survives('follower', ({ first }) => first.signal('SIGSTOP'));
+export const killedLeader = survives('leader', ({ first }) => first.signal('SIGKILL'));
+export const partitionedNode = survives('follower', ({ cluster, first }) =>
+  cluster.relayTo(first).partition(),
+);
+
+export const staleNodeBehindBalancer: Scenario = async (setup) => {
+  await using fixture = await Fixture.start(setup, { first: 'follower', relaysPeers: true });
+  let target = fixture.first.clientAddress;
+  await using balancer = await startSocketRelay(() => target);
+  using clients = fixture.drivers({ ROLLCALL_ENDPOINTS: balancer.address });
+  await fixture.put('pay', 'a');
+  await clients.watch('pay', ['a']);
+  fixture.cluster.relayTo(fixture.first).partition();
+  target = fixture.cluster.endpoints.find((one) => one !== target) ?? '';
+  await fixture.put('pay', 'b');
+  await clients.list(['a', 'b']);
+};
+
+export const noQuorum: Scenario = async (setup) => {
+  await using fixture = await Fixture.start(setup, { first: 'leader' });
+  await fixture.put('pay', 'a');
+  await fixture.cluster.waitForEqualHashes();
+  const others = fixture.cluster.nodes.filter((node) => node !== fixture.first);
+  await Promise.all(others.map((node) => node.kill()));
+  using clients = fixture.drivers();
+  await clients.watch('pay', ['a']);
+  others[0]?.start();
+  await fixture.put('pay', 'b');
+  await clients.list(['a', 'b']);
+};
+
+export const outage: Scenario = async (setup) => {
+  await using fixture = await Fixture.start(setup);
+  const { first } = fixture;
+  await using relay = await startSocketRelay(first.clientAddress);
+  const retries = (): Promise<void> => {
+    const count = relay.accepted() + 60;
+    return until('the clients to retry', () => relay.accepted() > count);
+  };
+  await first.kill();
+  using clients = fixture.drivers({ ROLLCALL_ENDPOINTS: relay.address });
+  await clients.send('watch', { service: 'pay' });
+  await Promise.all([clients.register('pay', TTL_MS), retries().then(() => first.start())]);
+  await clients.list(clients.names);
+
+  await first.kill();
+  await retries();
+  await clients.list(clients.names);
+  await clients.send('get');
+
+  rmSync(first.dataDir, { recursive: true });
+  first.start();
+  await fixture.cluster.waitForLeader();
+  await fixture.put('pay', 'new');
+  const all = [...clients.names, 'new'];
+  await fixture.hasStatuses(
+    'pay',
+    all.map(() => 'HEALTHY'),
+  );
+  await clients.list(all);
+
+  await first.kill();
+  assert.ok(!(await clients.send('deregister')).includes(true));
+};

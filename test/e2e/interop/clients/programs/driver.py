@@ -1,0 +1,92 @@
+"""The conformance driver of the Python client; see ../driver.ts.
+
+With --asyncio it uses the coroutines. The event loop is blocked between commands on purpose.
+"""
+
+import asyncio
+import json
+import sys
+import threading
+import time
+from collections import Counter
+from contextlib import AsyncExitStack
+from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
+from typing import Any
+from urllib.request import ProxyHandler, build_opener
+
+from rollcall_client import Client, Instance
+
+ASYNC = "--asyncio" in sys.argv
+
+
+class Handler(BaseHTTPRequestHandler):
+    def do_GET(self) -> None:
+        time.sleep(0.02)
+        self.send_response_only(200)
+        self.end_headers()
+        self.wfile.write(b"asyncio" if ASYNC else b"python")
+
+
+class Driver:
+    def __init__(self) -> None:
+        self.client = Client()
+        self.held = AsyncExitStack()
+        self.fenced = threading.Event()
+        self.web = build_opener(ProxyHandler({}))
+
+    async def pick(self) -> Instance:
+        pick = self.watched.pick()
+        return await self.held.enter_async_context(pick) if ASYNC else self.held.enter_context(pick)
+
+    async def run(self, op: str, ttlMs: int, **args: Any) -> object:
+        match op:
+            case "register":
+                server = ThreadingHTTPServer(("127.0.0.1", 0), Handler)
+                threading.Thread(target=server.serve_forever, daemon=True).start()
+                self.me = self.client.register(
+                    port=server.server_port, ttl=ttlMs / 1000, on_fenced=self.fenced.set, **args
+                )
+                await self.me.aready() if ASYNC else self.me.ready()
+            case "state":
+                fenced = self.me.fenced and self.fenced.is_set()
+                return {"id": self.me.id, "generation": self.me.generation, "fenced": fenced}
+            case "setDraining" if ASYNC:
+                await self.me.aset_status("draining")
+            case "setDraining":
+                self.me.set_status("draining")
+            case "deregister":
+                return await self.me.aderegister() if ASYNC else self.me.deregister()
+            case "watch":
+                self.watched = self.client.watch(**args)
+            case "list":
+                watched = self.watched
+                instances = await anext(watched.aupdates()) if ASYNC else next(watched.updates())
+                return [instance.id for instance in instances]
+            case "sample":
+                async with self.held:
+                    return Counter([(await self.pick()).port for _ in range(4000)])
+            case "hold":
+                await self.pick()
+            case "release":
+                await self.held.aclose()
+            case "get":
+                async with self.held:
+                    return self.web.open((await self.pick()).url()).read().decode()
+            case "close" if ASYNC:
+                await self.client.aclose()
+            case "close":
+                self.client.close()
+        return None
+
+
+async def main() -> None:
+    driver = Driver()
+    for line in sys.stdin:
+        try:
+            response = {"result": await driver.run(**json.loads(line))}
+        except Exception as error:
+            response = {"error": repr(error)}
+        print(json.dumps(response), flush=True)
+
+
+asyncio.run(main())
