@@ -29,6 +29,8 @@ export interface Clock {
   after(delayMs: number, callback: () => void): () => void;
   /** Runs `callback` after pending I/O has been delivered (setImmediate). */
   defer(callback: () => void): void;
+  /** Runs `callback` once the current event is handled, before further I/O (a microtask). */
+  soon(callback: () => void): void;
 }
 
 /** The contents of a log store when it was opened. */

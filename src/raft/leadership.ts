@@ -122,8 +122,18 @@ export function ticksToHeartbeat({ config }: RaftState, leader: Leader): number 
 const isResponsive = ({ flow }: Progress): boolean =>
   flow.kind === 'replicate' && flow.stalledTicks <= FAST_ACK_TICKS;
 
+/** Ticks until some peer is no longer responsive, unless it acknowledges its entries. */
+export function ticksToLateAck({ progress }: Leader): number {
+  let ticks = Number.POSITIVE_INFINITY;
+  for (const { flow, inflight } of progress) {
+    if (flow.kind !== 'replicate') return 0;
+    if (inflight.count > 0) ticks = Math.min(ticks, FAST_ACK_TICKS + 1 - flow.stalledTicks);
+  }
+  return ticks;
+}
+
 /** True if some peer is missing entries or has not acknowledged them yet. */
-export function isReplicating({ progress }: Leader): boolean {
+function isReplicating({ progress }: Leader): boolean {
   return progress.some(({ flow, inflight }) => flow.kind !== 'replicate' || inflight.count > 0);
 }
 

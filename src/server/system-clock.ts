@@ -14,6 +14,7 @@ export const systemClock: Clock = {
   defer(callback) {
     setImmediate(callback);
   },
+  soon: (callback) => queueMicrotask(callback),
 };
 
 export const systemRuntime: ClientRuntime = {

@@ -42,6 +42,10 @@ export class FakeClock implements Clock {
     this.#deferred.push(callback);
   }
 
+  soon(callback: () => void): void {
+    queueMicrotask(callback);
+  }
+
   get pendingTimers(): number {
     return this.#timers.length;
   }
@@ -134,6 +138,10 @@ export class PausableClock implements Clock {
 
   defer(callback: () => void): void {
     this.#base.defer(() => this.#run(callback));
+  }
+
+  soon(callback: () => void): void {
+    this.#base.soon(() => this.#run(callback));
   }
 
   /** While true, the node's inbound messages should wait too. */

@@ -1,6 +1,7 @@
 // The HTTP/2 connection logic shared by client and server (RFC 9113). A call costs a tenth of what
 // it does on node:http2 (docs/adr/0034), because there are no event emitters, promises or Node
 // streams: frames are dispatched by direct calls, and output is batched into one write.
+import { ReadSlice } from './read-slice.ts';
 import type { Duplex } from 'node:stream';
 import {
   ERROR_CODE,
@@ -69,9 +70,7 @@ export abstract class Connection implements StreamTransport {
   readonly #reader: FrameReader;
   readonly #headers: HeaderBlockReader;
   readonly #floodBucket: TokenBucket;
-  readonly #now: () => number;
-  /** When reading must yield; undefined if nothing was read in this loop iteration. */
-  #sliceEndMs: number | undefined;
+  readonly #slice: ReadSlice;
   #hasPeerSettings = false;
   #hasSentPreface = false;
   /** DATA bytes received since the last connection-level WINDOW_UPDATE. */
@@ -85,7 +84,7 @@ export abstract class Connection implements StreamTransport {
   constructor(socket: Duplex, preface: Buffer, { limits, now }: ConnectionOptions) {
     this.#socket = socket;
     this.#limits = limits;
-    this.#now = now;
+    this.#slice = new ReadSlice(limits.sliceMs ?? Infinity, now, () => socket.resume());
     this.#reader = new FrameReader(preface, (bytes, at, length) =>
       this.#onFrame(bytes, at, length),
     );
@@ -211,14 +210,10 @@ export abstract class Connection implements StreamTransport {
   #receive(chunk: Buffer): void {
     if (this.isClosed) return;
     this.hasReceived = true;
-    const { sliceMs } = this.#limits;
-    if (sliceMs !== undefined && this.#sliceEndMs === undefined) {
-      this.#sliceEndMs = this.#now() + sliceMs;
-      setImmediate(this.#endSlice);
-    }
+    this.#slice.beginRead();
     try {
-      const used = this.#reader.read(chunk, this.#isSliceOver);
-      if (used === chunk.length && !this.#isSliceOver()) return;
+      const used = this.#reader.read(chunk, this.#slice.isOver);
+      if (this.#slice.endRead() && used === chunk.length) return;
       this.#socket.pause();
       if (used < chunk.length) this.#socket.unshift(chunk.subarray(used));
     } catch (error) {
@@ -226,14 +221,6 @@ export abstract class Connection implements StreamTransport {
       this.fail(error);
     }
   }
-
-  readonly #isSliceOver = (): boolean =>
-    this.#sliceEndMs !== undefined && this.#now() >= this.#sliceEndMs;
-
-  readonly #endSlice = (): void => {
-    this.#sliceEndMs = undefined;
-    this.#socket.resume();
-  };
 
   #end(): void {
     if (this.isClosed) return;

@@ -2,9 +2,11 @@
 // periodically, never on the write path (docs/adr/0019).
 import type { Component } from '../runtime/component.ts';
 import type { Environment } from '../runtime/environment.ts';
+import type { RaftHandle } from '../runtime/raft-handle.ts';
 import type { StateFlusher } from '../state/state-flusher.ts';
 
 interface Context extends Pick<Environment, 'options' | 'limits' | 'logStore' | 'log'> {
+  readonly core: RaftHandle;
   readonly flusher: StateFlusher;
 }
 
@@ -45,7 +47,9 @@ export class DiskReserve implements Component {
 
   tick(nowMs: number): void {
     if (this.#polling || nowMs < this.#polledMs + INTERVAL_MS) return;
-    this.#polledMs = nowMs;
+    // The ticks of an idle node are far apart, and their delays must not add up.
+    const dueMs = this.#polledMs + INTERVAL_MS;
+    this.#polledMs = nowMs < dueMs + INTERVAL_MS ? dueMs : nowMs;
     const { freeSpace } = this.#node.options;
     if (freeSpace === undefined) return this.#resumeLogWrites();
     this.#polling = true;
@@ -96,6 +100,7 @@ export class DiskReserve implements Component {
     const fields = { free_bytes: bytes, reserve_bytes: reserveBytes };
     if (isBelow && !this.#belowReserve) log.warn({ event: 'disk_reserve_reached', ...fields });
     if (!isBelow && this.#belowReserve) log.info({ event: 'disk_space_back', ...fields });
+    if (isBelow !== this.#belowReserve) this.#node.core.wake();
     this.#belowReserve = isBelow;
     if (bytes >= reserveBytes * RETRY_FRACTION) this.#resumeLogWrites();
   }

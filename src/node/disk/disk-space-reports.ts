@@ -51,6 +51,10 @@ export class DiskSpaceReports implements Component {
     else this.#lowOnSpace.delete(from);
   }
 
+  get busy(): boolean {
+    return this.#node.reserve.isLow !== this.#reportedLow;
+  }
+
   tick(nowMs: number): void {
     const { self, reserve, membership, outbox, peers } = this.#node;
     const { isLow, freeBytes = 0 } = reserve;

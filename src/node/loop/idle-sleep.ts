@@ -4,9 +4,13 @@ import type { Checks } from '../checks/checks.ts';
 import type { Components } from '../runtime/component.ts';
 import type { Environment } from '../runtime/environment.ts';
 import type { Leases } from '../leases/lease-table.ts';
+import type { StateFlusher } from '../state/state-flusher.ts';
+import type { Writes } from './writes.ts';
 
 interface Context extends Pick<Environment, 'clock'> {
   readonly leases: Leases;
+  readonly writes: Writes;
+  readonly flusher: StateFlusher;
   readonly checks: Checks;
   readonly components: Components;
 }
@@ -17,6 +21,18 @@ interface Context extends Pick<Environment, 'clock'> {
  * (leases/lease-time.ts).
  */
 const MAX_SLEEP_MS = 700;
+/** Shorter than the heartbeat interval of a quiescent leader, so that each heartbeat polls. */
+const IDLE_POLL_MS = 450;
+const BUSY_POLL_MS = 80;
+
+interface Sleep {
+  /** How long the node may sleep before work is due. */
+  readonly ticks: number;
+  /** How often the components tick while input keeps ending the sleep. */
+  readonly pollMs: number;
+}
+
+const AWAKE: Sleep = { ticks: 1, pollMs: BUSY_POLL_MS };
 
 export class IdleSleep {
   readonly #node: Context;
@@ -25,15 +41,17 @@ export class IdleSleep {
     this.#node = node;
   }
 
-  /**
-   * Returns how many ticks the node may sleep before work is due. `coreTicks` is the maximum that
-   * the Raft core allows.
-   */
-  ticks(coreTicks: number): number {
-    if (coreTicks === 1) return 1;
-    if (this.#node.components.busy) return 1;
-    const nowMs = this.#node.clock.now();
-    const maxMs = this.#node.leases.idleMs(nowMs, Math.min(coreTicks * TICK_MS, MAX_SLEEP_MS));
-    return Math.max(1, Math.floor(this.#node.checks.idleMs(nowMs, maxMs) / TICK_MS));
+  /** `coreTicks` is the longest sleep that the Raft core allows. */
+  plan(coreTicks: number): Sleep {
+    const { clock, components, writes, flusher, leases, checks } = this.#node;
+    if (coreTicks === 1 || components.busy) return AWAKE;
+    const nowMs = clock.now();
+    const maxMs = writes.idleMs(nowMs, MAX_SLEEP_MS);
+    if (maxMs <= TICK_MS) return AWAKE;
+    const idleMs = checks.idleMs(nowMs, leases.idleMs(nowMs, maxMs));
+    return {
+      ticks: Math.max(1, Math.min(coreTicks, Math.floor(idleMs / TICK_MS))),
+      pollMs: idleMs < MAX_SLEEP_MS || flusher.hasBacklog ? BUSY_POLL_MS : IDLE_POLL_MS,
+    };
   }
 }

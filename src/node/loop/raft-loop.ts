@@ -86,6 +86,8 @@ export class RaftLoop {
   #accountedMs = 0;
   /** Whether committed entries are still waiting to be applied. */
   #hasBacklog = false;
+  /** The applied configuration has changed, which components notice in their next tick. */
+  #hasNewMembers = false;
 
   constructor(node: Context) {
     this.#node = node;
@@ -144,7 +146,8 @@ export class RaftLoop {
 
   /** Runs one iteration. RaftHandle schedules the calls. */
   iterate(raft: Raft): void {
-    const { core, ticker, components, idleSleep, leases, clock, crash } = this.#node;
+    const { core, ticker, components, idleSleep, leases, proposals, writes, clock, crash } =
+      this.#node;
     try {
       ticker.flushIdleTicks();
       core.inputs.stepInto(raft);
@@ -155,11 +158,13 @@ export class RaftLoop {
         if (core.stopped) return;
       }
       this.#endIteration(raft);
-      if (this.#hasBacklog || raft.hasReady()) core.wake();
-      if (raft.quiescent && components.busy) core.push({ kind: 'unquiesce' });
-      const ticks = idleSleep.ticks(raft.sleepTicks());
+      if (this.#hasBacklog || proposals.hasBatch || raft.hasReady()) core.wake();
+      if (raft.quiescent && (components.busy || writes.tracker.busy))
+        core.push({ kind: 'unquiesce' });
+      const { ticks, pollMs } = idleSleep.plan(raft.sleepTicks());
       leases.sleepUntil(clock.now() + ticks * TICK_MS);
-      ticker.sleep(ticks);
+      ticker.sleep(ticks, this.#hasNewMembers ? 0 : pollMs);
+      this.#hasNewMembers = false;
     } catch (error) {
       core.stop();
       crash(error);
@@ -283,6 +288,8 @@ export class RaftLoop {
   /** Records the applied configuration, and updates the peer streams if it has changed. */
   #syncMembers(): void {
     const { membership, applier, streams } = this.#node;
-    if (membership.setApplied(applier.point.configuration)) streams.connect();
+    if (!membership.setApplied(applier.point.configuration)) return;
+    this.#hasNewMembers = true;
+    streams.connect();
   }
 }

@@ -11,11 +11,6 @@ interface Context extends Pick<Environment, 'clock' | 'options' | 'counters'> {
 }
 
 export const TICK_MS = 10;
-/**
- * If the node is awake anyway and the timer last fired at least this long ago, the timer fires
- * early, which saves a separate wakeup.
- */
-const POLL_MS = 80;
 
 export class Ticker {
   readonly #node: Context;
@@ -50,11 +45,12 @@ export class Ticker {
 
   /**
    * Called at the end of an iteration to arm the timer for `ticks` ticks after the last delivered
-   * one. Nothing is due before then.
+   * one. Nothing is due before then. If the timer last fired at least `pollMs` ago, it fires now
+   * instead, which saves a separate wakeup.
    */
-  sleep(ticks: number): void {
+  sleep(ticks: number, pollMs: number): void {
     if (this.#stopped || this.#delivering) return;
-    const isPollDue = this.#node.clock.now() >= this.#firedMs + POLL_MS;
+    const isPollDue = this.#node.clock.now() >= this.#firedMs + pollMs;
     if (ticks > 1 && isPollDue) this.#fire();
     else this.#arm(ticks);
   }

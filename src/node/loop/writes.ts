@@ -24,7 +24,7 @@ import type { Health } from '../runtime/health.ts';
 import type { Leases } from '../leases/lease-table.ts';
 import type { CommandLevels } from '../members/command-levels.ts';
 import type { PeerOutbox } from '../peers/peer-outbox.ts';
-import type { RaftHandle } from '../runtime/raft-handle.ts';
+import { MAX_LONE_WRITES, type RaftHandle } from '../runtime/raft-handle.ts';
 
 interface Context
   extends Pick<
@@ -106,7 +106,8 @@ export class Writes implements Writer, Component {
    */
   submit(call: WriteCall): () => void {
     const write = this.tracker.begin(call);
-    this.#node.core.wake();
+    if (this.tracker.count > MAX_LONE_WRITES) this.#node.core.wake();
+    else this.#node.core.wakeForWrite();
     return () => this.tracker.giveUp(write, CANCELED);
   }
 
@@ -117,8 +118,10 @@ export class Writes implements Writer, Component {
     for (const write of this.tracker.due()) this.#route(write);
   }
 
-  get busy(): boolean {
-    return this.tracker.busy;
+  /** How long the node may sleep, up to `maxMs`. */
+  idleMs(nowMs: number, maxMs: number): number {
+    if (this.tracker.count > MAX_LONE_WRITES) return 0;
+    return Math.min(maxMs, this.tracker.dueMs() - nowMs);
   }
 
   tick(): void {

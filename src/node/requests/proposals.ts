@@ -79,6 +79,10 @@ export class Proposals {
     core.push({ kind: 'proposeMembership', token: this.#submit(undefined, done), payload });
   }
 
+  get hasBatch(): boolean {
+    return this.#batch.length > 0;
+  }
+
   /** Returns the proposals batched since the last call. */
   takeBatch(): readonly Proposal[] {
     const taken = this.#batch;
@@ -167,7 +171,8 @@ export class Proposals {
       token,
       payload: encodeCommand({ header, fingerprint, body }, registry.level),
     });
-    core.wake();
+    // A running iteration takes the batch, or schedules the next one.
+    core.wakeToSend();
   }
 
   #submit(write: PendingProposal['write'], done: PendingProposal['done']): Token {

@@ -96,6 +96,10 @@ export class RequestTracker<Call extends TrackedCall<Success>, Success> {
     this.#nextId = node.firstId;
   }
 
+  get count(): number {
+    return this.#pending.size;
+  }
+
   /** The number of pending requests from this node's clients; the rest came from peers. */
   get clientCount(): number {
     return this.#clientCount;
@@ -208,7 +212,8 @@ export class RequestTracker<Call extends TrackedCall<Success>, Success> {
     request.forwardedTo = undefined;
     request.retryAtMs = delayMs === 0 ? 0 : this.#node.clock.now() + delayMs;
     this.#waiting.add(request);
-    if (delayMs === 0) this.#node.core.wake();
+    // Also for a delayed retry, because the node may be asleep until the request's deadline.
+    this.#node.core.wake();
   }
 
   /** Completes the request with a definite outcome, regardless of earlier attempts. */
@@ -301,6 +306,16 @@ export class RequestTracker<Call extends TrackedCall<Success>, Success> {
     for (const request of this.#pending.values()) {
       if (request.stage === 'appended') this.#shortenWait(request);
     }
+  }
+
+  /** When a tick is needed next: at the first deadline, or now if a request is not in a log yet. */
+  dueMs(): number {
+    let dueMs = Number.POSITIVE_INFINITY;
+    for (const request of this.#pending.values()) {
+      if (!mayBeInLog(request)) return Number.NEGATIVE_INFINITY;
+      dueMs = Math.min(dueMs, request.commitDeadlineMs);
+    }
+    return dueMs;
   }
 
   /** Handles timeouts. */

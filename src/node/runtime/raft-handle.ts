@@ -10,6 +10,14 @@ interface Context extends Pick<Environment, 'clock' | 'log' | 'logStore'> {
   readonly loop: { iterate(raft: Raft): void; send(envelope: Envelope): void };
 }
 
+/** With more writes than this in flight, inputs wait for each other to share an iteration. */
+export const MAX_LONE_WRITES = 2;
+
+const advancesWrite = (input: Input): boolean =>
+  input.kind === 'message'
+    ? input.message.kind === 'appendEntries' || input.message.kind === 'appendEntriesResponse'
+    : input.kind === 'persisted';
+
 export class RaftHandle {
   readonly #node: Context;
   /** The inputs and ticks that the next iteration steps. */
@@ -93,7 +101,8 @@ export class RaftHandle {
   /** Queues an input for the next iteration. Dropped until the log is replayed. */
   push(input: Input): void {
     if (this.#raft === undefined) return;
-    if (!this.#stopped && this.inputs.push(input)) return this.wake();
+    if (!this.#stopped && this.inputs.push(input))
+      return advancesWrite(input) ? this.wakeForWrite() : this.wake();
     this.#node.log.debug({ event: 'input_dropped' });
     if (input.kind !== 'message' || input.message.kind !== 'readIndexRequest') return;
     // The sender keeps waiting until it gets a response, so reject the dropped request explicitly.
@@ -107,6 +116,16 @@ export class RaftHandle {
     if (this.#raft === undefined || this.#isScheduled || this.#stopped) return;
     this.#isScheduled = true;
     this.#node.clock.defer(() => this.#iterate());
+  }
+
+  /** Like `wake`, but a lone write does not wait for other I/O, since it has nothing to share. */
+  wakeForWrite(): void {
+    if (this.#raft === undefined || this.#isScheduled || this.#stopped) return;
+    const { lastIndex, appliedIndex } = this.#raft.view();
+    // An iteration that scheduled the next one as a microtask could starve the event loop.
+    if (this.#willFlush || lastIndex - appliedIndex > MAX_LONE_WRITES) return this.wake();
+    this.#isScheduled = true;
+    this.#node.clock.soon(() => this.#iterate());
   }
 
   /** Ensures that an iteration will flush the outbox. */

@@ -55,6 +55,10 @@ export class StateFlusher {
     return this.#flushedIndex;
   }
 
+  get hasBacklog(): boolean {
+    return this.#node.registry.dirtyCount >= MANY_RECORDS;
+  }
+
   /** Whether the last batch failed for lack of disk space. It is retried. */
   get outOfSpace(): boolean {
     return this.#outOfSpace;
@@ -130,9 +134,8 @@ export class StateFlusher {
   }
 
   #isDue(): boolean {
-    const { clock, registry } = this.#node;
-    const intervalMs = registry.dirtyCount >= MANY_RECORDS ? BUSY_INTERVAL_MS : INTERVAL_MS;
-    return clock.now() >= this.#startedMs + intervalMs;
+    const intervalMs = this.hasBacklog ? BUSY_INTERVAL_MS : INTERVAL_MS;
+    return this.#node.clock.now() >= this.#startedMs + intervalMs;
   }
 
   #stage(): void {
@@ -159,8 +162,11 @@ export class StateFlusher {
     this.#writing = this.#node.stateStore.write(batch).then(
       () => {
         this.#flushedIndex = batch.appliedIndex;
-        if (this.#outOfSpace) this.#node.log.info({ event: 'state_written_again' });
+        if (!this.#outOfSpace) return;
+        this.#node.log.info({ event: 'state_written_again' });
         this.#outOfSpace = false;
+        // The retried batch is old, so the next one is due already.
+        this.#startedMs = Number.NEGATIVE_INFINITY;
       },
       (error: unknown) => {
         if (error instanceof OutOfSpace) return this.#postpone(batch, error);

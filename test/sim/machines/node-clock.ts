@@ -31,5 +31,10 @@ export function createNodeClock(
     defer: (callback) => {
       timeline.after(ITERATION_MS, process, `turn ${process.name}`, callback);
     },
+    // The timeline drains microtasks after each event.
+    soon: (callback) =>
+      queueMicrotask(() => {
+        if (process.alive) callback();
+      }),
   };
 }

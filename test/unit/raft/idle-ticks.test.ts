@@ -85,3 +85,23 @@ test.each([1, 2, 3, 4, 5, 6, 7, 8])(
     expect(slept).toBeGreaterThan(1000);
   },
 );
+
+test.for([
+  ['peers', 'step'],
+  ['peers and the disk', 'input'],
+] as const)('a leader that waits for %s sleeps, and misses no deadline', ([, method]) => {
+  const cluster = start(4);
+  cluster.run(IDLE_TICKS);
+  const node = cluster.node(n1);
+  const raft = node.core;
+  node[method]({ kind: 'propose', proposals: [{ token: 7, payload: new Uint8Array(1) }] });
+  if (raft.hasReady()) raft.takeReady();
+  expect(raft.sleepTicks()).toBeGreaterThan(1);
+  for (let round = 0; round < 3 * electionTicks; round++) {
+    for (let free = raft.sleepTicks() - 1; free > 0; free--) raft.step({ kind: 'tick' });
+    expect(raft.hasReady()).toBe(false);
+    raft.step({ kind: 'tick' });
+    if (raft.hasReady()) raft.takeReady();
+  }
+  expect(raft.view().role).not.toBe('leader');
+});

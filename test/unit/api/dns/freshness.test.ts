@@ -21,7 +21,7 @@ const after = (delayMs: number, callback: () => void) =>
 
 beforeAll(async () => {
   const clock = { now: () => time.now(), unixNow: () => time.unixNow(), after };
-  dns = await startDnsFixture({ clock: { ...clock, defer: (work) => systemClock.defer(work) } });
+  dns = await startDnsFixture({ clock: { ...systemClock, ...clock } });
 });
 afterAll(() => dns[Symbol.asyncDispose]());
 

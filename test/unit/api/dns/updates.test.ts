@@ -49,6 +49,7 @@ function connect(now = (): number => 0) {
   const clock: Clock = {
     now,
     unixNow: () => 0,
+    soon: (callback) => queueMicrotask(callback),
     defer: (callback) => void deferred.push(callback),
     after(_delayMs, callback) {
       timers.add(callback);

@@ -29,6 +29,7 @@ function harness(options: { readonly noStatfs?: boolean } = {}) {
   const reserve = new DiskReserve(
     nodeOf({
       options: options.noStatfs === true ? {} : { freeSpace },
+      core: { wake: () => undefined },
       limits: { diskReserveBytes: RESERVE_BYTES },
       logStore: {
         get outOfSpace() {

@@ -122,12 +122,12 @@ describe('the ticker', () => {
     ticker.start();
     await clock.advance(10);
     expect(stepped(inputs)).toEqual(['tick']);
-    ticker.sleep(5);
+    ticker.sleep(5, 80);
     await clock.advance(25);
     ticker.flushIdleTicks();
     inputs.push(input);
     expect(stepped(inputs)).toEqual(['tick', 'tick', 'peerUnreachable']);
-    ticker.sleep(5);
+    ticker.sleep(5, 80);
     await clock.advance(40);
     expect(stepped(inputs)).toEqual([]);
     inputs.push(input);

@@ -29,6 +29,10 @@ export class SyncClock implements Clock {
     this.#deferred.push(callback);
   }
 
+  soon(callback: () => void): void {
+    this.#deferred.unshift(callback);
+  }
+
   /** The number of callbacks deferred to the next iteration. */
   get deferredCount(): number {
     return this.#deferred.length;

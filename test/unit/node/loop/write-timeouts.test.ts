@@ -29,6 +29,7 @@ class Follower {
           },
           isReadyLeader: false,
           wake: () => undefined,
+          wakeForWrite: () => undefined,
         },
         outbox: { add: (_to, frame) => this.sent.push(frame) },
         levels: { whyBlocked: () => undefined },

@@ -39,7 +39,7 @@ test('a node with a lost disk joins as a learner, but only after its removal (G1
   expect(node.status()).toMatchObject({ voter: true, problems: [] });
 
   await cluster.change('n1', { kind: 'remove', nodeId: nodeId('n3') });
-  await untilProblem(cluster, 'n3', 'was removed');
+  await untilProblem(cluster, 'n3', 'this node was removed');
   expect(node.status().voter).toBe(false);
 });
 
