@@ -134,7 +134,8 @@ function unloggedEvents(page: string): readonly string[] {
 
 /** The pages, with their minimum numbers of blocks and inline commands. */
 const pages = [
-  { name: 'operations/operations.md', blocks: 8, commands: 2 },
+  { name: 'operations/operations.md', blocks: 7, commands: 2 },
+  { name: 'operations/production.md', blocks: 3, commands: 2 },
   { name: 'operations/membership.md', blocks: 9, commands: 1 },
   { name: 'operations/backup.md', blocks: 2, commands: 0 },
   { name: 'operations/monitoring.md', blocks: 1, commands: 1 },

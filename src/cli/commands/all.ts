@@ -18,6 +18,7 @@ import { addDev } from './dev.ts';
 import { addExplain } from './explain.ts';
 import { addHeartbeat } from './heartbeat.ts';
 import { addHistory } from './history.ts';
+import { addInit } from './init.ts';
 import { addGet, addInstances, addServices } from './lists.ts';
 import { addMember, addMembers, addTransferLeader } from './members.ts';
 import { addMirror, addMirrors } from './mirror.ts';
@@ -45,6 +46,7 @@ export function addAllCommands(program: Command, plainContext: CliContext): void
   program.hook('preAction', (_program, command) => splitQualifiedId(command));
   program.commandsGroup('Cluster:');
   addDev(program, context);
+  addInit(program, context);
   addServer(program, context);
   addStatus(program, context);
   addMembers(program, context);
@@ -85,7 +87,7 @@ export function addAllCommands(program: Command, plainContext: CliContext): void
   addTop(program, context);
   addProxy(program, context);
   addXds(program, context);
-  program.commandsGroup('Data centres:');
+  program.commandsGroup('Datacenters:');
   addMirror(program, context);
   addMirrors(program, context);
   program.commandsGroup('Shell:');

@@ -115,7 +115,7 @@ async function issueLeaf(name: string, flags: IssueFlags, context: CliContext): 
   if (flags.client === true && flags.host !== undefined) {
     throw new ConfigError('--host: cannot be combined with --client');
   }
-  const hosts = parseHosts(flags.host ?? []);
+  const hosts = parseHosts('--host', flags.host ?? []);
   const directory = expandPath('--dir', flags.dir, context.environment['HOME']);
   const issuer = readCa(directory);
   const paths = certificatePaths(directory, name);
@@ -164,7 +164,7 @@ function previousSubject(path: string): ReturnType<typeof subjectOf> {
   }
 }
 
-function checkedCluster({ clusterId }: Flags): string | undefined {
+export function checkedCluster({ clusterId }: Pick<Flags, 'clusterId'>): string | undefined {
   if (clusterId === undefined || LABEL.test(clusterId)) return clusterId;
   throw new ConfigError(`--cluster-id: "${clusterId}" ${nameError(clusterId)}`);
 }
@@ -188,13 +188,13 @@ function clusterFor(
   );
 }
 
-/** Parses the values of --host, each of which may be a comma-separated list. */
-function parseHosts(texts: readonly string[]): readonly string[] {
+/** Parses hosts, each of which may be a comma-separated list. */
+export function parseHosts(sourceName: string, texts: readonly string[]): readonly string[] {
   return texts
     .flatMap((text) => text.split(','))
     .map((text) => {
       const clean = cleanHost(text);
-      if (clean.kind === 'invalid') throw new ConfigError(`--host: ${clean.problem}`);
+      if (clean.kind === 'invalid') throw new ConfigError(`${sourceName}: ${clean.problem}`);
       return clean.host;
     });
 }

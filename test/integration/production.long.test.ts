@@ -1,0 +1,67 @@
+// Runs docs/operations/production.md on loopback addresses. Stand-ins for ssh and systemd give each
+// host its own directory and start the unit's command.
+import { randomInt } from 'node:crypto';
+import { Resolver } from 'node:dns/promises';
+import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { expect, onTestFinished, test } from 'vitest';
+import { tempDir } from '../support/disposable.ts';
+import { commandsOf, runCommands } from '../support/harness/runbook.ts';
+import { until } from '../support/poll.ts';
+import { repositoryRoot } from '../support/repository-root.ts';
+
+const STAND_INS = {
+  rollcall: `exec '${process.execPath}' '${repositoryRoot()}/dist/cli/rollcall.cjs' "$@"`,
+  ssh: `root=$PWD/\${1#root@}; mkdir -p "$root/etc"
+    exec env -i PATH="$PATH" ROOT="$root" bash -c "\${2//\\/etc/$root/etc}"`,
+  sh: `sed -Ei "s# /(etc|var)/# $ROOT/\\1/#" "$ROOT"/etc/rollcall/{install.sh,rollcall.*}
+    exec /bin/sh "$@"`,
+  useradd: '',
+  chown: '',
+  systemctl: `$(sed -n 's/^ExecStart=//p' "$3") >"$ROOT/log" 2>&1 </dev/null & echo $! >"$ROOT/pid"`,
+};
+
+test('five commands lead to a secure cluster, in which a node can be replaced', async () => {
+  const temp = tempDir('production');
+  const network = `127.${randomInt(1, 64)}.${randomInt(256)}.`;
+  const killed = new Set<number>();
+  const kill = (host: number): void => {
+    const file = join(temp.path, network + host, 'pid');
+    if (existsSync(file) && !killed.has(host)) process.kill(Number(readFileSync(file)), 'SIGKILL');
+    killed.add(host);
+  };
+  onTestFinished(() => {
+    for (const host of [1, 2, 3, 4]) kill(host);
+    temp[Symbol.dispose]();
+  });
+  const bin = join(temp.path, 'bin');
+  mkdirSync(bin);
+  for (const [name, body] of Object.entries(STAND_INS))
+    writeFileSync(join(bin, name), `#!/bin/bash\n${body}\n`, { mode: 0o755 });
+  const environment = { PATH: `${bin}:${process.env['PATH']}` };
+  const run = (commands: string): Promise<string> =>
+    runCommands(`cd ${temp.path}\n${commands.replaceAll('10.0.0.', network)}`, [], { environment });
+  const asOperator = (commands: string) => run(`. rollcall-cluster/operator.env\n${commands}`);
+  const anonymous =
+    'rollcall services --endpoints 10.0.0.1:7400 --tls-ca rollcall-cluster/certs/ca.crt';
+
+  const [start = '', secure = ''] = commandsOf('production', 'create the cluster').split(
+    /^(?=\. )/m,
+  );
+  await run(start);
+  await asOperator('ROLLCALL_TOKEN= rollcall status --wait 60');
+  await expect(run(anonymous)).rejects.toMatchObject({
+    stderr: expect.stringMatching(/certificate/),
+  });
+  await run(secure);
+  await expect(run(anonymous)).rejects.toMatchObject({ stderr: expect.stringMatching(/token/) });
+  expect(await run(commandsOf('production', 'connect a service'))).toContain(`${network}9:8080`);
+  const resolver = new Resolver();
+  resolver.setServers([`${network}1:7453`]);
+  await expect(resolver.resolve4('payment.default.svc.cluster.local')).rejects.toThrow('EREFUSED');
+
+  kill(3);
+  await asOperator(commandsOf('production', 'replace a node'));
+  await until('n4 to vote', async () => /^n4 .* yes /m.test(await asOperator('rollcall members')));
+  await until('a backup', async () => (await run('ls */var/lib/rollcall-backups/*')) !== '');
+});
