@@ -21,7 +21,11 @@ const LIST_KEY = /"instances"\s*:\s*\[/y;
  * Parses `[…]` or `{"instances": […]}` like `parseRawJson`. Throws InputError if a size or
  * count limit is exceeded, and an Error with a one-line message for invalid JSON.
  */
-export function* parseJsonList(text: string, maxElements: number): Steps<RawValue> {
+export function* parseJsonList(
+  text: string,
+  maxElements: number,
+  parse = parseRawJson,
+): Steps<RawValue> {
   const bounds = yield* findElements(text, maxElements);
   const [open = text.length - 1] = bounds;
   const close = bounds.at(-1) ?? text.length;
@@ -33,10 +37,10 @@ export function* parseJsonList(text: string, maxElements: number): Steps<RawValu
     const element = text.slice(start, bounds[index + 1]);
     if (bounds.length === 2 && element.trim() === '') break;
     checkSize(`instances[${index}]`, element);
-    elements.push(parseRawJson(element, (position) => start + position));
+    elements.push(parse(element, (position) => start + position));
     yield Math.ceil(element.length / CHARACTERS_PER_COST);
   }
-  const document = parseRawJson(envelope, (at) => (at > open ? at + close - open - 1 : at));
+  const document = parse(envelope, (at) => (at > open ? at + close - open - 1 : at));
   if (bounds.length === 0) return document;
   if (!isRawMap(document)) return elements;
   return Object.assign(document, { instances: elements });

@@ -1,6 +1,6 @@
 // Parses YAML and JSON while keeping each scalar's source text, so that 1.10 stays 1.10 and 0123456
 // keeps its zero. Field readers convert the text.
-import { parse as parseJson } from 'lossless-json';
+import { LosslessNumber, parse as parseJson, stringify } from 'lossless-json';
 import { messageOf } from '../lib/errors.ts';
 import { parseYamlDocuments, type SkipsType } from './yaml-documents.ts';
 import type { RawValue } from '../model/values/fields.ts';
@@ -42,9 +42,28 @@ function jsonDocument(text: string): readonly RawValue[] | undefined {
  * a one-line Error with the position. If `text` is a fragment of a larger document, `positionOf`
  * maps an offset in the fragment to the offset in the document.
  */
-export function parseRawJson(text: string, positionOf = (at: number): number => at): RawValue {
+export function parseRawJson(text: string, positionOf?: (at: number) => number): RawValue {
+  return withPosition(() => toRaw(parseJson(text, null, keepText)), positionOf);
+}
+
+/** Like `parseRawJson`, but a list, object or null in `metadata` becomes its JSON text. */
+export const parseWithJsonMetadata: typeof parseRawJson = (text, positionOf) =>
+  withPosition(() => toRaw(flattenMetadata(parseJson(text))), positionOf);
+
+function flattenMetadata(value: unknown, isMetadata = false): unknown {
+  if (value instanceof LosslessNumber) return value.value;
+  if (typeof value !== 'object' || value === null) return value;
+  const fields = value as Record<string, unknown>;
+  for (const [key, one] of Object.entries(fields)) {
+    if (typeof one === 'string') continue;
+    fields[key] = isMetadata ? stringify(one) : flattenMetadata(one, key === 'metadata');
+  }
+  return fields;
+}
+
+function withPosition(parse: () => RawValue, positionOf = (at: number): number => at): RawValue {
   try {
-    return toRaw(parseJson(text, null, keepText));
+    return parse();
   } catch (cause) {
     if (cause instanceof RangeError) throw new Error('is nested too deeply', { cause });
     const message = messageOf(cause)

@@ -65,6 +65,18 @@ export function consoleRoutes(context: HandlerContext): readonly Route[] {
     }),
     route({
       method: 'GET',
+      path: '/ui',
+      summary: 'Redirects to the web console.',
+      query: objectSchema({}),
+      responseType: {},
+      async handle({ request }) {
+        // Relative, because a reverse proxy may serve the node below a path.
+        const location = request.url?.endsWith('/') === true ? '../' : './';
+        return { statusCode: 302, body: '', headers: { location } };
+      },
+    }),
+    route({
+      method: 'GET',
       path: '/console/*',
       summary: 'Static files of the web console.',
       query: objectSchema({}),

@@ -7,9 +7,10 @@ import { decodeText } from '../../input/decode-text.ts';
 import { InputError } from '../../model/values/input-error.ts';
 import { MAX_VALUE_CHARACTERS, parseJsonList } from '../../input/json-list.ts';
 import { protoName } from '../../input/named-fields.ts';
-import { parseRawJson, type RawValue } from '../../input/raw-value.ts';
+import { parseRawJson, parseWithJsonMetadata, type RawValue } from '../../input/raw-value.ts';
 import { HttpError } from './status.ts';
 
+const PLAIN_REGISTRATION = /^\/+(?:registry\/+)?register\b/;
 const FORM_PATTERN = /^\s*[\w.[\]%-]+=/;
 /** Far more fields than an instance has, and few enough to parse without time slicing. */
 const MAX_FORM_FIELDS = 1000;
@@ -46,9 +47,10 @@ export function* readBody(
       'begins with \', which the shell did not strip: use "{\\"a\\": \\"b\\"}"',
     );
   }
+  const parse = PLAIN_REGISTRATION.test(request.url ?? '') ? parseWithJsonMetadata : parseRawJson;
   try {
-    if (text.length <= MAX_UNSLICED_CHARACTERS) return parseRawJson(text);
-    return yield* parseJsonList(text, maxElements);
+    if (text.length <= MAX_UNSLICED_CHARACTERS) return parse(text);
+    return yield* parseJsonList(text, maxElements, parse);
   } catch (cause) {
     throw toInputError(cause);
   }

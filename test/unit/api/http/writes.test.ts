@@ -247,3 +247,24 @@ test('a batch is atomic, and its errors identify the instance', async () => {
     generations: [expect.any(String), expect.any(String)],
   });
 });
+
+test.for(['/register', '/registry/register/batch'])(
+  '%s keeps JSON in metadata as text',
+  async (path) => {
+    const metadata = {
+      list: '["a",1.10,true]',
+      none: 'null',
+      map: '{"metadata":{"a":1}}',
+      n: '1.0',
+    };
+    const pairs = Object.entries(metadata).map(([key, value]) => `"${key}": ${value}`);
+    const id = `json${path.length}`;
+    const body = `{"metadata": {${pairs.join()}}, ${JSON.stringify({ ...plain, instance_id: id }).slice(1)}`;
+    await http.send('POST', path, path.endsWith('batch') ? `[${body.padEnd(70_000)}]` : body);
+    expect(await stored(id)).toMatchObject({ metadata });
+  },
+);
+
+test.for(['/ui', '/ui/'])('%s leads to the console', async (path) => {
+  expect((await fetch(`${http.url}${path}`)).url).toBe(`${http.url}/`);
+});
