@@ -28,6 +28,7 @@ const EXPECTED_WARNINGS = [
   'SHUTDOWN_FAILED',
   'IGNORED_OPTION',
   'ZERO_WEIGHT',
+  'INVALID_INSTANCE',
 ];
 
 const shared = {

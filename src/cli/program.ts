@@ -6,6 +6,7 @@ import { addServer } from './commands/server.ts';
 import { type CliContext, CommandFailed } from './context.ts';
 import { EXIT } from '../lib/exit-codes.ts';
 import { shellGlobError } from './options/shell-glob.ts';
+import { ALIAS_HELP, resolveAliases } from './options/flag-aliases.ts';
 import { moveGlobalOptions } from './options/global-options.ts';
 import { expandArgs } from './options/home-expansion.ts';
 import { checkNamespace } from './options/namespace-warning.ts';
@@ -34,7 +35,7 @@ function createProgram(context: CliContext, version: string, addCommands: AddCom
     .usage('[command] [options]')
     .addHelpText(
       'after',
-      '\n--endpoints, --timeout-ms, -n, -A, -o and --json may also precede the command.',
+      `\n--endpoints, --timeout-ms, -n, -A, -o and --json may also precede the command.\n${ALIAS_HELP}`,
     )
     .exitOverride()
     .configureHelp({ showGlobalOptions: false, helpWidth: 110 })
@@ -72,7 +73,7 @@ export async function runProgram(
     rejectInvalidEncoding(args);
     const ordered = moveGlobalOptions(helpTopic(args, program), program);
     const paths = expandArgs(
-      separateProgramArguments(ordered, program),
+      resolveAliases(separateProgramArguments(ordered, program), program),
       context.environment['HOME'],
     );
     rejectTokenArguments(paths);

@@ -68,6 +68,9 @@ const MAX_COUNTED = 1000;
 const MAX_REASONS = 100;
 const OUT_OF_ROTATION: readonly Status[] = ['starting', 'unhealthy', 'draining'];
 
+const isSetByClient = ({ maintenance, lifecycle }: InstanceRecord): boolean =>
+  maintenance || lifecycle !== 'serving';
+
 export async function explainInstance(
   sources: ExplainSources,
   namespace: string,
@@ -88,8 +91,7 @@ export async function explainInstance(
   }
   // Read before the first await, while the original and the definition still match the record.
   const describe = prepareDescription(registry, record);
-  const isSetByClient = record.maintenance || record.lifecycle !== 'serving';
-  const changes = isSetByClient ? await sources.changes(query, MAX_JOURNAL_SCAN) : [];
+  const changes = isSetByClient(record) ? await sources.changes(query, MAX_JOURNAL_SCAN) : [];
   const heartbeatMs = (await sources.heartbeatMs(namespace, instanceId)) ?? record.lastHeartbeatMs;
   const sentence =
     describe({ nowMs, heartbeatMs, changes }) +
@@ -164,12 +166,9 @@ export async function explainService(
     counts,
     remarks,
   });
-  const context = { nowMs, heartbeatMs: undefined, changes: [] };
-  const reasons = records.slice(0, MAX_REASONS).map((record) => ({
-    instanceId: record.instanceId,
-    status: record.status,
-    sentence: prepareDescription(registry, record)(context) + mirrorNote(record, sources),
-  }));
+  const explained = records
+    .slice(0, MAX_REASONS)
+    .map((record) => ({ record, describe: prepareDescription(registry, record) }));
   const definition = isVisible
     ? definitionText(registry.definitions, { namespace, serviceName }, nowMs)
     : '';
@@ -178,8 +177,19 @@ export async function explainService(
   const notes = [definition, ...standby, ...mirrors, ...xdsServiceNotes(sample, total)]
     .filter((note) => note !== '')
     .join(' ');
+  const query = { namespace, serviceName, instanceId: '' };
+  const recent = records.some(isSetByClient) ? await sources.changes(query, MAX_COUNTED) : [];
+  const reasons = explained.map(({ record, describe }) => {
+    const { instanceId, status } = record;
+    const own = recent.filter((change) => change.instanceId === instanceId);
+    // A list stays short: it names the actor only along with a reason.
+    const changes = own.some(({ reason }) => reason !== '') ? own : [];
+    const sentence =
+      describe({ nowMs, heartbeatMs: undefined, changes }) + mirrorNote(record, sources);
+    return { instanceId, status, sentence };
+  });
   if (total > 0) return { revision, summary: notes ? `${summary}. ${notes}` : summary, reasons };
-  const [last] = await sources.changes({ namespace, serviceName, instanceId: '' }, 1);
+  const [last] = await sources.changes(query, 1);
   const removal = removalText(last, nowMs);
   if (removal === undefined) {
     const suffix = notes

@@ -1,4 +1,5 @@
 // `rollcall explain`: reports why an instance or service does or does not get traffic.
+import { namesService } from '../names-service.ts';
 import { type Command, Option } from 'commander';
 import { ConfigError } from '../../config/config-error.ts';
 import { addClientOptions, normalizeName } from '../options/client-options.ts';
@@ -22,6 +23,7 @@ export function addExplain(program: Command, context: CliContext): void {
   const command = program
     .command('explain')
     .summary('explain why an instance or service does or does not get traffic')
+    .description('If no instance has the id, it is taken as a service name.')
     .argument('[id]', ID_HELP, normalizeName)
     .option('--service <name>', 'explain all instances of this service', normalizeName)
     // Accepted for consistency with `rollcall history`.
@@ -40,15 +42,20 @@ export function addExplain(program: Command, context: CliContext): void {
         );
       }
       await withReadClient(flags, context, async (client) => {
-        const response = await client.explain({
-          namespace: flags.namespace ?? '',
+        const query = { namespace: flags.namespace ?? '', read: readOptions(flags) };
+        let response = await client.explain({
+          ...query,
           instance_id: id ?? '',
           service_name: service ?? '',
-          read: readOptions(flags),
         });
+        const isService =
+          idArg !== undefined &&
+          response.reasons.length === 0 &&
+          (await namesService(client, { ...query, name: idArg }));
+        if (isService) response = await client.explain({ ...query, service_name: idArg });
         if (flags.json === true) return context.print(jsonLine(response));
         context.print(printable(response.summary));
-        if (service === undefined) return;
+        if (service === undefined && !isService) return;
         for (const { sentence } of response.reasons) context.print(printable(sentence));
       });
     },

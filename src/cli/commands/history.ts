@@ -1,4 +1,5 @@
 // `rollcall history`: shows the audit log of changes to instances and service definitions.
+import { namesService } from '../names-service.ts';
 import type { Command } from 'commander';
 import { ConfigError } from '../../config/config-error.ts';
 import type { RegistryClient } from '../../client/index.ts';
@@ -39,6 +40,7 @@ export function addHistory(program: Command, context: CliContext): void {
   const command = program
     .command('history')
     .summary('show the audit log of instances and definitions')
+    .description('If the id has no entries, it is taken as a service name.')
     .argument('[id]', ID_HELP, normalizeName)
     .option('--service <name>', 'only instances of this service', normalizeName)
     .option('--id <id>', 'same as the id argument', normalizeName);
@@ -81,6 +83,11 @@ async function showHistory(
     return page;
   });
   const { page } = result;
+  const mayBeService =
+    page.entries.length === 0 && service === '' && id !== '' && flags.id === undefined;
+  if (mayBeService && (await namesService(client, { namespace, name: id, read }))) {
+    return showHistory(client, { namespace, service_name: id, instance_id: '' }, flags, context);
+  }
   const isComplete = page.next_page_token === '' && flags.since === undefined;
   // The changes of one copy do not show whether others keep the failover active.
   const failovers =

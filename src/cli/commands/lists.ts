@@ -8,7 +8,16 @@ import type { CheckResult__Output } from '../../schema/gen/rollcall/v1/CheckResu
 import type { Instance__Output } from '../../schema/gen/rollcall/v1/Instance.ts';
 import type { ServiceSummary__Output } from '../../schema/gen/rollcall/v1/ServiceSummary.ts';
 import { checkCells, checkText } from '../output/check-results.ts';
-import { addClientOptions, normalizeName, collect } from '../options/client-options.ts';
+import {
+  addClientOptions,
+  choiceArg,
+  normalizeName,
+  normalizeNames,
+  collect,
+} from '../options/client-options.ts';
+import { STATUSES } from '../../registry/index.ts';
+import type { Status } from '../../schema/gen/rollcall/v1/Status.ts';
+import { metadataPair } from '../options/instance-input.ts';
 import { ID_HELP } from '../options/qualified-id.ts';
 import { type CliContext, CommandFailed } from '../context.ts';
 import { EXIT } from '../../lib/exit-codes.ts';
@@ -28,6 +37,10 @@ interface InstancesFlags extends ReadFlags {
   readonly healthy?: true;
   readonly tag?: readonly string[];
   readonly zone?: string;
+  readonly region?: string;
+  readonly serviceVersion?: string;
+  readonly meta?: readonly string[];
+  readonly status?: readonly Status[];
 }
 
 export function addServices(program: Command, context: CliContext): void {
@@ -79,6 +92,11 @@ const virtualAddress = ({
   virtual_port: port,
 }: ServiceSummary__Output): string => (host === '' || port === 0 ? host : `${host}:${port}`);
 
+const statusesArg = (text: string, previous: readonly Status[] = []): readonly Status[] => [
+  ...previous,
+  ...normalizeNames(text).map((word) => choiceArg(STATUSES)(word).toUpperCase() as Status),
+];
+
 export function addInstances(program: Command, context: CliContext): void {
   const command = program
     .command('instances')
@@ -87,6 +105,10 @@ export function addInstances(program: Command, context: CliContext): void {
     .option('--healthy', 'only instances that can receive traffic')
     .option('--tag <tag>', 'filter by tag; may be repeated', collect)
     .option('--zone <zone>', 'filter by zone')
+    .option('--region <region>', 'filter by region')
+    .option('--service-version <version>', 'filter by version; also --version')
+    .option('--meta <key=value>', 'filter by metadata; may be repeated', collect)
+    .option('--status <list>', `filter by status: ${STATUSES.join(', ')}`, statusesArg)
     .addOption(consistencyOption())
     .addOption(revisionOption());
   addClientOptions(command, { namespace: 'all' }).action(
@@ -97,6 +119,10 @@ export function addInstances(program: Command, context: CliContext): void {
         healthy_only: flags.healthy === true,
         tags: [...(flags.tag ?? [])],
         zone: flags.zone ?? '',
+        region: flags.region ?? '',
+        version: flags.serviceVersion ?? '',
+        metadata: Object.fromEntries(flags.meta?.map(metadataPair) ?? []),
+        statuses: [...(flags.status ?? [])],
       };
       await withReadClient(flags, context, async (client) => {
         const result = await fetchAllPages((page_token) =>
@@ -106,7 +132,15 @@ export function addInstances(program: Command, context: CliContext): void {
         const instances = result.pages.flatMap((page) => page.instances);
         if (instances.length === 0 && !result.last.all_unhealthy) {
           const { namespace, tags, zone } = selector;
-          const query = { namespace, service, read: readOptions(flags), tags, zone };
+          // The hint knows only these two filters, and must not blame them for another.
+          const isKnown =
+            (flags.region ?? flags.serviceVersion ?? flags.meta ?? flags.status) === undefined;
+          const query = {
+            namespace,
+            service,
+            read: readOptions(flags),
+            ...(isKnown && { tags, zone }),
+          };
           await warnOfEmptyList(client, query, context);
         }
         if (flags.json === true) {

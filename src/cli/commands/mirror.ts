@@ -55,6 +55,7 @@ export function addMirror(program: Command, context: CliContext): void {
   const mirror = program
     .command('mirror')
     .summary('copy instances from another datacenter, Consul or Kubernetes');
+  addMirrorList(mirror.command('list'), context);
   const run = mirror
     .command('rollcall')
     .summary('mirror another Rollcall cluster')
@@ -89,8 +90,11 @@ export function addMirror(program: Command, context: CliContext): void {
 }
 
 export function addMirrors(program: Command, context: CliContext): void {
-  const command = program
-    .command('mirrors')
+  addMirrorList(program.command('mirrors'), context);
+}
+
+function addMirrorList(command: Command, context: CliContext): void {
+  command
     .summary('list the active mirrors with their state and lag')
     .addOption(consistencyOption());
   addClientOptions(command, { namespace: false }).action((flags: ReadFlags) =>

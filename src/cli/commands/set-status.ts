@@ -1,6 +1,6 @@
 // `rollcall set-status`, `report-check` and `maintenance`: set an instance's self-reported status,
 // the status of one of its reported checks, and the operator's override of both.
-import { Argument, type Command } from 'commander';
+import { Argument, type Command, Option } from 'commander';
 import type { SetStatusRequest } from '../../schema/gen/rollcall/v1/SetStatusRequest.ts';
 import { ClientError } from '../../client/index.ts';
 import { ConfigError } from '../../config/config-error.ts';
@@ -38,6 +38,7 @@ interface StatusFlags extends ClientFlags, DrainFlags {
 
 interface ReportFlags extends ClientFlags {
   readonly checkName?: string;
+  readonly message?: string;
   readonly output?: string;
   readonly generation?: string;
 }
@@ -99,7 +100,8 @@ export function addReportCheck(program: Command, context: CliContext): void {
     .argument('<id>', ID_HELP, normalizeName)
     .addArgument(choice('<status>', 'status of the check', CHECK_STATUSES))
     .option('--check-name <name>', 'name of the check (default: reported)', normalizeName)
-    .option('--output <text>', 'short reason, stored if the status changes')
+    .option('--message <text>', 'short reason, stored if the status changes')
+    .addOption(new Option('--output <text>', 'same as --message').conflicts('message'))
     .addOption(generationOption());
   addClientOptions(command, { namespace: true }).action(
     (first: string, second: string, flags: ReportFlags) => {
@@ -115,7 +117,13 @@ async function reportCheck(
   flags: ReportFlags,
   context: CliContext,
 ): Promise<void> {
-  const { namespace = '', checkName: check = 'reported', output = '', generation = '0' } = flags;
+  const { namespace = '', checkName: check = 'reported', generation = '0' } = flags;
+  const output = flags.message ?? flags.output ?? '';
+  if (/^(?:json|yaml|wide)$/i.test(flags.output ?? '')) {
+    context.warn(
+      `rollcall: warning: --output is the message of the check here: use -o ${output} for the format`,
+    );
+  }
   await withClient(flags, context, 'write', async (client) => {
     const target = { namespace, instance_id: id };
     const request = { ...target, check, status: CHECK_STATUSES[status], output, generation };

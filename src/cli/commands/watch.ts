@@ -8,11 +8,11 @@ import type { Change__Output } from '../../schema/gen/rollcall/v1/Change.ts';
 import type { WatchResponse__Output } from '../../schema/gen/rollcall/v1/WatchResponse.ts';
 import {
   addClientOptions,
-  type ClientFlags,
   durationArg,
   normalizeNames,
   withClient,
 } from '../options/client-options.ts';
+import { consistencyOption, type ReadFlags, readOptions } from '../options/read-options.ts';
 import type { CliContext } from '../context.ts';
 import { warnOfEmptyList } from '../output/empty-list-hint.ts';
 import { jsonLine } from '../output/json-output.ts';
@@ -23,7 +23,7 @@ import { commandWords } from '../watch/command-words.ts';
 import { ListDelivery } from '../watch/list-delivery.ts';
 import { statusText } from './lists.ts';
 
-interface WatchFlags extends ClientFlags {
+interface WatchFlags extends ReadFlags {
   readonly healthy?: true;
   readonly resume?: string;
   /** The program and its arguments. */
@@ -47,6 +47,7 @@ export function addWatch(program: Command, context: CliContext): void {
     )
     .argument('[service...]', 'service names (default: all)', normalizeNames)
     .option('--healthy', 'only instances that can receive traffic')
+    .addOption(consistencyOption('linearizable, or stale if there is no quorum'))
     .option('--resume <token>', 'resume after the message that carried this token')
     .addOption(
       new Option('--exec <command>', 'program to run with the current list on standard input')
@@ -136,7 +137,8 @@ async function follow(
       },
       resumeToken,
       signal,
-      acceptsStale: true,
+      consistency: readOptions(flags).consistency,
+      acceptsStale: flags.consistency === undefined,
       onStale: (reason, allFailed) => {
         if (allFailed) outage.markDown(outage, reason);
         else if (!hasFailedOver) context.warn(`${reason}; looking for another node`);
@@ -162,7 +164,7 @@ async function follow(
       onMessage(message);
       if (isFirst && message.changes.length === 0) {
         for (const service of services) {
-          await warnOfEmptyList(client, { namespace, service, read: {} }, context);
+          await warnOfEmptyList(client, { namespace, service, read: readOptions(flags) }, context);
         }
       }
       isFirst = false;

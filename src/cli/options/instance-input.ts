@@ -101,7 +101,7 @@ export function instanceFromFlags(
   return { ...instance, instance_id: flags.id ?? idOf(instance) };
 }
 
-function metadataPair(text: string): readonly [string, string] {
+export function metadataPair(text: string): readonly [string, string] {
   const equals = text.indexOf('=');
   if (equals < 1) throw new ConfigError(`--meta: "${text}" is not key=value`);
   return [text.slice(0, equals), text.slice(equals + 1)];

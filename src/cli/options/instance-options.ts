@@ -59,7 +59,7 @@ export function addInstanceOptions(command: Command, hostHelp: string): Command 
     )
     .option('--zone <zone>', 'availability zone of the instance')
     .option('--region <region>', 'region of the instance')
-    .option('--service-version <version>', 'version of the service')
+    .option('--service-version <version>', 'version of the service; also --version')
     .option('--weight <n>', 'load balancing weight (default: 100)', parseWeight)
     .option(
       '--ttl-ms <n>',

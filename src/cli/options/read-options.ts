@@ -13,10 +13,10 @@ export interface ReadFlags extends ClientFlags {
 
 const LEVELS = ['linearizable', 'bounded', 'stale'] as const;
 
-export const consistencyOption = (): Option =>
+export const consistencyOption = (byDefault = 'linearizable'): Option =>
   new Option(
     '--consistency <level>',
-    'read consistency (default: linearizable); stale works without a quorum',
+    `read consistency (default: ${byDefault}); stale works without a quorum`,
   )
     .choices(LEVELS)
     .argParser(choiceArg(LEVELS));

@@ -43,7 +43,7 @@ export async function definitionWarnings(
     emptyServiceWarning(client, definition),
     selectorWarning(definition, matchesNone),
     targetWarning(client, definition),
-    ...splitWarnings(definition, matchesNone),
+    ...splitWarnings(client, definition, matchesNone),
     ...definition.failover.map((service) => failoverWarning(client, namespace, service)),
   ]);
   return [...found, ...overloadWarnings(definition)].filter((warning) => warning !== '');
@@ -126,18 +126,34 @@ async function targetWarning(
   return `${found.instance_id} is registered under this name, so it keeps its port ${found.port} instead of ${target}`;
 }
 
+/** Points out an instance that has the version only in its metadata, which a split does not read. */
+async function versionHint(
+  client: RegistryClient,
+  service: Selector,
+  version = '',
+): Promise<string> {
+  if (version === '') return '';
+  const selector = { ...service, metadata: { version } };
+  const found = await findInstance(client, selector, (one) => one.version !== version);
+  if (typeof found === 'string') return '';
+  return `: ${found.instance_id} has ${version} only as metadata.version, so register it with the field version`;
+}
+
 const splitWarnings = (
-  { name, split, status }: Definition,
+  client: RegistryClient,
+  { namespace, name, split, status }: Definition,
   matchesNone: MatchesNone,
 ): readonly Promise<string>[] =>
   split.map(async ({ selector, percent }, at) => {
     const subset = selectorText(selector);
+    const hint = (): Promise<string> =>
+      versionHint(client, { namespace, services: [name] }, selector?.version);
     if (percent > 0) {
       if (status?.split_healthy[at] !== 0) return '';
-      return `no healthy instance matches ${subset}, so its ${percent}% goes to the others`;
+      return `no healthy instance matches ${subset}, so its ${percent}% goes to the others${await hint()}`;
     }
     // The status never counts a subset with 0% as healthy, so search for its instances instead.
     if (await matchesNone({ ...selector, services: [name] }))
-      return `no instance matches ${subset}`;
+      return `no instance matches ${subset}${await hint()}`;
     return status?.healthy === 0 ? `${subset} has 0%, and no other instance is healthy` : '';
   });

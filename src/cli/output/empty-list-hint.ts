@@ -1,5 +1,6 @@
 // Hints that explain an empty result. The usual cause is a mistyped name.
-import { ClientError, type RegistryClient, fetchAllPages } from '../../client/index.ts';
+import { coversName } from '../../model/name-pattern.ts';
+import { ClientError, type RegistryClient, fetchAllPages, ownGrant } from '../../client/index.ts';
 import { suggestLabel } from '../../model/label.ts';
 import type { ReadOptions } from '../../schema/gen/rollcall/v1/ReadOptions.ts';
 import type { ServiceSummary__Output } from '../../schema/gen/rollcall/v1/ServiceSummary.ts';
@@ -71,6 +72,8 @@ export async function explainEmptyList(client: RegistryClient, query: ListQuery)
   if (service === undefined && names.length > 0) return '';
   const found = inScope.filter((one) => one.service_name === service);
   if (found.length > 0) return explainFilters(found, query);
+  const denial = service === undefined ? '' : await explainHidden(client, scope, service);
+  if (denial !== '') return denial;
   const candidates = all.filter((one) => service === undefined || one.service_name === service);
   const namespaces = candidates.map((one) => one.namespace);
   const similar = suggestedName(scope, namespaces);
@@ -87,6 +90,22 @@ export async function explainEmptyList(client: RegistryClient, query: ListQuery)
   const match = hint === '' ? suggestedName(service, names) : undefined;
   const suggestion = match === undefined ? '' : ` Did you mean ${match}?`;
   return `${prefix} ${service}${where}${hint}${suffix}.${suggestion}`;
+}
+
+/** Follows from the client's own rules, so it does not reveal whether the service exists. */
+async function explainHidden(
+  client: RegistryClient,
+  namespace: string,
+  service: string,
+): Promise<string> {
+  const grant = client.hasCredentials ? await bestEffort(() => ownGrant(client)) : undefined;
+  const covers = (rule: string): boolean => {
+    const [permissions, namespaces = '', services = '*'] = rule.split(/[:/]/);
+    const inNamespace = namespace === '*' || coversName(namespaces, namespace);
+    return permissions !== 'backup' && inNamespace && coversName(services, service);
+  };
+  if (grant === undefined || grant.allow.some(covers)) return '';
+  return `The grant ${grant.name} does not cover ${service}: it needs read:${namespace}/${service}.`;
 }
 
 /** A sentence about the service that may have been meant instead, or ''. */

@@ -1,6 +1,7 @@
 // Splits `rollcall run … server --port 3000`: the first non-option argument is the program, and the
 // rest are its arguments.
 import type { Command } from 'commander';
+import { optionOf } from '../options/flag-aliases.ts';
 
 /** Inserts -- before the program if it is missing. Other commands are unchanged. */
 export function separateProgramArguments(
@@ -14,8 +15,7 @@ export function separateProgramArguments(
     const arg = args[at] ?? '';
     if (arg === '--') return args;
     if (!arg.startsWith('-')) return [...args.slice(0, at), '--', ...args.slice(at)];
-    const option = run.options.find(({ long, short }) => arg === long || arg === short);
-    at += option?.required === true ? 2 : 1;
+    at += optionOf(run, arg)?.required === true ? 2 : 1;
   }
   return args;
 }

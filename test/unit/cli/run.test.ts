@@ -204,6 +204,7 @@ describe('rollcall run', () => {
   });
 
   test.for([
+    'run --service s --port 8080 --version v2 --ttl 30s --id apart node --port 9 --version',
     'run --service s --port 8080 --id apart node --port 9 --version',
     'run --service s --port=8080 --if-absent --id apart -- node --port 9 --version',
     '--namespace default run --service s --port 8080 --id apart node --port 9 --version',

@@ -44,6 +44,18 @@ beforeAll(async () => {
 afterAll(() => env[Symbol.asyncDispose]());
 
 describe('rollcall token', () => {
+  test('an empty list says whether the token covers the service', async () => {
+    const out = inDirectory('narrow');
+    await token(`create narrow --allow read:default/pay* --allow backup:* --out ${out}`, admin());
+    const hintFor = async (name: string) =>
+      (await run(['instances', name, '--token-file', out])).err;
+    expect(await hintFor('ledger')).toBe(
+      'The grant narrow does not cover ledger: it needs read:default/ledger.',
+    );
+    expect(await hintFor('payroll')).toContain('There is no service payroll');
+    await token('revoke narrow', admin());
+  });
+
   test('member list explains why a backup token is not enough', async () => {
     const out = inDirectory('nightly');
     await token(`create --name nightly --allow backup:* --out ${out}`, admin());
