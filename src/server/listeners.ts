@@ -1,4 +1,6 @@
 // Resolves, opens and stops the listeners in listener-table.ts.
+import { createThrottledLog } from '../telemetry/throttled-log.ts';
+import { RequestMetrics } from '../api/handlers/request-metrics.ts';
 import { randomBytes } from 'node:crypto';
 import { DnsCounters } from '../api/dns/counters.ts';
 import { UnreadResponses } from '../api/handlers/unread-responses.ts';
@@ -123,6 +125,7 @@ async function listenerContext(
     secrets: { random: randomBytes, bootstrapSecret: () => readSecretFile(config.dataDir) },
     connections: new ConnectionLimit(connections, () => node.registry.grants.enabled),
     unread: new UnreadResponses(systemClock),
+    requests: new RequestMetrics(createThrottledLog(log, systemClock)),
     listen: listenAtHost,
     tls,
     requiresTokens:

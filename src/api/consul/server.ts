@@ -47,6 +47,7 @@ export async function createConsulServer(options: ConsulListenerOptions): Promis
     ...(upstream === undefined ? kvRoutes(options, queries) : []),
   ];
   const route = await createRouting({
+    api: 'consul',
     context: options,
     origins: originRules(options.node, options.origins),
     hosts: options.hosts,

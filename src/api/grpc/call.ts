@@ -2,6 +2,7 @@
 // handler errors to gRPC statuses.
 import type { Logger } from 'pino';
 import type { Call, Method } from '../../net/grpc/call.ts';
+import { type Status, status, statusName } from '../../net/grpc/status.ts';
 import { RegistryError } from '../../model/registry-error.ts';
 import type { Clock } from '../../ports/ports.ts';
 import type { CallContext, Caller } from '../handlers/caller.ts';
@@ -145,10 +146,25 @@ export function checkMessageSize(context: HandlerContext, message: Buffer): Buff
   );
 }
 
+/** The codes that blame the request or the client, and so imply that nothing was written. */
+const REJECTIONS: ReadonlySet<Status> = new Set([
+  status.INVALID_ARGUMENT,
+  status.ALREADY_EXISTS,
+  status.FAILED_PRECONDITION,
+  status.PERMISSION_DENIED,
+  status.UNAUTHENTICATED,
+  status.RESOURCE_EXHAUSTED,
+]);
+
 /** Ends a call with an error. Unexpected errors are logged, without any request data. */
 export function failCall(context: HandlerContext, call: Call, error: unknown): void {
   if (!isExpected(error)) {
     context.log.error({ event: 'call_failed', method: call.path, err: error });
   }
-  call.fail(toCallFailure(error));
+  const failure = toCallFailure(error);
+  if (REJECTIONS.has(failure.code)) {
+    const host = call.connection.socket.remoteAddress;
+    context.requests?.rejected({ method: call.path, code: statusName(failure.code), host, error });
+  }
+  call.fail(failure);
 }

@@ -4,7 +4,7 @@ import type { Method } from '../../net/grpc/call.ts';
 import { rejectCalls } from '../../net/grpc/reject-calls.ts';
 import { GrpcServer } from '../../net/grpc/server.ts';
 import type { GrpcServerOptions, GrpcStack, Rejection } from '../../net/grpc/stack.ts';
-import { status } from '../../net/grpc/status.ts';
+import { status, statusName } from '../../net/grpc/status.ts';
 import { SLICE_MS } from '../../lib/time-slicing.ts';
 import {
   createListener,
@@ -152,7 +152,7 @@ function allMethods(
       redirects,
     );
   });
-  return new Map([
+  const methods: readonly (readonly [string, Method])[] = [
     ...reflectionMethods(),
     [ADS_PATH, ads],
     ...methodsOf(context, serviceNames.registry, {
@@ -172,7 +172,13 @@ function allMethods(
       tableMethods(context, serviceNames.definitions),
     ),
     ...methodsOf(context, serviceNames.health, health.handlers()),
-  ]);
+  ];
+  return new Map(methods.map(([path, method]) => [path, withMetrics(context, path, method)]));
+}
+
+function withMetrics({ requests }: HandlerContext, path: string, method: Method): Method {
+  const record = requests?.recorder('grpc', path.slice(1));
+  return { ...method, onEnd: (code, durationMs) => record?.(statusName(code), durationMs) };
 }
 
 /** The response to plaintext clients on a TLS port. */

@@ -7,6 +7,7 @@ import type { MessageOf } from '../../schema/messages.ts';
 import type { ApiLimits } from '../validation/limits.ts';
 import type { Credentials } from '../auth/credentials.ts';
 import type { ClientOrigin } from '../auth/origin.ts';
+import type { RequestMetrics } from './request-metrics.ts';
 import type { UnreadResponses } from './unread-responses.ts';
 
 export interface CallContext {
@@ -16,6 +17,7 @@ export interface CallContext {
   /** The limits that the node's listeners share. */
   readonly connections: ConnectionLimit;
   readonly unread: UnreadResponses;
+  readonly requests?: RequestMetrics | undefined;
   /** Accepts cluster administration calls from remote hosts while access control is off. */
   readonly allowRemoteAdmin: boolean;
   /** Lets a node join under the name in its node certificate, without `member add`. */

@@ -163,12 +163,16 @@ export function sendError(
   error: unknown,
 ): void {
   const isClientError = error instanceof HttpError || error instanceof InputError;
+  // Log the route pattern, not the URL, to keep client input out of the log.
+  const method = request.routeOptions.url ?? '';
   if (!isClientError && !isExpected(error)) {
-    // Log the route pattern, not the URL, to keep client input out of the log.
-    const method = request.routeOptions.url ?? '';
     options.context.log.error({ event: 'call_failed', method, err: error });
   }
   const { statusCode, headers, body } = options.errorResponse(error, request.raw);
+  if (statusCode < 500) {
+    const host = request.raw.socket.remoteAddress;
+    options.context.requests?.rejected({ method, code: String(statusCode), host, error });
+  }
   reply
     .code(statusCode)
     .headers({ ...COMMON_HEADERS, ...headers, ...closeHeader(request.raw) })

@@ -4,6 +4,7 @@ import { collectDefaultMetrics, Counter, Gauge, Registry } from 'prom-client';
 import { expiresSoon } from '../../model/grant-expiry.ts';
 import { type ErrorCode, REASON_BY_CODE } from '../../model/registry-error.ts';
 import type { DnsCounts } from '../handlers/dns-counts.ts';
+import type { RequestMetrics } from '../handlers/request-metrics.ts';
 import { isReady } from '../handlers/health.ts';
 import type { DurationHistogram, NodeMetrics } from '../../ports/node-metrics.ts';
 import type { NodeStatus } from '../../ports/registry-node.ts';
@@ -17,6 +18,7 @@ interface Sample {
   readonly metrics: NodeMetrics;
   readonly dns: DnsCounts | undefined;
   readonly xds: XdsCounters;
+  readonly requests: RequestMetrics['series'];
   /** The number of grants that expire soon. */
   readonly expiringGrants: number;
 }
@@ -211,7 +213,19 @@ const GAUGES: readonly Row[] = [
   ],
 ];
 
+const REQUEST_DURATIONS = {
+  name: 'rollcall_request_duration_seconds',
+  help: 'Duration of finished requests; for a stream or a blocking query, its whole life',
+  registers: [],
+};
+
 const COUNTERS: readonly Row[] = [
+  [
+    'requests_total',
+    'Finished requests, by API, method and status code',
+    ({ requests }) => requests.map(({ labels, durations }) => [labels, durations.count]),
+    ['api', 'method', 'code'],
+  ],
   [
     'leader_changes_total',
     'Leader changes seen by the node',
@@ -315,7 +329,7 @@ const labelled = (value: number | Labelled): Labelled =>
 
 /** Returns a function that renders the current metrics in the Prometheus text format. */
 export function createMetrics(
-  context: Pick<HandlerContext, 'node' | 'version' | 'dns' | 'xds' | 'clock'>,
+  context: Pick<HandlerContext, 'node' | 'version' | 'dns' | 'xds' | 'requests' | 'clock'>,
 ): () => Promise<string> {
   const { node, version, dns, xds = new XdsCounters(), clock } = context;
   const registry = new Registry();
@@ -324,6 +338,7 @@ export function createMetrics(
     metrics: node.metrics(),
     dns: dns?.read(),
     xds,
+    requests: context.requests?.series ?? [],
     expiringGrants: node.registry.grants.all().filter((one) => expiresSoon(one, clock.unixNow()))
       .length,
   });
@@ -356,8 +371,11 @@ export function createMetrics(
   }
   for (const [name, help, read] of DURATIONS) {
     const config = { name: `rollcall_${name}`, help, registers: [] };
-    registry.registerMetric(new DurationsMetric(config, () => read(sample)));
+    registry.registerMetric(
+      new DurationsMetric(config, () => [{ labels: {}, durations: read(sample) }]),
+    );
   }
+  registry.registerMetric(new DurationsMetric(REQUEST_DURATIONS, () => sample.requests));
   addMirrorMetrics(registry, { node, clock });
   const { clusterId, nodeId } = sample.status;
   const build = settings([
@@ -367,6 +385,14 @@ export function createMetrics(
     ['version', 'cluster', 'node'],
   ]);
   new Gauge(build).set({ version, cluster: clusterId, node: nodeId }, 1);
+  addProcessMetrics(registry);
+  return async () => {
+    sample = takeSample();
+    return registry.metrics();
+  };
+}
+
+function addProcessMetrics(registry: Registry): void {
   collectDefaultMetrics({
     register: registry,
     prefix: 'rollcall_',
@@ -381,8 +407,4 @@ export function createMetrics(
   for (const what of ['handles', 'requests', 'resources']) {
     registry.removeSingleMetric(`rollcall_nodejs_active_${what}_total`);
   }
-  return async () => {
-    sample = takeSample();
-    return registry.metrics();
-  };
 }

@@ -9,6 +9,8 @@ import {
   type FastifyRequest,
 } from 'fastify';
 import { authenticate, type HttpApiOptions, sendError, type Route, serve } from './call.ts';
+import type { ApiName } from '../handlers/request-metrics.ts';
+import { RequestTimer } from './request-timer.ts';
 import { hostError, type HostRules } from './hosts.ts';
 import { checkOrigin, CROSS_ORIGIN_HEADERS, type OriginRules } from './origins.ts';
 import { HttpError } from './status.ts';
@@ -20,6 +22,8 @@ const MAX_SEGMENT_BYTES = 8 * KIB;
 const METHODS = ['GET', 'HEAD', 'POST', 'PUT', 'DELETE', 'PATCH', 'OPTIONS'] as const;
 
 export interface RoutingOptions extends HttpApiOptions {
+  /** The label of its requests in the metrics. Default: they are not counted. */
+  readonly api?: ApiName;
   readonly origins: OriginRules;
   /** The Host allow-list. Default: every host is served. */
   readonly hosts?: HostRules | undefined;
@@ -93,9 +97,11 @@ export async function createRouting(options: RoutingOptions): Promise<RequestLis
       .then(serveFallback)
       .catch((error: unknown) => sendError(options, request, reply, error));
   });
-  mount(app, options);
+  const timer = new RequestTimer(options.context, options.api);
+  mount(app, options, timer);
   await app.ready();
   return (request, response) => {
+    timer.start(response);
     const error = hosts && hostError(request.headers, hosts, origins);
     if (error === undefined) return app.routing(request, response);
     const { statusCode, headers, body } = errorResponse(error, request);
@@ -105,19 +111,23 @@ export async function createRouting(options: RoutingOptions): Promise<RequestLis
 
 const NO_ROUTE = 'not_found: no such path: see /openapi.json';
 
-function mount(app: FastifyInstance, options: RoutingOptions): void {
+function mount(app: FastifyInstance, options: RoutingOptions, timer: RequestTimer): void {
   const { prefixes, routes, rootRoutes } = options;
   const methods = new Map<string, string[]>();
   const add = (url: string, route: Route, bareLists: boolean): void => {
     const hasHead = route.method === 'GET' && route.streams !== true;
     const allowed = hasHead ? ['GET', 'HEAD'] : [route.method];
     methods.set(url, [...(methods.get(url) ?? []), ...allowed]);
+    const label = `${route.method} ${route.path}`;
     app.route({
       url,
       method: route.method,
       exposeHeadRoute: hasHead,
       ...(route.bodyBytes === undefined ? {} : { bodyLimit: route.bodyBytes }),
-      onRequest: (request, reply, done) => checkBeforeBody(options, route, request, reply, done),
+      onRequest(request, reply, done) {
+        timer.label(reply.raw, label);
+        checkBeforeBody(options, route, request, reply, done);
+      },
       handler: (request, reply) => void serve(options, { route, bareLists }, request, reply),
     });
   };

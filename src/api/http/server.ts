@@ -40,6 +40,7 @@ export async function createHttpServer(options: HttpListenerOptions): Promise<Li
     ...prometheusRoutes(options),
   ];
   const onRequest = await createRouting({
+    api: 'http',
     context: options,
     origins: originRules(options.node, options.origins),
     hosts: options.hosts,

@@ -25,7 +25,7 @@ import {
   MessageError,
   MessageReader,
 } from './message-reader.ts';
-import { status } from './status.ts';
+import { type Status, status } from './status.ts';
 import { type BufferOwner, bufferLimitFailure, type RequestBuffers } from './unread-requests.ts';
 import type { WorkQueue } from './work-queue.ts';
 
@@ -58,6 +58,7 @@ export class BuiltinCall implements Call, StreamEvents, BufferOwner {
   onHalfClosed: () => void = noop;
   onCancel: () => void = noop;
   readonly #parts: CallParts;
+  readonly #startMs: number;
   readonly #reader: MessageReader;
   #hasSentHeaders = false;
   #isPaused = false;
@@ -78,6 +79,7 @@ export class BuiltinCall implements Call, StreamEvents, BufferOwner {
   constructor(parts: CallParts) {
     const { path, connection, limits } = parts;
     this.#parts = parts;
+    this.#startMs = parts.clock.now();
     this.path = path;
     this.connection = connection;
     this.#reader = new MessageReader(limits.messageIn, this);
@@ -147,13 +149,13 @@ export class BuiltinCall implements Call, StreamEvents, BufferOwner {
   finish(): void {
     if (this.hasEnded) return;
     this.sendHeaders();
-    this.#end();
+    this.#end(status.OK);
     this.#sendTrailers(OK_TRAILERS);
   }
 
   fail(failure: CallFailure): void {
     if (this.hasEnded) return;
-    this.#end();
+    this.#end(failure.code);
     const fields = failureFields(failure, this.#hasSentHeaders);
     if (this.#hasSentHeaders) this.#sendTrailers(fields);
     else this.#parts.stream.writeHeaders(fields, true);
@@ -203,7 +205,7 @@ export class BuiltinCall implements Call, StreamEvents, BufferOwner {
 
   onAbort(): void {
     if (this.hasEnded) return;
-    this.#end();
+    this.#end(status.CANCELLED);
     this.onCancel();
   }
 
@@ -357,7 +359,9 @@ export class BuiltinCall implements Call, StreamEvents, BufferOwner {
     this.onCancel();
   }
 
-  #end(): void {
+  #end(code: Status): void {
+    const { method, clock } = this.#parts;
+    method.onEnd?.(code, clock.now() - this.#startMs);
     this.hasEnded = true;
     // Free the request buffers now, because the stream may stay open until the client has read the
     // response.

@@ -1,6 +1,7 @@
 // The gRPC call interface for handlers, implemented by the built-in server and the grpc-js adapter.
 import type { Socket } from 'node:net';
 import type { CallFailure } from './response-headers.ts';
+import type { Status } from './status.ts';
 
 export interface Clock {
   /** Monotonic milliseconds. */
@@ -18,9 +19,13 @@ export interface CallLimits {
  * The handler of a method. With `requests: 'many'` it starts when the call opens. With `'one'` it
  * starts once the client has sent its only message and half-closed.
  */
-export type Method =
+export type Method = {
+  /** Called once for each call, however it ends. */
+  readonly onEnd?: (code: Status, durationMs: number) => void;
+} & (
   | { readonly requests: 'one'; readonly begin: (call: Call, request: Buffer) => void }
-  | { readonly requests: 'many'; readonly begin: (call: Call) => void };
+  | { readonly requests: 'many'; readonly begin: (call: Call) => void }
+);
 
 /** The connection of a call; one object for all of its calls. */
 export interface Connection {

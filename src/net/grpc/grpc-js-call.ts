@@ -6,7 +6,7 @@ import { UNREAD_GRACE_MS, UNREAD_RESPONSE_TIMEOUT_MS } from './deadline.ts';
 import type { GrpcJsConnection, OpenCall } from './grpc-js-connection.ts';
 import { decompressIfNeeded, ENCODING_HEADER } from './grpc-js-session.ts';
 import { MESSAGE_PREFIX_BYTES, MessageError } from './message-reader.ts';
-import { status } from './status.ts';
+import { type Status, status } from './status.ts';
 import type { WorkQueue } from './work-queue.ts';
 
 interface CallParts {
@@ -32,6 +32,7 @@ export class GrpcJsCall implements Call, OpenCall {
   onHalfClosed: () => void = noop;
   onCancel: () => void = noop;
   readonly #parts: CallParts;
+  readonly #startMs: number;
   #metadata: Metadata | undefined;
   /** The message of a single-request call, held until the client half-closes. */
   #request: Buffer | undefined;
@@ -45,6 +46,7 @@ export class GrpcJsCall implements Call, OpenCall {
 
   constructor(parts: CallParts) {
     this.#parts = parts;
+    this.#startMs = parts.clock.now();
     this.path = parts.path;
     this.connection = parts.connection;
   }
@@ -123,7 +125,7 @@ export class GrpcJsCall implements Call, OpenCall {
 
   fail({ code, details, fields = [] }: CallFailure): void {
     if (this.hasEnded) return;
-    this.#end();
+    this.#end(code);
     const { inner, clock } = this.#parts;
     this.abandonAtMs =
       this.deadlineMs === undefined
@@ -234,12 +236,14 @@ export class GrpcJsCall implements Call, OpenCall {
   /** grpc-js reports every end of a stream as a cancel, including the end after a status. */
   #onClosed(): void {
     const isCancel = !this.hasEnded;
-    this.#end();
+    this.#end(status.CANCELLED);
     this.connection.onCallClosed(this, isCancel);
     if (isCancel) afterTeardown(() => this.onCancel());
   }
 
-  #end(): void {
+  #end(code: Status): void {
+    const { method, clock } = this.#parts;
+    if (!this.hasEnded) method.onEnd?.(code, clock.now() - this.#startMs);
     this.hasEnded = true;
     this.#request = undefined;
     this.#deferred = undefined;

@@ -20,3 +20,7 @@ export const status = {
 } as const;
 
 export type Status = (typeof status)[keyof typeof status];
+
+const NAMES = Object.keys(status);
+
+export const statusName = (code: Status): string => NAMES[code] ?? 'UNKNOWN';

@@ -4,6 +4,7 @@ import { type ClientOptions, credentials, loadPackageDefinition } from '@grpc/gr
 import type { Client, ServiceError, ServiceClientConstructor } from '@grpc/grpc-js';
 import { pino } from 'pino';
 import type { Secrets } from '../../../../src/api/handlers/caller.ts';
+import type { RequestMetrics } from '../../../../src/api/handlers/request-metrics.ts';
 import { UnreadResponses } from '../../../../src/api/handlers/unread-responses.ts';
 import { ConnectionLimit } from '../../../../src/net/listener/connection-limit.ts';
 import { createGrpcServer, loadGrpcStack } from '../../../../src/api/grpc/server.ts';
@@ -35,6 +36,7 @@ export interface FixtureOptions {
   readonly limits?: Partial<Limits>;
   /** Cluster size; the listener belongs to n1. Default: 1. */
   readonly members?: number;
+  readonly requests?: RequestMetrics;
   readonly unread?: UnreadResponses;
   readonly tls?: NodeTls;
   readonly secrets?: Secrets;
@@ -81,6 +83,7 @@ export async function startFixture(options: FixtureOptions = {}): Promise<Server
   const connections = new ConnectionLimit(limits.connections, () => node.registry.grants.enabled);
   const listener = createGrpcServer({
     connections,
+    requests: options.requests,
     unread: options.unread ?? new UnreadResponses(systemClock),
     node,
     clock: options.clock ?? systemClock,

@@ -49,6 +49,7 @@ export async function startHttpFixture(
     limits: { ...defaultLimits, ...options.limits },
     connections: env.connections,
     ...(options.unread && { unread: options.unread }),
+    requests: options.requests,
     origins: options.origins ?? [],
     hosts: options.hosts,
     listen: listenAtHost,
