@@ -1,6 +1,7 @@
 // Tenant isolation: two tenants in separate namespaces each send 1000 random requests. On every
 // API, a tenant's responses are the same with or without the other tenant, except for revisions,
 // generations and tokens.
+import { setImmediate } from 'node:timers/promises';
 import { expect, test } from 'vitest';
 import { startConsulFixture } from './consul/consul-fixture.ts';
 import { newestLevel } from './grpc/server-fixture.ts';
@@ -48,6 +49,8 @@ async function runTenant(hasOther: boolean): Promise<Transcript> {
       : new Tenant(http, { own: 'default', other: 'one', token: two, seed: 2 });
   const calls: Exchange[] = [];
   for (let at = 0; at < CALLS; at++) {
+    // A heartbeat in the millisecond of its registration reads like none.
+    for (const startMs = Date.now(); Date.now() === startMs; ) await setImmediate();
     calls.push(await tenant.step());
     if (at % 5 === 0) calls.push(await tenant.readConsul(consul));
     await other?.step();
