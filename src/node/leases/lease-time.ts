@@ -39,6 +39,8 @@ export class LeaseTime {
 
   /** Records an idle sleep until `untilMs`, so that it is not mistaken for a pause. */
   sleepUntil(untilMs: number): void {
+    // The new sleep must not hide a pause that has ended and is not reported yet.
+    this.now();
     this.#sleepUntilMs = untilMs;
   }
 
