@@ -1,5 +1,6 @@
 // Schemas for list-valued settings: initial members, join addresses, IP ranges, CORS origins and
 // host names.
+import { isIP } from 'node:net';
 import { LABEL } from '../model/label.ts';
 import { z } from 'zod';
 import { type AddressRange, parseAddressRange } from '../lib/address-range.ts';
@@ -78,6 +79,19 @@ export function joinAddresses() {
     }
     return [...new Set(addresses)];
   });
+}
+
+/** IP addresses, each with an optional port. */
+export function dnsServers() {
+  const error = 'must be IP addresses with optional ports, as in 10.0.0.2,10.0.0.3:5353';
+  return commaList(error)
+    .transform((text): readonly string[] => text.split(',').map((part) => part.trim()))
+    .refine((servers) => servers.every(isDnsServer), { error });
+}
+
+function isDnsServer(text: string): boolean {
+  const { host = '', port = 0 } = parseAddress(text) ?? {};
+  return isIP(text) !== 0 || (isIP(host) !== 0 && port > 0);
 }
 
 /** IP address ranges, comma-separated or, in a file, as a list. */

@@ -2,11 +2,24 @@
 import { z } from 'zod';
 import { parseDuration } from '../model/values/duration.ts';
 import type { AddressRange } from '../lib/address-range.ts';
-import { addressRanges } from './address-lists.ts';
+import { addressRanges, dnsServers, domain } from './address-lists.ts';
 import { oneOf, withHelp } from './field-help.ts';
 import { flag } from './value-schemas.ts';
 
+export interface ConsulDnsSettings {
+  /** The main domain, then any alternative one. */
+  readonly domains: readonly string[];
+  /** Leaves out instances with a warning. */
+  readonly onlyPassing: boolean;
+  /** The DNS servers that resolve the host names of instances. */
+  readonly recursors: readonly string[];
+}
+
 export interface ConsulSettings {
+  /** The version of Consul that agent/self reports. */
+  readonly version: string;
+  /** What a KV read returns without an upstream: 404 or 501. */
+  readonly kvReads: 'empty' | 'fail';
   readonly datacenter: string;
   /** Reverse proxies whose X-Forwarded-For header is trusted. */
   readonly proxies: readonly AddressRange[];
@@ -25,10 +38,14 @@ export interface ConsulSettings {
 }
 
 /** The native DNS zone takes precedence over `consul.`, so it must not contain that zone's names. */
-export function hidesConsulZone(dnsZone: string, datacenterName: string): boolean {
-  const [top, second] = dnsZone.split('.').toReversed();
-  const reserved = [undefined, 'service', 'node', 'addr', 'dc', datacenterName];
-  return top === 'consul' && reserved.includes(second);
+export function hidesConsulZone(
+  dnsZone: string,
+  datacenterName: string,
+  consulDomain = 'consul',
+): boolean {
+  if (`.${consulDomain}`.endsWith(`.${dnsZone}`)) return true;
+  const reserved = ['service', 'node', 'addr', 'dc', datacenterName];
+  return reserved.some((label) => `.${dnsZone}`.endsWith(`.${label}.${consulDomain}`));
 }
 
 /** Consul treats datacenter names as case-insensitive. */
@@ -61,6 +78,8 @@ function upstreamUrl() {
     .refine((text) => /^https?:\/\/[^/?#@]+\/?$/i.test(text) && URL.canParse(text), { error })
     .transform((text) => new URL(text).origin);
 }
+
+const VERSION_ERROR = 'must be a version such as 1.22.0';
 
 export const consulFields = {
   consul_datacenter: withHelp(
@@ -98,6 +117,51 @@ export const consulFields = {
     'duration',
     'never, or 1m to 30d',
     'DeregisterCriticalServiceAfter for Consul checks that do not set it',
+  ),
+  consul_version: withHelp(
+    z
+      .string({ error: VERSION_ERROR })
+      .regex(/^\d+\.\d+\.\d+$/, { error: VERSION_ERROR })
+      .prefault('1.22.0'),
+    'VERSION',
+    'text',
+    'MAJOR.MINOR.PATCH',
+    'Consul version that agent/self reports, for clients that require a minimum version',
+  ),
+  consul_kv_reads: withHelp(
+    oneOf(['empty', 'fail']).prefault('empty'),
+    'MODE',
+    'word',
+    'empty, fail',
+    'result of Consul KV reads without --consul-upstream: empty (404) or fail (501)',
+  ),
+  consul_domain: withHelp(
+    domain().prefault('consul'),
+    'DOMAIN',
+    'text',
+    'a domain',
+    'domain of the Consul DNS zone',
+  ),
+  consul_alt_domain: withHelp(
+    domain().optional(),
+    'DOMAIN',
+    'text',
+    'a domain',
+    'second domain of the Consul DNS zone',
+  ),
+  consul_only_passing: withHelp(
+    flag().prefault(false),
+    'BOOL',
+    'flag',
+    'true, false',
+    'omit instances with a warning from the Consul DNS zone',
+  ),
+  consul_recursors: withHelp(
+    dnsServers().optional(),
+    'ADDRS',
+    'IP[:port],…',
+    'IP addresses',
+    'DNS servers that resolve CNAME targets of the Consul DNS zone; no other query is forwarded',
   ),
   consul_upstream: withHelp(
     upstreamUrl().optional(),

@@ -7,7 +7,7 @@ import { parseAddress } from './address.ts';
 import { type BackupSettings, backupSettingsOf } from './backup-settings.ts';
 import { ConfigError } from './config-error.ts';
 import { isRecord, parseFile } from './config-file.ts';
-import { type ConsulSettings, hidesConsulZone } from './consul-settings.ts';
+import { type ConsulDnsSettings, type ConsulSettings, hidesConsulZone } from './consul-settings.ts';
 import { type EffectiveSetting, effectiveSettings } from './effective-settings.ts';
 import { limitNames, type Limits } from './limits.ts';
 import type { InitialMember } from './address-lists.ts';
@@ -40,6 +40,7 @@ export interface NodeConfig {
   /** Undefined if the Consul-compatible API is disabled. */
   readonly listenConsul: Address | undefined;
   readonly consul: ConsulSettings;
+  readonly consulDns: ConsulDnsSettings;
   /** Undefined if the plaintext listener for health probes is disabled. */
   readonly listenProbes: Address | undefined;
   /** Allowed CORS origins, in addition to the members' own. */
@@ -287,6 +288,7 @@ function buildConfig(
     dnsWhenOutdated: parsed.dns_when_outdated,
     listenConsul: parsed.listen_consul === OFF ? undefined : listenAddress(parsed.listen_consul),
     consul: consulSettingsOf(parsed),
+    consulDns: consulDnsOf(parsed),
     listenProbes: parsed.listen_probes === OFF ? undefined : listenAddress(parsed.listen_probes),
     httpOrigins: parsed.http_origins,
     httpHosts: parsed.http_hosts,
@@ -327,14 +329,24 @@ function checkElectionTimeout(parsed: ParsedConfig, nameOf: (key: string) => str
 
 function checkDnsZone(parsed: ParsedConfig, nameOf: (key: string) => string): void {
   if (parsed.listen_dns === OFF || parsed.listen_consul === OFF) return;
-  if (!hidesConsulZone(parsed.dns_zone, parsed.consul_datacenter)) return;
+  const { domains } = consulDnsOf(parsed);
+  if (!domains.some((one) => hidesConsulZone(parsed.dns_zone, parsed.consul_datacenter, one)))
+    return;
   throw new ConfigError(
     `${nameOf('dns_zone')}: ${parsed.dns_zone} would hide names of the Consul zone, which ${nameOf('listen_consul')} enables: use another zone, such as cluster.local`,
   );
 }
 
+const consulDnsOf = (parsed: ParsedConfig): ConsulDnsSettings => ({
+  domains: [parsed.consul_domain].concat(parsed.consul_alt_domain ?? []),
+  onlyPassing: parsed.consul_only_passing,
+  recursors: parsed.consul_recursors ?? [],
+});
+
 const consulSettingsOf = (parsed: ParsedConfig): ConsulSettings => ({
   datacenter: parsed.consul_datacenter,
+  version: parsed.consul_version,
+  kvReads: parsed.consul_kv_reads,
   proxies: parsed.consul_proxies ?? [],
   agents: parsed.consul_agents,
   defaultCheck: parsed.consul_default_check,

@@ -170,10 +170,10 @@ const CATALOG_CHECK = objectSpec([
 export function readCatalogCheck(path: string, value: RawValue): CheckDefinition {
   const fields = new Fields(path, value, CATALOG_CHECK);
   const id = fields.text('CheckID') || fields.requiredText('Name', 'set CheckID or Name');
-  const serviceId = fields.requiredText('ServiceID', NODE_CHECKS);
+  const serviceId = fields.text('ServiceID');
   return {
     path,
-    id: unreservedId(fields.pathTo('CheckID'), id),
+    id: serviceId === '' && id === SERF_CHECK_ID ? id : unreservedId(fields.pathTo('CheckID'), id),
     name: fields.text('Name'),
     notes: fields.text('Notes'),
     serviceId,
@@ -183,5 +183,3 @@ export function readCatalogCheck(path: string, value: RawValue): CheckDefinition
     type: fields.text('Type'),
   };
 }
-
-export const NODE_CHECKS = 'node checks are not supported, so name the service of this check';

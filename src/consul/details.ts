@@ -29,6 +29,11 @@ export interface Details {
   readonly maintenance?: string | undefined;
   /** Present if the registration specified its node. Such a node has no implied `serfHealth`. */
   readonly node?: NodeDetails | undefined;
+  /** Set on a stored node that the mirror maintains. Any other write of the node clears it. */
+  readonly isMirrored?: boolean | undefined;
+  /** The names of the ports as they were registered, and the one that is the main port. */
+  readonly portNames?: readonly string[] | undefined;
+  readonly defaultPort?: string | undefined;
   /** By HealthCheck.name. */
   readonly checks?: Readonly<Record<string, CheckDetails>> | undefined;
 }
@@ -92,6 +97,9 @@ const isDetails = shape<Details>({
       Object.keys(value).length === 2,
   ),
   tagOverride: isFlag,
+  isMirrored: isFlag,
+  portNames: (value) => Array.isArray(value) && value.every(isText),
+  defaultPort: isText,
   maintenance: isText,
   node: shape<NodeDetails>({
     name: isText,

@@ -3,7 +3,9 @@
 import { isIP } from 'node:net';
 import { parseCopyId } from '../model/copy-id.ts';
 import { SUBSET_KEY } from '../model/mirror-status.ts';
+import { NODE_SERVICE } from '../model/stored-node.ts';
 import { decodeInstance, type InstanceRecord } from '../registry/index.ts';
+import { plainHost } from './check-probe.ts';
 import { type ConsulIdentity, identityOf, type TaggedAddresses, type TextMap } from './details.ts';
 import { checksOf } from './entry-checks.ts';
 import type {
@@ -16,34 +18,52 @@ import type {
   HealthEntry,
   Weights,
 } from './entry-types.ts';
-import { agentOfNode, nodeName, nodeUuid } from './names.ts';
+import { agentOfNode, nodeName, nodeUuid, serviceLabel } from './names.ts';
 
-/** Without `results`, each check is passing if the instance is healthy, and otherwise critical. */
+/**
+ * Without `results`, each check is passing if the instance is healthy, and otherwise critical.
+ * `stored` is the entry of the stored node that the instance is on.
+ */
 export function healthEntry(
   instance: EntryInstance,
   results: readonly EntryResult[] | undefined,
   datacenter: string,
+  stored?: HealthEntry,
 ): HealthEntry {
   const identity = identityOf(instance);
-  const node = nodeOf(instance, datacenter, identity);
-  const service = serviceOf(instance, identity);
-  const checks = checksOf({ instance, identity, node, service }, results);
+  const node = stored?.Node ?? nodeOf(instance, datacenter, identity);
+  const own = serviceOf(instance, identity);
+  // An empty Address makes clients connect to the node's, which must then be the instance's host.
+  const isElsewhere = stored && own.Address === '' && plainHost(node.Address) !== instance.host;
+  const service = isElsewhere ? { ...own, Address: instance.host } : own;
+  const checks = checksOf({ instance, identity, node, service }, results, stored?.Checks);
   return { Node: node, Service: service, Checks: checks };
 }
 
-export const recordEntry = (record: InstanceRecord, datacenter: string): HealthEntry =>
-  healthEntry(decodeInstance(record.encoded), record.health?.checks ?? [], datacenter);
+export const recordEntry = (
+  record: InstanceRecord,
+  datacenter: string,
+  stored?: HealthEntry,
+): HealthEntry =>
+  healthEntry(decodeInstance(record.encoded), record.health?.checks ?? [], datacenter, stored);
 
+/** Such an entry has a node and its checks. Its service is never listed. */
+export const isNodeEntry = ({ Service: service }: HealthEntry): boolean =>
+  service.Service === NODE_SERVICE;
+
+const storedNodes = new WeakSet<ConsulNode>();
 const NONE: TextMap = {};
 /** Marks a node that no registration has stated. */
 const IMPLIED_META: TextMap = {};
 
 /**
- * Instances can disagree about their node, and the first with the highest rank decides: a stated
- * node, then one that an IP address implies, then one that is only a host's name or that is named
- * after another address than its own.
+ * Instances can disagree about their node, and the first with the highest rank decides: a stored
+ * node, a stated one, one that an IP address implies, then one that is only a host's name or that is
+ * named after another address than its own.
  */
-export function nodeRank({ Node: name, Address: address, Meta: meta }: ConsulNode): number {
+export function nodeRank(node: ConsulNode): number {
+  const { Node: name, Address: address, Meta: meta } = node;
+  if (storedNodes.has(node)) return 3;
   if (meta === IMPLIED_META) return Number(address !== name);
   const agent = agentOfNode(name);
   return isIP(agent) === 0 || agent === address ? 2 : 0;
@@ -59,7 +79,7 @@ export function nodeOf(
   const node = identity?.details.node;
   const name = node?.name ?? nodeName(agent);
   const address = node?.address ?? impliedNodeAddress(agent, instance.host);
-  return {
+  const described = {
     ID: node?.id ?? nodeUuid(name),
     Node: name,
     Address: address,
@@ -70,6 +90,8 @@ export function nodeOf(
     CreateIndex: instance.generation + 1,
     ModifyIndex: instance.generation + 1,
   };
+  if (instance.serviceName === NODE_SERVICE) storedNodes.add(described);
+  return described;
 }
 
 export const impliedNodeAddress = (agent: string, host: string): string =>
@@ -118,6 +140,11 @@ export function serviceOf(
     identity === undefined || details.node !== undefined
       ? details.taggedAddresses
       : withOwnAddress(details.taggedAddresses, address, port);
+  const ports = details.portNames?.map((Name) => ({
+    Name,
+    Port: instance.ports.get(serviceLabel(Name)) ?? 0,
+    Default: Name === details.defaultPort,
+  }));
   const hasLocality = identity !== undefined && (region !== '' || zone !== '');
   return {
     ID: identity?.id ?? instance.instanceId,
@@ -127,6 +154,7 @@ export function serviceOf(
     ...(tagged === undefined ? {} : { TaggedAddresses: tagged }),
     Meta: identity === undefined ? nativeMeta(instance) : Object.fromEntries(instance.metadata),
     Port: port,
+    ...(ports && { Ports: ports }),
     Weights: weightsOf(instance, details.weights),
     EnableTagOverride: details.tagOverride ?? false,
     ...(hasLocality ? { Locality: { Region: region, Zone: zone } } : {}),
@@ -178,6 +206,7 @@ export function catalogEntry(entry: Pick<HealthEntry, 'Node' | 'Service'>): Cata
     ServiceWeights: service.Weights,
     ServiceMeta: service.Meta,
     ServicePort: service.Port,
+    ...(service.Ports && { ServicePorts: service.Ports }),
     ServiceEnableTagOverride: service.EnableTagOverride,
     ...(locality === undefined ? {} : { ServiceLocality: locality }),
     CreateIndex: service.CreateIndex,

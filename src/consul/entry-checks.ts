@@ -1,6 +1,7 @@
 // Presents an instance's health as Consul's checks. An instance that is out of rotation for any
 // reason has at least one critical check.
 import { AGENT_MAINTENANCE } from '../model/condition.ts';
+import { NODE_SERVICE } from '../model/stored-node.ts';
 import type { CheckStatus } from '../registry/index.ts';
 import { checkDetails, type ConsulIdentity } from './details.ts';
 import type {
@@ -14,6 +15,7 @@ import type {
 } from './entry-types.ts';
 import {
   defaultCheckName,
+  isClientAgent,
   NODE_MAINTENANCE_ID,
   plainCheckId,
   SERF_CHECK_ID,
@@ -63,22 +65,43 @@ export const nodeMaintenanceCheck = (reason: string): CheckFields => ({
   ofNode: true,
 });
 
+/** `ofStoredNode`: the checks of the stored node that the instance is on. */
 export function checksOf(
   subject: Subject,
   results: readonly EntryResult[] | undefined,
+  ofStoredNode?: readonly ConsulCheck[],
 ): readonly ConsulCheck[] {
   const { instance, identity, node, service } = subject;
-  const checks =
+  const isNode = instance.serviceName === NODE_SERVICE;
+  const isNodeCritical = ofStoredNode?.some(({ Status }) => Status === 'critical') === true;
+  const own =
     identity === undefined
       ? [nativeCheck(instance)]
-      : registeredChecks(instance, identity, results);
-  if (identity?.details.node === undefined) checks.push(SERF_CHECK);
-  return checks.toSorted(inConsulOrder).map((check) => consulCheck(check, node, service));
+      : registeredChecks(instance, identity, results, isNodeCritical);
+  const isOut = instance.maintenance || instance.lifecycle !== 'serving';
+  const reason = identity && maintenanceReason(instance, identity);
+  // Some load balancers route while any check passes, unless they see a check with this id.
+  if (reason !== undefined || (identity === undefined ? instance.maintenance : isOut)) {
+    own.push({
+      id: `${SERVICE_MAINTENANCE_PREFIX}${service.ID}`,
+      name: 'Service Maintenance Mode',
+      status: 'critical',
+      notes: (reason ?? statusText(instance)) || NO_REASON,
+      type: 'maintenance',
+    });
+  }
+  const checks = own.map((check) => consulCheck(check, node, isNode ? undefined : service));
+  const hasAgent = isNode ? isClientAgent(identity?.agent ?? '') : !identity?.details.node;
+  for (const check of ofStoredNode ?? (hasAgent ? [consulCheck(SERF_CHECK, node)] : [])) {
+    if (!checks.some((one) => one.CheckID === check.CheckID && one.ServiceID === ''))
+      checks.push(check);
+  }
+  return checks.toSorted(inConsulOrder);
 }
 
-const inConsulOrder = (a: CheckFields, b: CheckFields): number =>
-  Number(b.ofNode ?? false) - Number(a.ofNode ?? false) ||
-  (a.id.toLowerCase() < b.id.toLowerCase() ? -1 : 1);
+const inConsulOrder = (a: ConsulCheck, b: ConsulCheck): number =>
+  Number(b.ServiceID === '') - Number(a.ServiceID === '') ||
+  (a.CheckID.toLowerCase() < b.CheckID.toLowerCase() ? -1 : 1);
 
 /** `service` is not needed for a check of the node. */
 export function consulCheck(
@@ -117,6 +140,7 @@ function registeredChecks(
   instance: EntryInstance,
   identity: ConsulIdentity,
   results: readonly EntryResult[] | undefined,
+  isNodeCritical: boolean,
 ): CheckFields[] {
   const isHealthy = instance.status === 'healthy';
   const assumed = { status: isHealthy ? 'healthy' : 'unhealthy', output: '' } as const;
@@ -128,18 +152,11 @@ function registeredChecks(
   const flag = resultOf(AGENT_MAINTENANCE);
   if (flag !== undefined) checks.push(nodeMaintenanceCheck(flag.output));
   const reason = maintenanceReason(instance, identity);
-  if (reason !== undefined) {
-    checks.push({
-      id: `${SERVICE_MAINTENANCE_PREFIX}${identity.id}`,
-      name: 'Service Maintenance Mode',
-      status: 'critical',
-      notes: reason || NO_REASON,
-      type: 'maintenance',
-    });
-  }
   const isOverridden =
     instance.maintenance || (instance.lifecycle !== 'serving' && reason === undefined);
-  if (isOverridden || (!isHealthy && checks.every(({ status }) => status !== 'critical'))) {
+  const isExplained =
+    isNodeCritical || reason !== undefined || checks.some(({ status }) => status === 'critical');
+  if (isOverridden || (!isHealthy && !isExplained)) {
     checks.push({
       id: `_rollcall_status:${identity.id}`,
       name: 'Rollcall Status',

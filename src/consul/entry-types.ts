@@ -11,6 +11,7 @@ export interface EntryInstance
     | 'instanceId'
     | 'host'
     | 'port'
+    | 'ports'
     | 'metadata'
     | 'tags'
     | 'version'
@@ -52,6 +53,12 @@ export interface Weights {
   readonly Warning: number;
 }
 
+export interface NamedPort {
+  readonly Name: string;
+  readonly Port: number;
+  readonly Default: boolean;
+}
+
 export interface Locality {
   readonly Region: string;
   readonly Zone: string;
@@ -75,6 +82,7 @@ export interface AgentService {
   readonly TaggedAddresses?: TaggedAddresses;
   readonly Meta: TextMap;
   readonly Port: number;
+  readonly Ports?: readonly NamedPort[];
   readonly Weights: Weights;
   readonly EnableTagOverride: boolean;
   readonly Locality?: Locality;
@@ -121,6 +129,7 @@ export interface CatalogEntry extends Indexes {
   readonly ServiceWeights: Weights;
   readonly ServiceMeta: TextMap;
   readonly ServicePort: number;
+  readonly ServicePorts?: readonly NamedPort[];
   readonly ServiceEnableTagOverride: boolean;
   readonly ServiceLocality?: Locality;
 }

@@ -8,6 +8,7 @@ const SERVICE_FIELDS = new Map([
   ['instance_id', 'ID'],
   ['host', 'Address'],
   ['port', 'Port'],
+  ['ports', 'Ports'],
   ['metadata', 'Meta'],
   ['tags', 'Tags'],
   ['region', 'Locality.Region'],

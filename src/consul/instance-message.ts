@@ -13,6 +13,7 @@ export function instanceMessage(registration: Registration): InstanceDefinition 
     instance_id: instance.instanceId,
     host: instance.host,
     port: instance.port,
+    ...(instance.ports.size > 0 && { ports: Object.fromEntries(instance.ports) }),
     metadata: Object.fromEntries(instance.metadata),
     tags: [...instance.tags],
     region: instance.region,

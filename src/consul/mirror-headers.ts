@@ -5,3 +5,5 @@
 export const LISTENER_HEADER = 'x-rollcall-listener';
 /** On every request of the mirror. The API rejects such a request, so that no export is applied. */
 export const MIRROR_HEADER = 'x-rollcall-mirror';
+/** Consul's mark on a list from which permissions have removed items. */
+export const FILTERED_HEADER = 'x-consul-results-filtered-by-acls';

@@ -3,13 +3,13 @@
 import { createHash } from 'node:crypto';
 import { isIP, isIPv4, isIPv6 } from 'node:net';
 import { LABEL, MAX_LABEL_BYTES } from '../model/label.ts';
+import { SHARED_AGENT } from '../model/stored-node.ts';
 
 /** The `origin.source` of instances registered through the Consul-compatible API. */
 export const CONSUL_SOURCE = 'consul';
 /** The `origin.source` of the copies that the mirror makes of Consul's instances. */
 export const MIRROR_SOURCE = 'consul-mirror';
-/** The agent, and node name, of all clients under `--consul-agents one`. */
-export const SHARED_AGENT = 'shared-agent';
+export { SHARED_AGENT };
 
 const MAX_ID_BYTES = 128;
 const HASH_DIGITS = 12;
@@ -74,6 +74,10 @@ export function agentOfNode(node: string): string {
   const isPlain = name.length <= MAX_ID_BYTES && /^[a-z0-9._-]+$/.test(name) && isIP(name) === 0;
   return isPlain ? name : withHash(idCharacters(name).replaceAll(':', '-'), name, MAX_ID_BYTES);
 }
+
+/** Whether clients of the agent routes are this agent. Others are only named in catalog writes. */
+export const isClientAgent = (agent: string): boolean =>
+  agent === SHARED_AGENT || isIP(agent) !== 0;
 
 /** A stable UUID for a node name. */
 export const nodeUuid = (node: string): string =>

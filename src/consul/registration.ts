@@ -83,7 +83,6 @@ export interface Placement {
 }
 
 const unless = <T>(value: T, implied: T): T | undefined => (value === implied ? undefined : value);
-const NO_PORTS: ReadonlyMap<string, number> = new Map();
 
 /** Returns the registration without checks. */
 export function registrationOf(
@@ -91,21 +90,22 @@ export function registrationOf(
   { source, namespace, agent, address, node }: Placement,
   limits: Pick<MappingLimits, 'weight'>,
 ): Registration {
-  const { id, name, weights } = service;
+  const { id, name, weights, ports } = service;
+  const main = ports.find(({ Default }) => Default);
   const tags = [...new Set(service.tags)].filter((tag) => tag !== '');
   const body = {
     namespace,
     serviceName: serviceLabel(name),
     instanceId: instanceIdOf(id, agent),
     host: plainHost(service.address || address),
-    port: service.port,
+    port: main?.Port ?? service.port,
     metadata: service.meta,
     tags,
     version: '',
     region: service.locality?.Region ?? '',
     zone: service.locality?.Zone ?? '',
     weight: Math.min(weights.Passing * WEIGHT_SCALE, limits.weight),
-    ports: NO_PORTS,
+    ports: new Map(ports.map(({ Name, Port }) => [serviceLabel(Name), Port])),
     ttlMs: 0,
     deregisterAfterMs: 0,
     permanent: true,
@@ -122,6 +122,8 @@ export function registrationOf(
     taggedAddresses: service.taggedAddresses,
     tagOverride: unless(service.tagOverride, false),
     node: undefined,
+    portNames: main && ports.map(({ Name }) => Name),
+    defaultPort: main?.Name,
   };
   const state = { checks: [], lifecycle: 'serving', maintenance: undefined } as const;
   // Consul has accepted the original of a copy, so repeated tags must not get the copy rejected.

@@ -5,7 +5,6 @@ import type { CheckStatus } from '../registry/index.ts';
 import {
   type CheckDefinition,
   checkFields,
-  NODE_CHECKS,
   readAgentCheck,
   readCatalogCheck,
   readStatus,
@@ -35,7 +34,6 @@ export function readCheckRegistration(
   const fields = checkFields(path, body);
   const name = fields.requiredText('Name', 'name the check');
   const check = readAgentCheck(fields);
-  fields.requiredText('ServiceID', NODE_CHECKS);
   const id = check.id || unreservedId(fields.pathTo('Name'), name);
   return { check: { ...check, id }, namespace: readNamespace(fields) };
 }
@@ -93,10 +91,11 @@ export interface CatalogRegistration {
   readonly namespace: string;
   readonly node: NodeDefinition;
   readonly skipNodeUpdate: boolean;
-  /** The ID of `service`, or of the registered service that the checks belong to. */
+  /** The ID of `service`, or of the registered service that `checks` belong to, or ''. */
   readonly serviceId: string;
   readonly service: ServiceDefinition | undefined;
   readonly checks: readonly CheckDefinition[];
+  readonly nodeChecks: readonly CheckDefinition[];
 }
 
 const textMap = (map: ReadonlyMap<string, string>): TextMap | undefined =>
@@ -109,11 +108,10 @@ export function readCatalogRegistration(body: Body): CatalogRegistration {
   if (!skipNodeUpdate) fields.requiredText('Address', "set the node's address, or SkipNodeUpdate");
   const rawService = fields.value('Service');
   const service = rawService === undefined ? undefined : readCatalogService('Service', rawService);
-  const checks = lastOfEachId(readChecks(fields, readCatalogCheck));
-  const serviceId = service?.id ?? checks[0]?.serviceId;
-  if (serviceId === undefined) {
-    throw fields.error('Service', 'is missing: a node exists only while it has a service');
-  }
+  const all = lastOfEachId(readChecks(fields, readCatalogCheck));
+  const checks = all.filter((check) => check.serviceId !== '');
+  const nodeChecks = all.filter((check) => check.serviceId === '');
+  const serviceId = service?.id ?? checks[0]?.serviceId ?? '';
   const stray = checks.find((check) => check.serviceId !== serviceId);
   if (stray !== undefined) {
     const problem = 'names a second service: send one request for each service';
@@ -128,7 +126,7 @@ export function readCatalogRegistration(body: Body): CatalogRegistration {
   };
   const datacenter = fields.text('Datacenter');
   const namespace = readNamespace(fields) || (service?.namespace ?? '');
-  return { datacenter, namespace, node, skipNodeUpdate, serviceId, service, checks };
+  return { datacenter, namespace, node, skipNodeUpdate, serviceId, service, checks, nodeChecks };
 }
 
 export interface CatalogDeregistration {

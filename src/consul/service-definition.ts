@@ -7,8 +7,9 @@ import { isWildcard } from '../lib/address.ts';
 import { type CheckDefinition, checkFields, readAgentCheck } from './check-definition.ts';
 import { plainHost } from './check-probe.ts';
 import type { TaggedAddresses } from './details.ts';
-import type { Locality, Weights } from './entry-types.ts';
+import type { Locality, NamedPort, Weights } from './entry-types.ts';
 import { Fields, objectSpec, readText, shown } from './json-fields.ts';
+import { serviceLabel } from './names.ts';
 
 /** A service as the client defined it. */
 export interface ServiceDefinition {
@@ -19,6 +20,7 @@ export interface ServiceDefinition {
   /** '' for the node's address. */
   readonly address: string;
   readonly port: number;
+  readonly ports: readonly NamedPort[];
   readonly tags: readonly string[];
   readonly meta: ReadonlyMap<string, string>;
   readonly weights: Weights;
@@ -33,13 +35,13 @@ const UNSUPPORTED = {
   Proxy: MESH,
   Connect: MESH,
   SocketPath: 'Unix sockets are not supported: use Address and Port',
-  Ports: 'multiple ports are not supported: use Port, and register one service for each port',
   PeerName: 'cluster peering is not supported: remove this field',
 };
 const COMMON = [
   'ID',
   'Address',
   'Port',
+  'Ports',
   'Tags',
   'Meta',
   'Weights',
@@ -58,6 +60,7 @@ const CATALOG_SERVICE = objectSpec(
 const WEIGHTS = objectSpec(['Passing', 'Warning']);
 const LOCALITY = objectSpec(['Region', 'Zone']);
 const TAGGED_ADDRESS = objectSpec(['Address', 'Port']);
+const NAMED_PORT = objectSpec(['Name', 'Port', 'Default']);
 const MAX_UINT16 = 65_535;
 const MAX_NAME_LENGTH = 1024;
 const DEFAULT_WEIGHTS: Weights = { Passing: 1, Warning: 1 };
@@ -143,6 +146,7 @@ function readService(fields: ServiceFields, name: string, weights: Weights): Ser
     namespace: readNamespace(fields),
     address: checkedAddress(fields.pathTo('Address'), fields.text('Address')),
     port: fields.integer('Port', MAX_UINT16),
+    ports: readPorts(fields),
     tags: fields.list('Tags', readText),
     meta: readMeta(fields),
     weights,
@@ -150,6 +154,25 @@ function readService(fields: ServiceFields, name: string, weights: Weights): Ser
     tagOverride: fields.flag('EnableTagOverride'),
     locality: locality && { Region: locality.text('Region'), Zone: locality.text('Zone') },
   };
+}
+
+function readPorts(fields: ServiceFields): readonly NamedPort[] {
+  const ports = fields.list('Ports', (path, value) => {
+    const one = new Fields(path, value, NAMED_PORT);
+    const Name = one.requiredText('Name', 'name the port');
+    return { Name, Port: one.integer('Port', MAX_UINT16), Default: one.flag('Default') };
+  });
+  if (new Set(ports.map(({ Name }) => serviceLabel(Name))).size < ports.length) {
+    throw fields.error('Ports', 'two ports have the same name: rename one of them');
+  }
+  const [main, other] = ports.filter(({ Default }) => Default);
+  if (ports.length > 0 && (main === undefined || other !== undefined)) {
+    throw fields.error('Ports', 'set Default on exactly one port');
+  }
+  if (main !== undefined && ![0, main.Port].includes(fields.integer('Port', MAX_UINT16))) {
+    throw fields.error('Port', 'differs from the default in Ports: remove it');
+  }
+  return ports;
 }
 
 /** Also rejects a partition other than the default one. */

@@ -10,6 +10,7 @@ import {
 import { noTrafficReason } from '../model/no-traffic-reason.ts';
 import { DEFAULT_NAMESPACE } from '../model/label.ts';
 import { shellWord, printable } from '../lib/printable.ts';
+import { NODE_CHECK } from '../model/stored-node.ts';
 import {
   decodeEndpoint,
   recordCondition,
@@ -115,7 +116,12 @@ function causesOf(record: InstanceRecord, context: ExplainContext): readonly Cau
       remedy: `It gets traffic once it reports healthy, or after ${setHealthy}.`,
     });
   }
-  return [...causes, ...agentCauses(record, nowMs), ...checkCauses(record, nowMs)];
+  return [
+    ...causes,
+    ...agentCauses(record, nowMs),
+    ...nodeCauses(record),
+    ...checkCauses(record, nowMs),
+  ];
 }
 
 /** The printable reason, and the command that ends the maintenance. `record` must be draining. */
@@ -142,6 +148,13 @@ function agentCauses(record: InstanceRecord, nowMs: number): readonly Cause[] {
   const duration = durationText(nowMs - result.sinceMs);
   const why = `its agent ${agent} has been in maintenance for ${duration}${outputText(result)}`;
   return [{ why, remedy: "Traffic resumes when the agent's maintenance mode ends." }];
+}
+
+function nodeCauses(record: InstanceRecord): readonly Cause[] {
+  const result = resultOf(record, NODE_CHECK);
+  if (result?.status !== 'unhealthy') return [];
+  const why = `its Consul node is critical${outputText(result)}`;
+  return [{ why, remedy: 'Traffic resumes when the node is healthy.' }];
 }
 
 function checkCauses(record: InstanceRecord, nowMs: number): readonly Cause[] {

@@ -207,7 +207,7 @@ export class ActiveMirror {
       const write = this.#plan(entry);
       const withdraws = write !== undefined && isWithdrawal(write);
       // A withdrawal needs freshness too, or it would overtake the registration of a replacement.
-      const isHeld = this.#guard.isEngaged && table.isMissing(entry);
+      const isHeld = (this.#guard.isEngaged && table.isMissing(entry)) || table.mayBeHidden(entry);
       const isAllowed = isFresh && !isHeld && (!withdraws || table.isComplete);
       if (withdraws && isAllowed && ++updates > UPDATES_PER_ROUND) continue;
       table.dirty.delete(entry);

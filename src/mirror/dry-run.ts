@@ -1,7 +1,9 @@
 // Computes the writes of a mirror's first sync without making them.
+import { runBounded } from '../client/index.ts';
+import type { Instance } from '../schema/gen/rollcall/v1/Instance.ts';
 import { FreshnessCheckedWatch } from './freshness-checked-watch.ts';
 import type { MirrorOptions } from './options.ts';
-import { serviceOf } from './record-body.ts';
+import { serviceOf, toInstance } from './record-body.ts';
 import { RecordTable, type Write } from './record-table.ts';
 import { RemovalGuard } from './removal-guard.ts';
 import { SourceError, type SourceSink } from './source.ts';
@@ -16,14 +18,19 @@ interface PlannedChange {
 
 export interface Plan {
   readonly changes: readonly PlannedChange[];
-  /** Why records would be skipped. The local cluster's limits and permissions are not checked. */
+  /** Why records would be skipped. */
   readonly skipped: readonly string[];
 }
 
 const ignore = (): void => undefined;
 
-/** Rejects if either side is unavailable. */
-export async function planSync(options: MirrorOptions): Promise<Plan> {
+const CONCURRENT_VALIDATIONS = 32;
+
+/** Resolves with the reason if the local cluster would reject the instance. */
+export type Validate = (instance: Instance) => Promise<string | undefined>;
+
+/** Rejects if either side is unavailable. Without `validate`, the cluster's limits are not checked. */
+export async function planSync(options: MirrorOptions, validate?: Validate): Promise<Plan> {
   const table = new RecordTable(options, {
     onDirty: ignore,
     onWithdrawn: ignore,
@@ -67,8 +74,17 @@ export async function planSync(options: MirrorOptions): Promise<Plan> {
   const guard = new RemovalGuard('the source');
   if (options.guardsRemovals === true) guard.update(...table.countMissing());
   const entries = [...table.entries()].filter(
-    (entry) => !guard.isEngaged || !table.isMissing(entry),
+    (entry) => (!guard.isEngaged || !table.isMissing(entry)) && !table.mayBeHidden(entry),
   );
+  if (validate !== undefined) {
+    const error = await runBounded(entries, CONCURRENT_VALIDATIONS, async (entry) => {
+      const write = table.plan(entry);
+      const instance = write?.kind === 'register' && toInstance(options.name, write);
+      const problem = instance && (await validate(instance));
+      if (problem) table.skip(entry, problem);
+    });
+    if (error !== undefined) throw error;
+  }
   const writes = entries.flatMap((entry) => table.plan(entry) ?? []);
   const skipped = [...table.problems(), ...(options.source.skipped?.values() ?? [])];
   if (guard.isEngaged) skipped.push(guard.problem);

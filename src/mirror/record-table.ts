@@ -60,7 +60,7 @@ export interface TableOptions {
   readonly origin?: string;
   /** Default: MAX_RECORDS. */
   readonly maxRecords?: number;
-  readonly source?: Pick<MirrorSource, 'selects'>;
+  readonly source?: Pick<MirrorSource, 'selects' | 'mayHide'>;
 }
 
 export interface TableListener {
@@ -122,6 +122,12 @@ export class RecordTable {
     const actual = ownRecord(entry);
     if (entry.desired !== undefined || entry.isRemoved || actual === undefined) return false;
     return this.#options.source.selects?.(entry.namespace, serviceOf(actual.body)) ?? true;
+  }
+
+  /** True if a missing record may still exist in the source. */
+  mayBeHidden(entry: Entry): boolean {
+    const actual = this.isMissing(entry) ? ownRecord(entry) : undefined;
+    return actual !== undefined && this.#options.source.mayHide?.(serviceOf(actual.body)) === true;
   }
 
   /** The arguments of `RemovalGuard.update`. Visits every entry. */

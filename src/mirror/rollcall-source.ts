@@ -1,5 +1,6 @@
 // Another Rollcall cluster as the source of a mirror.
 import { TOKEN_REMEDY } from '../model/error-catalogue.ts';
+import { NODE_SERVICE } from '../model/stored-node.ts';
 import { WatchReducer } from '../model/watch-reducer.ts';
 import { ClientError, type InstancesInUse, type RegistryClient } from '../client/index.ts';
 import { recordLimitSpecs } from '../model/instance/record-limits.ts';
@@ -145,7 +146,7 @@ export class RollcallSource implements MirrorSource {
   }
 
   #isExported({ namespace, service_name: service, metadata }: Instance__Output): boolean {
-    if (Object.hasOwn(metadata, DATACENTER_KEY)) return false;
+    if (Object.hasOwn(metadata, DATACENTER_KEY) || service === NODE_SERVICE) return false;
     if (namespace === DEFAULT_NAMESPACE && service === MIRROR_SERVICE) return false;
     const { only } = this.#options;
     for (const pattern of this.#unmatched) {

@@ -75,6 +75,8 @@ export interface MirrorSource {
   forgetLocal?(): void;
   /** False for a local service that `--only` excludes. Its removal is never held back. */
   selects?(namespace: string, service: string): boolean;
+  /** True if the source has reported that permissions may hide instances of this local service. */
+  mayHide?(service: string): boolean;
   /** No removal in the source waits for `inUse`, so local drains are not awaited. */
   readonly hasNoDrains?: boolean;
   /** Why the source itself leaves out instances, by any key. */
@@ -83,7 +85,7 @@ export interface MirrorSource {
   readonly actionable?: ReadonlySet<string>;
   /** The first writes to the source are still in flight, so the mirror is `syncing`. */
   readonly isStarting?: boolean;
-  /** One of `skipped`: a write that the source denies, so the mirror is `lagging`. Else ''. */
+  /** One of `skipped`: something that the source denies, so the mirror is `lagging`. Else ''. */
   readonly denial?: string;
 }
 

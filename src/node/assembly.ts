@@ -14,7 +14,7 @@ import { LastHour } from './history/last-hour.ts';
 import { HeartbeatRouter } from './leases/heartbeat-router.ts';
 import { Leases } from './leases/lease-table.ts';
 import { AddressAllocator } from './requests/allocations.ts';
-import { DefinitionFollowUps } from './requests/definition-follow-ups.ts';
+import { definitionWork, FollowUps, storedNodeWork } from './requests/follow-ups.ts';
 import { Applier, appliedPointOf } from './state/applier.ts';
 import { IdleSleep } from './loop/idle-sleep.ts';
 import { LeadershipTracker } from './loop/leadership-tracker.ts';
@@ -181,7 +181,8 @@ function withServices(base: ReturnType<typeof withConsensus>, { autopilot }: Ass
     barrier: new Barrier({ ...base, holders, hub, pendingWatchers, labels }),
     checks: new Checks(base),
     allocations: new AddressAllocator(base),
-    followUps: new DefinitionFollowUps(base),
+    followUps: new FollowUps(base, definitionWork(base)),
+    nodeFollowUps: new FollowUps(base, storedNodeWork(base)),
     reachability: new Reachability(base),
     readmission: new Readmission(base),
     autopilot: autopilot?.(base),
@@ -270,6 +271,7 @@ function componentOrder(node: ReturnType<typeof withRequests>): readonly Compone
     node.autopilot ?? {},
     node.allocations,
     node.followUps,
+    node.nodeFollowUps,
     node.streams,
     node.freshness,
     node.health,

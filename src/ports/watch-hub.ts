@@ -5,10 +5,11 @@ import type { Owner } from '../lib/fair-limit.ts';
 import type { Revision } from '../lib/ids.ts';
 import type { RegistryError } from '../model/registry-error.ts';
 import type {
-  RevisionChanges,
+  Change as InstanceChange,
   InstanceRecord,
   PinnedRevision,
   PinScope,
+  RevisionChanges,
   Selector,
   View,
 } from '../registry/index.ts';
@@ -125,7 +126,7 @@ export type ServiceScope = Omit<PinScope, 'instanceId'>;
  */
 export interface Subscriber {
   /** An instance in the scope was added, changed, removed or moved to another service. */
-  changed(record: InstanceRecord): void;
+  changed(record: InstanceRecord, change: InstanceChange): void;
   /** A snapshot replaced the registry, so anything may have changed. */
   reset(): void;
 }

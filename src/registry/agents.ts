@@ -3,11 +3,15 @@
 // including instances that register later.
 import { AGENT_MAINTENANCE } from '../model/condition.ts';
 import { findFlag, storeFlag } from './agent-flags.ts';
+import { instancesOfAgent } from './catalog.ts';
+import { agentOf } from './codec/origin-codec.ts';
 import { agentKey, parseKey } from './codec/record-codec.ts';
-import type { ApplyResult, SetAgentMaintenance } from './command.ts';
+import { STORED_NODES_LEVEL } from './command-level.ts';
+import type { ApplyResult, FollowNode, SetAgentMaintenance } from './command.ts';
 import { type HealthChanges, withChecks } from './health.ts';
 import type { RegistryState } from './registry-state.ts';
-import { cursorFrom, lastItem } from './sorted-list.ts';
+import { lastItem } from './sorted-list.ts';
+import { findNode, nextFollowUp, nodeResultOf } from './stored-nodes.ts';
 import type { CheckState, Health, InstanceRecord } from './types.ts';
 
 /** The number of instances that one command changes. Changing it requires a new command level. */
@@ -32,12 +36,26 @@ export interface AgentTable {
   maintenanceOf(namespace: string, agent: string): string | undefined;
   /** The agents in maintenance mode in key order, optionally only those after the given one. */
   inMaintenance(afterNamespace?: string, afterAgent?: string): Iterable<AgentInMaintenance>;
+  /** The agent's stored node (stored-nodes.ts). */
+  node(namespace: string, agent: string): InstanceRecord | undefined;
+  /** The stored node that the instance is on. */
+  nodeOf(record: InstanceRecord): InstanceRecord | undefined;
+  /** Whether some instances may not reflect their stored node yet. */
+  needsFollowUp(): boolean;
+  nextFollowUp(): FollowNode | undefined;
 }
 
 export const agentTable = (state: RegistryState): AgentTable => ({
   names: (namespace) => state.catalog.namespaces.get(namespace)?.agents.keys() ?? [],
-  instances: (namespace, agent, afterId) => instancesOf(state, namespace, agent, afterId),
+  instances: (namespace, agent, afterId) =>
+    instancesOfAgent(state.catalog, namespace, agent, afterId),
   maintenanceOf: (namespace, agent) => reasonOf(state, namespace, agent),
+  node: (namespace, agent) => findNode(state, { namespace, agent }),
+  nodeOf: (record) =>
+    nodeResultOf(record) &&
+    findNode(state, { namespace: record.namespace, agent: agentOf(record) }),
+  needsFollowUp: () => state.level >= STORED_NODES_LEVEL && state.pendingNodes.size > 0,
+  nextFollowUp: () => nextFollowUp(state),
   *inMaintenance(afterNamespace = '', afterAgent = '') {
     const after = agentKey(afterNamespace, afterAgent);
     for (const key of [...state.agentMaintenance.keys()].filter((one) => one > after).toSorted()) {
@@ -51,18 +69,6 @@ export const agentTable = (state: RegistryState): AgentTable => ({
 
 const reasonOf = (state: RegistryState, namespace: string, agent: string): string | undefined =>
   findFlag(state, agentKey(namespace, agent))?.reason;
-
-function* instancesOf(
-  { catalog }: RegistryState,
-  namespace: string,
-  agent: string,
-  afterId?: string,
-): Generator<InstanceRecord> {
-  const list = catalog.namespaces.get(namespace)?.agents.get(agent);
-  if (list === undefined) return;
-  const next = cursorFrom(list, afterId, true);
-  for (let entry = next(); entry !== undefined; entry = next()) yield entry.record;
-}
 
 /** The check that an instance of this agent gets, if the agent is in maintenance mode. */
 export function agentMaintenanceCheck(
@@ -89,7 +95,7 @@ function outdatedInstances(
 ): readonly InstanceRecord[] {
   const reason = reasonOf(state, namespace, agent);
   const records: InstanceRecord[] = [];
-  for (const record of instancesOf(state, namespace, agent)) {
+  for (const record of instancesOfAgent(state.catalog, namespace, agent)) {
     if (isOutdated(record, reason) && records.push(record) === AGENT_BATCH) break;
   }
   return records;

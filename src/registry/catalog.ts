@@ -344,3 +344,16 @@ export function* entriesOf(
     for (let entry = next(); entry !== undefined; entry = next()) yield entry;
   }
 }
+
+/** Yields the instances of an agent in id order, optionally only those after `afterId`. */
+export function* instancesOfAgent(
+  catalog: Catalog,
+  namespace: string,
+  agent: string,
+  afterId?: string,
+): Generator<InstanceRecord> {
+  const list = catalog.namespaces.get(namespace)?.agents.get(agent);
+  if (list === undefined) return;
+  const next = cursorFrom(list, afterId, true);
+  for (let entry = next(); entry !== undefined; entry = next()) yield entry.record;
+}

@@ -3,6 +3,7 @@
 // member supports the new level. The level never decreases. See "Command levels" in
 // docs/reference/compatibility.md.
 import { UnknownFormatError } from '../lib/unknown-format.ts';
+import { NODE_SERVICE, STORED_NODES_LEVEL } from '../model/stored-node.ts';
 import type { RegisterItem } from './command.ts';
 import type { InstanceBody } from './types.ts';
 import { camelCase } from '../lib/camel-case.ts';
@@ -12,7 +13,7 @@ import { levelOfCheck } from '../model/instance/stored-check.ts';
 /** The level of a new cluster, and of versions that predate levels. */
 export const FIRST_LEVEL = 1;
 /** The highest level that this version supports. */
-export const NEWEST_LEVEL = 17;
+export const NEWEST_LEVEL = 18;
 /** From this level on, commands carry the client's address and changes are journaled. */
 export const JOURNAL_LEVEL = 5;
 
@@ -58,6 +59,8 @@ export const FOLLOW_UP_LEVEL = 16;
 /** From this level on, a service definition can have a call policy. */
 export const CALL_POLICY_LEVEL = 17;
 
+export { STORED_NODES_LEVEL };
+
 /** From this level on, grants exist and a command carries the grant that requested it. */
 export const GRANTS_LEVEL = 6;
 
@@ -67,6 +70,7 @@ export function summarizeBody(body: InstanceBody): Pick<RegisterItem, 'checks' |
   const names = checks.length === 0 ? {} : { checks: checks.map(({ name }) => name) };
   const hasLongTimeout = checks.some(({ timeoutMs, intervalMs }) => timeoutMs > intervalMs);
   let level = hasLongTimeout ? REPORTED_CHECKS_LEVEL : 0;
+  if (body.serviceName === NODE_SERVICE && body.origin?.agent) level = STORED_NODES_LEVEL;
   for (const field of NEWER_FIELDS) if (body[field.key]) level = Math.max(level, field.level);
   for (const check of checks) level = Math.max(level, levelOfCheck(check));
   return level === 0 ? names : { level, ...names };

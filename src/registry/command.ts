@@ -113,6 +113,14 @@ export interface ReportCheck {
   readonly check: string;
   readonly status: CheckStatus;
   readonly output: string;
+  /** Stores the output even if the status is unchanged. Since level 18. */
+  readonly updatesOutput?: true;
+}
+/** Continues to bring an agent's instances in step with its stored node. Since level 18. */
+export interface FollowNode {
+  readonly kind: 'followNode';
+  readonly namespace: string;
+  readonly agent: string;
 }
 /**
  * Sets an agent's maintenance flag, and updates up to AGENT_BATCH (agents.ts) of its instances.
@@ -262,6 +270,7 @@ export type CommandBody =
   | SetStatus
   | ReportCheck
   | SetAgentMaintenance
+  | FollowNode
   | Expire
   | RecordChecks
   | MarkMissedTtl

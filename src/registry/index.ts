@@ -20,6 +20,7 @@ export {
   NEWEST_LEVEL,
   JOURNAL_LEVEL,
   requireKnownLevel,
+  STORED_NODES_LEVEL,
 } from './command-level.ts';
 export {
   commandBodyCodec,

@@ -1,6 +1,8 @@
 // Computes an instance's health after a registration, which decides the check results that it
 // keeps. These functions do not modify the state.
+import { NODE_SERVICE } from '../model/stored-node.ts';
 import { agentMaintenanceCheck } from './agents.ts';
+import { findService } from './catalog.ts';
 import { sameBytes } from './codec/body-scan.ts';
 import { decodeChecks, type EncodedCheck } from './codec/instance-codec.ts';
 import { agentOf } from './codec/origin-codec.ts';
@@ -8,6 +10,7 @@ import { REPORTED_CHECKS_LEVEL } from './command-level.ts';
 import type { RegisterItem } from './command.ts';
 import { restartRemovalTimer, withChecks } from './health.ts';
 import type { RegistryState } from './registry-state.ts';
+import { findNode, nodeCheck } from './stored-nodes.ts';
 import type { CheckState, Health, HealthCheck, InstanceRecord, RecordedResult } from './types.ts';
 
 /** A registration counts as a heartbeat, and restarts the removal timers. */
@@ -19,8 +22,10 @@ export function healthOfRegistration(
 ): Health | undefined {
   if (item.checks === undefined && item.level === undefined) return undefined;
   const checks = checkStates(state.level, before, item, unixTimeMs);
-  if (state.agentMaintenance.size > 0) {
+  if (state.agentMaintenance.size > 0 || findService(state.catalog, item.namespace, NODE_SERVICE)) {
     const agent = agentOf({ ttlMs: item.ttlMs, encoded: item.body, bodyLength: item.body.length });
+    const node = findNode(state, { namespace: item.namespace, agent });
+    if (node && item.serviceName !== NODE_SERVICE) checks.push(nodeCheck(node, unixTimeMs));
     const flag = agentMaintenanceCheck(state, item.namespace, agent, unixTimeMs);
     if (flag !== undefined) checks.push(flag);
   }

@@ -24,6 +24,7 @@ import {
 import { emptyTracker, hashLoadedRecord } from './record-tracker.ts';
 import { allocateRecord } from './record-memory.ts';
 import { currentHash, type RegistryState } from './registry-state.ts';
+import { noteLoadedRecord } from './stored-nodes.ts';
 import type { RegistryMeta, StoredRecord } from './types.ts';
 import { addressesLoader, emptyAddresses } from './virtual-addresses.ts';
 
@@ -43,6 +44,7 @@ export function emptyState(): RegistryState {
     overrides: emptyOverrides(),
     agentMaintenance: new Map(),
     agentSweepMs: 0,
+    pendingNodes: new Set(),
     addresses: emptyAddresses(),
     grants: emptyGrants(),
     definitions: emptyDefinitions(),
@@ -143,6 +145,7 @@ function loadInstanceRecord(
   const { hashA, hashB } = hashLoadedRecord(state.tracker, rawKey, stored);
   const entry = { record, hashA, hashB };
   const service = addInstance(state.catalog, entry);
+  noteLoadedRecord(state, record);
   if (service.revision < record.revision) service.revision = record.revision;
   return entry;
 }

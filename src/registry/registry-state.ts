@@ -50,6 +50,8 @@ export interface RegistryState {
   agentMaintenance: Map<string, RecordHash & StoredAgentFlag>;
   /** No flag needs a sweep before this registry time. A cache that is not replicated. */
   agentSweepMs: number;
+  /** The agents whose instances may lag behind their stored node. A hint that is not replicated. */
+  pendingNodes: Set<string>;
   addresses: VirtualAddresses;
   grants: Grants;
   definitions: Definitions;

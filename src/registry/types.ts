@@ -50,7 +50,7 @@ interface CheckRemoval {
 export interface Health {
   /** Set if the instance has missed its TTL: the registry time at which it will be removed. */
   readonly removeAtMs: number | undefined;
-  /** One per registered check, in registration order, then AGENT_MAINTENANCE (agents.ts). */
+  /** One per registered check, in registration order, then NODE_CHECK and AGENT_MAINTENANCE. */
   readonly checks: readonly CheckState[];
   /**
    * Registry time from which failing checks count towards removal; undefined if none is failing.
@@ -123,7 +123,7 @@ export interface RevisionChanges {
   readonly revision: Revision;
   readonly changes: readonly Change[];
   /**
-   * Set if the group includes changes made by service definitions, such as to copies. Such a group
+   * Set if the group includes changes made by service definitions or stored nodes. Such a group
    * can be larger than any request.
    */
   readonly isDerived?: true;

@@ -97,6 +97,7 @@ export const LISTENERS = {
           zone: config.dnsZone,
           failsWhenOutdated: config.dnsWhenOutdated === 'fail',
           consulDatacenter: config.listenConsul && config.consul.datacenter,
+          consulDns: config.consulDns,
           connections: context.dnsConnections,
           counters: context.dnsCounters,
           startThread: (data) => startThread('dns-thread.js', data),

@@ -118,7 +118,12 @@ test('--remove deletes only the records of the stopped mirror, on both sides', a
   );
   expect((await runAt(site.address, `${line} --remove`)).out).toBe(`removed ${counts}`);
   expect(consul.summary).toBe('db-1@rollcall-1 passing, web-1@node-a passing');
-  expect((await site.client.listInstances({})).instances).toMatchObject([{ instance_id: 'p' }]);
+  expect((await site.client.listInstances({})).instances).toMatchObject([
+    { instance_id: 'p' },
+    ...['node-a', 'rollcall-1', 'server'].map((node) => ({
+      instance_id: `rollcall-consul-node:${node}`,
+    })),
+  ]);
 });
 
 test("Rollcall's own Consul listener is rejected as the source", async () => {
@@ -129,4 +134,31 @@ test("Rollcall's own Consul listener is rejected as the source", async () => {
       err: expect.stringContaining('is a Rollcall node, not Consul'),
     });
   }
+});
+
+test('the dry run finds what the cluster would reject, and what becomes of each node', async () => {
+  using consul = await ConsulStandIn.start();
+  await using api = await startWriteFixture();
+  consul.agents = ['node-a', 'twin-1', 'twin-2'];
+  consul.queries = [{ Name: 'q' }];
+  consul.put(
+    agentEntry('tags-1', 'passing', { Tags: Array.from({ length: 5000 }, (_, n) => `t${n}`) }),
+    agentEntry('shop-1', 'passing', { Address: 'https://shop.example.test/' }),
+    agentEntry('db-1', 'passing', { Address: 'db.example.test' }),
+    ...['twin-1', 'twin-2'].map((Node) => ({ ...agentEntry('web-1'), Node, Address: '127.0.0.3' })),
+  );
+  const { revision } = api.env.node.registry;
+  const { out } = await runAt(api.env.address, `mirror consul ${consul.url} --dry-run`);
+  expect(out).not.toMatch(/^add .*(?:tags|shop)-1/m);
+  for (const line of [
+    /^rejected: tags-1:node-a: not copied: tags/m,
+    /^rejected: shop-1:node-a: not copied: host/m,
+    /^host-name: db at db.example.test: .*--consul-recursors/m,
+    /^node: twin-1: .*shares its address/m,
+    /^add +node-a +127.0.0.9$/m,
+    /^add +server +-$/m,
+    /^prepared-queries: .*empty after --remove/m,
+  ])
+    expect(out).toMatch(line);
+  expect(api.env.node.registry.revision).toBe(revision);
 });

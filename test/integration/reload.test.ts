@@ -6,8 +6,10 @@ import { assert } from '../../src/lib/assert.ts';
 import { logIndex } from '../../src/lib/ids.ts';
 import { DEFAULT_VIRTUAL_RANGE } from '../../src/lib/ipv4.ts';
 import { type Random, seededRandom } from '../../src/lib/random.ts';
+import { NODE_SERVICE, nodeRecordId } from '../../src/model/stored-node.ts';
 import { decodeChunk, encodeChunk } from '../../src/ports/snapshot-stream.ts';
 import { PERMISSIONS } from '../../src/registry/access/access-rule.ts';
+import type { FollowNode } from '../../src/registry/command.ts';
 import {
   type Command,
   type CommandBody,
@@ -32,7 +34,13 @@ import { drawInstanceBody } from '../support/field-draws.ts';
 import { declarationsIn, drawDeclared, type DrawRules, pick } from '../support/type-draws.ts';
 import { unusualText } from '../support/unusual-text.ts';
 import { bootstrapGrant } from '../unit/registry/access-fixture.ts';
-import { commandOf, itemOf } from '../unit/registry/fixtures.ts';
+import {
+  commandOf,
+  itemOf,
+  NONE,
+  registerBatch,
+  reportedCheck,
+} from '../unit/registry/fixtures.ts';
 
 const declarations = new Map([...declarationsIn('src/model'), ...declarationsIn('src/registry')]);
 
@@ -89,8 +97,26 @@ function rulesFor(random: Random, registry: Registry): DrawRules {
   return rules;
 }
 
-function drawBody(rules: DrawRules): CommandBody {
+/** An instance and then its stored node in one revision, which leaves work for a follow-up entry. */
+function nodeBatch({ namespace, agent }: FollowNode, { revision }: Registry): CommandBody {
+  const owned = { namespace, ttlMs: 0, origin: { source: 's', agent, details: String(revision) } };
+  return registerBatch(
+    { ...owned, instanceId: agent, checks: [reportedCheck(agent)] },
+    {
+      ...owned,
+      serviceName: NODE_SERVICE,
+      instanceId: nodeRecordId(agent),
+    },
+  );
+}
+
+function drawBody(rules: DrawRules, registry: Registry): CommandBody {
   const body = drawDeclared(rules, 'CommandBody') as CommandBody;
+  if (body.kind === 'followNode')
+    return registry.agents.nextFollowUp() ?? nodeBatch(body, registry);
+  // Few drawn reports would name an existing check. This is the one that `nodeBatch` registers.
+  if (body.kind === 'reportCheck' && body.updatesOutput)
+    return { ...body, check: body.instanceId, generation: NONE };
   if (body.kind === 'putDefinition') return { ...body, ifVersion: 0 };
   if ('withCallPolicy' in body) return { ...body, ifVersion: 1 };
   return 'keepsFlag' in body ? { ...body, reason: undefined } : body;
@@ -151,7 +177,11 @@ test.for([1, 2, 3, 4])('a reloaded registry equals one that never was, seed %i',
   const hasWritten = new Map<string, boolean>();
   for (let step = 1; step <= STEPS; step++) {
     const header = drawDeclared(rules, 'CommandHeader') as CommandHeader;
-    const command = commandOf(drawBody(rules), { ...header, grant, registryTimeMs: step * 60_000 });
+    const command = commandOf(drawBody(rules, reference), {
+      ...header,
+      grant,
+      registryTimeMs: step * 60_000,
+    });
     const [expected, logged] = [wellFormed(command), throughLeaderAndLog(command)];
     expect(wellFormed(logged)).toEqual(expected);
     expect(replica.apply(logged).result).toEqual(reference.apply(expected).result);

@@ -5,11 +5,12 @@ import { isDeepStrictEqual } from 'node:util';
 import { identityOf } from '../../consul/details.ts';
 import { nodeOf } from '../../consul/entries.ts';
 import type { ConsulNode } from '../../consul/entry-types.ts';
-import { SHARED_AGENT } from '../../consul/names.ts';
+import { isClientAgent, SHARED_AGENT } from '../../consul/names.ts';
 import { parseCopyId } from '../../model/copy-id.ts';
 import { DEFAULT_NAMESPACE, LABEL } from '../../model/label.ts';
 import { LEASE_PREFIX, MIRROR_SERVICE } from '../../model/mirror-status.ts';
 import type { Steps } from '../../lib/time-slicing.ts';
+import { NODE_SERVICE, nodeRecordId } from '../../model/stored-node.ts';
 import type { RegistryNode } from '../../ports/registry-node.ts';
 import {
   allows,
@@ -32,9 +33,14 @@ interface NodeView {
   readonly isStated: boolean;
 }
 
+const NODE_ID_PREFIX = nodeRecordId('');
+
 /** A cheap test for the hot path. Only an item of level 12 or higher can have an origin. */
 export const mayUseSharedName = (item: RegisterItem): boolean =>
-  (item.level ?? 0) >= 12 || isLeaseId(item);
+  (item.level ?? 0) >= 12 || isLeaseId(item) || isNodeId(item);
+
+const isNodeId = ({ instanceId }: RegisterItem): boolean =>
+  instanceId === NODE_SERVICE || instanceId.startsWith(NODE_ID_PREFIX);
 
 const isLeaseId = ({ namespace, instanceId }: RegisterItem): boolean =>
   instanceId.startsWith(LEASE_PREFIX) &&
@@ -76,6 +82,11 @@ function* nodeClaims(
     const current = registry.get(namespace, instanceId);
     if (isLeaseId(item) && current?.serviceName !== serviceName) {
       const problem = `instance_id: ${instanceId} is reserved for the lease of a mirror: choose another id`;
+      throw new AccessError('permission_denied', problem);
+    }
+    if (allows(grant, 'register', namespace, NODE_SERVICE)) continue;
+    if (isNodeId(item)) {
+      const problem = `instance_id: ${instanceId} is reserved for a stored node: choose another id`;
       throw new AccessError('permission_denied', problem);
     }
     const claim = nodeViewOf(item.body);
@@ -127,7 +138,6 @@ function nodeViewOf(encoded: Uint8Array): NodeView {
   const checkIds = Object.entries(details.checks ?? {}).flatMap(
     ([label, { id = label, ofNode }]) => (ofNode === true ? [id] : []),
   );
-  const isAgent = agent === SHARED_AGENT || isIP(agent) !== 0;
   return {
     node: {
       ...node,
@@ -137,6 +147,6 @@ function nodeViewOf(encoded: Uint8Array): NodeView {
       ModifyIndex: 0,
     },
     checkIds,
-    isStated: !isAgent || details.node !== undefined || checkIds.length > 0,
+    isStated: !isClientAgent(agent) || details.node !== undefined || checkIds.length > 0,
   };
 }

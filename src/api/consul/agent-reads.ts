@@ -1,5 +1,6 @@
 // The GET routes of Consul's Agent API. They show only the instances that the client's own agent
 // registered through this API, which are those that the agent's writes can change.
+import { createHash } from 'node:crypto';
 import { agentService } from '../../consul/entries.ts';
 import { consulCheck, nodeMaintenanceCheck } from '../../consul/entry-checks.ts';
 import type { ConsulCheck, ConsulStatus, HealthEntry } from '../../consul/entry-types.ts';
@@ -7,34 +8,32 @@ import { CHECK_SHAPE, SERVICE_SHAPE } from '../../consul/filter/shapes.ts';
 import {
   instanceIdOf,
   NODE_MAINTENANCE_ID,
-  nodeName,
-  nodeUuid,
   SERF_CHECK_ID,
   SERVICE_MAINTENANCE_PREFIX,
   serviceLabel,
-  SHARED_AGENT,
 } from '../../consul/names.ts';
 import { singleStep, type Steps } from '../../lib/time-slicing.ts';
+import { NODE_SERVICE } from '../../model/stored-node.ts';
 import { canSee, canSeeAnyIn, type InstanceRecord, type View } from '../../registry/index.ts';
 import type { RouteResponse } from '../http/call.ts';
+import { ownNode, selfRoutes } from './agent-self.ts';
 import type { BlockingQueries } from './blocking-queries.ts';
 import { forEachRecord } from './catalog-reader.ts';
+import { withNotes } from './check-notes.ts';
 import { consulError, PLAIN_TEXT } from './errors.ts';
 import { type JsonBody, memberRow, Rows, textBody } from './json-body.ts';
 import { Filters } from './list-filters.ts';
 import { accessOf, viewKey } from './read-barrier.ts';
-import { type ConsulCall, type ConsulContext, type ConsulRoute, jsonResponse } from './route.ts';
-import { isRegisteredThroughApi } from './writes/lookup.ts';
+import type { ConsulCall, ConsulContext, ConsulRoute } from './route.ts';
+import { clientOwner, isRegisteredBy } from './writes/lookup.ts';
 
-/** The version of Consul whose behaviour the API follows. */
-const CONSUL_VERSION = '1.7.3';
-const MEMBER_ALIVE = 1;
-const SERF_PORT = 8301;
 const RECORDS_PER_STEP = 256;
 
 /** The client's agent, restricted to what the client may see. */
 interface Agent {
+  /** The name of the agent's node, and its entry if it is stored. */
   readonly name: string;
+  readonly node: HealthEntry | undefined;
   /** The reason, if the agent is in maintenance mode. */
   readonly maintenance: string | undefined;
   get(serviceId: string): HealthEntry | undefined;
@@ -43,9 +42,6 @@ interface Agent {
 
 type AgentResponse = Omit<RouteResponse, 'body'> & { readonly body: JsonBody };
 type AgentRead = (agent: Agent) => Steps<AgentResponse>;
-
-const agentNameOf = ({ settings }: ConsulContext, call: ConsulCall): string =>
-  settings.agents === 'one' ? SHARED_AGENT : call.agentAddress();
 
 export function agentReadRoutes(
   context: ConsulContext,
@@ -76,7 +72,7 @@ export function agentReadRoutes(
     },
   });
   return [
-    { method: 'GET', path: '/agent/self', handle: async (call) => describeSelf(context, call) },
+    ...selfRoutes(context),
     route('services', undefined, (call) => listServices(call, serviceFilters)),
     route('checks', undefined, (call) => listChecks(call, checkFilters)),
     route('service', 'service ID', getService),
@@ -92,10 +88,9 @@ function agentOf(
   view: View | undefined,
 ): Agent {
   const { registry } = context.node;
-  const { namespace } = call;
-  const name = agentNameOf(context, call);
+  const { namespace, agent: name } = clientOwner(context, call);
   const isVisible = (record: InstanceRecord): boolean =>
-    canSee(view, namespace, record.serviceName);
+    record.serviceName !== NODE_SERVICE && canSee(view, namespace, record.serviceName);
   /** The registry's iterator is valid only until the next yield, so this copies a part of it. */
   const recordsAfter = (afterId: string | undefined): readonly InstanceRecord[] => {
     const records: InstanceRecord[] = [];
@@ -104,20 +99,21 @@ function agentOf(
     }
     return records;
   };
-  const isOwn = (record: InstanceRecord, entry: HealthEntry): boolean =>
-    isRegisteredThroughApi(record) &&
-    instanceIdOf(entry.Service.ID, name) === record.instanceId &&
-    (name !== SHARED_AGENT || entry.Node.Node === SHARED_AGENT);
+  const node = registry.agents.node(namespace, name);
+  const ownEntry = (record: InstanceRecord): HealthEntry | undefined =>
+    isRegisteredBy(name, record)
+      ? withNotes(reader.entries.get(record).entry, record, node)
+      : undefined;
   return {
-    name,
+    name: ownNode(context, call).Node,
+    node: node && canSeeAnyIn(view, namespace) ? ownEntry(node) : undefined,
     maintenance: canSeeAnyIn(view, namespace)
       ? registry.agents.maintenanceOf(namespace, name)
       : undefined,
     get(serviceId) {
       const record = registry.get(namespace, instanceIdOf(serviceId, name));
       if (record === undefined || !isVisible(record)) return undefined;
-      const { entry } = reader.entries.get(record);
-      return isOwn(record, entry) ? entry : undefined;
+      return ownEntry(record);
     },
     *forEach(visit, service) {
       for (let records = recordsAfter(undefined); records.length > 0; ) {
@@ -125,28 +121,14 @@ function agentOf(
           (record) => isVisible(record) && (service ?? record.serviceName) === record.serviceName,
         );
         yield* forEachRecord(wanted, function* (record) {
-          const { entry } = reader.entries.get(record);
-          if (isOwn(record, entry)) yield* visit(entry);
+          const entry = ownEntry(record);
+          if (entry !== undefined) yield* visit(entry);
         });
         yield records.length;
         records = recordsAfter(records.at(-1)?.instanceId);
       }
     },
   };
-}
-
-function describeSelf(context: ConsulContext, call: ConsulCall): RouteResponse {
-  const name = nodeName(agentNameOf(context, call));
-  return jsonResponse({
-    Config: {
-      Datacenter: context.settings.datacenter,
-      NodeName: name,
-      NodeID: nodeUuid(name),
-      Server: false,
-      Version: CONSUL_VERSION,
-    },
-    Member: { Name: name, Addr: call.agentAddress(), Port: SERF_PORT, Status: MEMBER_ALIVE },
-  });
 }
 
 async function listServices({ query }: ConsulCall, filters: Filters): Promise<AgentRead> {
@@ -176,9 +158,10 @@ async function listChecks({ query }: ConsulCall, filters: Filters): Promise<Agen
       }
     };
     yield* agent.forEach(add);
+    if (agent.node !== undefined) yield* add(agent.node);
     if (agent.maintenance !== undefined) {
       // The agent may have no instance that carries this check.
-      const node = { Node: nodeName(agent.name), CreateIndex: 0, ModifyIndex: 0 };
+      const node = { Node: agent.name, CreateIndex: 0, ModifyIndex: 0 };
       yield* add({ Checks: [consulCheck(nodeMaintenanceCheck(agent.maintenance), node)] });
     }
     return { body: yield* rows.join('{', '}') };
@@ -191,7 +174,9 @@ const getService =
     singleStep(() => {
       const entry = agent.get(id);
       if (entry === undefined) throw consulError(404, `unknown service ID: ${id}`);
-      return { body: textBody(JSON.stringify(agentService(entry.Service))) };
+      const service = agentService(entry.Service);
+      const hash = createHash('sha256').update(JSON.stringify(service)).digest('hex').slice(0, 16);
+      return { body: textBody(JSON.stringify({ ...service, ContentHash: hash })) };
     });
 
 type AggregatedStatus = ConsulStatus | 'maintenance';

@@ -2,14 +2,20 @@
 // revision, so it means the same on every node.
 import type { OutgoingHttpHeaders } from 'node:http';
 import { parseGoDuration } from '../../consul/go-duration.ts';
+import { FILTERED_HEADER } from '../../consul/mirror-headers.ts';
 import { revision as toRevision } from '../../lib/ids.ts';
 import type { Steps } from '../../lib/time-slicing.ts';
-import type { ServiceScope } from '../../ports/watch-hub.ts';
-import { isInScope, type View } from '../../registry/index.ts';
+import { canSee, canSeeAllIn, isInScope, type View } from '../../registry/index.ts';
 import { isExpected } from '../handlers/failure.ts';
 import { countUnread } from '../http/call.ts';
 import { HttpError } from '../http/status.ts';
-import { type CatalogQuery, CatalogReader, type CatalogResult, scopeOf } from './catalog-reader.ts';
+import {
+  affects,
+  type CatalogQuery,
+  CatalogReader,
+  type CatalogResult,
+  scopeOf,
+} from './catalog-reader.ts';
 import { badRequest, toConsulFailure } from './errors.ts';
 import { type JsonBody, writeBody } from './json-body.ts';
 import type { Query } from './query.ts';
@@ -22,7 +28,7 @@ import {
   viewKey,
 } from './read-barrier.ts';
 import type { ConsulCall, ConsulContext } from './route.ts';
-import { type Batch, WaitingQueries } from './waiting-queries.ts';
+import { type Batch, WaitingQueries, type WakeScope } from './waiting-queries.ts';
 
 const DEFAULT_WAIT_MS = 300_000;
 const MAX_WAIT_MS = 600_000;
@@ -130,7 +136,10 @@ export class BlockingQueries {
       isFuture ? FUTURE_WAIT_MS : Number.POSITIVE_INFINITY,
       expiresAtMs === 0 ? Number.POSITIVE_INFINITY : expiresAtMs - clock.unixNow() + 1,
     );
-    const scope = scopeOf(query, view);
+    const scope: WakeScope = {
+      ...scopeOf(query, view),
+      isAffectedBy: (one) => affects(query, one),
+    };
     const wake = this.#waiting.add(`${viewKey(view)}\n${query.key}`, scope, waitMs, {
       caller,
       response,
@@ -146,19 +155,23 @@ export class BlockingQueries {
     });
     // An index above the service's may come from before a restore, which has undone its changes.
     if (changedAt === seen || seen >= node.registry.revision) return;
+    if (query.ignoresHealth && seen >= this.reader.registrationRevision(query.namespace)) return;
     // The subscription reports later changes, so the search may take its time.
     const onResult = (hasChanged: boolean): void => (hasChanged ? wake() : undefined);
     node.slicer.run(this.#hasChanged(scope, seen)).then(onResult, wake);
   }
 
   /** Also true if the ring buffer no longer reaches back to the revision. */
-  *#hasChanged(scope: ServiceScope, since: number): Steps<boolean> {
+  *#hasChanged(scope: WakeScope, since: number): Steps<boolean> {
     const groups = this.#context.node.watches.changesAbove(toRevision(since));
     if (groups === undefined) return true;
     let visited = 0;
     for (const { changes } of groups) {
-      for (const { before, after } of changes) {
-        if ((before && isInScope(scope, before)) || (after && isInScope(scope, after))) return true;
+      for (const change of changes) {
+        const { before, after } = change;
+        const isCovered =
+          (before && isInScope(scope, before)) || (after && isInScope(scope, after));
+        if (isCovered && scope.isAffectedBy(change)) return true;
         if (++visited % CHANGES_PER_STEP === 0) yield CHANGES_PER_STEP;
       }
     }
@@ -176,7 +189,14 @@ export class BlockingQueries {
       const { shared } = batch;
       const { result } = shared;
       if (!(result instanceof Promise)) {
-        return this.#write(request, 200, result.body, indexOf(result, request.index), hasQuorum);
+        if (isPartial(query, view)) request.response.setHeader(FILTERED_HEADER, 'true');
+        return this.#write(
+          request,
+          200,
+          result.body,
+          indexOf(query, result, request.index),
+          hasQuorum,
+        );
       }
       result.then(
         (value) => {
@@ -226,9 +246,21 @@ export class BlockingQueries {
  * A client's index can be above its service's, if the service was hidden from it when the index was
  * issued. The current revision then keeps the index from going backwards.
  */
-function indexOf({ changedAt, revision }: CatalogResult, requested: number): number {
+function indexOf(
+  query: CatalogQuery,
+  { changedAt, revision }: CatalogResult,
+  requested: number,
+): number {
   const wouldDecrease = changedAt + 1 < requested && requested <= revision + 1;
+  // Another member may have issued the index. Nothing that matters has changed since.
+  if (wouldDecrease && query.ignoresHealth) return requested;
   return (wouldDecrease ? revision : changedAt) + 1;
+}
+
+/** Depends only on the permissions, so that it does not reveal whether hidden services exist. */
+function isPartial({ namespace, service }: CatalogQuery, view: View | undefined): boolean {
+  if (view === undefined || view.scopes.length === 0) return false;
+  return !(service === undefined ? canSeeAllIn(view, namespace) : canSee(view, namespace, service));
 }
 
 const parseRequest = ({ query, caller, response }: ConsulCall): Request => ({

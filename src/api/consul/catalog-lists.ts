@@ -1,8 +1,9 @@
 // The bodies of the Catalog and Health routes, as functions of the entries that they cover.
-import { catalogEntry, nodeRank } from '../../consul/entries.ts';
+import { catalogEntry, isNodeEntry, nodeRank } from '../../consul/entries.ts';
 import type { ConsulCheck, ConsulNode, HealthEntry } from '../../consul/entry-types.ts';
 import type { ItemTest } from '../../consul/filter/filter.ts';
 import { serviceLabel } from '../../consul/names.ts';
+import { hashText } from '../../lib/text-hash.ts';
 import type { Steps } from '../../lib/time-slicing.ts';
 import type { CatalogSource } from './catalog-reader.ts';
 import { type EntrySource, jsonOf } from './entry-cache.ts';
@@ -13,12 +14,24 @@ interface Criteria {
   /** Applies the path and the parameters other than `filter`. */
   readonly accepts: (entry: HealthEntry) => boolean;
   readonly test: ItemTest;
+  /** The node to list first, in lower case, or ''. */
+  readonly near: string;
 }
 
 export type ListBuilder = (source: CatalogSource, criteria: Criteria) => Steps<JsonBody>;
 
 /** Consul orders by node, then by id, ignoring case. Ids that differ only in case stay distinct. */
 const sortKey = (node: string, id: string): string => `${`${node}\0${id}`.toLowerCase()}\0${id}`;
+
+/**
+ * A prefix for the sort key. There are no network coordinates, so after the node itself each node has
+ * its own order. Clients that take the first entries then spread over the hosts.
+ */
+function distance(near: string, node: string): string {
+  if (near === '') return '';
+  const name = node.toLowerCase();
+  return name === near ? ' ' : `${hashText(`${near} ${name}`)} `;
+}
 
 // The encoders outlive a build, so they are created where they capture nothing else of it.
 const entryRows = (
@@ -34,35 +47,47 @@ const ENCODERS = {
   list: (entry) => JSON.stringify(entry.Service),
 } satisfies Record<string, (entry: HealthEntry) => string>;
 
-export const healthEntries: ListBuilder = function* (source, { accepts, test }) {
+export const healthEntries: ListBuilder = function* (source, { accepts, test, near }) {
   const rows = entryRows(source, JSON.stringify);
   yield* source.forEach(function* (item) {
     const { entry } = item;
     if (!accepts(entry) || !(yield* test(entry))) return;
-    rows.push({ key: sortKey(entry.Node.Node, entry.Service.ID), json: jsonOf(item) }, item.source);
+    rows.push(
+      {
+        key: distance(near, entry.Node.Node) + sortKey(entry.Node.Node, entry.Service.ID),
+        json: jsonOf(item),
+      },
+      item.source,
+    );
   });
   return yield* rows.join('[', ']');
 };
 
-export const catalogEntries: ListBuilder = function* (source, { accepts, test }) {
+export const catalogEntries: ListBuilder = function* (source, { accepts, test, near }) {
   const rows = entryRows(source, ENCODERS.catalog);
   yield* source.forEach(function* ({ entry, source: from }) {
     const flat = catalogEntry(entry);
     if (!accepts(entry) || !(yield* test(flat))) return;
-    rows.push({ key: sortKey(flat.Node, flat.ServiceID), json: JSON.stringify(flat) }, from);
+    rows.push(
+      {
+        key: distance(near, flat.Node) + sortKey(flat.Node, flat.ServiceID),
+        json: JSON.stringify(flat),
+      },
+      from,
+    );
   });
   return yield* rows.join('[', ']');
 };
 
 /** Lists the checks that `isWanted` selects. A node's check appears once, not once per instance. */
 export const checkList = (isWanted: (check: ConsulCheck) => boolean): ListBuilder =>
-  function* (source, { accepts, test }) {
+  function* (source, { accepts, test, near }) {
     const rows = checkRows(source);
     const nodeChecks = new Set<string>();
     yield* source.forEach(function* ({ entry, source: from }) {
       if (!accepts(entry)) return;
       for (const [at, check] of entry.Checks.entries()) {
-        const key = sortKey(check.Node, check.CheckID);
+        const key = distance(near, check.Node) + sortKey(check.Node, check.CheckID);
         if (!isWanted(check) || (check.ServiceID === '' && nodeChecks.has(key))) continue;
         if (check.ServiceID === '') nodeChecks.add(key);
         if (yield* test(check)) rows.push({ key, json: JSON.stringify(check) }, { from, at });
@@ -71,7 +96,7 @@ export const checkList = (isWanted: (check: ConsulCheck) => boolean): ListBuilde
     return yield* rows.join('[', ']');
   };
 
-export const nodeList: ListBuilder = function* (source, { accepts, test }) {
+export const nodeList: ListBuilder = function* (source, { accepts, test, near }) {
   const rows = entryRows(source, ENCODERS.node);
   const listed = new Map<string, { rank: number; json: string; from: EntrySource }>();
   yield* source.forEach(function* ({ entry, source: from }) {
@@ -82,7 +107,7 @@ export const nodeList: ListBuilder = function* (source, { accepts, test }) {
     listed.set(key, { rank, json: ENCODERS.node(entry), from });
   });
   for (const [key, { json, from }] of listed) {
-    rows.push({ key, json }, from);
+    rows.push({ key: distance(near, key) + key, json }, from);
     yield 1;
   }
   return yield* rows.join('[', ']');
@@ -98,7 +123,7 @@ export const nodeServices = (form: 'map' | 'list'): ListBuilder =>
       if (found.node === undefined || nodeRank(entry.Node) > nodeRank(found.node))
         found.node = entry.Node;
       const { Service: service } = entry;
-      if (!(yield* test(service))) return;
+      if (isNodeEntry(entry) || !(yield* test(service))) return;
       const key = form === 'map' ? service.ID : sortKey('', service.ID);
       rows.push({ key, json: ENCODERS[form](entry) }, from);
     });

@@ -3,12 +3,14 @@
 import type { HealthEntry } from '../../consul/entry-types.ts';
 import { defined } from '../../lib/assert.ts';
 import type { Revision } from '../../lib/ids.ts';
-import type { Steps } from '../../lib/time-slicing.ts';
+import { singleStep, type Steps } from '../../lib/time-slicing.ts';
+import { NODE_SERVICE } from '../../model/stored-node.ts';
 import type { Member } from '../../ports/peer-protocol.ts';
 import type { ServiceScope } from '../../ports/watch-hub.ts';
 import {
   canSee,
   canSeeAnyIn,
+  type Change,
   type InstanceRecord,
   selectAll,
   type View,
@@ -17,6 +19,7 @@ import { ListCache } from '../handlers/list-cache.ts';
 import { parseNamespace } from '../../model/values/text.ts';
 import { type CachedEntry, EntryCache } from './entry-cache.ts';
 import { indexOf } from './entry-index.ts';
+import { joinedBytes } from './joined-entry.ts';
 import type { JsonBody } from './json-body.ts';
 import { MEMBER_SERVICE, memberEntry } from './members.ts';
 import { viewKey } from './read-barrier.ts';
@@ -31,6 +34,10 @@ export interface CatalogQuery {
   readonly service: string | undefined;
   /** Set if only the instances with this term in the EntryIndex can be in the result. */
   readonly term?: string | undefined;
+  /** Whether the result also covers stored nodes, which need not have a service. */
+  readonly listsNodes?: boolean;
+  /** Set if the result depends only on what is registered, and not on its health. */
+  readonly ignoresHealth?: boolean;
   build(source: CatalogSource): Steps<JsonBody>;
 }
 
@@ -58,6 +65,14 @@ const STEP_BYTES = 16 * 1024;
 const MIN_RECORD_BYTES = 512;
 const MAX_CACHED_RECORDS = 5000;
 const STEP_COST = 128;
+const MAX_NAMESPACES = 10_000;
+
+const changesRegistration = ({ before, after }: Change): boolean =>
+  before?.generation !== after?.generation;
+
+/** Whether a change in the query's scope can alter its result. */
+export const affects = (query: CatalogQuery, change: Change): boolean =>
+  !query.ignoresHealth || changesRegistration(change);
 
 export const scopeOf = ({ namespace, service }: CatalogQuery, view?: View): ServiceScope => ({
   namespace,
@@ -71,17 +86,38 @@ export class CatalogReader {
   readonly #defaultNamespace: string;
   readonly #cache: ListCache<JsonBody & { readonly items: { readonly length: number } }>;
   readonly #building = new Map<string, { revision: Revision; result: Promise<CatalogResult> }>();
+  readonly #registeredAt = new Map<string, Revision>();
+  #trackedSince: Revision;
 
   constructor(context: ConsulContext) {
     const { node, limits, settings } = context;
     this.#context = context;
     this.#defaultNamespace = parseNamespace('ns', '', limits.labelBytes);
     this.#cache = new ListCache(node.watches, limits.listCacheBytes);
-    this.entries = new EntryCache(settings.datacenter, limits.listCacheBytes);
+    this.entries = new EntryCache(node.registry, settings.datacenter, limits.listCacheBytes);
     node.watches.subscribe(
       { namespace: '*', services: [] },
-      { changed: (record) => this.entries.delete(record), reset: () => undefined },
+      {
+        changed: (record, change) => {
+          this.entries.delete(record);
+          if (!changesRegistration(change)) return;
+          if (this.#registeredAt.size >= MAX_NAMESPACES) this.#forgetRegistrations();
+          this.#registeredAt.set(record.namespace, node.registry.revision);
+        },
+        reset: () => this.#forgetRegistrations(),
+      },
     );
+    this.#trackedSince = node.registry.revision;
+  }
+
+  #forgetRegistrations(): void {
+    this.#registeredAt.clear();
+    this.#trackedSince = this.#context.node.registry.revision;
+  }
+
+  /** No instance of the namespace was registered or removed after this revision. */
+  registrationRevision(namespace: string): Revision {
+    return this.#registeredAt.get(namespace) ?? this.#trackedSince;
   }
 
   /** Undefined for a query across services, and for a service that is absent or hidden. */
@@ -94,7 +130,9 @@ export class CatalogReader {
   read(query: CatalogQuery, view: View | undefined): CatalogResult | Promise<CatalogResult> {
     const { node } = this.#context;
     const { revision } = node.registry;
-    const changedAt = this.serviceRevision(query, view) ?? revision;
+    const changedAt = query.ignoresHealth
+      ? this.registrationRevision(query.namespace)
+      : (this.serviceRevision(query, view) ?? revision);
     const members = this.#members(query, view);
     // Membership changes do not advance the revision.
     const membership = members.map(({ nodeId, peerAddress }) => `${nodeId}=${peerAddress}`).join();
@@ -110,7 +148,7 @@ export class CatalogReader {
       finish(body && { ...body, items: { length: body.sizeBytes } });
       if (this.#building.get(key)?.result === result) this.#building.delete(key);
     };
-    const source = this.#source(scopeOf(query, view), members, query.term);
+    const source = this.#source(scopeOf(query, view), members, query);
     const result: Promise<CatalogResult> = node.slicer.run(query.build(source)).then(
       (body) => {
         end(body);
@@ -130,7 +168,11 @@ export class CatalogReader {
     return isCovered && canSee(view, namespace, service) ? this.#context.node.status().members : [];
   }
 
-  #source(scope: ServiceScope, members: readonly Member[], term?: string): CatalogSource {
+  #source(
+    scope: ServiceScope,
+    members: readonly Member[],
+    { term, listsNodes }: CatalogQuery,
+  ): CatalogSource {
     const { node, settings } = this.#context;
     const { entries } = this;
     const pinned = defined(
@@ -153,9 +195,16 @@ export class CatalogReader {
           (yield* queries.list(selector, undefined, NO_LIMIT)).records;
         // A long list would only evict the other entries, and slow down garbage collection.
         const isCached = records.length <= MAX_CACHED_RECORDS;
+        const present = (record: InstanceRecord): Steps<void> =>
+          visit(isCached ? entries.get(record) : entries.uncached(record));
+        const nodes: InstanceRecord[] = [];
         yield* forEachRecord(records, (record) =>
-          visit(isCached ? entries.get(record) : entries.uncached(record)),
+          record.serviceName === NODE_SERVICE
+            ? singleStep(() => void nodes.push(record))
+            : present(record),
         );
+        // Last, because the serfHealth of a mirror's copy is more accurate than the implied one.
+        if (listsNodes) yield* forEachRecord(nodes, present);
       },
       *services() {
         const { namespace, view } = scope;
@@ -164,6 +213,7 @@ export class CatalogReader {
           .slice(0, 1)
           .map((entry) => ({ entry, tags: entry.Service.Tags }));
         for (const { serviceName, tags } of services) {
+          if (serviceName === NODE_SERVICE) continue;
           const one = { ...selector, services: [serviceName] };
           const [record] = (yield* queries.list(one, undefined, FIRST)).records;
           if (record !== undefined) found.push({ entry: entries.get(record).entry, tags });
@@ -183,7 +233,7 @@ export function* forEachRecord(
   let bytes = 0;
   for (const record of records) {
     yield* visit(record);
-    bytes += Math.max(MIN_RECORD_BYTES, record.encoded.length);
+    bytes += Math.max(MIN_RECORD_BYTES, joinedBytes(record));
     if (bytes < STEP_BYTES) continue;
     bytes = 0;
     yield STEP_COST;

@@ -9,6 +9,7 @@ import {
   type Shape,
 } from '../../consul/filter/shapes.ts';
 import { serviceLabel } from '../../consul/names.ts';
+import { ownNode } from './agent-self.ts';
 import type { BlockingQueries } from './blocking-queries.ts';
 import {
   allServices,
@@ -94,18 +95,19 @@ const LISTS: readonly ListRoute[] = [
 ];
 
 export const catalogReadRoutes = (
-  { settings, node }: ConsulContext,
+  context: ConsulContext,
   queries: BlockingQueries,
 ): readonly ConsulRoute[] => [
   {
     method: 'GET',
     path: '/catalog/datacenters',
-    handle: async () => jsonResponse([settings.datacenter]),
+    handle: async () => jsonResponse([context.settings.datacenter]),
   },
-  ...LISTS.map((list) => listRoute(list, queries, new Filters(list.shape, node.slicer))),
+  ...LISTS.map((list) => listRoute(context, list, queries)),
 ];
 
-function listRoute(list: ListRoute, queries: BlockingQueries, filters: Filters): ConsulRoute {
+function listRoute(context: ConsulContext, list: ListRoute, queries: BlockingQueries): ConsulRoute {
+  const filters = new Filters(list.shape, context.node.slicer);
   const { path, parameters } = list;
   return {
     method: 'GET',
@@ -126,13 +128,27 @@ function listRoute(list: ListRoute, queries: BlockingQueries, filters: Filters):
         hasTags(entry.Service, tags) &&
         hasNodeMeta(entry.Node, nodeMeta);
       const build = list.builder(id, filterText !== '' || nodeMeta.length > 0);
+      const listsServices = path === '/catalog/services';
+      const origin = listsServices ? '' : query.get('near');
+      const near = (origin === '_agent' ? ownNode(context, call).Node : origin).toLowerCase();
       const subject = service ?? node ?? id;
       return queries.serve(call, {
-        key: JSON.stringify([path, namespace, subject, tags, nodeMeta, onlyPassing, filterText]),
+        key: JSON.stringify([
+          path,
+          namespace,
+          subject,
+          tags,
+          nodeMeta,
+          onlyPassing,
+          filterText,
+          near,
+        ]),
         namespace,
         service,
+        listsNodes: service === undefined && !listsServices,
+        ignoresHealth: build === allServices,
         term: list.id === 'check state' && id !== 'any' && id !== 'passing' ? id : node,
-        build: (source) => build(source, { accepts, test: filter() }),
+        build: (source) => build(source, { accepts, test: filter(), near }),
       });
     },
   };

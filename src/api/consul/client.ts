@@ -24,10 +24,8 @@ const bearerToken = (request: IncomingMessage): string =>
  * form, or this node's advertised host for 127.0.0.1 and ::1. It throws 400 if a trusted proxy
  * forwards something other than an IP address.
  */
-export function agentAddressReader({
-  proxies,
-  advertisedHost,
-}: ConsulSettings): (request: IncomingMessage) => string {
+export function agentAddressReader(settings: ConsulSettings): (request: IncomingMessage) => string {
+  const { proxies } = settings;
   const isProxy = proxies.length === 0 ? () => false : rangeMatcher(proxies);
   return (request) => {
     let address = agentAddress(request.socket.remoteAddress ?? '');
@@ -39,9 +37,13 @@ export function agentAddressReader({
       address = agentAddress(withoutPort(hop.trim()));
       if (address === undefined) throw badRequest('X-Forwarded-For: must list IP addresses');
     }
-    return address === '127.0.0.1' || address === '::1' ? advertisedHost.toLowerCase() : address;
+    return agentAt(address, settings);
   };
 }
+
+/** The agent of the clients at a canonical IP address. */
+export const agentAt = (address: string, { advertisedHost }: ConsulSettings): string =>
+  address === '127.0.0.1' || address === '::1' ? advertisedHost.toLowerCase() : address;
 
 const withoutPort = (hop: string): string =>
   hop.replace(/^(?:\[(.*)\]|([\d.]+))(?::\d+)?$/, '$1$2');

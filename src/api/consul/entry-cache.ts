@@ -1,8 +1,8 @@
 // Caches Consul's view of instance records, so that a change to one instance does not require
 // decoding and encoding its whole service again.
-import { recordEntry } from '../../consul/entries.ts';
 import type { HealthEntry } from '../../consul/entry-types.ts';
-import type { InstanceRecord } from '../../registry/index.ts';
+import type { InstanceRecord, Registry } from '../../registry/index.ts';
+import { joinedBytes, joinedEntry } from './joined-entry.ts';
 
 /** What an entry is made from. A member has no record. */
 export type EntrySource = InstanceRecord | HealthEntry;
@@ -19,7 +19,7 @@ const ENTRY_BYTES = 2048;
 const BYTES_PER_RECORD_BYTE = 6;
 
 const estimatedBytes = (source: EntrySource): number =>
-  ENTRY_BYTES + ('encoded' in source ? BYTES_PER_RECORD_BYTE * source.encoded.length : 0);
+  ENTRY_BYTES + ('encoded' in source ? BYTES_PER_RECORD_BYTE * joinedBytes(source) : 0);
 
 /** Keeps the JSON unless it exceeds the estimate, as it can when many checks repeat long tags. */
 export function jsonOf(item: CachedEntry): string {
@@ -30,13 +30,15 @@ export function jsonOf(item: CachedEntry): string {
 
 /** Holds two generations. When the newer one is full, the older one is dropped. */
 export class EntryCache {
+  readonly #registry: Registry;
   readonly #datacenter: string;
   readonly #maxBytes: number;
   #newer = new WeakMap<InstanceRecord, CachedEntry>();
   #older = new WeakMap<InstanceRecord, CachedEntry>();
   #bytes = 0;
 
-  constructor(datacenter: string, maxBytes: number) {
+  constructor(registry: Registry, datacenter: string, maxBytes: number) {
+    this.#registry = registry;
     this.#datacenter = datacenter;
     this.#maxBytes = maxBytes;
   }
@@ -46,7 +48,11 @@ export class EntryCache {
     'encoded' in source ? (this.#newer.get(source) ?? this.uncached(source)).entry : source;
 
   uncached(record: InstanceRecord): CachedEntry {
-    return { source: record, entry: recordEntry(record, this.#datacenter), json: undefined };
+    return {
+      source: record,
+      entry: joinedEntry(this.#registry, record, this.#datacenter),
+      json: undefined,
+    };
   }
 
   /** The watch ring keeps a removed record alive, and would keep its entry too. */

@@ -1,10 +1,11 @@
 // Indexes the instances of a namespace by Consul node and by failing check state. The first query
 // that needs an index builds it, and it then follows the changes until the namespace is empty.
-import { recordEntry } from '../../consul/entries.ts';
+import { isNodeEntry, recordEntry } from '../../consul/entries.ts';
 import { defined } from '../../lib/assert.ts';
 import { SetMap } from '../../lib/set-map.ts';
 import { hashText } from '../../lib/text-hash.ts';
 import type { SlicedTask, Steps } from '../../lib/time-slicing.ts';
+import { NODE_SERVICE } from '../../model/stored-node.ts';
 import type { RegistryNode } from '../../ports/registry-node.ts';
 import type { Subscription } from '../../ports/watch-hub.ts';
 import {
@@ -13,8 +14,10 @@ import {
   type ListPosition,
   type PinnedRevision,
   selectAll,
+  type Selector,
   type View,
 } from '../../registry/index.ts';
+import { joinedEntry } from './joined-entry.ts';
 
 const PAGE = { count: 32, bytes: 64 * 1024 };
 /** More candidates than this cannot be sorted in one step. */
@@ -28,32 +31,59 @@ const inRegistryOrder = (a: InstanceRecord, b: InstanceRecord): number =>
     ? -1
     : 1;
 
-const indexes = new WeakMap<RegistryNode, Map<string, EntryIndex>>();
+type IndexedNode = Pick<RegistryNode, 'registry' | 'watches' | 'slicer'>;
 
-/** The index that all listeners of the node share. */
-export function indexOf(node: RegistryNode, namespace: string): EntryIndex {
+const indexes = new WeakMap<IndexedNode, Map<string, EntryIndex>>();
+
+/** The index that all listeners of the node share. Without `services`, it covers all. */
+export function indexOf(
+  node: IndexedNode,
+  namespace: string,
+  services: readonly string[] = [],
+): EntryIndex {
   const own = indexes.get(node) ?? new Map<string, EntryIndex>();
-  const index = own.get(namespace) ?? new EntryIndex(node, namespace, () => own.delete(namespace));
-  indexes.set(node, own.set(namespace, index));
+  const key = [namespace, ...services].join();
+  const selector = { ...selectAll(namespace), services };
+  const index = own.get(key) ?? new EntryIndex(node, selector, () => own.delete(key));
+  indexes.set(node, own.set(key, index));
   return index;
 }
 
 /** A superset of the namespace's current records that have the term, hidden ones included. */
 export function* candidatesOf(
-  node: RegistryNode,
+  node: IndexedNode,
   namespace: string,
   term: string,
+  services: readonly string[] = [],
 ): Steps<readonly InstanceRecord[]> {
-  const all = selectAll(namespace);
+  const all = { ...selectAll(namespace), services };
   const pinned = defined(node.watches.pin(node.registry.revision, all), 'the revision is current');
-  const found = yield* indexOf(node, namespace).find(term, pinned);
+  const found = yield* indexOf(node, namespace, services).find(term, pinned);
   const unlimited = { count: Infinity, bytes: Infinity };
   return found ?? (yield* node.registry.at(pinned).list(all, undefined, unlimited)).records;
 }
 
+/** The stored node with this name, in any letter case. Of several, the one written last. */
+export function* findStoredNode(
+  node: IndexedNode,
+  namespace: string,
+  name: string,
+): Steps<InstanceRecord | undefined> {
+  if (node.registry.countOf(namespace, NODE_SERVICE) === 0) return undefined;
+  const term = name.toLowerCase();
+  let found: InstanceRecord | undefined;
+  for (const record of yield* candidatesOf(node, namespace, term, [NODE_SERVICE])) {
+    const entry = recordEntry(record, '');
+    const isMatch = isNodeEntry(entry) && entry.Node.Node.toLowerCase() === term;
+    if (isMatch && record.generation > (found?.generation ?? 0)) found = record;
+    yield PAGE.count;
+  }
+  return found;
+}
+
 export class EntryIndex {
-  readonly #node: RegistryNode;
-  readonly #namespace: string;
+  readonly #node: IndexedNode;
+  readonly #selector: Selector;
   readonly #onClose: () => void;
   readonly #subscription: Subscription;
   readonly #idsByHash = new SetMap<number, string>();
@@ -64,20 +94,17 @@ export class EntryIndex {
   #load: { readonly after: ListPosition | undefined } | undefined = { after: undefined };
   #isClosed = false;
 
-  constructor(node: RegistryNode, namespace: string, onClose: () => void) {
+  constructor(node: IndexedNode, selector: Selector, onClose: () => void) {
     this.#node = node;
-    this.#namespace = namespace;
+    this.#selector = selector;
     this.#onClose = onClose;
-    this.#subscription = node.watches.subscribe(
-      { namespace, services: [] },
-      {
-        changed: ({ instanceId }) => {
-          this.#changedIds.add(instanceId);
-          node.slicer.schedule(this.#follow);
-        },
-        reset: () => this.#close(),
+    this.#subscription = node.watches.subscribe(selector, {
+      changed: ({ instanceId }) => {
+        this.#changedIds.add(instanceId);
+        node.slicer.schedule(this.#follow);
       },
-    );
+      reset: () => this.#close(),
+    });
   }
 
   /**
@@ -85,7 +112,7 @@ export class EntryIndex {
    * ID, its name in lower case, or a state other than `passing`. Undefined if a scan is needed.
    */
   *find(term: string, pinned: PinnedRevision, view?: View): Steps<InstanceRecord[] | undefined> {
-    const namespace = this.#namespace;
+    const { namespace } = this.#selector;
     while (this.#loadPage()) yield PAGE.count;
     // The overlay covers the changes that arrive from here on.
     for (let left = this.#changedIds.size; left > 0; left -= PAGE.count) {
@@ -117,11 +144,7 @@ export class EntryIndex {
   /** Returns whether pages remain. */
   #loadPage(): boolean {
     if (this.#load === undefined) return false;
-    const { records, more } = this.#node.registry.list(
-      selectAll(this.#namespace),
-      this.#load.after,
-      PAGE,
-    );
+    const { records, more } = this.#node.registry.list(this.#selector, this.#load.after, PAGE);
     for (const record of records) this.#update(record.instanceId, record);
     this.#load = more ? { after: records.at(-1) } : undefined;
     return more;
@@ -132,14 +155,14 @@ export class EntryIndex {
     for (const id of this.#changedIds) {
       if (count++ === PAGE.count) return;
       this.#changedIds.delete(id);
-      this.#update(id, this.#node.registry.get(this.#namespace, id));
+      this.#update(id, this.#node.registry.get(this.#selector.namespace, id));
     }
   }
 
   #update(id: string, record: InstanceRecord | undefined): void {
     for (const hash of this.#hashesById.get(id) ?? []) this.#idsByHash.delete(hash, id);
     if (record === undefined) return void this.#hashesById.delete(id);
-    const { Node: node, Checks: checks } = recordEntry(record, '');
+    const { Node: node, Checks: checks } = joinedEntry(this.#node.registry, record, '');
     const states = checks.map(({ Status: status }) => status).filter((one) => one !== 'passing');
     const hashes = [node.Node.toLowerCase(), node.ID, ...new Set(states)].map(hashOf);
     this.#hashesById.set(id, hashes);

@@ -14,7 +14,7 @@ const NO_KEYS = textBody('[]');
 const write = (): Promise<never> => Promise.reject(notImplemented('writes to /v1/kv'));
 
 export function kvRoutes(
-  { clock, log }: ConsulContext,
+  { clock, log, settings }: ConsulContext,
   queries: BlockingQueries,
 ): readonly ConsulRoute[] {
   let nextWarningMs = Number.NEGATIVE_INFINITY;
@@ -24,9 +24,11 @@ export function kvRoutes(
       log.warn(
         { event: 'consul_kv_read', from: call.caller.origin().from },
         'a client read the Consul KV store, which Rollcall does not have, and may be missing its ' +
-          'configuration: set --consul-upstream to forward such requests to Consul',
+          'configuration: set --consul-upstream to forward such requests to Consul, ' +
+          'or --consul-kv-reads fail',
       );
     }
+    if (settings.kvReads === 'fail') throw notImplemented('reads of /v1/kv');
     const listsRoot = call.id === '' && call.query.has('keys');
     return queries.serveConstant(call, listsRoot ? 200 : 404, listsRoot ? NO_KEYS : NO_BODY);
   };

@@ -8,7 +8,7 @@ import { InputError } from '../../model/values/input-error.ts';
 import { parseRawJson, type RawValue } from '../../input/raw-value.ts';
 import { messageOf } from '../../lib/errors.ts';
 import type { Caller } from '../handlers/caller.ts';
-import type { HandlerContext, Route, RouteResponse } from '../http/call.ts';
+import { type HandlerContext, headerOf, type Route, type RouteResponse } from '../http/call.ts';
 import { parseNamespace } from '../../model/values/text.ts';
 import { agentAddressReader } from './client.ts';
 import { badRequest, consulError } from './errors.ts';
@@ -84,10 +84,15 @@ export function toHttpRoutes(context: ConsulContext, routes: readonly ConsulRout
       handle({ query: rawQuery, body, caller, request, response }) {
         const query = new Query(rawQuery as RawQuery);
         checkDatacenter(query, context.settings);
+        rejectOtherCatalogs(query, request);
         return handle({
           id: idOf(request),
           query,
-          namespace: parseNamespace('ns', query.get('ns'), context.limits.labelBytes),
+          namespace: parseNamespace(
+            'ns',
+            query.get('ns') || headerOf(request, 'x-consul-namespace'),
+            context.limits.labelBytes,
+          ),
           body: hasBody && (body as RawValue | undefined),
           caller,
           agentAddress: () => agentAddressOf(request),
@@ -106,6 +111,15 @@ function checkDatacenter(query: Query, { datacenter }: ConsulSettings): void {
   if (requested !== '' && requested.toLowerCase() !== datacenter) {
     throw consulError(500, 'No path to datacenter');
   }
+}
+
+/** These select other instances, so the local ones would be a wrong result. */
+function rejectOtherCatalogs(query: Query, request: IncomingMessage): void {
+  const partition = query.get('partition') || headerOf(request, 'x-consul-partition');
+  const isOther = partition !== '' && partition.toLowerCase() !== 'default';
+  const name = isOther ? 'partition' : ['peer', 'sameness-group'].find((one) => query.get(one));
+  if (name === undefined) return;
+  throw badRequest(`${name}: is not supported: remove it to use the local instances`);
 }
 
 /** Reads the id from the URL itself, because the router drops duplicate and trailing slashes. */

@@ -3,6 +3,7 @@
 import type { ServerResponse } from 'node:http';
 import type { SlicedTask } from '../../lib/time-slicing.ts';
 import type { ServiceScope, Subscription } from '../../ports/watch-hub.ts';
+import type { Change } from '../../registry/index.ts';
 import { ownerOf } from '../auth/principal.ts';
 import type { CallContext, Caller } from '../handlers/caller.ts';
 
@@ -18,6 +19,10 @@ export interface Waiter<Shared> {
    * together receive the same `batch`, in which they can share their result.
    */
   resume(batch: Batch<Shared>): void;
+}
+
+export interface WakeScope extends ServiceScope {
+  isAffectedBy(change: Change): boolean;
 }
 
 export interface Batch<Shared> {
@@ -76,7 +81,7 @@ export class WaitingQueries<Shared> {
    */
   add(
     key: string,
-    scope: ServiceScope | undefined,
+    scope: WakeScope | undefined,
     waitMs: number,
     waiter: Waiter<Shared>,
   ): () => void {
@@ -117,10 +122,14 @@ export class WaitingQueries<Shared> {
     for (const group of this.#groups.values()) this.#wake(group);
   }
 
-  #createGroup(key: string, scope: ServiceScope | undefined): Group<Shared> {
+  #createGroup(key: string, scope: WakeScope | undefined): Group<Shared> {
     const wake = (): void => this.#wake(group);
     const subscription =
-      scope && this.#context.node.watches.subscribe(scope, { changed: wake, reset: wake });
+      scope &&
+      this.#context.node.watches.subscribe(scope, {
+        changed: (_, change) => scope.isAffectedBy(change) && wake(),
+        reset: wake,
+      });
     const group = { key, subscription, members: new Set<Waiting<Shared>>() };
     this.#groups.set(key, group);
     return group;

@@ -1,10 +1,17 @@
 // Parses a QNAME in the `consul.` zone. As in Consul, the labels below the apex are an optional
 // datacenter, a keyword, and the subject of the query.
 import { serviceLabel } from '../../consul/names.ts';
+import { canonicalIp } from '../../model/endpoint.ts';
 import { wireLabels } from './wire.ts';
 import { labelsBelow, labelsOf, SERVER } from './zone.ts';
 
 export const CONSUL_ZONE = 'consul';
+
+export interface ConsulZone {
+  readonly datacenter: string;
+  /** The labels of the apex. */
+  readonly domain: readonly string[];
+}
 
 export type ConsulName =
   /** `service` is Rollcall's name of the service. An undefined tag selects all instances. */
@@ -29,14 +36,14 @@ const SERVICE_NAME = /^[\w-]+$/;
 const HEX_ADDRESS = /^(?:[\da-f]{8}|[\da-f]{32})$/;
 
 /** The SRV target for an address of 4 or 16 bytes, in wire format. */
-export function addressName(address: string, datacenter: string): string {
+export function addressName(address: string, { datacenter, domain }: ConsulZone): string {
   const hex = Buffer.from(address, 'latin1').toString('hex');
-  return `${wireLabels([hex, ADDRESSES, datacenter, CONSUL_ZONE])}\0`;
+  return `${wireLabels([hex, ADDRESSES, datacenter, ...domain])}\0`;
 }
 
 /** `name` is in wire format and lower case. */
-export function parseConsulName(name: string, datacenter: string): ConsulName {
-  const labels = labelsBelow(labelsOf(name), [CONSUL_ZONE]);
+export function parseConsulName(name: string, { datacenter, domain }: ConsulZone): ConsulName {
+  const labels = labelsBelow(labelsOf(name), domain);
   if (labels === undefined) return { kind: 'outside' };
   const [first, second] = labels;
   if (first === undefined) return { kind: 'zone' };
@@ -50,6 +57,14 @@ export function parseConsulName(name: string, datacenter: string): ConsulName {
   const subject = parseSubject(rest);
   if (named === datacenter) return subject;
   return rest.length === 0 || subject === UNKNOWN ? UNKNOWN : { kind: 'otherDatacenter' };
+}
+
+/** The canonical IP address of a complete name under in-addr.arpa or ip6.arpa. */
+export function reverseAddress(name: string): string | undefined {
+  const [family, ...parts] = labelsBelow(labelsOf(name), ['arpa']) ?? [];
+  if (family === 'in-addr' && parts.length === 4) return canonicalIp(parts.join('.'));
+  if (family !== 'ip6' || !/^(?:[\da-f],){31}[\da-f]$/.test(parts.join())) return undefined;
+  return canonicalIp(parts.join('').replaceAll(/.{4}(?!$)/g, '$&:'));
 }
 
 const startsSubject = (label: string): boolean => KEYWORDS.has(label) || label.startsWith('_');

@@ -1,10 +1,12 @@
-// Runs on the main thread: finds the members and the nodes of the `consul.` zone. Agents have an
-// index. The hosts of native instances do not, so they are collected by a time-sliced scan.
+// Runs on the main thread: finds the members and the nodes of the `consul.` zone. Stored nodes and
+// agents have an index. The other nodes do not, so they are collected by a time-sliced scan.
 import { identityOf } from '../../consul/details.ts';
 import { nodeOf, nodeRank } from '../../consul/entries.ts';
 import type { ConsulNode } from '../../consul/entry-types.ts';
 import { agentOfNode } from '../../consul/names.ts';
+import { canonicalIp } from '../../model/endpoint.ts';
 import { DEFAULT_NAMESPACE } from '../../model/label.ts';
+import { NODE_SERVICE } from '../../model/stored-node.ts';
 import type { Clock } from '../../ports/ports.ts';
 import type { RegistryNode } from '../../ports/registry-node.ts';
 import {
@@ -15,14 +17,15 @@ import {
   selectAll,
   type View,
 } from '../../registry/index.ts';
+import { findStoredNode } from '../consul/entry-index.ts';
 import { MEMBER_SERVICE, memberEntry } from '../consul/members.ts';
-import type { HostPort, Lookup, LookupResult } from './thread-messages.ts';
+import { type HostPort, type Lookup, type LookupResult, reverseKey } from './thread-messages.ts';
 import { MAX_NAME_BYTES } from './wire.ts';
 
 type NodeLookup = Extract<Lookup, { readonly kind: 'node' }>;
 
 interface Context {
-  readonly node: Pick<RegistryNode, 'registry' | 'slicer' | 'status'>;
+  readonly node: Pick<RegistryNode, 'registry' | 'watches' | 'slicer' | 'status'>;
   readonly clock: Clock;
   readonly onResult: (result: LookupResult) => void;
 }
@@ -30,7 +33,10 @@ interface Context {
 /** The nodes in one visible scope. */
 interface Scan {
   readonly revision: number;
-  /** By node name in lower case. '' marks the parent domain of a name with dots. */
+  /**
+   * By node name in lower case. '' marks the parent domain of a name with dots. A `reverseKey` has
+   * the name of the node.
+   */
   readonly addresses: Map<string, string>;
   readonly waiting: NodeLookup[];
   /** Until then the result is used even if the registry has changed. Undefined while running. */
@@ -66,6 +72,21 @@ export class ConsulNodes {
 
   /** Calls `onResult`, at once or after a scan. */
   find(lookup: NodeLookup): void {
+    const { node } = this.#context;
+    // The index includes hidden nodes.
+    if (lookup.view !== undefined || node.registry.countOf(DEFAULT_NAMESPACE, NODE_SERVICE) === 0)
+      return this.#findDerived(lookup);
+    const onFound = (record?: InstanceRecord): void => {
+      if (this.#isStopped) return;
+      if (record === undefined) this.#findDerived(lookup);
+      else this.#report(lookup, nodeOfRecord(record).Address);
+    };
+    node.slicer
+      .run(findStoredNode(node, DEFAULT_NAMESPACE, lookup.node))
+      .then(onFound, () => onFound());
+  }
+
+  #findDerived(lookup: NodeLookup): void {
     const { node, clock } = this.#context;
     const indexed = this.#indexedAddress(lookup);
     if (indexed !== undefined) return this.#report(lookup, indexed);
@@ -129,7 +150,12 @@ export class ConsulNodes {
     let after: ListPosition | undefined;
     for (;;) {
       const { records, more } = this.#context.node.registry.list(selector, after, PAGE);
-      for (const record of records) addNode(addresses, ranks, nodeOfRecord(record));
+      for (const record of records) {
+        // An agent's address-based name keeps resolving after the agent gets a stored node.
+        addNode(addresses, ranks, record);
+        const stored = this.#context.node.registry.agents.nodeOf(record);
+        if (stored !== undefined && view !== undefined) addNode(addresses, ranks, stored);
+      }
       if (!more) return;
       after = records.at(-1);
       yield;
@@ -137,7 +163,7 @@ export class ConsulNodes {
   }
 
   #report({ key }: NodeLookup, host: string | undefined): void {
-    const hosts = host === undefined ? [] : [{ id: '', host, port: 0 }];
+    const hosts = host === undefined ? [] : [{ id: host, host, port: 0 }];
     this.#context.onResult({ kind: 'result', key, exists: host !== undefined, hosts });
   }
 }
@@ -150,12 +176,22 @@ function nodeOfRecord({ encoded }: InstanceRecord): ConsulNode {
 function addNode(
   addresses: Map<string, string>,
   ranks: Map<string, number>,
-  node: ConsulNode,
+  { encoded }: InstanceRecord,
 ): void {
+  const instance = decodeInstance(encoded);
+  const identity = identityOf(instance);
+  const node = nodeOf(instance, ANY_DATACENTER, identity);
   const name = node.Node.toLowerCase();
-  if (name.length > MAX_NAME_BYTES || nodeRank(node) <= (ranks.get(name) ?? -1)) return;
-  ranks.set(name, nodeRank(node));
-  addresses.set(name, node.Address);
+  if (name.length > MAX_NAME_BYTES) return;
+  const offer = (key: string, value: string): void => {
+    if (nodeRank(node) <= (ranks.get(key) ?? -1)) return;
+    ranks.set(key, nodeRank(node));
+    addresses.set(key, value);
+  };
+  if (!name.includes(' ')) offer(name, node.Address);
+  // The host of a native instance never had a PTR record in Consul, and may have one elsewhere.
+  const address = identity && canonicalIp(node.Address);
+  if (address !== undefined) offer(reverseKey(address), name);
   for (let dot = name.indexOf('.'); dot >= 0; dot = name.indexOf('.', dot + 1)) {
     const parent = name.slice(dot + 1);
     if (!addresses.has(parent)) addresses.set(parent, '');

@@ -3,20 +3,19 @@ import { identityOf } from '../../consul/details.ts';
 import { hasSplitWeight, serviceOf } from '../../consul/entries.ts';
 import { MAX_LABEL_BYTES } from '../../model/label.ts';
 import { decodeEndpoint, decodeInstance } from '../../registry/index.ts';
-import { addressName } from './consul-names.ts';
+import { addressName, type ConsulZone } from './consul-names.ts';
 import { type Endpoint, wireAddress } from './endpoint.ts';
 import {
   addressRecords,
   type Answer,
   hasSplit,
   MAX_MESSAGE_BYTES,
-  nameRecord,
   NO_RECORDS,
   SectionWriter,
   typeOf,
 } from './records.ts';
 import { SplitSample } from './split-sample.ts';
-import type { HostPort } from './thread-messages.ts';
+import type { HostPort, Warnings } from './thread-messages.ts';
 import { MAX_NAME_BYTES, MAX_SRV_WEIGHT, RR_TYPE, wireLabels } from './wire.ts';
 
 /** Clients do not cache these answers, so drains do not wait for them to expire. */
@@ -33,7 +32,7 @@ export function hostEndpoint({ id, host, port }: HostPort): Endpoint {
 }
 
 /** Returns '' for an invalid name. The address of a node can be any text. */
-function wireHostName(host: string): string {
+export function wireHostName(host: string): string {
   const labels = host.replace(/\.$/, '').split('.');
   const name = `${wireLabels(labels)}\0`;
   const isValid = labels.every(
@@ -42,8 +41,10 @@ function wireHostName(host: string): string {
   return isValid && name.length <= MAX_NAME_BYTES ? name : '';
 }
 
-/** `warningIds`: the instances that have a check with the status `warning`. */
-export function consulEndpoint(encoded: Uint8Array, warningIds: ReadonlySet<string>): Endpoint {
+export function consulEndpoint(
+  encoded: Uint8Array,
+  { warningIds, onlyPassing }: Warnings,
+): Endpoint {
   const instance = decodeInstance(encoded);
   const { instanceId: id, host, port, status } = instance;
   const identity = identityOf(instance);
@@ -53,7 +54,7 @@ export function consulEndpoint(encoded: Uint8Array, warningIds: ReadonlySet<stri
   const tags = instance.tags.filter(({ length }) => length < MAX_NAME_BYTES);
   return {
     ...endpoint,
-    healthy: endpoint.healthy && status === 'healthy',
+    healthy: endpoint.healthy && status === 'healthy' && !(onlyPassing && warningIds.has(id)),
     weight: Math.min(Math.max(weight, 0), MAX_SRV_WEIGHT),
     subset: hasSplitWeight(instance) ? decodeEndpoint(encoded).subset : undefined,
     tags: tags.map((tag) => tag.toLowerCase()),
@@ -70,9 +71,11 @@ const finish = (): Answer => ({
 
 /** The answer to any type other than SRV: addresses, or a CNAME if no endpoint has an address. */
 export function hostRecords(type: number, endpoints: readonly Endpoint[]): Answer {
-  const [first] = endpoints;
-  if (first !== undefined && endpoints.every(({ address }) => address === '')) {
-    return nameRecord(RR_TYPE.cname, first.target, '', CONSUL_TTL_SECONDS);
+  if (endpoints.length > 0 && endpoints.every(({ address }) => address === '')) {
+    const isSplit = hasSplit(endpoints);
+    let sum = 0;
+    const weightSums = endpoints.map(({ weight }) => (sum += isSplit ? weight : 1));
+    return { ...NO_RECORDS, targets: endpoints.map(({ target }) => target), weightSums };
   }
   const wantsAddresses = type === RR_TYPE.a || type === RR_TYPE.aaaa || type === RR_TYPE.any;
   return wantsAddresses ? addressRecords(type, endpoints, CONSUL_TTL_SECONDS) : NO_RECORDS;
@@ -82,11 +85,11 @@ export function hostRecords(type: number, endpoints: readonly Endpoint[]): Answe
  * Unlike in the native zone, instances on one host share a target, and port 0 is included. The
  * additional records repeat the targets' names, because rotation would invalidate pointers.
  */
-export function consulSrvRecords(endpoints: readonly Endpoint[], datacenter: string): Answer {
+export function consulSrvRecords(endpoints: readonly Endpoint[], zone: ConsulZone): Answer {
   /** The (weight, port) pairs already written for each target, to skip duplicate records. */
   const seen = new Map<string, Set<number>>();
   const targetOf = ({ address, target }: Endpoint): string =>
-    address === '' ? target : addressName(address, datacenter);
+    address === '' ? target : addressName(address, zone);
   for (const endpoint of endpoints) {
     if (records.full) break;
     const { address, weight, port } = endpoint;

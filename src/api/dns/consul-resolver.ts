@@ -2,16 +2,26 @@
 import { DEFAULT_NAMESPACE } from '../../model/label.ts';
 import { canSee, canSeeAllIn, canSeeAnyIn, type View } from '../../registry/index.ts';
 import { MEMBER_SERVICE } from '../consul/members.ts';
-import { CONSUL_ZONE, type ConsulName, parseConsulName } from './consul-names.ts';
-import { CONSUL_TTL_SECONDS, consulSrvRecords, hostRecords } from './consul-records.ts';
+import {
+  type ConsulName,
+  type ConsulZone,
+  parseConsulName,
+  reverseAddress,
+} from './consul-names.ts';
+import {
+  CONSUL_TTL_SECONDS,
+  consulSrvRecords,
+  hostRecords,
+  wireHostName,
+} from './consul-records.ts';
 import type { EndpointSet } from './endpoint-set.ts';
 import { addressRecords, type Answer, nameRecord, NO_RECORDS, typeOf } from './records.ts';
 import type { Reply } from './reply.ts';
 import { localAddressOf, NODATA, NXDOMAIN, type Pending, type Query, SOA } from './resolver.ts';
 import type { CacheEntry, ServiceCache } from './service-cache.ts';
-import type { Lookup } from './thread-messages.ts';
+import { type Lookup, reverseKey } from './thread-messages.ts';
 import { RCODE, RR_TYPE } from './wire.ts';
-import { Zone } from './zone.ts';
+import { labelsOf, Zone } from './zone.ts';
 
 type ServiceName = Extract<ConsulName, { readonly kind: 'service' }>;
 
@@ -24,20 +34,21 @@ interface CachedReplies {
 const MAX_REPLIES_PER_SERVICE = 64;
 
 export class ConsulResolver {
-  readonly zone = new Zone(CONSUL_ZONE);
-  readonly #datacenter: string;
+  readonly zone: Zone;
+  readonly #names: ConsulZone;
   readonly #services: ServiceCache;
   /** By service rather than by name, because one service has any number of spellings. */
   readonly #cached = new WeakMap<CacheEntry, CachedReplies>();
 
-  constructor(datacenter: string, services: ServiceCache) {
-    this.#datacenter = datacenter;
+  constructor(domain: string, datacenter: string, services: ServiceCache) {
+    this.zone = new Zone(domain);
+    this.#names = { datacenter, domain: domain.split('.') };
     this.#services = services;
   }
 
   find(query: Query, nowMs: number, view?: View): Reply | 'refused' | 'failed' | Pending {
     const { type } = query;
-    const qname = parseConsulName(query.name, this.#datacenter);
+    const qname = parseConsulName(query.name, this.#names);
     switch (qname.kind) {
       case 'outside':
         return 'refused';
@@ -66,6 +77,27 @@ export class ConsulResolver {
     }
   }
 
+  /** The name of the node at an address. Any other query is refused, as outside of the zone. */
+  findReverse({ name, type }: Query, nowMs: number, view?: View): Reply | 'refused' | Pending {
+    const address = type === RR_TYPE.ptr ? reverseAddress(name) : undefined;
+    if (address === undefined || !canSeeAnyIn(view, DEFAULT_NAMESPACE)) return 'refused';
+    const lookup = nodeLookup(reverseKey(address), view);
+    const entry = this.#services.find(lookup.key, nowMs);
+    if (entry === undefined) return { lookup };
+    const [node] = entry.endpoints.healthy;
+    const { datacenter, domain } = this.#names;
+    const target = node && wireHostName([node.id, 'node', datacenter, ...domain].join('.'));
+    return target ? toReply(nameRecord(type, target, '', CONSUL_TTL_SECONDS)) : 'refused';
+  }
+
+  /** The addresses that the recursors have for a name. */
+  findExternal({ name, type }: Query, nowMs: number): Reply | Pending {
+    const host = labelsOf(name).join('.');
+    const family = type === RR_TYPE.aaaa ? 6 : 4;
+    const key = `external ${family} ${host}`;
+    return this.#nodeReply({ kind: 'external', key, host, family }, type, nowMs);
+  }
+
   #nodeReply(lookup: Lookup, type: number, nowMs: number): Reply | Pending {
     const entry = this.#services.find(lookup.key, nowMs);
     if (entry === undefined) return { lookup };
@@ -91,9 +123,7 @@ export class ConsulResolver {
     const { healthy } = endpoints;
     const matches = tag === undefined ? healthy : healthy.filter(({ tags }) => tags?.includes(tag));
     const reply = toReply(
-      type === RR_TYPE.srv
-        ? consulSrvRecords(matches, this.#datacenter)
-        : hostRecords(type, matches),
+      type === RR_TYPE.srv ? consulSrvRecords(matches, this.#names) : hostRecords(type, matches),
     );
     if (cached.replies.size >= MAX_REPLIES_PER_SERVICE) cached.replies.clear();
     cached.replies.set(key, reply);
@@ -132,4 +162,6 @@ function addressReply(type: number, address: string): Reply {
 }
 
 const toReply = (answer: Answer): Reply =>
-  answer.records.ends.length === 0 ? NODATA : { code: RCODE.noError, answer, soa: 'none' };
+  answer.records.ends.length === 0 && answer.targets === undefined
+    ? NODATA
+    : { code: RCODE.noError, answer, soa: 'none' };

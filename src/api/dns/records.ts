@@ -19,6 +19,8 @@ export interface Answer {
   readonly rotates?: true;
   /** Under a traffic split, the sum of the weights up to and including each record. */
   readonly weightSums?: readonly number[];
+  /** Host names in place of `records`. A response has a CNAME record for one of them. */
+  readonly targets?: readonly string[];
   /** Under a traffic split, builds the answer to send instead if `records` does not fit. */
   readonly sample?: (capacityBytes: number, rotationOffset: number) => Answer;
 }

@@ -1,6 +1,13 @@
 // Assembles a response from the echoed question section, the records and the SOA record.
 import type { EdnsOptions, ParsedQuery, Question } from './query.ts';
-import { type Answer, firstRecord, MAX_MESSAGE_BYTES, type Section } from './records.ts';
+import {
+  type Answer,
+  firstRecord,
+  MAX_MESSAGE_BYTES,
+  NO_RECORDS,
+  type Section,
+  SectionWriter,
+} from './records.ts';
 import {
   RCODE,
   HEADER_BYTES,
@@ -38,6 +45,8 @@ export interface Reply {
   readonly soa: 'none' | 'authority' | 'answer';
   /** For a name under in-addr.arpa, the length in bytes of the suffix that names its zone. */
   readonly zoneBytes?: number;
+  /** A chain of CNAME targets that precedes the records, which then belong to the last one. */
+  readonly aliases?: readonly string[];
 }
 
 export interface ReplyOptions {
@@ -65,6 +74,10 @@ const NATIVE_POLICY: ZonePolicy = { negativeTtlSeconds: NEGATIVE_TTL_SECONDS, tr
 
 const POINTER_BYTES = 2;
 const SOA_TIMES_BYTES = 20;
+/** The offset of RDATA in a record whose owner is a pointer. RDLENGTH precedes it. */
+const RDATA_OFFSET = 12;
+const NO_ALIASES: readonly string[] = [];
+const aliasWriter = new SectionWriter();
 
 export class ReplyWriter {
   readonly #zoneBytes: number;
@@ -94,16 +107,21 @@ export class ReplyWriter {
 
   write(
     message: Buffer,
-    { end }: Question,
+    question: Question,
     edns: EdnsOptions | undefined,
     reply: Reply,
     { transport, serial, rotationOffset }: ReplyOptions,
   ): Response {
+    const { end } = question;
+    const { aliases = NO_ALIASES } = reply;
+    const chain = aliasRecords(aliases, end);
     const { code, answer: complete, soa, zoneBytes = this.#zoneBytes } = reply;
     const optBytes = edns === undefined ? 0 : OPT_RECORD_BYTES;
     const soaBytes = soa === 'none' ? 0 : this.#soa.length;
     const limit = transport === 'udp' ? udpLimit(edns) : MAX_MESSAGE_BYTES;
-    const capacity = limit - end - optBytes - soaBytes;
+    const capacity = limit - end - optBytes - soaBytes - chain.length;
+    if (chain.length > 0 && capacity < 0)
+      return { bytes: truncatedReply(message, { question, edns }), isPartial: true };
     const isPartial = complete.records.bytes.length > capacity;
     const usable = transport === 'tcp' ? capacity - FORWARDING_BYTES : capacity;
     const answer =
@@ -116,14 +134,20 @@ export class ReplyWriter {
     // TC means "retry over TCP". Omitted additional records do not set it (RFC 2181, section 9).
     const isTruncated = isPartial && (transport === 'udp' || this.#truncatesTcp);
 
-    const bytes = Buffer.allocUnsafe(end + recordBytes + soaBytes + additionalBytes + optBytes);
+    const bytes = Buffer.allocUnsafe(
+      end + chain.length + recordBytes + soaBytes + additionalBytes + optBytes,
+    );
     message.copy(bytes, 0, 0, end);
     writeHeader(bytes, message, code, FLAG_AA | (isTruncated ? FLAG_TC : 0));
-    bytes.writeUInt16BE(records + (soa === 'answer' ? 1 : 0), 6);
+    bytes.writeUInt16BE(aliases.length + records + (soa === 'answer' ? 1 : 0), 6);
     bytes.writeUInt16BE(soa === 'authority' ? 1 : 0, 8);
     bytes.writeUInt16BE(additional + (edns === undefined ? 0 : 1), 10);
-    let at = end;
-    at += copyRecords(answer.records, recordBytes, first, bytes, at);
+    const start = end + chain.length;
+    let at = start + copyRecords(answer.records, recordBytes, first, bytes, start);
+    if (chain.length > 0) {
+      chain.copy(bytes, end);
+      setOwners(bytes.subarray(start, at), start - (aliases.at(-1)?.length ?? 0));
+    }
     // The owner is a pointer to the zone's name, which is a suffix of QNAME.
     if (soa !== 'none') at += this.#writeSoa(bytes, at, end - 4 - zoneBytes, serial);
     at += answer.additional.bytes.copy(bytes, at, 0, additionalBytes);
@@ -137,6 +161,23 @@ export class ReplyWriter {
     reply.writeUInt16BE(compressionPointer(at + this.#zoneOffset), timesAt - POINTER_BYTES);
     reply.writeUInt32BE(serial, timesAt);
     return this.#soa.length;
+  }
+}
+
+/** CNAME records with TTL 0, for the offset `start`. Each owner points to the previous target. */
+function aliasRecords(aliases: readonly string[], start: number): Buffer {
+  if (aliases.length === 0) return NO_RECORDS.records.bytes;
+  let owner = HEADER_BYTES;
+  for (const target of aliases) {
+    owner = start + aliasWriter.add(owner, RR_TYPE.cname, target, 0).length - target.length;
+  }
+  return aliasWriter.finish().bytes;
+}
+
+function setOwners(records: Buffer, ownerOffset: number): void {
+  for (let at = 0; at < records.length; ) {
+    records.writeUInt16BE(compressionPointer(ownerOffset), at);
+    at += RDATA_OFFSET + records.readUInt16BE(at + RDATA_OFFSET - 2);
   }
 }
 

@@ -20,6 +20,8 @@ import { reverseZoneBytes, type ParsedName, VIRTUAL_LABEL, type Zone } from './z
 /** A cache miss: the query has to wait until the node's main thread has served `lookup`. */
 export interface Pending {
   readonly lookup: Lookup;
+  /** The CNAME targets that were already chosen. The next attempt continues from the last. */
+  readonly aliases?: readonly string[];
 }
 
 export interface Query {

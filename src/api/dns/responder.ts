@@ -1,9 +1,8 @@
 // Turns one query into at most one response, for UDP and TCP alike.
-import { seededRandom } from '../../lib/random.ts';
+import type { ConsulDnsSettings } from '../../config/consul-settings.ts';
 import type { Clock } from '../../ports/ports.ts';
 import type { DnsClients } from './client-access.ts';
-import { CONSUL_TTL_SECONDS } from './consul-records.ts';
-import { ConsulResolver } from './consul-resolver.ts';
+import { ConsulZones } from './consul-zones.ts';
 import { Resolver, type Pending } from './resolver.ts';
 import { type EdnsOptions, type ParsedQuery, parseQuery, type Question } from './query.ts';
 import { emptyReply, ReplyWriter, truncatedReply } from './reply.ts';
@@ -32,6 +31,7 @@ interface Context {
   readonly zone: Zone;
   /** Enables the `consul.` zone. */
   readonly consulDatacenter?: string | undefined;
+  readonly consulDns?: ConsulDnsSettings | undefined;
   readonly services: ServiceCache;
   readonly clients: DnsClients;
   readonly counters: DnsCounters;
@@ -40,7 +40,6 @@ interface Context {
 }
 
 const SERIAL_MODULUS = 2 ** 32;
-const MAX_ROTATION = 2 ** 30;
 const FLAG_QR = 0x80;
 const OPCODE_MASK = 0x78;
 
@@ -48,9 +47,7 @@ export class Responder {
   readonly #context: Context;
   readonly #resolver: Resolver;
   readonly #writer: ReplyWriter;
-  readonly #consul: { readonly resolver: ConsulResolver; readonly writer: ReplyWriter } | undefined;
-  /** A counter would give a client that alternates between two queries only half of the orders. */
-  readonly #rotations = seededRandom(1);
+  readonly #consul: ConsulZones | undefined;
   /** Whether the node is ready. Until it is, queries get SERVFAIL. */
   serving = false;
   /** The last registry revision received from the main thread. It is the SOA serial. */
@@ -60,14 +57,13 @@ export class Responder {
     this.#context = context;
     this.#resolver = new Resolver(context.zone, context.services);
     this.#writer = new ReplyWriter(context.zone);
-    if (context.consulDatacenter === undefined) return;
-    const resolver = new ConsulResolver(context.consulDatacenter, context.services);
-    const policy = { negativeTtlSeconds: CONSUL_TTL_SECONDS, truncatesTcp: true };
-    this.#consul = { resolver, writer: new ReplyWriter(resolver.zone, policy) };
+    const { consulDatacenter: datacenter, consulDns, services } = context;
+    if (datacenter === undefined) return;
+    this.#consul = new ConsulZones(datacenter, consulDns, services, this.#resolver);
   }
 
-  /** Returns undefined if the message gets no response. */
-  respond(message: Buffer, client: QueryClient): Buffer | Pending | undefined {
+  /** Returns undefined if the message gets no response. `earlier`: what the query waited for. */
+  respond(message: Buffer, client: QueryClient, earlier?: Pending): Buffer | Pending | undefined {
     const flags = message[2] ?? 0;
     if (message.length < HEADER_BYTES || (flags & FLAG_QR) !== 0) return undefined;
     const query = parseQuery(message);
@@ -83,20 +79,22 @@ export class Responder {
     const { transport, address, localAddress } = client;
     const scope = clients.scopeOf(address);
     const request = { name, type, localAddress };
-    const native = this.#resolver.find(request, clock.now(), scope);
+    // The native zone's result for a reverse name may expire while the query waits for a node.
+    const native =
+      earlier?.lookup.kind === 'node'
+        ? 'refused'
+        : this.#resolver.find(request, clock.now(), scope);
     const consul = native === 'refused' ? this.#consul : undefined;
     const reply =
       consul === undefined || scope === 'denied'
         ? native
-        : consul.resolver.find(request, clock.now(), scope);
+        : consul.find(request, clock.now(), scope, earlier);
     if (reply === 'failed') return this.#reject(message, RCODE.serverFailure, query);
     if (reply === 'refused') return this.#reject(message, RCODE.refused, query);
     if ('lookup' in reply) return reply;
-    // Consul's clients rely on a different order in each response for load balancing.
-    const rotationOffset =
-      consul === undefined ? client.rotationOffset : this.#rotations.integer(0, MAX_ROTATION);
+    const rotationOffset = consul?.nextRotation() ?? client.rotationOffset;
     const options = { transport, rotationOffset, serial: this.revision % SERIAL_MODULUS };
-    const writer = consul?.writer ?? this.#writer;
+    const writer = consul?.domainOf(name).writer ?? this.#writer;
     const { bytes, isPartial } = writer.write(message, question, edns, reply, options);
     counters.countResponse(type, reply.code);
     if (isPartial) counters.countTruncated();

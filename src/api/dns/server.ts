@@ -1,6 +1,7 @@
 // The main thread's side of the DNS server: supervises the DNS worker thread and sends it service
 // data and access rules.
 import type { Logger } from 'pino';
+import type { ConsulDnsSettings } from '../../config/consul-settings.ts';
 import type { Address } from '../../lib/address.ts';
 import type { Clock } from '../../ports/ports.ts';
 import type { RegistryNode } from '../../ports/registry-node.ts';
@@ -28,6 +29,7 @@ export interface DnsListenerOptions {
   readonly failsWhenOutdated?: boolean;
   /** The datacenter of the `consul.` zone. Undefined disables that zone. */
   readonly consulDatacenter?: string | undefined;
+  readonly consulDns?: ConsulDnsSettings | undefined;
   /** The maximum number of concurrent TCP connections per listening address. */
   readonly connections: number;
   readonly counters: DnsCounters;
@@ -104,11 +106,18 @@ class DnsServer implements DnsListener {
 
   /** `onBound` receives the bound port, or the reason why binding failed. */
   #start(address: Address, onBound: (outcome: number | string) => void): void {
-    const { node, clock, zone, consulDatacenter, connections, counters, startThread } =
+    const { node, clock, zone, consulDatacenter, consulDns, connections, counters, startThread } =
       this.#options;
-    const thread = startThread({ zone, consulDatacenter, connections, counters: counters.memory });
+    const thread = startThread({
+      zone,
+      consulDatacenter,
+      consulDns,
+      connections,
+      counters: counters.memory,
+    });
     this.#thread = thread;
     const feed = new ServiceFeed({
+      consulDns,
       node,
       clock,
       send: (message) => thread.postMessage(message, transferListOf(message)),

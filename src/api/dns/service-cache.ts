@@ -207,7 +207,7 @@ export class ServiceCache {
       yield entry.endpoints.put(
         consul === undefined
           ? endpointOf(decodeEndpoint(encoded), domain)
-          : consulEndpoint(encoded, consul.warningIds),
+          : consulEndpoint(encoded, consul),
       );
     }
     if (version === undefined) return;

@@ -1,17 +1,20 @@
 // Runs on the main thread: serves the DNS thread's lookups and sends it the changes of the services
 // that it has looked up. The work is time-sliced.
+import type { ConsulDnsSettings } from '../../config/consul-settings.ts';
 import { ipv4Number, isWithin } from '../../lib/ipv4.ts';
 import type { Clock } from '../../ports/ports.ts';
 import type { RegistryNode } from '../../ports/registry-node.ts';
 import type { DrainHold, Subscription } from '../../ports/watch-hub.ts';
 import { selectAll, type InstanceRecord, type ListPosition } from '../../registry/index.ts';
 import { ConsulNodes } from './consul-nodes.ts';
+import { Recursors } from './recursors.ts';
 import type { Lookup, LookupResult, Release, ToThread, Update } from './thread-messages.ts';
 import { VIRTUAL_LABEL } from './zone.ts';
 
 interface Context {
   readonly node: Pick<RegistryNode, 'registry' | 'watches' | 'slicer' | 'status'>;
   readonly clock: Clock;
+  readonly consulDns?: ConsulDnsSettings | undefined;
   readonly send: (message: ToThread) => void;
 }
 
@@ -56,6 +59,7 @@ const OCTETS = 4;
 export class ServiceFeed {
   readonly #context: Context;
   readonly #nodes: ConsulNodes;
+  readonly #recursors: Recursors | undefined;
   /** By lookup key. */
   readonly #feeds = new Map<string, Feed>();
   /** Feeds with changes that wait for the next batch. */
@@ -78,6 +82,8 @@ export class ServiceFeed {
       this.#schedule();
     };
     this.#nodes = new ConsulNodes({ node: context.node, clock: context.clock, onResult });
+    const servers = context.consulDns?.recursors ?? [];
+    if (servers.length > 0) this.#recursors = new Recursors(servers, onResult);
   }
 
   lookUp(lookups: readonly Lookup[]): void {
@@ -101,6 +107,7 @@ export class ServiceFeed {
     this.#cancelBatch?.();
     for (const { subscription } of this.#feeds.values()) subscription.close();
     this.#nodes.stop();
+    this.#recursors?.stop();
     for (const { hold, feed } of this.#holds.values()) hold.release(feed.isConsul ? 0 : usedForMs);
     for (const all of [this.#holds, this.#feeds, this.#changed, this.#sending]) all.clear();
     this.#lookups = [];
@@ -156,6 +163,7 @@ export class ServiceFeed {
   #resolve(lookup: Lookup): void {
     const { registry } = this.#context.node;
     if (lookup.kind === 'node') return this.#nodes.find(lookup);
+    if (lookup.kind === 'external') return void this.#recursors?.find(lookup);
     if (lookup.kind === 'members') {
       const hosts = this.#nodes.members();
       this.#updates.push({ kind: 'result', key: lookup.key, exists: true, hosts });
@@ -225,7 +233,8 @@ export class ServiceFeed {
     else this.#sending.add(feed);
     const version = isComplete ? this.#holdNewVersion(feed) : undefined;
     const instances = concatRecords(records);
-    const consul = feed.isConsul ? { warningIds: warningIdsOf(records) } : undefined;
+    const { onlyPassing = false } = this.#context.consulDns ?? {};
+    const consul = feed.isConsul ? { warningIds: warningIdsOf(records), onlyPassing } : undefined;
     const delta = { key, namespace, service, instances, removedIds, version, consul };
     this.#updates.push({ kind: 'delta', ...delta });
   }
@@ -268,7 +277,7 @@ type Result = Omit<LookupResult, 'kind' | 'key'>;
 
 function lookupResult(
   registry: Registry,
-  lookup: Exclude<Lookup, { readonly kind: 'node' | 'members' }>,
+  lookup: Exclude<Lookup, { readonly kind: 'node' | 'members' | 'external' }>,
 ): Result {
   switch (lookup.kind) {
     case 'consulService':

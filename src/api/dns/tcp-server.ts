@@ -1,5 +1,6 @@
 // DNS over TCP (RFC 7766). Queries are length-prefixed, may be pipelined and are answered in order.
 import { createServer, type Server, type Socket } from 'node:net';
+import type { Pending } from './resolver.ts';
 import type { QueryClient } from './responder.ts';
 import { type ListenerContext, rotationOffsetOf } from './udp-socket.ts';
 
@@ -61,6 +62,8 @@ class Connection {
   #lastQueryMs: number;
   /** Set while waiting for a lookup, for the client to read, or for the next loop iteration. */
   #paused = false;
+  /** What the first query is waiting for. */
+  #pending: Pending | undefined;
   /** The client has half-closed the connection. */
   #isHalfClosed = false;
 
@@ -142,8 +145,10 @@ class Connection {
 
   #respond(query: Buffer): void {
     const { responder, services, clock } = this.#context;
-    const reply = responder.respond(query, this.#client);
+    const reply = responder.respond(query, this.#client, this.#pending);
+    this.#pending = undefined;
     if (reply !== undefined && 'lookup' in reply) {
+      this.#pending = reply;
       this.#pause();
       services.whenReady(reply.lookup, () => this.#resumeReading());
       return;

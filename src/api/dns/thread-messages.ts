@@ -8,13 +8,18 @@ export type Lookup = { readonly key: string } & (
   | { readonly kind: 'service' | 'virtual'; readonly namespace: string; readonly service: string }
   /** A service with the tags and weights that the `consul.` zone needs. */
   | { readonly kind: 'consulService'; readonly namespace: string; readonly service: string }
-  /** A Consul node, by its name in lower case, among the instances that are visible in `view`. */
+  /** A Consul node, by its name in lower case or its `reverseKey`, among the instances in `view`. */
   | { readonly kind: 'node'; readonly node: string; readonly view: View | undefined }
   | { readonly kind: 'members' }
+  /** A host name for the recursors. */
+  | { readonly kind: 'external'; readonly host: string; readonly family: 4 | 6 }
   | { readonly kind: 'namespace'; readonly namespace: string }
   /** An IPv4 address, or its first octets. */
   | { readonly kind: 'address'; readonly octets: readonly number[] }
 );
+
+/** Looks up a node by its canonical IP address. No queried name has a space. */
+export const reverseKey = (address: string): string => ` ${address}`;
 
 export type FromThread =
   | { readonly kind: 'listening'; readonly port: number }
@@ -47,6 +52,13 @@ export type ToThread =
 
 export type Update = ServiceDelta | LookupResult | { readonly kind: 'drop'; readonly key: string };
 
+export interface Warnings {
+  /** The instances with a check that warns. */
+  readonly warningIds: ReadonlySet<string>;
+  /** Whether they are left out of responses. */
+  readonly onlyPassing: boolean;
+}
+
 /** Part of the initial state of a service, or of its changes. */
 export interface ServiceDelta {
   readonly kind: 'delta';
@@ -56,8 +68,8 @@ export interface ServiceDelta {
   /** New and changed instances, each encoded and prefixed with its 4-byte length. */
   readonly instances: Uint8Array<ArrayBuffer>;
   readonly removedIds: readonly string[];
-  /** Set for a `consulService` lookup. `warningIds`: the instances with a check that warns. */
-  readonly consul?: { readonly warningIds: ReadonlySet<string> } | undefined;
+  /** Set for a `consulService` lookup. */
+  readonly consul?: Warnings | undefined;
   /**
    * Set on the last delta of a batch, after which the DNS thread's cache equals the service at
    * one revision. Version numbers are unique across services.
@@ -77,7 +89,7 @@ export interface LookupResult {
   readonly virtual?: VirtualAddress | undefined;
   /** For an address: how many of its octets name the reverse zone. */
   readonly zoneOctets?: number;
-  /** The members, or the address of a node. */
+  /** The members, the address or name of a node, or the addresses of an external host. */
   readonly hosts?: readonly HostPort[];
 }
 

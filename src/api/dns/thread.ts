@@ -1,6 +1,7 @@
 // The DNS thread. It owns the sockets, so that query load cannot delay the main event loop.
 import type { Server } from 'node:net';
 import type { MessagePort } from 'node:worker_threads';
+import type { ConsulDnsSettings } from '../../config/consul-settings.ts';
 import { retryEphemeral } from '../../lib/ephemeral-port.ts';
 import { messageOf } from '../../lib/errors.ts';
 import type { Clock } from '../../ports/ports.ts';
@@ -26,6 +27,7 @@ export interface ThreadData {
   readonly zone: string;
   /** The datacenter of the `consul.` zone. Undefined disables that zone. */
   readonly consulDatacenter?: string | undefined;
+  readonly consulDns?: ConsulDnsSettings | undefined;
   /** The maximum number of concurrent TCP connections per listening address. */
   readonly connections: number;
   readonly counters: SharedArrayBuffer;
@@ -54,11 +56,12 @@ export function serveDns(data: ThreadData, { port, clock, listen }: ThreadEnviro
   const services = new ServiceCache({ clock, zone, send });
   const clients = new DnsClients();
   const onPartial = (name: string): void => warn('dns_answer_cut', name);
-  const { consulDatacenter } = data;
+  const { consulDatacenter, consulDns } = data;
   const responder = new Responder({
     clock,
     zone,
     consulDatacenter,
+    consulDns,
     services,
     clients,
     counters,

@@ -2,6 +2,7 @@
 import { createSocket, type RemoteInfo, type Socket } from 'node:dgram';
 import type { Clock } from '../../ports/ports.ts';
 import type { ResponseRateLimiter } from './rate-limit.ts';
+import type { Pending } from './resolver.ts';
 import type { QueryClient, Responder } from './responder.ts';
 import type { ServiceCache } from './service-cache.ts';
 import type { DnsCounters } from './counters.ts';
@@ -49,7 +50,12 @@ export async function openUdpSocket(
   const socket = await bind(address, port, reuseAddr);
   const localAddress = isWildcard(address) ? '' : address;
   let isOpen = true;
-  const respond = (message: Buffer, sender: RemoteInfo, isRateLimited = false): void => {
+  const respond = (
+    message: Buffer,
+    sender: RemoteInfo,
+    isRateLimited = false,
+    earlier?: Pending,
+  ): void => {
     if (!isOpen) return;
     const { address: from } = sender;
     const client: QueryClient = {
@@ -59,9 +65,10 @@ export async function openUdpSocket(
       address: from,
       localAddress,
     };
-    const reply = responder.respond(message, client);
+    const reply = responder.respond(message, client, earlier);
     if (reply === undefined) return;
-    if ('lookup' in reply) services.whenReady(reply.lookup, () => respond(message, sender));
+    if ('lookup' in reply)
+      services.whenReady(reply.lookup, () => respond(message, sender, false, reply));
     else socket.send(reply, sender.port, from);
   };
   socket.on('message', (message: Buffer, sender: RemoteInfo) => {

@@ -117,10 +117,11 @@ export function setStatus(
 
 export async function reportCheck(
   context: CallContext,
-  input: InputOf<'ReportCheckRequest'>,
+  input: InputOf<'ReportCheckRequest'> & { readonly updatesOutput?: boolean },
   caller: Caller,
 ): Promise<MessageOf<'ReportCheckResponse'>> {
-  const command = parseReportCheck(input, context.limits);
+  const report = parseReportCheck(input, context.limits);
+  const command: ReportCheck = input.updatesOutput ? { ...report, updatesOutput: true } : report;
   const { result, principal } = await submit(context, command, '', caller);
   if (result.kind === 'statusSet') return { revision: result.revision };
   throw result.kind === 'notFound'

@@ -1,7 +1,7 @@
 // `rollcall mirror consul`: mirrors a Consul datacenter during a migration.
 import type { Command } from 'commander';
 import type { RegistryClient } from '../../client/index.ts';
-import { MIRROR_SOURCE } from '../../consul/names.ts';
+import { isClientAgent, MIRROR_SOURCE } from '../../consul/names.ts';
 import { defined } from '../../lib/assert.ts';
 import { EXIT } from '../../lib/exit-codes.ts';
 import { jsonText } from '../../lib/json-text.ts';
@@ -11,6 +11,7 @@ import { ConsulSource } from '../../mirror/consul/consul-source.ts';
 import { CONSUL_MIRROR } from '../../mirror/consul/copy.ts';
 import { FINDINGS_SCOPE, findObstacles } from '../../mirror/consul/findings.ts';
 import { ConsulClient } from '../../mirror/consul/http-client.ts';
+import { Rehearsal } from '../../mirror/consul/rehearsal.ts';
 import { removeMirrored } from '../../mirror/consul/removal.ts';
 import { planSync } from '../../mirror/dry-run.ts';
 import { runMirror } from '../../mirror/mirror.ts';
@@ -59,7 +60,7 @@ export function addMirrorConsul(mirror: Command, context: CliContext): void {
     .argument('<url>', "address of Consul's HTTP API, such as consul:8500")
     .option('--both-ways', "also write this cluster's instances to Consul's catalog")
     .option('--dry-run', 'list the changes and what cannot be migrated, and exit')
-    .option('--remove', 'delete the records of the stopped mirror on both sides, and exit')
+    .option('--remove', "delete the stopped mirror's copies and exports, but not nodes, and exit")
     .addOption(forceOption());
   addClientOptions(addConsulAccessOptions(command), { namespace: false }).action(
     (url: string, flags: ConsulFlags) => mirrorConsul(url, flags, context),
@@ -88,7 +89,14 @@ function mirrorOptions({ flags, context, client, consul }: Run, log: MirrorOptio
   return {
     name: CONSUL_MIRROR,
     client,
-    source: new ConsulSource({ client, consul, exports, guardsRemovals, log }),
+    source: new ConsulSource({
+      client,
+      consul,
+      exports,
+      storesNodes: !flags.dryRun,
+      guardsRemovals,
+      log,
+    }),
     origin: MIRROR_SOURCE,
     guardsRemovals,
     staleAfterMs: STALE_AFTER_MS,
@@ -120,16 +128,29 @@ async function dryRun(run: Run): Promise<void> {
   const options = mirrorOptions(run, () => undefined);
   const { source } = options;
   const signal = neverAborted();
-  const { changes, skipped: skippedCopies } = await planSync(options);
+  const rehearsal = new Rehearsal(run.client);
+  const { changes, skipped: skippedCopies } = await planSync(options, rehearsal.validate);
   const catalog = defined(source.catalog, 'the first sync has loaded the catalog');
-  const findings = await findObstacles(consul, catalog, signal).catch(asSourceError);
+  const nodes = (await rehearsal.planNodes(source.nodes, catalog)).map(
+    ({ action, node, agent }) => ({ action, node, bound_to: isClientAgent(agent) ? agent : '' }),
+  );
+  const findings = [
+    ...rehearsal.findings.toSorted((a, b) => (a.subject < b.subject ? -1 : 1)),
+    ...(await findObstacles(consul, catalog, signal).catch(asSourceError)),
+  ];
   const writes = flags.bothWays ? await source.exporter.plan(catalog) : [];
   const exports = writes.map(({ action, node, service, id }) => ({ action, node, service, id }));
   const skipped = [...new Set([...skippedCopies, ...source.skipped.values()])];
   if (flags.json === true) {
-    return context.print(jsonText({ changes, exports, skipped, findings, note: FINDINGS_SCOPE }));
+    return context.print(
+      jsonText({ changes, nodes, exports, skipped, findings, note: FINDINGS_SCOPE }),
+    );
   }
   printPlan({ changes, skipped }, false, context);
+  if (nodes.length > 0) {
+    const rows = nodes.map((one) => [one.action, printable(one.node), one.bound_to || '-']);
+    context.print(`\n${formatTable(['in rollcall', 'node', 'client address'], rows)}`);
+  }
   if (exports.length > 0) {
     const rows = exports.map(({ action, node, service, id }) => [action, node, service, id]);
     context.print(`\n${formatTable(['in consul', 'node', 'service', 'id'], rows)}`);

@@ -21,6 +21,15 @@ const object = (strings: string, others: Readonly<Record<string, Shape>> = {}): 
   ]),
 });
 
+const TENANCY = 'PeerName Namespace Partition';
+const MESH_GATEWAY = object('Mode');
+const EXPOSED_PATH = object('Path Protocol', { ListenerPort: INTEGER, LocalPathPort: INTEGER });
+const UPSTREAM = object(
+  'Datacenter DestinationType DestinationName DestinationNamespace DestinationPartition ' +
+    'DestinationPeer LocalBindAddress LocalBindSocketPath LocalBindSocketMode',
+  { LocalBindPort: INTEGER, MeshGateway: MESH_GATEWAY },
+);
+
 const SERVICE_FIELDS: Readonly<Record<string, Shape>> = {
   Kind: TEXT,
   ID: TEXT,
@@ -33,21 +42,31 @@ const SERVICE_FIELDS: Readonly<Record<string, Shape>> = {
   EnableTagOverride: BOOLEAN,
   Locality: object('Region Zone'),
   Connect: object('', { Native: BOOLEAN }),
-  Proxy: object('DestinationServiceName DestinationServiceID LocalServiceAddress', {
-    LocalServicePort: INTEGER,
-  }),
+  SocketPath: TEXT,
+  Ports: { kind: 'list', item: object('Name', { Port: INTEGER, Default: BOOLEAN }) },
+  Proxy: object(
+    'DestinationServiceName DestinationServiceID LocalServiceAddress LocalServiceSocketPath Mode MutualTLSMode',
+    {
+      LocalServicePort: INTEGER,
+      MeshGateway: MESH_GATEWAY,
+      TransparentProxy: object('', { OutboundListenerPort: INTEGER, DialedDirectly: BOOLEAN }),
+      Expose: object('', { Checks: BOOLEAN, Paths: { kind: 'list', item: EXPOSED_PATH } }),
+      Upstreams: { kind: 'list', item: UPSTREAM },
+    },
+  ),
 };
 
-export const SERVICE_SHAPE = object('Service', SERVICE_FIELDS);
+export const SERVICE_SHAPE = object(`Service ${TENANCY}`, SERVICE_FIELDS);
 
-export const NODE_SHAPE = object('ID Node Address Datacenter', {
+export const NODE_SHAPE = object('ID Node Address Datacenter PeerName Partition', {
+  Locality: object('Region Zone'),
   TaggedAddresses: TEXT_MAP,
   Meta: TEXT_MAP,
 });
 
 export const CHECK_SHAPE = object(
-  'Node CheckID Name Status Notes Output ServiceID ServiceName Type',
-  { ServiceTags: TEXTS },
+  `Node CheckID Name Status Notes Output ServiceID ServiceName Type Interval Timeout ${TENANCY}`,
+  { ServiceTags: TEXTS, ExposedPort: INTEGER },
 );
 
 export const HEALTH_ENTRY_SHAPE = object('', {
@@ -56,7 +75,7 @@ export const HEALTH_ENTRY_SHAPE = object('', {
   Checks: { kind: 'list', item: CHECK_SHAPE },
 });
 
-export const CATALOG_ENTRY_SHAPE = object('ID Node Address Datacenter ServiceName', {
+export const CATALOG_ENTRY_SHAPE = object(`ID Node Address Datacenter ServiceName ${TENANCY}`, {
   TaggedAddresses: TEXT_MAP,
   NodeMeta: TEXT_MAP,
   ...Object.fromEntries(

@@ -1,8 +1,15 @@
 // A copy of Consul's catalog. Three blocking queries show which services may have changed, and each
 // of those is then read with a consistent read.
 import { ClientError, type ClientRuntime, runBounded } from '../../client/index.ts';
-import { CONCURRENT_REQUESTS, type ConsulClient, REQUEST_TIMEOUT_MS } from './http-client.ts';
+import { serviceLabel } from '../../consul/names.ts';
 import {
+  CONCURRENT_REQUESTS,
+  type ConsulClient,
+  type Indexed,
+  REQUEST_TIMEOUT_MS,
+} from './http-client.ts';
+import {
+  type CatalogCheck,
   type CatalogInstance,
   type CatalogNode,
   parseChecks,
@@ -21,6 +28,10 @@ const ITEMS_PER_MS = 20;
 const UNCHANGED_INTERVAL_MS = 1000;
 /** Limits a sweep to 160 reads a second. */
 const SWEEP = { services: 32, intervalMs: 200 };
+
+export const FILTERED =
+  'Consul hides a part of its catalog (X-Consul-Results-Filtered-By-ACLs): give the token read on ' +
+  'node_prefix "" and service_prefix ""';
 
 /** One item of a watched list: its content, and the service or else the node that it affects. */
 interface Item {
@@ -55,6 +66,9 @@ export class Catalog {
   readonly unreadable = new Map<string, string>();
   /** By name in lower case. */
   nodes: ReadonlyMap<string, CatalogNode> = new Map();
+  nodeChecks: readonly CatalogCheck[] = [];
+  /** The paths of the lists, and the labels of the services, whose last read ACLs have shortened. */
+  readonly filtered = new Set<string>();
   /**
    * The blocking queries, for the caller to run after `load`. One ends if its index goes backwards,
    * as after a restore, and a new catalog must then be loaded.
@@ -90,10 +104,11 @@ export class Catalog {
     const lists: readonly WatchedList[] = [
       { path: 'catalog/services', parse: serviceListing },
       { path: 'catalog/nodes', parse: nodes },
-      { path: 'health/state/any', parse: checkListing },
+      { path: 'health/state/any', parse: (json) => checkListing(this.#setChecks(json)) },
     ];
     for (const list of lists) {
-      const { items, index } = await this.#consul.get(
+      const { items, index } = await this.#get(
+        list.path,
         `${list.path}?consistent`,
         list.parse,
         signal,
@@ -151,8 +166,18 @@ export class Catalog {
    * no blocking query, and would pass the removal guard if it were noticed one service at a time.
    */
   async #unlisted(signal: AbortSignal): Promise<readonly string[]> {
-    const { items } = await this.#consul.get('catalog/services?consistent', parseServices, signal);
-    await this.#consul.get('catalog/nodes?consistent', (json) => this.#setNodes(json), signal);
+    const { items } = await this.#get(
+      'catalog/services',
+      'catalog/services?consistent',
+      parseServices,
+      signal,
+    );
+    await this.#get(
+      'catalog/nodes',
+      'catalog/nodes?consistent',
+      (json) => this.#setNodes(json),
+      signal,
+    );
     const listed = new Set([...items.keys()].map((name) => name.toLowerCase()));
     const unlisted = [...this.services.keys()].filter((name) => !listed.has(name));
     return [...new Set([...unlisted, ...this.#servicesOn((node) => !this.nodes.has(node))])];
@@ -167,7 +192,10 @@ export class Catalog {
     const failure = await runBounded(unread, CONCURRENT_REQUESTS, async (name) => {
       const path = `health/service/${encodeURIComponent(name)}?consistent`;
       try {
-        results.set(name, (await this.#consul.get(path, parseInstances, signal)).items);
+        results.set(
+          name,
+          (await this.#get(serviceLabel(name), path, parseInstances, signal)).items,
+        );
         this.unreadable.delete(name);
       } catch (error) {
         // Consul accepts names such as `a//b`, and then redirects a read of them.
@@ -185,7 +213,7 @@ export class Catalog {
       const sentMs = this.#runtime.now();
       // The index 0 would not block.
       const path = `${list.path}?index=${Math.max(1, index)}&wait=${WAIT_S}s`;
-      const next = await this.#consul.get(path, list.parse, signal, WAIT_TIMEOUT_MS);
+      const next = await this.#get(list.path, path, list.parse, signal, WAIT_TIMEOUT_MS);
       if (next.index < index) return;
       this.#markDifferences(listing, next.items);
       const isUnchanged = next.index === index;
@@ -213,6 +241,28 @@ export class Catalog {
     }
   }
 
+  async #get<T>(
+    subject: string,
+    path: string,
+    parse: (json: unknown) => T,
+    signal: AbortSignal,
+    timeoutMs?: number,
+  ): Promise<Indexed<T>> {
+    const response = await this.#consul.get(path, parse, signal, timeoutMs);
+    if (response.isFiltered) this.filtered.add(subject);
+    else if (this.filtered.delete(subject) && subject.includes('/')) {
+      // A service that was deleted while it was hidden is in no list, so nothing else rereads it.
+      for (const label of this.filtered) if (!label.includes('/')) this.markChanged(label);
+    }
+    return response;
+  }
+
+  #setChecks(json: unknown): readonly CatalogCheck[] {
+    const checks = parseChecks(json);
+    this.nodeChecks = checks.filter(({ serviceId }) => serviceId === '');
+    return checks;
+  }
+
   #setNodes(json: unknown): readonly CatalogNode[] {
     const nodes = requireNodes(json);
     this.nodes = new Map(nodes.map((node) => [node.name.toLowerCase(), node]));
@@ -231,9 +281,9 @@ const serviceListing = (json: unknown): Listing =>
 const nodeListing = (nodes: readonly CatalogNode[]): Listing =>
   new Map(nodes.map((node) => [node.name, { content: JSON.stringify(node), node: node.name }]));
 
-const checkListing = (json: unknown): Listing =>
+const checkListing = (checks: readonly CatalogCheck[]): Listing =>
   new Map(
-    parseChecks(json).map((check) => {
+    checks.map((check) => {
       const { node, id, serviceName } = check;
       const affected = serviceName === '' ? { node } : { service: serviceName };
       return [`${node}\n${id}`, { content: JSON.stringify(check), ...affected }];

@@ -1,4 +1,5 @@
 // A Consul datacenter as the source of a mirror, and with `--both-ways` also as its target.
+import { plural } from '../../lib/plural.ts';
 import { isProgress } from '../../model/watch-reducer.ts';
 import { ClientError, type RegistryClient } from '../../client/index.ts';
 import { deferred } from '../../lib/deferred.ts';
@@ -6,11 +7,12 @@ import type { WatchResponse__Output } from '../../schema/gen/rollcall/v1/WatchRe
 import type { MirrorOptions } from '../options.ts';
 import type { MirrorSource, SourceSink } from '../source.ts';
 import { runTogether } from '../tasks.ts';
-import { Catalog, requireNodes } from './catalog.ts';
+import { Catalog, FILTERED, requireNodes } from './catalog.ts';
 import { Exporter } from './exporter.ts';
 import type { ConsulClient } from './http-client.ts';
 import { Importer } from './importer.ts';
 import { LocalInstances } from './local-instances.ts';
+import { NodeImporter } from './node-importer.ts';
 import { list } from './responses.ts';
 import { SkippedItems } from '../skipped-items.ts';
 
@@ -20,6 +22,8 @@ export interface ConsulSourceOptions extends Pick<MirrorOptions, 'log'> {
   readonly consul: ConsulClient;
   /** Also writes the local instances to Consul. */
   readonly exports: boolean;
+  /** Also stores Consul's nodes. Default: false. */
+  readonly storesNodes?: boolean;
   readonly guardsRemovals: boolean;
   /** The pause between proofs of freshness, and the first retry delay. Default: 1000. */
   readonly probeMs?: number;
@@ -43,6 +47,7 @@ export class ConsulSource implements MirrorSource {
   readonly description: string;
   readonly hasNoDrains = true;
   readonly exporter: Exporter;
+  readonly nodes: NodeImporter;
   /** The catalog that was last loaded. */
   catalog: Catalog | undefined;
   readonly #options: ConsulSourceOptions;
@@ -50,6 +55,10 @@ export class ConsulSource implements MirrorSource {
   readonly #local = new LocalInstances();
   readonly #skipped: SkippedItems;
   #importer: Importer | undefined;
+  #isFollowing = false;
+  /** Why copies are kept although Consul does not list them, or ''. */
+  #heldProblem = '';
+  #filtered: readonly string[] = [];
   #wake = deferred<void>();
   /** When the current round of reads and writes began. */
   #busySinceMs: number | undefined;
@@ -64,6 +73,7 @@ export class ConsulSource implements MirrorSource {
       (problem) => log('warn', 'skipped', `skipped ${problem}`),
     );
     this.exporter = new Exporter({ ...options, local: this.#local, skipped: this.#skipped });
+    this.nodes = new NodeImporter({ ...options, local: this.#local, skipped: this.#skipped });
   }
 
   get skipped(): ReadonlyMap<string, string> {
@@ -75,11 +85,16 @@ export class ConsulSource implements MirrorSource {
   }
 
   get isStarting(): boolean {
+    if (this.#options.storesNodes === true && !this.nodes.hasStarted) return true;
     return this.#options.exports && this.exporter.denial === undefined;
   }
 
   get denial(): string {
-    return this.exporter.denial ?? '';
+    return this.exporter.denial || this.#heldProblem;
+  }
+
+  mayHide(service: string): boolean {
+    return this.#options.guardsRemovals && this.#importer?.mayHide(service) === true;
   }
 
   /** A cheap read that needs a quorum. The node list is read only if ACLs hide the servers. */
@@ -91,7 +106,7 @@ export class ConsulSource implements MirrorSource {
 
   observeLocal(message: WatchResponse__Output): void {
     const registrations = this.#local.apply(message);
-    this.#importer?.reconsider(registrations);
+    if (this.#isFollowing) this.#importer?.reconsider(registrations);
     if (!isProgress(message)) this.#wake.resolve();
   }
 
@@ -103,6 +118,8 @@ export class ConsulSource implements MirrorSource {
   async follow(sink: SourceSink, signal: AbortSignal): Promise<void> {
     const { runtime } = this.#options.client;
     let backoff = 1;
+    this.#isFollowing = true;
+    this.#importer = undefined;
     while (!signal.aborted) {
       const startedMs = runtime.now();
       try {
@@ -115,7 +132,7 @@ export class ConsulSource implements MirrorSource {
       await runtime.sleep(backoff * this.#probeMs, signal);
       backoff = Math.min(2 * backoff, MAX_BACKOFF);
     }
-    this.#importer = undefined;
+    this.#isFollowing = false;
   }
 
   async #followUntilFailure(sink: SourceSink, stop: AbortSignal): Promise<void> {
@@ -133,12 +150,25 @@ export class ConsulSource implements MirrorSource {
     this.#skipped.clear();
     this.exporter.forgetAttempts();
     importer.deliverSnapshot();
+    this.#reportFiltering(catalog, importer);
     sink.markCurrentAsOf(requestedMs);
     await runTogether(stop, [
       quietly((signal) => this.#probeRegularly(sink, signal)),
       quietly((signal) => this.#applyChanges(catalog, importer, signal)),
       ...catalog.watches.map(quietly),
     ]);
+  }
+
+  #reportFiltering({ filtered }: Catalog, importer: Importer): void {
+    const { guardsRemovals, log } = this.#options;
+    // The end of a snapshot makes the engine reconsider the removals that it has held back.
+    if (this.#filtered.some((subject) => !filtered.has(subject))) importer.deliverSnapshot();
+    if (this.#filtered.length === 0 && filtered.size > 0) log('warn', 'filtered', FILTERED);
+    this.#filtered = [...filtered];
+    const count = guardsRemovals ? importer.countHidden() : 0;
+    const problem = `removal of ${plural(count, 'record')} waits for --force: ${FILTERED}`;
+    this.#heldProblem = count === 0 ? '' : problem;
+    this.#skipped.replace('hidden copies', count === 0 ? [] : [problem]);
   }
 
   /** Each probe also starts a round, for the exports that depend on time. */
@@ -156,12 +186,14 @@ export class ConsulSource implements MirrorSource {
 
   /** Reads and writes alternate, so that each export is planned on the result of the last. */
   async #applyChanges(catalog: Catalog, importer: Importer, signal: AbortSignal): Promise<void> {
-    const { client, exports } = this.#options;
+    const { client, exports, storesNodes } = this.#options;
     signal.addEventListener('abort', () => this.#wake.resolve());
     while (!signal.aborted) {
       this.#wake = deferred();
       this.#busySinceMs = client.runtime.now();
       importer.deliver(await catalog.refresh(signal));
+      this.#reportFiltering(catalog, importer);
+      if (storesNodes) await this.nodes.write(catalog);
       if (exports) await this.exporter.write(catalog, signal);
       this.#busySinceMs = undefined;
       await client.runtime.sleep(ROUND_PAUSE_MS, signal);

@@ -10,6 +10,7 @@ import {
   registrationOf,
   shortText,
 } from '../../consul/registration.ts';
+import type { NodeDefinition } from '../../consul/requests.ts';
 import { DEFAULT_NAMESPACE } from '../../model/label.ts';
 import type { SourceRecord } from '../source.ts';
 import type { CatalogCheck, CatalogInstance, CatalogNode } from './responses.ts';
@@ -51,11 +52,17 @@ export const keyOf = ({ node, service }: CatalogInstance): string =>
   replacementKey(service.id, {
     serviceName: serviceLabel(service.name),
     host: plainHost(service.address || node.address),
-    port: service.port,
+    port: service.ports.find(({ Default }) => Default)?.Port ?? service.port,
   });
 
 const unlessEmpty = (map: TextMap): TextMap | undefined =>
   Object.keys(map).length === 0 ? undefined : map;
+
+export const nodeDefinition = (node: CatalogNode): NodeDefinition => ({
+  ...node,
+  meta: unlessEmpty(node.meta),
+  taggedAddresses: unlessEmpty(node.taggedAddresses),
+});
 
 /** Of more than MAX_CHECKS checks the worst are kept, so that the copy has the same status. */
 export function copyOf(instance: CatalogInstance): SourceRecord {
@@ -65,11 +72,7 @@ export function copyOf(instance: CatalogInstance): SourceRecord {
     namespace: DEFAULT_NAMESPACE,
     agent: agentOfNode(node.name),
     address: node.address,
-    node: {
-      ...node,
-      meta: unlessEmpty(node.meta),
-      taggedAddresses: unlessEmpty(node.taggedAddresses),
-    },
+    node: nodeDefinition(node),
   };
   const kept = worstFirst(instance.checks).slice(0, MAX_CHECKS).toSorted(byId);
   const mapped = instanceOf({
@@ -87,7 +90,7 @@ export function copyOf(instance: CatalogInstance): SourceRecord {
     region,
     zone,
     weight,
-    ports: {},
+    ports: Object.fromEntries(mapped.ports),
     origin: mapped.origin ?? null,
     checks: kept.map(({ id, status }) => ({
       name: checkLabel(id, service.id),

@@ -1,4 +1,5 @@
 // Maps a local instance to the entry that `--both-ways` writes to Consul's catalog.
+import type { TextMap } from '../../consul/details.ts';
 import { nodeOf, serviceOf } from '../../consul/entries.ts';
 import type { ConsulStatus } from '../../consul/entry-types.ts';
 import { defaultCheckName, nodeUuid } from '../../consul/names.ts';
@@ -17,6 +18,8 @@ export interface ExportEntry extends EntryName {
   readonly status: ConsulStatus;
   /** Equal to `contentOf` the catalog's entry once that is up to date. */
   readonly content: string;
+  /** Set for a stored node. Other instances on one node can disagree about its metadata. */
+  readonly nodeMeta: TextMap | undefined;
   /** The body of catalog/register. */
   readonly body: object;
 }
@@ -33,8 +36,12 @@ const consulMeta = (meta: Readonly<Record<string, string>>): Map<string, string>
 export function exportEntry(
   { instance, identity }: LocalInstance,
   status: ConsulStatus,
+  stored: LocalInstance | undefined,
 ): ExportEntry {
-  const local = nodeOf(instance, '', identity);
+  const local = stored
+    ? nodeOf(stored.instance, '', stored.identity)
+    : nodeOf(instance, '', identity);
+  const nodeMeta = { ...Object.fromEntries(consulMeta(local.Meta)), ...EXPORT_META };
   const service = serviceOf(instance, identity);
   const { ID: id, Service: name, Tags, Port, Weights, TaggedAddresses } = service;
   const node = EXPORT_PREFIX + local.Node;
@@ -45,7 +52,7 @@ export function exportEntry(
     ID: nodeUuid(node),
     Node: node,
     Address: local.Address,
-    NodeMeta: { ...Object.fromEntries(consulMeta(local.Meta)), ...EXPORT_META },
+    NodeMeta: nodeMeta,
     Service: {
       ID: id,
       Service: name,
@@ -66,7 +73,7 @@ export function exportEntry(
   };
   const compared = { name, address, port: Port, tags: Tags, meta, weights: Weights };
   const content = fingerprint({ ...compared, taggedAddresses: TaggedAddresses }, status);
-  return { node, id, service: name, status, content, body };
+  return { node, id, service: name, status, content, body, nodeMeta: stored && nodeMeta };
 }
 
 export const contentOf = (entry: CatalogInstance): string =>

@@ -1,4 +1,5 @@
 // `--both-ways`: keeps the local instances in Consul's catalog, on nodes that the mirror owns.
+import { isDeepStrictEqual } from 'node:util';
 import { ClientError, type RegistryClient, runBounded } from '../../client/index.ts';
 import type { ConsulStatus } from '../../consul/entry-types.ts';
 import { RemovalGuard } from '../removal-guard.ts';
@@ -40,11 +41,17 @@ const LOCAL_READ_TIMEOUT_MS = 1000;
 const WRITES_PER_ROUND = 256;
 const NEEDS_WRITE = ' (it needs write on service_prefix "" and node_prefix "rollcall-")';
 
+interface Exported extends EntryName {
+  readonly content: string;
+  /** Its `replacementKey`, which stays the same when its node is renamed. */
+  readonly key: string;
+}
+
 /** What the exporter needs from the catalog's instances of one service. */
 interface ServiceView {
   /** The best status among the instances of other nodes, by `replacementKey`. */
   readonly originals: ReadonlyMap<string, number>;
-  readonly exported: readonly (EntryName & { readonly content: string })[];
+  readonly exported: readonly Exported[];
 }
 
 const addressOf = ({ node, id }: EntryName): string => `${node.toLowerCase()}\n${id}`;
@@ -129,22 +136,32 @@ export class Exporter {
     const unmapped = instances.filter((one) => !this.#entries.has(one));
     // After a failure, an instance is exported without its warning until the next round.
     await runBounded(unmapped, CONCURRENT_REQUESTS, async (one) => {
-      this.#entries.set(one, exportEntry(one, await this.#statusOf(one)));
+      this.#entries.set(one, exportEntry(one, await this.#statusOf(one), local.nodeOf(one)));
     });
     const { wanted, known, problems } = this.#choose(instances, catalog);
     const exported = [...catalog.services.values()].flatMap((one) => this.#viewOf(one).exported);
     const actual = new Map(exported.map((entry) => [addressOf(entry), entry.content]));
     const writes = [...wanted].flatMap(([address, entry]): ExportWrite[] => {
       const content = actual.get(address);
-      if (content === entry.content) return [];
-      return [{ ...entry, action: content === undefined ? 'add' : 'update' }];
+      const { nodeMeta, node } = entry;
+      const hasMeta =
+        !nodeMeta || isDeepStrictEqual(nodeMeta, catalog.nodes.get(node.toLowerCase())?.meta);
+      if (content === entry.content && hasMeta) return [];
+      return [
+        {
+          ...entry,
+          content: entry.content + JSON.stringify(nodeMeta ?? {}),
+          action: content === undefined ? 'add' : 'update',
+        },
+      ];
     });
-    const isGone = (entry: EntryName): boolean => !known.has(addressOf(entry));
+    const isGone = (entry: Exported): boolean =>
+      !known.has(addressOf(entry)) && !known.has(entry.key);
     if (guardsRemovals) this.#guard.update(exported.filter(isGone).length, exported.length);
     const held = this.#guard.isEngaged ? [`export: ${this.#guard.problem}`] : [];
     skipped.replace('export removals', held, { isActionable: true });
     skipped.replace('export plan', problems);
-    const isKept = (entry: EntryName): boolean =>
+    const isKept = (entry: Exported): boolean =>
       wanted.has(addressOf(entry)) || (this.#guard.isEngaged && isGone(entry));
     const inUse = new Set([...wanted.values(), ...exported.filter(isKept)].map(({ node }) => node));
     for (const entry of exported.filter((one) => !isKept(one))) {
@@ -157,21 +174,22 @@ export class Exporter {
 
   /** Leaves out an instance that is also registered in Consul, unless it is less healthy there. */
   #choose(instances: readonly LocalInstance[], catalog: Catalog) {
-    const { client, handoverMs = HANDOVER_MS } = this.#options;
+    const { client, local, handoverMs = HANDOVER_MS } = this.#options;
     const wanted = new Map<string, ExportEntry>();
     const known = new Set<string>();
     const problems: string[] = [];
     const handedOver = new Set<string>();
     const unixNow = client.runtime.unixNow();
     for (const one of instances) {
-      const entry = this.#entries.get(one) ?? exportEntry(one, overallStatus(one));
+      const entry =
+        this.#entries.get(one) ?? exportEntry(one, overallStatus(one), local.nodeOf(one));
       const listed = catalog.services.get(entry.service.toLowerCase());
       const original = listed && this.#viewOf(listed).originals.get(one.key);
       if (original === undefined || this.#handedOver.has(one.key)) handedOver.add(one.key);
       const isArriving = !handedOver.has(one.key) && unixNow - one.registeredAtMs < handoverMs;
       const node = catalog.nodes.get(entry.node.toLowerCase());
       const name = `${entry.id} on ${entry.node}`;
-      known.add(addressOf(entry));
+      known.add(addressOf(entry)).add(one.key);
       if (original !== undefined && original <= SEVERITY[entry.status] && !isArriving) continue;
       if (node !== undefined && !isExportNode(node)) {
         problems.push(`export of ${name}: the node exists in Consul and is not the mirror's`);
@@ -186,7 +204,8 @@ export class Exporter {
   /** A watch does not show warnings. */
   async #statusOf(one: LocalInstance): Promise<ConsulStatus> {
     const status = overallStatus(one);
-    if (status === 'critical' || !one.hasChecks || one.identity === undefined) return status;
+    const hasChecks = one.hasChecks || this.#options.local.nodeOf(one)?.hasChecks;
+    if (status === 'critical' || !hasChecks || one.identity === undefined) return status;
     const { instanceId, revision } = one.instance;
     const read = { consistency: 'STALE', min_revision: revision } as const;
     const context = { timeoutMs: LOCAL_READ_TIMEOUT_MS };
@@ -217,7 +236,7 @@ function viewOf(instances: readonly CatalogInstance[]): ServiceView {
     .filter(({ node }) => isExportNode(node))
     .map((one) => {
       const { id, name } = one.service;
-      return { node: one.node.name, id, service: name, content: contentOf(one) };
+      return { node: one.node.name, id, service: name, content: contentOf(one), key: keyOf(one) };
     });
   return { originals, exported };
 }

@@ -1,8 +1,11 @@
 // Finds what a Consul datacenter uses that cannot be migrated to Rollcall, for `--dry-run`.
+import { isIP } from 'node:net';
 import { ClientError } from '../../client/index.ts';
+import { plainHost } from '../../consul/check-probe.ts';
 import { NODE_MAINTENANCE_ID, SERF_CHECK_ID, serviceLabel } from '../../consul/names.ts';
 import { plural } from '../../lib/plural.ts';
-import type { Catalog } from './catalog.ts';
+import { hostProblem } from '../../model/values/host.ts';
+import { type Catalog, FILTERED } from './catalog.ts';
 import { isFromRollcall, MAX_CHECKS } from './copy.ts';
 import type { ConsulClient } from './http-client.ts';
 import { type CatalogCheck, type CatalogInstance, list, parseTexts } from './responses.ts';
@@ -14,6 +17,13 @@ export interface Finding {
     | 'no-checks'
     | 'name-collision'
     | 'mesh'
+    | 'rejected'
+    | 'permission'
+    | 'filtered'
+    | 'node'
+    | 'node-check'
+    | 'host-name'
+    | 'tag-override'
     | 'kv'
     | 'sessions'
     | 'prepared-queries'
@@ -33,6 +43,12 @@ export const FINDINGS_SCOPE =
 const SUPPORTED_CHECKS = new Set(['http', 'tcp', 'grpc', 'ttl']);
 const MAX_NAMES_SHOWN = 10;
 const UPSTREAM = 'keep Consul running and set --consul-upstream';
+const SESSIONS =
+  "through --consul-upstream, a lock is released only by its session's TTL, not by the failure of " +
+  "its holder's host or checks: give each session a TTL, or keep its application on a Consul agent";
+const QUERIES =
+  'they read only the catalog of Consul, even through --consul-upstream, so they are empty after ' +
+  '--remove, and NAME.query.consul does not resolve: replace them with service lookups first';
 
 function namesText(names: readonly string[]): string {
   const rest = names.length - MAX_NAMES_SHOWN;
@@ -51,9 +67,12 @@ export async function findObstacles(
   const findings = [
     ...instances.flatMap(instanceFindings),
     ...collisions(instances),
+    ...catalog.nodeChecks.filter((check) => !isBuiltIn(check)).map(nodeCheckFinding),
     ...(await featureFindings(consul, signal)),
   ];
-  // Each instance on a node repeats the node's checks.
+  if (catalog.filtered.size > 0)
+    findings.push({ kind: 'filtered', subject: 'the catalog', problem: FILTERED });
+  // The instances of a service can have the same finding.
   const distinct = new Map(findings.map((one) => [`${one.kind} ${one.subject}`, one]));
   return [...distinct].toSorted(([a], [b]) => (a < b ? -1 : 1)).map(([, finding]) => finding);
 }
@@ -70,10 +89,20 @@ function instanceFindings(instance: CatalogInstance): readonly Finding[] {
     problem: `${role}; the service mesh is not supported: keep it in Consul`,
   });
   if (kind !== '') return [mesh(`a ${kind}, which is not copied`)];
-  const checks = instance.checks.filter((check) => !isBuiltIn(check));
+  const checks = instance.checks.filter((check) => check.serviceId !== '' && !isBuiltIn(check));
   const findings = checks.flatMap(checkFindings);
+  const host = plainHost(service.address || node.address);
+  if (isIP(host) === 0 && hostProblem(host) === undefined && !host.endsWith('.consul')) {
+    const problem = 'DNS returns a CNAME record without an address: set --consul-recursors';
+    findings.push({ kind: 'host-name', subject: `${service.name} at ${host}`, problem });
+  }
+  if (service.tagOverride) {
+    const problem =
+      'each registration resets its tags: move the tool that sets them at the same time';
+    findings.push({ kind: 'tag-override', subject, problem });
+  }
   if (isMeshNative) findings.push(mesh('a Connect-native service'));
-  const own = checks.filter(({ serviceId }) => serviceId !== '').length;
+  const own = checks.length;
   if (own === 0) {
     const remedy = 'add a check, or use --consul-default-check tcp';
     findings.push({
@@ -88,17 +117,22 @@ function instanceFindings(instance: CatalogInstance): readonly Finding[] {
   return findings;
 }
 
-function checkFindings({ id, node, type, serviceId }: CatalogCheck): Finding[] {
+const nodeCheckFinding = ({ id, node }: CatalogCheck): Finding => ({
+  kind: 'node-check',
+  subject: `${id} on ${node}`,
+  problem: 'it applies only to copies: register it with Rollcall when the host moves',
+});
+
+function checkFindings({ id, node, type }: CatalogCheck): Finding[] {
   const subject = `${id} on ${node}`;
-  if (serviceId === '') {
-    const problem = 'node checks are not supported: attach it to a service';
-    return [{ kind: 'unsupported-check', subject, problem }];
-  }
   if (type === '') {
     const problem = 'no Type, as from catalog/register or an old agent: review its definition';
     return [{ kind: 'unknown-check', subject, problem }];
   }
-  const problem = `${type} checks are not supported: use an HTTP, TCP, GRPC or TTL check`;
+  const problem =
+    type === 'script'
+      ? 'the cluster runs no script checks: run rollcall agent on the host'
+      : `${type} checks are not supported: use an HTTP, TCP, GRPC or TTL check`;
   return SUPPORTED_CHECKS.has(type) ? [] : [{ kind: 'unsupported-check', subject, problem }];
 }
 
@@ -133,15 +167,14 @@ async function featureFindings(consul: ConsulClient, signal: AbortSignal): Promi
   };
   const keys = await read('kv/?keys', parseTexts);
   if (keys.length > 0) {
-    const problem = `${plural(keys.length, 'key')}; Rollcall has no KV store: ${UPSTREAM}`;
+    const problem = `${plural(keys.length, 'key')}; Rollcall has no KV store, and reads would find no key: ${UPSTREAM} before any client moves`;
     findings.push({ kind: 'kv', subject: namesText(keys), problem });
   }
-  for (const [kind, path] of [
-    ['sessions', 'session/list'],
-    ['prepared-queries', 'query'],
+  for (const [kind, path, problem] of [
+    ['sessions', 'session/list', SESSIONS],
+    ['prepared-queries', 'query', QUERIES],
   ] as const) {
     const { length } = await read(path, list);
-    const problem = `this feature is not supported: ${UPSTREAM}`;
     if (length > 0) findings.push({ kind, subject: `${length} in /v1/${path}`, problem });
   }
   const datacenters = await read('catalog/datacenters', parseTexts);

@@ -2,7 +2,7 @@
 import { Agent } from 'node:http';
 import { Agent as TlsAgent } from 'node:https';
 import { ClientError } from '../../client/index.ts';
-import { LISTENER_HEADER, MIRROR_HEADER } from '../../consul/mirror-headers.ts';
+import { FILTERED_HEADER, LISTENER_HEADER, MIRROR_HEADER } from '../../consul/mirror-headers.ts';
 import { errorCode, messageOf } from '../../lib/errors.ts';
 import { exchange, readText } from '../http-exchange.ts';
 
@@ -19,6 +19,8 @@ export interface Indexed<T> {
   readonly items: T;
   /** X-Consul-Index; 0 if it is absent. */
   readonly index: number;
+  /** ACLs have removed items. Consul reports this since 1.11. */
+  readonly isFiltered: boolean;
 }
 
 interface Call {
@@ -54,9 +56,9 @@ export class ConsulClient {
     signal: AbortSignal,
     timeoutMs = REQUEST_TIMEOUT_MS,
   ): Promise<Indexed<T>> {
-    const { items: text, index } = await this.#call({ method: 'GET', path, signal, timeoutMs });
+    const { items: text, ...rest } = await this.#call({ method: 'GET', path, signal, timeoutMs });
     try {
-      return { items: parse(JSON.parse(text)), index };
+      return { items: parse(JSON.parse(text)), ...rest };
     } catch (error) {
       if (error instanceof ClientError) throw error;
       const problem = `the response to ${routeOf(path)} is not in Consul's format: check the URL`;
@@ -83,7 +85,10 @@ export class ConsulClient {
         'the server is a Rollcall node, not Consul: use the address of a Consul agent';
       throw new ClientError(problem, { fate: 'final', status: 'FAILED_PRECONDITION' });
     }
-    if (statusCode === 200) return { items: text, index: Number(headers['x-consul-index']) || 0 };
+    if (statusCode === 200) {
+      const isFiltered = headers[FILTERED_HEADER] === 'true';
+      return { items: text, index: Number(headers['x-consul-index']) || 0, isFiltered };
+    }
     const redacted = token === '' ? text : text.replaceAll(token, '<token>');
     const detail = redacted.slice(0, MAX_ERROR_LENGTH).replaceAll(/\s+/g, ' ').trim();
     const problem = `${routeOf(call.path)} returned ${statusCode} ${detail}`.trim();

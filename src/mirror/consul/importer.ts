@@ -1,7 +1,8 @@
 // Decides which of Consul's instances are copied, and delivers them to the mirror engine.
-import { serviceLabel } from '../../consul/names.ts';
+import { MIRROR_SOURCE, serviceLabel } from '../../consul/names.ts';
 import { DEFAULT_NAMESPACE } from '../../model/label.ts';
 import { MIRROR_SERVICE } from '../../model/mirror-status.ts';
+import { NODE_SERVICE } from '../../model/stored-node.ts';
 import type { SourceRecord, SourceSink } from '../source.ts';
 import type { Catalog } from './catalog.ts';
 import { copyOf, isFromRollcall, keyOf, statusOf } from './copy.ts';
@@ -77,6 +78,23 @@ export class Importer {
     }
   }
 
+  /** Whether ACLs may be why instances of the service are missing. */
+  mayHide(label: string): boolean {
+    const { filtered } = this.#catalog;
+    return filtered.has(label) || (filtered.has('catalog/services') && !this.#names.has(label));
+  }
+
+  /** The number of local copies whose originals may only be hidden. */
+  countHidden(): number {
+    if (this.#catalog.filtered.size === 0) return 0;
+    return [...this.#local.instances.values()].filter(
+      ({ identity, instance: { instanceId, serviceName } }) =>
+        identity?.source === MIRROR_SOURCE &&
+        !this.#labels.has(instanceId) &&
+        this.mayHide(serviceName),
+    ).length;
+  }
+
   #originals(name: string): readonly CatalogInstance[] {
     return this.#catalog.services.get(name)?.filter(({ node }) => !isFromRollcall(node)) ?? [];
   }
@@ -130,7 +148,8 @@ export class Importer {
 
 function obstacleOf({ kind, service }: CatalogInstance, label: string): string | undefined {
   if (kind !== '') return `a ${kind} is part of the service mesh, which is not supported`;
-  if (label === MIRROR_SERVICE) return `the name ${label} is reserved: rename the service`;
+  if (label === MIRROR_SERVICE || label === NODE_SERVICE)
+    return `the name ${label} is reserved: rename the service`;
   // Consul does not check the range.
   return service.port < 0 || service.port > MAX_PORT ? `invalid port ${service.port}` : undefined;
 }

@@ -1,5 +1,6 @@
 // The local instances that matter to the Consul mirror: those in the default namespace, from the
 // mirror's watch.
+import { NODE_SERVICE, nodeRecordId } from '../../model/stored-node.ts';
 import { WatchReducer } from '../../model/watch-reducer.ts';
 import { type ConsulIdentity, identityOf } from '../../consul/details.ts';
 import type { EntryInstance } from '../../consul/entry-types.ts';
@@ -27,6 +28,8 @@ export interface LocalInstance {
 export class LocalInstances {
   /** By instance_id. */
   readonly instances = new Map<string, LocalInstance>();
+  /** The stored nodes, by instance_id. */
+  readonly nodes = new Map<string, LocalInstance>();
   /** False until a snapshot has arrived in full. */
   isComplete = false;
   readonly #watch = new WatchReducer();
@@ -35,6 +38,11 @@ export class LocalInstances {
   /** The registrations through the Consul-compatible API that have this `replacementKey`. */
   registrations(key: string): readonly LocalInstance[] {
     return this.#registrations.get(key) ?? [];
+  }
+
+  /** The stored node that the instance is on. */
+  nodeOf({ instance: { origin } }: LocalInstance): LocalInstance | undefined {
+    return origin && this.nodes.get(nodeRecordId(origin.agent));
   }
 
   /** Returns the registrations through the Consul-compatible API that changed or ended. */
@@ -52,13 +60,16 @@ export class LocalInstances {
       onSnapshotStart: () => {
         for (const local of this.instances.values()) index(local, false);
         this.instances.clear();
+        this.nodes.clear();
       },
       onChange: (instance, { kind }) => {
         if (instance.namespace !== DEFAULT_NAMESPACE) return;
         const { instance_id: id, service_name: service } = instance;
         index(this.instances.get(id), false);
-        if (kind === 'REMOVE' || service === MIRROR_SERVICE) this.instances.delete(id);
-        else this.instances.set(id, localOf(instance));
+        this.instances.delete(id);
+        this.nodes.delete(id);
+        if (kind === 'REMOVE' || service === MIRROR_SERVICE) return;
+        (service === NODE_SERVICE ? this.nodes : this.instances).set(id, localOf(instance));
         index(this.instances.get(id), true);
       },
     });
@@ -75,6 +86,7 @@ function localOf(message: Instance__Output): LocalInstance {
     instanceId: message.instance_id,
     host,
     port,
+    ports: new Map(Object.entries(message.ports)),
     metadata: new Map(Object.entries(metadata)),
     tags,
     version,

@@ -125,6 +125,13 @@ function parseService(json: unknown): ServiceDefinition {
     namespace: '',
     address: text(Address),
     port: integer(Port),
+    ports: list(rest['Ports'])
+      .map(object)
+      .map((one) => ({
+        Name: text(one['Name']),
+        Port: integer(one['Port']),
+        Default: one['Default'] === true,
+      })),
     tags: parseTexts(Tags),
     meta: new Map(pairs(Meta, text)),
     weights: { Passing: Math.max(1, integer(Passing)), Warning: integer(Warning) },

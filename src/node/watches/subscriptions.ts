@@ -1,7 +1,12 @@
 // Typed subscriptions to the changes of services, for consumers inside the process such as DNS and
 // the list cache. A watch delivers encoded messages to a client instead.
 import type { ServiceScope, Subscriber, Subscription } from '../../ports/watch-hub.ts';
-import { type RevisionChanges, type InstanceRecord, canSee } from '../../registry/index.ts';
+import {
+  canSee,
+  type Change,
+  type InstanceRecord,
+  type RevisionChanges,
+} from '../../registry/index.ts';
 import type { StateHolders } from './holders.ts';
 import { ServiceIndex } from './service-index.ts';
 
@@ -57,9 +62,11 @@ export class Subscriptions {
   }
 
   publish({ changes, revision }: RevisionChanges): void {
-    for (const { before, after } of this.#index.isEmpty ? [] : changes) {
-      if (after !== undefined) this.#notify(after);
-      if (before !== undefined && before.serviceName !== after?.serviceName) this.#notify(before);
+    for (const change of this.#index.isEmpty ? [] : changes) {
+      const { before, after } = change;
+      if (after !== undefined) this.#notify(after, change);
+      if (before !== undefined && before.serviceName !== after?.serviceName)
+        this.#notify(before, change);
     }
     this.#publishedRevision = revision;
   }
@@ -71,11 +78,11 @@ export class Subscriptions {
     for (const subscriber of subscribers) subscriber.reset();
   }
 
-  #notify(record: InstanceRecord): void {
+  #notify(record: InstanceRecord, change: Change): void {
     this.#index.forEach(record, (group) => {
       if (!canSee(group.scope.view, record.namespace, record.serviceName)) return;
       this.#endRun(group);
-      for (const subscriber of group.subscribers) subscriber.changed(record);
+      for (const subscriber of group.subscribers) subscriber.changed(record, change);
     });
   }
 

@@ -4,6 +4,7 @@ import type { Variant } from '../../lib/codec.ts';
 import type { Revision } from '../../lib/ids.ts';
 import type { Grant } from '../access/grant.ts';
 import { updateFlags } from '../agent-flags.ts';
+import { setHealth } from '../apply-health.ts';
 import { FOLLOW_UP_LEVEL, JOURNAL_LEVEL } from '../command-level.ts';
 import type { ApplyResult, CommandHeader, RegisterItem, RegistryLimits } from '../command.ts';
 import type { ApplyOutcome } from '../contract.ts';
@@ -12,6 +13,7 @@ import * as legacy from '../definitions/legacy/follow-changes.ts';
 import { RecordWriter } from '../definitions/record-writer.ts';
 import { appendToJournal } from '../journal.ts';
 import type { RegistryState } from '../registry-state.ts';
+import { changedNodes, followNodes } from '../stored-nodes.ts';
 import type { Change, RevisionChanges } from '../types.ts';
 import { updateAddresses } from '../virtual-addresses.ts';
 
@@ -71,24 +73,39 @@ export function updated({ revision }: RegistryState, count: number): ApplyResult
   return { kind: 'updated', revision, count };
 }
 
-/** Commits a command's own changes together with those that service definitions derive from them. */
+/** Commits a command's own changes together with those that nodes and definitions derive from them. */
 export function commitWrite(
   state: RegistryState,
   header: CommandHeader,
-  direct: readonly Change[],
+  own: readonly Change[],
   at: Revision,
 ): RevisionChanges {
-  assert(direct.length > 0, 'a write must produce a change');
-  if (state.definitions.count === 0)
-    return commit(state, header, { revision: at, changes: direct });
-  const writer = new RecordWriter(state, at, header.actor, direct);
-  (state.level < FOLLOW_UP_LEVEL ? legacy.followChanges : followChanges)(state, writer);
-  const { changes } = writer;
+  assert(own.length > 0, 'a write must produce a change');
+  let changes = withNodeChanges(state, header, own, at);
+  if (state.definitions.count > 0) {
+    const writer = new RecordWriter(state, at, header.actor, changes);
+    (state.level < FOLLOW_UP_LEVEL ? legacy.followChanges : followChanges)(state, writer);
+    changes = writer.changes;
+  }
   const group: RevisionChanges =
-    changes.length === direct.length
+    changes.length === own.length
       ? { revision: at, changes }
       : { revision: at, changes, isDerived: true };
   return commit(state, header, group);
+}
+
+function withNodeChanges(
+  state: RegistryState,
+  header: CommandHeader,
+  own: readonly Change[],
+  at: Revision,
+): readonly Change[] {
+  const owners = changedNodes(own);
+  if (owners.length === 0) return own;
+  const healths = followNodes(state, owners, header.unixTimeMs, at);
+  return own.concat(
+    Array.from(healths, ([before, health]) => setHealth(state, header, { before, health, at })),
+  );
 }
 
 /**

@@ -1,7 +1,16 @@
-// The commands that change the health of instances: check results, missed TTLs and the maintenance
-// flag of an agent.
+// The commands that change the health of instances: check results, missed TTLs, and the maintenance
+// flag and stored node of an agent.
 import { assert } from '../../lib/assert.ts';
-import { type Codec, convert, list, maybe, struct, text } from '../../lib/codec.ts';
+import {
+  type Codec,
+  convert,
+  list,
+  literal,
+  maybe,
+  optional,
+  struct,
+  text,
+} from '../../lib/codec.ts';
 import type { Revision } from '../../lib/ids.ts';
 import { deniedResult, denyChange, isHidden } from '../access/authorize.ts';
 import { allowsAllOf } from '../access/grant.ts';
@@ -13,9 +22,10 @@ import {
   refLayout,
   removalTimeField,
 } from '../codec/health-codec.ts';
-import { AGENT_EXPIRY_LEVEL, REPORTED_CHECKS_LEVEL } from '../command-level.ts';
+import { AGENT_EXPIRY_LEVEL, REPORTED_CHECKS_LEVEL, STORED_NODES_LEVEL } from '../command-level.ts';
 import type {
   CommandHeader,
+  FollowNode,
   MarkMissedTtl,
   RecordChecks,
   ReportCheck,
@@ -31,6 +41,7 @@ import {
   missedTtlChanges,
 } from '../health.ts';
 import type { RegistryState } from '../registry-state.ts';
+import { followNodes } from '../stored-nodes.ts';
 import { type CommandSpec, commitWrite, updated } from './command-spec.ts';
 
 function commitHealth(
@@ -74,8 +85,17 @@ export const markMissedTtl: CommandSpec<MarkMissedTtl> = {
 };
 
 export const reportCheck: CommandSpec<ReportCheck> = {
-  codec: [14, { ...refLayout, check: text, status: checkStatusField, output: text }],
-  level: () => REPORTED_CHECKS_LEVEL,
+  codec: [
+    14,
+    {
+      ...refLayout,
+      check: text,
+      status: checkStatusField,
+      output: text,
+      updatesOutput: optional(literal(true)),
+    },
+  ],
+  level: ({ updatesOutput }) => (updatesOutput ? STORED_NODES_LEVEL : REPORTED_CHECKS_LEVEL),
   sizeBytes: () => 1024,
   needsDiskSpace: false,
   authorize(state, grant, { namespace, instanceId }) {
@@ -90,7 +110,9 @@ export const reportCheck: CommandSpec<ReportCheck> = {
     if (record && isFenced(record, body.generation)) return staleGeneration(state, record);
     const check = record && findReportedCheck(record, body.check);
     if (check === undefined) return { kind: 'notFound', revision: state.revision };
-    const same = check.result?.status === body.status;
+    const same =
+      check.result?.status === body.status &&
+      (!body.updatesOutput || check.result.output === body.output);
     return same ? { kind: 'statusSet', revision: state.revision } : undefined;
   },
   apply(state, header, { namespace, instanceId, check, status, output }, at) {
@@ -134,4 +156,14 @@ export const setAgentMaintenance: CommandSpec<SetAgentMaintenance> = {
   dryRun: checkAgentMaintenance,
   apply: (state, header, body, at) =>
     commitHealth(state, header, setAgentFlag(state, body, header.unixTimeMs), at),
+};
+
+export const followNode: CommandSpec<FollowNode> = {
+  codec: [17, { namespace: text, agent: text }],
+  level: () => STORED_NODES_LEVEL,
+  sizeBytes: () => 512,
+  needsDiskSpace: false,
+  authorize: 'internal',
+  apply: (state, header, body, at) =>
+    commitHealth(state, header, followNodes(state, [body], header.unixTimeMs, at), at),
 };

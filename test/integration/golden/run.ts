@@ -207,6 +207,9 @@ async function registerThroughConsul({ nodes }: ProcessCluster): Promise<void> {
   await put('service/register', { Name: 'worker' });
   await put('check/pass/up');
   await put('check/warn/db?note=slow');
+  // Level 18: a stored node, and a report that changes only the output.
+  await put('check/register', { Name: 'memory', TTL: '1h' });
+  await put('check/fail/memory?note=low');
   await put('maintenance?enable=true&reason=golden');
   // Level 14: a flag that expires, because the agent has no instances in this namespace.
   await put(`maintenance?enable=true&ns=empty&reason=${encodeURIComponent(MARKED_TEXT)}`);

@@ -37,6 +37,7 @@ function rightsFor(body: CommandBody): readonly string[] {
     case 'markMissedTtl':
     case 'allocateVirtualAddresses':
     case 'resolveDefinitions':
+    case 'followNode':
     case 'makeGrant':
     case 'changeGrant':
     case 'revokeGrant':

@@ -47,7 +47,10 @@ export function drawAgents(seed: number, chaosMs: number): readonly Drawn[] {
       register(EXTENDED),
       register(EXCLUSIVE, LONG_TTL_MS),
       { kind: 'deregister', id: pick([...OWNED, EXCLUSIVE]), ...ANY },
-      send(report(pick(OWNED), 'up', pick(['healthy', 'warning', 'unhealthy']), text)),
+      send({
+        ...report(pick(OWNED), 'up', pick(['healthy', 'warning', 'unhealthy']), text),
+        ...(drawn.length % 2 === 0 && { updatesOutput: true }),
+      }),
       send(agentMaintenance(AGENT, pick([text, undefined]))),
       send({
         kind: 'setAgentMaintenance',

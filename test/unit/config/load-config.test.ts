@@ -46,6 +46,7 @@ describe('a configuration', () => {
     expect(config).toEqual({
       nodeId: 'n1',
       clusterId: 'rollcall',
+      consulDns: { domains: ['consul'], onlyPassing: false, recursors: [] },
       dataDir: './data',
       listenClient: { host: '127.0.0.1', port: 7400 },
       listenPeer: { host: '127.0.0.1', port: 7401 },

@@ -45,7 +45,7 @@ test('a file registers the same instance as the API', async () => {
 test.each([
   [{ service: { name: 'web' } }, 'f: service.address: is missing'],
   [{ services: [web, { ...web, check: { args: ['x'] } }] }, 'services[1].Check.args: script'],
-  [{ service: web, check: { name: 'disk', ttl: '5s' } }, 'node checks are not supported'],
+  [{ service: web, check: { name: 'disk', ttl: '5s' } }, 'move the check to its service'],
   [{ service: web, checks: [{ name: 'a', ttl: '5s', service_id: 'x' }] }, 'not in this file'],
   [web, 'is a Consul service definition: wrap it in {"service": …}'],
   ['service {\n  name = "web"\n}', 'is Consul HCL: use'],

@@ -176,10 +176,11 @@ describe('an entry', () => {
     { status: 'unhealthy', maintenance: true },
     { status: 'draining', lifecycle: 'draining' },
     { status: 'starting' },
-  ] as const)('has one more critical check with %j', (fields) => {
+  ] as const)('has a critical check with %j', (fields) => {
     expect(checksOf({ ...registered, ...fields })).toEqual([
       'serfHealth passing',
       '_rollcall_status:Web critical',
+      ...(fields.status === 'starting' ? [] : ['_service_maintenance:Web critical']),
     ]);
   });
 

@@ -1,73 +1,11 @@
 // The Consul mirror between a stand-in for Consul and a real node with the Consul-compatible API.
 import { randomUUID } from 'node:crypto';
 import { expect, test } from 'vitest';
-import { MIRROR_SOURCE } from '../../../src/consul/names.ts';
-import { listMirrors } from '../../../src/mirror/administration.ts';
-import {
-  ConsulSource,
-  type ConsulSourceOptions,
-} from '../../../src/mirror/consul/consul-source.ts';
 import { ConsulClient } from '../../../src/mirror/consul/http-client.ts';
-import { clientFor } from '../../support/client-for.ts';
-import { pollUntil, until } from '../../support/poll.ts';
-import { startWriteFixture } from '../api/consul/write-fixture.ts';
-import { agentEntry, ConsulStandIn, type Registration } from './consul-stand-in.ts';
-import { record, startMirror } from './mirror-fixture.ts';
-
-const shows = (read: () => string | Promise<string>) => async (expected: string) => {
-  let seen = '';
-  const holds = async () => (seen = await read()) === expected;
-  await pollUntil(holds, { what: `"${expected}"`, explain: () => seen });
-};
-
-async function startSides(...entries: readonly Registration[]) {
-  const consul = await ConsulStandIn.start();
-  const api = await startWriteFixture();
-  const local = clientFor([api.env.address]);
-  consul.put(...entries);
-  const list = async () =>
-    (await local.listInstances({})).instances.filter(
-      (one) => one.service_name !== 'rollcall-mirror',
-    );
-  const summary = async () =>
-    (await list()).map((one) => `${one.instance_id} ${one.status}`).join(', ');
-  const probes = () => consul.requests.filter((one) => one.includes('service/consul')).length;
-  return {
-    consul,
-    api,
-    local,
-    list,
-    summary,
-    rollcallShows: shows(summary),
-    consulShows: shows(() => consul.summary),
-    status: async () => (await listMirrors(local))[0],
-    /** Waits until the mirror has had the time to make a wrong write. */
-    async settle(): Promise<void> {
-      const before = probes();
-      await until('further probes', () => probes() >= before + 4);
-    },
-    mirror(options: Partial<ConsulSourceOptions> = {}) {
-      const client = clientFor([api.env.address]);
-      const { guardsRemovals = true } = options;
-      const source = new ConsulSource({
-        client,
-        consul: new ConsulClient({ url: consul.url }),
-        exports: false,
-        guardsRemovals,
-        probeMs: 20,
-        log: () => undefined,
-        ...options,
-      });
-      const engine = { name: 'consul', client, source, origin: MIRROR_SOURCE, guardsRemovals };
-      return startMirror(api.env, api.env, engine);
-    },
-    async [Symbol.asyncDispose]() {
-      local.close();
-      consul[Symbol.dispose]();
-      await api[Symbol.asyncDispose]();
-    },
-  };
-}
+import { until } from '../../support/poll.ts';
+import { startSides } from './consul-sides.ts';
+import { agentEntry } from './consul-stand-in.ts';
+import { record } from './mirror-fixture.ts';
 
 const WEB = {
   ID: 'web-1',

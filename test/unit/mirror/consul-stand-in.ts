@@ -49,6 +49,11 @@ export class ConsulStandIn {
   /** Plays default-deny ACLs: `none` empties every list, and only `write` allows a PUT. */
   access: 'none' | 'read' | 'write' = 'write';
   keys: readonly string[] = [];
+  queries: readonly object[] = [];
+  /** The nodes that have a passing serfHealth. */
+  agents: readonly string[] = [];
+  /** Marks the responses from which `isVisible` has removed something, as Consul does since 1.11. */
+  reportsFiltering = false;
   /** False plays a proxy that drops the query string. */
   blocks = true;
   maxConcurrentReads = 0;
@@ -155,21 +160,23 @@ export class ConsulStandIn {
       await new Promise((resolve) => setImmediate(resolve));
       this.#concurrentReads--;
     }
-    response
-      .writeHead(200, { 'x-consul-index': this.#index[table] })
-      .end(JSON.stringify(this.#read(path)));
+    const body = JSON.stringify(this.#read(path, this.entries.filter(this.isVisible)));
+    if (this.reportsFiltering && body !== JSON.stringify(this.#read(path, this.entries)))
+      response.setHeader('x-consul-results-filtered-by-acls', 'true');
+    response.writeHead(200, { 'x-consul-index': this.#index[table] }).end(body);
   }
 
-  #read(path: string): unknown {
+  #read(path: string, entries: readonly Registration[]): unknown {
     if (this.access === 'none') return path === 'catalog/services' ? {} : [];
-    const entries = this.entries.filter(this.isVisible);
+    if (path === 'query') return this.queries;
     if (path === 'catalog/services') {
       return Object.fromEntries(entries.map(({ Service }) => [Service.Service, []]));
     }
     if (path === 'catalog/nodes') return [SERVER, ...entries.map(nodeOf)];
     if (path === 'catalog/service/consul') return [SERVER];
     if (path === 'kv/') return this.keys;
-    if (path === 'health/state/any') return entries.flatMap(checksOf);
+    const serf = this.agents.map((Node) => ({ Node, CheckID: 'serfHealth', Status: 'passing' }));
+    if (path === 'health/state/any') return [...serf, ...entries.flatMap(checksOf)];
     if (path === 'catalog/datacenters') return ['dc1', 'dc2'];
     return entries
       .filter(({ Service }) => path === `health/service/${Service.Service.toLowerCase()}`)

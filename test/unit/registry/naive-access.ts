@@ -47,6 +47,7 @@ export class NaiveAccess {
       case 'markMissedTtl':
       case 'allocateVirtualAddresses':
       case 'resolveDefinitions':
+      case 'followNode':
         return undefined;
       case 'reportCheck':
       case 'setAgentMaintenance':

@@ -186,7 +186,11 @@ export class NaiveRegistry {
     // Virtual addresses are tested in virtual-addresses.test.ts.
     if (body.kind === 'makeGrant' || body.kind === 'changeGrant' || body.kind === 'revokeGrant')
       throw new Error('handled by naive-access.ts');
-    if (body.kind === 'allocateVirtualAddresses' || body.kind === 'resolveDefinitions')
+    if (
+      body.kind === 'allocateVirtualAddresses' ||
+      body.kind === 'resolveDefinitions' ||
+      body.kind === 'followNode'
+    )
       return { kind: 'updated', revision: now, count: 0 };
     if (body.kind === 'register') {
       const { item, ifGeneration, ifAbsent = false } = body;

@@ -5,7 +5,9 @@ import { keepingStatuses, mergeChecks } from '../../../consul/merge.ts';
 import {
   CONSUL_SOURCE,
   NODE_MAINTENANCE_ID,
+  nodeName,
   SERVICE_MAINTENANCE_PREFIX,
+  SHARED_AGENT,
 } from '../../../consul/names.ts';
 import {
   type RegisteredCheck,
@@ -20,6 +22,7 @@ import {
   readCheckUpdate,
 } from '../../../consul/requests.ts';
 import { readAgentService } from '../../../consul/service-definition.ts';
+import { nodeRegistration } from '../../../consul/stored-node.ts';
 import { isRawMap } from '../../../input/raw-value.ts';
 import type { CheckStatus } from '../../../registry/index.ts';
 import { setAgentMaintenance } from '../../handlers/agents.ts';
@@ -28,11 +31,13 @@ import { type ConsulCall, type ConsulContext, type ConsulRoute, EMPTY_RESPONSE }
 import type { CheckLocator } from './check-locator.ts';
 import { putInstance, removeInstance, reportStatus } from './instance-writes.ts';
 import { clientOwner, findService, type Owner, rejectNative } from './lookup.ts';
+import { definitionOf, storedNode } from './node-writes.ts';
 import { putService } from './put-service.ts';
 import { transact } from './transaction.ts';
 
 export interface WriteContext extends ConsulContext {
   readonly checks: CheckLocator;
+  readonly onUnknownId: (owner: Owner, serviceId: string) => void;
 }
 
 type Handler = (context: WriteContext, call: ConsulCall) => Promise<void>;
@@ -81,7 +86,12 @@ async function registerService(context: WriteContext, call: ConsulCall): Promise
   const definition = readAgentService('', call.body);
   const replacesChecks = call.query.flag('replace-existing-checks');
   const owner = clientOwner(context, call, definition.namespace);
-  const placement = { ...owner, source: CONSUL_SOURCE, address: call.agentAddress() };
+  const node =
+    definition.address === '' && owner.agent !== SHARED_AGENT
+      ? storedNode(context, owner)
+      : undefined;
+  const address = node?.registration.body.host ?? call.agentAddress();
+  const placement = { ...owner, source: CONSUL_SOURCE, address };
   const service = registrationOf(definition, placement, context.limits);
   const checks = definition.checks.map((check) => agentCheck(context, call, check, service));
   const registration = { ...service, checks };
@@ -98,10 +108,11 @@ async function registerService(context: WriteContext, call: ConsulCall): Promise
 
 function deregisterService(context: WriteContext, call: ConsulCall): Promise<void> {
   const owner = clientOwner(context, call);
-  return transact(context, call, ({ principal }) => {
+  return transact(context, call, ({ principal, isCurrent }) => {
     const stored = findService(context, principal, owner, call.id);
     if (stored !== undefined) return removeInstance(context, call, stored.record);
     rejectNative(context, principal, owner, call.id);
+    if (isCurrent) context.onUnknownId(owner, call.id);
     return undefined;
   });
 }
@@ -152,6 +163,7 @@ export const setNodeMaintenance = (
 function registerCheck(context: WriteContext, call: ConsulCall): Promise<void> {
   const { check, namespace } = readCheckRegistration(call.body);
   const owner = clientOwner(context, call, namespace);
+  if (check.serviceId === '') return registerNodeCheck(context, call, owner, check);
   return transact(context, call, ({ principal }) => {
     const stored = findService(context, principal, owner, check.serviceId);
     if (stored === undefined) throw unknownService(check.serviceId);
@@ -161,6 +173,35 @@ function registerCheck(context: WriteContext, call: ConsulCall): Promise<void> {
     const merged = { ...registration, checks: mergeChecks(earlier, added) };
     context.checks.remember(merged);
     return putInstance(context, call, merged, record);
+  });
+}
+
+/** Stores the agent's node if necessary. A failing check never removes a node. */
+function registerNodeCheck(
+  context: WriteContext,
+  call: ConsulCall,
+  owner: Owner,
+  definition: CheckDefinition,
+): Promise<void> {
+  const address = call.agentAddress();
+  const implied = {
+    name: nodeName(owner.agent),
+    address,
+    taggedAddresses: { lan: address, wan: address },
+  };
+  return transact(context, call, () => {
+    const stored = storedNode(context, owner);
+    const node = nodeRegistration(owner, stored ? definitionOf(stored.registration) : implied);
+    const earlier = stored?.registration.checks ?? [];
+    const check = registeredCheck(
+      { ...definition, deregisterAfterMs: 0 },
+      node,
+      address,
+      context.limits,
+    );
+    const merged = { ...node, checks: mergeChecks(earlier, keepingStatuses([check], earlier)) };
+    context.checks.remember(merged);
+    return putInstance(context, call, merged, stored?.record);
   });
 }
 

@@ -1,6 +1,6 @@
 // The writes under /v1/catalog, which name their node. Their checks are not run.
 import { mergeChecks } from '../../../consul/merge.ts';
-import { agentOfNode, CONSUL_SOURCE } from '../../../consul/names.ts';
+import { agentOfNode, CONSUL_SOURCE, instanceIdOf } from '../../../consul/names.ts';
 import { nodeOf } from '../../../consul/entries.ts';
 import { identityOf } from '../../../consul/details.ts';
 import {
@@ -16,6 +16,7 @@ import {
   readCatalogDeregistration,
   readCatalogRegistration,
 } from '../../../consul/requests.ts';
+import { NODE_SERVICE } from '../../../model/stored-node.ts';
 import { decodeInstance, findReportedCheck, type InstanceRecord } from '../../../registry/index.ts';
 import { AccessError } from '../../auth/access-error.ts';
 import type { Principal } from '../../auth/principal.ts';
@@ -38,6 +39,13 @@ import {
   scanAgent,
   storedOf,
 } from './lookup.ts';
+import {
+  definitionOf,
+  ownerOfNode,
+  registerNode,
+  removeStoredNode,
+  storedNode,
+} from './node-writes.ts';
 import { putService } from './put-service.ts';
 import { transact } from './transaction.ts';
 
@@ -56,17 +64,53 @@ function ownerOf(
   call: ConsulCall,
   { datacenter, namespace }: { readonly datacenter: string; readonly namespace: string },
   node: string,
-): Owner {
+): Promise<Owner> {
   if (datacenter !== '' && datacenter.toLowerCase() !== context.settings.datacenter) {
     throw consulError(500, 'No path to datacenter');
   }
-  return { namespace: namespaceOf(context, call, namespace), agent: agentOfNode(node) };
+  return ownerOfNode(context, call, namespaceOf(context, call, namespace), node);
+}
+
+/** Services that were registered before their node was bound stay under the agent of its name. */
+function ownersOf(owner: Owner, node: string): readonly Owner[] {
+  const agent = agentOfNode(node);
+  return agent === owner.agent ? [owner] : [owner, { ...owner, agent }];
+}
+
+function serviceOwner({ node }: ConsulContext, owner: Owner, name: string, id: string): Owner {
+  const hasService = ({ namespace, agent }: Owner): boolean =>
+    node.registry.get(namespace, instanceIdOf(id, agent)) !== undefined;
+  return ownersOf(owner, name).find(hasService) ?? owner;
 }
 
 async function register(context: WriteContext, call: ConsulCall): Promise<void> {
-  const request = readCatalogRegistration(call.body);
-  const { service, serviceId, skipNodeUpdate } = request;
-  const owner = ownerOf(context, call, request, request.node.name);
+  const parsed = readCatalogRegistration(call.body);
+  const { serviceId, nodeChecks, skipNodeUpdate } = parsed;
+  const current = await ownerOf(context, call, parsed, parsed.node.name);
+  const needsNode = parsed.service !== undefined || serviceId === '' || nodeChecks.length > 0;
+  const node = skipNodeUpdate && needsNode ? existingNode(context, current, parsed) : parsed.node;
+  const request = { ...parsed, node };
+  const owner = await registerNode(context, call, current, request);
+  await restoreStatuses(context, call, owner, { serviceId: NODE_SERVICE, checks: nodeChecks });
+  if (serviceId === '') return;
+  const stored = storedNode(context, owner)?.registration;
+  await registerService(
+    context,
+    call,
+    serviceOwner(context, owner, node.name, serviceId),
+    stored === undefined
+      ? request
+      : { ...request, node: definitionOf(stored), skipNodeUpdate: true },
+  );
+}
+
+async function registerService(
+  context: WriteContext,
+  call: ConsulCall,
+  owner: Owner,
+  request: CatalogRegistration,
+): Promise<void> {
+  const { node, service, serviceId, skipNodeUpdate } = request;
   const checksOf = (of: Registration): readonly RegisteredCheck[] =>
     request.checks.map((check) => registeredCheck(check, of, '', context.limits));
   const merged = (base: Registration, { checks, maintenance }: Registration): Registration => ({
@@ -79,16 +123,20 @@ async function register(context: WriteContext, call: ConsulCall): Promise<void> 
       const stored = findService(context, principal, owner, serviceId);
       if (stored === undefined) throw unknownService(serviceId);
       const { record, registration } = stored;
-      const base = skipNodeUpdate ? registration : withNode(registration, request.node);
+      const base = skipNodeUpdate ? registration : withNode(registration, node);
       return putInstance(context, call, merged(base, registration), record);
     });
   } else {
-    const node = skipNodeUpdate ? await existingNode(context, call, owner, request) : request.node;
     const placement = { source: CONSUL_SOURCE, address: node.address, node, ...owner };
     const base = registrationOf(service, placement, context.limits);
     const isNew = await putService(context, call, {
       registration: { ...base, checks: checksOf(base) },
-      merge: (earlier) => merged(base, earlier),
+      merge(earlier) {
+        // An agent's service stays one, and so keeps its default check.
+        const isAgents = earlier.details.node === undefined && storedNode(context, owner);
+        const details = isAgents ? { ...base.details, node: undefined } : base.details;
+        return merged({ ...base, details }, earlier);
+      },
       inheritsStatuses: false,
     });
     if (isNew) return;
@@ -97,17 +145,12 @@ async function register(context: WriteContext, call: ConsulCall): Promise<void> 
 }
 
 /** The node as its other instances have it, hidden ones too, or as requested if it has none. */
-async function existingNode(
+function existingNode(
   context: ConsulContext,
-  call: ConsulCall,
   owner: Owner,
   { node }: CatalogRegistration,
-): Promise<NodeDefinition> {
-  let record: InstanceRecord | undefined;
-  await transact(context, call, ({ isCurrent }) => {
-    if (isCurrent) [record] = context.node.registry.agents.instances(owner.namespace, owner.agent);
-    return undefined;
-  });
+): NodeDefinition {
+  const [record] = context.node.registry.agents.instances(owner.namespace, owner.agent);
   if (record === undefined) {
     if (node.address !== '') return node;
     throw badRequest("Address: is missing: the node is new, so set the node's address");
@@ -123,7 +166,8 @@ function instancesOf(
   principal: Principal,
   owner: Owner,
 ): Promise<readonly InstanceRecord[]> {
-  const test = (record: InstanceRecord): boolean => isVisible(principal, record);
+  const test = (record: InstanceRecord): boolean =>
+    record.serviceName !== NODE_SERVICE && isVisible(principal, record);
   return node.slicer.run(scanAgent(node.registry, owner, test, Number.POSITIVE_INFINITY));
 }
 
@@ -135,7 +179,7 @@ async function restoreStatuses(
   context: ConsulContext,
   call: ConsulCall,
   owner: Owner,
-  { serviceId, checks }: CatalogRegistration,
+  { serviceId, checks }: Pick<CatalogRegistration, 'serviceId' | 'checks'>,
 ): Promise<void> {
   for (const { id, status = 'unhealthy' } of checks) {
     await transact(context, call, ({ principal }) => {
@@ -157,9 +201,16 @@ const NO_WRITE = { submit: () => Promise.resolve() };
 async function deregister(context: WriteContext, call: ConsulCall): Promise<void> {
   const request = readCatalogDeregistration(call.body);
   const { serviceId, checkId } = request;
-  const owner = ownerOf(context, call, request, request.node);
-  if (serviceId === '' && checkId !== '') return removeCheck(context, call, owner, checkId);
-  if (serviceId === '') return removeNode(context, call, owner);
+  const ofNode = await ownerOf(context, call, request, request.node);
+  if (serviceId === '') {
+    for (const one of ownersOf(ofNode, request.node).toReversed()) {
+      await (checkId === ''
+        ? removeNode(context, call, one)
+        : removeCheck(context, call, one, checkId));
+    }
+    return;
+  }
+  const owner = serviceOwner(context, ofNode, request.node, serviceId);
   return transact(context, call, ({ principal }) => {
     const stored = storedOf(findRecord(context, principal, owner, serviceId));
     if (stored?.registration.id === serviceId) return removeInstance(context, call, stored.record);
@@ -185,10 +236,17 @@ async function removeNode(context: WriteContext, call: ConsulCall, owner: Owner)
   for (let at = 0; at < records.length; at += REMOVALS_IN_FLIGHT) {
     await Promise.all(records.slice(at, at + REMOVALS_IN_FLIGHT).map(remove));
   }
+  // Last, because a critical node keeps its instances out of rotation.
+  if (storedNode(context, owner) !== undefined) {
+    const removal = removeStoredNode(context, call, owner);
+    await (records.length === 0 ? removal : removal.catch(ignoreDenial));
+  }
   if (context.node.registry.agents.maintenanceOf(owner.namespace, owner.agent) === undefined)
     return;
-  await setNodeMaintenance(context, call, owner, undefined).catch((error: unknown) => {
-    // A client with permissions on only some services may remove those, and leaves the flag.
-    if (!(error instanceof AccessError)) throw error;
-  });
+  await setNodeMaintenance(context, call, owner, undefined).catch(ignoreDenial);
+}
+
+/** A client with permissions on only some services may remove those, and leaves the node. */
+function ignoreDenial(error: unknown): void {
+  if (!(error instanceof AccessError)) throw error;
 }

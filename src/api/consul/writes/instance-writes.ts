@@ -9,10 +9,12 @@ import {
   type CheckStatus,
   findReportedCheck,
   type InstanceRecord,
+  STORED_NODES_LEVEL,
 } from '../../../registry/index.ts';
 import { deregister, register, reportCheck } from '../../handlers/registrations.ts';
 import { parseInstance } from '../../validation/instance.ts';
 import type { InstanceInput } from '../../validation/request-types.ts';
+import { isDueForCatalog, rememberNote } from '../check-notes.ts';
 import { badRequest } from '../errors.ts';
 import type { ConsulCall, ConsulContext } from '../route.ts';
 import type { Write } from './transaction.ts';
@@ -71,16 +73,26 @@ export function removeInstance(
 export function reportStatus(
   context: ConsulContext,
   { caller }: ConsulCall,
-  { namespace, instanceId, generation }: InstanceRecord,
+  before: InstanceRecord,
   report: { readonly check: string; readonly status: CheckStatus; readonly output: string },
 ): Write {
   const { check, output } = report;
   const status = CHECK_STATUS_BY_NUMBER.indexOf(report.status);
+  const { namespace, instanceId, generation } = before;
+  const result = findReportedCheck(before, check)?.result;
+  const isSameStatus = result?.status === report.status;
+  const updatesOutput =
+    isSameStatus &&
+    context.node.registry.level >= STORED_NODES_LEVEL &&
+    isDueForCatalog(result, output, context.clock.unixNow());
   const input = { namespace, instanceId, generation, check, status, output };
   const holdsFor = (record: InstanceRecord | undefined): boolean =>
     record !== undefined && findReportedCheck(record, check)?.result?.status === report.status;
   return {
     effect: { namespace, instanceId, holdsFor },
-    submit: () => reportCheck(context, input, caller),
+    async submit() {
+      await reportCheck(context, { ...input, updatesOutput }, caller);
+      if (isSameStatus) rememberNote(result, output);
+    },
   };
 }

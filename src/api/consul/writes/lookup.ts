@@ -118,7 +118,7 @@ export function* scanAgent(
   }
 }
 
-type Summary = Pick<ConsulIdentity, 'source' | 'id' | 'name'>;
+type Summary = Pick<ConsulIdentity, 'source' | 'agent' | 'id' | 'name'>;
 
 /** Every registration of a service consults the same few records. Null: a native instance. */
 const summaries = new WeakMap<InstanceRecord, Summary | null>();
@@ -128,15 +128,19 @@ function summaryOf(record: InstanceRecord): Summary | undefined {
   let summary = summaries.get(record);
   if (summary === undefined) {
     const identity = identityOf(decodeInstance(record.encoded));
-    summary = identity ? { source: identity.source, id: identity.id, name: identity.name } : null;
+    summary = identity
+      ? { source: identity.source, agent: identity.agent, id: identity.id, name: identity.name }
+      : null;
     summaries.set(record, summary);
   }
   return summary ?? undefined;
 }
 
 /** False for a native instance and for the mirror's copy. */
-export const isRegisteredThroughApi = (record: InstanceRecord): boolean =>
-  summaryOf(record)?.source === CONSUL_SOURCE;
+export function isRegisteredBy(agent: string, record: InstanceRecord): boolean {
+  const summary = summaryOf(record);
+  return summary?.source === CONSUL_SOURCE && summary.agent === agent;
+}
 
 /** The service's instances in id order, after `afterId`. */
 function pageOf(

@@ -4,6 +4,7 @@ import { shown } from '../../../consul/json-fields.ts';
 import { inheritFromCopy } from '../../../consul/merge.ts';
 import type { Registration } from '../../../consul/registration.ts';
 import { messageOf } from '../../../lib/errors.ts';
+import { NODE_SERVICE } from '../../../model/stored-node.ts';
 import { canSee, decodeEndpoint, type InstanceRecord } from '../../../registry/index.ts';
 import { viewOf } from '../../auth/principal.ts';
 import { badRequest } from '../errors.ts';
@@ -31,6 +32,9 @@ export async function putService(
   let copy: Stored | undefined;
   let before: InstanceRecord | undefined;
   const { id, name, agent, body } = request.registration;
+  if (id === NODE_SERVICE || body.serviceName === NODE_SERVICE) {
+    throw badRequest(`Name: ${NODE_SERVICE} is reserved for stored nodes: use another name and ID`);
+  }
   const owner = { namespace: body.namespace, agent };
   const { registry, slicer } = context.node;
   await transact(context, call, async ({ principal }: Snapshot): Promise<Write> => {

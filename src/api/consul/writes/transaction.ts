@@ -58,6 +58,10 @@ export async function transact(
   }
 }
 
+/** Waits until the local state includes every write that was acknowledged before the request. */
+export const awaitCurrent = (context: ConsulContext, call: ConsulCall): Promise<void> =>
+  transact(context, call, () => undefined);
+
 async function attemptAll(
   context: ConsulContext,
   call: ConsulCall,

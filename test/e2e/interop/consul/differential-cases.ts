@@ -112,10 +112,10 @@ export const fixedCases = (target: string): readonly Request[] => [
     'unsupported-registration',
     register({ Connect: { Native: true } }),
     register({ Check: { AliasService: 'web' } }),
-    put('agent/check/register', { Name: 'x', TTL }),
-    catalog({}),
-    catalog({ Service: { Service: 'x' }, Check: { Name: 'x' } }),
   ),
+  put('agent/check/register', { Name: 'x', TTL }),
+  catalog({}),
+  catalog({ Service: { Service: 'x' }, Check: { Name: 'x' } }),
   ...showing(
     'invalid-request-status',
     catalog({ Node: '', Service: { Service: 'x' } }),
@@ -133,7 +133,7 @@ export const fixedCases = (target: string): readonly Request[] => [
   ...showing('lenient-filter', filter('Service.ID is empty'), filter('not(Service.Port == 1)')),
   ...showing(
     'unsupported-route',
-    ...['agent/members', 'session/list', 'query'].map(get),
+    ...['coordinate/nodes', 'session/list', 'query'].map(get),
     put('kv/x', 'v'),
   ),
   catalog({ Datacenter: 'dc2', Service: { Service: 'x' } }),

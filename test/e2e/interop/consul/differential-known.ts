@@ -54,20 +54,19 @@ export const KNOWN_DIFFERENCES = {
     consul === undefined &&
     request.path.startsWith('kv/'),
   'omitted-fields': ({ path, consul, rollcall }) =>
-    rollcall === undefined &&
-    (/\.(?:Definition|(?:Service)?(?:Proxy|Connect))$/.test(path)
-      ? isZero(consul)
-      : path === 'body.ContentHash'),
+    rollcall === undefined
+      ? /\.(?:Definition|(?:Service)?(?:Proxy|Connect))$/.test(path) && isZero(consul)
+      : path === 'body.ContentHash',
   'agent-node-fields': ({ path, rollcall }) =>
     rollcall === undefined &&
     /(?:(?:Node|\[\])\.TaggedAddresses\.[lw]an_ipv4|Meta\.consul-network-segment)$/.test(path),
   'agent-self': ({ request, path, rollcall }) =>
     request.path === 'agent/self' &&
     (rollcall === undefined
-      ? /^body\.(?:DebugConfig|Coord|Stats|Meta|Config\.Revision|Member\.(?:Tags|Protocol|Delegate))/.test(
+      ? /^body\.(?:DebugConfig\.|Coord|Stats|Member\.Tags\.)/.test(path)
+      : /^body\.(?:(?:Debug)?Config\.(?:Server|Version|Revision|PrimaryDatacenter|ConnectEnabled|GRPCTLSPort)|Member\.(?:Port|Tags\.(?:role|build)))$/.test(
           path,
-        )
-      : path === 'body.Config.Server' || path === 'body.Member.Port'),
+        )),
   'agent-health-order': ({ request, path, consul, rollcall }) =>
     request.path.startsWith('agent/health/') &&
     (path.endsWith('(order)') ||

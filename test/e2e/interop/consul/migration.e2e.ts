@@ -127,11 +127,15 @@ async function dryRun(): Promise<void> {
   deepStrictEqual(
     findings.map(({ kind, subject }) => `${kind}: ${subject}`),
     [
+      // The three agents share one address.
+      'node: consul-1',
+      'node: consul-2',
+      'node: consul-3',
       'kv: config/web',
       'mesh: proxy on consul-3',
       'name-collision: a.b, a_b',
       'no-checks: a_b on consul-3',
-      'unsupported-check: disk on consul-3',
+      'node-check: disk on consul-3',
       'unsupported-check: service:a.b on consul-3',
       'unsupported-check: service:legacy on consul-3',
     ],
@@ -280,9 +284,11 @@ async function remove(): Promise<void> {
   const { instances } = await client.listInstances({});
   deepStrictEqual(
     instances.map(({ instance_id: id }) => id),
-    ['web-1:127.0.0.1'],
+    [...nodes.map(({ Node }) => `rollcall-consul-node:${Node}`), 'web-1:127.0.0.1'],
   );
-  print(`--remove deleted ${expected.copies} copies and 1 node, and left only the applications`);
+  print(
+    `--remove deleted ${expected.copies} copies and 1 node, and left only the applications and nodes`,
+  );
 }
 
 aroundAll(async (runSteps) => {
@@ -318,4 +324,4 @@ test('the copies outlast an outage of Consul', FULL, stopConsul);
 test('the other applications move to Rollcall', moveRest);
 test('the standby replaces a killed mirror, and all move back', killMirrorAndMoveBack);
 test('a mirror copies many services', FULL, mirrorManyServices);
-test('--remove leaves only the applications', remove);
+test('--remove leaves only the applications and nodes', remove);

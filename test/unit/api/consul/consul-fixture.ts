@@ -11,6 +11,8 @@ import {
 /** Loopback is a trusted proxy, so that a test can act as any agent with `fromAgent`. */
 export const consulSettings: ConsulSettings = {
   datacenter: 'dc1',
+  version: '1.22.0',
+  kvReads: 'empty',
   proxies: parseCidrs(['127.0.0.1']),
   agents: 'per-address',
   defaultCheck: 'off',

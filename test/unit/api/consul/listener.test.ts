@@ -20,7 +20,7 @@ test.each([
   ['GET', '/v1/status/leader?ns=No_Such', 400, 'ns: '],
   ['PUT', '/v1/status/leader', 405, /^this path allows only GET/],
   ['PUT', '/v1/session/create', 501, '--consul-upstream'],
-  ['GET', '/v1/agent/members', 501, 'not GET /v1/agent/members: '],
+  ['GET', '/v1/agent/monitor', 501, 'not GET /v1/agent/monitor: '],
   ['PUT', '/v1/agent/token/secret', 501, 'not PUT /v1/agent/token: '],
   ['GET', '/v1/acl/secret', 501, 'not GET /v1/acl: '],
   ['GET', '/v1/instances', 404, 'No such path'],

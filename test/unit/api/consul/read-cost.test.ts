@@ -3,6 +3,7 @@ import { expect, test } from 'vitest';
 import { EntryIndex } from '../../../../src/api/consul/entry-index.ts';
 import { defined } from '../../../../src/lib/assert.ts';
 import { runSteps } from '../../../../src/lib/time-slicing.ts';
+import { selectAll } from '../../../../src/registry/index.ts';
 import { disposeAfterAll } from '../../../support/hooks.ts';
 import { newestLevel } from '../grpc/server-fixture.ts';
 import { startHttpFixture } from '../http/http-fixture.ts';
@@ -58,7 +59,7 @@ test('the index finds the instances of a node or state at a pinned revision, wit
       host: `h${at >> 1}`,
     })),
   );
-  const index = new EntryIndex(node, namespace, () => undefined);
+  const index = new EntryIndex(node, selectAll(namespace), () => undefined);
   const pin = () =>
     defined(node.watches.pin(node.registry.revision, { namespace, services: [] }), 'a pin');
   const find = (term: string, pinned = pin()) =>

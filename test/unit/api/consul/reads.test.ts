@@ -76,9 +76,16 @@ test('the catalog lists services, nodes and the services of a node', async () =>
 });
 
 test("a node's check is listed once, and not among a service's checks", async () => {
-  expect(await checkIds('node/ip-127-0-0-7')).toEqual(['_rollcall_status:w2', 'serfHealth']);
+  expect(await checkIds('node/ip-127-0-0-7')).toEqual([
+    '_rollcall_status:w2',
+    '_service_maintenance:w2',
+    'serfHealth',
+  ]);
   expect(await checkIds('checks/pay')).toEqual(['service:p1']);
-  expect(await checkIds('state/critical')).toEqual(['_rollcall_status:w2']);
+  expect(await checkIds('state/critical')).toEqual([
+    '_rollcall_status:w2',
+    '_service_maintenance:w2',
+  ]);
 });
 
 test("the agent routes show only the client's own instances", async () => {
@@ -87,13 +94,13 @@ test("the agent routes show only the client's own instances", async () => {
   expect(Object.keys((await api.fetch('/v1/agent/services', own)).json)).toEqual(['w1', 'w2']);
   expect((await api.fetch('/v1/agent/services', other)).json).toEqual({});
   const checks = await api.fetch('/v1/agent/checks', own);
-  expect(Object.keys(checks.json)).toEqual(['_rollcall_status:w2']);
+  expect(Object.keys(checks.json)).toEqual(['_rollcall_status:w2', '_service_maintenance:w2']);
   expect(await status('/v1/agent/service/w1')).toBe(200);
   expect(await status('/v1/agent/service/w1', other)).toBe(404);
   expect(await status('/v1/agent/health/service/id/w1')).toBe(200);
   expect(await status('/v1/agent/health/service/name/pay')).toBe(404);
   const byName = await api.fetch('/v1/agent/health/service/name/Web?format=text', own);
-  expect([byName.status, byName.text]).toEqual([503, 'critical']);
+  expect([byName.status, byName.text]).toEqual([503, 'maintenance']);
 });
 
 test.each([

@@ -26,6 +26,7 @@ beforeAll(async () => {
   const grants = {
     reader: 'read:*',
     tenant: 'register,deregister:default/shop',
+    hosts: 'register,deregister:default/rollcall-consul-node',
     owner: 'register:default/*',
     mirror: 'register:default/shop register:default/rollcall-mirror',
   };
@@ -193,4 +194,33 @@ describe("a node with another tenant's service", () => {
     const lease = { service_name: 'rollcall-mirror', instance_id: 'mirror:west' };
     expect(await registerAs('mirror', lease)).toBe('OK');
   });
+});
+
+test('a stored node has its own permission, and a tenant can use it but not change it', async () => {
+  const node = { Node: 'stored', Address: '127.0.0.40', NodeMeta: { env: 'prod' } };
+  const Service = { Service: 'shop', ID: 'on-stored' };
+  expect(await putAs('hosts', 'catalog/register', node)).toBe('200 true');
+  for (const [path, body] of [
+    ['catalog/register', { ...node, Node: 'new' }],
+    ['catalog/register?bind', { ...node, Service }],
+    ['catalog/register', { ...node, Address: '127.0.0.41', Service }],
+    ['catalog/register', { ...node, Check: { Name: 'disk' } }],
+    ['agent/check/register', { Name: 'disk', TTL: '1h' }],
+  ] as const)
+    expect(await putAs('tenant', path, body)).toMatch(/^403 .*rollcall-consul-node/);
+  expect(await putAs('hosts', 'catalog/register', { ...node, Service })).toMatch(/^403/);
+  expect(await putAs('tenant', 'catalog/register', { ...node, Service })).toBe('200 true');
+  await putAs('tenant', 'catalog/deregister', { Node: 'stored' });
+  expect(api.instance('rollcall-consul-node:stored')).toBeDefined();
+});
+
+test.each([
+  ['tenant', 'catalog/services', 'true'],
+  ['tenant', 'health/service/absent', 'true'],
+  ['tenant', 'health/service/shop', null],
+  ['reader', 'catalog/services', null],
+  ['none', 'catalog/services', null],
+])('for %s, %s is marked as filtered: %s', async (name, path, expected) => {
+  const { headers } = await api.fetch(`/v1/${path}?token=${tokens.get(name)}`);
+  expect(headers.get('x-consul-results-filtered-by-acls')).toBe(expected);
 });

@@ -272,7 +272,6 @@ describe('checks', () => {
     ['check/pass/service:none', undefined, /^404 Unknown check ID/],
     ['check/deregister/none', undefined, /^200$/],
     ['check/update/service:tcp', {}, /^400 Status: is missing/],
-    ['check/register', { Name: 'n', ...TTL }, /^400 ServiceID: .*node checks are not supported/],
     ['check/register', { Name: 'n', ServiceID: 'none', ...TTL }, /^404 Unknown service ID/],
     ['service/maintenance/none?enable=true', undefined, /^404 Unknown service ID/],
   ])('%s %j returns %s', async (path, body, reply) => {
@@ -331,8 +330,6 @@ describe('the catalog', () => {
 
   const Service = { Service: 'db' };
   test.each([
-    [node, /^400 Service: is missing/],
-    [{ ...node, Service, Check: { Name: 'disk' } }, /^400 Check.ServiceID: .*node checks/],
     [{ ...node, Service: { Service: 'x' }, Checks: [check('')] }, /^400 Checks\[0].ServiceID/],
     [{ ...node, Node: 'new', Check: check('') }, /^404 Unknown service ID/],
     [{ Node: 'new', SkipNodeUpdate: true, Service }, /^400 Address: is missing/],

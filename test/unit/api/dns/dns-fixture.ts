@@ -9,6 +9,7 @@ import {
 } from '../../../../src/api/dns/server.ts';
 import { DnsCounters } from '../../../../src/api/dns/counters.ts';
 import { serveDns, type ThreadData } from '../../../../src/api/dns/thread.ts';
+import type { ConsulDnsSettings } from '../../../../src/config/consul-settings.ts';
 import { systemClock } from '../../../../src/server/system-clock.ts';
 import { revision } from '../../../../src/lib/ids.ts';
 import type { Clock } from '../../../../src/ports/ports.ts';
@@ -52,6 +53,7 @@ interface DnsOptions extends FixtureOptions {
   readonly dnsConnections?: number;
   /** Enables the `consul.` zone. */
   readonly consulDatacenter?: string;
+  readonly consulDns?: ConsulDnsSettings;
   /** The listen address. Default: 127.0.0.1. */
   readonly host?: string;
   /** The DNS server's clock. The node uses the system clock. */
@@ -71,6 +73,7 @@ export async function startDnsFixture(options: DnsOptions = {}): Promise<DnsFixt
     log: pino({ level: 'info' }, { write: (line) => logged.push(JSON.parse(line)) }),
     zone: 'cluster.local',
     consulDatacenter: options.consulDatacenter,
+    consulDns: options.consulDns,
     connections: options.dnsConnections ?? 100,
     counters,
     startThread: (data) => startThread(data, clock, stops),

@@ -48,6 +48,7 @@ const COMMANDS: Record<CommandKind, readonly Fields[]> = {
   recordChecks: [[6, [[...ref, 'up', ...checkResult]]]],
   markMissedTtl: [0, 21].map((removeAtMs) => [7, [[...ref, removeAtMs]]]),
   allocateVirtualAddresses: [[8, 256, 24]],
+  followNode: [[17, 'ns', 'agent']],
   resolveDefinitions: [null, [7, ['a']]].map((scan) => [16, 500, [['ns', 'web', 3, scan]]]),
   makeGrant: [[1, 'digest'], [2], [3, ['::1/128']]].map((credential, purpose) => [
     9,
@@ -68,7 +69,10 @@ const COMMANDS: Record<CommandKind, readonly Fields[]> = {
     [13, 'ns', 'web'],
     [13, 'ns', 'web', 20],
   ],
-  reportCheck: [1, 2, 3].map((status) => [14, ...ref, 'up', status, 'output']),
+  reportCheck: [
+    ...[1, 2, 3].map((status) => [14, ...ref, 'up', status, 'output']),
+    [14, ...ref, 'up', 1, 'output', true],
+  ],
   setAgentMaintenance: ['why', '', null, true].map((change) => [15, 'ns', 'agent', change]),
 };
 

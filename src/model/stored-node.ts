@@ -1,0 +1,23 @@
+// A stored Consul node is an instance of a reserved service. It describes the host of one agent
+// (docs/adr/0075).
+
+export const NODE_SERVICE = 'rollcall-consul-node';
+
+/** The agent, and node name, of all clients under `--consul-agents one`. */
+export const SHARED_AGENT = 'shared-agent';
+
+/**
+ * The check with the status of its node that an instance has while its agent has a stored node. Not
+ * a DNS label, so no registered check can have this name.
+ */
+export const NODE_CHECK = '_node';
+
+/** The instance_id of the agent's stored node. */
+export const nodeRecordId = (agent: string): string =>
+  agent === SHARED_AGENT ? NODE_SERVICE : `${NODE_SERVICE}:${agent}`;
+
+/**
+ * From this command level on, the instances of an agent follow its stored node, and a report can
+ * update only the output of a check.
+ */
+export const STORED_NODES_LEVEL = 18;
