@@ -11,7 +11,7 @@ from collections.abc import Iterator
 from contextlib import suppress
 from dataclasses import dataclass
 from ipaddress import ip_address
-from typing import TypeVar
+from typing import ClassVar, TypeVar
 
 import grpc
 from google.protobuf.message import Message
@@ -63,6 +63,10 @@ class Nodes:
     gRPC's own balancing would stay with a frozen or partitioned node, which remains connected.
     """
 
+    # Process-wide: even a new client in a forked child would share gRPC's poller with the parent,
+    # and stall its heartbeats.
+    _pid: ClassVar[int | None] = None
+
     def __init__(
         self, endpoints: list[str], shuffle: bool, tls: TLS | None, token: Token | None
     ) -> None:
@@ -76,21 +80,20 @@ class Nodes:
         self._dialing = threading.Lock()
         self._lock = threading.Lock()
         self._current: Connection | None = None
-        self._pid: int | None = None
 
     @property
     def inherited(self) -> bool:
-        """Whether the client was in use when this process was forked."""
+        """Whether a client was used before this process was forked."""
         return self._pid not in (None, os.getpid())
 
     def claim(self) -> None:
-        """Binds the client to this process. Call it before taking a lock, which a fork copies."""
+        """Binds the library to this process. Call it before taking a lock, which a fork copies."""
         if self.inherited:
             raise RuntimeError(
-                "this Rollcall client was used before fork(), which its threads and gRPC do not "
+                "a Rollcall client was used before fork(), which its threads and gRPC do not "
                 "survive: first use it in the worker, or start workers with the method 'spawn'"
             )
-        self._pid = os.getpid()
+        Nodes._pid = os.getpid()
 
     def metadata(self) -> tuple[tuple[str, str], ...]:
         return (("authorization", f"Bearer {self._token.current()}"),) if self._token else ()

@@ -111,7 +111,7 @@ export const forkAfterUse: Scenario = async (setup) => {
   await using fixture = await Fixture.start(setup);
   for (const programs of Object.values(setup.python)) {
     const command = [join(programs, 'python'), join(PROGRAMS, 'forking.py')];
-    assert.match(await outputOf(command, fixture.env), /used before fork/);
+    assert.match(await outputOf(command, fixture.env), /before fork[^]*before fork/);
     assert.deepEqual(await fixture.instances('forking'), []);
   }
 };

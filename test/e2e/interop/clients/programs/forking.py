@@ -13,10 +13,11 @@ me.ready()
 generation = me.generation
 
 if os.fork() == 0:
-    try:
-        watched.instances()
-    except RuntimeError as error:
-        print(error, flush=True)
+    for service in (watched, Client().watch("forking")):
+        try:
+            service.instances(timeout=1)
+        except Exception as error:
+            print(error, flush=True)
     client.close()
     os._exit(0)
 
