@@ -66,10 +66,11 @@ export const acknowledgements: Scenario = async (setup) => {
   await clients.list(['busy', 'idle']);
   let pending = clients.all.length;
   await fixture.drainWaitsFor('busy', pending);
-  relay.cut();
-  // This outlasts the grace period of the broken streams, so only resumed ones count afterwards.
   await fixture.drainWaitsFor('idle', 0);
   await clients.list([]);
+  relay.cut();
+  // This outlasts the grace period of the broken streams, so only resumed ones count afterwards.
+  await fixture.outlast(6000);
   for (const client of clients.all) {
     await fixture.drainWaitsFor('busy', pending--);
     await client.send('release');
