@@ -114,15 +114,17 @@ function readCheck(path: string, value: RawValue): FileCheck {
   const [own, others] = extract(path, value, COMMAND_KEYS);
   const words = own['args'] ?? own['scriptargs'] ?? own['script'];
   const fields = checkFields(path, others);
-  const options = { isOnHost: true, verifiesTls: true };
-  if (words === undefined) return readAgentCheck(fields, options);
+  if (words === undefined) {
+    const check = readAgentCheck(fields, true);
+    return { ...check, target: check.verifiedTarget ?? check.target };
+  }
   const other = (['HTTP', 'TCP', 'GRPC', 'TTL'] as const).find((kind) => fields.value(kind));
   if (other) throw fields.error(other, 'cannot be combined with a command: use a separate check');
   fields.requiredText('Interval', 'use a value such as 10s');
   const shell = readText(`${path}.shell`, own['shell'] ?? null) || undefined;
   const container = readText(`${path}.docker_container_id`, own['dockercontainerid'] ?? null);
   const command = readCommand(`${path}.args`, words, shell);
-  const check = readAgentCheck(checkFields(path, { ...others, tcp: `:${COMMAND_PORT}` }), options);
+  const check = readAgentCheck(checkFields(path, { ...others, tcp: `:${COMMAND_PORT}` }));
   return {
     ...check,
     type: container ? 'docker' : 'script',

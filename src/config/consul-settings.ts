@@ -29,6 +29,10 @@ export interface ConsulSettings {
   readonly defaultCheck: 'off' | 'tcp';
   /** The deregistration timeout of checks that do not set one; 0 means never. */
   readonly reapAfterMs: number;
+  /** Checks verify certificates unless they set TLSSkipVerify. */
+  readonly verifyChecks: boolean;
+  /** The sessions that may be created through the upstream. */
+  readonly upstreamSessions: 'all' | 'ttl';
   /** The origin of a Consul agent that serves the unsupported routes. */
   readonly upstream: string | undefined;
   /** Also forwards for clients with neither a certificate nor a token, under server-only TLS. */
@@ -163,12 +167,26 @@ export const consulFields = {
     'IP addresses',
     'DNS servers that resolve CNAME targets of the Consul DNS zone; no other query is forwarded',
   ),
+  consul_verify_checks: withHelp(
+    flag().prefault(false),
+    'BOOL',
+    'flag',
+    'true, false',
+    'verify certificates in newly registered Consul checks that do not set TLSSkipVerify',
+  ),
   consul_upstream: withHelp(
     upstreamUrl().optional(),
     'URL',
     'URL',
     'http:// or https://',
     'Consul agent to which requests for KV, sessions and other unsupported features are forwarded',
+  ),
+  consul_upstream_sessions: withHelp(
+    oneOf(['all', 'ttl']).prefault('all'),
+    'KIND',
+    'word',
+    'all, ttl',
+    'sessions to forward; ttl rejects those without a TTL, whose locks outlive a failed client',
   ),
   consul_upstream_anonymous: withHelp(
     flag().prefault(false),

@@ -2,7 +2,7 @@
 import { InputError } from '../model/values/input-error.ts';
 import type { RawValue } from '../input/raw-value.ts';
 import type { CheckStatus, CheckTarget, ReportedTarget } from '../registry/index.ts';
-import { type ProbeOptions, readProbe } from './check-probe.ts';
+import { readProbe } from './check-probe.ts';
 import { Fields, type ObjectSpec, objectSpec } from './json-fields.ts';
 import { NODE_MAINTENANCE_ID, SERF_CHECK_ID, SERVICE_MAINTENANCE_PREFIX } from './names.ts';
 
@@ -18,6 +18,8 @@ export interface CheckDefinition {
   readonly serviceId: string;
   readonly status: CheckStatus | undefined;
   readonly target: CheckTarget | ReportedTarget;
+  /** The target with certificate verification, if Consul would verify. */
+  readonly verifiedTarget?: CheckTarget;
   /** The host to probe; '' for the agent's address. */
   readonly host?: string;
   readonly intervalMs?: number;
@@ -33,7 +35,7 @@ export interface CheckDefinition {
 
 const unsupported = (feature: string): string =>
   `${feature} are not supported: use an HTTP, TCP, GRPC or TTL check`;
-const SCRIPTS = unsupported('script checks');
+const SCRIPTS = `${unsupported('script checks')}, or rollcall agent on the host`;
 
 const AGENT_CHECK = objectSpec(
   [
@@ -87,17 +89,18 @@ export type CheckFields = typeof AGENT_CHECK extends ObjectSpec<infer Name> ? Fi
 export const checkFields = (path: string, value: RawValue | undefined): CheckFields =>
   new Fields(path, value, AGENT_CHECK);
 
+/** Of several probes in one check, Consul runs the first in this order. */
 const KINDS = ['TTL', 'HTTP', 'TCP', 'GRPC'] as const;
 const MAX_COUNT = 2 ** 31 - 1;
 
-export function readAgentCheck(fields: CheckFields, options: ProbeOptions = {}): CheckDefinition {
+export function readAgentCheck(fields: CheckFields, isOnHost = false): CheckDefinition {
   const ttlMs = fields.duration('TTL');
   const intervalMs = fields.duration('Interval');
   const [kind, other] = KINDS.filter((one) => (one === 'TTL' ? ttlMs > 0 : fields.text(one)));
   if (kind === undefined) {
     throw new InputError(fields.path, 'must set one of HTTP, TCP, GRPC and TTL');
   }
-  if (other !== undefined) {
+  if (kind === 'TTL' && other !== undefined) {
     throw fields.error(other, `cannot be combined with ${kind}: use a separate check for each`);
   }
   if (kind === 'TTL' && intervalMs > 0) {
@@ -120,7 +123,7 @@ export function readAgentCheck(fields: CheckFields, options: ProbeOptions = {}):
     deregisterAfterMs: fields.duration('DeregisterCriticalServiceAfter'),
     ...(kind === 'TTL'
       ? { target: { kind: 'reported', ttlMs } }
-      : readProbe(kind, fields, options)),
+      : readProbe(kind, fields, isOnHost)),
   };
 }
 

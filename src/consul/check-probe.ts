@@ -2,6 +2,7 @@
 // gRPC check. Errors do not quote a URL, which may contain a password.
 import { unescape } from 'node:querystring';
 import { isWildcard } from '../lib/address.ts';
+import { FRAMING_HEADERS } from '../model/instance/check-rules.ts';
 import { hostProblem } from '../model/values/host.ts';
 import type { RawValue } from '../input/raw-value.ts';
 import { type CheckTarget, EMPTY_GRPC_TARGET, EMPTY_HTTP_TARGET } from '../registry/index.ts';
@@ -16,10 +17,11 @@ type Option =
   | 'GRPCUseTLS'
   | 'TLSServerName'
   | 'TLSSkipVerify';
-type CheckFields = Pick<Fields<Kind | Option>, 'text' | 'flag' | 'map' | 'error'>;
+type CheckFields = Pick<Fields<Kind | Option>, 'value' | 'text' | 'flag' | 'map' | 'error'>;
 
 interface Probe {
   readonly target: CheckTarget;
+  readonly verifiedTarget?: CheckTarget;
   /** '' for the agent's address. */
   readonly host: string;
 }
@@ -29,28 +31,16 @@ const MAX_PORT = 65_535;
 /** A Consul agent runs checks on the service's own host, where these addresses reach that host. */
 const AGENT_HOSTS = new Set(['', 'localhost', '127.0.0.1', '::1', '0.0.0.0', '::']);
 
-export interface ProbeOptions {
-  /** The check runs on the service's host, so a loopback address keeps its meaning. */
-  readonly isOnHost?: boolean;
-  /** Verifies certificates unless the check sets TLSSkipVerify, as Consul does. */
-  readonly verifiesTls?: boolean;
-}
-
-export function readProbe(kind: Kind, fields: CheckFields, options: ProbeOptions): Probe {
+/** `isOnHost`: the check runs on the service's host, so a loopback address keeps its meaning. */
+export function readProbe(kind: Kind, fields: CheckFields, isOnHost: boolean): Probe {
   const { host: given, target } = kind === 'HTTP' ? readHttp(fields) : readHostPort(kind, fields);
-  const local = options.isOnHost ? given || 'localhost' : '';
+  const local = isOnHost ? given || 'localhost' : '';
   const host = AGENT_HOSTS.has(given) ? local : given;
-  if (
-    target.kind === 'tcp' ||
-    !target.tls ||
-    !options.verifiesTls ||
-    fields.flag('TLSSkipVerify')
-  ) {
+  if (target.kind === 'tcp' || !target.tls || fields.value('TLSSkipVerify'))
     return { host, target };
-  }
   // Consul expects the name in the check's address, whatever the Host header is.
   const tlsServerName = target.tlsServerName || given;
-  return { host, target: { ...target, tlsVerify: true, tlsServerName } };
+  return { host, target, verifiedTarget: { ...target, tlsVerify: true, tlsServerName } };
 }
 
 function readHostPort(kind: Kind, fields: CheckFields): Probe {
@@ -130,7 +120,8 @@ function readHeaders(
   let { host } = url;
   let needsAuthorization = url.username !== '' || url.password !== '';
   for (const [name, values] of fields.map('Header', readHeaderValues)) {
-    if (values.length === 0) continue;
+    // The probe frames its own request, as Consul's does.
+    if (values.length === 0 || FRAMING_HEADERS.has(name.toLowerCase())) continue;
     if (name.toLowerCase() === 'authorization') needsAuthorization = false;
     if (name.toLowerCase() === 'host') host = values[0] || host;
     else headers.set(name, values.join(', '));

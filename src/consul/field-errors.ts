@@ -22,7 +22,7 @@ const CHECK_FIELDS = new Map([
   ['body', 'Body'],
   ['tls_server_name', 'TLSServerName'],
 ]);
-const SIZE_FIX = 'shorten Meta, Tags or the checks';
+const SIZE_FIX = 'shorten Meta, Tags or the checks, or raise --limit-record-bytes';
 
 /** The message for an invalidArgument error about `instanceOf(registration)`. */
 export function consulFieldError(error: RegistryError, { checks }: Registration): string {
@@ -34,7 +34,7 @@ export function consulFieldError(error: RegistryError, { checks }: Registration)
     const hasEarlier = checks.some(({ path }) => path === undefined);
     const fix = hasEarlier
       ? 'this includes the registered ones; deregister some, or set ?replace-existing-checks'
-      : 'remove some';
+      : 'remove some, or raise --limit-checks';
     return `Checks: ${problem}: ${fix}`;
   }
   const check = name === 'checks' ? checks[Number(position)] : undefined;
@@ -42,6 +42,9 @@ export function consulFieldError(error: RegistryError, { checks }: Registration)
     const leaf =
       CHECK_FIELDS.get(rest.split('.').at(-1) ?? '') ?? check.check.target.kind.toUpperCase();
     return `${check.path ? `${check.path}.` : ''}${leaf}: ${problem}`;
+  }
+  if (name === 'tags' && /^\d+ (?:tags|bytes),/.test(problem)) {
+    return `Tags: ${problem}: raise --limit-${position === undefined ? 'tags' : 'tag-bytes'}`;
   }
   const consulName = SERVICE_FIELDS.get(name);
   if (consulName !== undefined) return `${consulName}: ${problem}`;

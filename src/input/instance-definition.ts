@@ -30,6 +30,7 @@ import {
 } from './named-fields.ts';
 import { isRawMap, parseRawDocuments, type RawMap, type RawValue } from './raw-value.ts';
 import { MAX_WEIGHT } from '../model/instance/defaults.ts';
+import { recordLimitSpecs } from '../model/instance/record-limits.ts';
 import { INSTANCE_FIELDS } from '../model/instance/instance-fields.ts';
 
 /** An instance with all required fields. The id is optional. */
@@ -214,7 +215,7 @@ export function readInstance(path: string, raw: RawValue): InstanceDefinition {
 }
 
 /** The highest value to which the server's `checks` limit can be set. */
-const MAX_CHECKS = 8;
+const MAX_CHECKS = recordLimitSpecs.checks.max;
 /**
  * Lists up to this length are parsed and left to the server, whose error states its configured
  * limit. Longer lists are rejected while parsing.

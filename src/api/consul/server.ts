@@ -19,7 +19,7 @@ import { kvRoutes } from './kv.ts';
 import { type ConsulContext, decodeBody, toHttpRoutes } from './route.ts';
 import { statusRoutes } from './status.ts';
 import { unsupportedHandler } from './unsupported.ts';
-import { upstreamForwarder } from './upstream.ts';
+import { isForOtherDatacenter, upstreamForwarder } from './upstream.ts';
 import { writeRoutes } from './writes/routes.ts';
 
 export interface ConsulListenerOptions extends ConsulContext, HttpListenerOptions {}
@@ -54,15 +54,19 @@ export async function createConsulServer(options: ConsulListenerOptions): Promis
     prefixes: [{ path: '/v1', bareLists: false }],
     // Clients label JSON as text/plain, or not at all.
     ignoreContentType: true,
-    parseBody: (bytes) => singleStep(() => decodeBody(bytes)),
+    // A KV value may be binary.
+    parseBody: (bytes, { url = '' }) =>
+      singleStep(() => (/^\/+v1\/+kv\b/.test(url) ? undefined : decodeBody(bytes))),
     errorResponse: (error, request) => toConsulFailure(error, tokenOf(request) !== ''),
     tokenOf,
     timeoutMs: 10_000,
     routes: toHttpRoutes(options, routes),
     rootRoutes: [],
+    prefersFallback: (request) =>
+      upstream !== undefined && isForOtherDatacenter(request, options.settings.datacenter),
     protectsFallback: ({ socket }) => protectsUpstream && !hasCertificate(socket),
     fallback: unsupportedHandler(
-      upstream === undefined ? undefined : upstreamForwarder(upstream, streams),
+      upstream === undefined ? undefined : upstreamForwarder(options, upstream, streams),
     ),
   });
   const onRequest: RequestListener = (request, response) => {

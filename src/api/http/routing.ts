@@ -42,6 +42,8 @@ export interface RoutingOptions extends HttpApiOptions {
    * read. It may throw an error to be sent instead. Default: 404.
    */
   readonly fallback?: RequestListener;
+  /** Whether `fallback` serves the request even if it matches a route. */
+  readonly prefersFallback?: (request: IncomingMessage) => boolean;
   /** Whether the client must authenticate before `fallback` serves the request. */
   readonly protectsFallback?: (request: IncomingMessage) => boolean;
 }
@@ -87,7 +89,8 @@ export async function createRouting(options: RoutingOptions): Promise<RequestLis
       for (const [name, value] of Object.entries(cors)) reply.raw.setHeader(name, value);
       if (request.method === 'OPTIONS') return void reply.code(204).send();
     }
-    if (fallback === undefined || !request.is404) return done();
+    if (fallback === undefined) return done();
+    if (!request.is404 && options.prefersFallback?.(request.raw) !== true) return done();
     const serveFallback = (): void => {
       if (!reply.raw.destroyed) fallback(request.raw, reply.raw);
       reply.hijack();

@@ -52,7 +52,7 @@ export interface Check {
   readonly failuresToUnhealthy?: number;
   /** The consecutive successes that make the check healthy. Default: 2. */
   readonly successesToHealthy?: number;
-  /** HTTP only: GET (the default), HEAD, OPTIONS or POST. */
+  /** HTTP only: GET (the default), HEAD, OPTIONS, POST, PUT or PATCH. */
   readonly method?: string;
   /** HTTP only: additional request headers. */
   readonly headers?: Readonly<Record<string, string>>;

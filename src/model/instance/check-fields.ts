@@ -100,7 +100,7 @@ const TABLE: { readonly [Name in CheckFieldName]: Description & { readonly in: N
   method: {
     in: { http: 3 },
     type: 'name',
-    flag: ['--check-method', '<method>', 'GET, HEAD, OPTIONS or POST (default: GET)'],
+    flag: ['--check-method', '<method>', 'GET, HEAD, OPTIONS, POST, PUT or PATCH (default: GET)'],
   },
   headers: {
     in: { http: 4 },

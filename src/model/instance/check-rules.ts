@@ -165,8 +165,8 @@ function parseStatuses(field: string, text: string): string {
   return statuses;
 }
 
-/** The safe HTTP methods, plus POST, which custom health endpoints commonly use. */
-const METHODS: readonly string[] = ['GET', 'HEAD', 'OPTIONS', 'POST'];
+/** The safe HTTP methods, plus those that custom health endpoints use. */
+const METHODS: readonly string[] = ['GET', 'HEAD', 'OPTIONS', 'POST', 'PUT', 'PATCH'];
 
 function checkMethod(field: string, method: string): void {
   if (METHODS.includes(method.toUpperCase())) return;
@@ -214,7 +214,7 @@ function checkPath(field: string, path: string, limit: number): void {
 }
 
 /** Headers that control message framing or the connection. */
-const FRAMING_HEADERS = new Set([
+export const FRAMING_HEADERS = new Set([
   'connection',
   'content-length',
   'expect',

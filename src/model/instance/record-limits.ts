@@ -47,14 +47,14 @@ export const recordLimitSpecs = {
   tags: {
     default: 64,
     min: 0,
-    max: 64,
+    max: 256,
     unit: 'count',
     help: 'maximum tags per instance, after removing duplicates',
   },
   tagBytes: {
     default: 1024,
     min: 1,
-    max: 1024,
+    max: 8 * KIB,
     unit: 'bytes',
     help: 'maximum length of a tag, in instances and selectors',
   },
@@ -131,7 +131,7 @@ export const recordLimitSpecs = {
   checks: {
     default: 8,
     min: 0,
-    max: 8,
+    max: 32,
     unit: 'count',
     help: 'maximum health checks per instance',
   },

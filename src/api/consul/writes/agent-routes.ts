@@ -28,6 +28,7 @@ import type { CheckStatus } from '../../../registry/index.ts';
 import { setAgentMaintenance } from '../../handlers/agents.ts';
 import { badRequest, consulError } from '../errors.ts';
 import { type ConsulCall, type ConsulContext, type ConsulRoute, EMPTY_RESPONSE } from '../route.ts';
+import { warnRateLimited } from '../warnings.ts';
 import type { CheckLocator } from './check-locator.ts';
 import { putInstance, removeInstance, reportStatus } from './instance-writes.ts';
 import { clientOwner, findService, type Owner, rejectNative } from './lookup.ts';
@@ -65,14 +66,24 @@ export function agentWriteRoutes(context: WriteContext): readonly ConsulRoute[] 
 }
 
 function agentCheck(
-  { settings, limits }: ConsulContext,
+  context: ConsulContext,
   call: ConsulCall,
   definition: CheckDefinition,
   service: Registration,
 ): RegisteredCheck {
+  const { settings, limits } = context;
+  const { verifiedTarget } = definition;
+  if (verifiedTarget !== undefined && !settings.verifyChecks) {
+    warnRateLimited(
+      context,
+      { event: 'consul_check_unverified', from: call.agentAddress() },
+      'a check without TLSSkipVerify accepts any certificate: set --consul-verify-checks',
+    );
+  }
+  const target = (settings.verifyChecks && verifiedTarget) || definition.target;
   const deregisterAfterMs = definition.deregisterAfterMs || settings.reapAfterMs;
   return registeredCheck(
-    { ...definition, deregisterAfterMs },
+    { ...definition, target, deregisterAfterMs },
     service,
     call.agentAddress(),
     limits,

@@ -17,6 +17,8 @@ export const consulSettings: ConsulSettings = {
   agents: 'per-address',
   defaultCheck: 'off',
   reapAfterMs: 0,
+  verifyChecks: false,
+  upstreamSessions: 'all',
   upstream: undefined,
   upstreamAnonymous: false,
   advertisedHost: '127.0.0.1',

@@ -99,6 +99,46 @@ test.for([
   },
 );
 
+test.for([
+  ['health/service/a?dc=dc2', 409],
+  ['catalog/services?stale&dc=dc2', 409],
+  ['catalog/services?dc=DC1', 200],
+  ['catalog/services?dc=', 200],
+  // The upstream agent would ignore `dc`, and use its own services.
+  ['agent/services?dc=dc2', 500],
+] as const)('%s has the status %i', async ([path, status]) => {
+  expect((await api.fetch(`/v1/${path}`)).status).toBe(status);
+});
+
+test('a session without a TTL and a prepared query are forwarded with a warning', async () => {
+  expect((await api.send('PUT', '/v1/session/create', {})).json).toMatchObject({ body: '{}' });
+  expect((await api.fetch('/v1/query/q/execute')).status).toBe(409);
+  expect(api.logged.map(({ event }) => event)).toEqual(
+    expect.arrayContaining(['consul_session_without_ttl', 'consul_query_forwarded']),
+  );
+});
+
+test('a setting rejects the sessions that would outlive their holders', async () => {
+  const upstream = `http://127.0.0.1:${(consul.address() as AddressInfo).port}`;
+  await using own = await startConsulFixture({ settings: { upstream, upstreamSessions: 'ttl' } });
+  const create = async (body: unknown) =>
+    (await own.send('PUT', '/v1/session/create', body)).status;
+  const bodies = [undefined, {}, { TTL: '0s' }, '{', { ttl: '15s' }];
+  expect(await Promise.all(bodies.map(create))).toEqual([400, 400, 400, 400, 409]);
+});
+
+test("Consul's error for a session with Rollcall's node or checks is explained", async () => {
+  const head = encodeURIComponent('500 x\r\ncontent-length: 17\r\n\r\nMissing check');
+  const reply = await api.send('PUT', `/v1/session/create?status=${head}`, { TTL: '15s' });
+  expect(`${reply.status} ${reply.text}`).toMatch(/^500 Missing check[^]*registered with Rollcall/);
+});
+
+test('without an upstream, a KV write of binary data gets 501', async () => {
+  await using own = await startConsulFixture();
+  const body = new Uint8Array([0x80, 0xff, 1]);
+  expect((await own.fetch('/v1/kv/a', { method: 'PUT', body })).status).toBe(501);
+});
+
 test('an unreachable upstream is reported, and discovery is still served locally', async () => {
   await once(consul.close(), 'close');
   const reply = await api.send('PUT', '/v1/session/create');

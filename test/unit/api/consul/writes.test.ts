@@ -94,7 +94,7 @@ describe('agent/service/register', () => {
     [{ Name: 'x', Meta: { a: 'v'.repeat(513) } }, 'Meta: '],
     [{ Name: 'x', Tags: ['t'.repeat(1025)] }, 'Tags: '],
     [{ Name: 'x', Checks: ttlChecks('c', 9) }, 'Checks: 9 checks, limit 8'],
-    [{ Name: 'x', Checks: [TTL, { ...http, Method: 'PATCH' }] }, 'Checks[1].Method: '],
+    [{ Name: 'x', Checks: [TTL, { ...http, Method: 'CONNECT' }] }, 'Checks[1].Method: '],
     [{ Name: 'x', Check: { ...http, Header: { 'a b': ['c'] } } }, 'Check.Header: '],
     [{ Name: 'x', Check: { ...TTL, Notes: 'n'.repeat(17_000) } }, 'too large'],
     [{ Name: 'x', Checks: [TTL, { Args: ['true'] }] }, 'Checks[1].Args: script checks'],

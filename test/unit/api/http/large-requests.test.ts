@@ -91,7 +91,7 @@ test.for([
     'body: is form data with 9000 fields, limit 1000',
   ],
   ['60,000 pairs', [{ ...plain, metadata: pairs(60_000) }], 'instances[0]: has '],
-  ['5,000 checks', [{ ...plain, checks: Array(5000).fill('tcp') }], '5000 checks, limit 8'],
+  ['5,000 checks', [{ ...plain, checks: Array(5000).fill('tcp') }], '5000 checks, limit 32'],
   ['5,000 other keys', { instances: [plain], ...pairs(5000) }, 'body: has 5001 keys, limit 64'],
   ['a long duration', [{ ...plain, ttl_ms: `${'1'.repeat(60_000)}!` }], 'instances[0].ttl_ms: '],
 ] as const)('%s is rejected by its size', async ([, body, message]) => {
