@@ -1,9 +1,11 @@
 // The host agent's loop. It applies each new configuration atomically, sends check results as they
 // change, and renews the services three times per TTL (ADR 0074).
-import { ClientError, register, runBounded } from '../client/index.ts';
+import { ClientError, register, requireLevel, runBounded } from '../client/index.ts';
+import { CHECK_KINDS } from '../model/instance/check-fields.ts';
 import { CheckRunner, type RunCheck } from './check-runner.ts';
 import type { AgentConfig } from './config-dir.ts';
-import type { HostService, LocalCheck } from './host-service.ts';
+import { isOptional, requireStoredNodes } from './host-node.ts';
+import { configDirOf, type HostService, type LocalCheck } from './host-service.ts';
 import { deregister, ServiceSync, type SyncContext, type SyncScope } from './service-sync.ts';
 import {
   eachInstance,
@@ -115,20 +117,45 @@ export class Agent {
       await this.#apply(config);
     } catch (cause) {
       if (!(cause instanceof ClientError) || cause.fate !== 'final') throw cause;
-      const message = describeRejection(cause, config.services);
-      if (this.#config === undefined) throw new ClientError(message, cause);
-      this.#options.log('warn', 'reload-failed', `nothing was reloaded: ${message}`);
+      if (this.#config === undefined) throw cause;
+      this.#options.log('warn', 'reload-failed', `nothing was reloaded: ${cause.message}`);
     }
     if (this.#pending === config) this.#pending = undefined;
   }
 
   async #apply(config: AgentConfig): Promise<void> {
-    const { client, newRequestId, log } = this.#options;
+    const { client, log } = this.#options;
+    const { services, nodes, address } = config;
+    // Waits, because a new cluster raises its level after its first election.
+    await requireLevel(client, { feature: 'the agent', level: CHECK_KINDS.reported.level });
+    try {
+      await requireStoredNodes(client);
+      await this.#replaceServices([...nodes, ...services]);
+    } catch (error) {
+      if (!isOptional(nodes, error)) throw error;
+      await this.#replaceServices(services);
+      const problem = "the host's name and metadata are not stored until the next reload";
+      log('warn', 'node-not-stored', `${problem}: ${error.message}`);
+    }
+    if (this.#config === undefined) this.#scheduleSweep();
+    this.#config = config;
+    this.#renewAtMs = 0;
+    const count = `${services.length} service${services.length === 1 ? '' : 's'}`;
+    log('info', 'registered', `registered ${count} of ${address}`);
+  }
+
+  async #replaceServices(services: readonly HostService[]): Promise<void> {
+    const { client, newRequestId } = this.#options;
     const records = new Map<string, Predecessor | undefined>();
-    await forEach(config.services, async ({ key, instance }) => {
+    const onError = (cause: unknown): never => {
+      if (!(cause instanceof ClientError) || cause.fate !== 'final') throw cause;
+      const { fate, status } = cause;
+      throw new ClientError(describeRejection(cause, services), { fate, status, cause });
+    };
+    await forEach(services, async ({ key, instance }) => {
       records.set(key, (await readRecord(client, instance)) ?? (await readCopy(client, instance)));
-    });
-    const planned = config.services.map((service) => {
+    }).catch(onError);
+    const planned = services.map((service) => {
       const before = records.get(service.key);
       const resultOf = (check: LocalCheck) => inheritedResult(service, check, before);
       const sync = new ServiceSync(this.#options, this.#checks, service);
@@ -137,18 +164,13 @@ export class Agent {
     });
     if (planned.length > 0) {
       const instances = planned.map(({ instance }) => instance);
-      const { generations } = await register(client, instances, newRequestId());
+      const { generations } = await register(client, instances, newRequestId()).catch(onError);
       for (const [at, { sync }] of planned.entries()) sync.generation = generations[at] ?? '0';
     }
     for (const [key, one] of this.#services) this.#leaving.set(key, one);
     this.#services = new Map(planned.map(({ sync }) => [sync.service.key, sync]));
     for (const key of this.#services.keys()) this.#leaving.delete(key);
     this.#checks.replace(planned.flatMap(({ checks }) => checks));
-    if (this.#config === undefined) this.#scheduleSweep();
-    this.#config = config;
-    this.#renewAtMs = 0;
-    const count = `${planned.length} service${planned.length === 1 ? '' : 's'}`;
-    log('info', 'registered', `registered ${count} of ${config.address}`);
   }
 
   async #sync(): Promise<void> {
@@ -190,10 +212,10 @@ export class Agent {
     const { client, configDir } = this.#options;
     if (client.runtime.now() < this.#sweepAtMs) return;
     this.#sweepAtMs = Number.POSITIVE_INFINITY;
-    const marker = JSON.stringify({ configDir }).slice(1, -1);
+    const marker = JSON.stringify(configDir);
     for await (const one of eachInstance(client, { namespace: '*', statuses: ['UNHEALTHY'] })) {
       const { origin, namespace, instance_id: id } = one;
-      const isOwn = origin?.agent === this.#config?.address && origin?.details.includes(marker);
+      const isOwn = origin?.agent === this.#config?.address && configDirOf(one) === marker;
       if (isOwn && !this.#services.has(`${namespace}/${id}`)) {
         await deregister(this.#options, one, one.generation);
       }

@@ -9,10 +9,11 @@ import { isRawMap, parseRawDocuments, type RawValue } from '../input/raw-value.t
 import { messageOf } from '../lib/errors.ts';
 import { fileErrorText } from '../lib/unquote.ts';
 import { type ConsulFile, consulServices, readConsulConfig } from './consul-files.ts';
+import { hostNodes, type NodeFlags } from './host-node.ts';
 import { type HostService, hostService } from './host-service.ts';
 import { readNativeFile } from './native-file.ts';
 
-export interface ConfigOptions {
+export interface ConfigOptions extends NodeFlags {
   /** An absolute path. */
   readonly configDir: string;
   readonly namespace: string;
@@ -25,13 +26,12 @@ export interface ConfigOptions {
 
 export interface AgentConfig {
   readonly address: string;
-  readonly nodeName: string | undefined;
-  readonly nodeMeta: Readonly<Record<string, string>>;
+  readonly nodes: readonly HostService[];
   readonly services: readonly HostService[];
 }
 
-/** One batch registers all of them. */
-const MAX_SERVICES = 1000;
+/** One batch of at most 1000 instances registers the services and the host's nodes. */
+const MAX_SERVICES = 900;
 const INSTANCE_KEYS = new Set(['instances', 'instance', 'service_name', 'name', 'host', 'port']);
 
 const isNative = (document: RawValue): boolean =>
@@ -65,6 +65,8 @@ async function readDocuments(directory: string): Promise<readonly [string, RawVa
     await inFile(file, () => {
       // A file that is being written must not deregister its services.
       if (text === '') throw new Error('is empty: remove it, or put a comment in it');
+      if (/^\s*\/[/*]/.test(text) && !hcl.includes(entry))
+        throw new Error('begins with a comment that only HCL allows: remove it');
       const fromHcl = parsed[hcl.indexOf(entry)];
       for (const one of fromHcl ? [fromHcl()] : parseRawDocuments(text))
         documents.push([file, one]);
@@ -82,7 +84,7 @@ export async function loadConfig(options: ConfigOptions): Promise<AgentConfig> {
     const warn = (problem: string): void => options.warn(`${file}: ${problem}`);
     consul.push(await inFile(file, () => readConsulConfig(file, document, warn)));
   }
-  const last = (key: 'nodeName' | 'advertiseAddress' | 'bindAddress'): string | undefined =>
+  const last = (key: 'advertiseAddress' | 'bindAddress'): string | undefined =>
     consul.findLast((one) => one[key] !== '')?.[key];
   const address = await options.addressOf(last('advertiseAddress') ?? last('bindAddress'));
   const defined = [...(await inFile('', () => consulServices(consul, address, namespace)))];
@@ -109,6 +111,13 @@ export async function loadConfig(options: ConfigOptions): Promise<AgentConfig> {
     if (other) throw new ConfigError(`${subject} is also defined in ${other.file}: change one id`);
     services.set(service.key, service);
   }
-  const nodeMeta = Object.fromEntries(consul.flatMap((one) => [...one.nodeMeta]));
-  return { address, nodeName: last('nodeName'), nodeMeta, services: [...services.values()] };
+  const list = [...services.values()];
+  const namespaces = new Set(list.map(({ instance }) => instance.namespace));
+  if (namespaces.size === 0) namespaces.add(namespace);
+  // The node takes all services out of rotation, so it must not expire before any of them.
+  const ttlMs = Math.max(options.ttlMs, ...list.map((one) => one.ttlMs));
+  const nodes = hostNodes(consul, options, address, namespaces).map((one) =>
+    inFile(one.file, () => hostService(one, { configDir, ttlMs, address })),
+  );
+  return { address, nodes: await Promise.all(nodes), services: list };
 }

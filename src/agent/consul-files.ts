@@ -6,7 +6,7 @@ import { itemsOf } from '../consul/definition-file.ts';
 import { instanceMessage } from '../consul/instance-message.ts';
 import { Fields, objectSpec, readText } from '../consul/json-fields.ts';
 import { CONSUL_SOURCE } from '../consul/names.ts';
-import { registeredCheck, registrationOf } from '../consul/registration.ts';
+import { registeredCheck, type Registration, registrationOf } from '../consul/registration.ts';
 import { readAgentService, type ServiceDefinition } from '../consul/service-definition.ts';
 import { isRawMap, type RawMap, type RawValue } from '../input/raw-value.ts';
 import { isWildcard } from '../lib/address.ts';
@@ -133,7 +133,7 @@ function readCheck(path: string, value: RawValue): FileCheck {
   };
 }
 
-/** Each service gets its own checks and those of the host. Throws InputError, naming the file. */
+/** Throws InputError, naming the file. */
 export function consulServices(
   files: readonly ConsulFile[],
   address: string,
@@ -150,19 +150,26 @@ export function consulServices(
   const define = (file: string, service: ServiceDefinition): DefinedService => {
     const namespace = service.namespace || defaultNamespace;
     const placement = { source: CONSUL_SOURCE, namespace, agent: address, address };
-    const registration = registrationOf(service, placement, LIMITS);
-    const listed = allChecks.filter(({ serviceId }) => [service.id, ''].includes(serviceId));
-    const own = [...new Map(listed.map((check) => [check.id, check])).values()];
-    const checks = own.map((check) => {
-      const one = registeredCheck(check, registration, address, LIMITS);
-      const { kind } = check.target;
-      const type = check.type ?? (kind === 'reported' ? undefined : kind);
-      const ofNode = check.serviceId === '' || undefined;
-      return { ...one, details: { ...one.details, type, ofNode } };
-    });
-    const message = instanceMessage({ ...registration, checks });
-    const instance = { ...message, instance_id: registration.body.instanceId };
-    return { file, instance, commands: own.map(({ command }) => command) };
+    const own = allChecks.filter(({ serviceId }) => serviceId === service.id);
+    return withChecks(file, registrationOf(service, placement, LIMITS), own);
   };
   return files.flatMap(({ file, services }) => services.map((service) => define(file, service)));
+}
+
+/** As in Consul, a check replaces an earlier one with its id. */
+export function withChecks(
+  file: string,
+  registration: Registration,
+  listed: readonly FileCheck[],
+): DefinedService {
+  const own = [...new Map(listed.map((check) => [check.id, check])).values()];
+  const checks = own.map((check) => {
+    const one = registeredCheck(check, registration, registration.agent, LIMITS);
+    const { kind } = check.target;
+    const type = check.type ?? (kind === 'reported' ? undefined : kind);
+    return { ...one, details: { ...one.details, type } };
+  });
+  const message = instanceMessage({ ...registration, checks });
+  const instance = { ...message, instance_id: registration.body.instanceId };
+  return { file, instance, commands: own.map(({ command }) => command) };
 }

@@ -3,16 +3,17 @@
 import type { InstanceSpec } from '../client/index.ts';
 import { parseDetails } from '../consul/details.ts';
 import { SERF_CHECK } from '../consul/entry-checks.ts';
+import { LIVENESS_CHECK } from '../model/condition.ts';
 import { parseBody } from '../model/instance/instance-rules.ts';
 import { type RecordLimits, recordLimitSpecs } from '../model/instance/record-limits.ts';
 import { checkMessage, type HealthCheck, NO_PROBES } from '../model/instance/stored-check.ts';
 import { HOUR } from '../model/limit-spec.ts';
+import { NODE_SERVICE } from '../model/stored-node.ts';
 import { decodeInstance } from '../registry/index.ts';
 import { instanceBytes } from '../schema/instance-bytes.ts';
 
 /** The `origin.source` of instances from Rollcall's own files. */
 const AGENT_SOURCE = 'agent';
-export const LIVENESS_CHECK = 'rollcall-agent';
 /** Consul removes a failed host after the same time. */
 const REMOVE_DEAD_AFTER_MS = 72 * HOUR;
 
@@ -36,7 +37,7 @@ export interface DefinedService {
 }
 
 export interface LocalCheck {
-  /** The instance that owns the check; '' for a check of the host, which all instances share. */
+  /** The instance that owns the check; '' for a check of the host, which runs once for all namespaces. */
   readonly owner: string;
   readonly definition: HealthCheck;
   readonly host: string;
@@ -60,6 +61,10 @@ export interface HostSettings {
   readonly ttlMs: number;
 }
 
+/** The directory of the agent that registered the instance, as JSON; undefined for other clients. */
+export const configDirOf = ({ origin }: InstanceSpec): string | undefined =>
+  /"configDir":("(?:[^"\\]|\\.)*")/.exec(origin?.details ?? '')?.[1];
+
 /** Throws RegistryError for an invalid instance. */
 export function hostService(
   { file, instance, commands }: DefinedService,
@@ -69,10 +74,11 @@ export function hostService(
   const { namespace, origin } = body;
   const key = `${namespace}/${body.instanceId}`;
   const ttlMs = instance.ttl_ms || defaultTtlMs;
+  const isNode = body.serviceName === NODE_SERVICE;
   const consul = origin && parseDetails(origin);
   const checks = body.checks.flatMap((definition, at): LocalCheck[] => {
     if (definition.target.kind === 'reported') return [];
-    const owner = consul?.checks?.[definition.name]?.ofNode ? '' : key;
+    const owner = isNode ? '' : key;
     const [host, port] = [definition.address || body.host, definition.target.port || body.port];
     return [{ owner, definition, host, port, command: commands[at] }];
   });
@@ -92,10 +98,13 @@ export function hostService(
     initial_status: 'PASSING',
     deregister_after_ms: body.deregisterAfterMs || (isPermanent ? 0 : REMOVE_DEAD_AFTER_MS),
   } as const;
-  const { status: _, ...serfCheck } = SERF_CHECK;
+  // Consul's check ids are unique per node.
+  const shown = isNode
+    ? { id: SERF_CHECK.id, name: SERF_CHECK.name, output: SERF_CHECK.output, type: '' }
+    : { id: `${LIVENESS_CHECK}:${body.instanceId}`, name: 'Rollcall agent' };
   const details = consul && {
     ...consul,
-    checks: { ...consul.checks, [LIVENESS_CHECK]: { ...serfCheck, type: '' } },
+    checks: { ...consul.checks, [LIVENESS_CHECK]: shown },
   };
   const registered = {
     ...instance,

@@ -2,10 +2,11 @@
 // checks, renews its liveness check, and registers it again when the registry has lost it.
 import { ClientError, type InstanceSpec, register, type RegistryClient } from '../client/index.ts';
 import { shortText } from '../consul/registration.ts';
+import { LIVENESS_CHECK } from '../model/condition.ts';
 import { recordLimitSpecs } from '../model/instance/record-limits.ts';
 import type { CheckStatus } from '../registry/index.ts';
 import type { CheckResult, CheckRunner } from './check-runner.ts';
-import { type HostService, LIVENESS_CHECK, type LocalCheck } from './host-service.ts';
+import { configDirOf, type HostService, type LocalCheck } from './host-service.ts';
 import { type Predecessor, readRecord, statusName, successor } from './takeover.ts';
 
 export interface SyncContext {
@@ -113,11 +114,7 @@ export class ServiceSync {
     const { instance, key } = this.service;
     const before = await readRecord(client, instance);
     const wasTakenOver = this.#isTakenOver;
-    // An older generation comes from a backup.
-    this.#isTakenOver =
-      before !== undefined &&
-      before.instance.origin?.agent !== instance.origin?.agent &&
-      Number(before.instance.generation) > Number(this.generation);
+    this.#isTakenOver = before !== undefined && this.#isOfOtherClient(before);
     if (this.#isTakenOver && !wasTakenOver) {
       log(
         'warn',
@@ -130,6 +127,15 @@ export class ServiceSync {
     [this.generation = '0'] = (await register(client, [next], newRequestId())).generations;
     log('info', 'registered-again', `registered ${key} again`);
     return true;
+  }
+
+  #isOfOtherClient({ instance: record, results }: Predecessor): boolean {
+    const { instance } = this.service;
+    const isOther =
+      record.origin?.agent !== instance.origin?.agent ||
+      ![undefined, configDirOf(instance)].includes(configDirOf(record));
+    const isFromBackup = Number(record.generation) < Number(this.generation);
+    return isOther && !isFromBackup && results.get(LIVENESS_CHECK)?.status !== 'unhealthy';
   }
 
   /** A service that its failing check has deregistered returns when that check passes. */

@@ -9,13 +9,15 @@ import {
   NODE_MAINTENANCE_ID,
   SERVICE_MAINTENANCE_PREFIX,
 } from '../consul/names.ts';
+import { LIVENESS_CHECK } from '../model/condition.ts';
 import { CHECK_STATUS_BY_NUMBER, CHECK_STATUS_NAMES } from '../model/instance/stored-check.ts';
 import { MIRROR_KEY } from '../model/mirror-status.ts';
 import type { CheckStatus, Origin } from '../registry/index.ts';
 import type { Instance, Instance__Output } from '../schema/gen/rollcall/v1/Instance.ts';
 import type { Selector } from '../schema/gen/rollcall/v1/Selector.ts';
 import type { CheckResult } from './check-runner.ts';
-import { type HostService, LIVENESS_CHECK, type LocalCheck } from './host-service.ts';
+import { mergedNode } from './host-node.ts';
+import type { HostService, LocalCheck } from './host-service.ts';
 
 export interface Predecessor {
   readonly instance: Instance__Output;
@@ -135,6 +137,7 @@ function operatorChanges(instance: InstanceSpec, before: Predecessor): Instance 
   const ofCopy = maintenanceOfCopy(old, before);
   const kept = {
     ...details,
+    node: mergedNode(details, old),
     maintenance: ofCopy ?? old.maintenance,
     ...(details.tagOverride && { tags: old.tags }),
   };

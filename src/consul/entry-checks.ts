@@ -1,6 +1,6 @@
 // Presents an instance's health as Consul's checks. An instance that is out of rotation for any
 // reason has at least one critical check.
-import { AGENT_MAINTENANCE } from '../model/condition.ts';
+import { AGENT_MAINTENANCE, LIVENESS_CHECK } from '../model/condition.ts';
 import { NODE_SERVICE } from '../model/stored-node.ts';
 import type { CheckStatus } from '../registry/index.ts';
 import { checkDetails, type ConsulIdentity } from './details.ts';
@@ -146,9 +146,14 @@ function registeredChecks(
   const assumed = { status: isHealthy ? 'healthy' : 'unhealthy', output: '' } as const;
   const resultOf = (label: string): EntryResult['result'] =>
     results?.find(({ name }) => name === label)?.result;
-  const checks = instance.checks.map((check) =>
-    registeredCheck(check, identity, resultOf(check.name) ?? assumed),
-  );
+  // Some load balancers route while any check of the service passes.
+  const isListed = ({ name }: EntryCheck): boolean =>
+    name !== LIVENESS_CHECK ||
+    instance.serviceName === NODE_SERVICE ||
+    resultOf(name)?.status === 'unhealthy';
+  const checks = instance.checks
+    .filter(isListed)
+    .map((check) => registeredCheck(check, identity, resultOf(check.name) ?? assumed));
   const flag = resultOf(AGENT_MAINTENANCE);
   if (flag !== undefined) checks.push(nodeMaintenanceCheck(flag.output));
   const reason = maintenanceReason(instance, identity);

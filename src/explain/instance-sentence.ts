@@ -6,6 +6,7 @@ import {
   CONDITIONS,
   serviceMaintenanceOf,
   withPort,
+  LIVENESS_CHECK,
 } from '../model/condition.ts';
 import { noTrafficReason } from '../model/no-traffic-reason.ts';
 import { DEFAULT_NAMESPACE } from '../model/label.ts';
@@ -182,6 +183,9 @@ function checkCauses(record: InstanceRecord, nowMs: number): readonly Cause[] {
 function recoveryText(record: InstanceRecord, check: HealthCheck): string {
   const { name, target, successesToHealthy: passes } = check;
   if (target.kind === 'reported') {
+    if (name === LIVENESS_CHECK) return 'the next report of rollcall agent on its host';
+    const isRunByAgent = target.ttlMs === 0 && resultOf(record, LIVENESS_CHECK) !== undefined;
+    if (isRunByAgent) return 'a passing result from rollcall agent on its host';
     return `a report such as ${commandFor(record, 'report-check', `passing --check-name ${name}`)}`;
   }
   return passes === 1 ? 'one successful check' : `${passes} consecutive successful checks`;

@@ -123,3 +123,6 @@ function inferCondition(instance: InstanceMessage): Condition {
     hasZeroShare: isUnchecked && registeredWeight > 0 && /^serving$/i.test(lifecycle),
   });
 }
+
+/** The reported check that `rollcall agent` adds to its instances, and renews while it runs. */
+export const LIVENESS_CHECK = 'rollcall-agent';

@@ -4,8 +4,8 @@ import type { BlockingQueries } from './blocking-queries.ts';
 import { textBody } from './json-body.ts';
 import type { ConsulContext, ConsulRoute } from './route.ts';
 import { notImplemented } from './unsupported.ts';
+import { warnRateLimited } from './warnings.ts';
 
-const WARNING_INTERVAL_MS = 600_000;
 /** Consul's limit for a value, so that a valid write gets 501 rather than 413. */
 const VALUE_BYTES = 512 * 1024;
 const NO_BODY = textBody('');
@@ -13,22 +13,16 @@ const NO_KEYS = textBody('[]');
 
 const write = (): Promise<never> => Promise.reject(notImplemented('writes to /v1/kv'));
 
-export function kvRoutes(
-  { clock, log, settings }: ConsulContext,
-  queries: BlockingQueries,
-): readonly ConsulRoute[] {
-  let nextWarningMs = Number.NEGATIVE_INFINITY;
+export function kvRoutes(context: ConsulContext, queries: BlockingQueries): readonly ConsulRoute[] {
   const read: ConsulRoute['handle'] = (call) => {
-    if (clock.now() >= nextWarningMs) {
-      nextWarningMs = clock.now() + WARNING_INTERVAL_MS;
-      log.warn(
-        { event: 'consul_kv_read', from: call.caller.origin().from },
-        'a client read the Consul KV store, which Rollcall does not have, and may be missing its ' +
-          'configuration: set --consul-upstream to forward such requests to Consul, ' +
-          'or --consul-kv-reads fail',
-      );
-    }
-    if (settings.kvReads === 'fail') throw notImplemented('reads of /v1/kv');
+    warnRateLimited(
+      context,
+      { event: 'consul_kv_read', from: call.caller.origin().from },
+      'a client read the Consul KV store, which Rollcall does not have, and may be missing its ' +
+        'configuration: set --consul-upstream to forward such requests to Consul, ' +
+        'or --consul-kv-reads fail',
+    );
+    if (context.settings.kvReads === 'fail') throw notImplemented('reads of /v1/kv');
     const listsRoot = call.id === '' && call.query.has('keys');
     return queries.serveConstant(call, listsRoot ? 200 : 404, listsRoot ? NO_KEYS : NO_BODY);
   };

@@ -3,6 +3,7 @@ import { resolve } from 'node:path';
 import { Agent } from '../../agent/agent.ts';
 import type { RunCheck } from '../../agent/check-runner.ts';
 import { type AgentConfig, type ConfigOptions, loadConfig } from '../../agent/config-dir.ts';
+import type { NodeFlags } from '../../agent/host-node.ts';
 import { advertisedHost, ClientError, type RegistryClient } from '../../client/index.ts';
 import { formatAddress } from '../../lib/address.ts';
 import { assert } from '../../lib/assert.ts';
@@ -16,7 +17,7 @@ import { type ClientFlags, newRequestId, withClient } from '../options/client-op
 import { type ProxyLog, proxyLog } from '../proxy/proxy-log.ts';
 import { runCommandCheck } from './command-check.ts';
 
-export interface AgentFlags extends ClientFlags {
+export interface AgentFlags extends ClientFlags, NodeFlags {
   readonly configDir: string;
   readonly host?: string;
   readonly ttlMs: number;
@@ -35,6 +36,8 @@ export async function runAgent(flags: AgentFlags, context: CliContext): Promise<
   const settings = { configDir: resolve(flags.configDir), ttlMs: flags.ttlMs };
   const optionsWith = (detect: () => Promise<string>): ConfigOptions => ({
     ...settings,
+    nodeName: flags.nodeName,
+    nodeMeta: flags.nodeMeta,
     namespace: flags.namespace ?? '',
     allowsCommands: flags.enableCommandChecks === true,
     addressOf: async (configured) => flags.host ?? configured ?? detect(),
@@ -70,8 +73,8 @@ export async function runAgent(flags: AgentFlags, context: CliContext): Promise<
   await withClient(flags, context, 'write', work, (line, event) => log('warn', event, line));
 }
 
-function list({ services }: AgentConfig, log: Log): void {
-  for (const { key, instance, checks } of services) {
+function list({ services, nodes }: AgentConfig, log: Log): void {
+  for (const { key, instance, checks } of [...nodes, ...services]) {
     const { host = '', port = 0 } = instance;
     const kinds = checks.map((one) => (one.command ? 'command' : one.definition.target.kind));
     const text = `${key} at ${formatAddress({ host, port })}, local checks: ${kinds.join(', ') || 'none'}`;

@@ -31,6 +31,16 @@ export function addAgent(program: Command, context: CliContext): void {
       "this host's address (default: advertise_addr, or the address on the route to the registry)",
       hostArg,
     )
+    .option(
+      '--node-name <name>',
+      "this host's name (default: node_name, its stored name, or the host name)",
+      normalizeName,
+    )
+    .option(
+      '--node-meta <key=value>',
+      "this host's metadata, added to node_meta; may be repeated",
+      metaArg,
+    )
     .option('--enable-command-checks', 'allow the checks in the files to run commands')
     .option(
       '--ttl-ms <n>',
@@ -44,6 +54,12 @@ export function addAgent(program: Command, context: CliContext): void {
     const { runAgent } = await import('../agent/run-agent.ts');
     await runAgent(flags, context);
   });
+}
+
+function metaArg(text: string, earlier: AgentFlags['nodeMeta']): AgentFlags['nodeMeta'] {
+  const [, key, value = ''] = /^([^=]+)=(.*)$/s.exec(text) ?? [];
+  if (key === undefined) throw new InvalidArgumentError('Use key=value.');
+  return { ...earlier, [key]: value };
 }
 
 function hostArg(text: string): string {

@@ -4,6 +4,8 @@ import { createServer } from 'node:http';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import type { RegistryClient } from '../../../src/client/index.ts';
+import { instanceMessage } from '../../../src/consul/instance-message.ts';
+import { nodeRegistration } from '../../../src/consul/stored-node.ts';
 import { NEWEST_LEVEL } from '../../../src/registry/index.ts';
 import { clientFor } from '../../support/client-for.ts';
 import { freeAddress, listenLocally } from '../../support/free-ports.ts';
@@ -136,6 +138,9 @@ test('SIGHUP applies all files or none', async () => {
     expect(await instancesOf('old')).toHaveLength(1);
     expect(await statusHistory('stays:127.0.0.3')).toEqual(['HEALTHY']);
   }
+  using rejected = host.start();
+  expect(await rejected.exited()).toBe(2);
+  expect(rejected.output).toMatch(/z.json: new:127.0.0.3: .*metadata/);
   host.write('z.json', { service: { name: 'new' } });
   agent.kill('SIGHUP');
   await becomes('new', 'HEALTHY');
@@ -153,6 +158,9 @@ test('a dead host leaves rotation, and returns without its old results and servi
   first.kill('SIGKILL');
   await first.exited();
   for (const name of ['db', 'gone']) await becomes(name, 'UNHEALTHY');
+  expect((await runAt(node.clientAddress, 'explain db:127.0.0.4')).out).not.toContain(
+    'report-check',
+  );
   const { length } = await statusHistory('db:127.0.0.4');
   host.write('down', '');
   rmSync(host.path('gone.yaml'));
@@ -179,7 +187,7 @@ test('leaves an id to the client that took it over, and does not renew TTL check
   await becomes('moved', 'HEALTHY');
 });
 
-test("takes over the results of the mirror's copy", async () => {
+test("takes over the results of the mirror's copy, and its node", async () => {
   const copy = {
     service_name: 'copied',
     instance_id: 'copied:db-01',
@@ -190,12 +198,34 @@ test("takes over the results of the mirror's copy", async () => {
     origin: { source: 'consul-mirror', agent: 'db-01' },
   };
   await client.register({ instance: copy });
+  const stored = nodeRegistration(
+    { namespace: '', agent: copy.host },
+    { name: 'db-07', address: copy.host, meta: { env: 'old' } },
+  );
+  await client.register({ instance: instanceMessage(stored) });
   const host = hostAt(copy.host);
   host.write('a.json', { service: { name: 'copied', port: 1, check: host.check } });
   using agent = host.start(LONG_TTL);
   await agent.prints('registered');
   await becomes('copied', 'HEALTHY,HEALTHY');
   expect(await statusHistory('copied:127.0.0.7')).toEqual(['HEALTHY']);
+  expect(await (await consul('catalog/node/db-07')).json()).toMatchObject({
+    Node: { Meta: { env: 'old' } },
+  });
+});
+
+test("states the host's name and metadata, and its checks apply to all services", async () => {
+  const host = hostAt('127.0.0.9');
+  host.write('a.json', { node_meta: { env: 'prod' }, check: { name: 'disk', ...host.check } });
+  host.write('b.yaml', { service_name: 'named', port: 1 });
+  using agent = host.start(LONG_TTL, '--node-name=db-09', '--node-meta=rack=4');
+  await agent.prints('check disk of the host is passing');
+  expect(await (await consul('health/service/named?node-meta=env:prod')).json()).toMatchObject([
+    { Node: { Node: 'db-09', Address: '127.0.0.9', Meta: { rack: '4' } } },
+  ]);
+  await becomes('named', 'HEALTHY');
+  host.write('down', '');
+  await becomes('named', 'UNHEALTHY');
 });
 
 test('registers and reports everything again after a restore', async () => {
@@ -222,4 +252,26 @@ test('registers and reports everything again after a restore', async () => {
   await becomes('failed', 'UNHEALTHY');
   await becomes('removed', '');
   expect(await instancesOf('changed')).toMatchObject([{ port: 2 }]);
+});
+
+test("registers the services without permission for the host's node, unless it has checks", async () => {
+  const { out: admin } = await runAt(node.clientAddress, 'token bootstrap');
+  const line = 'token create --name host --allow read,register,deregister:default/limited';
+  const { out } = await runAt(node.clientAddress, line, { environment: { ROLLCALL_TOKEN: admin } });
+  const host = hostAt('127.0.0.10');
+  host.write('token', out);
+  host.write('a.json', { service: { name: 'limited' } });
+  using agent = host.start(`--token-file=${host.path('token')}`);
+  await agent.prints('metadata are not stored');
+  await agent.prints('registered 1 service');
+  host.write('b.json', { check: { name: 'disk', ...host.check } });
+  agent.kill('SIGHUP');
+  await agent.prints(`nothing was reloaded: ${host.path('b.json')}`);
+  const wider = `${line.replace('host', 'node')} --allow read,register,deregister:default/rollcall-consul-node`;
+  host.write(
+    'wider',
+    (await runAt(node.clientAddress, wider, { environment: { ROLLCALL_TOKEN: admin } })).out,
+  );
+  using permitted = host.start(`--token-file=${host.path('wider')}`);
+  await permitted.prints('check disk of the host is passing');
 });

@@ -41,9 +41,10 @@ test("reads the host's settings, and warns of all that it ignores", async () => 
     'c.json.bak': 'ignored',
   });
   expect(config).toMatchObject({
-    nodeName: 'db-01',
-    nodeMeta: { env: 'prod', rack: '4' },
     services: [{ instance: { service_name: 'web-1', host: '127.0.0.9', port: 80 } }],
+  });
+  expect(JSON.parse(config.nodes[0]?.instance.origin?.details ?? '')).toMatchObject({
+    node: { name: 'db-01', meta: { env: 'prod', rack: '4' } },
   });
   expect(config.warnings).toMatch(/a.json.*server\n.*c.json.*connect.*\n.*d.json.*skipped/);
 });
@@ -82,6 +83,7 @@ test.each([
   [withCheck({ udp: ':1' }), 'not supported'],
   [{ service_name: 'A B', port: 1 }, 'service_name'],
   ['', 'is empty'],
+  ['// a\n{}', 'comment'],
 ])('rejects %j, naming the file', async (content, problem) => {
   await expect(load({ 'a.json': content }, false)).rejects.toThrow(RegExp(`a.json: .*${problem}`));
 });
