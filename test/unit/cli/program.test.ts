@@ -77,8 +77,8 @@ describe('a usage error prints one line and exits with code 2', () => {
       '--dns-zone: must be a domain of at most 100 characters, such as cluster.local (got "a..b")',
     ],
     [
-      'server --node-id n1 --limit-tags 65',
-      '--limit-tags: must be a whole number, 0 to 64 (got "65")',
+      'server --node-id n1 --limit-tags 257',
+      '--limit-tags: must be a whole number, 0 to 256 (got "257")',
     ],
     ['server --node-id n1 --limit-nonsense 1', "unknown option '--limit-nonsense'"],
     [
