@@ -1,6 +1,7 @@
 // Counts and times the requests of all listeners, and logs rejected registrations, which a client
 // that ignores responses would never notice.
 import { Histogram } from '../../lib/histogram.ts';
+import { maskTokens } from '../../model/token-text.ts';
 import type { ThrottledLog } from '../../telemetry/throttled-log.ts';
 
 export type ApiName = 'grpc' | 'http' | 'consul';
@@ -47,15 +48,13 @@ export class RequestMetrics {
   /** Logs the field but not the message, which may quote a secret from the request. */
   rejected({ method, code, host = '', error }: Rejection): void {
     if (!REGISTRATION.test(method)) return;
-    const field = (error as { readonly field?: string } | undefined)?.field?.slice(
-      0,
-      MAX_FIELD_LENGTH,
-    );
+    const field = (error as { readonly field?: string } | undefined)?.field;
     this.#warn('rejected a registration', host, {
       event: 'registration_rejected',
       method,
       reason: code,
-      field,
+      // The name of an unknown field comes from the request too.
+      field: field && maskTokens(field).slice(0, MAX_FIELD_LENGTH),
     });
   }
 }
