@@ -18,7 +18,7 @@ import type {
   HealthEntry,
   Weights,
 } from './entry-types.ts';
-import { agentOfNode, nodeName, nodeUuid, serviceLabel } from './names.ts';
+import { agentOfNode, isClientAgent, nodeName, nodeUuid, serviceLabel } from './names.ts';
 
 /**
  * Without `results`, each check is passing if the instance is healthy, and otherwise critical.
@@ -79,13 +79,14 @@ export function nodeOf(
   const node = identity?.details.node;
   const name = node?.name ?? nodeName(agent);
   const address = node?.address ?? impliedNodeAddress(agent, instance.host);
+  const hasAgent =
+    node === undefined || (instance.serviceName === NODE_SERVICE && isClientAgent(agent));
   const described = {
     ID: node?.id ?? nodeUuid(name),
     Node: name,
     Address: address,
     Datacenter: datacenter,
-    TaggedAddresses:
-      node === undefined ? { lan: address, wan: address } : (node.taggedAddresses ?? NONE),
+    TaggedAddresses: node?.taggedAddresses ?? (hasAgent ? { lan: address, wan: address } : null),
     Meta: node === undefined ? IMPLIED_META : (node.meta ?? NONE),
     CreateIndex: instance.generation + 1,
     ModifyIndex: instance.generation + 1,

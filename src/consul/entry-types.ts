@@ -69,7 +69,8 @@ export interface ConsulNode extends Indexes {
   readonly Node: string;
   readonly Address: string;
   readonly Datacenter: string;
-  readonly TaggedAddresses: TextMap;
+  /** Never empty, because the Orbitz client rejects an object without `wan`. */
+  readonly TaggedAddresses: TextMap | null;
   readonly Meta: TextMap;
 }
 
@@ -118,7 +119,7 @@ export interface CatalogEntry extends Indexes {
   readonly Node: string;
   readonly Address: string;
   readonly Datacenter: string;
-  readonly TaggedAddresses: TextMap;
+  readonly TaggedAddresses: TextMap | null;
   readonly NodeMeta: TextMap;
   readonly ServiceKind: '';
   readonly ServiceID: string;

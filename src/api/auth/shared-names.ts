@@ -134,7 +134,9 @@ function nodeViewOf(encoded: Uint8Array): NodeView {
   const identity = identityOf(instance);
   const { agent = SHARED_AGENT, details = {} } = identity ?? {};
   const node = nodeOf(instance, '', identity);
-  const tagged = Object.entries(node.TaggedAddresses).filter(([, one]) => one !== node.Address);
+  const tagged = Object.entries(node.TaggedAddresses ?? {}).filter(
+    ([, one]) => one !== node.Address,
+  );
   const checkIds = Object.entries(details.checks ?? {}).flatMap(
     ([label, { id = label, ofNode }]) => (ofNode === true ? [id] : []),
   );

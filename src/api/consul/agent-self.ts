@@ -23,8 +23,8 @@ const GOSSIP_FIELDS = {
   DelegateMax: 5,
   DelegateCur: 4,
 };
-/** Nomad ignores an agent that does not state these. */
-const NO_MESH = { ConnectEnabled: false, GRPCPort: -1, GRPCTLSPort: -1 };
+/** Nomad reads these, and warns of each one that is missing. */
+const NO_MESH = { ConnectEnabled: false, GRPCPort: -1, GRPCTLSPort: -1, DNSPort: -1, DNSAddrs: [] };
 
 export function ownNode(context: ConsulContext, call: ConsulCall): NodeSummary {
   const { namespace, agent } = clientOwner(context, call);
@@ -47,7 +47,14 @@ export function selfRoutes(context: ConsulContext): readonly ConsulRoute[] {
 const memberOf = ({ settings }: ConsulContext, node: NodeSummary, role: 'consul' | 'node') => ({
   Name: node.Node,
   Addr: node.Address,
-  Tags: { role, dc: settings.datacenter, id: node.ID, build: `${settings.version}:`, vsn: '2' },
+  Tags: {
+    role,
+    dc: settings.datacenter,
+    id: node.ID,
+    build: `${settings.version}:`,
+    vsn: '2',
+    segment: '',
+  },
   ...GOSSIP_FIELDS,
 });
 

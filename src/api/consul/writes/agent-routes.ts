@@ -195,11 +195,7 @@ function registerNodeCheck(
   definition: CheckDefinition,
 ): Promise<void> {
   const address = call.agentAddress();
-  const implied = {
-    name: nodeName(owner.agent),
-    address,
-    taggedAddresses: { lan: address, wan: address },
-  };
+  const implied = { name: nodeName(owner.agent), address };
   return transact(context, call, () => {
     const stored = storedNode(context, owner);
     const node = nodeRegistration(owner, stored ? definitionOf(stored.registration) : implied);

@@ -3,10 +3,12 @@ import { afterAll } from 'vitest';
 import { FULL, scenario } from '../../../support/scenario.ts';
 import { consulCli } from './clients/cli.ts';
 import { consulTemplate } from './clients/consul-template.ts';
-import { goApi, npmConsul, pyConsul } from './clients/libraries.ts';
+import { goApi, npmConsul, orbitz, pyConsul } from './clients/libraries.ts';
+import { nomad } from './clients/nomad.ts';
 import { prometheus } from './clients/prometheus.ts';
 import { springScenarios } from './clients/spring.ts';
 import { traefikScenarios } from './clients/traefik.ts';
+import { vmagent } from './clients/vmagent.ts';
 import { Cluster } from './cluster.ts';
 import { leaderKill } from './leader-kill.ts';
 import type { Scenario } from './scenario.ts';
@@ -16,6 +18,8 @@ const OTHERS = [
   leaderKill('six leader kills', 6),
   goApi,
   prometheus,
+  vmagent,
+  orbitz,
   ...traefikScenarios,
   consulTemplate,
   ...springScenarios,
@@ -39,3 +43,4 @@ async function run({ prepare, leavesClusterEmpty }: Scenario): Promise<string> {
 
 for (const one of QUICK) scenario(one.name, () => run(one));
 for (const one of OTHERS) scenario(one.name, () => run(one), FULL);
+scenario('nomad', nomad, FULL);

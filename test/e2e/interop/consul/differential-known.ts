@@ -64,7 +64,7 @@ export const KNOWN_DIFFERENCES = {
     request.path === 'agent/self' &&
     (rollcall === undefined
       ? /^body\.(?:DebugConfig\.|Coord|Stats|Member\.Tags\.)/.test(path)
-      : /^body\.(?:(?:Debug)?Config\.(?:Server|Version|Revision|PrimaryDatacenter|ConnectEnabled|GRPCTLSPort)|Member\.(?:Port|Tags\.(?:role|build)))$/.test(
+      : /^body\.(?:(?:Debug)?Config\.(?:Server|Version|Revision|PrimaryDatacenter|ConnectEnabled|GRPCTLSPort|DNSPort|DNSAddrs.*)|Member\.(?:Port|Tags\.(?:role|build)))$/.test(
           path,
         )),
   'agent-health-order': ({ request, path, consul, rollcall }) =>

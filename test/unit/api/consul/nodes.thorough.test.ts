@@ -75,7 +75,15 @@ test('a node exists without services, takes them to its new address, and is remo
   await using api = await startWriteFixture();
   const node = { Node: 'db', Address: '127.0.0.20' };
   expect(await api.put('catalog/register', node)).toBe('200 true');
-  expect(await read(api, 'catalog/nodes')).toContainEqual(expect.objectContaining(node));
+  expect(await read(api, 'catalog/nodes')).toContainEqual(
+    expect.objectContaining({ ...node, TaggedAddresses: null }),
+  );
+  for (const filter of [
+    'TaggedAddresses is empty',
+    'wan not in TaggedAddresses',
+    'Node == db and TaggedAddresses.wan != x',
+  ])
+    expect(await read(api, `catalog/nodes?filter=${filter}`)).toMatchObject([node]);
   expect(await read(api, 'health/node/db')).toEqual([]);
   await api.put('catalog/register', {
     Node: 'db',

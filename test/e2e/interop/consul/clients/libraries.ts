@@ -1,5 +1,6 @@
-// The client libraries for Node.js, Python and Go. Each runs a program that makes its own assertions,
-// writing through one node and watching through another.
+// The client libraries for Node.js, Python, Go and Java. Each runs a program that makes its own
+// assertions, writing through one node and watching through another.
+import { cpSync } from 'node:fs';
 import { join } from 'node:path';
 import { SpawnedProgram } from '../../../../support/spawned-program.ts';
 import type { Cluster } from '../cluster.ts';
@@ -8,6 +9,7 @@ import { TIMEOUT_MS } from '../../eventually.ts';
 import { PROGRAMS, type Scenario } from '../scenario.ts';
 
 const NPM_VERSION = '2.0.1';
+const ORBITZ_VERSION = '1.5.3';
 const PYTHON_VERSION = '1.8.0';
 
 /** The program prints `ok STEP` after each step, and exits with 0 after the last. */
@@ -54,5 +56,21 @@ export const goApi: Scenario = {
   async prepare() {
     const client = await goProgram('go-api', join(PROGRAMS, 'go'));
     return (cluster) => runProgram(cluster, 'api and api/watch', [client]);
+  },
+};
+
+export const orbitz: Scenario = {
+  name: 'orbitz',
+  leavesClusterEmpty: true,
+  async prepare() {
+    const directory = await cached(`orbitz-${ORBITZ_VERSION}`, (cwd) => {
+      cpSync(join(PROGRAMS, 'orbitz', 'pom.xml'), join(cwd, 'pom.xml'));
+      const maven = 'mvn --batch-mode --quiet -Dmaven.repo.local=repository'.split(' ');
+      const goal = 'org.apache.maven.plugins:maven-dependency-plugin:3.8.1:copy-dependencies';
+      return build(cwd, [...maven, `-Dclient.version=${ORBITZ_VERSION}`, goal]);
+    });
+    const libraries = join(directory, 'target', 'dependency', '*');
+    const command = ['java', '-cp', libraries, join(PROGRAMS, 'orbitz', 'Client.java')];
+    return (cluster) => runProgram(cluster, `consul-client ${ORBITZ_VERSION}`, command);
   },
 };
