@@ -27,6 +27,7 @@ import {
   ReadBarrier,
   viewKey,
 } from './read-barrier.ts';
+import { rotated } from './rotation.ts';
 import type { ConsulCall, ConsulContext } from './route.ts';
 import { type Batch, WaitingQueries, type WakeScope } from './waiting-queries.ts';
 
@@ -111,7 +112,7 @@ export class BlockingQueries {
       'X-Content-Type-Options': 'nosniff',
       ...headers,
     });
-    writeBody(call.response, body, (work) => this.#waiting.enqueue(work));
+    writeBody(call.response, rotated(body), (work) => this.#waiting.enqueue(work));
   }
 
   /** Responds to all blocked queries, and blocks no further ones. */
@@ -193,7 +194,7 @@ export class BlockingQueries {
         return this.#write(
           request,
           200,
-          result.body,
+          { ...result.body, near: query.near },
           indexOf(query, result, request.index),
           hasQuorum,
         );

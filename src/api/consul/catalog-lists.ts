@@ -3,7 +3,6 @@ import { catalogEntry, isNodeEntry, nodeRank } from '../../consul/entries.ts';
 import type { ConsulCheck, ConsulNode, HealthEntry } from '../../consul/entry-types.ts';
 import type { ItemTest } from '../../consul/filter/filter.ts';
 import { serviceLabel } from '../../consul/names.ts';
-import { hashText } from '../../lib/text-hash.ts';
 import type { Steps } from '../../lib/time-slicing.ts';
 import type { CatalogSource } from './catalog-reader.ts';
 import { type EntrySource, jsonOf } from './entry-cache.ts';
@@ -14,24 +13,14 @@ interface Criteria {
   /** Applies the path and the parameters other than `filter`. */
   readonly accepts: (entry: HealthEntry) => boolean;
   readonly test: ItemTest;
-  /** The node to list first, in lower case, or ''. */
-  readonly near: string;
+  /** Whether responses will start at different nodes. */
+  readonly rotates?: boolean;
 }
 
 export type ListBuilder = (source: CatalogSource, criteria: Criteria) => Steps<JsonBody>;
 
 /** Consul orders by node, then by id, ignoring case. Ids that differ only in case stay distinct. */
 const sortKey = (node: string, id: string): string => `${`${node}\0${id}`.toLowerCase()}\0${id}`;
-
-/**
- * A prefix for the sort key. There are no network coordinates, so after the node itself each node has
- * its own order. Clients that take the first entries then spread over the hosts.
- */
-function distance(near: string, node: string): string {
-  if (near === '') return '';
-  const name = node.toLowerCase();
-  return name === near ? ' ' : `${hashText(`${near} ${name}`)} `;
-}
 
 // The encoders outlive a build, so they are created where they capture nothing else of it.
 const entryRows = (
@@ -47,14 +36,15 @@ const ENCODERS = {
   list: (entry) => JSON.stringify(entry.Service),
 } satisfies Record<string, (entry: HealthEntry) => string>;
 
-export const healthEntries: ListBuilder = function* (source, { accepts, test, near }) {
+export const healthEntries: ListBuilder = function* (source, { accepts, test, rotates }) {
   const rows = entryRows(source, JSON.stringify);
+  if (rotates) rows.recordLayout();
   yield* source.forEach(function* (item) {
     const { entry } = item;
     if (!accepts(entry) || !(yield* test(entry))) return;
     rows.push(
       {
-        key: distance(near, entry.Node.Node) + sortKey(entry.Node.Node, entry.Service.ID),
+        key: sortKey(entry.Node.Node, entry.Service.ID),
         json: jsonOf(item),
       },
       item.source,
@@ -63,14 +53,15 @@ export const healthEntries: ListBuilder = function* (source, { accepts, test, ne
   return yield* rows.join('[', ']');
 };
 
-export const catalogEntries: ListBuilder = function* (source, { accepts, test, near }) {
+export const catalogEntries: ListBuilder = function* (source, { accepts, test, rotates }) {
   const rows = entryRows(source, ENCODERS.catalog);
+  if (rotates) rows.recordLayout();
   yield* source.forEach(function* ({ entry, source: from }) {
     const flat = catalogEntry(entry);
     if (!accepts(entry) || !(yield* test(flat))) return;
     rows.push(
       {
-        key: distance(near, flat.Node) + sortKey(flat.Node, flat.ServiceID),
+        key: sortKey(flat.Node, flat.ServiceID),
         json: JSON.stringify(flat),
       },
       from,
@@ -81,13 +72,14 @@ export const catalogEntries: ListBuilder = function* (source, { accepts, test, n
 
 /** Lists the checks that `isWanted` selects. A node's check appears once, not once per instance. */
 export const checkList = (isWanted: (check: ConsulCheck) => boolean): ListBuilder =>
-  function* (source, { accepts, test, near }) {
+  function* (source, { accepts, test, rotates }) {
     const rows = checkRows(source);
+    if (rotates) rows.recordLayout();
     const nodeChecks = new Set<string>();
     yield* source.forEach(function* ({ entry, source: from }) {
       if (!accepts(entry)) return;
       for (const [at, check] of entry.Checks.entries()) {
-        const key = distance(near, check.Node) + sortKey(check.Node, check.CheckID);
+        const key = sortKey(check.Node, check.CheckID);
         if (!isWanted(check) || (check.ServiceID === '' && nodeChecks.has(key))) continue;
         if (check.ServiceID === '') nodeChecks.add(key);
         if (yield* test(check)) rows.push({ key, json: JSON.stringify(check) }, { from, at });
@@ -96,8 +88,9 @@ export const checkList = (isWanted: (check: ConsulCheck) => boolean): ListBuilde
     return yield* rows.join('[', ']');
   };
 
-export const nodeList: ListBuilder = function* (source, { accepts, test, near }) {
+export const nodeList: ListBuilder = function* (source, { accepts, test, rotates }) {
   const rows = entryRows(source, ENCODERS.node);
+  if (rotates) rows.recordLayout();
   const listed = new Map<string, { rank: number; json: string; from: EntrySource }>();
   yield* source.forEach(function* ({ entry, source: from }) {
     const key = entry.Node.Node.toLowerCase();
@@ -107,7 +100,7 @@ export const nodeList: ListBuilder = function* (source, { accepts, test, near })
     listed.set(key, { rank, json: ENCODERS.node(entry), from });
   });
   for (const [key, { json, from }] of listed) {
-    rows.push({ key: distance(near, key) + key, json }, from);
+    rows.push({ key, json }, from);
     yield 1;
   }
   return yield* rows.join('[', ']');

@@ -38,6 +38,8 @@ export interface CatalogQuery {
   readonly listsNodes?: boolean;
   /** Set if the result depends only on what is registered, and not on its health. */
   readonly ignoresHealth?: boolean;
+  /** The node to list first, in lower case. Queries that differ only in it share their result. */
+  readonly near?: string;
   build(source: CatalogSource): Steps<JsonBody>;
 }
 

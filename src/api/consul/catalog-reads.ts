@@ -131,6 +131,7 @@ function listRoute(context: ConsulContext, list: ListRoute, queries: BlockingQue
       const listsServices = path === '/catalog/services';
       const origin = listsServices ? '' : query.get('near');
       const near = (origin === '_agent' ? ownNode(context, call).Node : origin).toLowerCase();
+      const rotates = near !== '';
       const subject = service ?? node ?? id;
       return queries.serve(call, {
         key: JSON.stringify([
@@ -141,14 +142,15 @@ function listRoute(context: ConsulContext, list: ListRoute, queries: BlockingQue
           nodeMeta,
           onlyPassing,
           filterText,
-          near,
+          rotates,
         ]),
         namespace,
         service,
+        near,
         listsNodes: service === undefined && !listsServices,
         ignoresHealth: build === allServices,
         term: list.id === 'check state' && id !== 'any' && id !== 'passing' ? id : node,
-        build: (source) => build(source, { accepts, test: filter(), near }),
+        build: (source) => build(source, { accepts, test: filter(), rotates }),
       });
     },
   };

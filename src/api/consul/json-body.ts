@@ -9,6 +9,18 @@ export interface JsonBody {
   readonly sizeBytes: number;
   /** The estimated memory that the body keeps alive while a client does not read it. */
   readonly retainedBytes: number;
+  /** With both, the response starts at that node (rotation.ts). */
+  readonly layout?: Layout | undefined;
+  readonly near?: string | undefined;
+}
+
+/** The byte positions in a JSON array. */
+interface Layout {
+  /** The offset of each node's first row, by name and in order. */
+  readonly nodes: Map<string, number>;
+  readonly offsets: number[];
+  /** The size of each chunk that is only weakly held. */
+  readonly weakSizes: number[];
 }
 
 /** An encoded element of an array, or `"key":value` of an object. */
@@ -56,10 +68,17 @@ export class Rows<Source = void> {
   #sources: Source[] = [];
   #count = 0;
   #chunkBytes = 0;
+  #layout: Layout | undefined;
+  #nextOffset = 1;
 
   /** `encode` must return the same JSON as was pushed with the source. Without it, all is retained. */
   constructor(encode?: (source: Source) => string) {
     this.#encode = encode;
+  }
+
+  /** Call before the first row. Each sort key must be a node's name, up to any NUL. */
+  recordLayout(): void {
+    this.#layout = { nodes: new Map(), offsets: [], weakSizes: [] };
   }
 
   get length(): number {
@@ -85,27 +104,39 @@ export class Rows<Source = void> {
     for (const row of rows) {
       if (this.#append(row)) yield CHUNK_CHARACTERS / CHARACTERS_PER_RECORD;
     }
-    if (this.#chunks.length === 0) return textBody(open + this.#text + close);
+    const layout = this.#layout;
+    if (this.#chunks.length === 0) return { ...textBody(open + this.#text + close), layout };
     const [head, tail] = [Buffer.from(open), Buffer.from(this.#text + close)];
     const sizeBytes = head.length + this.#chunkBytes + tail.length;
     const weakBytes = CHUNK_CHARACTERS + tail.length + SOURCE_BYTES * this.#count;
     const retainedBytes = this.#encode ? weakBytes : sizeBytes;
-    return { chunks: [head, ...this.#chunks, tail], sizeBytes, retainedBytes };
+    return { chunks: [head, ...this.#chunks, tail], sizeBytes, retainedBytes, layout };
   }
 
   /** Returns whether a chunk was completed. */
-  #append({ json, source }: PendingRow<Source>): boolean {
+  #append({ key, json, source }: PendingRow<Source>): boolean {
     const encode = this.#encode;
     if (typeof json === 'string') this.#pendingCharacters -= json.length;
     const prefix = this.#chunks.length === 0 ? '' : ',';
     this.#text += this.#sources.push(source) === 1 ? prefix : ',';
-    this.#text += json?.toString() ?? defined(encode, 'a dropped row has an encoder')(source);
+    const text = json?.toString() ?? defined(encode, 'a dropped row has an encoder')(source);
+    this.#text += text;
+    if (this.#layout !== undefined) {
+      const { nodes, offsets } = this.#layout;
+      const [node = ''] = key.split('\0', 1);
+      if (!nodes.has(node)) {
+        nodes.set(node, this.#nextOffset);
+        offsets.push(this.#nextOffset);
+      }
+      this.#nextOffset += Buffer.byteLength(text) + 1;
+    }
     if (this.#text.length < CHUNK_CHARACTERS) return false;
     const chunk = Buffer.from(this.#text);
     this.#chunks.push(
       encode ? weakChunk(new WeakRef(chunk), prefix, this.#sources, encode) : chunk,
     );
     this.#chunkBytes += chunk.length;
+    this.#layout?.weakSizes.push(chunk.length);
     this.#text = '';
     this.#sources = [];
     return true;

@@ -149,3 +149,21 @@ test('near lists that node first, and spreads the clients over the others', asyn
   expect(new Set(lists.map(([, second]) => second?.Node.Node)).size).toBeGreaterThan(2);
   expect((await read(api, 'catalog/nodes?near=web-01'))[0]['Node']).toBe('web-01');
 });
+
+test('near rotates a list of several chunks at any row', async () => {
+  await using api = await startWriteFixture();
+  const metadata = new Map(Array.from({ length: 30 }, (_, n) => [`k${n}`, `é${'x'.repeat(480)}`]));
+  const hosts = Array.from({ length: 40 }, (_, n) => `h${10 + n}`);
+  await put(
+    api,
+    ...hosts.map((host) => ({ serviceName: 'big', instanceId: host, host, metadata })),
+  );
+  const order = async (near: string) => {
+    const entries: HealthEntry[] = await read(api, `health/service/big?near=${near}`);
+    return entries.map(({ Node }) => Node.Node);
+  };
+  for (const [at, host] of hosts.entries())
+    expect(await order(host)).toEqual([...hosts.slice(at), ...hosts.slice(0, at)]);
+  expect((await order('absent')).toSorted()).toEqual(hosts);
+  expect(await read(api, 'health/service/none?near=h10')).toEqual([]);
+});
