@@ -21,7 +21,7 @@ export const CONSUL_MIRROR = 'consul';
 /** The name prefix and the metadata of the nodes that the mirror creates in Consul. */
 export const EXPORT_PREFIX = 'rollcall-';
 export const EXPORT_META = { 'external-source': 'rollcall' } as const;
-/** Rollcall's highest limits. */
+/** Rollcall's default limits. */
 export const MAX_CHECKS = 8;
 const MAX_WEIGHT = 65_535;
 const MAX_NOTES_BYTES = 512;

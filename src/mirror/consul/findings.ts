@@ -111,7 +111,7 @@ function instanceFindings(instance: CatalogInstance): readonly Finding[] {
       problem: `it stays passing if its host fails: ${remedy}`,
     });
   } else if (own > MAX_CHECKS) {
-    const problem = `${own} checks, limit ${MAX_CHECKS}: remove some`;
+    const problem = `${own} checks, and a copy keeps the ${MAX_CHECKS} worst: raise the limit on checks before it moves`;
     findings.push({ kind: 'unsupported-check', subject, problem });
   }
   return findings;

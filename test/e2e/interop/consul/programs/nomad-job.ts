@@ -82,4 +82,8 @@ async function run(cluster: Cluster, binary: string): Promise<void> {
 
 assert.ok(isIsolated, 'Nomad must not run in the namespaces of the host');
 const nodes = await Cluster.start();
-await run(nodes, process.argv[2] ?? '').finally(() => nodes.stop());
+try {
+  await run(nodes, process.argv[2] ?? '');
+} finally {
+  await nodes.stop();
+}
