@@ -130,8 +130,8 @@ function checkFindings({ id, node, type }: CatalogCheck): Finding[] {
     return [{ kind: 'unknown-check', subject, problem }];
   }
   const problem =
-    type === 'script'
-      ? 'the cluster runs no script checks: run rollcall agent on the host'
+    type === 'script' || type === 'docker'
+      ? `${type} checks are not run by the cluster: use rollcall agent on the host`
       : `${type} checks are not supported: use an HTTP, TCP, GRPC or TTL check`;
   return SUPPORTED_CHECKS.has(type) ? [] : [{ kind: 'unsupported-check', subject, problem }];
 }
