@@ -84,7 +84,7 @@ async function send(
     };
     const call = {
       path: `/rollcall.v1.Cluster/${name}`,
-      connection: { peer, socket: undefined },
+      connection: { peer, socket: {} },
       deadlineMs: undefined,
       hasEnded: false,
       header: () => undefined,
