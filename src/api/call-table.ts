@@ -13,6 +13,7 @@ import {
   putDefinition,
 } from './handlers/definitions.ts';
 import { diagnostics } from './handlers/diagnostics.ts';
+import { listEmptyServices } from './handlers/empty-services.ts';
 import { explain } from './handlers/explain.ts';
 import { grantHistory } from './handlers/grant-history.ts';
 import { listGrants } from './handlers/grant-list.ts';
@@ -81,6 +82,9 @@ export const unaryCalls: readonly UnaryCall[] = [
     'GET /explain/:instance_id': 'Explains why an instance does or does not get traffic.',
     'GET /services/:service_name/explain':
       'Explains which instances of a service get no traffic, and why.',
+  }),
+  row(registry, 'ListEmptyServices', listEmptyServices, {
+    'GET /empty-services': 'Lists the services that are down because they have no instance.',
   }),
   row(registry, 'ListAgentMaintenance', listAgentMaintenance, {
     'GET /agents/maintenance': 'Lists the agents that are in maintenance mode.',

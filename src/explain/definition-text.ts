@@ -2,12 +2,12 @@
 import { parseCopyId } from '../model/copy-id.ts';
 import { printable } from '../lib/printable.ts';
 import {
+  splitSentence,
   type PortMapFields,
   policyText,
   portText,
   type SelectorFields,
   selectorText,
-  splitShares,
 } from '../model/rule-text.ts';
 import { timeAgo } from '../lib/time-text.ts';
 import {
@@ -47,15 +47,12 @@ export function definitionText(
   const status = table.status(namespace, serviceName);
   const { activeFailover, splitHealthy, updatedBy } = status;
   const subsets = split.map((subset) => ({ ...subset, selector: selectorFields(subset.selector) }));
-  const shares = splitShares(subsets, splitHealthy).map(
-    ({ subset, percent, state }) => `${percent}% to ${subset} (${state})`,
-  );
   const threshold =
     minHealthy === 1 ? 'no instance is healthy' : `fewer than ${minHealthy} instances are healthy`;
   const sentences = [
     `Its definition was last changed ${updatedBy && `by ${updatedBy} `}${timeAgo(status.updatedAtMs, nowMs)}.`,
     selector && `It selects ${selectedText(selector)}.`,
-    shares.length > 0 && `It sends ${shares.join(', ')}.`,
+    split.length > 0 && splitSentence(subsets, splitHealthy),
     activeFailover.length > 0 && `Failover to ${activeFailover.join(' and ')} is active.`,
     activeFailover.length === 0 &&
       failover.length > 0 &&

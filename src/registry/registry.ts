@@ -37,7 +37,7 @@ import { currentHash, type RegistryState, metaWithoutHash } from './registry-sta
 import { deduplicatedResult } from './retries.ts';
 import { scrubber } from './scrub.ts';
 import type { Selector } from './selector.ts';
-import { countServices, type ServiceCounts } from './service-counts.ts';
+import { countServices, listEmptyServices, type ServiceCounts } from './service-counts.ts';
 import type { RevisionChanges, InstanceRecord, RegistryMeta, StoredRecord } from './types.ts';
 import { virtualAddressTable } from './virtual-address-table.ts';
 
@@ -86,6 +86,11 @@ export interface Registry extends StateMachine {
   countOf(namespace: string, serviceName: string): number;
   /** Instance counts by status for up to `limit` services, including recently emptied ones. */
   countServices(limit: number): Steps<ServiceCounts>;
+  /** The part of `countServices` that has no instances. */
+  emptyServices(
+    limit: number,
+    isWanted: (service: ServicePosition) => boolean,
+  ): Steps<ServiceCounts>;
   /** Revision of the last change to the service; undefined if it has no instances. */
   revisionOf(namespace: string, serviceName: string): Revision | undefined;
   get(namespace: string, instanceId: string): InstanceRecord | undefined;
@@ -184,6 +189,7 @@ export function createRegistry(limits: RegistryLimits, contents?: StoredRegistry
     },
     countOf: (namespace, name) => findService(state.catalog, namespace, name)?.total ?? 0,
     countServices: (limit) => countServices(state, limit),
+    emptyServices: (limit, isWanted) => listEmptyServices(state, limit, isWanted),
     revisionOf: (namespace, name) => findService(state.catalog, namespace, name)?.revision,
     get: (namespace, instanceId) => findInstance(state.catalog, namespace, instanceId)?.record,
     names: (view) =>

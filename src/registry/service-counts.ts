@@ -50,23 +50,43 @@ export function* countServices(state: State, limit: number): Steps<ServiceCounts
     total += page.length;
     yield STEP;
   }
+  // A service that lost its last instance after it was counted must not appear twice.
+  const empty = yield* listEmptyServices(
+    state,
+    limit - down.length,
+    (one) => !selected.has(keyOf(one)),
+  );
+  const services = down.concat(empty.services, up).slice(0, limit);
+  return { services, omitted: total + empty.services.length + empty.omitted - services.length };
+}
+
+/** Selects up to `limit` of the wanted services without instances, most recently emptied first. */
+export function* listEmptyServices(
+  state: State,
+  limit: number,
+  isWanted: (service: ServicePosition) => boolean,
+): Steps<ServiceCounts> {
   const empty = sortedList<EmptyService>(({ order }) => order);
+  const seen = new Set<string>();
   let visited = 0;
   for (const service of emptyServices(state)) {
-    // A service that lost its last instance after it was counted must not appear twice.
-    if (service !== undefined && !selected.has(service.key)) {
-      selected.add(service.key);
+    if (service !== undefined && !seen.has(service.key) && isWanted(countsOf(service))) {
+      seen.add(service.key);
       insert(empty, service);
     }
     if (++visited % STEP === 0) yield STEP;
   }
+  const services: ServiceCount[] = [];
   const next = cursorFrom(empty, undefined, false);
-  for (let service = next(); service !== undefined && down.length < limit; service = next()) {
-    const { scope: namespace, name: serviceName } = parseKey(service.key);
-    if (down.push({ namespace, serviceName, ...NO_INSTANCES }) % STEP === 0) yield STEP;
+  for (let service = next(); service !== undefined && services.length < limit; service = next()) {
+    if (services.push(countsOf(service)) % STEP === 0) yield STEP;
   }
-  const services = down.concat(up).slice(0, limit);
-  return { services, omitted: total + empty.size - services.length };
+  return { services, omitted: empty.size - services.length };
+}
+
+function countsOf({ key }: EmptyService): ServiceCount {
+  const { scope: namespace, name: serviceName } = parseKey(key);
+  return { namespace, serviceName, ...NO_INSTANCES };
 }
 
 const keyOf = ({ namespace, serviceName }: ServicePosition): string =>

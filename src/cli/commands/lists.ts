@@ -6,6 +6,8 @@ import type { Command } from 'commander';
 import { fetchAllPages } from '../../client/index.ts';
 import type { CheckResult__Output } from '../../schema/gen/rollcall/v1/CheckResult.ts';
 import type { Instance__Output } from '../../schema/gen/rollcall/v1/Instance.ts';
+import { fetchEmptyServices } from '../empty-services.ts';
+import type { ServiceName__Output } from '../../schema/gen/rollcall/v1/ServiceName.ts';
 import type { ServiceSummary__Output } from '../../schema/gen/rollcall/v1/ServiceSummary.ts';
 import { checkCells, checkText } from '../output/check-results.ts';
 import {
@@ -60,19 +62,40 @@ export function addServices(program: Command, context: CliContext): void {
       );
       checkRevision(flags.atRevision, result.last.revision);
       const services = result.pages.flatMap((page) => page.services);
-      if (services.length === 0) {
+      const empty = await fetchEmptyServices(client, flags.namespace, readOptions(flags));
+      // A service may have lost its last instance between the two calls.
+      const listed = new Set(services.map(qualifiedName));
+      const down = empty.services.filter((one) => !listed.has(qualifiedName(one)));
+      if (empty.omitted > 0) context.warn(`${empty.omitted} more services have no instance.`);
+      if (services.length + down.length === 0) {
         const { namespace = '' } = flags;
         const query = { namespace, service: undefined, read: readOptions(flags) };
         await warnOfEmptyList(client, query, context);
       }
       if (flags.json === true) {
-        context.print(jsonLine({ ...result.last, services }));
+        context.print(
+          jsonLine({ ...result.last, services, ...(down.length > 0 && { empty_services: down }) }),
+        );
         return;
       }
-      context.print(serviceTable(services, flags));
+      context.print(
+        serviceTable([...down.map((one) => ({ ...NO_INSTANCES, ...one })), ...services], flags),
+      );
     });
   });
 }
+
+const qualifiedName = (one: ServiceName__Output): string => `${one.namespace}/${one.service_name}`;
+
+const NO_INSTANCES = {
+  healthy: 0,
+  total: 0,
+  tags: [],
+  revision: '',
+  virtual_address: '',
+  virtual_port: 0,
+  virtual_ports: {},
+};
 
 function serviceTable(services: readonly ServiceSummary__Output[], flags: ReadFlags): string {
   return formatColumns(services, [
@@ -84,6 +107,11 @@ function serviceTable(services: readonly ServiceSummary__Output[], flags: ReadFl
     ['tags', (one) => one.tags.join(',')],
     ['revision', (one) => one.revision],
     ['named ports', (one) => formatPairs(one.virtual_ports, ','), flags.wide === true],
+    [
+      'state',
+      (one) => (one.healthy === 0 ? 'down' : ''),
+      services.some(({ total }) => total === 0),
+    ],
   ]);
 }
 

@@ -1,7 +1,9 @@
 // `rollcall top`: a live view of services and instances. Without a terminal, it prints the table
 // once.
+import { startsSnapshot } from '../../model/watch-reducer.ts';
+import { fetchEmptyServices } from '../empty-services.ts';
 import type { Command } from 'commander';
-import { watch } from '../../client/index.ts';
+import { type RegistryClient, watch } from '../../client/index.ts';
 import { addClientOptions } from '../options/client-options.ts';
 import type { CliContext } from '../context.ts';
 import { jsonLine } from '../output/json-output.ts';
@@ -86,6 +88,7 @@ async function top(flags: ReadFlags, context: CliContext): Promise<void> {
           onReconnect: (reason, endpoint) => showOutage(`${reason}; trying ${endpoint}`),
         });
         for await (const message of messages) {
+          if (startsSnapshot(message)) await rememberEmpty(client, tracker, flags);
           tracker.apply(message, context.runtime.unixNow());
           if (message.age_ms <= STALE_AFTER_MS)
             [statusText, isLive] = [`revision ${message.revision}`, true];
@@ -115,6 +118,15 @@ async function top(flags: ReadFlags, context: CliContext): Promise<void> {
   }
 }
 
+async function rememberEmpty(
+  client: RegistryClient,
+  tracker: InstanceTracker,
+  flags: ReadFlags,
+): Promise<void> {
+  const { services } = await fetchEmptyServices(client, flags.namespace, readOptions(flags));
+  for (const service of services) tracker.remember(service);
+}
+
 const displayOptions = ({ namespace }: ReadFlags, { environment }: CliContext) => ({
   namespace: namespace || DEFAULT_NAMESPACE,
   hasColour: (environment['NO_COLOR'] ?? '') === '',
@@ -122,9 +134,14 @@ const displayOptions = ({ namespace }: ReadFlags, { environment }: CliContext) =
 
 function printOnce(tracker: InstanceTracker, flags: ReadFlags, context: CliContext): void {
   const services = tracker.services(tracker.instances.values());
+  const down = tracker.emptyServices();
   context.print(
     flags.json === true
-      ? jsonLine({ revision: tracker.revision, services })
-      : formatTable(SERVICE_HEADINGS, services.map(serviceCells)),
+      ? jsonLine({
+          revision: tracker.revision,
+          services,
+          ...(down.length > 0 && { empty_services: down }),
+        })
+      : formatTable(SERVICE_HEADINGS, [...down, ...services].map(serviceCells)),
   );
 }

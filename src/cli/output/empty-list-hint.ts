@@ -1,4 +1,5 @@
 // Hints that explain an empty result. The usual cause is a mistyped name.
+import { fetchEmptyServices } from '../empty-services.ts';
 import { coversName } from '../../model/name-pattern.ts';
 import { ClientError, type RegistryClient, fetchAllPages, ownGrant } from '../../client/index.ts';
 import { suggestLabel } from '../../model/label.ts';
@@ -72,8 +73,10 @@ export async function explainEmptyList(client: RegistryClient, query: ListQuery)
   if (service === undefined && names.length > 0) return '';
   const found = inScope.filter((one) => one.service_name === service);
   if (found.length > 0) return explainFilters(found, query);
-  const denial = service === undefined ? '' : await explainHidden(client, scope, service);
-  if (denial !== '') return denial;
+  const cause =
+    service &&
+    ((await explainHidden(client, scope, service)) || (await explainDown(client, query)));
+  if (cause) return cause;
   const candidates = all.filter((one) => service === undefined || one.service_name === service);
   const namespaces = candidates.map((one) => one.namespace);
   const similar = suggestedName(scope, namespaces);
@@ -90,6 +93,16 @@ export async function explainEmptyList(client: RegistryClient, query: ListQuery)
   const match = hint === '' ? suggestedName(service, names) : undefined;
   const suggestion = match === undefined ? '' : ` Did you mean ${match}?`;
   return `${prefix} ${service}${where}${hint}${suffix}.${suggestion}`;
+}
+
+async function explainDown(
+  client: RegistryClient,
+  { namespace, service, read }: ListQuery,
+): Promise<string> {
+  const { services } = await fetchEmptyServices(client, namespace, read);
+  const down = services.find(({ service_name: name }) => name === service);
+  if (down === undefined) return '';
+  return `${service} is down: it has no instance. See rollcall explain --service ${down.namespace}/${service}.`;
 }
 
 /** Follows from the client's own rules, so it does not reveal whether the service exists. */

@@ -2,6 +2,7 @@
 import { type Category, categoryOf, conditionLabel } from '../../model/condition.ts';
 import { WatchReducer } from '../../model/watch-reducer.ts';
 import type { Instance__Output } from '../../schema/gen/rollcall/v1/Instance.ts';
+import type { ServiceName__Output } from '../../schema/gen/rollcall/v1/ServiceName.ts';
 import type { WatchResponse__Output } from '../../schema/gen/rollcall/v1/WatchResponse.ts';
 
 export interface ServiceRow {
@@ -42,6 +43,8 @@ export class InstanceTracker {
   /** Newest first. */
   events: readonly Event[] = [];
   revision = '0';
+  /** The services that a node reported as empty, and those that have changed since. */
+  readonly #mayBeDown = new Map<string, ServiceName__Output>();
   readonly #watch = new WatchReducer();
 
   /** True once the initial state has been fully received. */
@@ -52,12 +55,16 @@ export class InstanceTracker {
   apply(message: WatchResponse__Output, nowMs: number): void {
     this.revision = message.revision;
     this.#watch.apply(message, {
-      onSnapshotStart: () => this.instances.clear(),
+      onSnapshotStart: () => {
+        for (const one of this.instances.values()) this.remember(one);
+        this.instances.clear();
+      },
       onChange: (instance, { kind, reason }) => {
         const key = keyOf(instance);
         const before = this.instances.get(key);
         // When an instance moves to another service, its removal from the old one may arrive last.
         if (kind === 'REMOVE' && before?.service_name !== instance.service_name) return;
+        if (before !== undefined) this.remember(before);
         if (kind === 'REMOVE') this.instances.delete(key);
         else this.instances.set(key, instance);
         if (!this.isComplete) return;
@@ -69,6 +76,18 @@ export class InstanceTracker {
         this.events = [{ atMs: nowMs, name, description }, ...this.events].slice(0, MAX_EVENTS);
       },
     });
+  }
+
+  /** Keeps the service listed, as down, while it has no instance. */
+  remember({ namespace, service_name }: ServiceName__Output): void {
+    this.#mayBeDown.set(`${namespace}/${service_name}`, { namespace, service_name });
+  }
+
+  emptyServices(): readonly ServiceRow[] {
+    if (!this.isComplete) return [];
+    const empty = new Map(this.#mayBeDown);
+    for (const one of this.instances.values()) empty.delete(`${one.namespace}/${one.service_name}`);
+    return [...empty.values()].flatMap((service) => summarize([], service));
   }
 
   /** Summarizes the instances per service, sorted by name. */
@@ -85,10 +104,12 @@ export class InstanceTracker {
   }
 }
 
-function summarize(instances: readonly Instance__Output[]): readonly ServiceRow[] {
-  const [first] = instances;
-  if (first === undefined) return [];
-  const { namespace, service_name } = first;
+function summarize(
+  instances: readonly Instance__Output[],
+  service: ServiceName__Output | undefined = instances[0],
+): readonly ServiceRow[] {
+  if (service === undefined) return [];
+  const { namespace, service_name } = service;
   const count = (status: Instance__Output['status']): number =>
     instances.filter((one) => one.status === status).length;
   const distinct = (read: (instance: Instance__Output) => string): readonly string[] =>

@@ -175,16 +175,19 @@ const severity = (one: Instance__Output): number => CATEGORIES.indexOf(categoryO
 function buildTable(
   tracker: InstanceTracker,
   found: readonly Instance__Output[],
-  { mode, sort }: TopState,
+  { mode, sort, filter }: TopState,
   hasNamespaces: boolean,
 ): Table {
   // The first column is the namespace. A single namespace is named in the title instead.
   const firstColumn = hasNamespaces ? 0 : 1;
   if (mode === 'services') {
-    const services = tracker.services(found).toSorted(COMPARATORS[sort]);
+    const down = tracker
+      .emptyServices()
+      .filter(({ service_name: name }) => wordsOf(filter).every((word) => name.includes(word)));
+    const services = [...down, ...tracker.services(found)].toSorted(COMPARATORS[sort]);
     const rows = services.map((one) => ({
       cells: serviceCells(one).slice(firstColumn),
-      isOk: one.states.failing === 0,
+      isOk: one.states.failing === 0 && totalCount(one) > 0,
     }));
     return {
       count: plural(services.length, 'service'),
@@ -227,7 +230,9 @@ const totalCount = (one: ServiceRow): number =>
 const COMPARATORS: Readonly<Record<TopState['sort'], (a: ServiceRow, b: ServiceRow) => number>> = {
   name: (a, b) => compare(a.service_name, b.service_name),
   trouble: (a, b) =>
-    b.states.failing - a.states.failing || Math.sign(a.healthy) - Math.sign(b.healthy),
+    Math.sign(totalCount(a)) - Math.sign(totalCount(b)) ||
+    b.states.failing - a.states.failing ||
+    Math.sign(a.healthy) - Math.sign(b.healthy),
   size: (a, b) => totalCount(b) - totalCount(a),
 };
 
@@ -243,12 +248,15 @@ export const serviceCells = (one: ServiceRow): readonly (string | number)[] => [
   one.namespace,
   one.service_name,
   ...CATEGORIES.map((state) => one.states[state]),
-  one.versions.join(','),
+  totalCount(one) === 0 ? '(down)' : one.versions.join(','),
   one.zones.join(','),
 ];
 
+const wordsOf = (filter: string): readonly string[] =>
+  filter.toLowerCase().split(/\s+/).filter(Boolean);
+
 function matches(instance: Instance__Output, filter: string): boolean {
-  const words = filter.toLowerCase().split(/\s+/).filter(Boolean);
+  const words = wordsOf(filter);
   if (words.length === 0) return true;
   const text = [
     instance.service_name,

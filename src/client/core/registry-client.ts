@@ -78,6 +78,7 @@ export class RegistryClient {
   readonly history = this.#withFailover((service) => service.History);
   readonly listInstances = this.#withFailover((service) => service.ListInstances);
   readonly listServices = this.#withFailover((service) => service.ListServices);
+  readonly listEmptyServices = this.#withFailover((service) => service.ListEmptyServices);
   readonly listAgentMaintenance = this.#withFailover((service) => service.ListAgentMaintenance);
   readonly endAgentMaintenance = this.#withFailover((service) => service.EndAgentMaintenance);
 

@@ -1,6 +1,6 @@
 // State shared by the console's views: the catalogue (the local copy of the registry), the current
 // node, and API calls. Listeners are notified at most once per animation frame.
-import { Catalogue } from '../model/catalogue.ts';
+import { Catalogue, type ServiceName } from '../model/catalogue.ts';
 import type { NodeStatus } from '../model/messages.ts';
 import { type Grants, type AccessRules, rulesOf } from '../model/permissions.ts';
 import { type Call, request, ApiError } from './request.ts';
@@ -128,11 +128,23 @@ export class Session {
       if (authEpoch !== this.authEpoch || url !== this.nodes.current.url) return;
       this.nodes.update(status);
       this.status = status;
+      void this.#pollEmptyServices();
     } catch {
       // The stream reports node failures.
     }
     this.pollCount++;
     this.catalogue.purgeRemoved(Date.now());
+    this.#notify();
+  }
+
+  /** Keeps the last list if the request fails, as it does on a node of an earlier version. */
+  async #pollEmptyServices(): Promise<void> {
+    const { catalogue } = this;
+    const found = await this.get<{ readonly services: readonly ServiceName[] }>(
+      'empty-services?namespace=*&consistency=stale',
+    ).catch(() => undefined);
+    if (found === undefined) return;
+    catalogue.setEmpty(found.services);
     this.#notify();
   }
 

@@ -12,6 +12,8 @@ export interface Service extends Group {
   readonly namespace: string;
 }
 
+export type ServiceName = Pick<Instance, 'namespace' | 'service_name'>;
+
 /** A change received from the stream. */
 export interface CatalogueEvent {
   readonly id: number;
@@ -54,6 +56,8 @@ export class Catalogue {
   #unlisted: Set<string> | undefined;
   /** Revision of the first snapshot. */
   #firstRevision: number | undefined;
+  /** The keys of the services that stay listed without instances. */
+  #empty: ReadonlySet<string> = new Set();
   #eventCount = 0;
   readonly #watch = new WatchReducer();
 
@@ -82,6 +86,12 @@ export class Catalogue {
         this.#firstRevision ??= Number(message.revision);
       },
     });
+  }
+
+  /** Sets the services that are down because they have no instance. */
+  setEmpty(services: readonly ServiceName[]): void {
+    this.#empty = new Set(services.map((one) => this.#serviceOf(one).key));
+    for (const service of this.#services.values()) this.#dropIfUnused(service);
   }
 
   /** Sorted by name. */
@@ -180,12 +190,16 @@ export class Catalogue {
     service.entries.delete(key);
     this.#serviceByKey.delete(key);
     this.#sortedEntries.delete(service);
-    if (service.entries.size > 0) return;
+    this.#dropIfUnused(service);
+  }
+
+  #dropIfUnused(service: Service): void {
+    if (service.entries.size > 0 || this.#empty.has(service.key)) return;
     this.#services.delete(service.key);
     this.#sortedServices = undefined;
   }
 
-  #serviceOf({ namespace, service_name: name }: Instance): Service {
+  #serviceOf({ namespace, service_name: name }: ServiceName): Service {
     const key = keyOf(namespace, name);
     let service = this.#services.get(key);
     if (service === undefined) {

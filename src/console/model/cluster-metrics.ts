@@ -40,7 +40,9 @@ const HOUR_MS = 3_600_000;
 const MIN_STEPS = 30;
 type Merge = (a: number, b: number) => number;
 const sum: Merge = (a, b) => a + b;
-/** For values that every node counts alike, or that only the leader reports. */
+/** Every node counts these, but in steps with other boundaries, so the others only fill gaps. */
+const earlier: Merge = (a) => a;
+/** For values that only the leader reports. */
 const max: Merge = (a, b) => Math.max(a, b);
 
 export function mergeMetrics(perNode: readonly NodeMetrics[]): ClusterMetrics | undefined {
@@ -52,9 +54,10 @@ export function mergeMetrics(perNode: readonly NodeMetrics[]): ClusterMetrics | 
   if (endMs === 0) return undefined;
   const longest = Math.max(...perNode.map(({ registrations }) => registrations.length));
   const count = Math.min(HOUR_MS / stepMs, Math.max(MIN_STEPS, longest));
+  const longestFirst = perNode.toSorted((a, b) => b.registrations.length - a.registrations.length);
   const merged = (read: (node: NodeMetrics) => Series, merge: Merge): Series => {
     const points = Array<number | null>(count).fill(null);
-    for (const node of perNode) {
+    for (const node of longestFirst) {
       const series = read(node);
       // Step boundaries differ between nodes, so align to the nearest step.
       const lag = Math.round((endMs - Number(node.ended_at_ms)) / stepMs);
@@ -70,8 +73,8 @@ export function mergeMetrics(perNode: readonly NodeMetrics[]): ClusterMetrics | 
   return {
     stepMs,
     times: Array.from({ length: count }, (_, at) => (endMs - (count - 1 - at) * stepMs) / 1000),
-    registrations: merged((node) => node.registrations, max),
-    removals: merged((node) => node.removals, max),
+    registrations: merged((node) => node.registrations, earlier),
+    removals: merged((node) => node.removals, earlier),
     heartbeats: merged((node) => node.heartbeats, sum),
     watches: merged((node) => node.watches, sum),
     commitMs: merged((node) => node.commit_ms, max),

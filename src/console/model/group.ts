@@ -33,3 +33,7 @@ export const zeroCounts = (): Counts => ({
   maintenance: 0,
   unhealthy: 0,
 });
+
+/** Whether the group is a service without instances. A host without any is merely unused. */
+export const isDown = (group: Group): boolean =>
+  'namespace' in group && Object.values(group.counts).every((count) => count === 0);

@@ -1,6 +1,6 @@
 // Sort orders of the console's tables. An order is a column name, with a leading `-` if reversed.
 import { instanceAddress } from '../../lib/address.ts';
-import type { Entry, Group } from './group.ts';
+import { type Entry, type Group, isDown } from './group.ts';
 import { displayStatus, type DisplayStatus } from './display-status.ts';
 import { compareKeys, naturalKey } from './natural-order.ts';
 
@@ -61,8 +61,9 @@ export const INSTANCE_COLUMNS: SortColumns<Entry> = {
 };
 
 /** No healthy instance first, then by share of failing instances, then any other without traffic. */
-function healthRank({ counts }: Group): number {
-  const { healthy, unhealthy, starting, draining, maintenance } = counts;
+function healthRank(group: Group): number {
+  if (isDown(group)) return -1;
+  const { healthy, unhealthy, starting, draining, maintenance } = group.counts;
   const others = starting + draining + maintenance;
   if (healthy === 0 && unhealthy + others > 0) return unhealthy > 0 ? 0 : 1;
   if (unhealthy > 0) return 3 - unhealthy / (healthy + unhealthy + others);

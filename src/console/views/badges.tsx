@@ -1,7 +1,7 @@
 // Small shared components: status badges, timestamps and counts.
 import { conditionLabel } from '../../model/condition.ts';
 import type { VNode } from 'preact';
-import type { Entry, Group } from '../model/group.ts';
+import { type Entry, type Group, isDown } from '../model/group.ts';
 import { type DisplayStatus, STATUSES, badgeVariant, LABELS } from '../model/display-status.ts';
 import type { Instance } from '../model/messages.ts';
 import { formatExactTime, formatDuration, formatTime } from '../model/format.ts';
@@ -46,7 +46,15 @@ export function Ago({ ms }: { readonly ms: number | string }): VNode {
 }
 
 /** Instance counts by status, as a bar and as text. */
-export function HealthBar({ group: { counts } }: { readonly group: Group }): VNode {
+export function HealthBar({
+  group,
+  note,
+}: {
+  readonly group: Group;
+  readonly note?: string;
+}): VNode {
+  if (isDown(group)) return <Badge variant="unhealthy">down, no instances</Badge>;
+  const { counts } = group;
   const present = STATUSES.filter((status) => counts[status] > 0);
   // Failures come first, so that a narrow column does not cut them off.
   const worstFirst = present.toReversed();
@@ -65,6 +73,7 @@ export function HealthBar({ group: { counts } }: { readonly group: Group }): VNo
           {label(status)}
         </span>
       ))}
+      {note ? <span class="count muted">{note}</span> : undefined}
     </span>
   );
 }

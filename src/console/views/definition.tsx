@@ -9,14 +9,12 @@ import { Link, toService } from './link.tsx';
 import { isUnsupported, useResponse } from './use-response.ts';
 import { policyFrom } from '../../model/call-policy.ts';
 
-interface DefinitionProps {
-  readonly session: Session;
-  readonly namespace: string;
-  readonly name: string;
-}
-
-/** Renders nothing for a service without a definition. */
-export function DefinitionFacts({ session, namespace, name }: DefinitionProps): VNode | undefined {
+/** Returns undefined for a service without a definition. */
+export function useDefinition(
+  session: Session,
+  namespace: string,
+  name: string,
+): Definition | undefined {
   const path = `definitions/${encodeURIComponent(name)}?${new URLSearchParams({ namespace })}`;
   // A definition can change without changing an instance, so it is also polled.
   const changedAtMs = session.catalogue.service(namespace, name)?.changedAtMs;
@@ -25,8 +23,10 @@ export function DefinitionFacts({ session, namespace, name }: DefinitionProps): 
     path,
     `${changedAtMs} ${session.pollCount}`,
   );
-  if (value === undefined || isUnsupported(problem)) return undefined;
-  const { definition } = value;
+  return isUnsupported(problem) ? undefined : value?.definition;
+}
+
+export function DefinitionFacts({ definition }: { readonly definition: Definition }): VNode {
   const { selector, ports, split, failover, status } = definition;
   const policy = policyText(policyFrom(definition.call_policy));
   const shares = splitShares(split, status.split_healthy).map(

@@ -65,14 +65,22 @@ interface InstanceLinkProps {
   readonly prefixes: ReadonlyMap<string, number>;
 }
 
-/** A link for a table cell. If the ID does not fit, its shared prefix is elided first. */
-export function InstanceLink({ instance, prefixes }: InstanceLinkProps): VNode {
-  const id = instance.instance_id;
-  const length = prefixes.get(id) ?? 0;
+export const InstanceLink = ({ instance, prefixes }: InstanceLinkProps): VNode => (
+  <ElidedLink to={toInstance(instance)} name={instance.instance_id} prefixes={prefixes} />
+);
+
+interface ElidedLinkProps extends Pick<InstanceLinkProps, 'prefixes'> {
+  readonly to: Route;
+  readonly name: string;
+}
+
+/** A link for a table cell. If the name does not fit, its shared prefix is elided first. */
+export function ElidedLink({ to, name, prefixes }: ElidedLinkProps): VNode {
+  const length = prefixes.get(name) ?? 0;
   return (
-    <a class="elided" href={writeRoute(toInstance(instance))} title={id} aria-label={id}>
-      {length === 0 ? undefined : <span class="prefix">{id.slice(0, length)}</span>}
-      <span>{id.slice(length)}</span>
+    <a class="elided" href={writeRoute(to)} title={name} aria-label={name}>
+      {length === 0 ? undefined : <span class="prefix">{name.slice(0, length)}</span>}
+      <span>{name.slice(length)}</span>
     </a>
   );
 }

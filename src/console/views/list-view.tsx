@@ -14,7 +14,7 @@ import { GROUP_COLUMNS, parseOrder } from '../model/sorting.ts';
 import { BreakdownCell, countBy, HealthBar, StatusBadge, TextCell } from './badges.tsx';
 import { Filter } from './filter.tsx';
 import { RecentChanges } from './history.tsx';
-import { InstanceLink, Link, toHost, toService } from './link.tsx';
+import { ElidedLink, InstanceLink, toHost, toService } from './link.tsx';
 import { replaceRoute } from './replace-route.ts';
 import { NamespacePicker, Search } from './toolbar.tsx';
 import { VirtualTable } from './virtual-table.tsx';
@@ -128,8 +128,11 @@ function rowRenderer(
   const prefixes = sharedPrefixes(
     rendered.flatMap((row) => (row.kind === 'instance' ? row.entry.instance.instance_id : [])),
   );
+  const names = sharedPrefixes([
+    ...new Set(rendered.flatMap((row) => (row.kind === 'group' ? row.group.name : []))),
+  ]);
   return (row) =>
-    row.kind === 'group' ? groupCells(row.group) : instanceCells(row.entry, prefixes, view);
+    row.kind === 'group' ? groupCells(row.group, names) : instanceCells(row.entry, prefixes, view);
 }
 
 function instanceCells(
@@ -158,14 +161,24 @@ function instanceCells(
 const listText = (breakdown: ReturnType<typeof countBy>): string =>
   breakdown.map(([value]) => value).join(', ');
 
-function groupCells(group: Service | Group): VNode {
+/** A split gives its instances derived weights, or a share of 0%. */
+const hasSplit = ({ entries }: Group): boolean =>
+  [...entries.values()].some(
+    ({ instance, gone }) =>
+      gone === undefined &&
+      (Boolean(instance.registered_weight) || instance.condition === 'zero_share'),
+  );
+
+function groupCells(group: Service | Group, prefixes: ReadonlyMap<string, number>): VNode {
   const isService = 'namespace' in group;
   return (
     <>
       <td title={group.name}>
-        <Link to={isService ? toService(group.namespace, group.name) : toHost(group.name)}>
-          {group.name}
-        </Link>
+        <ElidedLink
+          to={isService ? toService(group.namespace, group.name) : toHost(group.name)}
+          name={group.name}
+          prefixes={prefixes}
+        />
         {isService ? <span class="muted narrow-only">{group.namespace}</span> : undefined}
       </td>
       {isService ? (
@@ -177,7 +190,7 @@ function groupCells(group: Service | Group): VNode {
         />
       )}
       <td>
-        <HealthBar group={group} />
+        <HealthBar group={group} note={isService && hasSplit(group) ? 'split' : ''} />
       </td>
       {isService ? (
         <BreakdownCell breakdown={countBy(group, ({ version }) => [version])} plural="versions" />

@@ -1,4 +1,5 @@
 // The service view: how to call it, its instances, why some get no traffic, and its history.
+import { splitSentence } from '../../model/rule-text.ts';
 import type { VNode } from 'preact';
 import { useMemo } from 'preact/hooks';
 import type { Session } from '../api-client/session.ts';
@@ -6,7 +7,7 @@ import { type Service, totalOf } from '../model/catalogue.ts';
 import type { Explanation } from '../model/messages.ts';
 import type { Route } from '../model/route.ts';
 import { type Breakdown, countBy } from './badges.tsx';
-import { DefinitionFacts } from './definition.tsx';
+import { DefinitionFacts, useDefinition } from './definition.tsx';
 import { HistoryList } from './history.tsx';
 import { HowToCall } from './how-to-call.tsx';
 import { InstanceTable } from './instance-table.tsx';
@@ -27,6 +28,9 @@ export function ServiceView({ session, route }: ServiceViewProps): VNode {
   const hasReasons = service !== undefined && service.counts.healthy < totalOf(service.counts);
   const refreshKey = `${service?.changedAtMs} ${hasReasons ? session.pollCount : ''}`;
   const explanation = useResponse<Explanation>(session, `services/${target}`, refreshKey);
+  const definition = useDefinition(session, namespace, name);
+  // The definition's facts show the split.
+  const split = definition ? splitSentence(definition.split, definition.status.split_healthy) : '';
   const reasons = useMemo(
     () =>
       new Map(
@@ -45,10 +49,10 @@ export function ServiceView({ session, route }: ServiceViewProps): VNode {
             {name}
             <Namespace name={namespace} />
           </h1>
-          <p class="muted">{explanation.value?.summary}</p>
+          <p class="muted">{explanation.value?.summary.replace(split, '')}</p>
         </div>
-        <DefinitionFacts session={session} namespace={namespace} name={name} />
-        {service === undefined ? (
+        {definition && <DefinitionFacts definition={definition} />}
+        {service === undefined || service.entries.size === 0 ? (
           <NoInstances session={session} />
         ) : (
           <>

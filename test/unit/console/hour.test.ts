@@ -39,6 +39,11 @@ describe('cluster metrics for the last hour', () => {
     expect(merged?.commitMs.slice(-3)).toEqual([null, null, 3]);
   });
 
+  test('count a batch once if the nodes saw it in adjacent steps', () => {
+    const nodes = [hourOf({ registrations: [0, 158] }), hourOf({ registrations: [0, 158, 0] })];
+    expect(mergeMetrics(nodes)?.registrations.slice(-3)).toEqual([0, 158, 0]);
+  });
+
   test('are undefined if no node has data', () => {
     expect(mergeMetrics([])).toBeUndefined();
   });

@@ -3,6 +3,7 @@ import { expect, test } from 'vitest';
 import { Catalogue, sumCounts } from '../../../src/console/model/catalogue.ts';
 import type { Instance } from '../../../src/console/model/messages.ts';
 import { readRoute } from '../../../src/console/model/route.ts';
+import { findRows } from '../../../src/console/model/search.ts';
 import { sharedPrefixes } from '../../../src/console/model/shared-prefix.ts';
 import {
   GROUP_COLUMNS,
@@ -140,4 +141,22 @@ test.for([
 
 test.for(['failing', 'unhealthy'])('the URL accepts status=%s', (status) => {
   expect(readRoute(`#/services?status=${status}`)).toMatchObject({ status: 'unhealthy' });
+});
+
+test('a service without instances stays first for as long as the node reports it', () => {
+  const catalogue = new Catalogue();
+  const last = instanceOf('z1', { service_name: 'zoo' });
+  catalogue.apply(
+    messageOf([put(instanceOf('a1', { service_name: 'api' })), put(last), remove(last)]),
+    0,
+  );
+  const listed = (text: string) =>
+    findRows(catalogue, catalogue.services(), { text, status: undefined, sort: '' }).map(
+      ({ key }) => key,
+    );
+  catalogue.setEmpty([last]);
+  catalogue.purgeRemoved(120_000);
+  expect([listed(''), listed('zo')]).toEqual([['default/zoo', 'default/api'], ['default/zoo']]);
+  catalogue.setEmpty([]);
+  expect(listed('')).toEqual(['default/api']);
 });

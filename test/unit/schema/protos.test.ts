@@ -45,6 +45,7 @@ describe('the proto folder', () => {
       'History',
       'ListAgentMaintenance',
       'EndAgentMaintenance',
+      'ListEmptyServices',
     ]);
     expect(Object.keys(rawService(serviceNames.health))).toEqual(['Check', 'List', 'Watch']);
   });

@@ -36,6 +36,7 @@ test('/openapi.json lists every path with its inputs and has no dangling referen
     'get /cluster/hour',
     'get /definitions',
     'get /definitions/{name}',
+    'get /empty-services',
     'get /explain/{instance_id}',
     'get /history',
     'get /instances/{instance_id}',
