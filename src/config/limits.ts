@@ -179,14 +179,14 @@ export const limitSpecs = {
     min: 1000,
     max: 10_000_000,
     unit: 'count',
-    help: "maximum responses in the request_id deduplication table; the oldest are evicted. The leader's value applies",
+    help: "maximum responses in the request_id deduplication table; the oldest are evicted. The leader's value applies. Alias: dedup_entries",
   },
   rememberAnswersMs: {
     default: 600 * SECOND,
     min: 10 * SECOND,
     max: 24 * HOUR,
     unit: 'milliseconds',
-    help: "how long a response stays in the request_id deduplication table. The leader's value applies",
+    help: "how long a response stays in the request_id deduplication table. The leader's value applies. Alias: dedup_window_ms",
   },
   ringChanges: {
     default: 100_000,

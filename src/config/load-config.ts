@@ -1,5 +1,6 @@
 // Loads a node's configuration. Precedence: defaults < file (--config) < ROLLCALL_* < flags. Errors
 // name a setting as the user wrote it.
+import { releasedName } from './setting-aliases.ts';
 import type { AddressRange } from '../lib/address-range.ts';
 import { type Address, formatAddress, isWildcard } from '../lib/address.ts';
 import type { Ipv4Range } from '../lib/ipv4.ts';
@@ -189,7 +190,7 @@ function readVariables(environment: ConfigSources['environment']): {
   const warnings: string[] = [];
   for (const [variable, value] of Object.entries(environment)) {
     if (!variable.startsWith('ROLLCALL_') || value === undefined) continue;
-    const key = byVariable.get(variable);
+    const key = byVariable.get(releasedName(variable));
     if (key !== undefined) settings.set(key, { value, sourceName: variable });
     else if (!OTHER_VARIABLES.has(variable)) {
       warnings.push(`The variable ${variable} is not known and was ignored.`);
@@ -217,13 +218,14 @@ function readConfigFile(
   const content = parseFile(path, readFile);
   const settings = new Map<string, Setting>();
   const known = new Set(fields.map((field) => field.key));
-  const add = (key: string, value: unknown): void => {
+  const add = (name: string, value: unknown): void => {
+    const key = releasedName(name);
     if (!known.has(key)) {
       const match = nearestWord(key, known);
       const advice = match === undefined ? '' : `: use ${match}`;
       throw new ConfigError(`${path}: ${key}: no such field${advice}`);
     }
-    settings.set(key, { value, sourceName: `${path}: ${key}` });
+    settings.set(key, { value, sourceName: `${path}: ${name}` });
   };
   for (const [key, value] of Object.entries(content)) {
     if (key !== 'limits') add(key, value);

@@ -1,4 +1,5 @@
 // Accepts the spellings of flags that users expect from other commands, files and APIs.
+import { releasedName } from '../../config/setting-aliases.ts';
 import type { Command, Option } from 'commander';
 import { ConfigError } from '../../config/config-error.ts';
 
@@ -19,7 +20,7 @@ export const takesService = ({ registeredArguments: [first] }: Command): boolean
 export function optionOf({ options }: Command, flag: string): Option | undefined {
   const named = (name: string): Option | undefined =>
     options.find(({ long, short }) => long === name || short === name);
-  return named(flag) ?? named(ALIASES.get(flag) ?? `${flag}-ms`);
+  return named(releasedName(flag)) ?? named(ALIASES.get(flag) ?? `${flag}-ms`);
 }
 
 /** Rewrites the aliases in a command line that starts with the command. */

@@ -78,11 +78,22 @@ const WARNINGS: ReadonlySet<ClientEvent['kind']> = new Set([
   'cache-file',
 ] as const);
 
+/** Further channels, with standard names. An event keeps its `kind` there. */
+const ALIASES: Partial<Record<ClientEvent['kind'], string>> = {
+  'told-again': 'watch-resumed',
+  'heartbeats-go-on': 'heartbeats-resumed',
+  left: 'deregistered',
+  'not-left': 'deregistration-failed',
+  'grant-ends': 'grant-expiring',
+};
+
 export function createEventEmitter(logger: Logger | undefined): EmitEvent {
   const unwarned = new Set(WARNINGS);
   return (event) => {
     const published = channel(`rollcall:client:${event.kind}`);
     if (published.hasSubscribers) published.publish(event);
+    const alias = ALIASES[event.kind];
+    if (alias !== undefined) channel(`rollcall:client:${alias}`).publish(event);
     const [level, line] = logLineOf(event);
     if (logger !== undefined) logger[level](`rollcall: ${printable(line)}`);
     else if (unwarned.delete(event.kind)) {
