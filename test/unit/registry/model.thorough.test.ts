@@ -13,7 +13,8 @@ import {
   NAMESPACES,
 } from './arbitrary-command.ts';
 import { hex, selectorOf, sessionOf, NO_LIMIT } from './fixtures.ts';
-import { type NaiveInstance, NaiveRegistry } from './naive-registry.ts';
+import type { NaiveInstance } from './naive-instance.ts';
+import { NaiveRegistry } from './naive-registry.ts';
 
 function plain(record: InstanceRecord): NaiveInstance {
   const { namespace, serviceName, instanceId, lifecycle, maintenance, status } = record;

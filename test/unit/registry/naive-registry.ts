@@ -1,49 +1,24 @@
 // Reference model of the registry, following registry.proto: a map of instances, a list of results
 // and the last change of each service. Slow, and independent of the code under test except for
 // status and fingerprints.
+import { type NaiveInstance, statusOf } from './naive-instance.ts';
 import {
   type ApplyResult,
-  type RecordedResult,
   type Command,
   type CommandBody,
   decodeInstance,
   type Holder,
   type ReportCheck,
   type SetAgentMaintenance,
-  type Lifecycle,
   type RegisterItem,
   type RegistrationRef,
   type MissedTtlItem,
-  type Status,
   type CheckResultItem,
 } from '../../../src/registry/index.ts';
-import { deriveStatus } from '../../../src/registry/status.ts';
 import { hex, rev, verdict } from './fixtures.ts';
 import { NaiveAccess, type ServiceOf } from './naive-access.ts';
 import { NaiveDefinitions } from './naive-definitions.ts';
 import { type NaiveDeduplicationEntry, NaiveDeduplicationTable } from './naive-deduplication.ts';
-
-export interface NaiveInstance {
-  readonly namespace: string;
-  readonly serviceName: string;
-  readonly instanceId: string;
-  readonly body: string;
-  readonly host: string;
-  readonly port: number;
-  readonly agent: string;
-  /** The reason while the agent is in maintenance mode. */
-  readonly agentReason: string | undefined;
-  readonly lifecycle: Lifecycle;
-  readonly maintenance: boolean;
-  readonly removeAtMs: number | undefined;
-  /** By check name; undefined until the first verdict. */
-  readonly verdicts: ReadonlyMap<string, RecordedResult | undefined>;
-  readonly failingSinceMs: number | undefined;
-  readonly status: Status;
-  readonly generation: number;
-  readonly revision: number;
-  readonly registeredAtMs: number;
-}
 
 export interface NaiveLimits {
   readonly maxInstances: number;
@@ -53,19 +28,6 @@ export interface NaiveLimits {
 
 /** How long a maintenance override outlives its instance. */
 export const DAY_MS = 86_400_000;
-
-type StatusInputs = Pick<
-  NaiveInstance,
-  'lifecycle' | 'maintenance' | 'agentReason' | 'removeAtMs' | 'verdicts'
->;
-
-function statusOf(inputs: StatusInputs): Status {
-  const { lifecycle, maintenance, removeAtMs, verdicts, agentReason } = inputs;
-  const checks = Array.from(verdicts, ([name, result]) => ({ name, result }));
-  const fails = checks.some(({ result }) => result?.status === 'unhealthy');
-  const failingSinceMs = fails || agentReason !== undefined ? 0 : undefined;
-  return deriveStatus(lifecycle, maintenance, { removeAtMs, checks, failingSinceMs });
-}
 
 function holderOf(instance: NaiveInstance): Holder {
   const { namespace, instanceId, serviceName, host, port, generation } = instance;
@@ -264,11 +226,23 @@ export class NaiveRegistry {
     this.instances.set(`${instance.namespace}/${instance.instanceId}`, changed);
   }
 
-  #report({ namespace, instanceId, check, status }: ReportCheck): ApplyResult {
+  #report({
+    namespace,
+    instanceId,
+    check,
+    status,
+    output,
+    updatesOutput,
+  }: ReportCheck): ApplyResult {
     const instance = this.#find(namespace, instanceId);
     if (instance === undefined) return { kind: 'notFound', revision: rev(this.revision) };
-    const isChanged = instance.verdicts.get(check)?.status !== status;
-    const verdicts = new Map(instance.verdicts).set(check, verdict(instanceId, 0, status));
+    const known = instance.verdicts.get(check);
+    const isChanged =
+      known?.status !== status || (updatesOutput === true && known.output !== output);
+    const verdicts = new Map(instance.verdicts).set(check, {
+      ...verdict(instanceId, 0, status),
+      output,
+    });
     if (isChanged) this.#update({ ...instance, verdicts });
     return { kind: 'statusSet', revision: rev(this.revision + Number(isChanged)) };
   }
