@@ -106,6 +106,7 @@ export const suites: Readonly<Record<string, Program | Scenarios>> = {
   helm: {
     scenarios: 'operations/helm/helm.e2e.ts',
     about: 'the Helm chart on a real API server, with its pods as local processes',
+    variables: 'HELM_CHART, the absolute path of a chart directory to test instead',
     isolation: async (quick) =>
       (await import('./e2e/operations/helm/isolation.ts')).isolation(quick),
   },
@@ -129,9 +130,18 @@ export const suites: Readonly<Record<string, Program | Scenarios>> = {
     scenarios: 'interop/python/python.e2e.ts',
     about: 'Python clients, over HTTP and gRPC reflection',
   },
+  readme: {
+    scenarios: 'package/readme/readme.e2e.ts',
+    about: "the README's quick start and examples, each twice",
+  },
   recovery: {
     scenarios: 'operations/recovery/recovery.e2e.ts',
     about: 'the commands of docs/operations/recovery.md',
+  },
+  release: {
+    scenarios: 'package/release/release.e2e.ts',
+    about: 'builds the release artifacts in build/release and tests each; publishes nothing',
+    variables: 'ROLLCALL_BASE_IMAGE, the base of the image',
   },
   rollout: {
     scenarios: 'deploy/rollout/rollout.e2e.ts',

@@ -24,9 +24,13 @@ function outputOf(program: string, ...args: string[]): string | undefined {
   return status === 0 ? stdout.trim() : undefined;
 }
 
+/** Undefined if no engine is running. */
+export const engineVersion = (): string | undefined =>
+  outputOf('docker', 'version', '--format', '{{.Server.Version}}');
+
 /** Prefers compose v2, which users have, to v1, which Debian packages. */
 export function findEngine(): Engine | NoEngine {
-  const engine = outputOf('docker', 'version', '--format', '{{.Server.Version}}');
+  const engine = engineVersion();
   if (engine === undefined) {
     const reason =
       'no Docker engine is running. Install one (Debian: apt-get install docker.io docker-compose) and start it (dockerd), as a user with access to it';

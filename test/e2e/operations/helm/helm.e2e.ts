@@ -13,7 +13,7 @@ import { FULL, scenario } from '../../../support/scenario.ts';
 import { stuckRollout, variants, withoutLookup } from './deployment.ts';
 import { isIsolated } from './isolation.ts';
 import { Kubelet } from './kubelet.ts';
-import { stepsOf } from './lifecycle.ts';
+import { SMOKE_STEPS, stepsOf } from './lifecycle.ts';
 import { Release } from './release.ts';
 import { Sandboxes } from './sandbox.ts';
 import { rejectInvalidValues, validate } from './validation.ts';
@@ -35,15 +35,18 @@ aroundAll(async (runScenarios) => {
   await runScenarios();
 });
 
-async function runRelease({ signal, skip }: TestContext, secure: boolean): Promise<string> {
+async function runRelease(
+  { signal, skip, task }: TestContext,
+  secure: boolean,
+  steps = stepsOf(secure),
+): Promise<string> {
   if (kubelet === undefined) {
     return skip('running pods needs Linux with user namespaces, unshare, nsenter and ip');
   }
   const context = { tools, cluster, kubelet, signal };
-  const release = new Release(context, join(directory, secure ? 'secure' : 'plain'), secure);
+  const release = new Release(context, join(directory, task.id), secure);
   await release.shell('kubectl delete namespace rollcall --ignore-not-found');
   kubelet.problems.length = 0;
-  const steps = stepsOf(secure);
   for (const [name, run] of steps) {
     try {
       print(`  ${name}: ${await run(release, kubelet)}`);
@@ -60,5 +63,6 @@ scenario('chart: all options', () => validate(cluster, 'all'));
 scenario('chart: without lookup', () => withoutLookup(cluster));
 scenario('chart: stuck rollout', () => stuckRollout(cluster));
 scenario('chart: variants', () => variants(cluster, directory));
+scenario('pods: smoke test', (context) => runRelease(context, false, SMOKE_STEPS), FULL);
 scenario('pods: plaintext', (context) => runRelease(context, false), FULL);
 scenario('pods: TLS and tokens', (context) => runRelease(context, true), FULL);

@@ -2,8 +2,10 @@
 import assert from 'node:assert/strict';
 import { defined } from '../../../../src/lib/assert.ts';
 import { commandsOf } from '../../../support/harness/runbook.ts';
+import { REGISTER_AND_WATCH } from '../../../support/register-and-watch.ts';
 import { type Kubelet, passes } from './kubelet.ts';
 import { podNames, type Release } from './release.ts';
+import { quote } from './sandbox.ts';
 
 export type Step = readonly [
   name: string,
@@ -124,6 +126,17 @@ async function uninstall(release: Release, kubelet: Kubelet): Promise<string> {
   assert.equal(await release.shell('kubectl get endpointslices -l rollcall/mirror -o name'), '');
   return 'no pod, volume or imported slice is left';
 }
+
+async function registerAndWatch(release: Release): Promise<string> {
+  await release.shell(`kubectl exec rollcall-0 -- ${quote(REGISTER_AND_WATCH)}`);
+  return 'a watch reports a new instance';
+}
+
+export const SMOKE_STEPS: readonly Step[] = [
+  ['install', install],
+  ['register and watch', registerAndWatch],
+  ['uninstall', uninstall],
+];
 
 export const stepsOf = (secure: boolean): readonly Step[] => [
   ['install', secure ? installSecurely : install],

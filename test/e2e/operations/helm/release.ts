@@ -10,9 +10,9 @@ import { clientFor } from '../../../support/client-for.ts';
 import { commandsOf, runCommands } from '../../../support/harness/runbook.ts';
 import type { KubernetesCluster, KubernetesTools } from '../../../support/kubernetes.ts';
 import { pollUntil } from '../../../support/poll.ts';
-import { repositoryRoot } from '../../../support/repository-root.ts';
 import type { Kubelet } from './kubelet.ts';
 import { quote } from './sandbox.ts';
+import { CHART } from './validation.ts';
 
 const TIMEOUT_MS = 240_000;
 const WRITE_EVERY_MS = 100;
@@ -40,8 +40,8 @@ export class Release {
     this.#context = context;
     this.#directory = directory;
     this.#secure = secure;
-    mkdirSync(directory);
-    symlinkSync(join(repositoryRoot(), 'cluster'), join(directory, 'cluster'));
+    mkdirSync(join(directory, 'cluster/helm'), { recursive: true });
+    symlinkSync(CHART, join(directory, 'cluster/helm/rollcall'));
   }
 
   /** Runs a part of the manual. */

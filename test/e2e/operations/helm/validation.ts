@@ -7,7 +7,7 @@ import type { KubernetesCluster } from '../../../support/kubernetes.ts';
 import { pollUntil } from '../../../support/poll.ts';
 import { repositoryRoot } from '../../../support/repository-root.ts';
 
-export const CHART = join(repositoryRoot(), 'cluster/helm/rollcall');
+export const CHART = process.env['HELM_CHART'] ?? join(repositoryRoot(), 'cluster/helm/rollcall');
 export const IMAGE = '--set-string=image.repository=registry.example.com/rollcall,image.tag=1';
 const ALL = `--values=${join(repositoryRoot(), 'test/e2e/operations/helm/all-options.yaml')}`;
 

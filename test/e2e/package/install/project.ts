@@ -3,6 +3,7 @@ import { execFile } from 'node:child_process';
 import { mkdir, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
+import { defined } from '../../../../src/lib/assert.ts';
 import { repositoryRoot } from '../../../support/repository-root.ts';
 
 const run = promisify(execFile);
@@ -13,6 +14,13 @@ export async function freshClone(home: string): Promise<string> {
   const clone = join(home, 'clone');
   await run('git', ['clone', '--quiet', repositoryRoot(), clone]);
   return clone;
+}
+
+/** Runs `npm pack` in `folder`, and returns the path of the archive. */
+export async function pack(folder: string, destination = folder): Promise<string> {
+  const args = ['pack', '--silent', '--pack-destination', destination];
+  const { stdout } = await run('npm', args, { cwd: folder, timeout: installTimeoutMs });
+  return join(destination, defined(stdout.trim().split('\n').at(-1), 'npm names the file'));
 }
 
 /** `packages` are the arguments of `npm install`. */

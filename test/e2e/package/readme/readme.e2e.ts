@@ -1,0 +1,108 @@
+// npm run suite -- readme: the README's examples, and client.mjs of the SDK reference. Each runs
+// twice in a row on one cluster, as written except for its ports.
+import assert from 'node:assert/strict';
+import { aroundAll } from 'vitest';
+import { tempDir } from '../../../support/disposable.ts';
+import { freePorts } from '../../../support/free-ports.ts';
+import { repositoryRoot } from '../../../support/repository-root.ts';
+import { scenario } from '../../../support/scenario.ts';
+import { SpawnedProgram } from '../../../support/spawned-program.ts';
+import { codeBlock } from '../../interop/clients/installation.ts';
+import { withCluster } from '../install/dev-cluster.ts';
+
+const README = '../README.md';
+const TWICE = [1, 2];
+const cwd = repositoryRoot();
+
+let env: NodeJS.ProcessEnv;
+/** The free port that replaces each documented one. */
+let ports: Readonly<Record<string, number | undefined>>;
+
+aroundAll(async (runScenarios) => {
+  using data = tempDir('readme');
+  const [proxy, files, hello] = await freePorts(3);
+  const use = (endpoint: string): Promise<void> => {
+    const base = Number(endpoint.split(':')[1]);
+    ports = { 7402: base + 2, 7410: base + 10, 8000: proxy, 8081: files, 8082: hello };
+    env = { ROLLCALL_ENDPOINTS: endpoint };
+    return runScenarios();
+  };
+  await withCluster(cwd, use, ['--data-dir', data.path]);
+});
+
+const example = (page: string, text: string): string =>
+  codeBlock(page, text).replaceAll(/\b\d{4}\b/g, (port) => String(ports[port] ?? port));
+const terminal = (line: string): SpawnedProgram =>
+  new SpawnedProgram(['bash', '-c', line], { cwd, env });
+const node = (code: string): SpawnedProgram =>
+  new SpawnedProgram([process.execPath, '--input-type=module', '--eval', code], { cwd, env });
+
+async function outputOf(line: string): Promise<string> {
+  using program = terminal(line);
+  assert.equal(await program.exited(), 0, program.output);
+  return program.output;
+}
+
+async function pressCtrlC(program: SpawnedProgram): Promise<void> {
+  program.killGroup('SIGINT');
+  await program.exited();
+}
+
+async function assertDeregistered(service: string): Promise<void> {
+  const response = await fetch(`http://127.0.0.1:${ports[7402]}/v1/services/${service}/instances`);
+  assert.match(await response.text(), /"instances":\[\]/);
+}
+
+scenario('quick start', async () => {
+  const [register = '', watch = '', curl = ''] = example(README, 'rollcall register').split('\n');
+  for (const _ of TWICE) {
+    using instance = terminal(register);
+    await instance.prints('registered payment');
+    using watcher = terminal(watch);
+    await watcher.prints('payment-1');
+    assert.match(await outputOf(curl), /payment-1/);
+    await pressCtrlC(instance);
+    await watcher.prints('payment-1', 2);
+    await assertDeregistered('payment');
+    await pressCtrlC(watcher);
+  }
+  return 'the watch and curl find the instance, and Ctrl-C deregisters it';
+});
+
+scenario('a program in any language', async () => {
+  const [run = '', listen = '', curl = ''] = example(README, 'rollcall run').split('\n');
+  for (const _ of TWICE) {
+    using server = terminal(run);
+    await server.prints('registered files');
+    using proxy = terminal(listen);
+    await proxy.prints(`127.0.0.1:${ports[8000]}`);
+    assert.match(await outputOf(curl), /README\.md/);
+    await pressCtrlC(server);
+    await assertDeregistered('files');
+    await pressCtrlC(proxy);
+  }
+  return 'curl reaches the program through the proxy';
+});
+
+scenario('hello.mjs', async () => {
+  for (const _ of TWICE) {
+    using program = node(example(README, 'createServer'));
+    await program.until('the response', () => /^hello$/m.test(program.output));
+    await pressCtrlC(program);
+    await assertDeregistered('hello');
+  }
+  return 'the program calls itself by name';
+});
+
+scenario('client.mjs', async () => {
+  const results = new Set<string | undefined>();
+  for (const _ of TWICE) {
+    using program = node(example('reference/sdk.md', 'registry.Register('));
+    await program.prints('generation');
+    results.add(/generation \d+/.exec(program.output)?.[0]);
+    await program.prints('payment-9', 2);
+    await assertDeregistered('payment');
+  }
+  assert.equal(results.size, 2, 'the second run is a new registration');
+  return 'each run registers the instance, and sees it expire';
+});

@@ -1,0 +1,17 @@
+// Every release artifact has the version of package.json.
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { expect, test } from 'vitest';
+import { parse } from 'yaml';
+import { repositoryRoot } from '../support/repository-root.ts';
+
+const read = (path: string): string => readFileSync(join(repositoryRoot(), path), 'utf8');
+
+test('the lock file, the chart and the Python client have the version of the server', () => {
+  const { version } = JSON.parse(read('package.json')) as { readonly version: string };
+  expect(JSON.parse(read('package-lock.json'))).toHaveProperty('version', version);
+  const chart: unknown = parse(read('cluster/helm/rollcall/Chart.yaml'));
+  expect(chart).toMatchObject({ version, appVersion: version });
+  const pep440 = version.replace('-dev', '.dev0');
+  expect(read('clients/python/pyproject.toml')).toContain(`\nversion = "${pep440}"\n`);
+});
