@@ -63,6 +63,7 @@ func New(config Config) (*Client, error) {
 }
 
 // Close deregisters and drains the remaining instances, for at most 15 s, and ends all watches.
+// It also logs its error, because a deferred call discards it.
 func (c *Client) Close() error { return c.close() }
 
 func (c *Client) shutdown() error {
@@ -76,6 +77,9 @@ func (c *Client) shutdown() error {
 	var err error
 	for range cap(results) {
 		err = errors.Join(err, <-results)
+	}
+	if err != nil {
+		c.log.Warn("rollcall: graceful shutdown was incomplete", "error", err)
 	}
 	// Watches end last, because the requests that are served during a drain may need them.
 	c.stopWatch()
