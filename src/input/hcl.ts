@@ -76,9 +76,11 @@ export async function parseHcl(texts: readonly string[]): Promise<readonly (() =
   const run = promisify(execFile)(process.execPath, args, limits);
   run.child.stdin?.on('error', () => undefined).end(JSON.stringify(texts.map(asObject)));
   const results = parseRawJson((await run).stdout) as readonly (RawMap | string)[];
-  return results.map((result) => () => {
+  return results.map((result, at) => () => {
     if (isRawMap(result)) return restore(result['file'] ?? null);
-    const [, line, problem] = /:(\d+),[\d,-]+: ([^;]+)/.exec(result) ?? [];
+    const [, reported = 0, problem] = /:(\d+),[\d,-]+: ([^;]+)/.exec(result) ?? [];
+    // The parser finds an unclosed block only in the lines that `asObject` appends.
+    const line = Math.min(Number(reported), (texts[at] ?? '').trimEnd().split(/\r\n?|\n/).length);
     throw new Error(`invalid HCL${line ? ` in line ${line}` : ''}: ${problem ?? result}`);
   });
 }

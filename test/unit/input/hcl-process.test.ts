@@ -22,5 +22,5 @@ test('names the line or the value of an error', async () => {
   const [comma, bare, open] = await parseHcl(['a {\n\n b = [1 2]\n}', 'a = web', 'a {\n b = 1']);
   expect(comma).toThrow('line 3');
   expect(bare).toThrow('web is not a value');
-  expect(open).toThrow('invalid HCL');
+  expect(open).toThrow('invalid HCL in line 2');
 });
