@@ -1,15 +1,23 @@
 // The host agent's loop. It applies each new configuration atomically, sends check results as they
 // change, and renews the services three times per TTL (ADR 0074).
-import { ClientError, register, requireLevel, runBounded } from '../client/index.ts';
+import {
+  ClientError,
+  type InstanceSpec,
+  register,
+  requireLevel,
+  runBounded,
+} from '../client/index.ts';
 import { CHECK_KINDS } from '../model/instance/check-fields.ts';
+import { NODE_SERVICE } from '../model/stored-node.ts';
 import { CheckRunner, type RunCheck } from './check-runner.ts';
 import type { AgentConfig } from './config-dir.ts';
-import { isOptional, requireStoredNodes } from './host-node.ts';
+import { isOptional, requireStoredNodes, staleNodeAdvice } from './host-node.ts';
 import { configDirOf, type HostService, type LocalCheck } from './host-service.ts';
 import { deregister, ServiceSync, type SyncContext, type SyncScope } from './service-sync.ts';
 import {
   eachInstance,
   inheritedResult,
+  nodeMaintenanceOf,
   type Predecessor,
   readCopy,
   readRecord,
@@ -40,6 +48,8 @@ export class Agent {
   #services = new Map<string, ServiceSync>();
   /** Services that are no longer configured, and not yet deregistered. */
   readonly #leaving = new Map<string, ServiceSync>();
+  /** The namespaces whose node was logged as denied since the last reload. */
+  readonly #deniedNodes = new Set<string | undefined>();
   #wake = new AbortController();
   #renewals = 0;
   #renewAtMs = 0;
@@ -135,8 +145,11 @@ export class Agent {
       if (!isOptional(nodes, error)) throw error;
       await this.#replaceServices(services);
       const problem = "the host's name and metadata are not stored until the next reload";
-      log('warn', 'node-not-stored', `${problem}: ${error.message}`);
+      const denied = error.status === 'UNIMPLEMENTED' ? [] : nodes;
+      const advice = denied.map(({ instance }) => `; ${staleNodeAdvice(instance)}`).join('');
+      log('warn', 'node-not-stored', `${problem}: ${error.message}${advice}`);
     }
+    this.#deniedNodes.clear();
     if (this.#config === undefined) this.#scheduleSweep();
     this.#config = config;
     this.#renewAtMs = 0;
@@ -145,7 +158,7 @@ export class Agent {
   }
 
   async #replaceServices(services: readonly HostService[]): Promise<void> {
-    const { client, newRequestId } = this.#options;
+    const { client, newRequestId, log } = this.#options;
     const records = new Map<string, Predecessor | undefined>();
     const onError = (cause: unknown): never => {
       if (!(cause instanceof ClientError) || cause.fate !== 'final') throw cause;
@@ -166,6 +179,10 @@ export class Agent {
       const instances = planned.map(({ instance }) => instance);
       const { generations } = await register(client, instances, newRequestId()).catch(onError);
       for (const [at, { sync }] of planned.entries()) sync.generation = generations[at] ?? '0';
+    }
+    if ([...records.values()].some((one) => one && nodeMaintenanceOf(one) !== undefined)) {
+      const fix = 'to end it, run `consul maint -disable` on this host against Rollcall';
+      log('warn', 'node-maintenance', `took over Consul's node maintenance: ${fix}`);
     }
     for (const [key, one] of this.#services) this.#leaving.set(key, one);
     this.#services = new Map(planned.map(({ sync }) => [sync.service.key, sync]));
@@ -188,13 +205,29 @@ export class Agent {
       this.#scheduleSweep();
     }
     await forEach(this.#services.values(), async (one) => {
-      if (await one.sync(scope)) this.#scheduleSweep();
+      if (await one.sync(scope).catch(this.#tolerateDeniedNode(one.service.instance)))
+        this.#scheduleSweep();
     });
+  }
+
+  /** The services do not depend on the permission for the host's node. Rethrows other errors. */
+  #tolerateDeniedNode(instance: InstanceSpec): (error: unknown) => false {
+    return (error) => {
+      const isDenied = error instanceof ClientError && error.status === 'PERMISSION_DENIED';
+      if (!isDenied || instance.service_name !== NODE_SERVICE) throw error;
+      if (this.#deniedNodes.has(instance.namespace)) return false;
+      this.#deniedNodes.add(instance.namespace);
+      const problem = `cannot update the host's node: ${error.message}`;
+      this.#options.log('warn', 'node-not-stored', `${problem}; ${staleNodeAdvice(instance)}`);
+      return false;
+    };
   }
 
   #removeLeaving(): Promise<void> {
     return forEach(this.#leaving.values(), async ({ service, generation }) => {
-      await deregister(this.#options, service.instance, generation);
+      await deregister(this.#options, service.instance, generation).catch(
+        this.#tolerateDeniedNode(service.instance),
+      );
       this.#leaving.delete(service.key);
     });
   }
@@ -217,7 +250,7 @@ export class Agent {
       const { origin, namespace, instance_id: id } = one;
       const isOwn = origin?.agent === this.#config?.address && configDirOf(one) === marker;
       if (isOwn && !this.#services.has(`${namespace}/${id}`)) {
-        await deregister(this.#options, one, one.generation);
+        await deregister(this.#options, one, one.generation).catch(this.#tolerateDeniedNode(one));
       }
       // The list may be long.
       if (client.runtime.now() >= this.#renewAtMs) await this.#sync();

@@ -114,10 +114,8 @@ export async function loadConfig(options: ConfigOptions): Promise<AgentConfig> {
   const list = [...services.values()];
   const namespaces = new Set(list.map(({ instance }) => instance.namespace));
   if (namespaces.size === 0) namespaces.add(namespace);
-  // The node takes all services out of rotation, so it must not expire before any of them.
-  const ttlMs = Math.max(options.ttlMs, ...list.map((one) => one.ttlMs));
   const nodes = hostNodes(consul, options, address, namespaces).map((one) =>
-    inFile(one.file, () => hostService(one, { configDir, ttlMs, address })),
+    inFile(one.file, () => hostService(one, { ...options, address })),
   );
   return { address, nodes: await Promise.all(nodes), services: list };
 }

@@ -1,7 +1,12 @@
 // The host's name, metadata and own checks, as a stored node (ADR 0075). The agent keeps it
 // registered like a service.
 import { hostname } from 'node:os';
-import { ClientError, type RegistryClient, requireLevel } from '../client/index.ts';
+import {
+  ClientError,
+  type InstanceSpec,
+  type RegistryClient,
+  requireLevel,
+} from '../client/index.ts';
 import type { Details, TextMap } from '../consul/details.ts';
 import { nodeRegistration } from '../consul/stored-node.ts';
 import { NODE_SERVICE, STORED_NODES_LEVEL } from '../model/stored-node.ts';
@@ -52,6 +57,12 @@ export function mergedNode(own: HostDetails, old: HostDetails): Details['node'] 
     own.configured?.[field] || old.configured?.[field] ? own.node : old.node;
   return { ...old.node, ...own.node, name: source('name')?.name, meta: source('meta')?.meta };
 }
+
+/** The effect of a node that the agent cannot write, and the recovery. */
+export const staleNodeAdvice = ({ namespace, instance_id }: InstanceSpec): string =>
+  "stored checks of the host keep their last status, and a failing one keeps the host's services " +
+  `out of rotation: allow the token read,register,deregister:${namespace}/${NODE_SERVICE} and ` +
+  `reload, or run as an administrator: rollcall deregister ${instance_id} --namespace ${namespace}`;
 
 /** Does not wait for an upgrade. */
 export const requireStoredNodes = (client: RegistryClient): Promise<void> =>

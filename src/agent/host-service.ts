@@ -94,7 +94,8 @@ export function hostService(
   const isPermanent = consul === undefined && body.permanent === true;
   const liveness = {
     name: LIVENESS_CHECK,
-    reported: { ttl_ms: ttlMs },
+    // An expired node would fail the services of a live agent that may no longer write the node.
+    reported: { ttl_ms: isNode ? 0 : ttlMs },
     initial_status: 'PASSING',
     deregister_after_ms: body.deregisterAfterMs || (isPermanent ? 0 : REMOVE_DEAD_AFTER_MS),
   } as const;

@@ -1,10 +1,11 @@
 // What a registration takes over from the record that it replaces, so that a restart, a reload or a
 // move from Consul neither interrupts traffic nor undoes an operator's change.
 import { ClientError, type InstanceSpec, type RegistryClient } from '../client/index.ts';
-import { type Details, parseDetails } from '../consul/details.ts';
+import { parseDetails } from '../consul/details.ts';
 import { replacementKeyOf } from '../consul/merge.ts';
 import {
   CONSUL_SOURCE,
+  INHERITED_MAINTENANCE,
   MIRROR_SOURCE,
   NODE_MAINTENANCE_ID,
   SERVICE_MAINTENANCE_PREFIX,
@@ -134,7 +135,7 @@ function operatorChanges(instance: InstanceSpec, before: Predecessor): Instance 
     const isInFile = instance.status !== undefined || instance.lifecycle !== undefined;
     return isInFile || oldOrigin?.agent !== origin.agent ? {} : { lifecycle };
   }
-  const ofCopy = maintenanceOfCopy(old, before);
+  const ofCopy = maintenanceOfCopy(before, SERVICE_MAINTENANCE_PREFIX) ?? nodeMaintenanceOf(before);
   const kept = {
     ...details,
     node: mergedNode(details, old),
@@ -148,10 +149,16 @@ function operatorChanges(instance: InstanceSpec, before: Predecessor): Instance 
   };
 }
 
-function maintenanceOfCopy({ checks = {} }: Details, { results }: Predecessor): string | undefined {
+/** Kept per service, because the agent's flag needs permission on the whole namespace. */
+export function nodeMaintenanceOf(copy: Predecessor): string | undefined {
+  const reason = maintenanceOfCopy(copy, NODE_MAINTENANCE_ID);
+  return reason === undefined ? undefined : `${INHERITED_MAINTENANCE}${reason}`;
+}
+
+function maintenanceOfCopy({ instance, results }: Predecessor, prefix: string): string | undefined {
+  const checks = parseDetails(originOf(instance))?.checks ?? {};
   for (const [name, { id = '', notes = '' }] of Object.entries(checks)) {
-    const isFlag = id === NODE_MAINTENANCE_ID || id.startsWith(SERVICE_MAINTENANCE_PREFIX);
-    if (isFlag && results.get(name)?.status === 'unhealthy') return notes;
+    if (id.startsWith(prefix) && results.get(name)?.status === 'unhealthy') return notes;
   }
   return undefined;
 }

@@ -85,6 +85,8 @@ export const nodeUuid = (node: string): string =>
 
 export const SERF_CHECK_ID = 'serfHealth';
 export const NODE_MAINTENANCE_ID = '_node_maintenance';
+/** Begins the reason of a service's maintenance that ends with the maintenance of its node. */
+export const INHERITED_MAINTENANCE = 'Node maintenance taken over from Consul: ';
 export const SERVICE_MAINTENANCE_PREFIX = '_service_maintenance:';
 
 /** The labels of Consul's default check ids, `service:<ID>` and `service:<ID>:<n>`. */

@@ -41,8 +41,8 @@ function rollcall(...args: string[]): SpawnedProgram {
   return new SpawnedProgram([process.execPath, main, ...args], { env });
 }
 
-function hostAt(address: string) {
-  const directory = join(cluster.directory, address);
+function hostAt(address: string, directoryName = address) {
+  const directory = join(cluster.directory, directoryName);
   mkdirSync(directory);
   const path = (name: string): string => join(directory, name);
   const flags = [`--config-dir=${directory}`, `--host=${address}`, '--enable-command-checks'];
@@ -182,6 +182,9 @@ test('leaves an id to the client that took it over, and does not renew TTL check
   await client.register({ instance: { ...instance, permanent: true } });
   await agent.prints('taken over');
   await becomes('job', 'UNHEALTHY');
+  expect(await (await consul('agent/check/pass/service:job', 'PUT')).text()).toContain(
+    '--host 127.0.0.1',
+  );
   expect(await instancesOf('moved')).toMatchObject([instance]);
   await client.deregister({ instance_id: 'm' });
   await becomes('moved', 'HEALTHY');
@@ -212,6 +215,38 @@ test("takes over the results of the mirror's copy, and its node", async () => {
   expect(await (await consul('catalog/node/db-07')).json()).toMatchObject({
     Node: { Meta: { env: 'old' } },
   });
+});
+
+test("`consul maint -disable` ends the mirrored node maintenance, but not a service's", async () => {
+  const flags = {
+    resumed: ['_node_maintenance'],
+    repaired: ['_node_maintenance', '_service_maintenance:repaired'],
+  };
+  for (const [name, ids] of Object.entries(flags)) {
+    const checks = Object.fromEntries(ids.map((id, at) => [`flag-${at}`, { id }]));
+    const instance = {
+      service_name: name,
+      instance_id: `${name}:db-02`,
+      host: '127.0.0.1',
+      port: 1,
+      permanent: true,
+      metadata: { 'rollcall.mirror': 'consul' },
+      checks: Object.keys(checks).map((one) => ({ name: one, reported: {} })),
+      origin: { source: 'consul-mirror', agent: 'db-02', details: JSON.stringify({ checks }) },
+    };
+    await client.register({ instance });
+    for (const check of Object.keys(checks))
+      await client.reportCheck({ instance_id: instance.instance_id, check, status: 'CRITICAL' });
+  }
+  const host = hostAt('127.0.0.1', 'maintained');
+  host.write('a.json', { services: Object.keys(flags).map((name) => ({ name, port: 1 })) });
+  using agent = host.start(LONG_TTL);
+  await agent.prints('registered');
+  await becomes('resumed', 'DRAINING,UNHEALTHY');
+  await consul('agent/maintenance?enable=false', 'PUT');
+  expect((await instancesOf('resumed'))[0]?.status).toBe('HEALTHY');
+  expect((await instancesOf('repaired'))[0]?.status).toBe('DRAINING');
+  await agent.prints('consul maint -disable');
 });
 
 test("states the host's name and metadata, and its checks apply to all services", async () => {
@@ -272,6 +307,25 @@ test("registers the services without permission for the host's node, unless it h
     'wider',
     (await runAt(node.clientAddress, wider, { environment: { ROLLCALL_TOKEN: admin } })).out,
   );
-  using permitted = host.start(`--token-file=${host.path('wider')}`);
+  using permitted = host.start(`--token-file=${host.path('wider')}`, SHORT_TTL);
+  agent.kill('SIGKILL');
   await permitted.prints('check disk of the host is passing');
+
+  const asAdmin = async (command: string): Promise<string> => {
+    const result = await runAt(node.clientAddress, command, {
+      environment: { ROLLCALL_TOKEN: admin },
+    });
+    expect(result).toMatchObject({ exitCode: 0 });
+    return result.out;
+  };
+  const isHealthy = async (service: string): Promise<boolean> =>
+    /"status": ?"healthy"/i.test(await asAdmin(`instances ${service} --json`));
+  await until('the service to be healthy', () => isHealthy('limited'));
+  await asAdmin('token change node --allow read,register,deregister:default/limited');
+  await asAdmin('register --service timer --id timer --host 127.0.0.1 --port 1 --ttl-ms 4000');
+  await until('two TTLs to pass', async () => !(await isHealthy('timer')));
+  await until('the service to stay healthy', () => isHealthy('limited'));
+  const recovery = 'deregister rollcall-consul-node:127.0.0.10 --namespace default';
+  await permitted.prints(recovery);
+  await asAdmin(recovery);
 });

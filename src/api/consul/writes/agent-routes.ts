@@ -4,6 +4,7 @@ import { shown } from '../../../consul/json-fields.ts';
 import { keepingStatuses, mergeChecks } from '../../../consul/merge.ts';
 import {
   CONSUL_SOURCE,
+  INHERITED_MAINTENANCE,
   NODE_MAINTENANCE_ID,
   nodeName,
   SERVICE_MAINTENANCE_PREFIX,
@@ -24,14 +25,22 @@ import {
 import { readAgentService } from '../../../consul/service-definition.ts';
 import { nodeRegistration } from '../../../consul/stored-node.ts';
 import { isRawMap } from '../../../input/raw-value.ts';
-import type { CheckStatus } from '../../../registry/index.ts';
+import type { CheckStatus, InstanceRecord } from '../../../registry/index.ts';
 import { setAgentMaintenance } from '../../handlers/agents.ts';
 import { badRequest, consulError } from '../errors.ts';
 import { type ConsulCall, type ConsulContext, type ConsulRoute, EMPTY_RESPONSE } from '../route.ts';
 import { warnRateLimited } from '../warnings.ts';
 import type { CheckLocator } from './check-locator.ts';
 import { putInstance, removeInstance, reportStatus } from './instance-writes.ts';
-import { clientOwner, findService, type Owner, rejectNative } from './lookup.ts';
+import {
+  clientOwner,
+  findService,
+  type Owner,
+  ownedBy,
+  rejectNative,
+  scanAgent,
+  storedOf,
+} from './lookup.ts';
 import { definitionOf, storedNode } from './node-writes.ts';
 import { putService } from './put-service.ts';
 import { transact } from './transaction.ts';
@@ -140,6 +149,9 @@ function requestedMaintenance(
   return query.flag('enable') ? shortText(query.get('reason'), limits.reasonBytes) : undefined;
 }
 
+const inheritsMaintenance = (registration: Registration | undefined): boolean =>
+  registration?.maintenance?.startsWith(INHERITED_MAINTENANCE) === true;
+
 function serviceMaintenance(context: WriteContext, call: ConsulCall): Promise<void> {
   const reason = requestedMaintenance(context, call);
   const owner = clientOwner(context, call);
@@ -148,7 +160,8 @@ function serviceMaintenance(context: WriteContext, call: ConsulCall): Promise<vo
     if (stored === undefined) throw unknownService(call.id);
     const { record, registration } = stored;
     // As in Consul, the first reason stays.
-    const maintenance = reason === undefined ? undefined : (registration.maintenance ?? reason);
+    const first = inheritsMaintenance(registration) ? undefined : registration.maintenance;
+    const maintenance = reason === undefined ? undefined : (first ?? reason);
     return putInstance(context, call, { ...registration, maintenance }, record);
   });
 }
@@ -158,18 +171,42 @@ function agentMaintenance(context: WriteContext, call: ConsulCall): Promise<void
   return setNodeMaintenance(context, call, clientOwner(context, call), reason);
 }
 
-export const setNodeMaintenance = (
+export async function setNodeMaintenance(
   context: WriteContext,
   call: ConsulCall,
   owner: Owner,
   reason: string | undefined,
-): Promise<void> =>
-  transact(context, call, () => {
+): Promise<void> {
+  await transact(context, call, () => {
     // As in Consul, the first reason stays.
     const first = context.node.registry.agents.maintenanceOf(owner.namespace, owner.agent);
     const request = { ...owner, reason: reason === undefined ? undefined : (first ?? reason) };
     return { submit: () => setAgentMaintenance(context, request, call.caller) };
   });
+  if (reason === undefined) await endInheritedMaintenance(context, call, owner);
+}
+
+const hasInheritedDrain = (record: InstanceRecord): boolean =>
+  record.lifecycle === 'draining' && inheritsMaintenance(storedOf(record)?.registration);
+
+/** Ends the node maintenance that `rollcall agent` took over from the mirror's copies. */
+async function endInheritedMaintenance(
+  context: WriteContext,
+  call: ConsulCall,
+  owner: Owner,
+): Promise<void> {
+  const { registry, slicer } = context.node;
+  for (const { namespace, instanceId } of await slicer.run(
+    scanAgent(registry, owner, hasInheritedDrain, Infinity),
+  )) {
+    await transact(context, call, () => {
+      const stored = ownedBy(owner, storedOf(context.node.registry.get(namespace, instanceId)));
+      if (stored === undefined || !inheritsMaintenance(stored.registration)) return undefined;
+      const resumed = { ...stored.registration, maintenance: undefined };
+      return putInstance(context, call, resumed, stored.record);
+    });
+  }
+}
 
 function registerCheck(context: WriteContext, call: ConsulCall): Promise<void> {
   const { check, namespace } = readCheckRegistration(call.body);
@@ -252,7 +289,15 @@ function report(context: WriteContext, call: ConsulCall, update: CheckUpdate): P
   return transact(context, call, async (snapshot) => {
     const found = await context.checks.find(snapshot, owner, call.id);
     if (found === undefined) {
-      throw consulError(404, `Unknown check ID "${shown(call.id)}": register the check first`);
+      const cause = `This request sees only the checks of agent ${owner.agent}`;
+      const fix =
+        owner.agent === SHARED_AGENT
+          ? 'those of rollcall agent need --consul-agents per-address'
+          : `call from the address that owns the check, or start rollcall agent with --host ${owner.agent}`;
+      throw consulError(
+        404,
+        `Unknown check ID "${shown(call.id)}": register the check first. ${cause}: ${fix}`,
+      );
     }
     const { name, target } = found.check.check;
     if (target.kind !== 'reported' || target.ttlMs === 0) {
