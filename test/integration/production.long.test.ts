@@ -2,7 +2,7 @@
 // host its own directory and start the unit's command.
 import { randomInt } from 'node:crypto';
 import { Resolver } from 'node:dns/promises';
-import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { tempDir } from '../support/disposable.ts';
@@ -16,19 +16,19 @@ const STAND_INS = {
     exec env -i PATH="$PATH" ROOT="$root" bash -c "\${2//\\/etc/$root/etc}"`,
   sh: `sed -Ei "s# /(etc|var)/# $ROOT/\\1/#" "$ROOT"/etc/rollcall/{install.sh,rollcall.*}
     exec /bin/sh "$@"`,
+  runuser: 'shift 3; exec "$@"',
   useradd: '',
   chown: '',
-  systemctl: `$(sed -n 's/^ExecStart=//p' "$3") >"$ROOT/log" 2>&1 </dev/null & echo $! >"$ROOT/pid"`,
+  systemctl: `$(sed -n 's/^ExecStart=//p' "$ROOT/etc/rollcall/rollcall.service") >"$ROOT/log" 2>&1 </dev/null & echo $! >"$ROOT/pid"`,
 };
 
-test('five commands lead to a secure cluster, in which a node can be replaced', async () => {
+test('five commands lead to a secure cluster, which survives a replacement and a restore', async () => {
   const temp = tempDir('production');
   const network = `127.${randomInt(1, 64)}.${randomInt(256)}.`;
-  const killed = new Set<number>();
   const kill = (host: number): void => {
     const file = join(temp.path, network + host, 'pid');
-    if (existsSync(file) && !killed.has(host)) process.kill(Number(readFileSync(file)), 'SIGKILL');
-    killed.add(host);
+    if (existsSync(file)) process.kill(Number(readFileSync(file)), 'SIGKILL');
+    rmSync(file, { force: true });
   };
   onTestFinished(() => {
     for (const host of [1, 2, 3, 4]) kill(host);
@@ -64,4 +64,18 @@ test('five commands lead to a secure cluster, in which a node can be replaced', 
   await asOperator(commandsOf('production', 'replace a node'));
   await until('n4 to vote', async () => /^n4 .* yes /m.test(await asOperator('rollcall members')));
   await until('a backup', async () => (await run('ls */var/lib/rollcall-backups/*')) !== '');
+
+  await asOperator('rollcall snapshot save registry.backup');
+  for (const host of [1, 2, 4]) kill(host);
+  const onHost = (host: number, part: string): Promise<string> =>
+    run(`mv 10.0.0.${host}/var/lib/rollcall{,.old}
+      ssh root@10.0.0.${host} "${commandsOf('production', part)}"`);
+  // No initial member has the cluster now.
+  await onHost(4, 'restore on one host');
+  for (const host of [1, 2]) await onHost(host, 'join the restored node');
+  await until(
+    'three voters',
+    async () => (await asOperator('rollcall members')).match(/ yes /g)?.length === 3,
+  );
+  expect(await asOperator('rollcall token list')).toContain('payment');
 });

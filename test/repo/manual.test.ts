@@ -96,7 +96,7 @@ async function resolve(
   const args = line.split(' ');
   const options = args.filter((word) => word.startsWith('--'));
   const named = args.filter((word) => !word.startsWith('--'));
-  const depth = named[0] === 'member' || named[0] === 'snapshot' ? 2 : 1;
+  const depth = ['member', 'snapshot', 'token'].includes(named[0] ?? '') ? 2 : 1;
   const help = await helpOf(named.slice(0, depth));
   // For an unknown command, the program prints its top-level help.
   return { help: help.startsWith(`Usage: rollcall ${named[0] ?? ''}`) ? help : '', options };

@@ -35,26 +35,30 @@ export function configOf(
   // On the host itself, its name often resolves to a loopback address.
   const bound = isIP(host) === 0 ? '0.0.0.0' : host;
   const initial = members.map((one) => `${one.id}=${addressOf(one.host, 'peer')}`);
-  const settings = stringify({
-    cluster_id: cluster,
-    node_id: id,
-    data_dir: '/var/lib/rollcall',
-    backup_dir: '/var/lib/rollcall-backups',
-    listen_client: addressOf(bound, 'client'),
-    listen_peer: addressOf(bound, 'peer'),
-    listen_http: addressOf(bound, 'http'),
-    listen_probes: addressOf(bound, 'probes'),
-    listen_dns: addressOf(bound, 'dns'),
-    advertise_client: addressOf(host, 'client'),
-    advertise_peer: addressOf(host, 'peer'),
-    advertise_http: addressOf(host, 'http'),
-    ...(members.includes(node) && { initial_members: initial }),
-    join: endpointsOf(members).slice(-MAX_JOIN_ADDRESSES),
-    autopilot: true,
-    tls_ca: `${INSTALLED}/${CA_NAME}.crt`,
-    tls_cert: `${INSTALLED}/${id}.crt`,
-    tls_key: `${INSTALLED}/${id}.key`,
-  });
+  // Each setting is one line, which the restore procedure relies on.
+  const settings = stringify(
+    {
+      cluster_id: cluster,
+      node_id: id,
+      data_dir: '/var/lib/rollcall',
+      backup_dir: '/var/lib/rollcall-backups',
+      listen_client: addressOf(bound, 'client'),
+      listen_peer: addressOf(bound, 'peer'),
+      listen_http: addressOf(bound, 'http'),
+      listen_probes: addressOf(bound, 'probes'),
+      listen_dns: addressOf(bound, 'dns'),
+      advertise_client: addressOf(host, 'client'),
+      advertise_peer: addressOf(host, 'peer'),
+      advertise_http: addressOf(host, 'http'),
+      ...(members.includes(node) && { initial_members: initial.join(',') }),
+      join: endpointsOf(members).slice(-MAX_JOIN_ADDRESSES).join(','),
+      autopilot: true,
+      tls_ca: `${INSTALLED}/${CA_NAME}.crt`,
+      tls_cert: `${INSTALLED}/${id}.crt`,
+      tls_key: `${INSTALLED}/${id}.key`,
+    },
+    { lineWidth: 0 },
+  );
   return `${settings}# Clients need a certificate until \`rollcall token bootstrap\`, and a token afterwards.
 tls_client_auth: token
 # Lets the operator run that command from another host. It has no effect afterwards.

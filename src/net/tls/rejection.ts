@@ -7,7 +7,7 @@ export const TLS_REQUIRED =
 
 /** The response to a client without a certificate, until tokens can authenticate it. */
 export const ACCESS_CONTROL_OFF =
-  'this node requires a client certificate until access control is on: run rollcall token bootstrap with a certificate';
+  'this node requires a client certificate until access control is on: run rollcall token bootstrap with a certificate, or wait until it has joined its cluster';
 
 const UNKNOWN_ISSUER =
   'its certificate was issued by another CA, or an intermediate certificate is missing';

@@ -28,7 +28,7 @@ test('a second run changes nothing, and an added node gets an unused id', async 
   for (const line of ['a b c', 'd e f', '--add d a']) expect((await init(line)).exitCode).toBe(1);
   rmSync(join(dir, 'c'), { recursive: true });
   await init('--add d');
-  expect(read('d/rollcall.yaml')).toMatch(/node_id: n4[^]*join:\n {2}- a:7400\n {2}- b:7400\nauto/);
+  expect(read('d/rollcall.yaml')).toMatch(/node_id: n4[^]*join: a:7400,b:7400\n/);
   expect(read('d/rollcall.yaml')).not.toContain('initial_members');
   expect(read('a/n1.key') + read('certs/ca.key')).toBe(before);
 });
