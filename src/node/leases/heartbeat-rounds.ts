@@ -9,6 +9,7 @@ import { RecentCounts } from './recent-counts.ts';
 import type { Beat, BeatFailure, HeartbeatOutcome } from '../../ports/peer-protocol.ts';
 import { heartbeatInterval, hasMissedTtl } from '../../registry/index.ts';
 import type { Environment } from '../runtime/environment.ts';
+import type { ReconnectGrace } from './reconnect-grace.ts';
 import type { QuorumRounds } from '../runtime/rounds.ts';
 
 interface Context extends Pick<Environment, 'clock' | 'registry' | 'quorumMs'> {
@@ -24,6 +25,7 @@ export interface LeaseLimits {
 interface LeaseAccess {
   readonly slots: LeaseSlots;
   readonly time: LeaseTime;
+  readonly grace: ReconnectGrace;
   readonly find: (namespace: string, instanceId: string) => number | undefined;
   /**
    * Handles a heartbeat for an instance that the expiry brake holds: proposes its recovery, and
@@ -57,6 +59,7 @@ export class HeartbeatRounds {
   readonly #node: Context;
   readonly #slots: LeaseSlots;
   readonly #time: LeaseTime;
+  readonly #grace: ReconnectGrace;
   readonly #findSlot: LeaseAccess['find'];
   readonly #revive: (slot: number) => void;
   readonly #limits: LeaseLimits;
@@ -72,10 +75,15 @@ export class HeartbeatRounds {
   #lastRoundMs = Number.NEGATIVE_INFINITY;
   #stopped = false;
 
-  constructor(node: Context, { slots, time, find, revive }: LeaseAccess, limits: LeaseLimits) {
+  constructor(
+    node: Context,
+    { slots, time, grace, find, revive }: LeaseAccess,
+    limits: LeaseLimits,
+  ) {
     this.#node = node;
     this.#slots = slots;
     this.#time = time;
+    this.#grace = grace;
     this.#findSlot = find;
     this.#revive = revive;
     this.#limits = limits;
@@ -225,6 +233,7 @@ export class HeartbeatRounds {
     if (slot === undefined) return NONE;
     const { generation, ttlMs } = this.#slots.record(slot);
     if (beat.generation !== 0 && beat.generation !== generation) return NONE;
+    this.#grace.onHeartbeat(slot, call.arrivedMs);
     this.#renew(slot, ttlMs, call);
     return this.#slots.handle(slot);
   }

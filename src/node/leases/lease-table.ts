@@ -17,6 +17,7 @@ import type { Environment } from '../runtime/environment.ts';
 import type { Applier } from '../state/applier.ts';
 import type { Proposals } from '../requests/proposals.ts';
 import type { RegistryTime } from '../runtime/registry-time.ts';
+import { ReconnectGrace } from './reconnect-grace.ts';
 import type { QuorumRounds } from '../runtime/rounds.ts';
 import type { RaftHandle } from '../runtime/raft-handle.ts';
 
@@ -24,6 +25,7 @@ import type { RaftHandle } from '../runtime/raft-handle.ts';
 interface Leadership extends LeaseState {
   readonly expirer: LeaseExpirer;
   readonly checkTimers: CheckTimers;
+  readonly grace: ReconnectGrace;
 }
 
 interface Context
@@ -162,6 +164,7 @@ export class Leases {
     if (slots === undefined || slot === undefined) return true;
     const areChecksRenewed = this.#current?.checkTimers.renew(namespace, instanceId) ?? true;
     if (slots.hasPendingProposal(slot)) return false;
+    this.#current?.grace.onHeartbeat(slot, this.#time.now());
     extend(slots, slot, this.#time.now());
     slots.setLastHeartbeat(slot, this.#node.clock.unixNow());
     return areChecksRenewed;
@@ -199,12 +202,13 @@ export class Leases {
   tick(nowMs: number): void {
     const nowLeaseMs = this.#time.reportedUpTo(nowMs);
     if (this.#current === undefined) return;
-    const { slots, wheel, rounds, expirer, brake, checkTimers } = this.#current;
+    const { grace, wheel, rounds, expirer, brake, checkTimers } = this.#current;
     if (this.#isGranting) return rounds.tick(nowMs);
     wheel.advance(nowLeaseMs, (slot) => {
       // Lazy re-arming: a heartbeat only updates the deadline, and the slot is moved when it comes
       // due.
-      if (slots.deadline(slot) > nowLeaseMs) wheel.arm(slot, slots.deadline(slot));
+      const deadlineMs = grace.deadline(slot, nowLeaseMs);
+      if (deadlineMs > nowLeaseMs) wheel.arm(slot, deadlineMs);
       else expirer.addOverdue(slot);
     });
     expirer.tick();
@@ -246,7 +250,8 @@ export class Leases {
       if (record && !isCopyId(instanceId)) grantOnce(leadership, record, this.#time.now());
       return slots.find(namespace, instanceId);
     };
-    const base = { time: this.#time, wheel, slots, find };
+    const grace = new ReconnectGrace(slots, startMs, this.#node.registry.revision);
+    const base = { time: this.#time, wheel, slots, find, grace };
     const brake = new ExpiryBrake(this.#node);
     const revive = (slot: number): void => expirer.revive(slot);
     const rounds = new HeartbeatRounds(this.#node, { ...base, revive }, this.#limits);
