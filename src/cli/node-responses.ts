@@ -40,15 +40,23 @@ export function queryNodes(
   return Promise.all(endpoints.map(query));
 }
 
-/** Queries the client's endpoints, and then the other members that those report. Once per node. */
-export async function queryCluster(client: RegistryClient): Promise<readonly NodeResponse[]> {
-  const given = await queryNodes(client, client.endpoints, client.timeoutMs);
+/** Queries the members that the `given` responses report, but that are not among the endpoints. */
+export function queryOtherMembers(
+  client: RegistryClient,
+  given: readonly NodeResponse[],
+): Promise<readonly NodeResponse[]> {
   const others = given
     .flatMap(({ status }) => status?.members ?? [])
     .filter(({ node_id: id }) => !given.some(({ status }) => status?.node_id === id))
     .map((member) => member.client_address)
-    .filter((address) => address !== '' && !client.endpoints.includes(address));
-  const all = [...given, ...(await queryNodes(client, [...new Set(others)], client.timeoutMs))];
+    .filter((address) => address !== '' && !given.some(({ endpoint }) => endpoint === address));
+  return queryNodes(client, [...new Set(others)], client.timeoutMs);
+}
+
+/** Queries the client's endpoints, and then the other members that those report. Once per node. */
+export async function queryCluster(client: RegistryClient): Promise<readonly NodeResponse[]> {
+  const given = await queryNodes(client, client.endpoints, client.timeoutMs);
+  const all = [...given, ...(await queryOtherMembers(client, given))];
   const nameOf = ({ endpoint, status }: NodeResponse): string =>
     status === undefined ? endpoint : `${status.cluster_id}/${status.node_id}`;
   return all.filter((one, at) => all.findIndex((other) => nameOf(other) === nameOf(one)) === at);

@@ -16,7 +16,7 @@ import {
 import { type CliContext, CommandFailed } from '../context.ts';
 import { EXIT } from '../../lib/exit-codes.ts';
 import { jsonLine } from '../output/json-output.ts';
-import { queryNodes } from '../node-responses.ts';
+import { type NodeResponse, queryNodes, queryOtherMembers } from '../node-responses.ts';
 import { formatTable } from '../output/table.ts';
 import { printable } from '../../lib/printable.ts';
 
@@ -32,7 +32,11 @@ export function addMembers(program: Command, context: CliContext): void {
 }
 
 function addMemberList(command: Command, context: CliContext): void {
-  command.summary('list the members of the cluster');
+  command
+    .summary('list the members of the cluster')
+    .description(
+      'List the members of the cluster. STATUS shows whether this client can reach each one.',
+    );
   addClientOptions(command, { namespace: false }).action((flags: ClientFlags) =>
     showMembers(flags, context),
   );
@@ -121,7 +125,12 @@ async function showMembers(flags: ClientFlags, context: CliContext): Promise<voi
       throw new CommandFailed(reason, EXIT.failed);
     }
     const { members } = newest;
-    context.print(flags.json === true ? jsonLine({ members }) : membersTable(members, flags));
+    if (flags.json === true) {
+      context.print(jsonLine({ members }));
+      return;
+    }
+    const others = await queryOtherMembers(client, responses);
+    context.print(membersTable(members, flags, [...responses, ...others]));
   });
 }
 
@@ -141,7 +150,13 @@ function newestFirst(a: StatusResponse__Output, b: StatusResponse__Output): numb
   );
 }
 
-function membersTable(members: readonly Member__Output[], { wide }: ClientFlags): string {
+/** With `responses`, the last column shows which members have responded. */
+function membersTable(
+  members: readonly Member__Output[],
+  { wide }: ClientFlags,
+  responses?: readonly NodeResponse[],
+): string {
+  const reached = responses?.map(({ status }) => status?.node_id);
   return formatTable(
     [
       'node',
@@ -150,6 +165,7 @@ function membersTable(members: readonly Member__Output[], { wide }: ClientFlags)
       'votes',
       'incarnation',
       ...(wide ? ['http address'] : []),
+      ...(reached ? ['status'] : []),
     ],
     members.map((member) => [
       member.node_id,
@@ -158,6 +174,7 @@ function membersTable(members: readonly Member__Output[], { wide }: ClientFlags)
       `${member.learner ? 'no' : 'yes'}${member.replica ? ' (replica)' : ''}`,
       member.incarnation === '' ? 'not joined yet' : member.incarnation,
       ...(wide ? [member.http_address] : []),
+      ...(reached ? [reached.includes(member.node_id) ? 'reachable' : 'unreachable'] : []),
     ]),
   );
 }

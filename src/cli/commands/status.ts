@@ -23,7 +23,7 @@ import { jsonLine } from '../output/json-output.ts';
 import { mirrorProblems, type MirrorSummary } from '../output/mirror-report.ts';
 import { warnOfAnonymousAdmins } from '../admin-grants.ts';
 import { bestEffort } from '../best-effort.ts';
-import { queryNodes, type NodeResponse } from '../node-responses.ts';
+import { queryNodes, queryOtherMembers, type NodeResponse } from '../node-responses.ts';
 import { formatBytes, formatTable } from '../output/table.ts';
 import { printable } from '../../lib/printable.ts';
 import { waitUntilWritable } from '../writable.ts';
@@ -44,6 +44,10 @@ export function addStatus(program: Command, context: CliContext): void {
   const command = program
     .command('status')
     .summary('show the status that each node reports')
+    .description(
+      'Show the status that each node reports. With several endpoints, also query the other members ' +
+        '(other_nodes in JSON). With one endpoint, query only that node.',
+    )
     .option(
       '--wait <seconds>',
       'first wait until the cluster accepts writes',
@@ -65,15 +69,22 @@ async function showStatus(flags: StatusFlags, context: CliContext): Promise<void
     // During --wait, nodes that were still starting may have refused connections.
     const retryMs = flags.wait === undefined ? 0 : RETRY_WINDOW_MS;
     const endpoints = endpointsOf(flags, context);
-    const responses = await queryNodes(client, endpoints, flags.timeoutMs, retryMs);
+    const given = await queryNodes(client, endpoints, flags.timeoutMs, retryMs);
+    // A health check names one node, and must not wait for the others.
+    const others = endpoints.length > 1 ? await queryOtherMembers(client, given) : [];
+    const responses = [...given, ...others];
     const nodes = responses.flatMap((response) => response.status ?? []);
     if (nodes.length === 0) {
       throw new CommandFailed(mergeErrors(responses), EXIT.failed);
     }
-    const mirrors = await findMirrorProblems(responses, { ...flags, timeoutMs }, context);
+    const mirrors = await findMirrorProblems(given, { ...flags, timeoutMs }, context);
     context.print(
       flags.json === true
-        ? jsonLine({ nodes: nodes.map(nullWithheldCounts), mirror_problems: mirrors })
+        ? jsonLine({
+            nodes: nodesJson(given),
+            other_nodes: nodesJson(others),
+            mirror_problems: mirrors,
+          })
         : statusTable(responses, flags),
     );
     if (flags.json === true) return;
@@ -165,7 +176,7 @@ function expiryBrakeLine(nodes: readonly StatusResponse[]): string | undefined {
   );
   const more = held.more_services > 0 ? [plural(held.more_services, 'more service')] : [];
   const until = new Date(Number(held.until_ms)).toISOString();
-  const list = `${plural(held.count, 'silent instance')} (${[...services, ...more].join(', ')})`;
+  const list = `${plural(held.count, 'instance')} with missed heartbeats (${[...services, ...more].join(', ')})`;
   return printable(
     `the expiry brake keeps ${list} as unhealthy, and removes those that send no heartbeat by ${until}`,
   );
@@ -176,6 +187,9 @@ function expiryBrakeLine(nodes: readonly StatusResponse[]): string | undefined {
  * the `read:*` permission.
  */
 const isRedacted = ({ withheld }: StatusResponse): boolean => withheld.length > 0;
+
+const nodesJson = (responses: readonly NodeResponse[]): readonly object[] =>
+  responses.flatMap(({ status }) => status ?? []).map(nullWithheldCounts);
 
 /** Withheld counts become null, so that scripts do not mistake them for 0. */
 function nullWithheldCounts(status: StatusResponse): object {

@@ -20,7 +20,7 @@ test('shows which instances the expiry brake holds, and until when', async () =>
   context.environment['ROLLCALL_ENDPOINTS'] = registry.endpoint;
   expect(await runProgram(['status'], context, '1.2.3')).toBe(0);
   expect(context.out.join('\n').split('\n').at(-1)).toBe(
-    'the expiry brake keeps 25 silent instances (payment 20, shop/cart 4, 1 more service) as unhealthy, and removes those that send no heartbeat by 2026-01-02T03:04:05.000Z',
+    'the expiry brake keeps 25 instances with missed heartbeats (payment 20, shop/cart 4, 1 more service) as unhealthy, and removes those that send no heartbeat by 2026-01-02T03:04:05.000Z',
   );
 });
 
