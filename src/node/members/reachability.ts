@@ -45,22 +45,31 @@ export class Reachability implements Component {
   }
 
   /** One sentence for each unreachable member. Empty unless this node leads. */
-  problems(): readonly string[] {
+  problems(hasAutopilot: boolean): readonly string[] {
     const tolerance = this.failureTolerance;
     if (tolerance === undefined) return [];
     const consequence =
       tolerance === 0
         ? 'failure tolerance is 0, so writes stop if another voter fails'
         : `failure tolerance is ${tolerance}, so the cluster survives the loss of ${plural(tolerance, 'more voter')}`;
-    const { members = [] } = this.#node.membership.record ?? {};
+    const { members = [], pendingRejoins = [] } = this.#node.membership.record ?? {};
     const drains = (peer: NodeId): string =>
       members.some(({ nodeId, stopped }) => nodeId === peer && stopped === true)
         ? ''
         : ', but drains can last until their timeout';
+    // Autopilot leaves a member that lost its log to readmission.ts.
+    const learnerRemedy = (peer: NodeId): string =>
+      hasAutopilot && !pendingRejoins.some(({ member }) => member.nodeId === peer)
+        ? `autopilot removes ${peer} after --autopilot-dead-ms if all voters respond`
+        : `restart or remove ${peer}`;
+    const voterRemedy = (peer: NodeId): string =>
+      hasAutopilot
+        ? `restart ${peer}, or start a new node for autopilot to replace it`
+        : `restart, replace or remove ${peer}`;
     return this.#unreachable().map(({ peer, learner }) =>
       learner
-        ? `the learner ${peer} is unreachable: failure tolerance is ${tolerance} as before${drains(peer)}; restart or remove ${peer}`
-        : `${peer} is unreachable: ${consequence}; restart, replace or remove ${peer}`,
+        ? `the learner ${peer} is unreachable: failure tolerance is ${tolerance} as before${drains(peer)}; ${learnerRemedy(peer)}`
+        : `${peer} is unreachable: ${consequence}; ${voterRemedy(peer)}`,
     );
   }
 

@@ -77,7 +77,7 @@ export class Problems {
       this.#incompleteDefinitions(),
       health.stopping ? 'this node is stopping' : undefined,
       ...peers.problems(),
-      ...this.#node.reachability.problems(),
+      ...this.#node.reachability.problems(this.#node.autopilot !== undefined),
       ...(this.#node.autopilot?.problems() ?? []),
       ...certificateProblems(this.#node),
       this.#node.options.backupState?.()?.problem,

@@ -52,3 +52,19 @@ test('a dead learner does not reduce the tolerance, and an announced one is not 
   ]);
   await cluster.stop();
 });
+
+test('with autopilot, the advice is to start a replacement and then to wait', async () => {
+  const cluster = await MemoryCluster.elected({ autopilot: { stableMs: 1000, deadMs: 60_000 } });
+  const leader = cluster.node(cluster.leader() ?? '');
+  const advice = () => leader.status().problems.map((problem) => problem.split('; ')[1]);
+  const [dead = ''] = cluster.followers();
+  await cluster.crash(dead);
+  await cluster.clock.advance(8000);
+  expect(advice()).toEqual([`restart ${dead}, or start a new node for autopilot to replace it`]);
+  await cluster.join('n4');
+  await cluster.clock.advance(8000);
+  expect(advice()).toEqual([
+    `autopilot removes ${dead} after --autopilot-dead-ms if all voters respond`,
+  ]);
+  await cluster.stop();
+});
