@@ -37,11 +37,11 @@ const tlsEvents = (config: NodeConfig, log: Logger): TlsEvents => ({
       host: parseAddress(config.advertisePeer ?? '')?.host ?? config.listenPeer.host,
     }),
   onChanged: (until) => log.info({ event: 'tls_files_changed', valid_until: until }),
-  onExpiring: (until) =>
-    log.warn(
-      { event: 'tls_certificate_ends', valid_until: until },
-      'certificate expires soon: renew --tls-cert',
-    ),
+  onExpiring: (until) => {
+    // Alerts may match the released name or its standard alias.
+    for (const event of ['tls_certificate_ends', 'tls_certificate_expiring'])
+      log.warn({ event, valid_until: until }, 'certificate expires soon: renew --tls-cert');
+  },
   onRejected: (reason) =>
     log.warn(
       { event: 'tls_files_refused', detail: reason },

@@ -92,3 +92,17 @@ test('a reload picks up a renewed certificate without waiting for the next poll'
   });
   expect(tlsFiles.content.keyPair?.cert).not.toBe(before);
 });
+
+test('an expiring certificate is logged under both event names', async () => {
+  using certs = new Certificates();
+  const dayMs = 86_400_000;
+  certs.issue('n1', { fromMs: -100 * dayMs, validMs: dayMs });
+  const paths = Object.entries(files).map(([flag, name]) => [flag, certs.path(name)]);
+  const lines: unknown[] = [];
+  const log = pino({}, { write: (line) => void lines.push(JSON.parse(line)) });
+  await openNodeTls(configOf(Object.fromEntries(paths)), log)?.files.reload();
+  expect(lines).toMatchObject([
+    { event: 'tls_certificate_ends' },
+    { event: 'tls_certificate_expiring' },
+  ]);
+});
