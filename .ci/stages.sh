@@ -42,6 +42,7 @@ step() {
     124) record TIMEOUT $((SECONDS - began)) "$name" ;;
     *) record FAILED $((SECONDS - began)) "$name" ;;
   esac
+  ((status == 0)) || { printf '\n== failed: %s\n' "$name" && tail -n 60 "$log"; } >>"$logs/failures"
   return "$status"
 }
 
@@ -98,6 +99,7 @@ main() {
   trap 'exit 130' INT TERM
   stage=setup
   if stage_setup; then for stage; do "stage_$stage"; done; fi
+  [[ ! -f $logs/failures ]] || cut -c -400 "$logs/failures"
   printf '\n%-12s %-8s %7s  %s\n' STAGE RESULT SECONDS STEP
   printf '%s\n' "${table[@]}" "${skips[@]}"
   ((${#failed[@]} == 0)) || { echo "failed after $SECONDS s: ${failed[*]}"; exit 1; }

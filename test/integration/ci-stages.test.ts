@@ -21,6 +21,11 @@ test('a failed step fails the run, and the later steps still run', () => {
   expect(status).toBe(1);
 });
 
+test('the output of a failed step is repeated after the last step', () => {
+  const { stdout } = run([], "stage_bad() { label=broken step 1 sh -c 'echo cause; false'; }");
+  expect(stdout).toContain('needs root\n\n== failed: broken\ncause\n\nSTAGE');
+});
+
 test('a named stage runs alone, and the table lists what it skipped', () => {
   const { status, stdout } = run(['good']);
   expect(stdout).toMatch(/STEP\ngood +passed +\d+ +probe\nprobe: skipped: needs root\n/);
