@@ -13,14 +13,20 @@ interface NodeStatus {
   readonly status: StatusResponse__Output;
 }
 
-const statusTimeoutMs = 400;
+/** Each call opens a connection, which takes a saturated node several long event loop iterations. */
+const statusTimeoutMs = 3200;
+/** Short, because another fault may have paused a node. It doubles while no leader is found. */
+const firstStatusTimeoutMs = 400;
 const leaderTimeoutMs = 10_000;
 const healthyTimeoutMs = 180_000;
 
-async function queryAll(testbed: Testbed): Promise<readonly NodeStatus[]> {
+async function queryAll(
+  testbed: Testbed,
+  timeoutMs = statusTimeoutMs,
+): Promise<readonly NodeStatus[]> {
   const running = testbed.nodes.filter((node) => node.running);
   const results = await Promise.allSettled(
-    running.map(async (node) => ({ node, status: await node.status(statusTimeoutMs) })),
+    running.map(async (node) => ({ node, status: await node.status(timeoutMs) })),
   );
   return results.flatMap((result) => (result.status === 'fulfilled' ? [result.value] : []));
 }
@@ -43,8 +49,8 @@ function leaderOf(results: readonly NodeStatus[]): NodeStatus | undefined {
 /** Waits up to 10 s. */
 export async function findLeader(testbed: Testbed): Promise<TestbedNode> {
   const deadline = performance.now() + leaderTimeoutMs;
-  for (;;) {
-    const leader = leaderOf(await queryAll(testbed));
+  for (let timeoutMs = firstStatusTimeoutMs; ; timeoutMs *= 2) {
+    const leader = leaderOf(await queryAll(testbed, Math.min(timeoutMs, statusTimeoutMs)));
     if (leader !== undefined) return leader.node;
     if (performance.now() > deadline) throw new Error('no leader within 10 s');
     await delay(30);

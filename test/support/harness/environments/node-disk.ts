@@ -164,12 +164,11 @@ export interface DiskParts {
 
 export function createDisk({ node, volume, page, reasons }: DiskParts): NodeDisk {
   return {
-    cutPower: () => {
-      if (volume === undefined) return Promise.reject(new Error(reasons.power));
-      return losesUnsynced(volume, async () => {
-        await node.kill();
-        await volume.cutPower();
-      });
+    cutPower: async () => {
+      if (volume === undefined) throw new Error(reasons.power);
+      // First, so that no sync of the node can make the unsynced file durable.
+      await node.kill();
+      return losesUnsynced(volume, () => volume.cutPower());
     },
     slow: (delayMs) => {
       if (page === undefined) return Promise.reject(new Error(reasons.slowDisk));
