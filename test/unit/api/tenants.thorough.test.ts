@@ -3,6 +3,7 @@
 // generations and tokens.
 import { setImmediate } from 'node:timers/promises';
 import { expect, test } from 'vitest';
+import { until } from '../../support/poll.ts';
 import { startConsulFixture } from './consul/consul-fixture.ts';
 import { newestLevel } from './grpc/server-fixture.ts';
 import { startHttpFixture } from './http/http-fixture.ts';
@@ -20,6 +21,8 @@ async function runTenant(hasOther: boolean): Promise<Transcript> {
   await using consul = await startConsulFixture({ env: http.env });
   const { node } = http.env;
   await newestLevel(node);
+  // The range is set up to 100 ms after the level. Until then, new services have no address.
+  await until('virtual addresses', () => node.registry.virtualIps.range !== undefined);
   // Created from this host, before access control is enabled.
   const make = async (name: string, allow: string, more: object = {}): Promise<string> => {
     const { json, text } = await http.send('POST', '/v1/tokens', { name, allow, ...more });
@@ -43,6 +46,8 @@ async function runTenant(hasOther: boolean): Promise<Transcript> {
     { requestId: '', actor: '', from: '' },
   );
   const tenant = new Tenant(http, one);
+  // Otherwise the first write could become part of that state in only one of the runs.
+  await until('the initial state of both watches', () => tenant.watched.length === 2);
   const other =
     two === undefined
       ? undefined
