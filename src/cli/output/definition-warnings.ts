@@ -153,10 +153,7 @@ const splitWarnings = (
       return `no healthy instance matches ${subset}, so its ${percent}% goes to the others${await hint()}`;
     }
     // The status never counts a subset with 0% as healthy, so search for its instances instead.
-    if (await matchesNone({ ...selector, services: [name] })) {
-      // An empty subset is normal before a release, unless a mislabelled instance gets traffic.
-      const mislabelled = await hint();
-      return mislabelled && `no instance matches ${subset}${mislabelled}`;
-    }
+    if (await matchesNone({ ...selector, services: [name] }))
+      return `no instance matches ${subset}${await hint()}`;
     return status?.healthy === 0 ? `${subset} has 0%, and no other instance is healthy` : '';
   });

@@ -199,7 +199,7 @@ test('a part that matches nothing gets a warning', async () => {
     ['define web --port 80:81', ''],
     ['define pay --port 80:81', 'v1 is registered under this name, so it keeps its port 8080'],
     ['split web v3=10', 'no healthy instance matches version v3, so its 10% goes to the others'],
-    ['split web v3=0', ''],
+    ['split web v3=0', 'no instance matches version v3'],
     ['split web v1=0 v2=0', 'version v1 has 0%, and no other instance is healthy'],
     ['split web v2=0', ''],
     ['split pai v2=10', 'registered under its name. Did you mean pay?'],
