@@ -83,6 +83,7 @@ test('HTTP, TCP and gRPC checks control the rotation and write to the log only o
   await register('grpc', grpc, { grpc: {} });
   for (const id of ['http', 'tcp', 'grpc']) await until(id, 'HEALTHY');
 
+  await cluster.waitForEqualHashes();
   const ends = await lastIndexes();
   const seen = probers.length;
   await pollUntil(() => probers.length >= seen + 4, {

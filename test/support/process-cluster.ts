@@ -216,12 +216,21 @@ export class ProcessCluster {
     }
     for (const node of nodes) node.start();
     try {
-      await cluster.waitForLeader(options.startWithinMs ?? START_MS);
+      await cluster.#untilReady(options.startWithinMs ?? START_MS);
     } catch (error) {
       await cluster.stop('SIGKILL');
       throw error;
     }
     return cluster;
+  }
+
+  /** A node may lead and serve gRPC before its other listeners are open. */
+  async #untilReady(timeoutMs: number): Promise<void> {
+    const isStarting = ({ running, logFile }: ProcessNode): boolean =>
+      running && !readFileSync(logFile, 'utf8').includes('"event":"ready"');
+    const explain = (): string => this.logTails();
+    await pollUntil(() => !this.nodes.some(isStarting), { what: 'listeners', timeoutMs, explain });
+    await this.waitForLeader(timeoutMs);
   }
 
   get nodes(): readonly ProcessNode[] {

@@ -21,8 +21,6 @@ async function runTenant(hasOther: boolean): Promise<Transcript> {
   await using consul = await startConsulFixture({ env: http.env });
   const { node } = http.env;
   await newestLevel(node);
-  // The range is set up to 100 ms after the level. Until then, new services have no address.
-  await until('virtual addresses', () => node.registry.virtualIps.range !== undefined);
   // Created from this host, before access control is enabled.
   const make = async (name: string, allow: string, more: object = {}): Promise<string> => {
     const { json, text } = await http.send('POST', '/v1/tokens', { name, allow, ...more });

@@ -1,13 +1,11 @@
 // A service that has lost all instances is listed first, as down, for those who may read it.
 import { expect, test } from 'vitest';
-import { until } from '../../support/poll.ts';
 import { newestLevel, startFixture } from '../api/grpc/server-fixture.ts';
 import { runAt } from './live-cli.ts';
 
 test('services, top and instances report a service without instances', async () => {
   await using env = await startFixture();
   await newestLevel(env.node);
-  await until('virtual addresses', () => env.node.registry.virtualIps.range !== undefined);
   const cli = (line: string, token = '') =>
     runAt(env.address, line, { environment: { ROLLCALL_TOKEN: token } });
   for (const name of ['api', 'zoo'])

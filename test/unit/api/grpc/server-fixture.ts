@@ -130,11 +130,15 @@ export async function startFixture(options: FixtureOptions = {}): Promise<Server
 }
 
 /**
- * Waits for the newest command level. Otherwise its effects, such as virtual addresses, could
- * appear in the middle of a test.
+ * Waits for the newest command level. The range of virtual addresses follows it, and would
+ * otherwise appear in the middle of a test.
  */
 export const newestLevel = (node: RegistryNode): Promise<void> =>
-  until('the newest command level', () => node.status().commandLevel === NEWEST_LEVEL);
+  until(
+    'the newest command level',
+    () =>
+      node.status().commandLevel === NEWEST_LEVEL && node.registry.virtualIps.range !== undefined,
+  );
 
 interface NodeSetup {
   readonly name: string;
