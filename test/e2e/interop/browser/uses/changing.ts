@@ -71,7 +71,7 @@ export const changing: readonly UseCase[] = [
       await page.getByText('definition 1 removed').waitFor();
       // This change affects no instance, so the page receives no event for it.
       await env.call('PUT', '/definitions/shop', { ports: [{ port: 81 }] });
-      await page.getByText('definition 1: ports 81').waitFor();
+      await page.getByText('definition 2: ports 81').waitFor();
       await env.call('DELETE', '/definitions/shop');
       return 'shows the split and the active failover, and links a copy to its original';
     },
