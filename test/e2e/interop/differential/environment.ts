@@ -109,6 +109,7 @@ async function accepts(port: number): Promise<boolean> {
 const nginxConfig = (port: number): string => `
 daemon off;
 master_process off;
+user root;
 pid nginx.pid;
 events {}
 http {

@@ -31,7 +31,7 @@ function nginxConfig(port: number, upstream: string): string {
     .replace(/listen \d+/, `listen 127.0.0.1:${port}`);
   const kinds = ['client_body', 'proxy', 'fastcgi', 'uwsgi', 'scgi'];
   const paths = kinds.map((kind) => `${kind}_temp_path ${kind};`).join(' ');
-  return `daemon off; master_process off; pid nginx.pid; events {} http { access_log off; ${paths} ${local} }`;
+  return `daemon off; master_process off; user root; pid nginx.pid; events {} http { access_log off; ${paths} ${local} }`;
 }
 
 /** Registers instances of about 1 KB each, DATA_BYTES in all. */

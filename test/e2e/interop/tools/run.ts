@@ -57,8 +57,9 @@ function chooseTools(only: string | undefined): readonly [string, Tool][] {
   for (const [name, { version, package: debian, test }] of chosen) {
     const missing = whyNoProgram(version[0]);
     if (missing !== undefined) throw new Error(`${missing} (Debian: apt-get install ${debian})`);
-    if (test !== undefined && spawnSync(test[0], test.slice(1)).status !== 0) {
-      throw new Error(`${name}: ${versionOf(version)} is too old`);
+    const result = test && spawnSync(test[0], test.slice(1), { encoding: 'utf8' });
+    if (result !== undefined && result.status !== 0) {
+      throw new Error(`${name}: ${versionOf(version)} rejects the example: ${result.stderr}`);
     }
     print(`${name}: ${versionOf(version)}`);
   }

@@ -1,4 +1,5 @@
 // The tools that use DNS service discovery, configured as in examples/dns, with their expectations.
+import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { run } from '../../../support/harness/environments/command.ts';
 import { repositoryRoot } from '../../../support/repository-root.ts';
@@ -26,9 +27,10 @@ export interface Tool {
   readonly failures: { readonly leaving: number; readonly killed: number; readonly why: string };
 }
 
-/** Builds differ in the user that they expect. */
+/** Builds differ in the user and the directories that they expect. */
 const nginx = (file: string): [string, ...string[]] => {
-  const options = ['-e', 'stderr', '-g', 'daemon off; user root;'];
+  const pidFile = join(tmpdir(), `rollcall-${process.pid}-${file}.pid`);
+  const options = ['-e', 'stderr', '-g', `daemon off; user root; pid ${pidFile};`];
   return ['nginx', ...options, '-c', join(examples, file)];
 };
 
