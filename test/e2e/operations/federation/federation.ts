@@ -86,10 +86,16 @@ export class Federation {
 
   static async run(trial: (federation: Federation) => Promise<string>): Promise<string> {
     await using eastCluster = await ProcessCluster.start({ nodeFlags: [] });
-    await using westCluster = await ProcessCluster.start({ nodeFlags: [] });
+    const targets: string[] = [];
     const link = await Promise.all(
-      westCluster.endpoints.map((target) => startSocketRelay(target, { delayMs: ONE_WAY_MS })),
+      [0, 1, 2].map((at) => startSocketRelay(() => targets[at] ?? '', { delayMs: ONE_WAY_MS })),
     );
+    // A mirror also dials the members' advertised addresses, so those must cross the link too.
+    await using westCluster = await ProcessCluster.start({
+      nodeFlags: [],
+      ownFlags: (id) => [`--advertise-client=${link[Number(id.slice(1)) - 1]?.address}`],
+    });
+    targets.push(...westCluster.endpoints);
     const federation = new Federation(new Site(eastCluster), new Site(westCluster), link);
     try {
       await federation.#prepare();
