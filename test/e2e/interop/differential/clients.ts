@@ -28,6 +28,8 @@ export const curlWithH2c = (url: string): Promise<string> =>
 export const javaWithH2c = (url: string): Promise<string> =>
   postsTwice([JAVA, join(PROGRAMS, 'Post.java'), url]);
 
+const hasFailed = (outcome: string): boolean => outcome.startsWith('failed');
+
 export async function socketIo(environment: Environment): Promise<string> {
   const cwd = environment.directory;
   writeFileSync(join(cwd, 'package.json'), '{}');
@@ -49,7 +51,7 @@ export async function socketIo(environment: Environment): Promise<string> {
   };
   const check = async (options: string, isSpread: boolean): Promise<void> => {
     const seen = await outcomes(options);
-    const isRight = !seen.includes('failed') && new Set(seen).size > 1 === isSpread;
+    const isRight = !seen.some(hasFailed) && new Set(seen).size > 1 === isSpread;
     assert(isRight, `with ${options} the sessions reached ${seen.join(', ')}`);
   };
   const [without] = await Promise.all([
@@ -59,7 +61,7 @@ export async function socketIo(environment: Environment): Promise<string> {
     check('--http --affinity header:X-User', true),
     check('--http --affinity cookie', true),
   ]);
-  const failed = without.filter((outcome) => outcome === 'failed').length;
+  const failed = without.filter(hasFailed).length;
   assert(failed > 0, 'no session failed without affinity, so the test is inconclusive');
   return `all sessions upgraded with each affinity; without it ${failed} of ${SESSIONS} failed`;
 }

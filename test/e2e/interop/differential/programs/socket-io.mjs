@@ -22,10 +22,13 @@ async function connect(url, user) {
     return await new Promise((resolve, reject) => {
       const { engine } = socket.io;
       engine.on('upgrade', () => socket.emit('port', resolve));
-      engine.on('upgradeError', reject).on('close', reject);
+      engine.on('upgradeError', reject);
+      engine.on('close', (reason, cause) => {
+        reject(new Error(`${reason} ${cause?.message} ${cause?.description}`));
+      });
     });
-  } catch {
-    return 'failed';
+  } catch (error) {
+    return `failed: ${error}`;
   } finally {
     socket.close();
   }
