@@ -159,6 +159,9 @@ export function serverCommand(
   return [...program, '--node-id', id, '--data-dir', dataDir, ...listeners];
 }
 
+const isStarting = ({ running, logFile }: ProcessNode): boolean =>
+  running && !readFileSync(logFile, 'utf8').includes('"event":"ready"');
+
 export class ProcessCluster {
   readonly directory: string;
   readonly #nodes: ProcessNode[];
@@ -226,8 +229,6 @@ export class ProcessCluster {
 
   /** A node may lead and serve gRPC before its other listeners are open. */
   async #untilReady(timeoutMs: number): Promise<void> {
-    const isStarting = ({ running, logFile }: ProcessNode): boolean =>
-      running && !readFileSync(logFile, 'utf8').includes('"event":"ready"');
     const explain = (): string => this.logTails();
     await pollUntil(() => !this.nodes.some(isStarting), { what: 'listeners', timeoutMs, explain });
     await this.waitForLeader(timeoutMs);

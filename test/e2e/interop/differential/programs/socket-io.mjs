@@ -28,7 +28,7 @@ async function connect(url, user) {
       });
     });
   } catch (error) {
-    return `failed: ${error}`;
+    return `failed: ${String(error)}`;
   } finally {
     socket.close();
   }
