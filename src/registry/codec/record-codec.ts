@@ -203,7 +203,11 @@ export function loadInstance(
   };
   // With routing fields, the status cannot be derived: a copy has the status of its original, and a
   // traffic split can report a healthy instance as starting.
-  if (hasRouting(record)) record.status = readRouting(record).status ?? record.status;
+  try {
+    if (hasRouting(record)) record.status = readRouting(record).status ?? record.status;
+  } catch {
+    throw new InvariantError('the routing fields of an instance are malformed');
+  }
   return record;
 }
 
