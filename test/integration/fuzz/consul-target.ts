@@ -70,10 +70,11 @@ function register(body: RawValue): void {
     [Service.ID, Service.Service, Service.Address, Service.Tags, Service.Weights],
     [id, name, definition.address, tags, weights],
   );
-  deepStrictEqual(
-    Checks.slice(1).map(({ CheckID }) => CheckID),
-    definition.checks.map((check) => check.id).toSorted(),
-  );
+  const listed = Checks.slice(1).map(({ CheckID }) => CheckID);
+  deepStrictEqual(listed.toSorted(), definition.checks.map((check) => check.id).toSorted());
+  // Consul's order ignores case.
+  const folded = listed.map((one) => one.toLowerCase());
+  deepStrictEqual(folded, folded.toSorted());
 }
 
 const READERS = [
