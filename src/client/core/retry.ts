@@ -8,6 +8,11 @@ import { mergeErrors } from './merge-errors.ts';
 const ATTEMPT_TIMEOUT_MS = 3000;
 /** A call fails after this time, instead of its timeout, if no endpoint has been reachable. */
 const UNREACHABLE_MS = 2000;
+/**
+ * No round starts this close to the deadline, or in the last fifth of a shorter timeout. It would
+ * probably time out, which turns a definite failure into an unknown outcome.
+ */
+const MIN_ROUND_MS = 100;
 const FIRST_DELAY_MS = 25;
 const MAX_DELAY_MS = 1000;
 
@@ -79,6 +84,7 @@ export async function withFailover<T>(
 ): Promise<T> {
   const { route, runtime, signal, attemptMs = ATTEMPT_TIMEOUT_MS, isIdempotent = true } = options;
   const startedAt = runtime.now();
+  const lastRoundMs = options.timeoutMs - Math.min(MIN_ROUND_MS, options.timeoutMs / 5);
   const failures = new Map<string, ClientError>();
   let reachedAt: number | undefined;
   let maybeApplied = false;
@@ -107,7 +113,9 @@ export async function withFailover<T>(
       // The last attempt may time out only because little time was left, so keep the node's earlier
       // error instead.
       const before = failures.get(endpoint);
-      const keepsEarlier = error.status === 'DEADLINE_EXCEEDED' && before?.unreachable === false;
+      const wasShortened = remainingMs < Math.min(attemptMs, options.timeoutMs / 2);
+      const keepsEarlier =
+        error.status === 'DEADLINE_EXCEEDED' && before && (wasShortened || !before.unreachable);
       if (!keepsEarlier) failures.set(endpoint, error);
       maybeApplied ||= error.fate === 'unknown';
       if (!error.unreachable) reachedAt = runtime.now();
@@ -121,15 +129,15 @@ export async function withFailover<T>(
             error.retryAfterMs ?? 0,
           )
         : 0;
-      const elapsedMs = runtime.now() - startedAt;
       const allUnreachable = reachedAt === undefined && route().every((one) => failures.has(one));
-      const budgetMs = allUnreachable
-        ? Math.min(UNREACHABLE_MS, options.timeoutMs)
-        : options.timeoutMs;
-      if (signal?.aborted === true || elapsedMs + pauseMs >= budgetMs) {
+      const limitMs = roundOver ? lastRoundMs : options.timeoutMs;
+      const retryUntil = startedAt + (allUnreachable ? Math.min(UNREACHABLE_MS, limitMs) : limitMs);
+      const canRetry = signal?.aborted !== true && runtime.now() + pauseMs < retryUntil;
+      if (canRetry && pauseMs > 0) await runtime.sleep(pauseMs, signal);
+      // The timer may have fired late.
+      if (!canRetry || runtime.now() >= startedAt + limitMs) {
         throw combinedError(failures, error, maybeApplied);
       }
-      if (pauseMs > 0) await runtime.sleep(pauseMs, signal);
     }
   }
 }

@@ -172,6 +172,33 @@ describe('a call that fails', () => {
   });
 });
 
+describe.each([
+  ['an unreachable node', failure('retry', { unreachable: true })],
+  ['a node that rejects the call', failure('retry')],
+])('near the deadline, the error of %s', (_, rejection) => {
+  const timeout = new ClientError('timeout', { fate: 'unknown', status: 'DEADLINE_EXCEEDED' });
+
+  /** The node needs `latencyMs` to fail an attempt. */
+  function call(timeoutMs: number, latencyMs: number): Promise<unknown> {
+    const runtime = new FakeRuntime();
+    const options = { route: () => ['a:1'], timeoutMs, runtime, signal: undefined };
+    return withFailover(options, async (_, limitMs) => {
+      await runtime.sleep(Math.min(latencyMs, limitMs));
+      throw limitMs < latencyMs ? timeout : rejection;
+    }).catch((error: unknown) => error);
+  }
+
+  test('does not become an unknown outcome', async () => {
+    for (let timeoutMs = 100; timeoutMs <= 2000; timeoutMs += 5) {
+      expect(await call(timeoutMs, 20)).toMatchObject({ message: 'retry failure', fate: 'retry' });
+    }
+  });
+
+  test('is not replaced by the timeout of a shortened attempt', async () => {
+    expect(await call(1000, 600)).toMatchObject({ message: 'retry failure', fate: 'unknown' });
+  });
+});
+
 describe('the backoff between rounds', () => {
   test('doubles up to a second, with full jitter', () => {
     const longest = Array.from({ length: 12 }, (_, round) => backoffMs(round, () => 1));
