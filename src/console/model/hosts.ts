@@ -2,16 +2,29 @@
 // longer than a frame. Copies are left out: a copy is the same process as its original.
 import { displayStatus } from './display-status.ts';
 import { type Entry, type Group, zeroCounts } from './group.ts';
-import { sortByText } from './natural-order.ts';
+import { naturalKey, sortByText } from './natural-order.ts';
 
 /** The scopes that list an instance: '' for all namespaces, and its own namespace. */
 const scopesOf = ({ instance }: Entry): readonly string[] =>
   instance.copy_of ? [] : ['', instance.namespace];
 
+/** The position of the first host that does not sort before `name`. */
+function lowerBound(sorted: readonly Group[], name: string): number {
+  const key = naturalKey(name);
+  let [low, high] = [0, sorted.length];
+  while (low < high) {
+    const middle = (low + high) >>> 1;
+    if (naturalKey(sorted[middle]?.name ?? '') < key) low = middle + 1;
+    else high = middle;
+  }
+  return low;
+}
+
 export class HostIndex {
   /** By scope, then by lower-case address. */
   readonly #hosts = new Map<string, Map<string, Group>>();
-  readonly #sorted = new Map<string, readonly Group[]>();
+  /** By scope. A list is sorted when it is first read, and then kept in order. */
+  readonly #sorted = new Map<string, Group[]>();
   readonly #onChange: (host: Group) => void;
 
   constructor(onChange: (host: Group) => void) {
@@ -20,11 +33,11 @@ export class HostIndex {
 
   /** The hosts with an instance in the namespace ('' for all), sorted by address. */
   list(namespace: string): readonly Group[] {
-    const sorted =
-      this.#sorted.get(namespace) ??
-      sortByText(this.#hosts.get(namespace)?.values() ?? [], ({ name }) => name);
+    const sorted = this.#sorted.get(namespace) ?? [
+      ...sortByText(this.#hosts.get(namespace)?.values() ?? [], ({ name }) => name),
+    ];
     this.#sorted.set(namespace, sorted);
-    return sorted;
+    return [...sorted];
   }
 
   /** One host, with its instances in all namespaces. */
@@ -41,7 +54,8 @@ export class HostIndex {
       if (host === undefined) {
         host = { key: name, name, entries: new Map(), counts: zeroCounts(), changedAtMs: 0 };
         hosts.set(name, host);
-        this.#sorted.delete(scope);
+        const sorted = this.#sorted.get(scope);
+        sorted?.splice(lowerBound(sorted, name), 0, host);
       }
       host.entries.set(entry.key, entry);
       host.changedAtMs = entry.changedAtMs;
@@ -59,7 +73,8 @@ export class HostIndex {
       this.#count(host, entry, -1);
       if (host.entries.size > 0) continue;
       hosts.delete(host.name);
-      this.#sorted.delete(scope);
+      const sorted = this.#sorted.get(scope);
+      sorted?.splice(lowerBound(sorted, host.name), 1);
       if (hosts.size === 0) this.#hosts.delete(scope);
     }
   }

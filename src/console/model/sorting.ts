@@ -31,15 +31,18 @@ export function sortRows<Row>(
 ): readonly Row[] {
   const { column, isReversed } = parseOrder(sort, columns);
   const sign = isReversed ? -1 : 1;
-  return rows
-    .map((row) => {
-      const value = columns[column]?.(row) ?? '';
-      return { row, key: typeof value === 'string' ? naturalKey(value) : value };
-    })
-    .toSorted(
-      (a, b) => Number(a.key === '') - Number(b.key === '') || sign * compareKeys(a.key, b.key),
-    )
-    .map(({ row }) => row);
+  // Most columns have few distinct values, so only those are sorted.
+  const byKey = new Map<string | number, Row[]>();
+  for (const row of rows) {
+    const value = columns[column]?.(row) ?? '';
+    const key = typeof value === 'string' ? naturalKey(value) : value;
+    const equal = byKey.get(key);
+    if (equal === undefined) byKey.set(key, [row]);
+    else equal.push(row);
+  }
+  return [...byKey.keys()]
+    .toSorted((a, b) => Number(a === '') - Number(b === '') || sign * compareKeys(a, b))
+    .flatMap((key) => byKey.get(key) ?? []);
 }
 
 const STATUS_RANKS: Readonly<Record<DisplayStatus, number>> = {

@@ -101,6 +101,20 @@ test('a host has the instances of all services, without copies, and does not cou
   expect(catalogue.namespaces()).toEqual(['default', 'lab']);
 });
 
+test('the list of hosts stays in natural order as hosts come and go', () => {
+  const catalogue = catalogueOf([]);
+  const numbers = new Map<string, number>();
+  for (let step = 1; step <= 200; step++) {
+    const [id, number] = [`i${step % 17}`, (step * step) % 23];
+    numbers.set(id, number);
+    const instance = instanceOf(id, { host: `web-${number}`, revision: String(step) });
+    catalogue.apply(messageOf([put(instance)]), 0);
+    expect(catalogue.hosts.list('').map(({ name }) => name)).toEqual(
+      [...new Set(numbers.values())].toSorted((a, b) => a - b).map((one) => `web-${one}`),
+    );
+  }
+});
+
 test('hosts follow changes of status, address and service, and disappear with their instances', () => {
   const catalogue = catalogueOf([instanceOf('a', { host: 'x' }), instanceOf('b', { host: 'y' })]);
   const shown = (): readonly string[] =>
