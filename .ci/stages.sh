@@ -1,5 +1,5 @@
 # shellcheck shell=bash
-# The stage runner of .ci/run and .ci/extended. A script sets STAGES and LIMIT_MINUTES, defines a
+# The stage runner of the scripts beside it. A script sets STAGES and LIMIT_MINUTES, defines a
 # function stage_NAME for each stage, and calls `main "$@"`.
 
 export PATH=$PATH:/usr/sbin:/sbin
@@ -64,12 +64,12 @@ apt_install() {
 # python_venv: installs Python with its venv module, which Debian packages separately.
 python_venv() { python3 -c 'import ensurepip, venv' 2>/dev/null || apt_install python3-venv; }
 
-# conda PROGRAM VERSION: installs the program from conda-forge, and puts it on the PATH.
+# conda PROGRAM VERSION [PACKAGE]: installs the program from conda-forge, and puts it on the PATH.
 conda() {
   local prefix=$PWD/.tmp/$1-$2
   PATH=$prefix/bin:$PATH
   [[ -x $prefix/bin/$1 ]] || label="install $1 $2" step 5 \
-    micromamba create --quiet --yes --prefix "$prefix" --channel conda-forge "$1=$2"
+    micromamba create --quiet --yes --prefix "$prefix" --channel conda-forge "${3:-$1}=$2"
 }
 
 # has_docker STEP: if the host lacks this capability, records the step as skipped.

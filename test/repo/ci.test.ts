@@ -26,7 +26,7 @@ test('every scenario file is a suite', () => {
   expect(new Set(named)).toEqual(new Set(files.filter((file) => file.endsWith('.e2e.ts'))));
 });
 
-test.each(SCRIPTS)('%s runs every stage that it defines', (script) => {
+test.each([...SCRIPTS, '.ci/benchmarks'])('%s runs every stage that it defines', (script) => {
   expect(stagesOf(script)).toEqual(namesIn(script, /^stage_(\w+)\(\)/gm));
 });
 
