@@ -34,6 +34,7 @@ const EXPECTED_WARNINGS = [
 const shared = {
   testTimeout: HANGS_MS,
   hookTimeout: HANGS_MS,
+  expect: { poll: { timeout: 60_000 } },
   setupFiles: ['test/support/setup.ts'],
   // Tests cause these SDK warnings on purpose. Listeners of 'warning' still receive them.
   execArgv: EXPECTED_WARNINGS.map((code) => `--disable-warning=ROLLCALL_${code}`),

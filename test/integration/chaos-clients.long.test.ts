@@ -24,7 +24,7 @@ beforeAll(async () => {
   writeFileSync(join(directory, runFile), JSON.stringify(run));
   events = [...(await allOf('reading')), ...(await allOf('writing'))];
   witnessesOf = witnesses();
-}, 120_000);
+});
 
 async function allOf(name: string): Promise<readonly ClientEvent[]> {
   const found: ClientEvent[] = [];

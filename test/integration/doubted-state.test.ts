@@ -77,7 +77,7 @@ test('the only copy of a corrupt state is kept and reported, and a backup replac
     explain,
   });
   expect(existsSync(join(`${node.dataDir}.kept`, 'state.doubted'))).toBe(true);
-}, 300_000);
+});
 
 function runbookNodeOf({ id, clientAddress, peerAddress, dataDir }: ProcessNode): RunbookNode {
   return { documented: id, id, clientAddress, peerAddress, dataDir };

@@ -45,7 +45,6 @@ async function appendEntries({ dataDir }: ProcessNode, isCommitted: boolean): Pr
 
 test.for([false, true])(
   'a failing entry is named, found and dropped (committed: %s)',
-  { timeout: 300_000 },
   async (isCommitted) => {
     await using cluster = await ProcessCluster.start({ nodes: 1 });
     const node = defined(cluster.nodes[0], 'a node');

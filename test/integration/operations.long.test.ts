@@ -88,7 +88,7 @@ describe('the documented runbooks', () => {
       expect(table).toMatch(new RegExp(`^${node.id} +127`, 'm'));
       expect(await listedBy(node)).toContain(`while-${node.id}-is-away`);
     }
-  }, 120_000);
+  });
 
   test('state: a node whose state was moved away rebuilds the same state (G12)', async () => {
     await register('one');

@@ -57,4 +57,4 @@ test('probes need no certificate, serve nothing else, and tell a learner from a 
   } finally {
     await cluster.stop();
   }
-}, 120_000);
+});

@@ -64,9 +64,7 @@ async function runTenant(hasOther: boolean): Promise<Transcript> {
   return { calls, watched: tenant.watched };
 }
 
-test('a tenant gets the same responses whether or not another tenant exists', {
-  timeout: 120_000,
-}, async () => {
+test('a tenant gets the same responses whether or not another tenant exists', async () => {
   const alone = await runTenant(false);
   const together = await runTenant(true);
   for (const [position, { what, result }] of alone.calls.entries()) {

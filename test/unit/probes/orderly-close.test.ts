@@ -115,7 +115,7 @@ test('a connection that the service never closes is closed after the timeout', a
   await probe(port, { kind: 'tcp', port: 0 }, 300);
   const socket = await accepted;
   // Only a write reveals that a half-closed peer is gone.
-  await expect.poll(() => socket.write('x') && socket.writable, { timeout: 60_000 }).toBe(false);
+  await expect.poll(() => socket.write('x') && socket.writable).toBe(false);
   expect(await closed).toMatch(/EPIPE|ECONNRESET/);
 });
 

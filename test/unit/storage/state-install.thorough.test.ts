@@ -103,7 +103,7 @@ beforeAll(async () => {
   recorder.phase = 'installed';
   await recorder.keep('installed');
   await store.close();
-}, 60_000);
+});
 
 describe('a crash at any step', () => {
   test('is recorded for many steps, each also as a power failure', () => {
@@ -118,7 +118,7 @@ describe('a crash at any step', () => {
       if (phase === 'installing' || phase === 'installed') continue;
       expect(await openedAs(await copied(directory), oldPoint), label).toBe('old');
     }
-  }, 120_000);
+  });
 
   test('leaves the new state once the log is compacted to the snapshot', async () => {
     for (const { directory, phase, label } of recorder.copies) {
@@ -127,7 +127,7 @@ describe('a crash at any step', () => {
       if (phase === 'sealing') expect(['old', 'new'], label).toContain(name);
       else expect(name, `${phase}: ${label}`).toBe(phase === 'staging' ? 'old' : 'new');
     }
-  }, 120_000);
+  });
 
   test('leaves a usable store', async () => {
     for (const { directory, phase } of recorder.copies.filter((_, at) => at % 5 === 0)) {
@@ -141,7 +141,7 @@ describe('a crash at any step', () => {
       await view.close();
       await store.close();
     }
-  }, 120_000);
+  });
 });
 
 describe('crash leftovers', () => {

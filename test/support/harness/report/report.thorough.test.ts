@@ -76,7 +76,7 @@ describe('the report', () => {
       expect(page).toContain(`<section id="${id}"`);
     }
     expect(page).toMatch(/<div id="moment" style="[^"]+">\d\d:\d\d\n\d+ acknowledged/);
-  }, 90_000);
+  });
 });
 
 const listener = `<script>addEventListener('error', (event) => {

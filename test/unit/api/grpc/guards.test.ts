@@ -12,9 +12,7 @@ import { pollUntil } from '../../../support/poll.ts';
 import { call, instance, startFixture } from './server-fixture.ts';
 
 describe('rapid resets', () => {
-  test('of 1500 calls do not affect a watch on the same connection', {
-    timeout: 30_000,
-  }, async () => {
+  test('of 1500 calls do not affect a watch on the same connection', async () => {
     await using fixture = await startFixture();
     const client = fixture.registry();
     const watch = client.watch();

@@ -52,9 +52,7 @@ function rawWatch(address: string) {
 }
 
 describe('a watch whose client does not read', () => {
-  test('receives the latest state once instead of every missed change', {
-    timeout: 30_000,
-  }, async () => {
+  test('receives the latest state once instead of every missed change', async () => {
     await using fixture = await startFixture();
     const client = fixture.registry();
     using watch = rawWatch(fixture.address);

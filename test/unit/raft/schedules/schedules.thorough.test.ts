@@ -4,15 +4,10 @@ import { expect, test } from 'vitest';
 import { defaults, runCampaign } from './campaign.ts';
 import { printBranchCounts, rarelyTaken } from './branch-counts.ts';
 
-/** Allows for a loaded machine; an idle one needs a tenth of this. */
-const TIMEOUT_MS = 120_000;
-
 /** TEST_SEED selects other schedules. The default keeps runs reproducible. */
 const seed = Number(process.env['TEST_SEED'] ?? defaults.seed);
 
-test(`G1 and G2: no random schedule of ${defaults.count} breaks safety or hinders recovery, and every branch of Figure 2 is taken`, {
-  timeout: TIMEOUT_MS,
-}, () => {
+test(`G1 and G2: no random schedule of ${defaults.count} breaks safety or hinders recovery, and every branch of Figure 2 is taken`, () => {
   const campaign = runCampaign({ ...defaults, seed });
   const { failure, schedules, steps, slowestRecoveryTicks } = campaign;
   expect(failure && `${failure.message}\nreplay: ${failure.replay}`).toBeUndefined();

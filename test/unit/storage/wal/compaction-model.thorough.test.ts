@@ -15,7 +15,7 @@ const groups = (max: number): fc.Arbitrary<readonly (readonly BatchPlan[])[]> =>
     maxLength: max,
   });
 
-describe('any history with compaction', { timeout: 60_000 }, () => {
+describe('any history with compaction', () => {
   test('the log equals the acknowledged batches, on reads and after any restart (G1)', async () => {
     const options = { segmentBytes: 4096, maxFrameBytes: 1_500 };
     const counts = { freed: 0, reused: 0, restarts: 0, compactions: 0, multiple: 0 };

@@ -45,7 +45,7 @@ describe('G13', () => {
     }
     expect(rejected).toBe(2 * segmentBytes * 8);
     await expectLog(await openOn(disk, { segmentBytes }), model);
-  }, 60_000);
+  });
 
   test('an unreadable first sector means a corrupt log, not an empty one', async () => {
     const disk = await logWith(new LogModel(), plans, { segmentBytes });

@@ -46,7 +46,7 @@ const crashes: readonly Omit<CrashPlan, 'after'>[] = [
 ];
 
 describe('G1', () => {
-  test.for(histories)('%s: crash at each operation', { timeout: 120_000 }, async ([, groups]) => {
+  test.for(histories)('%s: crash at each operation', async ([, groups]) => {
     const baseline = await runProcess(new MemoryDisk(), new LogModel(), groups, {
       ...options,
       random: seededRandom(1),

@@ -256,9 +256,7 @@ describe('G13: old data in a recycled segment', () => {
     await expectLog(await openOn(disk, options), model);
   });
 
-  test('any single flipped bit in a compacted log is rejected', {
-    timeout: 60_000,
-  }, async () => {
+  test('any single flipped bit in a compacted log is rejected', async () => {
     const { disk, model } = await recycled();
     for (const path of disk.paths()) {
       const bytes = disk.bytesOf(path);
