@@ -143,7 +143,7 @@ export class ProcessNode implements NodeAddresses {
     });
   }
 
-  status(timeoutMs = 1000): Promise<StatusResponse__Output> {
+  status(timeoutMs = 5000): Promise<StatusResponse__Output> {
     return fetchStatus(this.clientAddress, timeoutMs);
   }
 }
