@@ -182,7 +182,7 @@ describe.each([
   function call(timeoutMs: number, latencyMs: number): Promise<unknown> {
     const runtime = new FakeRuntime();
     const options = { route: () => ['a:1'], timeoutMs, runtime, signal: undefined };
-    return withFailover(options, async (_, limitMs) => {
+    return withFailover(options, async (_endpoint, limitMs) => {
       await runtime.sleep(Math.min(latencyMs, limitMs));
       throw limitMs < latencyMs ? timeout : rejection;
     }).catch((error: unknown) => error);
