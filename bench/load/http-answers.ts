@@ -35,7 +35,7 @@ async function listenApi(): Promise<number> {
   // A stub node with only what heartbeats and server startup need.
   const node = {
     heartbeat: () => Promise.resolve(heartbeatResult),
-    registry: { grants: { closed: false } },
+    registry: { grants: { closed: false, all: () => [] } },
     status: () => ({ clusterId: '', nodeId: '' }),
     metrics: () => ({}),
   } as unknown as RegistryNode;

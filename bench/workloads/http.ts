@@ -1,7 +1,6 @@
 // The leader's HTTP API: registrations, lists, heartbeats compared with bare node:http, and
 // delivery of changes to 1000 server-sent event watchers.
 import { fork } from 'node:child_process';
-import { once } from 'node:events';
 import { performance } from 'node:perf_hooks';
 import { setTimeout as delay } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
@@ -30,7 +29,9 @@ async function responseCosts(load: Omit<Load, 'pid' | 'address'>): Promise<reado
   try {
     const loads = await Promise.all(
       children.map(async (child): Promise<Load> => {
-        const [port] = (await once(child, 'message')) as [number];
+        const port = await new Promise<number>((resolve, reject) => {
+          child.once('message', resolve).once('exit', () => reject(new Error(`${program} exited`)));
+        });
         const pid = defined(child.pid, 'a process');
         return { ...load, seconds: load.seconds / repetitions, pid, address: `127.0.0.1:${port}` };
       }),
