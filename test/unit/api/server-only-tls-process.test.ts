@@ -98,8 +98,10 @@ test('afterwards, a token replaces the certificate, except on the peer port', as
   expect(await runCommands(commands, [node.clientAddress], { environment })).toContain(
     '"service_name":"s"',
   );
-  const peer = await exchange(Number(node.peerAddress.split(':')[1]));
-  expect(peer.text).toContain('certificate required');
+  // Without a request, because a write to the closed connection can discard the alert.
+  const port = Number(node.peerAddress.split(':')[1]);
+  const peer = connect({ host: '127.0.0.1', port, ca: ours.files().content.ca }).resume();
+  await expect(once(peer, 'close')).rejects.toThrow('certificate required');
   // The connection limit recognizes the grant behind TLS, so it ends this loop.
   const sockets = [];
   const request = `GET /v1/services HTTP/1.1\r\nhost: 127.0.0.1\r\nauthorization: ${token}\r\n\r\n`;
@@ -125,6 +127,6 @@ test('an invalid certificate is rejected, not treated as absent', async () => {
     new TlsFiles({ ca: file(ours.path('ca.crt')), keyPair }),
     ours.files('elsewhere'),
   ]) {
-    expect(await getHttps(files, http, '/')).toMatch(/socket hang up|ECONNRESET/);
+    expect(await getHttps(files, http, '/')).toMatch(/socket hang up|ECONNRESET|EPIPE/);
   }
 });

@@ -1,5 +1,6 @@
 // Errors and remaining functionality without a quorum, with three real nodes on an in-memory
 // network.
+import { monitorEventLoopDelay } from 'node:perf_hooks';
 import { status } from '@grpc/grpc-js';
 import { beforeAll, describe, expect, test } from 'vitest';
 import { rpc } from '../../../support/grpc-client.ts';
@@ -66,7 +67,15 @@ describe('without a quorum', () => {
 
   test('a call with a shorter deadline fails in time, with a reason', async () => {
     for (const name of ['Register', 'ListInstances'] as const) {
-      const error = await failure(calls[name](Date.now() + 500));
+      let error: Awaited<ReturnType<typeof failure>> | undefined;
+      // The node responds 100 ms before the deadline, unless the host pauses this process.
+      await until('a call without a pause', async () => {
+        const delays = monitorEventLoopDelay();
+        delays.enable();
+        error = await failure(calls[name](Date.now() + 500));
+        delays.disable();
+        return error.code !== status.DEADLINE_EXCEEDED || delays.max / 1e6 < 50;
+      });
       expect(error).toMatchObject({ code: status.UNAVAILABLE, reason: 'no_quorum' });
     }
   });
