@@ -3,6 +3,7 @@
 import type { Server, Socket } from 'node:net';
 import type { TLSSocket } from 'node:tls';
 import { ExpiryWatch } from './expiry.ts';
+import { HandshakeQueue } from './handshake-queue.ts';
 import { rejectionReason, verificationError } from './rejection.ts';
 import type { TlsFiles } from './tls-files.ts';
 
@@ -64,11 +65,12 @@ export function createAcceptor(server: Server, rules: AcceptorRules): TlsAccepto
   server.removeAllListeners('connection');
   const open = new Set<Socket>();
   const idle = new Set<Socket>();
-  const startHandshake = onePerIteration((socket) => {
+  const handshakes = new HandshakeQueue((socket) => {
     for (const listener of tlsHandlers) listener.call(server, socket);
   });
   server.on('connection', (socket: Socket) => {
     const destroy = (): void => void socket.destroy();
+    handshakes.onAccepted();
     addresses.set(socket, addressOf(socket));
     open.add(socket);
     idle.add(socket);
@@ -79,7 +81,7 @@ export function createAcceptor(server: Server, rules: AcceptorRules): TlsAccepto
     socket.setTimeout(rules.timeoutMs, destroy);
     socket.once('error', destroy);
     socket.once('readable', () => {
-      const first: unknown = socket.read(1);
+      const first: unknown = socket.read();
       socket.off('error', destroy);
       socket.off('timeout', destroy);
       socket.setTimeout(0);
@@ -88,30 +90,12 @@ export function createAcceptor(server: Server, rules: AcceptorRules): TlsAccepto
         destroy();
         return;
       }
+      if (first[0] === HANDSHAKE_RECORD) return handshakes.add(socket, first);
       socket.unshift(first);
-      if (first[0] !== HANDSHAKE_RECORD) rules.onPlaintext(socket);
-      else startHandshake(socket);
+      rules.onPlaintext(socket);
     });
   });
   return { closeIdle: () => destroyAll(idle), closeAll: () => destroyAll(open) };
-}
-
-/**
- * A handshake takes milliseconds, and those of a fleet can arrive together. Starting one in each
- * event loop iteration lets replication and heartbeats go between them.
- */
-function onePerIteration(start: OnConnection): OnConnection {
-  const waiting: Socket[] = [];
-  const next = (): void => {
-    const socket = waiting.shift();
-    if (waiting.length > 0) setImmediate(next);
-    if (socket?.destroyed === false) start(socket);
-  };
-  return (socket) => {
-    // An error destroys the socket, and must not be thrown while it waits.
-    socket.on('error', () => undefined);
-    if (waiting.push(socket) === 1) setImmediate(next);
-  };
 }
 
 /**
