@@ -1,7 +1,7 @@
 // Test fixture: a real node with in-memory stores, a real gRPC listener and ordinary gRPC clients.
 // None of our own code is mocked.
 import { type ClientOptions, credentials, loadPackageDefinition } from '@grpc/grpc-js';
-import type { Client, ServiceError, ServiceClientConstructor } from '@grpc/grpc-js';
+import type { Client, ServiceError, ServiceClientConstructor, status } from '@grpc/grpc-js';
 import { pino } from 'pino';
 import type { Secrets } from '../../../../src/api/handlers/caller.ts';
 import type { RequestMetrics } from '../../../../src/api/handlers/request-metrics.ts';
@@ -211,7 +211,7 @@ export const call = <T>(start: (callback: Callback<T>) => unknown): Promise<T> =
   unary((_options, callback) => start(callback), Number.POSITIVE_INFINITY);
 
 export interface Failure {
-  readonly code: number;
+  readonly code: status;
   readonly message: string;
   readonly reason: string | undefined;
   readonly field: string | undefined;
