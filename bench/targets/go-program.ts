@@ -44,7 +44,8 @@ export function buildGo({ name, module, version, main, generator }: GoProgram): 
     go('build', '-mod=mod', '-p', '1', '-o', 'program', '.');
     renameSync(join(directory, 'program'), built);
   } catch (error) {
-    throw new Error(`${name} needs go in the PATH, and its modules`, { cause: error });
+    const reason = error instanceof Error ? error.message.trim() : String(error);
+    throw new Error(`cannot build ${name} with the go in the PATH: ${reason}`, { cause: error });
   } finally {
     rmSync(directory, { recursive: true, force: true });
   }
