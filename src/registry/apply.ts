@@ -30,7 +30,7 @@ export interface StateMachine {
 
 export function raiseLevel(state: RegistryState, level: number): void {
   if (level <= state.level) return;
-  if (state.level < FOLLOW_UP_LEVEL && level >= FOLLOW_UP_LEVEL) queueAll(state.definitions);
+  if (level >= FOLLOW_UP_LEVEL) queueAll(state.definitions);
   state.level = level;
   queueServices(state);
 }

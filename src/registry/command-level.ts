@@ -13,7 +13,7 @@ import { levelOfCheck } from '../model/instance/stored-check.ts';
 /** The level of a new cluster, and of versions that predate levels. */
 export const FIRST_LEVEL = 1;
 /** The highest level that this version supports. */
-export const NEWEST_LEVEL = 18;
+export const NEWEST_LEVEL = 19;
 /** From this level on, commands carry the client's address and changes are journaled. */
 export const JOURNAL_LEVEL = 5;
 
@@ -60,6 +60,9 @@ export const FOLLOW_UP_LEVEL = 16;
 export const CALL_POLICY_LEVEL = 17;
 
 export { STORED_NODES_LEVEL };
+
+/** From this level on, an instance without a port does not reduce the share of its subset. */
+export const PORT_SHARES_LEVEL = 19;
 
 /** From this level on, grants exist and a command carries the grant that requested it. */
 export const GRANTS_LEVEL = 6;

@@ -222,7 +222,7 @@ export function loadDefinedService(
   addService(definitions, loadDefinition(value), () => hashLoadedRecord(tracker, key, value));
 }
 
-/** Called when the state is loaded at FOLLOW_UP_LEVEL or above, and when it reaches that level. */
+/** Called when the state is loaded at FOLLOW_UP_LEVEL or above, or rises to such a level. */
 export function queueAll(definitions: Definitions): void {
   for (const { memberships } of definitions.namespaces.values()) memberships.clear();
   for (const service of definedServices(definitions)) {

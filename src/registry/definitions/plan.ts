@@ -1,6 +1,7 @@
 // Compares a service's records with what its definition requires, and lists the writes. Read-only.
 import { groupBy } from '../../lib/group-by.ts';
 import { recordCost } from '../catalog.ts';
+import { PORT_SHARES_LEVEL } from '../command-level.ts';
 import type { FailoverSources, Source } from './failover-sources.ts';
 import {
   isListedAs,
@@ -27,10 +28,13 @@ interface Plan {
 }
 
 /** Members that divide a percentage of the traffic by their registered weights. */
-interface Group {
-  readonly name: string;
+interface Share {
   readonly percent: number;
   readonly members: readonly Member[];
+}
+
+interface Group extends Share {
+  readonly name: string;
 }
 
 export function planWrites(
@@ -42,10 +46,13 @@ export function planWrites(
   const idle: Member[] = [];
   for (const member of members)
     (isServing(member, shares) ? subsets[member.subset] : idle)?.push(member);
-  const groups = subsets.flatMap((subset, at) => groupsOf(subset, shares[at] ?? 0, sources));
+  const groups = subsets
+    .flatMap((subset, at) => divideByPort(subset, shares[at] ?? 0))
+    .flatMap((share) => groupsOf(share, sources));
+  const isUndivided = shares.length === 1 && groups.every(({ name }) => name === groups[0]?.name);
   const removals = Array.from(obsolete.values(), (member) => ({ member, listing: undefined }));
   const withdrawals = [...removals, ...writesFor(idle, unweightedListing)];
-  if (shares.length === 1 && groups.length <= 1 && !mixesRemoteSplit(subsets[0] ?? [])) {
+  if (isUndivided && !mixesRemoteSplit(subsets[0] ?? [])) {
     const writes = writesFor(subsets[0] ?? [], unweightedListing);
     return { ...takeShare([withdrawals, writes], allowance), scale: DEFAULT_SCALE };
   }
@@ -71,15 +78,24 @@ export function planWrites(
 }
 
 /**
+ * Most clients skip members without a port, so those with one divide the whole percentage. The
+ * others keep their part of it, for DNS clients and named ports.
+ */
+function divideByPort(members: readonly Member[], percent: number): readonly Share[] {
+  const portless = members.filter(({ hasPort, level }) => !hasPort && level >= PORT_SHARES_LEVEL);
+  if (portless.length === 0 || portless.length === members.length) return [{ percent, members }];
+  return [
+    { percent, members: members.filter(({ hasPort }) => hasPort) },
+    { percent: (percent * weightOf(portless)) / weightOf(members), members: portless },
+  ];
+}
+
+/**
  * Divides a subset further where it has failed over to a service with a split. That service keeps
  * the share of its registered weights, and its own percentages apply within that share. The
  * registered weights of a mirrored split already contain its percentages.
  */
-function groupsOf(
-  members: readonly Member[],
-  percent: number,
-  sources: FailoverSources,
-): readonly Group[] {
+function groupsOf({ members, percent }: Share, sources: FailoverSources): readonly Group[] {
   const [first] = members;
   if (first === undefined) return [];
   const name = subsetName(first);

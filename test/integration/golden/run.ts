@@ -205,6 +205,8 @@ async function registerThroughConsul({ nodes }: ProcessCluster): Promise<void> {
   }));
   await put('service/register', { Name: 'Order_Api', Port: 8080, Weights: { Passing: 3 }, Checks });
   await put('service/register', { Name: 'worker' });
+  // Level 19: an instance without a port in a service with a split.
+  await put('service/register', { Name: 'shop', ID: 'shop-jobs' });
   await put('check/pass/up');
   await put('check/warn/db?note=slow');
   // Level 18: a stored node, and a report that changes only the output.

@@ -128,6 +128,25 @@ const percentOf = (
   rest = remainderOf(definition),
 ): number => definition.split[subsetOf(definition, instance)]?.percent ?? rest;
 
+const remoteName = ({ remote }: ModelInstance): string =>
+  remote ? `/${remote.service}/${remote.position}` : '';
+
+/** Divides a subset's percentage. The members with a port get all of it, whatever the others get. */
+const partsOf = (
+  subset: readonly ModelInstance[],
+): readonly { readonly part: readonly ModelInstance[]; readonly fraction: number }[] =>
+  groups(subset, ({ port }) => port > 0).flatMap((kind) =>
+    groups(kind, ({ remote }) => remote?.service).flatMap((ofSource) => {
+      const share = weightOf(ofSource) / weightOf(kind[0]?.port ? kind : subset);
+      const divided = groups(ofSource, ({ remote }) => remote?.position);
+      const total = sum(divided.map(([one]) => one?.remote?.percent ?? 1));
+      return divided.map((part) => ({
+        part,
+        fraction: share * ((part[0]?.remote?.percent ?? 1) / total),
+      }));
+    }),
+  );
+
 function applySplit(
   definition: ModelDefinition,
   members: readonly ModelInstance[],
@@ -135,31 +154,20 @@ function applySplit(
 ): readonly ModelInstance[] {
   const nameOf = (one: ModelInstance): string => String(subsetOf(definition, one) + 1 || 'rest');
   const serving = members.filter((one) => isHealthy(one) && percentOf(definition, one, rest) > 0);
-  const parts = groups(serving, nameOf).flatMap((subset) =>
-    groups(subset, ({ remote }) => remote?.service).flatMap((ofSource) => {
-      const divided = groups(ofSource, ({ remote }) => remote?.position);
-      const total = sum(divided.map(([one]) => one?.remote?.percent ?? 1));
-      return divided.map((part) => ({
-        part,
-        fraction:
-          (weightOf(ofSource) / weightOf(subset)) * ((part[0]?.remote?.percent ?? 1) / total),
-      }));
-    }),
-  );
+  const parts = groups(serving, nameOf).flatMap(partsOf);
   const hasSplit = definition.split.length > 0;
-  if (!hasSplit && parts.length <= 1) return members;
+  if (!hasSplit && groups(serving, remoteName).length <= 1) return members;
   const isExact = parts.every(({ part }) => part.length <= MAX_EXACT && !part[0]?.remote);
   const weighted = new Map<ModelInstance, ModelInstance>();
   for (const { part, fraction } of parts) {
     const total = weightOf(part);
     for (const one of part) {
-      const { weight, remote } = one;
+      const { weight } = one;
       const fairWeight =
         (WEIGHT_PER_PERCENT * percentOf(definition, one, rest) * fraction * weight) / total;
-      const subset = nameOf(one) + (remote ? `/${remote.service}/${remote.position}` : '');
       weighted.set(one, {
         ...one,
-        subset,
+        subset: nameOf(one) + remoteName(one),
         registeredWeight: weight,
         weight: Math.max(1, Math.round(fairWeight)),
         ...(!isExact && { fairWeight }),

@@ -21,6 +21,7 @@ import {
   silence,
 } from '../fixtures.ts';
 import {
+  finish,
   instancesOf,
   label,
   LEGACY_LEVEL,
@@ -151,6 +152,20 @@ describe('a split', () => {
     ]);
     apply(undefine());
     expect(weightsOf(registry)).toEqual({ a: 100, c: 100 });
+  });
+
+  test('gives the instances with a port the whole share of their subset, from level 19', () => {
+    const session = newSession(18);
+    const { registry, apply } = session;
+    const worker = own('worker', { port: 0, weight: 900 });
+    apply(registerBatch(own('a'), worker, own('c', { version: 'v2' })));
+    apply(put(registry, { split: [subset('v2', 10)] }));
+    expect(weightsOf(registry)).toEqual({ a: 5400, worker: 48_600, c: 6000 });
+    registry.raiseLevel(19);
+    finish(session, MEMBER_LIMIT);
+    expect(weightsOf(registry)).toEqual({ a: 54_000, worker: 48_600, c: 6000 });
+    apply(deregister('a'));
+    expect(weightsOf(registry)).toEqual({ worker: 54_000, c: 6000 });
   });
 
   test('reports a subset at 0 % as starting, even if nothing else is healthy', () => {
