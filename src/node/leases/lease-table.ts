@@ -142,6 +142,10 @@ export class Leases {
     if (this.#isGranting && before !== undefined) grantOnce(current, before, this.#time.now());
     current.brake.applied({ before, after });
     current.checkTimers.applied(change);
+    if (before !== undefined && before.generation !== after?.generation) {
+      const slot = current.slots.find(before.namespace, before.instanceId);
+      if (slot !== undefined) current.grace.onEnded(slot);
+    }
     if (after === undefined) {
       if (before !== undefined) revoke(current, before);
     } else if (before?.generation === after.generation) {
@@ -271,21 +275,22 @@ const NOT_LEADING: HeartbeatOutcome = {
 /** Grants a lease to an instance registered before this leadership, unless it already has one. */
 function grantOnce(leadership: Leadership, record: InstanceRecord, fromMs: number): void {
   if (leadership.slots.find(record.namespace, record.instanceId) !== undefined) return;
-  grant(leadership, record, fromMs);
+  leadership.grace.onInherited(grant(leadership, record, fromMs));
   leadership.checkTimers.grant(record, fromMs);
   leadership.brake.applied({ before: undefined, after: record });
 }
 
 /**
  * Gives a registration its full TTL, or an instance held by the expiry brake the time left until
- * its removal.
+ * its removal. Returns the slot.
  */
-function grant(leadership: Leadership, record: InstanceRecord, fromMs: number): void {
+function grant(leadership: Leadership, record: InstanceRecord, fromMs: number): number {
   const { slots } = leadership;
   const slot = slots.put(record);
   slots.setPendingProposal(slot, false);
   slots.setLastHeartbeat(slot, record.lastHeartbeatMs);
   arm(leadership, slot, fromMs);
+  return slot;
 }
 
 /** Sets the lease's deadline and schedules it on the wheel. A lease without a TTL never expires. */

@@ -14,7 +14,10 @@ export class ReconnectGrace {
   readonly #slots: LeaseSlots;
   readonly #electedMs: number;
   readonly #electedAt: Revision;
-  #lateInstances = 0;
+  /** By TTL, the number of inherited instances that have neither arrived in time nor left. */
+  readonly #missing = new Map<number, number>();
+  #lateArrivals = 0;
+  #isReconnecting = false;
   #untilMs = Number.NEGATIVE_INFINITY;
 
   /** All times are lease times. */
@@ -24,12 +27,26 @@ export class ReconnectGrace {
     this.#electedAt = electedAt;
   }
 
-  /** Call before the lease is renewed. A connected client needs at most a third of its TTL. */
+  /** Call once the new leader has granted the lease of an existing instance. */
+  onInherited(slot: number): void {
+    this.#countMissing(slot, 1);
+  }
+
+  /** Call before the registration is removed or replaced. */
+  onEnded(slot: number): void {
+    this.#countMissing(slot, -1);
+  }
+
+  /** Call before the lease is renewed. */
   onHeartbeat(slot: number, nowMs: number): void {
-    const { ttlMs } = this.#slots.record(slot);
-    const isLate = ttlMs > 0 && nowMs - this.#electedMs > ttlMs / 2 && this.#isAwaited(slot);
-    if (!isLate || ++this.#lateInstances < MIN_LATE_INSTANCES) return;
-    this.#untilMs = Math.min(nowMs + QUIET_MS, this.#electedMs + MAX_GRACE_MS);
+    if (!this.#isAwaited(slot)) return;
+    this.#countMissing(slot, -1);
+    if (!this.#isLate(this.#slots.record(slot).ttlMs, nowMs)) return;
+    this.#lateArrivals += 1;
+    // The missing instances count too, because a storm lets only a few through at first.
+    this.#isReconnecting ||= this.#lateArrivals + this.#lateMissing(nowMs) >= MIN_LATE_INSTANCES;
+    if (this.#isReconnecting)
+      this.#untilMs = Math.min(nowMs + QUIET_MS, this.#electedMs + MAX_GRACE_MS);
   }
 
   /** When to look at the lease again: at its deadline, unless the grace period covers it. */
@@ -38,6 +55,23 @@ export class ReconnectGrace {
     if (this.#untilMs <= deadlineMs || !this.#isAwaited(slot)) return deadlineMs;
     // A heartbeat does not move the lease on the wheel, and may set an earlier deadline.
     return Math.min(this.#untilMs, nowMs + this.#slots.record(slot).ttlMs);
+  }
+
+  /** A connected client needs at most a third of its TTL. */
+  #isLate(ttlMs: number, nowMs: number): boolean {
+    return ttlMs > 0 && nowMs - this.#electedMs > ttlMs / 2;
+  }
+
+  #lateMissing(nowMs: number): number {
+    let late = 0;
+    for (const [ttlMs, count] of this.#missing) if (this.#isLate(ttlMs, nowMs)) late += count;
+    return late;
+  }
+
+  #countMissing(slot: number, change: number): void {
+    if (!this.#isAwaited(slot)) return;
+    const { ttlMs } = this.#slots.record(slot);
+    this.#missing.set(ttlMs, Math.max(0, (this.#missing.get(ttlMs) ?? 0) + change));
   }
 
   /** Whether the instance had a valid lease at the election, and has sent no heartbeat since. */
