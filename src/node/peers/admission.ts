@@ -65,7 +65,10 @@ export function checkAdmission(hello: Hello, rules: AdmissionRules): Rejection |
   if (rules.initialIds.includes(hello.nodeId)) return undefined;
   return {
     reason: 'notAMember',
-    message: `${hello.nodeId} is not among the --initial-members of ${self.nodeId}: list the same members on every node`,
+    message:
+      hello.clusterUuid === ''
+        ? `${hello.nodeId} is not among the --initial-members of ${self.nodeId}: list the same members on every node`
+        : `${self.nodeId} has an empty data directory, and has not joined the cluster of ${hello.nodeId}: see its status`,
   };
 }
 

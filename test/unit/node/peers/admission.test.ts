@@ -113,6 +113,13 @@ describe('admission', () => {
     expect(checkAdmission(helloOf(n2), forming)).toBeUndefined();
     expect(checkAdmission(helloOf(n3), forming)?.reason).toBe('notAMember');
   });
+
+  test.for([
+    { clusterUuid: '', advice: '--initial-members' },
+    { clusterUuid: record.clusterUuid, advice: 'has not joined the cluster of n3' },
+  ])('an empty node rejects an unlisted peer with "$advice"', ({ clusterUuid, advice }) => {
+    expect(checkAdmission({ ...helloOf(n3), clusterUuid }, forming)?.message).toContain(advice);
+  });
 });
 
 const begin = () =>
