@@ -60,9 +60,16 @@ test('five commands lead to a secure cluster, which survives a replacement and a
   resolver.setServers([`${network}1:7453`]);
   await expect(resolver.resolve4('payment.default.svc.cluster.local')).rejects.toThrow('EREFUSED');
 
+  const memberRow = async (pattern: RegExp) => pattern.test(await asOperator('rollcall members'));
+  kill(3);
+  await run('rm -r 10.0.0.3/var/lib/rollcall; ssh root@10.0.0.3 systemctl start rollcall');
+  await until('the empty n3 to respond', () => memberRow(/^n3 .* has not joined$/m));
+  await asOperator(commandsOf('production', 'reuse the address'));
+  await until('the new n3 to vote', () => memberRow(/^n3 .* yes .* reachable$/m));
+
   kill(3);
   await asOperator(commandsOf('production', 'replace a node'));
-  await until('n4 to vote', async () => /^n4 .* yes /m.test(await asOperator('rollcall members')));
+  await until('n4 to vote', () => memberRow(/^n4 .* yes /m));
   await until('a backup', async () => (await run('ls */var/lib/rollcall-backups/*')) !== '');
 
   await asOperator('rollcall snapshot save registry.backup');

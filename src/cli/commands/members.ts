@@ -156,7 +156,6 @@ function membersTable(
   { wide }: ClientFlags,
   responses?: readonly NodeResponse[],
 ): string {
-  const reached = responses?.map(({ status }) => status?.node_id);
   return formatTable(
     [
       'node',
@@ -165,7 +164,7 @@ function membersTable(
       'votes',
       'incarnation',
       ...(wide ? ['http address'] : []),
-      ...(reached ? ['status'] : []),
+      ...(responses ? ['status'] : []),
     ],
     members.map((member) => [
       member.node_id,
@@ -174,9 +173,19 @@ function membersTable(
       `${member.learner ? 'no' : 'yes'}${member.replica ? ' (replica)' : ''}`,
       member.incarnation === '' ? 'not joined yet' : member.incarnation,
       ...(wide ? [member.http_address] : []),
-      ...(reached ? [reached.includes(member.node_id) ? 'reachable' : 'unreachable'] : []),
+      ...(responses ? [reachabilityOf(member, responses)] : []),
     ]),
   );
+}
+
+/** A node that has lost its data responds under the member's name, but cannot vote as it. */
+function reachabilityOf(member: Member__Output, responses: readonly NodeResponse[]): string {
+  const status = responses.find((one) => one.status?.node_id === member.node_id)?.status;
+  if (status === undefined) return 'unreachable';
+  const isMember =
+    status.withheld.includes('members') ||
+    status.members.some(({ incarnation }) => incarnation === member.incarnation);
+  return isMember ? 'reachable' : 'has not joined';
 }
 
 interface NewMember {

@@ -93,10 +93,11 @@ export const INSTALL_SCRIPT = `#!/bin/sh
 # Starts the node, now and at every boot. Copy this directory to ${INSTALLED}, and run this as root.
 set -eu
 cd ${INSTALLED}
-rollcall validate ${CONFIG_FILE}
 id rollcall >/dev/null 2>&1 || useradd --system --user-group --shell /usr/sbin/nologin rollcall
 chown -R root:rollcall .
 chmod -R g+rX .
+# As the node's user, which must be able to run the program.
+runuser -u rollcall -- rollcall validate ${CONFIG_FILE}
 systemctl enable --now ${INSTALLED}/rollcall.service
 `;
 
