@@ -22,6 +22,7 @@ export class LeaseSlots {
   #heartbeats: Float64Array;
   #reuses: Uint32Array;
   #pendingProposals: Uint8Array;
+  #awaited: Uint8Array;
   readonly #records: (InstanceRecord | undefined)[] = [];
   readonly #free: number[] = [];
   // Slots by namespace, then by id. Nested maps avoid building a key string for each heartbeat.
@@ -35,6 +36,7 @@ export class LeaseSlots {
     this.#heartbeats = new Float64Array(capacity);
     this.#reuses = new Uint32Array(capacity);
     this.#pendingProposals = new Uint8Array(capacity);
+    this.#awaited = new Uint8Array(capacity);
   }
 
   get size(): number {
@@ -74,6 +76,7 @@ export class LeaseSlots {
     this.#records[slot] = undefined;
     this.#reuses[slot] = ((this.#reuses[slot] ?? 0) + 1) % REUSE_SPAN;
     this.#pendingProposals[slot] = 0;
+    this.#awaited[slot] = 0;
     this.#free.push(slot);
     this.#size--;
   }
@@ -123,6 +126,15 @@ export class LeaseSlots {
     this.#pendingProposals[slot] = isPending ? 1 : 0;
   }
 
+  /** True if the registration had a valid lease at the election, and has sent no heartbeat since. */
+  isAwaited(slot: number): boolean {
+    return this.#awaited[slot] === 1;
+  }
+
+  setAwaited(slot: number, isAwaited: boolean): void {
+    this.#awaited[slot] = isAwaited ? 1 : 0;
+  }
+
   #grow(): void {
     const capacity = this.#capacity * 2;
     assert(capacity <= SLOT_SPAN, 'a lease handle addresses at most 2^24 slots');
@@ -130,6 +142,7 @@ export class LeaseSlots {
     this.#heartbeats = copyInto(new Float64Array(capacity), this.#heartbeats);
     this.#reuses = copyInto(new Uint32Array(capacity), this.#reuses);
     this.#pendingProposals = copyInto(new Uint8Array(capacity), this.#pendingProposals);
+    this.#awaited = copyInto(new Uint8Array(capacity), this.#awaited);
     this.#capacity = capacity;
     this.#wheel.grow(capacity);
   }

@@ -29,18 +29,19 @@ export class ReconnectGrace {
 
   /** Call once the new leader has granted the lease of an existing instance. */
   onInherited(slot: number): void {
-    this.#countMissing(slot, 1);
+    const record = this.#slots.record(slot);
+    if (record.generation <= this.#electedAt && !hasMissedTtl(record)) this.#setAwaited(slot, true);
   }
 
   /** Call before the registration is removed or replaced. */
   onEnded(slot: number): void {
-    this.#countMissing(slot, -1);
+    if (this.#slots.isAwaited(slot)) this.#setAwaited(slot, false);
   }
 
   /** Call before the lease is renewed. */
   onHeartbeat(slot: number, nowMs: number): void {
-    if (!this.#isAwaited(slot)) return;
-    this.#countMissing(slot, -1);
+    if (!this.#slots.isAwaited(slot)) return;
+    this.#setAwaited(slot, false);
     if (!this.#isLate(this.#slots.record(slot).ttlMs, nowMs)) return;
     this.#lateArrivals += 1;
     // The missing instances count too, because a storm lets only a few through at first.
@@ -52,7 +53,7 @@ export class ReconnectGrace {
   /** When to look at the lease again: at its deadline, unless the grace period covers it. */
   deadline(slot: number, nowMs: number): number {
     const deadlineMs = this.#slots.deadline(slot);
-    if (this.#untilMs <= deadlineMs || !this.#isAwaited(slot)) return deadlineMs;
+    if (this.#untilMs <= deadlineMs || !this.#isCovered(slot)) return deadlineMs;
     // A heartbeat does not move the lease on the wheel, and may set an earlier deadline.
     return Math.min(this.#untilMs, nowMs + this.#slots.record(slot).ttlMs);
   }
@@ -68,16 +69,14 @@ export class ReconnectGrace {
     return late;
   }
 
-  #countMissing(slot: number, change: number): void {
-    if (!this.#isAwaited(slot)) return;
+  #setAwaited(slot: number, isAwaited: boolean): void {
     const { ttlMs } = this.#slots.record(slot);
-    this.#missing.set(ttlMs, Math.max(0, (this.#missing.get(ttlMs) ?? 0) + change));
+    this.#slots.setAwaited(slot, isAwaited);
+    this.#missing.set(ttlMs, (this.#missing.get(ttlMs) ?? 0) + (isAwaited ? 1 : -1));
   }
 
-  /** Whether the instance had a valid lease at the election, and has sent no heartbeat since. */
-  #isAwaited(slot: number): boolean {
-    const record = this.#slots.record(slot);
-    const isInherited = record.generation <= this.#electedAt && !hasMissedTtl(record);
-    return isInherited && this.#slots.lastHeartbeat(slot) === record.lastHeartbeatMs;
+  /** An instance that has missed its TTL keeps the removal time of the expiry brake. */
+  #isCovered(slot: number): boolean {
+    return this.#slots.isAwaited(slot) && !hasMissedTtl(this.#slots.record(slot));
   }
 }

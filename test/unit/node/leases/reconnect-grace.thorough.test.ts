@@ -26,6 +26,8 @@ test.for([
     itemOf({ instanceId, ttlMs: 10_000 }),
   );
   await cluster.finish(cluster.write(leader, { kind: 'registerBatch', items }));
+  // The new leader's wall clock is behind the times in the records.
+  cluster.clock.shiftWallClock(-60_000);
   await cluster.crash(leader);
   await cluster.register(follower, 'new', { ttlMs: 10_000 });
   const node = cluster.node(follower);
