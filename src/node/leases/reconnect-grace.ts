@@ -14,7 +14,7 @@ export class ReconnectGrace {
   readonly #slots: LeaseSlots;
   readonly #electedMs: number;
   readonly #electedAt: Revision;
-  /** By TTL, the number of inherited instances that have neither arrived in time nor left. */
+  /** By TTL, the number of awaited instances. */
   readonly #missing = new Map<number, number>();
   #lateArrivals = 0;
   #isReconnecting = false;
