@@ -2,6 +2,7 @@
 import { plural } from '../../lib/plural.ts';
 import type { NodeId } from '../../lib/ids.ts';
 import type { PeerView } from '../../raft/index.ts';
+import type { Peers } from '../peers/peers.ts';
 import type { Component } from '../runtime/component.ts';
 import type { MembershipView } from '../runtime/membership.ts';
 import type { RaftHandle } from '../runtime/raft-handle.ts';
@@ -9,6 +10,7 @@ import type { RaftHandle } from '../runtime/raft-handle.ts';
 interface Context {
   readonly core: RaftHandle;
   readonly membership: MembershipView;
+  readonly peers: Peers;
 }
 
 /** Longer than a restart usually takes, so that a rolling restart reports nothing. */
@@ -66,11 +68,15 @@ export class Reachability implements Component {
       hasAutopilot
         ? `restart ${peer}, or start a new node for autopilot to replace it`
         : `restart, replace or remove ${peer}`;
-    return this.#unreachable().map(({ peer, learner }) =>
-      learner
-        ? `the learner ${peer} is unreachable: failure tolerance is ${tolerance} as before${drains(peer)}; ${learnerRemedy(peer)}`
-        : `${peer} is unreachable: ${consequence}; ${voterRemedy(peer)}`,
-    );
+    return this.#unreachable().map(({ peer, learner }) => {
+      const problem = learner
+        ? `the learner ${peer} is unreachable: failure tolerance is ${tolerance} as before${drains(peer)}`
+        : `${peer} is unreachable: ${consequence}`;
+      // The rejection is a problem of its own, which names the remedy.
+      if (this.#node.peers.isRejected(peer))
+        return `${problem}; it is running, but the handshake fails for the reason above`;
+      return `${problem}; ${learner ? learnerRemedy(peer) : voterRemedy(peer)}`;
+    });
   }
 
   /** A member that was added in advance and has never started does not count as unreachable. */

@@ -154,6 +154,11 @@ export class Peers {
     return this.#connected.has(peer);
   }
 
+  /** Whether either side has recently rejected the handshake with this peer. */
+  isRejected(peer: NodeId): boolean {
+    return this.#recentRejections().some(([rejected]) => rejected === peer);
+  }
+
   get connectedPeers(): readonly NodeId[] {
     return [...this.#connected.keys()];
   }

@@ -68,3 +68,17 @@ test('with autopilot, the advice is to start a replacement and then to wait', as
   ]);
   await cluster.stop();
 });
+
+test('a running member that has lost its data is not reported as needing a restart', async () => {
+  const cluster = await MemoryCluster.elected();
+  const [wiped = ''] = cluster.followers();
+  await cluster.crash(wiped);
+  cluster.wipe(wiped);
+  await cluster.startNode(wiped);
+  await cluster.clock.advance(8000);
+  expect(cluster.node(cluster.leader() ?? '').status().problems).toEqual([
+    expect.stringContaining(`rollcall member remove ${wiped}`),
+    expect.stringMatching(`^${wiped} is unreachable: .*; it is running, but the handshake fails`),
+  ]);
+  await cluster.stop();
+});
