@@ -113,7 +113,10 @@ function acceptorRules(
     onRejected: (from, reason) => logRejection(from.slice(0, from.lastIndexOf(':')), reason),
     admitsAnonymous(socket) {
       if (requiresTokens !== undefined && (tls.optional || requiresTokens())) return true;
-      logRejection(socket.remoteAddress ?? '', 'it has no certificate, and access control is off');
+      logRejection(
+        socket.remoteAddress ?? '',
+        'it has no certificate, and this node cannot check tokens yet',
+      );
       rejectAnonymous(socket);
       return false;
     },

@@ -7,7 +7,7 @@ export const TLS_REQUIRED =
 
 /** The response to a client without a certificate, until tokens can authenticate it. */
 export const ACCESS_CONTROL_OFF =
-  'this node requires a client certificate until access control is on: run rollcall token bootstrap with a certificate, or wait until it has joined its cluster';
+  'this node cannot check tokens yet, so it requires a client certificate: wait until it has joined its cluster or, if access control is off, run rollcall token bootstrap with a certificate';
 
 const UNKNOWN_ISSUER =
   'its certificate was issued by another CA, or an intermediate certificate is missing';

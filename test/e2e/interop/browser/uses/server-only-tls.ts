@@ -32,7 +32,7 @@ async function useConsole(output: string, home: string): Promise<void> {
   const page = await browser.newPage();
   const url = found(/^Web console: (\S+)/m, output);
   await page.goto(url);
-  await sees(page, /requires a client certificate until access control is on/);
+  await sees(page, /cannot check tokens yet, so it requires a client certificate/);
 
   const variables = found(/^ {2}(export .*)$/m, output);
   const register = found(/^ {2}(.* register .*)$/m, output).replace('--keep', '--ttl-ms 600000');
