@@ -20,7 +20,7 @@ export interface BackupScheduleOptions extends BackupSettings {
 
 type Source = Pick<RegistryNode, 'backup' | 'status'>;
 
-/** A starting node waits this long for a leader before a missing quorum counts as a failure. */
+/** After its start or join, a node waits this long before a missing quorum counts as a failure. */
 const STARTUP_MS = 30_000;
 const STARTUP_POLL_MS = 500;
 const FIRST_RETRY_MS = 5000;
@@ -33,6 +33,7 @@ export class BackupSchedule {
   readonly #freeSpace: () => Promise<number>;
   readonly #stopping = new AbortController();
   readonly #startedMs: number;
+  #memberSinceMs: number;
   /** Undefined until the existing files have been examined. */
   #series: BackupSeries | undefined;
   /** Monotonic time of the newest verified backup. */
@@ -48,6 +49,7 @@ export class BackupSchedule {
     this.#options = options;
     this.#freeSpace = freeSpaceReader(options.directory);
     this.#startedMs = options.clock.now();
+    this.#memberSinceMs = this.#startedMs;
   }
 
   start(node: Source): void {
@@ -93,10 +95,13 @@ export class BackupSchedule {
     const { clock, directory, everyMs } = this.#options;
     const status = node.status();
     const isReady = status.caughtUp && status.leaderId !== '';
-    const mayWait = clock.now() - this.#startedMs < STARTUP_MS;
     if (this.#series === undefined) {
-      if (!isReady && mayWait) return STARTUP_POLL_MS;
-      if (status.clusterUuid === '') throw new Error('this node has not joined a cluster yet');
+      // A node that has not joined has nothing to back up, and its status says why.
+      if (status.clusterUuid === '') {
+        this.#memberSinceMs = clock.now();
+        return STARTUP_POLL_MS;
+      }
+      if (!isReady && clock.now() - this.#memberSinceMs < STARTUP_MS) return STARTUP_POLL_MS;
       const series = new BackupSeries(directory, status);
       const dueInMs = await this.#resume(series);
       this.#series = series;

@@ -185,16 +185,16 @@ test('a backup that hangs is reported, and a shutdown deletes its temporary file
   expect([sequences(), events, clock.pendingTimers]).toEqual([[1], ['backup_saved'], 0]);
 });
 
-test('a starting node waits 30 s for its cluster before it reports a failure', async () => {
-  const status = { ...node.status(), leaderId: '', clusterUuid: '' };
-  const { advance, schedule } = await start(
-    {},
-    { ...intercepted((part) => part), status: () => status },
-  );
+test('a node waits until it has joined, and 30 s more for a leader, before it reports a failure', async () => {
+  let status = { ...node.status(), leaderId: '', clusterUuid: '' };
+  const source = intercepted(() => Promise.reject(new Error('no leader is known')));
+  const { advance, schedule, events } = await start({}, { ...source, status: () => status });
+  await advance(120_000);
+  status = { ...node.status(), leaderId: '' };
   await advance(29_999);
-  expect(schedule.state().problem).toBeUndefined();
+  expect([events, schedule.state().problem]).toEqual([[], undefined]);
   await advance(1);
-  expect(schedule.state().problem).toContain('has not joined a cluster');
+  expect(schedule.state().problem).toContain('no leader is known');
 });
 
 const settingsOf = (flags: Record<string, string>) =>
