@@ -1,5 +1,5 @@
 // Warnings about the grants that have `operate:*`, which amounts to full access.
-import { allGrants, type RegistryClient } from '../client/index.ts';
+import { allGrants, ClientError, type RegistryClient } from '../client/index.ts';
 import { printable } from '../lib/printable.ts';
 import type { Grant__Output } from '../schema/gen/rollcall/v1/Grant.ts';
 import { bestEffort } from './best-effort.ts';
@@ -17,6 +17,21 @@ const adminsOf = (grants: readonly Grant__Output[], nowMs: number): readonly Gra
 /** Empty if the call fails. */
 export async function visibleGrants(client: RegistryClient): Promise<readonly Grant__Output[]> {
   return (await bestEffort(() => allGrants(client)))?.grants ?? [];
+}
+
+/**
+ * Like `visibleGrants`, but throws if the registry is unavailable, because the write that follows
+ * would only wait as long again.
+ */
+export async function grantsBeforeWrite(client: RegistryClient): Promise<readonly Grant__Output[]> {
+  try {
+    return (await allGrants(client)).grants;
+  } catch (cause) {
+    if (!(cause instanceof ClientError)) throw cause;
+    const { message, status, unreachable } = cause;
+    if (status !== 'UNAVAILABLE' && status !== 'DEADLINE_EXCEEDED') return [];
+    throw new ClientError(message, { fate: 'retry', status, unreachable, cause });
+  }
 }
 
 export function warnOfAnonymousAdmins(grants: readonly Grant__Output[], context: CliContext): void {

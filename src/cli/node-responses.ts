@@ -1,5 +1,5 @@
 // Queries the status of every endpoint of a command.
-import { ClientError, type RegistryClient } from '../client/index.ts';
+import { ClientError, mergeErrors, type RegistryClient } from '../client/index.ts';
 import type { StatusResponse__Output } from '../schema/gen/rollcall/v1/StatusResponse.ts';
 
 export interface NodeResponse {
@@ -7,7 +7,17 @@ export interface NodeResponse {
   readonly status: StatusResponse__Output | undefined;
   /** The error message if `status` is undefined. */
   readonly problem: string;
+  /** True if the call never reached the node. */
+  readonly unreachable?: boolean;
 }
+
+/** The error of a command for which none of these nodes returned its status. */
+export const noResponseError = (responses: readonly NodeResponse[]): ClientError =>
+  new ClientError(mergeErrors(responses), {
+    fate: 'retry',
+    status: 'UNAVAILABLE',
+    unreachable: responses.every(({ unreachable }) => unreachable === true),
+  });
 
 const NODE_TIMEOUT_MS = 2000;
 
@@ -31,8 +41,9 @@ export function queryNodes(
         return { endpoint, status: await client.status(endpoint, limitMs), problem: '' };
       } catch (error) {
         if (!(error instanceof ClientError)) throw error;
-        const canRetry = error.unreachable && client.runtime.now() < untilMs;
-        if (!canRetry) return { endpoint, status: undefined, problem: error.message };
+        const { unreachable, message: problem } = error;
+        const canRetry = unreachable && client.runtime.now() < untilMs;
+        if (!canRetry) return { endpoint, status: undefined, problem, unreachable };
       }
       await client.runtime.sleep(RETRY_INTERVAL_MS);
     }

@@ -50,6 +50,8 @@ const CLUSTER_METHODS = [
   'Diagnostics',
 ] as const;
 
+const ACCESS_METHODS = ['Bootstrap', 'ListGrants', 'RevokeGrant'] as const;
+
 export class ScriptedRegistry {
   /** Every call so far, in the order they arrived. */
   readonly calls: readonly RecordedCall[];
@@ -71,15 +73,16 @@ export class ScriptedRegistry {
     watch?: WatchScript,
   ): Promise<ScriptedRegistry> {
     const server = new Server();
-    const handlers: UntypedServiceImplementation = {};
     const calls: RecordedCall[] = [];
-    for (const method of METHODS) handlers[method] = unaryHandler(method, calls, respond);
-    if (watch !== undefined) handlers['Watch'] = watchHandler(calls, watch);
-    const { Registry, Cluster } = clientConstructors();
-    server.addService(Registry.service, handlers);
-    const changes: UntypedServiceImplementation = {};
-    for (const method of CLUSTER_METHODS) changes[method] = unaryHandler(method, calls, respond);
-    server.addService(Cluster.service, changes);
+    const handlersOf = (methods: readonly string[]): UntypedServiceImplementation =>
+      Object.fromEntries(methods.map((method) => [method, unaryHandler(method, calls, respond)]));
+    const { Registry, Cluster, Access } = clientConstructors();
+    server.addService(Registry.service, {
+      ...handlersOf(METHODS),
+      ...(watch && { Watch: watchHandler(calls, watch) }),
+    });
+    server.addService(Cluster.service, handlersOf(CLUSTER_METHODS));
+    server.addService(Access.service, handlersOf(ACCESS_METHODS));
     const address = await freeAddress();
     const port = await bindGrpc(server, address);
     return new ScriptedRegistry(server, `127.0.0.1:${port}`, calls);

@@ -16,7 +16,12 @@ import {
 import { type CliContext, CommandFailed } from '../context.ts';
 import { EXIT } from '../../lib/exit-codes.ts';
 import { jsonLine } from '../output/json-output.ts';
-import { type NodeResponse, queryNodes, queryOtherMembers } from '../node-responses.ts';
+import {
+  noResponseError,
+  type NodeResponse,
+  queryNodes,
+  queryOtherMembers,
+} from '../node-responses.ts';
 import { formatTable } from '../output/table.ts';
 import { printable } from '../../lib/printable.ts';
 
@@ -118,6 +123,7 @@ async function showMembers(flags: ClientFlags, context: CliContext): Promise<voi
       if (responses.some(({ status }) => status?.withheld.includes('members'))) {
         await client.listServices({ page_size: 1 });
       }
+      if (responses.every(({ status }) => status === undefined)) throw noResponseError(responses);
       const problems = responses.map((response) => response.problem).filter((text) => text !== '');
       const hasLeader = responses.some(({ status }) => (status?.leader_id ?? '') !== '');
       const fallback = hasLeader ? TOKEN_REQUIRED : 'the cluster has not formed yet';

@@ -1,13 +1,7 @@
 // `rollcall status`: shows the status that each node reports, and the problems of mirrors.
 import { overloadWarnings } from '../output/definition-warnings.ts';
 import type { Command } from 'commander';
-import {
-  allGrants,
-  expiringSoon,
-  fetchAllPages,
-  type RegistryClient,
-  mergeErrors,
-} from '../../client/index.ts';
+import { allGrants, expiringSoon, fetchAllPages, type RegistryClient } from '../../client/index.ts';
 import type { StatusResponse__Output as StatusResponse } from '../../schema/gen/rollcall/v1/StatusResponse.ts';
 import {
   addClientOptions,
@@ -23,7 +17,12 @@ import { jsonLine } from '../output/json-output.ts';
 import { mirrorProblems, type MirrorSummary } from '../output/mirror-report.ts';
 import { warnOfAnonymousAdmins } from '../admin-grants.ts';
 import { bestEffort } from '../best-effort.ts';
-import { queryNodes, queryOtherMembers, type NodeResponse } from '../node-responses.ts';
+import {
+  noResponseError,
+  queryNodes,
+  queryOtherMembers,
+  type NodeResponse,
+} from '../node-responses.ts';
 import { formatBytes, formatTable } from '../output/table.ts';
 import { printable } from '../../lib/printable.ts';
 import { waitUntilWritable } from '../writable.ts';
@@ -74,9 +73,7 @@ async function showStatus(flags: StatusFlags, context: CliContext): Promise<void
     const others = endpoints.length > 1 ? await queryOtherMembers(client, given) : [];
     const responses = [...given, ...others];
     const nodes = responses.flatMap((response) => response.status ?? []);
-    if (nodes.length === 0) {
-      throw new CommandFailed(mergeErrors(responses), EXIT.failed);
-    }
+    if (nodes.length === 0) throw noResponseError(responses);
     const mirrors = await findMirrorProblems(given, { ...flags, timeoutMs }, context);
     context.print(
       flags.json === true

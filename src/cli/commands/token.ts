@@ -19,7 +19,12 @@ import {
   collect,
   withClient,
 } from '../options/client-options.ts';
-import { visibleGrants, warnIfNoAdminLeft, warnOfAnonymousAdmins } from '../admin-grants.ts';
+import {
+  grantsBeforeWrite,
+  visibleGrants,
+  warnIfNoAdminLeft,
+  warnOfAnonymousAdmins,
+} from '../admin-grants.ts';
 import { type CliContext, CommandFailed } from '../context.ts';
 import { EXIT } from '../../lib/exit-codes.ts';
 import { adoptionFields, adoptOption } from '../options/adopted-secret.ts';
@@ -67,21 +72,7 @@ export function addToken(program: Command, context: CliContext): void {
     .description(
       'Manage access tokens. Access control is off until `token bootstrap` creates the admin token.',
     );
-  const bootstrap = token
-    .command('bootstrap')
-    .summary('enable access control and create the admin token')
-    .description(
-      'Create the admin token, named bootstrap, which has all permissions. From then on, ' +
-        "unauthenticated requests are rejected. Run this command on a node's host.",
-    )
-    .option(
-      '--data-dir <dir>',
-      'data directory of a node running on this host; use it to replace a lost token',
-    )
-    .option('--out <file>', OUT_HELP);
-  addClientOptions(bootstrap, { namespace: false }).action((flags: BootstrapFlags) =>
-    bootstrapToken(flags, context),
-  );
+  addBootstrap(token, context);
   const create = token
     .command('create')
     .summary('grant access to a token, client certificate or network')
@@ -132,6 +123,25 @@ export function addToken(program: Command, context: CliContext): void {
   addRevoke(token, context);
 }
 
+function addBootstrap(token: Command, context: CliContext): void {
+  const bootstrap = token
+    .command('bootstrap')
+    .summary('enable access control and create the admin token')
+    .description(
+      'Create the admin token, named bootstrap, which has all permissions. From then on, ' +
+        "unauthenticated requests are rejected. Run this command on a node's host, or anywhere " +
+        'with the operator.env of rollcall init.',
+    )
+    .option(
+      '--data-dir <dir>',
+      'data directory of a node running on this host; use it to replace a lost token',
+    )
+    .option('--out <file>', OUT_HELP);
+  addClientOptions(bootstrap, { namespace: false }).action((flags: BootstrapFlags) =>
+    bootstrapToken(flags, context),
+  );
+}
+
 function addRevoke(token: Command, context: CliContext): void {
   const revoke = token
     .command('revoke')
@@ -168,7 +178,7 @@ async function bootstrapToken(flags: BootstrapFlags, context: CliContext): Promi
   // Do not load a token: ROLLCALL_TOKEN may name a token file that was lost, or the file that --out
   // is about to write.
   await createAndPrint({ ...flags, anonymous: true }, context, async (client) => {
-    warnOfAnonymousAdmins(await visibleGrants(client), context);
+    warnOfAnonymousAdmins(await grantsBeforeWrite(client), context);
     if (dataDir === undefined) {
       const response = await client.access.bootstrap(retryKeys);
       return {
@@ -371,7 +381,7 @@ async function revokeAll(
 ): Promise<void> {
   await withClient(flags, context, 'write', async (client) => {
     // List the grants first: a client that revokes its own token cannot do so afterwards.
-    const before = await visibleGrants(client);
+    const before = await grantsBeforeWrite(client);
     const unknown: string[] = [];
     for (const name of names) {
       const result = await revokeOne(client, { name, request_id: newRequestId(context) });

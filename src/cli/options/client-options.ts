@@ -25,6 +25,8 @@ import { openTls } from '../../config/open-tls.ts';
 import { withFlagName } from '../output/field-names.ts';
 
 const DEFAULT_ENDPOINTS = '127.0.0.1:7400,127.0.0.1:7410,127.0.0.1:7420';
+const DEFAULT_ENDPOINTS_HINT =
+  'These are the default endpoints: for another cluster, set ROLLCALL_ENDPOINTS or load its operator.env';
 const DEFAULT_TIMEOUT_MS = 10_000;
 const MAX_TIMEOUT_MS = 600_000;
 const MAX_ENDPOINTS = 64;
@@ -185,12 +187,14 @@ export function collect(text: string, previous: readonly string[] = []): readonl
   return [...previous, text];
 }
 
+const endpointsVariable = ({ environment }: CliContext): string =>
+  unquote(environment['ROLLCALL_ENDPOINTS'] ?? '');
+
 export function endpointsOf(flags: ClientFlags, context: CliContext): readonly string[] {
-  const inVariable = unquote(context.environment['ROLLCALL_ENDPOINTS'] ?? '');
   const [sourceName, text] =
     flags.endpoints !== undefined
       ? ['--endpoints', unquote(flags.endpoints)]
-      : ['ROLLCALL_ENDPOINTS', inVariable || DEFAULT_ENDPOINTS];
+      : ['ROLLCALL_ENDPOINTS', endpointsVariable(context) || DEFAULT_ENDPOINTS];
   const parts = text.replace(/,\s*$/, '').split(',');
   const endpoints = parts.map((part) => parseEndpoint(sourceName, part.trim()));
   if (endpoints.length > MAX_ENDPOINTS) {
@@ -317,7 +321,7 @@ export async function withClient<T>(
     await expiryCheck;
     return result;
   } catch (error) {
-    throw error instanceof ClientError ? commandFailure(error, kind, flags) : error;
+    throw error instanceof ClientError ? commandFailure(error, kind, flags, context) : error;
   } finally {
     client.close();
   }
@@ -326,12 +330,15 @@ export async function withClient<T>(
 function commandFailure(
   error: ClientError,
   kind: 'idempotent' | 'write',
-  { file, name }: ClientFlags,
+  { file, name, endpoints }: ClientFlags,
+  context: CliContext,
 ): CommandFailed {
   const isName = name !== undefined && error.field === 'name';
   const message = isName ? `--name: ${problemOf(error)}` : withFlagName(error, file);
   // A value rejected by the server is a usage error, like one rejected locally.
   if (error.status === 'INVALID_ARGUMENT') return new CommandFailed(message, EXIT.usage);
+  if (error.unreachable && (endpoints ?? endpointsVariable(context)) === '')
+    return new CommandFailed(`${message}. ${DEFAULT_ENDPOINTS_HINT}`, EXIT.failed, error);
   const unknown = kind === 'write' && error.fate === 'unknown';
   const suffix = unknown ? ' (the change may or may not have been applied)' : '';
   return new CommandFailed(message + suffix, unknown ? EXIT.outcomeUnknown : EXIT.failed, error);

@@ -37,6 +37,7 @@ test('a node that has just refused a connection is retried until it responds or 
     endpoint,
     status: undefined,
     problem: `${endpoint} refused the connection`,
+    unreachable: true,
   });
   await startRelay(port, registry);
   const [up] = await queryNodes(client, [endpoint], 1000, 5000);
