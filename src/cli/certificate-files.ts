@@ -83,7 +83,7 @@ export function readCa(directory: string): CertificateAuthority {
   const missing = [paths.certificate, paths.key].find((path) => !existsSync(path));
   if (missing !== undefined) {
     throw new CommandFailed(
-      `${missing} does not exist: create a CA with rollcall certs init, or pass its directory with --dir`,
+      `${missing} does not exist: pass the directory of your CA with --dir, or create a CA with rollcall certs init`,
       EXIT.failed,
     );
   }

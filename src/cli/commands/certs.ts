@@ -147,7 +147,9 @@ async function issueLeaf(name: string, flags: IssueFlags, context: CliContext): 
   const ca = certificatePaths(directory, CA_NAME).certificate;
   printResult(flags, context, cert, [
     `Issued ${cert.certificate} for ${kind} "${name}", valid until ${expiryDay(cert)}. Its private key is ${cert.key}.`,
-    `Next: pass these two files and ${ca} to ${name} as --tls-cert, --tls-key and --tls-ca.`,
+    found === undefined
+      ? `Next: pass these two files and ${ca} to ${name} as --tls-cert, --tls-key and --tls-ca.`
+      : `Next: copy these two files over the ones that ${name} uses.`,
   ]);
 }
 

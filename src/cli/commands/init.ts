@@ -66,7 +66,7 @@ async function init(texts: readonly string[], flags: Flags, context: CliContext)
     'Next, copy each directory to /etc/rollcall on its host, and run there as root: sh /etc/rollcall/install.sh',
     ...(flags.add === true
       ? [
-          `Then add ${endpointsOf(nodes).join(',')} to the endpoints in ${settings} and of your clients.`,
+          `Then add ${endpointsOf(nodes).join(',')} to the endpoints in ${settings} and of your clients, in place of any node that is gone.`,
         ]
       : [
           `Then enable access control: . ${settings} && ${context.command} token bootstrap --out "$ROLLCALL_TOKEN"`,

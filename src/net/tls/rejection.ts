@@ -3,7 +3,7 @@ import type { TLSSocket } from 'node:tls';
 
 /** The response to a plaintext client. It reveals nothing that a connection attempt would not. */
 export const TLS_REQUIRED =
-  'this port speaks TLS: connect with the CA certificate (--tls-ca) and a client certificate';
+  'this port speaks TLS: connect with the CA certificate (--tls-ca) and a client certificate or token';
 
 /** The response to a client without a certificate, until tokens can authenticate it. */
 export const ACCESS_CONTROL_OFF =

@@ -97,7 +97,7 @@ async function clearLeftovers(directory: string): Promise<void> {
     const what = names.toSorted().join(', ');
     throw new DataDirError(
       EXIT.dataDirRefused,
-      `The data-dir ${directory} is not empty: it holds ${what}`,
+      `The data-dir ${directory} is not empty: it holds ${what}. Stop its node and move these away, or use another directory`,
     );
   }
   // Remove epoch.new last: without it, `state` and `wal` would look like a node's data.

@@ -132,7 +132,11 @@ describe('rollcall certs', () => {
   });
 
   test.for([
-    ['issue n1', 1, 'ca.crt does not exist: create a CA with rollcall certs init'],
+    [
+      'issue n1',
+      1,
+      'ca.crt does not exist: pass the directory of your CA with --dir, or create a CA',
+    ],
     ['issue ca', 2, `name: "ca" is reserved for the CA`],
     ['issue N_1', 2, 'name: "N_1" is not a valid name: use n-1'],
     ['issue n1 --host https://n1:7400', 2, '--host: "https://n1:7400" has a scheme: use n1'],

@@ -77,7 +77,7 @@ describe('a status', () => {
     const refused = serviceError(status.FAILED_PRECONDITION, TLS_REQUIRED);
     expect(clientErrorFrom(refused, 'a:1')).toMatchObject({
       message:
-        'a:1 speaks TLS: connect with the CA certificate (--tls-ca) and a client certificate',
+        'a:1 speaks TLS: connect with the CA certificate (--tls-ca) and a client certificate or token',
       fate: 'retry',
       status: 'UNAVAILABLE',
       unreachable: true,
