@@ -19,7 +19,13 @@ const STAND_INS = {
   runuser: 'shift 3; exec "$@"',
   useradd: '',
   chown: '',
-  systemctl: `$(sed -n 's/^ExecStart=//p' "$ROOT/etc/rollcall/rollcall.service") >"$ROOT/log" 2>&1 </dev/null & echo $! >"$ROOT/pid"`,
+  systemctl: `if [[ -f $ROOT/pid ]]; then
+      [[ $1 == restart ]] || exit 0
+      pid=$(<"$ROOT/pid"); kill "$pid"; flock "$ROOT/running" true
+    fi
+    $(sed -n 's/^ExecStartPre=//p' "$ROOT/etc/rollcall/rollcall.service") || exit
+    exec 9>"$ROOT/running"; flock 9
+    $(sed -n 's/^ExecStart=//p' "$ROOT/etc/rollcall/rollcall.service") >"$ROOT/log" 2>&1 </dev/null & echo $! >"$ROOT/pid"`,
 };
 
 test('five commands lead to a secure cluster, which survives a replacement and a restore', async () => {
@@ -59,6 +65,12 @@ test('five commands lead to a secure cluster, which survives a replacement and a
   const resolver = new Resolver();
   resolver.setServers([`${network}1:7453`]);
   await expect(resolver.resolve4('payment.default.svc.cluster.local')).rejects.toThrow('EREFUSED');
+
+  const checksum = 'ssh root@10.0.0.1 "cksum /etc/rollcall/n1.crt"';
+  const before = await run(checksum);
+  await asOperator(commandsOf('production', 'renew a certificate'));
+  expect(await run(checksum)).not.toBe(before);
+  await asOperator(commandsOf('production', 'restart a node'));
 
   const memberRow = async (pattern: RegExp) => pattern.test(await asOperator('rollcall members'));
   kill(3);

@@ -76,7 +76,10 @@ User=rollcall
 StateDirectory=rollcall rollcall-backups
 StateDirectoryMode=0700
 Environment=MALLOC_ARENA_MAX=1
+# systemctl does not wait for the server, so this makes it report an invalid configuration.
+ExecStartPre=/usr/bin/env rollcall validate ${INSTALLED}/${CONFIG_FILE}
 ExecStart=/usr/bin/env rollcall server --config ${INSTALLED}/${CONFIG_FILE}
+ExecReload=/usr/bin/env rollcall validate ${INSTALLED}/${CONFIG_FILE}
 ExecReload=/bin/kill -HUP $MAINPID
 Restart=on-failure
 RestartSec=5
