@@ -67,6 +67,8 @@ class Replacement {
   }
 
   async #write(when: string): Promise<void> {
+    // Time stands still after a violation, so no replacement has started.
+    if (this.sim.violations.length > 0) return;
     const node = defined(this.sim.members.at(-1)?.node, 'a node is running');
     const options = { requestId: '', actor: '', from: '' };
     const outcome = { isAcknowledged: false };
