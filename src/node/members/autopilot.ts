@@ -77,9 +77,8 @@ export class Autopilot implements Component {
     this.#observe(record, raftStatus.lastIndex, nowMs);
     if (raftStatus.configurationIndex > raftStatus.commitIndex) return;
     const intendedVoters = this.#intendedVoters(record);
-    if (intendedVoters !== record.intendedVoters) return this.#recordSize(record, intendedVoters);
     const members = this.#node.peers.members();
-    this.#step = nextStep(
+    const step = nextStep(
       { ...record, members },
       {
         intendedVoters,
@@ -88,7 +87,10 @@ export class Autopilot implements Component {
         expectsJoin: [...this.#claimedAtMs.values()].some((atMs) => nowMs - JOIN_MS < atMs),
       },
     );
-    if (this.#step !== undefined && this.#step.kind !== 'wait') this.#propose(record, this.#step);
+    if (step === undefined && membership.mayIncludePreview) return;
+    if (intendedVoters !== record.intendedVoters) return this.#recordSize(record, intendedVoters);
+    this.#step = step;
+    if (step !== undefined && step.kind !== 'wait') this.#propose(record, step);
   }
 
   onStepDown(): void {

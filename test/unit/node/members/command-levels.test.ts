@@ -156,6 +156,17 @@ describe('the command level', () => {
     expect(await submit(cluster, 'n1', ifAbsent('a'))).toContain('hold_command_level is set');
   });
 
+  test.for([{}, { autopilot: { stableMs: 1000, deadMs: 60_000 } }])(
+    'at 1, the leader adds no membership entry, which the preview cannot read: %o',
+    async (options) => {
+      const cluster = await MemoryCluster.elected({ ...options, holdCommandLevel: true });
+      await cluster.crash(cluster.followers()[0] ?? '');
+      await cluster.clock.advance(20_000);
+      // The bootstrap record and the leader's first entry.
+      expect(cluster.node(cluster.leader() ?? '').status().lastIndex).toBe(2);
+    },
+  );
+
   test('matches the log and the state across restarts, compaction and snapshots', async () => {
     const cluster = await MemoryCluster.elected({ retention: SMALL });
     await raised(cluster);
