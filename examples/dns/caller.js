@@ -9,15 +9,23 @@ resolver.setServers(['127.0.0.1:7453', '127.0.0.1:7463', '127.0.0.1:7473']);
 
 let urls = [];
 
+/** A name without records: no instance is healthy, or one has left since the SRV query. */
+function noRecords(error) {
+  if (error.code === 'ENODATA' || error.code === 'ENOTFOUND') return [];
+  throw error;
+}
+
+async function urlsOf({ name, port }) {
+  const addresses = await resolver.resolve4(name).catch(noRecords);
+  return addresses.map((address) => `http://${address}:${port}/`);
+}
+
 async function look() {
   try {
-    const found = await resolver.resolveSrv(SERVICE);
-    urls = await Promise.all(
-      found.map(async ({ name, port }) => `http://${(await resolver.resolve4(name))[0]}:${port}/`),
-    );
-  } catch (error) {
-    // No instance is healthy. On any other error, keep the last known instances.
-    if (error.code === 'ENODATA' || error.code === 'ENOTFOUND') urls = [];
+    const targets = await resolver.resolveSrv(SERVICE).catch(noRecords);
+    urls = (await Promise.all(targets.map(urlsOf))).flat();
+  } catch {
+    // On any other error, keep the last known instances.
   }
 }
 
