@@ -233,4 +233,5 @@ const same = (one: ChangeRecord, other: ChangeRecord): boolean =>
   one.content === other.content &&
   one.generation === other.generation &&
   one.ttlMs === other.ttlMs &&
-  one.expired === other.expired;
+  one.expired === other.expired &&
+  one.actor === other.actor;
