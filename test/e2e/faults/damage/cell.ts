@@ -3,6 +3,7 @@
 import { mkdtempSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { defined } from '../../../../src/lib/assert.ts';
+import { EXIT } from '../../../../src/lib/exit-codes.ts';
 import { type Random, seededRandom } from '../../../../src/lib/random.ts';
 import { readIdentity, writeIdentity } from '../../../../src/storage/data-dir/identity.ts';
 import type { ProcessNode } from '../../../support/process-cluster.ts';
@@ -60,7 +61,7 @@ export async function runCell(env: DamageFixture, cell: Cell, seed: number): Pro
     await env.untilHealthy();
     return finish({ ending: undefined, story: done.why, wrong: env.model.violations() });
   }
-  const { ending, reported, message, cut } = await restart(env, victim, downPeer, random);
+  const { ending, reported, message, cut } = await supervise(env, victim, downPeer, random);
   const allowed = expected(cell.file, cell.damage, cell.logs);
   const wrong: string[] = [];
   // Whatever the outcome, acknowledged data must not be treated as a torn write.
@@ -243,6 +244,26 @@ interface RestartResult {
   /** Why the node exited, or otherwise the problems that it reported. */
   readonly message: string;
   readonly cut: boolean;
+}
+
+/**
+ * Acknowledged entries that are missing at the end of the log look like a torn write, until the
+ * leader reveals the loss. The node then exits, and must rejoin on its next start (ADR 0018).
+ */
+async function supervise(
+  env: DamageFixture,
+  victim: ProcessNode,
+  downPeer: ProcessNode | undefined,
+  random: Random,
+): Promise<RestartResult> {
+  const first = await restart(env, victim, downPeer, random);
+  const hasLostWrites =
+    first.ending === EXIT.diskError && first.message.includes('the disk lost acknowledged writes');
+  if (!hasLostWrites) return first;
+  const second = await restart(env, victim, undefined, random);
+  if (second.ending !== 'taken-back')
+    throw new Error(`${victim.id} lost acknowledged writes, and then: ${nameOf(second.ending)}`);
+  return { ...second, cut: first.cut, message: `after exit code 10: ${first.message}` };
 }
 
 /** Starts the damaged node and waits until it exits or recovers, with writes continuing. */
