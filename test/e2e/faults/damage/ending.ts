@@ -32,7 +32,8 @@ export function nameOf(ending: Ending): string {
 export function endingOf(exitCode: number | undefined, lines: readonly LogLine[]): Ending {
   if (exitCode !== undefined) return exitCode;
   const logged = (event: string): boolean => lines.some((line) => line.event === event);
-  if (logged('taken_back')) return 'taken-back';
+  // The response to the request for readmission may be lost. The cell checks that the node votes.
+  if (logged('taken_back') || logged('log_quarantined')) return 'taken-back';
   if (logged('snapshot_installed')) return 'from-peer';
   const startIndex = lines.find(({ event }) => event === 'running')?.applied_index ?? Infinity;
   if (logged('state_discarded') || startIndex <= 1) return 'from-log';

@@ -175,6 +175,7 @@ describe('an outcome', () => {
     expect(endingOf(undefined, [{ event: 'running', applied_index: 0 }])).toBe('from-log');
     expect(endingOf(undefined, [running, { event: 'snapshot_installed' }])).toBe('from-peer');
     expect(endingOf(undefined, [{ event: 'taken_back' }, running])).toBe('taken-back');
+    expect(endingOf(undefined, [{ event: 'log_quarantined' }, running])).toBe('taken-back');
     const torn = { msg: 'the last write to the log was torn and never acknowledged: cut' };
     expect(endingOf(undefined, [torn, running])).toBe('cut');
   });
