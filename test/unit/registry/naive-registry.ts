@@ -167,8 +167,10 @@ export class NaiveRegistry {
         const fails = instance?.failingSinceMs !== undefined && !instance.maintenance;
         return instance !== undefined && (body.reason === undefined || fails);
       });
-      for (const item of due) this.#remove(`${item.namespace}/${item.instanceId}`);
-      return { kind: 'expired', revision: due.length > 0 ? next : now, count: due.length };
+      // The command may list an instance twice.
+      const keys = new Set(due.map((item) => `${item.namespace}/${item.instanceId}`));
+      for (const key of keys) this.#remove(key);
+      return { kind: 'expired', revision: keys.size > 0 ? next : now, count: keys.size };
     }
     if (body.kind === 'recordChecks' || body.kind === 'markMissedTtl') {
       const before = new Map(this.instances);
