@@ -1,5 +1,5 @@
 // Stops a node in a state in which its data directory contains a file of the required class.
-import { statSync, watch } from 'node:fs';
+import { rmSync, statSync, watch } from 'node:fs';
 import { join } from 'node:path';
 import { ClassicLevel } from 'classic-level';
 import { deferred } from '../../../../src/lib/deferred.ts';
@@ -47,6 +47,7 @@ type Setup = (env: DamageFixture, node: ProcessNode) => Promise<StoredTree>;
 /** How to produce the file classes that do not always exist. */
 const setups: Partial<Record<FileClass, Setup>> = {
   'disk-mark': takeDownMarked,
+  'wal-directory': takeDownFlushed,
   'segment-oldest': takeDownSegmented,
   'segment-spare': takeDownWithSpare,
   'segment-preparing': takeDownPreparing,
@@ -73,6 +74,24 @@ async function takeDownMarked(env: DamageFixture, node: ProcessNode): Promise<St
   const reason = 'Writing the log failed: EIO';
   await writeFailureMarker(node.dataDir, { reason, unixTimeMs: 1_800_000_000_000 });
   return readTree(node.dataDir);
+}
+
+/**
+ * Kills the node once its state store has every entry of its log. An older log then ends before the
+ * state, which reveals the loss at startup. Otherwise it is only a missing tail (ADR 0018).
+ */
+async function takeDownFlushed(env: DamageFixture, node: ProcessNode): Promise<StoredTree> {
+  await env.untilHealthy();
+  const { last_index: lastIndex } = await node.status();
+  // The running node holds the lock on its state store.
+  const copy = `${node.dataDir}-copy`;
+  await env.until(async () => {
+    putBack(copy, readTree(node.dataDir), 'state');
+    const meta = await metaOf(join(copy, 'state'));
+    return meta !== undefined && meta.appliedIndex >= Number(lastIndex);
+  }, `${node.id} to flush its state`);
+  rmSync(copy, { recursive: true });
+  return env.kill(node);
 }
 
 /** The bytes used in the log's segments. */
