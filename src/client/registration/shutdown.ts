@@ -7,6 +7,7 @@ import type { ClientEvent, EmitEvent } from '../core/events.ts';
 import { warnInvalidOption, warnUnknownOptions } from '../core/option-names.ts';
 import { finishesWithin, processRuntime } from '../core/process.ts';
 import type { ClientRuntime } from '../core/runtime.ts';
+import { untilAcceptQueueIsEmpty } from './accept-queue.ts';
 import { isServer, type OtherServer } from './server-address.ts';
 import type { SignalParticipant } from './signals.ts';
 import { type ServerRegistration, TrackedServer } from './tracked-server.ts';
@@ -156,7 +157,7 @@ export class Shutdown implements SignalParticipant, ServerRegistration {
       const awaited = new Set(connections.requests);
       await this.#waitUntil(() => !connections.requests.some((one) => awaited.has(one)));
     }
-    await this.#waitUntil(() => connections.isQuiet && !connections.isFlushing);
+    await this.#untilClosable();
   }
 
   /**
@@ -299,7 +300,7 @@ export class Shutdown implements SignalParticipant, ServerRegistration {
     if (close !== undefined) await this.settle();
     else if (connections !== undefined) {
       while (!connections.isQuiet && this.#drainMs === 0) await processRuntime.sleep(POLL_MS);
-      await this.#waitUntil(() => connections.isQuiet && !connections.isFlushing);
+      await this.#untilClosable();
     }
     let isWaiting = true;
     const closeAndWait = async (): Promise<void> => {
@@ -333,6 +334,18 @@ export class Shutdown implements SignalParticipant, ServerRegistration {
     const requests = await this.#server.connections?.abort();
     if (requests !== 0) this.report({ kind: 'aborted', id: this.#parts.id(), requests });
     return requests ?? 1;
+  }
+
+  /** Waits until closing the server would neither reset a request nor truncate a response. */
+  async #untilClosable(): Promise<void> {
+    const { connections } = this.#server;
+    const { server } = this.#parts;
+    if (connections === undefined || !isServer(server)) return;
+    const isIdle = (): boolean => connections.isQuiet && !connections.isFlushing;
+    do {
+      await this.#waitUntil(isIdle);
+      await untilAcceptQueueIsEmpty(server, this.#drainDeadlineMs);
+    } while (!isIdle() && now() < this.#drainDeadlineMs);
   }
 
   async #waitUntil(isDone: () => boolean): Promise<void> {

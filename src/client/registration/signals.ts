@@ -97,8 +97,8 @@ class ProcessShutdown {
     await this.#unlessInterrupted(duplicateWindow.then(() => this.#runAll((one) => one.settle())));
     for (const participant of this.#participants) participant.handOver();
     // Call the handlers outside this async function, so that an error in one of them stays an
-    // uncaught exception.
-    setImmediate(() => {
+    // uncaught exception, but in this iteration of the event loop, while the accept queue is empty.
+    process.nextTick(() => {
       release?.();
       this.#openGates();
       void this.#supervise(gate.deliver(args));

@@ -1,5 +1,7 @@
 // Graceful shutdown of real processes that use the SDK, with and without their own signal handler.
+import { once } from 'node:events';
 import { cpSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
+import { connect } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { describe, test } from 'vitest';
@@ -143,6 +145,28 @@ describe.concurrent('a signal', () => {
     shop.kill('SIGTERM');
     expect([await body, await shop.exited(), shop.generations]).toEqual(['ok', 'SIGTERM', []]);
     expect(shop.count('handler')).toBe(1);
+  });
+});
+
+describe.concurrent('connections in the accept queue are served before', () => {
+  test.for([
+    ['the SDK closes the server', {}],
+    ['the close option is called', { CLOSE: 'hook ran' }],
+    ['a handler closes the server', { HANDLER: 'before on close' }],
+  ] as const)('%s', async ([, env], { expect }) => {
+    using shop = new Shop(env, { drainMs: 60_000 });
+    await shop.prints('registered');
+    shop.kill('SIGSTOP');
+    const sockets = Array.from({ length: 120 }, () => connect(shop.port, '127.0.0.1'));
+    await Promise.all(sockets.map((socket) => once(socket, 'connect')));
+    const outcomes = sockets.map((socket) => {
+      socket.write('GET /block HTTP/1.0\r\n\r\n');
+      return socket.toArray().then((chunks) => chunks.join('').slice(-2), String);
+    });
+    shop.kill('SIGTERM');
+    shop.kill('SIGCONT');
+    expect(new Set(await Promise.all(outcomes))).toEqual(new Set(['ok']));
+    expect(await shop.exited()).toBe(0);
   });
 });
 

@@ -1,5 +1,6 @@
 // A service that uses the built SDK. GET /2000 takes 2000 ms. OPTIONS holds options of `register`
 // as JSON, HANDLER names the application's SIGTERM handler, and WORKERS forks cluster workers.
+// GET /block blocks the event loop for 10 ms.
 import cluster from 'node:cluster';
 import { createServer } from 'node:http';
 import { setTimeout as delay } from 'node:timers/promises';
@@ -10,6 +11,7 @@ const { PORT, OPTIONS = '{}', HANDLER = '', WORKERS, SECOND_COPY, CLOSE } = proc
 const server = createServer((request, response) => {
   console.log('request');
   if (request.url === '/close') server.close(() => process.exit(0));
+  if (request.url === '/block') Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 10);
   setTimeout(() => response.end('ok'), Number(request.url.slice(1)) || 0);
 });
 
