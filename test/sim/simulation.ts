@@ -148,8 +148,8 @@ export class Simulation {
     });
     this.#faults = this.#prepareFaults();
     timeline.settled = (process, what) => {
-      // A node changes its state only in its loop iterations.
-      if (process !== undefined && what.startsWith('turn')) this.#settled(process);
+      // A node may also apply entries as a message arrives, without a scheduled loop iteration.
+      if (process !== undefined) this.#settled(process, what.startsWith('turn'));
     };
   }
 
@@ -349,7 +349,7 @@ export class Simulation {
     );
   }
 
-  #settled(process: Process): void {
+  #settled(process: Process, isTurn: boolean): void {
     const machine = this.machines.find((one) => one.process === process);
     const node = machine?.node;
     if (machine === undefined || node === undefined) return;
@@ -357,10 +357,7 @@ export class Simulation {
     // that applied nothing.
     const { revision } = node.registry;
     const inspected = this.#inspected.get(machine.id);
-    if (inspected?.revision === revision && inspected.skipped < MAX_SKIPPED) {
-      inspected.skipped++;
-      return;
-    }
+    if (inspected?.revision === revision && (!isTurn || inspected.skipped++ < MAX_SKIPPED)) return;
     this.#inspected.set(machine.id, { revision, skipped: 0 });
     const status = node.status();
     this.ledger.check(machine.id, status);
