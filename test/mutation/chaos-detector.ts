@@ -69,7 +69,7 @@ function outcomeOf(
 }
 
 const endedByItself = /(\w+) ended (?:by itself, )?with exit code (\d+)/;
-const brokenInvariant = /"a broken invariant: ([^"]+)"/;
+const failedAssertion = /(?<="a broken invariant: )[^"]+|the disk lost acknowledged writes/;
 
 /**
  * Whether a violation counts as detection. Timeouts and unexpected crashes do not, because a busy
@@ -84,7 +84,7 @@ function isDetection({ guarantee, evidence }: Violation, directory: string): boo
 }
 
 function invariantOf(node: string, directory: string): string | undefined {
-  return brokenInvariant.exec(readFileSync(join(directory, `${node}.log`), 'utf8'))?.[1];
+  return failedAssertion.exec(readFileSync(join(directory, `${node}.log`), 'utf8'))?.[0];
 }
 
 /** Prefers a checker's finding to an assertion failure. */
