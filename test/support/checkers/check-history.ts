@@ -74,7 +74,7 @@ export function checkHistory(history: History): Verdict {
       ),
       ...by('writes', checkWrites(history.writes, order)),
       ...by('finals', checkFinals(history, order)),
-      ...by('journals', checkJournals(history, order, witnessed)),
+      ...by('journals', checkJournals(history, order, witnessed, new Set(hidden))),
       ...by('reads', checkReads(history, order, observed)),
       ...by('answers', checkResponses(history, order, holes)),
       ...by('leases', checkLeases(history, order)),

@@ -1,6 +1,6 @@
 // Checks G21: each node's journal has every change exactly once, in order, and nothing else.
 import { groupBy } from '../../../src/lib/group-by.ts';
-import type { ChangeRecord, History, Violation } from './history.ts';
+import type { ChangeRecord, History, JournalRecord, Violation } from './history.ts';
 import type { RevisionOrder } from './revision-order.ts';
 
 const MAX_VIOLATIONS = 10;
@@ -31,12 +31,14 @@ const commonDetails = (changes: readonly ChangeRecord[]): readonly Detail[] =>
 
 /**
  * `order` gives the changes of each revision, and `witnessed` the fully observed revisions. For the
- * other revisions, the nodes' journals are compared with each other.
+ * other revisions, the nodes' journals are compared with each other. The changes of the `hidden`
+ * revisions are only inferred.
  */
 export function checkJournals(
   { finals, journalFrom, isRouted }: Pick<History, 'finals' | 'journalFrom' | 'isRouted'>,
   order: RevisionOrder,
   witnessed: RevisionOrder = order,
+  hidden: ReadonlySet<number> = new Set(),
 ): readonly Violation[] {
   const found: Violation[] = [];
   const firstSeen = new Map<number, { readonly node: string; readonly changes: string }>();
@@ -61,7 +63,7 @@ export function checkJournals(
         witnessed.has(at) || isRouted?.(instanceId) !== true;
       const observed = witnessed.get(at) ?? order.get(at);
       const problem = differenceFrom(
-        changes.filter(isKnown),
+        (hidden.has(at) ? counterparts(observed ?? [], journal, at) : changes).filter(isKnown),
         observed?.filter(isKnown),
         witnessed.has(at),
       );
@@ -74,6 +76,25 @@ export function checkJournals(
     }
   }
   return found;
+}
+
+/**
+ * The records that correspond to the changes inferred for revision `at`. A put that was overwritten
+ * cannot be inferred, and a removal is attributed to the last revision that can have made it.
+ */
+function counterparts(
+  inferred: readonly ChangeRecord[],
+  journal: readonly JournalRecord[],
+  at: number,
+): readonly ChangeRecord[] {
+  return inferred.flatMap((change) => {
+    const latest = journal.findLast(
+      ({ instanceId, revision }) => instanceId === change.instanceId && revision <= at,
+    );
+    // Without any record of the instance, its removal may have been trimmed.
+    if (change.kind === 'remove') return [latest ?? change];
+    return latest?.revision === at ? [latest] : [];
+  });
 }
 
 /** A content is the service, status, generation and revision, followed by other fields. */

@@ -56,6 +56,25 @@ describe('revisions not observed individually', () => {
     expect(order.get(3)?.map(({ instanceId }) => instanceId)).toEqual(['b']);
   });
 
+  test('may be in a journal at any revision that the inference allows', () => {
+    const sent = [write('deregister', 'a', 'm2'), write('register', 'b', 'm3')];
+    const history = afterCrash([put('b', 4, 'm4')], [...sent, write('register', 'b', 'm4')]);
+    const journal = [
+      { revision: 0, ...put('old', 0, 'm0') },
+      { revision: 1, ...stillA },
+      { revision: 2, kind: 'remove', instanceId: 'a', mark: 'm2', content: '' } as const,
+      { revision: 3, ...put('b', 3, 'm3') },
+      { revision: 4, ...put('b', 4, 'm4') },
+      { revision: 5, ...put('z', 5, 'm5') },
+    ];
+    const without = (omitted?: number): readonly string[] => {
+      const own = journal.filter(({ revision }) => revision !== omitted);
+      const finals = history.finals.map((final) => ({ ...final, journal: own }));
+      return guaranteesOf({ ...history, finals });
+    };
+    expect([without(), without(2), without(4)]).toEqual([[], ['G21'], ['G21']]);
+  });
+
   test('may be seen by a filtered watcher only and be undone before others see them', () => {
     const sent = [write('register', 'b', 'm2'), write('deregister', 'b', 'm3')];
     const history = afterCrash([stillA], sent);
