@@ -41,7 +41,8 @@ export const checkMutants: readonly Mutant[] = [
   ),
   checks(
     'a check that passed once never fails',
-    [tests('unit/node/checks/checks.thorough.test.ts'), simulation, chaos(['killFollower'])],
+    // Chaos judges checks only after 5 s without a disturbance, so the fault must be harmless.
+    [tests('unit/node/checks/checks.thorough.test.ts'), simulation, chaos(['wallClock'], 40)],
     'node/checks/check-task.ts',
     "if (task.failures >= failuresToUnhealthy && recorded !== 'unhealthy') return 'unhealthy';",
     "if (task.failures >= failuresToUnhealthy && recorded === undefined) return 'unhealthy';",
