@@ -74,6 +74,8 @@ export interface NodeOptions {
   readonly certificates?: () => { readonly node?: Validity; readonly ca?: Validity };
   /** Returns the state of scheduled backups, if they are enabled. */
   readonly backupState?: () => BackupState | undefined;
+  /** Whether clients can connect to this node yet (lease rule 4). Default: true. */
+  readonly isListening?: () => boolean;
   /** Runs active health checks. Without it, this node runs none. */
   readonly prober?: Prober;
   readonly clock: Clock;

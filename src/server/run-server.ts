@@ -68,6 +68,10 @@ interface RunningNode {
   readonly backups: BackupSchedule | undefined;
 }
 
+interface NodeParts extends Pick<RunningNode, 'storage' | 'endpoints' | 'backups'> {
+  readonly isListening: () => boolean;
+}
+
 /**
  * Runs until a signal arrives or the parent process exits. Resolves to the exit code of a graceful
  * shutdown.
@@ -140,9 +144,11 @@ async function start(
     loadListeners(endpoints, config, log, tls, settings),
     openBackups(config, log),
   ]);
+  let listeners: Listeners | undefined;
+  const parts = { storage, endpoints, backups, isListening: () => listeners !== undefined };
   try {
-    const node = await startNode(config, log, fatal, { storage, endpoints, backups }, tls);
-    const listeners = await openListeners(node).catch(async (error: unknown) => {
+    const node = await startNode(config, log, fatal, parts, tls);
+    listeners = await openListeners(node).catch(async (error: unknown) => {
       await node.stop({ graceMs: 0 });
       throw error;
     });
@@ -158,7 +164,7 @@ async function startNode(
   config: NodeConfig,
   log: Logger,
   fatal: Fatal,
-  { storage, endpoints, backups }: Pick<RunningNode, 'storage' | 'endpoints' | 'backups'>,
+  { storage, endpoints, backups, isListening }: NodeParts,
   tls: NodeTls | undefined,
 ): Promise<RegistryNode> {
   const self = nodeId(config.nodeId);
@@ -205,6 +211,7 @@ async function startNode(
     tryConnect,
     certificates: trackValidity(tls),
     backupState: () => backups?.state(),
+    isListening,
     prober: createWorkerProber({
       clock: systemClock,
       start: () => startThread('check-thread.js', threadData),

@@ -58,6 +58,8 @@ export class Leases {
    * meanwhile, because the brake needs to count them all.
    */
   #isGranting = false;
+  /** True if this node was elected during its startup, while clients could not connect to it. */
+  #awaitsListeners = false;
 
   constructor(node: Context, limits = DEFAULT_LIMITS) {
     this.#node = node;
@@ -76,8 +78,14 @@ export class Leases {
     const leadership = this.#newLeadership(nowLeaseMs);
     this.#current = leadership;
     this.#isGranting = true;
+    this.#awaitsListeners = !this.#isListening;
+    if (this.#awaitsListeners) return;
     const steps = this.#grantAll(leadership, nowLeaseMs);
     if (steps.next().done !== true) void this.#node.slicer.run(steps);
+  }
+
+  get #isListening(): boolean {
+    return this.#node.options.isListening?.() ?? true;
   }
 
   /**
@@ -206,6 +214,8 @@ export class Leases {
   tick(nowMs: number): void {
     const nowLeaseMs = this.#time.reportedUpTo(nowMs);
     if (this.#current === undefined) return;
+    // Starts again, so that the leases that were granted meanwhile also get a full TTL.
+    if (this.#awaitsListeners && this.#isListening) return this.onElected(nowMs);
     const { grace, wheel, rounds, expirer, brake, checkTimers } = this.#current;
     if (this.#isGranting) return rounds.tick(nowMs);
     wheel.advance(nowLeaseMs, (slot) => {

@@ -33,6 +33,7 @@ export class LeaseFixture {
   proposals: Proposal[] = [];
   /** Totals of all rounds and proposals so far. */
   roundCount = 0;
+  isListening = true;
 
   constructor(limits?: LeaseLimits, expiryBrake = true) {
     const node = nodeOf({
@@ -40,7 +41,7 @@ export class LeaseFixture {
       registry: this.catalogue.registry,
       log: pino({ enabled: false }),
       self: { nodeId: nodeId('n1') },
-      options: { expiryBrake },
+      options: { expiryBrake, isListening: () => this.isListening },
       rounds: {
         confirmLeadership: (decide) => {
           this.roundCount++;

@@ -252,6 +252,20 @@ describe('rule 4: a new leader grants every lease a full TTL (G9)', () => {
     expectExpiry(env, 'a', { afterMs: 2900, withinMs: 300 });
   });
 
+  test('the TTL starts only once clients can connect to the leader', () => {
+    const env = leaderWith('a', 'forwarded');
+    env.isListening = false;
+    env.lead();
+    const results = env.beat('forwarded');
+    env.advance(10_000, true);
+    expect(results).toEqual([acknowledged]);
+    env.isListening = true;
+    env.advance(2900, true);
+    expect([env.has('a'), env.has('forwarded')]).toEqual([true, true]);
+    env.advance(400, true);
+    expect([env.has('a'), env.has('forwarded')]).toEqual([false, false]);
+  });
+
   test('calls in flight at the end of a leadership fail with notLeader, once', () => {
     const env = leaderWith('a');
     const inRound = env.beat('a');
