@@ -22,6 +22,8 @@ export interface WriteRecord {
   readonly changed: boolean;
   /** The generation in the request; 0 or absent means the current one. */
   readonly generation?: number;
+  /** The TTL that a registration requested. */
+  readonly ttlMs?: number;
   /**
    * The effect on the instance's value, for the linearizability search, which ignores revisions.
    */

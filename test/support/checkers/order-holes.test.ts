@@ -134,6 +134,14 @@ describe('revisions not observed individually', () => {
     expect(guaranteesOf(history(1000))).toContain('G5');
   });
 
+  test('may contain an acknowledged registration that expired before any client saw it', () => {
+    const acknowledged = { outcome: 'acknowledged', changed: true, revision: 2 } as const;
+    const history = (ttlMs: number): History =>
+      afterCrash([stillA], [{ ...write('register', 'b', 'm2'), ...acknowledged, ttlMs }]);
+    expect(guaranteesOf(history(100))).toEqual([]);
+    for (const ttlMs of [1000, 0]) expect(guaranteesOf(history(ttlMs))).toContain('G5');
+  });
+
   test('must not lose an instance that no client removed (G5)', () => {
     expect(guaranteesOf(afterCrash([], []))).toContain('G5');
     const later = { ...write('deregister', 'a', 'm2'), invokedAtMs: 350 };

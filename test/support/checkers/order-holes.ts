@@ -170,13 +170,15 @@ function inferRemovals(replay: Replay, states: readonly ReportedState[]): void {
   const { order, filled, history, last } = replay;
   const removals = unknownRemovals(history.writes);
   const sentAt = firstSentAt(history.writes);
+  const ttls = new Map(history.writes.map(({ mark, ttlMs }) => [mark, ttlMs]));
   const tracked = new Map<string, Tracked>();
   let at = 0;
   for (const state of states) {
     while (at < Math.min(state.revision, last)) {
       at++;
       for (const change of filled.get(at) ?? order.get(at) ?? []) {
-        track(tracked, change, at, sentAt.get(change.mark));
+        const ttlMs = change.ttlMs ?? ttls.get(change.mark);
+        track(tracked, { ...change, ttlMs }, at, sentAt.get(change.mark));
       }
     }
     for (const [instanceId, one] of tracked) {
@@ -201,7 +203,7 @@ function inferRemovals(replay: Replay, states: readonly ReportedState[]): void {
 
 function track(
   tracked: Map<string, Tracked>,
-  change: ChangeRecord,
+  change: Omit<ChangeRecord, 'ttlMs'> & { readonly ttlMs: number | undefined },
   revision: number,
   sentMs = Number.POSITIVE_INFINITY,
 ): void {

@@ -119,6 +119,7 @@ function note(
       revision: acknowledged ? (response?.revision ?? 0) : 0,
       changed: acknowledged && changed(response, position),
       generation,
+      ...(action.kind === 'register' && { ttlMs: action.ttlMs }),
       ...(searched ? { effect: effectOf(action, mark, response?.existed) } : {}),
       answers,
     };
