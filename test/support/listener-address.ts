@@ -9,6 +9,7 @@ export async function listenerAddress(logFile: string, name: string): Promise<st
   const addressOf = (): string | undefined => pattern.exec(readFileSync(logFile, 'utf8'))?.[1];
   await pollUntil(() => addressOf() !== undefined, {
     what: `the ${name} listener`,
+    explain: () => readFileSync(logFile, 'utf8').slice(-2000),
   });
   return defined(addressOf(), `the ${name} address`);
 }
