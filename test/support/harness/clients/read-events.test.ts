@@ -50,6 +50,7 @@ const events: readonly ClientEvent[] = [
       revision: 1,
       changed: true,
       generation: 0,
+      ttlMs: 2000,
       effect: { kind: 'put', mark: 'm1', lifecycle: 'serving', mayExpire: true },
       answers: ['revision 1', 'revision 1'],
     },

@@ -36,6 +36,7 @@ const write = z.strictObject({
   revision,
   changed: z.boolean(),
   generation: z.exactOptional(revision),
+  ttlMs: z.exactOptional(z.number().nonnegative()),
   effect: z.exactOptional(effect),
   answers: z.exactOptional(z.array(z.string())),
 });
