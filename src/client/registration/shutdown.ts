@@ -336,7 +336,10 @@ export class Shutdown implements SignalParticipant, ServerRegistration {
     return requests ?? 1;
   }
 
-  /** Waits until closing the server would neither reset a request nor truncate a response. */
+  /**
+   * Waits until no request is queued and no response is being written. A connection that arrives
+   * between then and the close is still reset.
+   */
   async #untilClosable(): Promise<void> {
     const { connections } = this.#server;
     const { server } = this.#parts;
