@@ -302,7 +302,7 @@ export const configSchema = z.strictObject({
     'WORD',
     'word',
     'serve, fail',
-    'what DNS does while other members are current and this node is not: serve the local state, ' +
+    'what DNS does while other members are current and this node no longer is: serve the local state, ' +
       'or respond with SERVFAIL so that a resolver that knows several nodes tries the next',
   ),
   ...consulFields,

@@ -7,33 +7,49 @@ import { systemRuntime } from './system-clock.ts';
 
 const POLL_MS = 1000;
 
-/** Calls Status on the members' client ports. Returns a function that stops. */
-export function pollMembersWhileStale(node: RegistryNode, tls: NodeTls | undefined): () => void {
+/** Calls Status on the members' client ports, until the node stops. */
+export function pollMembersWhileStale(node: RegistryNode, tls: NodeTls | undefined): void {
   const stop = new AbortController();
   let isPolling = false;
-  const poll = async (): Promise<void> => {
-    if (isPolling || !isStale(node.status())) return;
+  const update = (): void => {
+    const status = node.status();
+    if (status.stopping) stop.abort();
+    if (isPolling || !isStale(status)) return;
     isPolling = true;
-    // Imported lazily: a healthy node does not need the client library.
-    const { RegistryClient: Client } = await import('../client/index.ts');
-    const subject = { cluster: node.status().clusterId, kind: 'node' } as const;
-    const client = new Client({ endpoints: [], runtime: systemRuntime, tls: tls?.files, subject });
-    while (!stop.signal.aborted && isStale(node.status())) {
-      askMembers(node, client);
-      await systemRuntime.sleep(POLL_MS, stop.signal);
-    }
-    client.close();
-    isPolling = false;
+    void poll(node, tls, stop.signal).finally(() => {
+      isPolling = false;
+      update();
+    });
   };
-  const unsubscribe = node.onHealthChange(() => void poll());
-  return () => {
-    unsubscribe();
-    stop.abort();
-  };
+  node.onHealthChange(update);
+  update();
 }
 
-const isStale = ({ caughtUp, current, retirement }: NodeStatus): boolean =>
-  caughtUp && !current && retirement === undefined;
+/** Includes a restarted node without a leader, which is about to serve the state that it had. */
+function isStale(status: NodeStatus): boolean {
+  const { caughtUp, leaderId, clusterUuid, current, retirement, stopping } = status;
+  const mayServe = caughtUp || (leaderId === '' && clusterUuid !== '');
+  return mayServe && !current && retirement === undefined && !stopping;
+}
+
+async function poll(
+  node: RegistryNode,
+  tls: NodeTls | undefined,
+  signal: AbortSignal,
+): Promise<void> {
+  // Most nodes that restart find their leader within this time.
+  if (!node.status().caughtUp) await systemRuntime.sleep(POLL_MS, signal);
+  if (!isStale(node.status())) return;
+  // Imported lazily: a healthy node does not need the client library.
+  const { RegistryClient: Client } = await import('../client/index.ts');
+  const subject = { cluster: node.status().clusterId, kind: 'node' } as const;
+  const client = new Client({ endpoints: [], runtime: systemRuntime, tls: tls?.files, subject });
+  while (isStale(node.status())) {
+    askMembers(node, client);
+    await systemRuntime.sleep(POLL_MS, signal);
+  }
+  client.close();
+}
 
 function askMembers(node: RegistryNode, client: RegistryClient): void {
   const { members, nodeId, clusterUuid } = node.status();

@@ -112,9 +112,7 @@ export async function runServer(
     announceReady(running, config, log);
     warnOfPlaintextListeners(running.endpoints, config, log);
     const stopExpiryLog = logGrantExpiry({ node: running.node, clock: systemClock, log });
-    const stopPolling = pollMembersWhileStale(running.node, tls);
     await ended;
-    stopPolling();
     stopExpiryLog();
     await stop(running, config, log);
     return EXIT.done;
@@ -148,6 +146,7 @@ async function start(
   const parts = { storage, endpoints, backups, isListening: () => listeners !== undefined };
   try {
     const node = await startNode(config, log, fatal, parts, tls);
+    pollMembersWhileStale(node, tls);
     listeners = await openListeners(node).catch(async (error: unknown) => {
       await node.stop({ graceMs: 0 });
       throw error;

@@ -19,13 +19,13 @@ const DEADLINE_MS = 60_000;
 const quiet = { info: (): void => undefined, warn: (): void => undefined };
 
 /** Three nodes. The first also serves HTTP, DNS and the Consul API, and has the instance `a`. */
-async function start() {
+async function start(dnsWhenOutdated: 'serve' | 'fail' = 'fail') {
   const [http, consul, dns = 0] = await freePorts(3);
   const listeners = Object.entries({ http, consul, dns }).map(
     ([name, port]) => `--listen-${name}=127.0.0.1:${port}`,
   );
   const ownFlags = (id: string): readonly string[] =>
-    id === 'n1' ? [...listeners, '--dns-when-outdated=fail'] : [];
+    id === 'n1' ? [...listeners, `--dns-when-outdated=${dnsWhenOutdated}`] : [];
   const cluster = await ProcessCluster.start({ relaysPeers: true, ownFlags });
   const [first, second, third] = cluster.nodes as readonly [ProcessNode, ProcessNode, ProcessNode];
   const majority = clientFor([second.clientAddress], { timeoutMs: DEADLINE_MS });
@@ -108,6 +108,27 @@ test('G24: clients leave an isolated node, and its probes fail until it has caug
     dns: 'NOERROR',
     consul: 200,
   });
+});
+
+test('G19: an outdated node serves DNS, but not from the state that it had before a restart', async () => {
+  await using env = await start('serve');
+  const { cluster, first } = env;
+  const outdated = { ready: 503, current: 503, consul: 200 };
+  await eventually(env.responses).toMatchObject({ current: 200 });
+  cluster.relayTo(first).partition();
+  await eventually(env.responses).toEqual({ ...outdated, dns: 'NOERROR' });
+
+  await first.kill();
+  first.start();
+  // Until the node stops waiting for a leader, the probe gives another reason.
+  await eventually(async () => (await env.get('/readyz')).text()).toContain(
+    'not known to be current',
+  );
+  await eventually(env.responses).toEqual({ ...outdated, dns: 'SERVFAIL' });
+
+  // Once no member is current, the old state is the best that there is.
+  await Promise.all([env.second.kill(), env.third.kill()]);
+  await eventually(env.responses).toEqual({ ...outdated, ready: 200, dns: 'NOERROR' });
 });
 
 test('G24: a gRPC xDS client that returns to its first address is sent on to the next', async () => {

@@ -3,6 +3,7 @@
 import type { Logger } from 'pino';
 import type { ConsulDnsSettings } from '../../config/consul-settings.ts';
 import type { Address } from '../../lib/address.ts';
+import { UNKNOWN_AGE_MS } from '../../model/freshness.ts';
 import type { Clock } from '../../ports/ports.ts';
 import type { RegistryNode } from '../../ports/registry-node.ts';
 import { isReady, isServing } from '../handlers/health.ts';
@@ -25,7 +26,10 @@ export interface DnsListenerOptions {
   readonly clock: Clock;
   readonly log: Logger;
   readonly zone: string;
-  /** Responds with SERVFAIL while only other members are current. Default: false. */
+  /**
+   * Responds with SERVFAIL while only other members are current. Default: only if this node has
+   * not been current since it started.
+   */
   readonly failsWhenOutdated?: boolean;
   /** The datacenter of the `consul.` zone. Undefined disables that zone. */
   readonly consulDatacenter?: string | undefined;
@@ -198,7 +202,10 @@ class DnsServer implements DnsListener {
 
   #sendHealth(): void {
     const { node, failsWhenOutdated } = this.#options;
-    const serving = (failsWhenOutdated === true ? isReady : isServing)(node.status());
+    const status = node.status();
+    // A state from before a restart can be of any age, and drains may not have waited for it.
+    const avoidsOutdated = failsWhenOutdated === true || status.ageMs === UNKNOWN_AGE_MS;
+    const serving = avoidsOutdated ? isReady(status) : isServing(status);
     this.#thread?.postMessage({ kind: 'serving', serving }, []);
   }
 }
