@@ -5,6 +5,7 @@ import { ConfigError } from '../../config/config-error.ts';
 import { addClientOptions, normalizeName } from '../options/client-options.ts';
 import { ID_HELP } from '../options/qualified-id.ts';
 import type { CliContext } from '../context.ts';
+import { warnIfHidden } from '../output/empty-list-hint.ts';
 import { jsonLine } from '../output/json-output.ts';
 import { printable } from '../../lib/printable.ts';
 import {
@@ -55,6 +56,9 @@ export function addExplain(program: Command, context: CliContext): void {
         if (isService) response = await client.explain({ ...query, service_name: idArg });
         if (flags.json === true) return context.print(jsonLine(response));
         context.print(printable(response.summary));
+        const name = service ?? idArg;
+        if (name !== undefined && response.reasons.length === 0)
+          await warnIfHidden(client, { ...query, name }, context);
         if (service === undefined && !isService) return;
         for (const { sentence } of response.reasons) context.print(printable(sentence));
       });

@@ -12,7 +12,7 @@ import { bestEffort } from '../best-effort.ts';
 import { addClientOptions, normalizeName } from '../options/client-options.ts';
 import { ID_HELP } from '../options/qualified-id.ts';
 import type { CliContext } from '../context.ts';
-import { warnOfEmptyList } from '../output/empty-list-hint.ts';
+import { warnIfHidden, warnOfEmptyList } from '../output/empty-list-hint.ts';
 import { type FailoverEvent, failoverEvents } from '../output/failover-events.ts';
 import { jsonLine } from '../output/json-output.ts';
 import { mirrorsOf } from '../output/mirror-report.ts';
@@ -137,7 +137,9 @@ async function suggestName(
 ): Promise<void> {
   if (namespace === '*') return;
   const { summary, reasons } = await client.explain({ namespace, instance_id });
-  if (reasons.length === 0) context.warn(printable(summary));
+  if (reasons.length > 0) return;
+  context.warn(printable(summary));
+  await warnIfHidden(client, { namespace, name: instance_id }, context);
 }
 
 interface Row extends Omit<HistoryEntry__Output, 'change'> {

@@ -105,20 +105,34 @@ async function explainDown(
   return `${service} is down: it has no instance. See rollcall explain --service ${down.namespace}/${service}.`;
 }
 
-/** Follows from the client's own rules, so it does not reveal whether the service exists. */
+/**
+ * Returns '' unless the client's grant does not cover the service. That follows from its own rules,
+ * so it does not reveal whether the service exists.
+ */
 async function explainHidden(
   client: RegistryClient,
   namespace: string,
   service: string,
 ): Promise<string> {
+  const scope = namespace === '' ? 'default' : namespace;
   const grant = client.hasCredentials ? await bestEffort(() => ownGrant(client)) : undefined;
   const covers = (rule: string): boolean => {
     const [permissions, namespaces = '', services = '*'] = rule.split(/[:/]/);
-    const inNamespace = namespace === '*' || coversName(namespaces, namespace);
+    const inNamespace = scope === '*' || coversName(namespaces, scope);
     return permissions !== 'backup' && inNamespace && coversName(services, service);
   };
   if (grant === undefined || grant.allow.some(covers)) return '';
-  return `The grant ${grant.name} does not cover ${service}: it needs read:${namespace}/${service}.`;
+  return `The grant ${grant.name} does not cover ${service}: it needs read:${scope}/${service}.`;
+}
+
+/** For a name that matches nothing, and may be that of an instance or of a service. */
+export async function warnIfHidden(
+  client: RegistryClient,
+  { namespace, name }: { readonly namespace: string; readonly name: string },
+  context: Pick<CliContext, 'warn'>,
+): Promise<void> {
+  const reason = await explainHidden(client, namespace, name);
+  if (reason !== '') context.warn(printable(reason));
 }
 
 /** A sentence about the service that may have been meant instead, or ''. */

@@ -53,6 +53,12 @@ describe('rollcall token', () => {
       'The grant narrow does not cover ledger: it needs read:default/ledger.',
     );
     expect(await hintFor('payroll')).toContain('There is no service payroll');
+    for (const command of ['explain', 'explain --service', 'history', 'history --service']) {
+      const errorFor = async (name: string) =>
+        (await run([...command.split(' '), name, '--token-file', out])).err;
+      expect(await errorFor('ledger')).toContain('The grant narrow does not cover ledger');
+      expect(await errorFor('payroll')).not.toContain('does not cover');
+    }
     await token('revoke narrow', admin());
   });
 
