@@ -38,6 +38,9 @@ export function resolveAliases(args: readonly string[], parent: Command): readon
     const value = attached ?? rest[0];
     const isService = flag === '--service' && takesService(command);
     if (option === undefined) rejectVersionValue(name, flag, value);
+    // As in `--version $UNSET`. Only `COMMAND --version` alone asks for the program's version.
+    else if (flag === '--version' && value === undefined && args.length > 2)
+      throw new ConfigError('--version: needs a value, as in --version v2');
     if (value === undefined || !(isService || option?.required === true)) {
       resolved.push(arg);
       continue;

@@ -39,6 +39,7 @@ test.for([
 test.for([
   ['services --version v2', 2, '--version: is not an option of services'],
   ['services --version', 0, '1.2.3'],
+  [`${REGISTER} --version`, 2, '--version: needs a value'],
   ['deregister a --drain 5', 2, 'use 5s or 5ms'],
   ['instances prod/shop -n test', 2, 'conflicts'],
   ['watch prod/shop cart --consistency stale', 2, 'the same namespace'],
