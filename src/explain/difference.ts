@@ -24,7 +24,10 @@ export function describeDiff(
   const [old, current] = [decodeInstance(before.encoded), decodeInstance(after.encoded)];
   const all = [
     ...stateChanges(before, after),
-    ...fieldChanges(old, current),
+    // Under a split, a new status also changes the weight, which would only distract from it.
+    ...(after.status === before.status
+      ? fieldChanges(old, current)
+      : fieldChanges(asRegistered(old), asRegistered(current))),
     ...checkChanges(before, after),
   ];
   if (after.status !== before.status) all.push(`now ${after.status}`);
@@ -37,6 +40,11 @@ export function describeDiff(
   // An identical re-registration changes only the generation.
   return all.length === 0 ? 'registered again' : truncate(all.join(', '), MAX_DIFF_LENGTH);
 }
+
+const asRegistered = (instance: DecodedInstance): DecodedInstance => ({
+  ...instance,
+  weight: instance.registeredWeight || instance.weight,
+});
 
 const additionText = (record: InstanceRecord): string =>
   isCopyId(record.instanceId)

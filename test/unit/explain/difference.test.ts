@@ -2,6 +2,7 @@
 import { expect, test } from 'vitest';
 import { describeDiff } from '../../../src/explain/difference.ts';
 import type { CommandBody } from '../../../src/registry/index.ts';
+import { newSession, put, subset } from '../registry/definitions/definition-fixture.ts';
 import {
   checkOf,
   deregister,
@@ -65,6 +66,18 @@ test.for<readonly [string, ...CommandBody[]]>([
   ['checks tcp, was none, now starting', register(), register({ checks })],
 ])('%s', ([expected, ...commands]) => {
   expect(summarize(...commands)).toBe(expected);
+});
+
+test('omits the weight that a split derives from a new status', () => {
+  const session = newSession();
+  for (const instanceId of ['a', 'b']) session.apply(register({ serviceName: 'web', instanceId }));
+  session.apply(register({ serviceName: 'web', instanceId: 'c', version: 'v2' }));
+  session.apply(put(session.registry, { split: [subset('v2', 10)] }));
+  session.apply(setStatus('a', { maintenance: true }));
+  const change = session.groups.at(-1)?.changes.find(({ after }) => after?.instanceId === 'a');
+  expect(describeDiff(change?.before, change?.after)).toBe(
+    'in maintenance, now unhealthy, in the split of web',
+  );
 });
 
 test('truncates a long summary', () => {
