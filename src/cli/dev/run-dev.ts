@@ -295,7 +295,9 @@ class DevCluster {
             restartMs === undefined
               ? `not restarting, see ${logFile}`
               : `restarting in ${restartMs / 1000} s`;
-          context.warn(`${plan.name} died (${exit}); ${next}`);
+          context.warn(
+            `${plan.name} ${exitCode === EXIT.done ? 'stopped' : 'died'} (${exit}); ${next}`,
+          );
           this.#markStarted(plan);
           if (restartMs === undefined) this.#onNodeDown(node, exitCode ?? EXIT.failed);
         },
