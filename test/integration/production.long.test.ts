@@ -65,6 +65,12 @@ test('five commands lead to a secure cluster, which survives a replacement and a
   const resolver = new Resolver();
   resolver.setServers([`${network}1:7453`]);
   await expect(resolver.resolve4('payment.default.svc.cluster.local')).rejects.toThrow('EREFUSED');
+  resolver.setLocalAddress(`${network}9`);
+  await asOperator(commandsOf('production', 'admit resolvers'));
+  await run(commandsOf('production', 'connect a service'));
+  await expect
+    .poll(() => resolver.resolve4('payment.default.svc.cluster.local'))
+    .toEqual([`${network}9`]);
 
   const checksum = 'ssh root@10.0.0.1 "cksum /etc/rollcall/n1.crt"';
   const before = await run(checksum);
