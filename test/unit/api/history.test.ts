@@ -9,6 +9,7 @@ import { disposeAfterAll } from '../../support/hooks.ts';
 import { instance, newestLevel } from './grpc/server-fixture.ts';
 import { startHttpFixture } from './http/http-fixture.ts';
 
+const startedMs = Date.now();
 const http = disposeAfterAll(await startHttpFixture());
 const registry = http.env.registry();
 const register = (fields: Record<string, unknown>) =>
@@ -95,7 +96,8 @@ describe('the history', () => {
     expect(await revisions({ since_ms: Date.now() + 60_000 })).toEqual([]);
     expect(await revisions({ since_ms: -1, instance_id: 'b1' })).toEqual([]);
     const { oldest_ms: oldest } = await history({ since_ms: Date.now() + 60_000 });
-    expect(Math.abs(Date.now() - Number(oldest))).toBeLessThan(60_000);
+    expect(Number(oldest)).toBeGreaterThanOrEqual(startedMs);
+    expect(Number(oldest)).toBeLessThanOrEqual(Date.now());
   });
 
   test('paginates, and rejects the page token of another query', async () => {
