@@ -1,4 +1,6 @@
 // Applies steps to both servers, waits until they converge, and compares responses and state.
+import type { RegistryClient } from '../../../../src/client/index.ts';
+import { NODE_CHECK, NODE_SERVICE } from '../../../../src/model/stored-node.ts';
 import { pollUntil } from '../../../support/poll.ts';
 import { NODES, SERVICES, type Step } from './differential-generator.ts';
 import {
@@ -34,6 +36,22 @@ const brief = (value: unknown): string => (JSON.stringify(value) ?? '(absent)').
 const describe = ({ request, path, consul, rollcall, parents }: Difference): string =>
   `  ${textOf(request).slice(0, 400)}\n    ${path}: Consul ${brief(consul)}, Rollcall ${brief(rollcall)}${path === 'index' ? ` ${brief(parents[1])}` : ''}`;
 
+/** Whether an instance still awaits the follow-up entry for a change of its stored node. */
+async function awaitsFollowUp(client: RegistryClient): Promise<boolean> {
+  const { instances } = await client.listInstances({ selector: {} });
+  const current = instances
+    .filter(({ service_name: name }) => name === NODE_SERVICE)
+    .map(({ instance_id: id, revision }) => `${id} at revision ${revision}`);
+  const responses = await Promise.all(
+    instances.map(({ instance_id }) => client.getInstance({ instance_id })),
+  );
+  return responses
+    .flatMap(({ checks }) => checks)
+    .some(
+      ({ name, output }) => name === NODE_CHECK && !current.includes(output.split(': ')[0] ?? ''),
+    );
+}
+
 interface Watch {
   readonly write: Request;
   readonly watched: Request;
@@ -49,6 +67,7 @@ export class Comparison {
   /** What the target of the HTTP checks returns. */
   targetStatus = 200;
   readonly #servers: Pair<Server>;
+  readonly #client: RegistryClient;
   #nodes: readonly unknown[] = [];
   /** Rollcall's responses to STATE_READS. */
   #state = '';
@@ -56,8 +75,9 @@ export class Comparison {
   #checks: ReadonlyMap<string, unknown> = new Map();
   #earlierChecks: ReadonlyMap<string, unknown> = new Map();
 
-  constructor(servers: Pair<Server>) {
+  constructor(servers: Pair<Server>, client: RegistryClient) {
     this.#servers = servers;
+    this.#client = client;
   }
 
   send(request: Request): Promise<Pair<Response>> {
@@ -174,7 +194,8 @@ export class Comparison {
     const isConverged = async (): Promise<boolean> => {
       const checks = await this.send(ALL_CHECKS);
       isProbed = this.#unprobed(checks).flat().length === 0;
-      if (!isProbed) return false;
+      // A follow-up entry would advance the index during the next step.
+      if (!isProbed || (await awaitsFollowUp(this.#client))) return false;
       const pairs = await Promise.all(
         STATE_READS.map(async (read) => ({ read, pair: await this.send(read) })),
       );

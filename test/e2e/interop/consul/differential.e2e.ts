@@ -5,6 +5,7 @@ import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { afterEach, aroundAll } from 'vitest';
 import { nodeUuid } from '../../../../src/consul/names.ts';
+import { clientFor } from '../../../support/client-for.ts';
 import { installConsul, startConsul } from '../../../support/consul-agent.ts';
 import { freePorts } from '../../../support/free-ports.ts';
 import { until } from '../../../support/poll.ts';
@@ -75,10 +76,12 @@ aroundAll(async (runScenarios) => {
     nodes: 1,
     flags: ['--listen-consul', `127.0.0.1:${port}`],
   });
-  comparison = new Comparison([
-    { port: Number(new URL(consul.url).port), node: consul.agents[0]?.node ?? '' },
-    { port, node: AGENT },
-  ]);
+  using client = clientFor(cluster.endpoints);
+  const consulServer = {
+    port: Number(new URL(consul.url).port),
+    node: consul.agents[0]?.node ?? '',
+  };
+  comparison = new Comparison([consulServer, { port, node: AGENT }], client);
   await until('both servers to accept writes', async () =>
     (await comparison.send(put('agent/maintenance?enable=false'))).every(
       ({ status }) => status === 200,
