@@ -81,7 +81,8 @@ export class LeadershipTracker {
       const current = registry.get(namespace, instanceId)?.generation;
       if (current !== result.generations[position]) continue;
       checks.renew(namespace, instanceId);
-      leases.renew(namespace, instanceId);
+      // A registration that replaced another has just been given a lease too.
+      if (current !== group?.revision) leases.renew(namespace, instanceId);
     }
   }
 }

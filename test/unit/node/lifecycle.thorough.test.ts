@@ -373,6 +373,15 @@ describe('heartbeats', () => {
     expect(cluster.node(leader).registry.revision).toBe(2);
   });
 
+  test('a registration that replaces another does not count as a heartbeat', async () => {
+    const { cluster, leader } = await electedCluster();
+    for (const ttlMs of [20_000, 30_000]) await cluster.register(leader, 'a', { ttlMs });
+    const node = cluster.node(leader);
+    expect(await cluster.finish(node.lastHeartbeat('default', 'a', {}))).toBe(
+      node.registry.get('default', 'a')?.registeredAtMs,
+    );
+  });
+
   test('the last heartbeat time is available on every node, exact from the leader', async () => {
     const cluster = await MemoryCluster.elected();
     await cluster.register('n1', 'a');
