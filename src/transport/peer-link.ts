@@ -176,6 +176,8 @@ export class PeerLink {
       onMessage: (message) => this.#onMessage(message),
       onEnd: (code, details) => this.#onEnd(code, details, wasReported),
     });
+    // Read before the timers start, so that a reported dial also counts as timed out.
+    const sinceMs = clock.now();
     const cancelReport = clock.after(this.#unreachableMs, () => {
       // If this process was delayed, the response may be unread, so process pending I/O first.
       clock.defer(() => {
@@ -192,7 +194,7 @@ export class PeerLink {
       cancelReport();
       cancelAttempt();
     };
-    return { kind: 'dialling', stream, link, sinceMs: clock.now(), cancel, plaintextReason };
+    return { kind: 'dialling', stream, link, sinceMs, cancel, plaintextReason };
   }
 
   /** With TLS, the server certificate must identify the expected peer before any data is sent. */
