@@ -29,6 +29,7 @@ export interface PinScope {
 }
 
 type InstanceName = Pick<InstanceRecord, 'namespace' | 'instanceId'>;
+type ServiceName = Pick<InstanceRecord, 'namespace' | 'serviceName'>;
 
 /** A service that has changed since the pinned revision. */
 export interface OverlayService {
@@ -54,7 +55,7 @@ const idOf = ({ instanceId }: InstanceRecord): string => instanceId;
 
 export function isInScope(
   scope: PinScope,
-  { namespace, serviceName, instanceId }: InstanceName & { readonly serviceName: string },
+  { namespace, serviceName, instanceId }: InstanceName & ServiceName,
 ): boolean {
   if (scope.namespace !== '*' && scope.namespace !== namespace) return false;
   if (scope.services.length > 0 && !scope.services.includes(serviceName)) return false;
@@ -105,6 +106,20 @@ export class UndoOverlay {
     adjustCounts(oldService, before, 1);
   }
 
+  /**
+   * Records that an instance did not exist at the revision. Otherwise, a removal that is added later
+   * would count as its first change, and restore it.
+   */
+  addAbsent({ namespace, instanceId }: InstanceName): void {
+    this.#namespace(namespace).instances.set(instanceId, { before: undefined, after: undefined });
+    this.#size++;
+  }
+
+  /** Records that a service has changed since the revision, so its own revision no longer applies. */
+  addChangedService(service: ServiceName): void {
+    ensureService(this.#namespace(service.namespace), service, undefined);
+  }
+
   #namespace(name: string): OverlayNamespace {
     const known = this.namespaces.get(name);
     if (known !== undefined) return known;
@@ -122,7 +137,7 @@ export class UndoOverlay {
  */
 function ensureService(
   namespace: OverlayNamespace,
-  { serviceName: name }: InstanceRecord,
+  { serviceName: name }: ServiceName,
   revision: Revision | undefined,
 ): OverlayService {
   const known = namespace.services.get(name);

@@ -178,6 +178,8 @@ export interface MemoryStateOptions {
   readonly beforeStep?: (step: DiskStep) => Promise<void>;
   /** Called before each read from a view. Its errors reach the reader. */
   readonly beforeRead?: () => void;
+  /** Called for each read by key, which returns when this resolves. Default: in a microtask. */
+  readonly afterLookup?: () => Promise<void>;
   /**
    * The log's compaction point. A sealed snapshot at this index is installed on open. Default 0.
    */
@@ -232,7 +234,9 @@ export class MemoryStateStore implements StateStore {
   async read(keys: readonly string[]): Promise<readonly (Uint8Array | undefined)[]> {
     this.#assertAlive();
     this.#options.beforeRead?.();
-    return keys.map((key) => this.#state.records.get(key));
+    const values = keys.map((key) => this.#state.records.get(key));
+    await this.#options.afterLookup?.();
+    return values;
   }
 
   async sync(): Promise<LogIndex> {

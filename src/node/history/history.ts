@@ -122,8 +122,10 @@ export class History {
      * Each instance's first change after the revision. Its `before` is the state at that revision.
      */
     const firstChanges = new Map<string, JournalEntry>();
+    const overlay = new UndoOverlay();
     let bytes = 0;
     const addEntry = (entry: JournalEntry): void => {
+      if (entry.serviceName !== '') overlay.addChangedService(entry);
       const key = keyOf(entry);
       bytes += (entry.before?.length ?? 0) - (firstChanges.get(key)?.before?.length ?? 0);
       firstChanges.set(key, entry);
@@ -146,13 +148,9 @@ export class History {
     if ((registry.journal.oldestRevision ?? 0) > at) {
       throw new RegistryError('behind', 'too much changed while the journal was read: retry');
     }
+    await slicer.run(fillOverlay(overlay, registry, firstChanges));
     // Changes made since the journal read began are added from the ring buffer.
-    return hub.pins.adopt(
-      at,
-      scope,
-      await slicer.run(buildOverlay(registry, firstChanges)),
-      revision,
-    );
+    return hub.pins.adopt(at, scope, overlay, revision);
   }
 
   /** Runs in a time slice, because it may scan the index of the whole journal. */
@@ -248,21 +246,22 @@ const keyOf = ({ namespace, instanceId }: Pick<InstanceRecord, 'namespace' | 'in
   `${namespace}/${instanceId}`;
 
 /**
- * Builds the overlay that undoes all changes after a revision. `firstChanges` has each instance's
- * first change after the revision.
+ * Makes the overlay undo all changes after a revision. `firstChanges` has each instance's first
+ * change after the revision.
  */
-function* buildOverlay(
+function* fillOverlay(
+  overlay: UndoOverlay,
   registry: Pick<Registry, 'get'>,
   firstChanges: ReadonlyMap<string, JournalEntry>,
-): Steps<UndoOverlay> {
-  const overlay = new UndoOverlay();
+): Steps<void> {
   let added = 0;
   for (const entry of firstChanges.values()) {
     const after = registry.get(entry.namespace, entry.instanceId);
-    overlay.add({ before: instanceBefore(entry), after });
+    const before = instanceBefore(entry);
+    if (before === undefined && after === undefined) overlay.addAbsent(entry);
+    else overlay.add({ before, after });
     if (++added % BATCH_SIZE === 0) yield BATCH_SIZE;
   }
-  return overlay;
 }
 
 /** Whether the instance was in the scope before the change or after it. */
