@@ -151,7 +151,7 @@ export function removeRecord(
   state: RegistryState,
   before: InstanceRecord,
   at: Revision,
-  cause: Cause,
+  { reason, actor }: Cause,
 ): Change {
   const { catalog, tracker } = state;
   const { namespace, instanceId, serviceName } = before;
@@ -162,7 +162,7 @@ export function removeRecord(
   deleteRecord(tracker, instanceKey(namespace, instanceId), entry, storedBytes(entry.record));
   removeInstance(catalog, entry);
   recordRemoval(state, service, at);
-  return { before, after: undefined, ...cause, beforeServiceRevision };
+  return { before, after: undefined, reason, actor, beforeServiceRevision };
 }
 
 /**

@@ -126,7 +126,7 @@ interface EmptyService {
  * with instances, so that the caller can count the work.
  */
 function* emptyServices(state: State): Generator<EmptyService | undefined> {
-  for (const { key, service } of state.addresses.vacant) yield emptyService(key, service.emptyAt);
+  for (const { key, emptyAt } of state.addresses.vacant) yield emptyService(key, emptyAt);
   for (const { stored } of definedServices(state.definitions)) {
     const { namespace, name } = stored.definition;
     const isEmpty = findService(state.catalog, namespace, name) === undefined;

@@ -24,13 +24,12 @@ function asEntry(
 ): VirtualAddress | undefined {
   if (alloc === undefined) return undefined;
   const { scope: namespace, name: serviceName } = parseKey(alloc.key);
-  const { address } = alloc.service;
   const mapped = findDefined(definitions, namespace, serviceName)?.stored.definition.ports ?? [];
   const named = mapped.filter(({ name }) => name !== '');
-  const port = mapped[0]?.port ?? alloc.service.port;
+  const port = mapped[0]?.port ?? alloc.port;
   const ports =
-    mapped.length === 0 ? alloc.service.ports : new Map(named.map((one) => [one.name, one.port]));
-  return { namespace, serviceName, address: ipv4Text(address), port, ports };
+    mapped.length === 0 ? alloc.ports : new Map(named.map((one) => [one.name, one.port]));
+  return { namespace, serviceName, address: ipv4Text(alloc.address), port, ports };
 }
 
 export function virtualAddressTable(state: RegistryState): VirtualAddressTable {

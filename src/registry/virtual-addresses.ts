@@ -46,10 +46,12 @@ const FREED_PER_COMMAND = 64;
 const MAX_PORTS = 256;
 const SCANNED_PER_COMMAND = 500;
 
-/** An allocated address. Only the decoded fields are kept; the stored form is encoded on demand. */
-export interface Allocation extends RecordHash {
+/**
+ * An allocated address. It outlives its service by a day, so it is kept small: one object with the
+ * decoded fields. The stored form is encoded on demand.
+ */
+export interface Allocation extends RecordHash, VirtualService {
   readonly key: string;
-  service: VirtualService;
 }
 
 export interface VirtualAddresses {
@@ -163,11 +165,11 @@ function onRegistered(state: AddressState, record: InstanceRecord): void {
   if (addresses.vacant.delete(alloc))
     updateAllocation(state, alloc, { emptyMs: 0, emptyAt: NO_REVISION });
   // Until now, the service had only instances without a port.
-  const port = alloc.service.port === 0 ? portsOf(record).port : 0;
+  const port = alloc.port === 0 ? portsOf(record).port : 0;
   if (port !== 0) updateAllocation(state, alloc, { port });
   // Most instances have no named ports.
   if (!hasNamedPorts(record)) return;
-  const { ports } = alloc.service;
+  const { ports } = alloc;
   const all = mergePorts(ports, portsOf(record));
   if (all.size > ports.size) updateAllocation(state, alloc, { ports: all });
 }
@@ -196,8 +198,7 @@ function assignAddress(state: AddressState, key: string, instances: readonly Por
   if (address === undefined || first === undefined) return false;
   const ports = instances.reduce(mergePorts, NO_NAMED_PORTS);
   const service = { address, port: first.port, ports, emptyMs: 0, emptyAt: NO_REVISION };
-  const { hashA, hashB } = addRecord(tracker, key, storeVirtualService(service));
-  addAllocation(addresses, { key, service, hashA, hashB });
+  addAllocation(addresses, key, service, addRecord(tracker, key, storeVirtualService(service)));
   return true;
 }
 
@@ -219,9 +220,14 @@ function findFreeAddress(
 
 const NO_BYTES = new Uint8Array(0);
 
-function addAllocation(addresses: VirtualAddresses, alloc: Allocation): void {
-  const { address } = alloc.service;
-  addresses.byService.set(alloc.key, alloc);
+function addAllocation(
+  addresses: VirtualAddresses,
+  key: string,
+  { address, port, ports, emptyMs, emptyAt }: VirtualService,
+  { hashA, hashB }: RecordHash,
+): void {
+  const alloc = { key, address, port, ports, emptyMs, emptyAt, hashA, hashB };
+  addresses.byService.set(key, alloc);
   addresses.byAddress.set(address, alloc);
   countInNamespace(addresses, alloc, 1);
   if (isInRange(addresses, address)) addresses.taken += 1;
@@ -244,9 +250,9 @@ function updateAllocation(
   alloc: Allocation,
   fields: Partial<VirtualService>,
 ): void {
-  const before = storeVirtualService(alloc.service);
-  alloc.service = { ...alloc.service, ...fields };
-  replaceRecord(state.tracker, alloc.key, alloc, before, storeVirtualService(alloc.service));
+  const before = storeVirtualService(alloc);
+  Object.assign(alloc, fields);
+  replaceRecord(state.tracker, alloc.key, alloc, before, storeVirtualService(alloc));
   state.addresses.changes += 1;
 }
 
@@ -259,10 +265,10 @@ export function freeAddresses({ addresses, tracker, registryTimeMs }: AddressSta
   let freed = 0;
   let last = NO_REVISION;
   for (const alloc of addresses.vacant) {
-    const { address, emptyMs, emptyAt } = alloc.service;
+    const { address, emptyMs, emptyAt } = alloc;
     if (registryTimeMs - emptyMs < RETENTION_MS || (freed >= FREED_PER_COMMAND && emptyAt !== last))
       return;
-    deleteRecord(tracker, alloc.key, alloc, storeVirtualService(alloc.service));
+    deleteRecord(tracker, alloc.key, alloc, storeVirtualService(alloc));
     addresses.vacant.delete(alloc);
     addresses.byService.delete(alloc.key);
     addresses.byAddress.delete(address);
@@ -291,7 +297,7 @@ export function needsAllocationCommand(
   if (!isSameRange(addresses.range?.value, range)) return true;
   if (waiting.size > 0 && taken < capacityOf(range)) return true;
   const [oldest] = vacant;
-  return oldest !== undefined && nowMs - oldest.service.emptyMs >= RETENTION_MS;
+  return oldest !== undefined && nowMs - oldest.emptyMs >= RETENTION_MS;
 }
 
 const isSameRange = (one: Ipv4Range | undefined, other: Ipv4Range): boolean =>
@@ -364,7 +370,7 @@ export function* addressRecords({ range, byService }: VirtualAddresses): Generat
     yield { key: RANGE_KEY, hash: range, stored: storeRange(range.value) };
   }
   for (const alloc of byService.values()) {
-    yield { key: alloc.key, hash: alloc, stored: storeVirtualService(alloc.service) };
+    yield { key: alloc.key, hash: alloc, stored: storeVirtualService(alloc) };
   }
 }
 
@@ -375,17 +381,12 @@ export function addressesLoader(addresses: VirtualAddresses, tracker: RecordTrac
       addresses.range = { value: loadRange(value), ...hashLoadedRecord(tracker, RANGE_KEY, value) };
     },
     add(key: string, value: Uint8Array): void {
-      addAllocation(addresses, {
-        key,
-        service: loadVirtualService(value),
-        ...hashLoadedRecord(tracker, key, value),
-      });
+      const hash = hashLoadedRecord(tracker, key, value);
+      addAllocation(addresses, key, loadVirtualService(value), hash);
     },
     finish(state: AddressState): void {
-      const emptied = [...addresses.byService.values()].filter(
-        ({ service }) => service.emptyAt !== 0,
-      );
-      emptied.sort((one, other) => one.service.emptyAt - other.service.emptyAt);
+      const emptied = [...addresses.byService.values()].filter(({ emptyAt }) => emptyAt !== 0);
+      emptied.sort((one, other) => one.emptyAt - other.emptyAt);
       for (const alloc of emptied) addresses.vacant.add(alloc);
       countTaken(addresses);
       queueServices(state);

@@ -4,6 +4,7 @@
 import { assert } from '../../lib/assert.ts';
 import { parseCopyId } from '../../model/copy-id.ts';
 import { type Revision, nextRevision, revision } from '../../lib/ids.ts';
+import { SetMap } from '../../lib/set-map.ts';
 import type { RecentChanges } from '../../ports/watch-hub.ts';
 import type { RevisionChanges, InstanceRecord } from '../../registry/index.ts';
 
@@ -24,6 +25,14 @@ const CHANGE_OVERHEAD_BYTES = 200;
  */
 const COMPACT_AT = 1024;
 
+/** The instances of a namespace that were removed within the ring. */
+interface Removals {
+  /** The revision of each instance's last removal. */
+  readonly revisions: Map<string, Revision>;
+  /** The ids of the copies among them, by the id of the instance that they were copied from. */
+  readonly copies: SetMap<string, string>;
+}
+
 /** Holds one change group (the changes of one revision) for every revision in (evicted, last]. */
 export class WatchRing implements RecentChanges {
   readonly #options: WatchRingOptions;
@@ -33,13 +42,8 @@ export class WatchRing implements RecentChanges {
   #evictedRevision: Revision;
   #changes = 0;
   #bytes = 0;
-  /** The revision of each instance's last removal within the ring. */
-  readonly #removals = new Map<string, Revision>();
-  /**
-   * The ids of the removed copies in `#removals`, by the key of the instance that they were copied
-   * from.
-   */
-  readonly #removedCopies = new Map<string, Set<string>>();
+  /** By namespace, so that the maps share their keys with the records. */
+  readonly #removals = new Map<string, Removals>();
 
   constructor(options: WatchRingOptions) {
     this.#options = options;
@@ -62,12 +66,7 @@ export class WatchRing implements RecentChanges {
     );
     this.#groups.push(group);
     for (const { before, after } of group.changes) {
-      if (before === undefined || after !== undefined) continue;
-      this.#removals.set(removalKey(before.namespace, before.instanceId), group.revision);
-      const original = originalKey(before);
-      if (original === undefined) continue;
-      const copies = this.#removedCopies.get(original) ?? new Set();
-      this.#removedCopies.set(original, copies.add(before.instanceId));
+      if (before !== undefined && after === undefined) this.#addRemoval(before, group.revision);
     }
     this.#changes += group.changes.length;
     this.#bytes += sizeOf(group);
@@ -87,15 +86,14 @@ export class WatchRing implements RecentChanges {
     this.#changes = 0;
     this.#bytes = 0;
     this.#removals.clear();
-    this.#removedCopies.clear();
   }
 
   removedAt(namespace: string, instanceId: string): Revision | undefined {
-    return this.#removals.get(removalKey(namespace, instanceId));
+    return this.#removals.get(namespace)?.revisions.get(instanceId);
   }
 
   removedCopies(namespace: string, instanceId: string): Iterable<string> {
-    return this.#removedCopies.get(removalKey(namespace, instanceId)) ?? [];
+    return this.#removals.get(namespace)?.copies.get(instanceId) ?? [];
   }
 
   /**
@@ -125,30 +123,34 @@ export class WatchRing implements RecentChanges {
     this.#changes -= oldest.changes.length;
     this.#bytes -= sizeOf(oldest);
     for (const { before, after } of oldest.changes) {
-      if (before === undefined || after !== undefined) continue;
-      const key = removalKey(before.namespace, before.instanceId);
-      if (this.#removals.get(key) !== oldest.revision) continue;
-      this.#removals.delete(key);
-      const original = originalKey(before) ?? '';
-      const copies = this.#removedCopies.get(original);
-      if (copies?.delete(before.instanceId) === true && copies.size === 0)
-        this.#removedCopies.delete(original);
+      if (before !== undefined && after === undefined) this.#dropRemoval(before, oldest.revision);
     }
     if (this.#head >= COMPACT_AT && this.#head * 2 >= this.#groups.length) {
       this.#groups = this.#groups.slice(this.#head);
       this.#head = 0;
     }
   }
-}
 
-/** Neither part can contain a slash. A joined string takes half the memory of a concatenated one. */
-const removalKey = (namespace: string, instanceId: string): string =>
-  [namespace, instanceId].join('/');
+  #addRemoval({ namespace, instanceId }: InstanceRecord, at: Revision): void {
+    const removals = this.#removals.get(namespace) ?? {
+      revisions: new Map<string, Revision>(),
+      copies: new SetMap<string, string>(),
+    };
+    this.#removals.set(namespace, removals);
+    removals.revisions.set(instanceId, at);
+    const copy = parseCopyId(instanceId);
+    if (copy !== undefined) removals.copies.add(copy.originalId, instanceId);
+  }
 
-/** The key of a copy's original; undefined for any other record. */
-function originalKey({ namespace, instanceId }: InstanceRecord): string | undefined {
-  const copy = parseCopyId(instanceId);
-  return copy && removalKey(namespace, copy.originalId);
+  /** Does nothing if the instance was removed again after `at`. */
+  #dropRemoval({ namespace, instanceId }: InstanceRecord, at: Revision): void {
+    const removals = this.#removals.get(namespace);
+    if (removals?.revisions.get(instanceId) !== at) return;
+    removals.revisions.delete(instanceId);
+    const copy = parseCopyId(instanceId);
+    if (copy !== undefined) removals.copies.delete(copy.originalId, instanceId);
+    if (removals.revisions.size === 0) this.#removals.delete(namespace);
+  }
 }
 
 /**

@@ -16,7 +16,7 @@ export const addressMutants: readonly Mutant[] = [
     [simulation, tests('unit/registry/virtual-addresses.test.ts')],
     'registry/virtual-addresses.ts',
     'if (addresses.vacant.delete(alloc))\n    updateAllocation(state, alloc, { emptyMs: 0, emptyAt: NO_REVISION });',
-    'if (addresses.vacant.delete(alloc)) {\n    const address = findFreeAddress(addresses, key) ?? alloc.service.address;\n    updateAllocation(state, alloc, { emptyMs: 0, emptyAt: NO_REVISION, address });\n  }',
+    'if (addresses.vacant.delete(alloc)) {\n    const address = findFreeAddress(addresses, key) ?? alloc.address;\n    updateAllocation(state, alloc, { emptyMs: 0, emptyAt: NO_REVISION, address });\n  }',
   ),
   addresses(
     'an address is released with the last instance',
