@@ -42,19 +42,20 @@ export const changeMembers: Fault = {
   },
 };
 
-/** Matches a node's report of an incarnation mismatch (see src/node/peers/admission.ts). */
-const MISMATCH = /incarnation|another data.dir/;
-/** A replaced node starts with --join, and learns of the mismatch only once there is a quorum. */
-const MISMATCH_OR_JOINING = new RegExp(`${MISMATCH.source}|requesting to join.*rejected`);
+/**
+ * Matches a node's report of an incarnation mismatch (see src/node/peers/admission.ts). A node that
+ * an earlier fault replaced starts with --join, and reports the rejection of that request instead.
+ */
+const MISMATCH = /incarnation|another data.dir|requesting to join.*rejected/;
 
 /** G14: the node reports the problem and does not participate. */
-async function expectFenced(node: TestbedNode, mismatch = MISMATCH): Promise<string> {
+async function expectFenced(node: TestbedNode): Promise<string> {
   await restartNode(node);
   let problem = '';
   let violation = '';
   await expectEffect(`${node.id} to report an incarnation mismatch`, 20_000, async () => {
     const { role, applied_index: applied, problems } = await node.status(1000);
-    problem = problems.find((line) => mismatch.test(line)) ?? '';
+    problem = problems.find((line) => MISMATCH.test(line)) ?? '';
     const participates = role === 'LEADER' || role === 'CANDIDATE' || applied !== '0';
     if (participates)
       violation = `${node.id} without its disk is ${role} and has applied ${applied}`;
@@ -120,7 +121,7 @@ export const amnesia: Fault = {
       nodes,
       atMs,
       heal: async () => {
-        const seen = expectFenced(node, MISMATCH_OR_JOINING).then(async (problem) => {
+        const seen = expectFenced(node).then(async (problem) => {
           await Promise.all(up.map(restartNode));
           const rejections = [node, ...up].map((one) => expectNoQuorum(one, 'G14'));
           return `it reported "${problem}", ${(await Promise.all(rejections)).join(', ')}`;

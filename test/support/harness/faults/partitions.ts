@@ -3,7 +3,7 @@ import { setTimeout as delay } from 'node:timers/promises';
 import type { Random } from '../../../../src/lib/random.ts';
 import { monotonicMs } from '../../monotonic-clock.ts';
 import type { TestbedNode } from '../environments/testbed.ts';
-import { type FaultContext, type Fault, NoEffect, type Injection, affectsOne } from './fault.ts';
+import { type FaultContext, type Fault, type Injection, affectsOne } from './fault.ts';
 import { expectEffect, idsOf, leaderSeenBy, pickFollower, pickLeader } from './node-state.ts';
 import { between, type Path } from './path-cuts.ts';
 
@@ -199,7 +199,9 @@ export const bridge: Fault = {
   },
 };
 
-/** A flapping link: alternately cut and restored until the fault is healed. */
+const MIN_FLAPS = 2;
+
+/** A flapping link: alternately cut and restored until the fault is healed, at least twice. */
 async function flapOf(
   ctx: FaultContext,
   paths: readonly Path[],
@@ -207,7 +209,7 @@ async function flapOf(
   until: AbortSignal,
 ): Promise<number> {
   let flaps = 0;
-  while (!until.aborted) {
+  while (!ctx.signal.aborted && (flaps < MIN_FLAPS || !until.aborted)) {
     await ctx.cuts.cut(paths);
     try {
       await delay(everyMs);
@@ -232,7 +234,7 @@ export const flap: Fault = {
     const before = await dropsBefore(ctx, paths);
     const stop = new AbortController();
     const atMs = monotonicMs();
-    const flapping = flapOf(ctx, paths, everyMs, AbortSignal.any([stop.signal, ctx.signal]));
+    const flapping = flapOf(ctx, paths, everyMs, stop.signal);
     flapping.catch(() => undefined);
     return {
       what: `${node.id} cut off and back every ${everyMs} ms`,
@@ -241,7 +243,6 @@ export const flap: Fault = {
       heal: async () => {
         stop.abort();
         const flaps = await flapping;
-        if (flaps < 2) throw new NoEffect(`${node.id} was cut off ${flaps} times only`);
         return `cut off ${flaps} times, ${await expectDrops(before)}`;
       },
     };
