@@ -38,6 +38,7 @@ export class Timeline {
   #sequence = 0;
   #hash = 0x811c9dc5;
   #events = 0;
+  #isInEvent = false;
   readonly #heap: Event[] = [];
   readonly #digests = new Map<string, number>();
   /** Called for each event, for tracing. */
@@ -47,6 +48,11 @@ export class Timeline {
 
   get nowMs(): number {
     return this.#nowMs;
+  }
+
+  /** Whether an event or its microtasks are running. Otherwise, nothing may wait for time to pass. */
+  get isInEvent(): boolean {
+    return this.#isInEvent;
   }
 
   /** Number of events run so far. */
@@ -110,8 +116,10 @@ export class Timeline {
         continue;
       }
       this.#begin(next);
+      this.#isInEvent = true;
       next.run();
       await drainMicrotasks();
+      this.#isInEvent = false;
       this.settled(next.process, next.what);
       if (this.#events % EVENTS_PER_YIELD === 0) await yieldToHost();
     }

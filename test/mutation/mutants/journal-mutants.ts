@@ -1,5 +1,5 @@
-// Journal mutants: on all nodes equally, after a restart, and in a snapshot.
-import { inArea, type Mutant, simulation } from '../mutant.ts';
+// Journal mutants: on all nodes equally, after a restart, in a snapshot, and in reads of the past.
+import { inArea, type Mutant, simulation, tests } from '../mutant.ts';
 
 const journal = inArea('journal');
 
@@ -32,5 +32,12 @@ export const journalMutants: readonly Mutant[] = [
     'registry/registry.ts',
     'Object.assign(state, takeLoadedState(loaded));',
     'const content = takeLoadedState(loaded);\n      content.journal.blocks.shift();\n      Object.assign(state, content);',
+  ),
+  journal(
+    'a past state includes a newer instance that is removed while the journal is read',
+    [simulation, tests('unit/api/at-revision-slow-disk.test.ts')],
+    'node/history/history.ts',
+    'if (before === undefined && after === undefined) overlay.addAbsent(entry);\n    else overlay',
+    'overlay',
   ),
 ];

@@ -2,8 +2,9 @@
 // pagination across nodes.
 import { type Revision, revision } from '../../../src/lib/ids.ts';
 import type { Random } from '../../../src/lib/random.ts';
+import { runSteps } from '../../../src/lib/time-slicing.ts';
 import type { Consistency, RegistryNode } from '../../../src/ports/registry-node.ts';
-import type { InstanceRecord, ListPosition } from '../../../src/registry/index.ts';
+import type { InstanceRecord, ListPosition, PinnedRevision } from '../../../src/registry/index.ts';
 import type { ReadRecord } from '../../support/checkers/history.ts';
 import { selectorOf } from '../../unit/registry/fixtures.ts';
 import { contentOf, valueOf } from './record-text.ts';
@@ -113,7 +114,12 @@ export async function listPages(
       const consistency = from === undefined ? 'linearizable' : 'stale';
       const minRevision = from ?? revision(0);
       await node.read({ consistency, minRevision, maxStalenessMs: MAX_STALENESS_MS });
-      return pageOf(node, from, cursor, pageSize);
+      const wanted = from ?? node.registry.revision;
+      const pinned = await pin(node, wanted, from !== undefined && pageSize % 2 === 0);
+      if (pinned === undefined) return undefined;
+      const limit = { count: pageSize, bytes: 1 << 20 };
+      const found = runSteps(node.registry.at(pinned).list(everything, cursor, limit));
+      return { ...found, revision: wanted };
     });
     if (reply.kind !== 'value' || reply.value === undefined) {
       coverage.count('pagedListsAborted');
@@ -133,19 +139,16 @@ export async function listPages(
 }
 
 /**
- * Builds a page as the APIs do, by undoing changes from the ring buffer back to the list's
- * revision. Returns undefined if the ring no longer reaches that far.
+ * Pins a revision as the APIs do. The ring buffer seldom overflows between two pages, so
+ * `prefersJournal` skips it. Returns undefined if the revision is no longer retained.
  */
-function pageOf(
+async function pin(
   node: RegistryNode,
-  at: Revision | undefined,
-  after: ListPosition | undefined,
-  count: number,
-): (Found & { readonly more: boolean }) | undefined {
-  const { registry, watches } = node;
-  const wanted = at ?? registry.revision;
-  const undo = wanted === registry.revision ? undefined : watches.changesAbove(wanted);
-  if (undo === undefined && wanted !== registry.revision) return undefined;
-  const { records, more } = registry.list(everything, after, { count, bytes: 1 << 20 }, undo);
-  return { revision: wanted, records, more };
+  at: Revision,
+  prefersJournal: boolean,
+): Promise<PinnedRevision | undefined> {
+  const recent = node.watches.pin(at, everything);
+  const { oldestRevision = Infinity } = node.registry.journal;
+  const usesJournal = oldestRevision <= at && (prefersJournal || recent === undefined);
+  return usesJournal ? node.pinFromJournal(at, everything) : recent;
 }

@@ -209,6 +209,9 @@ export class StateDisk {
       beforeRead: () => {
         if (this.#unreadable) throw new Error('EIO: simulated read error of the state');
       },
+      afterLookup: async () => {
+        if (this.#options.timeline.isInEvent) await this.#delay(process, 'lookup');
+      },
       beforeStep: async (step: DiskStep) => {
         if (step === 'install') this.#inject();
         await this.#delay(process, step);
