@@ -109,8 +109,8 @@ export interface StateSnapshot {
    */
   readonly ended: boolean;
   /**
-   * Reads records after the key `after` ('' to start) in key order, about `maxBytes` in total but
-   * at least one. `done` is true at the end. Rejects on corruption or if the view has ended.
+   * Reads records after the key `after` ('' to start) in key order, up to about `maxBytes` in total
+   * but at least one. `done` is true at the end. Rejects on corruption or if the view has ended.
    */
   read(
     after: string,

@@ -8,8 +8,11 @@ import { decodeMeta, metaKey, recordKey, recordsEnd, registryKey, type StateMeta
 import type { Database } from './state-database.ts';
 import { retryOnFileLimit } from '../wal/wal-files.ts';
 
-// In practice the byte limit ends a chunk, because a row has at least tens of bytes.
-const maxRows = 16_384;
+/**
+ * A chunk has at most one row per this many bytes of its limit. classic-level reserves 64 bytes of
+ * native memory for each requested row, and frees them only at the next full garbage collection.
+ */
+const bytesPerRow = 128;
 
 type View = ReturnType<Database['snapshot']>;
 
@@ -56,7 +59,7 @@ async function readChunk(
     fillCache: false,
   });
   try {
-    const rows = await iterator.nextv(maxRows);
+    const rows = await iterator.nextv(Math.ceil(maxBytes / bytesPerRow));
     // Read one more row to find out whether this chunk is the last.
     const [nextRow] = await iterator.nextv(1);
     if (nextRow !== undefined) rows.push(nextRow);
