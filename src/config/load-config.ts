@@ -38,6 +38,7 @@ export interface NodeConfig {
   /** DNS domain suffix, such as cluster.local. */
   readonly dnsZone: string;
   readonly dnsWhenOutdated: 'serve' | 'fail';
+  readonly dnsRequireGrant: boolean;
   /** Undefined if the Consul-compatible API is disabled. */
   readonly listenConsul: Address | undefined;
   readonly consul: ConsulSettings;
@@ -247,14 +248,7 @@ function nestSettings(settings: ReadonlyMap<string, Setting>): unknown {
   return { ...top, limits };
 }
 
-/** Performs cross-field validation and builds the typed configuration. */
-function buildConfig(
-  parsed: ParsedConfig,
-  settings: ReadonlyMap<string, Setting>,
-  home: string | undefined,
-): NodeConfig {
-  const nameOf = (key: string): string => settingName(key, settings);
-  checkElectionTimeout(parsed, nameOf);
+function checkAdvertised(parsed: ParsedConfig, nameOf: (key: string) => string): void {
   for (const listener of ['client', 'peer', 'http'] as const) {
     const listen = parsed[`listen_${listener}`];
     if (listen === OFF || parsed[`advertise_${listener}`] !== undefined) continue;
@@ -264,6 +258,17 @@ function buildConfig(
       );
     }
   }
+}
+
+/** Performs cross-field validation and builds the typed configuration. */
+function buildConfig(
+  parsed: ParsedConfig,
+  settings: ReadonlyMap<string, Setting>,
+  home: string | undefined,
+): NodeConfig {
+  const nameOf = (key: string): string => settingName(key, settings);
+  checkElectionTimeout(parsed, nameOf);
+  checkAdvertised(parsed, nameOf);
   // Check virtual_cidr only if it is set explicitly. A node's address may lie in the default range,
   // where it is unlikely to collide with a service's virtual address.
   const conflict = settings.has('virtual_cidr')
@@ -288,6 +293,7 @@ function buildConfig(
     listenDns: parsed.listen_dns === OFF ? undefined : listenAddress(parsed.listen_dns),
     dnsZone: parsed.dns_zone,
     dnsWhenOutdated: parsed.dns_when_outdated,
+    dnsRequireGrant: parsed.dns_require_grant,
     listenConsul: parsed.listen_consul === OFF ? undefined : listenAddress(parsed.listen_consul),
     consul: consulSettingsOf(parsed),
     consulDns: consulDnsOf(parsed),

@@ -305,6 +305,13 @@ export const configSchema = z.strictObject({
     'what DNS does while other members are current and this node no longer is: serve the local state, ' +
       'or respond with SERVFAIL so that a resolver that knows several nodes tries the next',
   ),
+  dns_require_grant: withHelp(
+    flag().prefault(false),
+    'BOOL',
+    'flag',
+    'true, false',
+    'refuse DNS queries from networks without a grant even while access control is off',
+  ),
   ...consulFields,
   virtual_cidr: withHelp(
     virtualRange().prefault(DEFAULT_VIRTUAL_CIDR),

@@ -96,6 +96,7 @@ export const LISTENERS = {
           log: componentLogger(context.log, 'dns'),
           zone: config.dnsZone,
           failsWhenOutdated: config.dnsWhenOutdated === 'fail',
+          requiresGrant: config.dnsRequireGrant,
           consulDatacenter: config.listenConsul && config.consul.datacenter,
           consulDns: config.consulDns,
           connections: context.dnsConnections,

@@ -59,11 +59,12 @@ test('five commands lead to a secure cluster, which survives a replacement and a
   await expect(run(anonymous)).rejects.toMatchObject({
     stderr: expect.stringMatching(/certificate/),
   });
+  const resolver = new Resolver();
+  resolver.setServers([`${network}1:7453`]);
+  await expect(resolver.resolve4('payment.default.svc.cluster.local')).rejects.toThrow('EREFUSED');
   await run(secure);
   await expect(run(anonymous)).rejects.toMatchObject({ stderr: expect.stringMatching(/token/) });
   expect(await run(commandsOf('production', 'connect a service'))).toContain(`${network}9:8080`);
-  const resolver = new Resolver();
-  resolver.setServers([`${network}1:7453`]);
   await expect(resolver.resolve4('payment.default.svc.cluster.local')).rejects.toThrow('EREFUSED');
   resolver.setLocalAddress(`${network}9`);
   await asOperator(commandsOf('production', 'admit resolvers'));

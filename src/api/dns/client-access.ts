@@ -12,7 +12,7 @@ export interface NetworkView {
 }
 
 export interface DnsAccess {
-  /** Whether access control is enabled. */
+  /** Whether clients need a grant. */
   readonly enabled: boolean;
   /** Sorted by prefix length, longest first. */
   readonly networks: readonly NetworkView[];

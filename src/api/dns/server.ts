@@ -31,6 +31,8 @@ export interface DnsListenerOptions {
    * not been current since it started.
    */
   readonly failsWhenOutdated?: boolean;
+  /** Refuses clients without a network grant even while access control is off. Default: false. */
+  readonly requiresGrant?: boolean;
   /** The datacenter of the `consul.` zone. Undefined disables that zone. */
   readonly consulDatacenter?: string | undefined;
   readonly consulDns?: ConsulDnsSettings | undefined;
@@ -183,12 +185,16 @@ class DnsServer implements DnsListener {
   }
 
   #sendAccess(): void {
-    const { node, clock } = this.#options;
+    const { node, clock, requiresGrant = false } = this.#options;
     const { enabled, networks } = node.registry.grants;
     this.#sentGrants = { enabled, networks };
     const unixMs = clock.unixNow();
     this.#thread?.postMessage(
-      { kind: 'access', enabled, networks: networkViews(networks, unixMs) },
+      {
+        kind: 'access',
+        enabled: enabled || requiresGrant,
+        networks: networkViews(networks, unixMs),
+      },
       [],
     );
     const expiryTimes = networks

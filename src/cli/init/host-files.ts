@@ -61,6 +61,8 @@ export function configOf(
   );
   return `${settings}# Clients need a certificate until \`rollcall token bootstrap\`, and a token afterwards.
 tls_client_auth: token
+# DNS has neither, so it refuses every query until a network has a grant.
+dns_require_grant: true
 # Lets the operator run that command from another host. It has no effect afterwards.
 allow_remote_admin: true
 `;

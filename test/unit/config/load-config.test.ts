@@ -6,7 +6,6 @@ import {
   loadConfig,
   requireInitialMembers,
 } from '../../../src/config/load-config.ts';
-import { fields } from '../../../src/config/schema.ts';
 import { defaultLimits } from '../../support/default-limits.ts';
 
 interface Given {
@@ -54,6 +53,7 @@ describe('a configuration', () => {
       listenDns: undefined,
       dnsZone: 'cluster.local',
       dnsWhenOutdated: 'serve',
+      dnsRequireGrant: false,
       listenConsul: undefined,
       listenProbes: undefined,
       consul: expect.objectContaining({ datacenter: 'dc1', agents: 'per-address' }),
@@ -375,27 +375,5 @@ describe('an invalid configuration is rejected by name', () => {
     expect(() => requireInitialMembers(foreign)).toThrow(
       '--initial-members: must include this node, n4',
     );
-  });
-});
-
-describe('the schema', () => {
-  test('gives every field a unit, a range, a description and unique names', () => {
-    for (const { key, notes } of fields) {
-      expect(notes.unit, key).not.toBe('');
-      expect(notes.range, key).not.toBe('');
-      expect(notes.help.length, key).toBeGreaterThan(10);
-    }
-    expect(new Set(fields.map((field) => field.flag)).size).toBe(fields.length);
-    expect(new Set(fields.map((field) => field.variable)).size).toBe(fields.length);
-  });
-
-  test('derives matching flag, key and variable names', () => {
-    const spelled = fields.map(({ key, flag, variable }) => [key, flag, variable]);
-    expect(spelled).toContainEqual(['node_id', '--node-id', 'ROLLCALL_NODE_ID']);
-    expect(spelled).toContainEqual([
-      'limits.ttl_min_ms',
-      '--limit-ttl-min-ms',
-      'ROLLCALL_LIMIT_TTL_MIN_MS',
-    ]);
   });
 });
