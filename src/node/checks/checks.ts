@@ -197,10 +197,12 @@ export class Checks implements Component {
   }
 
   tick(nowMs: number): void {
-    const { options, health } = this.#node;
+    const { options, health, core } = this.#node;
     if (!health.serving) return;
     this.#scanStep();
-    const runsChecks = options.prober !== undefined && this.#entries.size > 0;
+    // A follower that is behind would leave the newer instances among its share unchecked.
+    const hasRecentState = health.current || core.isReadyLeader;
+    const runsChecks = options.prober !== undefined && this.#entries.size > 0 && hasRecentState;
     this.#dispatcher.tick(
       nowMs,
       runsChecks ? !this.#connectivity.isPartitioned && !health.stopping : undefined,
