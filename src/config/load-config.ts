@@ -2,13 +2,14 @@
 // name a setting as the user wrote it.
 import { releasedName } from './setting-aliases.ts';
 import type { AddressRange } from '../lib/address-range.ts';
-import { type Address, formatAddress, isWildcard } from '../lib/address.ts';
+import { type Address, formatAddress } from '../lib/address.ts';
 import type { Ipv4Range } from '../lib/ipv4.ts';
 import { parseAddress } from './address.ts';
 import { type BackupSettings, backupSettingsOf } from './backup-settings.ts';
 import { ConfigError } from './config-error.ts';
 import { isRecord, parseFile } from './config-file.ts';
-import { type ConsulDnsSettings, type ConsulSettings, hidesConsulZone } from './consul-settings.ts';
+import { type ConsulDnsSettings, type ConsulSettings } from './consul-settings.ts';
+import { checkCombinations } from './cross-field-checks.ts';
 import { type EffectiveSetting, effectiveSettings } from './effective-settings.ts';
 import { limitNames, type Limits } from './limits.ts';
 import type { InitialMember } from './address-lists.ts';
@@ -18,7 +19,6 @@ import { configSchema, fields, type ParsedConfig, snakeCase } from './schema.ts'
 import { expandPath, tlsPathsOf } from './path-settings.ts';
 import { type Setting, settingName, toConfigError } from './setting-errors.ts';
 import { OFF } from './value-schemas.ts';
-import { hostWithin } from './virtual-range.ts';
 
 export interface NodeConfig {
   readonly nodeId: string;
@@ -248,18 +248,6 @@ function nestSettings(settings: ReadonlyMap<string, Setting>): unknown {
   return { ...top, limits };
 }
 
-function checkAdvertised(parsed: ParsedConfig, nameOf: (key: string) => string): void {
-  for (const listener of ['client', 'peer', 'http'] as const) {
-    const listen = parsed[`listen_${listener}`];
-    if (listen === OFF || parsed[`advertise_${listener}`] !== undefined) continue;
-    if (isWildcard(listenAddress(listen).host)) {
-      throw new ConfigError(
-        `${nameOf(`advertise_${listener}`)}: required, because other hosts cannot connect to ${nameOf(`listen_${listener}`)} ${listen}`,
-      );
-    }
-  }
-}
-
 /** Performs cross-field validation and builds the typed configuration. */
 function buildConfig(
   parsed: ParsedConfig,
@@ -267,19 +255,8 @@ function buildConfig(
   home: string | undefined,
 ): NodeConfig {
   const nameOf = (key: string): string => settingName(key, settings);
-  checkElectionTimeout(parsed, nameOf);
-  checkAdvertised(parsed, nameOf);
-  // Check virtual_cidr only if it is set explicitly. A node's address may lie in the default range,
-  // where it is unlikely to collide with a service's virtual address.
-  const conflict = settings.has('virtual_cidr')
-    ? hostWithin(parsed.virtual_cidr, hostsOf(parsed))
-    : undefined;
-  if (conflict !== undefined) {
-    throw new ConfigError(
-      `${nameOf('virtual_cidr')}: contains ${conflict}, the address of a node: use a range that no machine uses`,
-    );
-  }
-  checkDnsZone(parsed, nameOf);
+  const consulDns = consulDnsOf(parsed);
+  checkCombinations(parsed, settings, consulDns.domains);
   return {
     nodeId: parsed.node_id,
     clusterId: parsed.cluster_id,
@@ -296,7 +273,7 @@ function buildConfig(
     dnsRequireGrant: parsed.dns_require_grant,
     listenConsul: parsed.listen_consul === OFF ? undefined : listenAddress(parsed.listen_consul),
     consul: consulSettingsOf(parsed),
-    consulDns: consulDnsOf(parsed),
+    consulDns,
     listenProbes: parsed.listen_probes === OFF ? undefined : listenAddress(parsed.listen_probes),
     httpOrigins: parsed.http_origins,
     httpHosts: parsed.http_hosts,
@@ -325,24 +302,6 @@ function buildConfig(
     logFormat: parsed.log_format,
     limits: limitsOf(parsed),
   };
-}
-
-function checkElectionTimeout(parsed: ParsedConfig, nameOf: (key: string) => string): void {
-  if (parsed.election_ms < 3 * parsed.heartbeat_ms) {
-    throw new ConfigError(
-      `${nameOf('election_ms')}: ${parsed.election_ms} is less than three heartbeats of ${parsed.heartbeat_ms} ms`,
-    );
-  }
-}
-
-function checkDnsZone(parsed: ParsedConfig, nameOf: (key: string) => string): void {
-  if (parsed.listen_dns === OFF || parsed.listen_consul === OFF) return;
-  const { domains } = consulDnsOf(parsed);
-  if (!domains.some((one) => hidesConsulZone(parsed.dns_zone, parsed.consul_datacenter, one)))
-    return;
-  throw new ConfigError(
-    `${nameOf('dns_zone')}: ${parsed.dns_zone} would hide names of the Consul zone, which ${nameOf('listen_consul')} enables: use another zone, such as cluster.local`,
-  );
 }
 
 const consulDnsOf = (parsed: ParsedConfig): ConsulDnsSettings => ({
@@ -377,23 +336,6 @@ const autopilotOf = (parsed: ParsedConfig): NodeConfig['autopilot'] =>
 
 const limitsOf = ({ limits }: ParsedConfig): Limits =>
   Object.fromEntries(limitNames.map((name) => [name, limits[snakeCase(name)]])) as Limits;
-
-/** The hosts of this node and of the other nodes in its configuration. */
-function hostsOf(parsed: ParsedConfig): readonly string[] {
-  const { listen_client, listen_peer, listen_http, listen_dns, listen_consul } = parsed;
-  const { advertise_client, advertise_peer, advertise_http, initial_members, join } = parsed;
-  const local = [
-    listen_client,
-    listen_peer,
-    listen_http,
-    listen_dns,
-    listen_consul,
-    parsed.listen_probes,
-  ];
-  const others = [advertise_client, advertise_peer, advertise_http, ...(join ?? [])];
-  const members = (initial_members ?? []).map(({ peerAddress }) => peerAddress);
-  return [...local, ...others, ...members].flatMap((text) => parseAddress(text ?? '')?.host ?? []);
-}
 
 function listenAddress(text: string): Address {
   const address = parseAddress(text);
