@@ -12,8 +12,7 @@ export interface NetworkView {
 }
 
 export interface DnsAccess {
-  /** Whether clients need a grant. */
-  readonly enabled: boolean;
+  readonly requiresGrant: boolean;
   /** Sorted by prefix length, longest first. */
   readonly networks: readonly NetworkView[];
 }
@@ -45,15 +44,15 @@ export type ClientScope = View | 'denied' | undefined;
 const MAX_CACHED_ADDRESSES = 10_000;
 
 export class DnsClients {
-  #isEnabled = false;
+  #requiresGrant = false;
   #networks: readonly {
     readonly contains: (address: string) => boolean;
     readonly view: ClientScope;
   }[] = [];
   readonly #scopes = new Map<string, ClientScope>();
 
-  update({ enabled, networks }: DnsAccess): void {
-    this.#isEnabled = enabled;
+  update({ requiresGrant, networks }: DnsAccess): void {
+    this.#requiresGrant = requiresGrant;
     this.#networks = networks.map(({ range, view }) => ({
       contains: rangeMatcher(parseCidrs([range])),
       view,
@@ -62,7 +61,7 @@ export class DnsClients {
   }
 
   scopeOf(address: string): ClientScope {
-    if (!this.#isEnabled) return undefined;
+    if (!this.#requiresGrant) return undefined;
     if (this.#scopes.has(address)) return this.#scopes.get(address);
     const network = this.#networks.find(({ contains }) => contains(address));
     const scope = network === undefined ? 'denied' : network.view;

@@ -192,7 +192,7 @@ class DnsServer implements DnsListener {
     this.#thread?.postMessage(
       {
         kind: 'access',
-        enabled: enabled || requiresGrant,
+        requiresGrant: enabled || requiresGrant,
         networks: networkViews(networks, unixMs),
       },
       [],

@@ -85,7 +85,7 @@ test('a backup rule makes no name visible through DNS', () => {
   const credential = { kind: 'network', ranges: ['10.0.0.0/8'] } as const;
   send('bootstrap', makeGrant('vault', 'backup:* dns:shop/*', { credential }));
   const clients = new DnsClients();
-  clients.update({ enabled: true, networks: networkViews(registry.grants.networks, 0) });
+  clients.update({ requiresGrant: true, networks: networkViews(registry.grants.networks, 0) });
   expect(clients.scopeOf('10.0.0.1')).toMatchObject({ key: 'shop/*' });
 });
 
@@ -95,7 +95,7 @@ test('a backup-only grant does not shadow another grant for the same range', () 
   send('bootstrap', makeGrant('archive', 'backup:*', { credential }));
   send('bootstrap', makeGrant('office', 'read:shop/*', { credential }));
   const clients = new DnsClients();
-  clients.update({ enabled: true, networks: networkViews(registry.grants.networks, 0) });
+  clients.update({ requiresGrant: true, networks: networkViews(registry.grants.networks, 0) });
   expect(clients.scopeOf('10.0.0.1')).toMatchObject({ key: 'shop/*' });
   const { grant } = resolveGrant(registry.grants, { digest: '', actor: '', from: '10.0.0.1' }, 0);
   expect(grant?.name).toBe('office');

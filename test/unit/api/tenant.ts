@@ -286,7 +286,7 @@ function resolveDns(node: RegistryNode, name: string, type: 'A' | 'SRV' | 'TXT')
   const services = new ServiceCache({ clock, zone, send: fromThread });
   const clients = new DnsClients();
   const { grants } = node.registry;
-  clients.update({ enabled: grants.enabled, networks: networkViews(grants.networks, 0) });
+  clients.update({ requiresGrant: grants.enabled, networks: networkViews(grants.networks, 0) });
   const responder = new Responder({
     clock,
     zone,

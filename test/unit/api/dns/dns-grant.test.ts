@@ -100,7 +100,7 @@ test.for(['a', 'z'])(
     send('bootstrap', network(name, 'dns:*', '10.0.0.0/8'));
     send('bootstrap', network('office', 'read:shop/*', '10.0.0.0/8'));
     const clients = new DnsClients();
-    clients.update({ enabled: true, networks: networkViews(registry.grants.networks, 0) });
+    clients.update({ requiresGrant: true, networks: networkViews(registry.grants.networks, 0) });
     expect(clients.scopeOf('10.0.0.1')).toBeUndefined();
     const { grant } = resolveGrant(registry.grants, { digest: '', actor: '', from: '10.0.0.1' }, 0);
     expect(grant?.name).toBe('office');

@@ -28,7 +28,7 @@ describe('the longest matching prefix wins on every API', () => {
   ];
   for (const grant of grants) expect(send('bootstrap', grant).kind).toBe('granted');
   const clients = new DnsClients();
-  clients.update({ enabled: true, networks: networkViews(registry.grants.networks, NOW_MS) });
+  clients.update({ requiresGrant: true, networks: networkViews(registry.grants.networks, NOW_MS) });
 
   test.for([
     ['10.9.9.9', 'wide'],
