@@ -8,7 +8,7 @@ import { parseAddress } from './address.ts';
 import { type BackupSettings, backupSettingsOf } from './backup-settings.ts';
 import { ConfigError } from './config-error.ts';
 import { isRecord, parseFile } from './config-file.ts';
-import { type ConsulDnsSettings, type ConsulSettings } from './consul-settings.ts';
+import type { ConsulDnsSettings, ConsulSettings } from './consul-settings.ts';
 import { checkCombinations } from './cross-field-checks.ts';
 import { type EffectiveSetting, effectiveSettings } from './effective-settings.ts';
 import { limitNames, type Limits } from './limits.ts';

@@ -3,6 +3,7 @@
 // while commands are applied, so it is identical on all nodes. Requires command level 4.
 import { type Revision, revision } from '../lib/ids.ts';
 import { type Ipv4Range, isWithin } from '../lib/ipv4.ts';
+import type { Writable } from '../lib/writable.ts';
 import { hasNamedPorts, type Ports, portsOf } from './codec/body-scan.ts';
 import { type Catalog, findService } from './catalog.ts';
 import {
@@ -50,7 +51,7 @@ const SCANNED_PER_COMMAND = 500;
  * An allocated address. It outlives its service by a day, so it is kept small: one object with the
  * decoded fields. The stored form is encoded on demand.
  */
-export interface Allocation extends RecordHash, VirtualService {
+export interface Allocation extends RecordHash, Writable<VirtualService> {
   readonly key: string;
 }
 

@@ -1,4 +1,5 @@
 // The defaults of instance and check fields. A node with tighter limits lowers or raises them.
+import type { Writable } from '../../lib/writable.ts';
 import { DEFAULT_NAMESPACE } from '../label.ts';
 import type { Protos } from '../../schema/messages.ts';
 import type { InstanceBody } from './instance-fields.ts';
@@ -40,8 +41,6 @@ export function checkNames<Check extends { readonly name?: string }>(
     return name;
   });
 }
-
-type Writable<T> = { -readonly [Key in keyof T]: T[Key] };
 
 /** Changes the checks in place, which saves a copy per registration. */
 export function fillCheckDefaults(

@@ -3,6 +3,7 @@
 // concatenating protobuf messages merges their fields.
 import protobuf from 'protobufjs/minimal.js';
 import { revision } from '../../lib/ids.ts';
+import type { Writable } from '../../lib/writable.ts';
 import { remoteSubsetOf } from './body-scan.ts';
 import { ByteWriter } from './byte-writer.ts';
 import { readCheck, writeCheck } from './check-codec.ts';
@@ -89,7 +90,7 @@ export function withLastHeartbeat(record: InstanceRecord, unixMs: number): Uint8
 }
 
 /** An instance being decoded. Absent fields keep their proto3 defaults. */
-type Draft = { -readonly [K in keyof DecodedInstance]: DecodedInstance[K] } & {
+type Draft = Writable<DecodedInstance> & {
   readonly metadata: Map<string, string>;
   readonly tags: string[];
   readonly ports: Map<string, number>;
