@@ -18,15 +18,8 @@ import { DEFAULT_NAMESPACE } from '../../model/label.ts';
 import { printable } from '../../lib/printable.ts';
 import { formatTable } from '../output/table.ts';
 import { InstanceTracker } from '../top/instance-tracker.ts';
-import {
-  pageSize,
-  renderFrame,
-  applyKey,
-  SERVICE_HEADINGS,
-  serviceCells,
-  INITIAL_STATE,
-  type TopState,
-} from '../top/render.ts';
+import { pageSize, renderFrame, applyKey, INITIAL_STATE, type TopState } from '../top/render.ts';
+import { SERVICE_HEADINGS, serviceCells } from '../top/service-table.ts';
 import type { Screen } from '../top/screen.ts';
 
 /** Minimum interval between redraws. */

@@ -6,6 +6,13 @@ import type { Instance__Output } from '../../schema/gen/rollcall/v1/Instance.ts'
 import { plural } from '../../lib/plural.ts';
 import { truncateLine, formatTable } from '../output/table.ts';
 import { countStates, type InstanceTracker, type ServiceRow } from './instance-tracker.ts';
+import {
+  type Cells,
+  fitServices,
+  SERVICE_HEADINGS,
+  serviceCells,
+  totalCount,
+} from './service-table.ts';
 
 /** The sort orders. `trouble` puts the least healthy rows first. */
 const SORTS = ['name', 'trouble', 'size'] as const;
@@ -133,30 +140,6 @@ export function renderFrame(
   ];
 }
 
-/** Replace the headings of CATEGORIES in a terminal of fewer than 80 columns. */
-const SHORT_CATEGORIES = ['ok', 'start', 'drain', 'maint', 'fail'];
-
-/** Formats the services, and shortens the longest names until all counts fit in `columns`. */
-function fitServices(
-  full: readonly string[],
-  rows: readonly (readonly (string | number)[])[],
-  columns: number,
-): string {
-  const names = full.indexOf('service') + 1;
-  const headings =
-    columns < 80 ? full.toSpliced(names, CATEGORIES.length, ...SHORT_CATEGORIES) : full;
-  const cut = <Cell>(cells: readonly Cell[], width: number): readonly (Cell | string)[] =>
-    cells.map((cell, at) => (at < names ? truncateLine(String(cell), width) : cell));
-  for (let width = columns; ; width--) {
-    const text = formatTable(
-      cut(headings, width),
-      rows.map((row) => cut(row, width)),
-    );
-    // The versions follow the counts and a gap of two columns, one of which the ellipsis needs.
-    if (text.indexOf('VERSIONS') <= columns + 1 || width <= 4) return text;
-  }
-}
-
 const otherView = ({ mode }: TopState): string => (mode === 'services' ? 'instances' : 'services');
 
 interface Table {
@@ -164,7 +147,7 @@ interface Table {
   readonly count: string;
   readonly headings: readonly string[];
   readonly rows: readonly {
-    readonly cells: readonly (string | number)[];
+    readonly cells: Cells;
     readonly isOk: boolean;
   }[];
 }
@@ -190,7 +173,7 @@ function buildTable(
       isOk: one.states.failing === 0 && totalCount(one) > 0,
     }));
     return {
-      count: plural(services.length, 'service'),
+      count: plural(services.length, 'service') + (down.length > 0 ? ` (${down.length} down)` : ''),
       headings: SERVICE_HEADINGS.slice(firstColumn),
       rows,
     };
@@ -223,8 +206,6 @@ function buildTable(
 }
 
 const { compare } = new Intl.Collator('en', { numeric: true });
-const totalCount = (one: ServiceRow): number =>
-  one.healthy + one.starting + one.draining + one.unhealthy;
 
 /** Ties stay sorted by name. */
 const COMPARATORS: Readonly<Record<TopState['sort'], (a: ServiceRow, b: ServiceRow) => number>> = {
@@ -235,22 +216,6 @@ const COMPARATORS: Readonly<Record<TopState['sort'], (a: ServiceRow, b: ServiceR
     Math.sign(a.healthy) - Math.sign(b.healthy),
   size: (a, b) => totalCount(b) - totalCount(a),
 };
-
-export const SERVICE_HEADINGS = [
-  'namespace',
-  'service',
-  ...CATEGORIES,
-  'versions',
-  'zones',
-] as const;
-
-export const serviceCells = (one: ServiceRow): readonly (string | number)[] => [
-  one.namespace,
-  one.service_name,
-  ...CATEGORIES.map((state) => one.states[state]),
-  totalCount(one) === 0 ? '(down)' : one.versions.join(','),
-  one.zones.join(','),
-];
 
 const wordsOf = (filter: string): readonly string[] =>
   filter.toLowerCase().split(/\s+/).filter(Boolean);

@@ -8,7 +8,7 @@ import type { Entry, Group } from '../model/group.ts';
 import { reasonLabel } from '../model/changes.ts';
 import { type Route, writeRoute } from '../model/route.ts';
 import { findEntries } from '../model/search.ts';
-import { sharedPrefixes } from '../model/shared-prefix.ts';
+import { sharedPrefixes } from '../../lib/shared-prefix.ts';
 import { INSTANCE_COLUMNS, parseOrder, sortRows } from '../model/sorting.ts';
 import { StatusBadge, TextCell, Timestamp } from './badges.tsx';
 import { Filter } from './filter.tsx';

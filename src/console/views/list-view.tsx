@@ -9,7 +9,7 @@ import { pluralize } from '../model/format.ts';
 import { sortByText } from '../model/natural-order.ts';
 import type { ListRoute } from '../model/route.ts';
 import { findRows, type Row } from '../model/search.ts';
-import { sharedPrefixes } from '../model/shared-prefix.ts';
+import { sharedPrefixes } from '../../lib/shared-prefix.ts';
 import { GROUP_COLUMNS, parseOrder } from '../model/sorting.ts';
 import { BreakdownCell, countBy, HealthBar, StatusBadge, TextCell } from './badges.tsx';
 import { Filter } from './filter.tsx';

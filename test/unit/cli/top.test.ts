@@ -6,6 +6,7 @@ import { systemRuntime } from '../../../src/server/system-clock.ts';
 import { InstanceTracker } from '../../../src/cli/top/instance-tracker.ts';
 import { applyKey, INITIAL_STATE, renderFrame } from '../../../src/cli/top/render.ts';
 import type { Instance__Output } from '../../../src/schema/gen/rollcall/v1/Instance.ts';
+import type { WatchResponse__Output } from '../../../src/schema/gen/rollcall/v1/WatchResponse.ts';
 import { rpc } from '../../support/grpc-client.ts';
 import { disposeAfterAll } from '../../support/hooks.ts';
 import { instance, startFixture } from '../api/grpc/server-fixture.ts';
@@ -145,4 +146,33 @@ test.for([
   expect(summary).toContain('1 failing');
   expect(headings).toMatch(/ FAIL(ING)?\b/);
   expect(first).toMatch(/reco\S*… +0 +0 +0 +0 +1\b/);
+});
+
+describe.for([
+  [80, 'default'],
+  [80, '*'],
+  [50, 'default'],
+  [50, '*'],
+] as const)('%j: with names that do not fit', ([columns, namespace]) => {
+  const tracker = new InstanceTracker();
+  tracker.apply(
+    { revision: '1', reset: true, more: false, changes: [] } as unknown as WatchResponse__Output,
+    0,
+  );
+  for (const region of ['eu', 'us']) {
+    const name = `order-fulfilment-warehouse-sync-${region}-worker`;
+    tracker.remember({ namespace: 'default', service_name: name });
+  }
+  const frame = { columns, namespace, rows: 24, hasColour: false, statusText: '', isLive: true };
+  const [, summary, , first, second] = renderFrame(tracker, INITIAL_STATE, frame);
+
+  test('a service without instances is shown and counted as down', () => {
+    expect(summary).toBe('2 services (2 down): 0 healthy');
+    expect(first).toMatch(/ down +0 +0 +0 +0\b/);
+  });
+
+  test('similar names keep the part that differs', () => {
+    expect(first).toContain('…eu-');
+    expect(second).toContain('…us-');
+  });
 });

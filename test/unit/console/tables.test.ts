@@ -4,7 +4,7 @@ import { Catalogue, sumCounts } from '../../../src/console/model/catalogue.ts';
 import type { Instance } from '../../../src/console/model/messages.ts';
 import { readRoute } from '../../../src/console/model/route.ts';
 import { findRows } from '../../../src/console/model/search.ts';
-import { sharedPrefixes } from '../../../src/console/model/shared-prefix.ts';
+import { sharedPrefixes } from '../../../src/lib/shared-prefix.ts';
 import {
   GROUP_COLUMNS,
   INSTANCE_COLUMNS,
