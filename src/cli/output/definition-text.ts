@@ -25,19 +25,23 @@ const INCOMPLETE =
 
 /** `state`, such as `created`, is printed after the name in the first line. */
 export function definitionDetails(definition: Definition, state: string): string {
-  const { selector, ports, failover, min_healthy: minHealthy, status } = definition;
+  const { selector, ports, split, failover, min_healthy: minHealthy, status } = definition;
   const below = `below ${plural(minHealthy || 1, 'healthy instance')}`;
+  const { healthy = 0, total = 0 } = status ?? {};
+  const shares = sharesOf(definition);
+  // If the subsets take all traffic, the other members do not count as healthy.
+  const mayHaveStandbys = split.length > 0 && shares.length === split.length && healthy < total;
   const lines: readonly (readonly [string, string])[] = [
     ['selector', selectorText(selector)],
     ['ports', ports.map(portText).join(', ')],
-    ...sharesOf(definition).map(
+    ...shares.map(
       (share) => ['split', `${share.subset}: ${share.percent}%, ${share.state}`] as const,
     ),
+    ['split', mayHaveStandbys ? 'others: 0%, on standby' : ''],
     ['failover', failover.length === 0 ? '' : `${failoverText(definition)}, ${below}`],
     ['policy', policyText(policyFrom(definition.call_policy))],
     ['incomplete', status?.incomplete === true ? INCOMPLETE : ''],
   ];
-  const { healthy = 0, total = 0 } = status ?? {};
   const health =
     total === 0 ? 'no instances' : `${healthy} of ${plural(total, 'instance')} healthy`;
   return [

@@ -97,6 +97,12 @@ test('a subset with 0% is shown as out of rotation, not as unhealthy', async () 
   );
 });
 
+test('the instances outside a subset with 100% are shown as on standby', async () => {
+  await using env = await setup();
+  expect((await env.cli('split pay v2=100')).out).toContain('others: 0%, on standby');
+  expect((await env.cli('split pay v1=50 v2=50')).out).not.toContain('others');
+});
+
 test('concurrent commands keep each other’s changes', async () => {
   await using env = await setup();
   const lines = [
