@@ -55,7 +55,8 @@ function toPrincipal(
   }
   if (grant === undefined) throw unauthenticatedError(caller);
   if (isDnsOnly(grant)) {
-    const problem = `the grant ${grant.name} permits only DNS queries: send a token with other permissions`;
+    const missing = token.kind === 'token' ? '' : 'no token was sent, and ';
+    const problem = `${missing}the grant ${grant.name} permits only DNS queries: send a token with other permissions`;
     throw new AccessError('unauthenticated', problem);
   }
   if (isExpired(grant, clock.unixNow())) {

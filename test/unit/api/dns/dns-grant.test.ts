@@ -40,7 +40,7 @@ test('a dns grant resolves the names it covers, and gRPC still needs a token', a
   await pollUntil(isHidden, { what: 'the grant to take effect' });
   expect((await query('payment')).answers).toHaveLength(1);
   const denied = await failure(rpc(dns.env.registry(), 'listInstances', {}));
-  expect(JSON.stringify(denied)).toContain('office permits only DNS queries');
+  expect(JSON.stringify(denied)).toMatch(/no token was sent.*office permits only DNS queries/);
 });
 
 test('a dns grant can be created and changed over HTTP, but gives no access to HTTP routes', async () => {
