@@ -62,6 +62,7 @@ test('five commands lead to a secure cluster, which survives a replacement and a
   const resolver = new Resolver();
   resolver.setServers([`${network}1:7453`]);
   await expect(resolver.resolve4('payment.default.svc.cluster.local')).rejects.toThrow('EREFUSED');
+  await asOperator('ROLLCALL_TOKEN= rollcall snapshot save early.backup');
   await run(secure);
   await expect(run(anonymous)).rejects.toMatchObject({ stderr: expect.stringMatching(/token/) });
   expect(await run(commandsOf('production', 'connect a service'))).toContain(`${network}9:8080`);
@@ -94,7 +95,7 @@ test('five commands lead to a secure cluster, which survives a replacement and a
   await asOperator('rollcall snapshot save registry.backup');
   for (const host of [1, 2, 4]) kill(host);
   const onHost = (host: number, part: string): Promise<string> =>
-    run(`mv 10.0.0.${host}/var/lib/rollcall{,.old}
+    run(`mv --backup=numbered -T 10.0.0.${host}/var/lib/rollcall{,.old}
       ssh root@10.0.0.${host} "${commandsOf('production', part)}"`);
   // No initial member has the cluster now.
   await onHost(4, 'restore on one host');
@@ -104,4 +105,17 @@ test('five commands lead to a secure cluster, which survives a replacement and a
     async () => (await asOperator('rollcall members')).match(/ yes /g)?.length === 3,
   );
   expect(await asOperator('rollcall token list')).toContain('payment');
+
+  // A backup that predates the tokens must not open the registry.
+  for (const host of [1, 2, 4]) kill(host);
+  await run('mv early.backup registry.backup');
+  await onHost(1, 'restore on one host');
+  await asOperator('rollcall status --wait 60 --endpoints 10.0.0.1:7400');
+  await expect(run(anonymous)).rejects.toMatchObject({
+    stderr: expect.stringMatching(/certificate/),
+  });
+  await expect(resolver.resolve4('payment.default.svc.cluster.local')).rejects.toThrow('EREFUSED');
+  await asOperator(commandsOf('production', 'bootstrap after a restore'));
+  await asOperator(commandsOf('production', 'create a lost token'));
+  expect(await run(commandsOf('production', 'connect a service'))).toContain(`${network}9:8080`);
 });

@@ -8,6 +8,7 @@ import {
   type ClientFlags,
   endpointsOf,
   durationArg,
+  tokenOption,
   withClient,
 } from '../options/client-options.ts';
 import { plural } from '../../lib/plural.ts';
@@ -101,7 +102,7 @@ async function showStatus(flags: StatusFlags, context: CliContext): Promise<void
     }
     for (const { sentence } of mirrors) context.warn(printable(sentence));
     if (nodes.every(({ leader_id: leader }) => leader === '')) return;
-    await Promise.all([warnOfGrants(client, context), warnOfSplits(client, context)]);
+    await Promise.all([warnOfGrants(client, flags, context), warnOfSplits(client, context)]);
   });
 }
 
@@ -117,9 +118,18 @@ async function warnOfSplits(client: RegistryClient, context: CliContext): Promis
   }
 }
 
-async function warnOfGrants(client: RegistryClient, context: CliContext): Promise<void> {
+async function warnOfGrants(
+  client: RegistryClient,
+  flags: ClientFlags,
+  context: CliContext,
+): Promise<void> {
   const list = await bestEffort(() => allGrants(client, { timeoutMs: ATTEMPT_TIMEOUT_MS }));
   if (list === undefined) return;
+  if (!list.closed && tokenOption(flags, context) !== undefined) {
+    context.warn(
+      `a token is set, but access control is off: enable it with ${context.command} token bootstrap`,
+    );
+  }
   // Every command already warns of the expiry of its own grant.
   const others = list.grants.filter(({ name }) => name !== list.caller);
   for (const { sentence } of expiringSoon(others, context.runtime.unixNow()))

@@ -226,14 +226,11 @@ export function tlsPathsOf(flags: ClientFlags, { environment }: CliContext): Tls
   return parsed.paths;
 }
 
-/**
- * Returns undefined if no token is configured. Throws ConfigError if the configured file or
- * variable contains no token.
- */
-export function loadToken(
+/** The option or variable that configures the token, if any, with its value. */
+export function tokenOption(
   { tokenFile }: Pick<ClientFlags, 'tokenFile'>,
-  { environment, runtime }: Pick<CliContext, 'environment' | 'runtime'>,
-): TokenSource | undefined {
+  { environment }: Pick<CliContext, 'environment'>,
+): readonly [option: string, from: string | undefined] | undefined {
   const given: readonly (readonly [option: string, from: string | undefined])[] = [
     ['--token-file', tokenFile],
     ['ROLLCALL_TOKEN', environment['ROLLCALL_TOKEN']],
@@ -241,7 +238,18 @@ export function loadToken(
   ];
   const isGiven = ([option, text = '']: (typeof given)[number]): boolean =>
     unquote(text) !== '' || (option === '--token-file' && tokenFile !== undefined);
-  const [sourceName = '', from] = given.find(isGiven) ?? [];
+  return given.find(isGiven);
+}
+
+/**
+ * Returns undefined if no token is configured. Throws ConfigError if the configured file or
+ * variable contains no token.
+ */
+export function loadToken(
+  flags: Pick<ClientFlags, 'tokenFile'>,
+  { environment, runtime }: Pick<CliContext, 'environment' | 'runtime'>,
+): TokenSource | undefined {
+  const [sourceName = '', from] = tokenOption(flags, { environment }) ?? [];
   if (from === undefined) return undefined;
   if (sourceName === '--token-file' && isLiteralToken(from)) {
     throw new ConfigError(

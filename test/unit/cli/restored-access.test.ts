@@ -31,7 +31,7 @@ test('backups from before a bootstrap or a revocation report what is valid again
 
   const restore = (line: string) => rollcall(`snapshot restore ${line} --node-id n1`);
   expect((await restore('./open --data-dir ./a')).out).toMatch(
-    /Access control is disabled: no token is needed.*\n.*token bootstrap/,
+    /Access control is disabled: no token is needed.*\n.*client certificate.*\n.*token bootstrap/,
   );
   const enabled =
     /Access control is enabled.*: 2\n {2}bootstrap \(token.*\n {2}leaked \(token.*read:\*\/\*\n.*revoke/;
@@ -45,6 +45,21 @@ test('backups from before a bootstrap or a revocation report what is valid again
       valid_grants: [{ name: 'bootstrap' }, { name: 'leaked', kind: 'token', allow: ['read:*/*'] }],
     });
   }
+});
+
+test('status warns if the token has no effect, as after the restore of an early backup', async () => {
+  await using secured = await startFixture();
+  await using open = await startFixture();
+  await Promise.all([newestLevel(secured.node), newestLevel(open.node)]);
+  const file = join(root, 'admin');
+  await runAt(secured.address, ['token', 'bootstrap', '--out', file]);
+  const withToken = { environment: { ROLLCALL_TOKEN: file } };
+  expect(await runAt(open.address, ['status'], withToken)).toMatchObject({
+    exitCode: 0,
+    err: expect.stringMatching(/access control is off.*token bootstrap/),
+  });
+  expect((await runAt(open.address, ['status'])).err).not.toContain('access control');
+  expect((await runAt(secured.address, ['status'], withToken)).err).not.toContain('access control');
 });
 
 test('an expired grant is not reported as valid', () => {
