@@ -4,7 +4,7 @@
 import { readFileSync } from 'node:fs';
 import { type ClientHttp2Session, type ClientHttp2Stream, connect } from 'node:http2';
 import { setTimeout as delay } from 'node:timers/promises';
-import protobuf from 'protobufjs/minimal.js';
+import protobuf from 'protobufjs';
 import { type GrpcConnection, openConnection } from '../../../../bench/load/grpc-connection.ts';
 import { instanceValue } from '../../../../bench/targets/payload.ts';
 import { defined } from '../../../../src/lib/assert.ts';
@@ -20,7 +20,7 @@ const stalledSeconds = 60;
 const allowedKibPerReader = 1024;
 
 const { Watch } = clientConstructors().Registry.service;
-type Message = ReturnType<typeof Watch.responseDeserialize>;
+type Changes = ReturnType<typeof Watch.responseDeserialize>['changes'];
 
 /** Registers the instances in turn at a steady rate, with increasing weights. */
 class Writer {
@@ -82,9 +82,17 @@ class Writer {
   }
 }
 
-/** A watch on its own connection that consumes no data until `read` is called. */
+/** A WatchResponse of which only the revision is decoded. */
+const RevisionOnly = new protobuf.Type('RevisionOnly').add(
+  new protobuf.Field('revision', 1, 'uint64'),
+);
+
+/**
+ * A watch on its own connection that consumes no data until `read` is called. It decodes changes
+ * only on request, so that the time to catch up is the node's and not that of the decoder.
+ */
 class StallingReader {
-  readonly messages: Message[] = [];
+  readonly #encoded: Buffer[] = [];
   readonly #session: ClientHttp2Session;
   readonly #stream: ClientHttp2Stream;
   #pending = Buffer.alloc(0);
@@ -112,14 +120,19 @@ class StallingReader {
       while (this.#pending.length >= 5) {
         const end = 5 + this.#pending.readUInt32BE(1);
         if (this.#pending.length < end) return;
-        this.messages.push(Watch.responseDeserialize(this.#pending.subarray(5, end)));
+        this.#encoded.push(this.#pending.subarray(5, end));
         this.#pending = this.#pending.subarray(end);
       }
     });
   }
 
   get revision(): number {
-    return Number(this.messages.at(-1)?.revision ?? 0);
+    const last = RevisionOnly.decode(this.#encoded.at(-1) ?? Buffer.alloc(0));
+    return Number(last.toJSON()['revision'] ?? 0);
+  }
+
+  changes(): Changes {
+    return this.#encoded.flatMap((message) => Watch.responseDeserialize(message).changes);
   }
 
   close(): void {
@@ -158,11 +171,11 @@ async function memoryOf(nodes: readonly ProcessNode[]): Promise<readonly number[
  * covers a bounded number of changes (ADR 0009), so an instance appears once in each of a few.
  */
 function hasMergedBacklog(
-  { messages }: StallingReader,
+  reader: StallingReader,
   weights: ReadonlyMap<string, number>,
   writes: number,
 ): boolean {
-  const changes = messages.flatMap((message) => message.changes);
+  const changes = reader.changes();
   const seen = new Map(changes.map(({ instance }) => [instance?.instance_id, instance?.weight]));
   const isLatest = [...weights].every(([id, weight]) => seen.get(id) === weight);
   return isLatest && changes.length < writes / 5;
@@ -203,7 +216,7 @@ async function run(writer: Writer, loaded: ProcessNode, control: ProcessNode): P
   const tookMs = performance.now() - resumedMs;
   const writes = writer.acknowledged - acknowledged;
   const exact = readers.filter((reader) => hasMergedBacklog(reader, writer.weights, writes)).length;
-  const received = readers[0]?.messages.flatMap(({ changes }) => changes).length;
+  const received = readers[0]?.changes().length;
   const alive = readers.filter((reader) => !reader.failed).length;
   check('streams still open', alive === readerCount, `${alive} of ${readerCount}`);
   check(
