@@ -4,15 +4,10 @@ import { CATEGORIES, categoryOf, conditionLabel } from '../../model/condition.ts
 import { styleText } from 'node:util';
 import type { Instance__Output } from '../../schema/gen/rollcall/v1/Instance.ts';
 import { plural } from '../../lib/plural.ts';
-import { truncateLine, formatTable } from '../output/table.ts';
+import { truncateLine } from '../output/table.ts';
+import { type Cells, fitTable } from './fit-table.ts';
 import { countStates, type InstanceTracker, type ServiceRow } from './instance-tracker.ts';
-import {
-  type Cells,
-  fitServices,
-  SERVICE_HEADINGS,
-  serviceCells,
-  totalCount,
-} from './service-table.ts';
+import { fitServices, SERVICE_HEADINGS, serviceCells, totalCount } from './service-table.ts';
 
 /** The sort orders. `trouble` puts the least healthy rows first. */
 const SORTS = ['name', 'trouble', 'size'] as const;
@@ -109,7 +104,7 @@ export function renderFrame(
   const [headings = '', ...rows] = (
     state.mode === 'services'
       ? fitServices(table.headings, visible, columns)
-      : formatTable(table.headings, visible)
+      : fitTable(table.headings, visible, { columns, lastName: 'id', firstOptional: 'address' })
   ).split('\n');
   const counts = Object.entries(countStates(found))
     .filter(([name, count]) => count > 0 || name === 'healthy')

@@ -1,10 +1,7 @@
-// The table of services in `top`, and how it fits a narrow terminal.
-import { sharedPrefixes } from '../../lib/shared-prefix.ts';
+// The table of services in `top`.
 import { CATEGORIES } from '../../model/condition.ts';
-import { formatTable, truncateLine } from '../output/table.ts';
+import { type Cells, fitTable } from './fit-table.ts';
 import type { ServiceRow } from './instance-tracker.ts';
-
-export type Cells = readonly (string | number)[];
 
 export const SERVICE_HEADINGS = [
   'namespace',
@@ -39,26 +36,5 @@ export function fitServices(
   const names = full.indexOf('service') + 1;
   const headings =
     columns < 80 ? full.toSpliced(names, CATEGORIES.length, ...SHORT_CATEGORIES) : full;
-  const prefixes = Array.from({ length: names }, (_, at) =>
-    sharedPrefixes([...new Set(rows.map((row) => String(row[at])))]),
-  );
-  const cut = (cells: Cells, width: number): readonly string[] =>
-    cells
-      .map(String)
-      .map((cell, at) => (at < names ? shorten(cell, prefixes[at]?.get(cell) ?? 0, width) : cell));
-  for (let width = columns; ; width--) {
-    const text = formatTable(
-      cut(headings, width),
-      rows.map((row) => cut(row, width)),
-    );
-    // The versions follow the counts and a gap of two columns, one of which the ellipsis needs.
-    if (text.indexOf('VERSIONS') <= columns + 1 || width <= 4) return text;
-  }
-}
-
-/** Cuts the prefix that a name shares with similar names first, and only then its end. */
-function shorten(name: string, prefixLength: number, width: number): string {
-  const rest = name.slice(prefixLength);
-  const prefix = truncateLine(name.slice(0, prefixLength), Math.max(1, width - rest.length));
-  return truncateLine(prefix + rest, width);
+  return fitTable(headings, rows, { columns, lastName: 'service', firstOptional: 'versions' });
 }

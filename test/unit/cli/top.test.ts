@@ -175,4 +175,17 @@ describe.for([
     expect(first).toContain('…eu-');
     expect(second).toContain('…us-');
   });
+
+  test('instances keep their status and the end of their id', () => {
+    const pods = new InstanceTracker();
+    const name = 'checkout-payment-authorize-worker-production';
+    const one = { ...instance(), service_name: name, instance_id: `${name}-7d9f8b6c5d-x2k4p` };
+    pods.instances.set('pod', {
+      ...one,
+      namespace: 'default',
+      status: 'DRAINING',
+    } as Instance__Output);
+    const [, , , row] = renderFrame(pods, { ...INITIAL_STATE, mode: 'instances' }, frame);
+    expect(row).toMatch(/checkout\S*… +\S*…x2k4p +draining/);
+  });
 });
