@@ -122,7 +122,7 @@ async function restoreSnapshot(
     `It starts at revision ${revision} from the backup: ${describeBackup(backup)}.`,
     'Writes acknowledged after the backup are lost. Resume and page tokens of the old cluster are recognized as stale.',
     ...accessReport(access, 'the backup', plan.unixNowMs),
-    'Start it with the same settings. Start the other nodes with empty data directories, without --initial-members, and with --join (or join in their configuration files) set to this node.',
+    'Start the node with the same settings. Start the other nodes with empty data directories, without --initial-members, and with --join (or join in their configuration files) set to this node.',
   ];
   context.print(lines.map(printable).join('\n'));
 }

@@ -24,7 +24,7 @@ export function accessReport(
     return [
       'Access control is disabled: no token is needed, and every admitted client has all permissions.',
       'Nodes that require TLS admit only clients with a client certificate, and nodes with dns_require_grant refuse DNS queries.',
-      `If it was enabled after ${since}, run rollcall token bootstrap and create the tokens of services again. Admit callers and DNS networks once the instances are back.`,
+      `If access control was enabled after ${since}, start the node, run rollcall token bootstrap and create the tokens of services again. Admit callers and DNS networks once the instances are back.`,
     ];
   }
   const valid = validGrants(access, nowMs);
