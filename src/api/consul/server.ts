@@ -16,7 +16,7 @@ import { catalogReadRoutes } from './catalog-reads.ts';
 import { tokenOf } from './client.ts';
 import { malformedResponse, PLAIN_TEXT, toConsulFailure } from './errors.ts';
 import { kvRoutes } from './kv.ts';
-import { type ConsulContext, decodeBody, toHttpRoutes } from './route.ts';
+import { type ConsulContext, type ConsulRoute, decodeBody, toHttpRoutes } from './route.ts';
 import { statusRoutes } from './status.ts';
 import { unsupportedHandler } from './unsupported.ts';
 import { isForOtherDatacenter, upstreamForwarder } from './upstream.ts';
@@ -30,6 +30,18 @@ const MISDIRECTED_REQUEST = 421;
 const hasCertificate = (socket: Socket): boolean =>
   socket instanceof TLSSocket && socket.getPeerX509Certificate() !== undefined;
 
+export const consulRoutes = (
+  context: ConsulContext,
+  queries: BlockingQueries,
+): readonly ConsulRoute[] => [
+  // One row for each group of routes.
+  ...statusRoutes(context),
+  ...writeRoutes(context),
+  ...agentReadRoutes(context, queries),
+  ...catalogReadRoutes(context, queries),
+  ...(context.settings.upstream === undefined ? kvRoutes(context, queries) : []),
+];
+
 export async function createConsulServer(options: ConsulListenerOptions): Promise<Listener> {
   const streams = new OpenStreams();
   const { upstream, upstreamAnonymous } = options.settings;
@@ -38,14 +50,6 @@ export async function createConsulServer(options: ConsulListenerOptions): Promis
     upstream !== undefined && !upstreamAnonymous && options.requiresTokens !== undefined;
   const queries = new BlockingQueries(options);
   streams.add(() => queries.close());
-  const routes = [
-    // One row for each group of routes.
-    ...statusRoutes(options),
-    ...writeRoutes(options),
-    ...agentReadRoutes(options, queries),
-    ...catalogReadRoutes(options, queries),
-    ...(upstream === undefined ? kvRoutes(options, queries) : []),
-  ];
   const route = await createRouting({
     api: 'consul',
     context: options,
@@ -60,7 +64,7 @@ export async function createConsulServer(options: ConsulListenerOptions): Promis
     errorResponse: (error, request) => toConsulFailure(error, tokenOf(request) !== ''),
     tokenOf,
     timeoutMs: 10_000,
-    routes: toHttpRoutes(options, routes),
+    routes: toHttpRoutes(options, consulRoutes(options, queries)),
     rootRoutes: [],
     prefersFallback: (request) =>
       upstream !== undefined && isForOtherDatacenter(request, options.settings.datacenter),

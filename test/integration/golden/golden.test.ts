@@ -86,6 +86,7 @@ test('golden files exist for the first version, the first release and the curren
       'a6967ec',
       // Written by 0.3.0 with byte order marks and lone surrogates; that release cannot open it.
       'a6967ec-text',
+      'c66c229',
     ]),
   );
   expect(dataDirs.length).toBeGreaterThanOrEqual(14);

@@ -3,18 +3,23 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { Command } from 'commander';
 import protobuf from 'protobufjs';
+import { BlockingQueries } from '../../../src/api/consul/blocking-queries.ts';
+import { consulRoutes } from '../../../src/api/consul/server.ts';
 import { addAllCommands } from '../../../src/cli/commands/all.ts';
 import { EXIT } from '../../../src/lib/exit-codes.ts';
 import { fields } from '../../../src/config/schema.ts';
 import { metricsServer } from '../../../src/proxy/metrics.ts';
 import type { Proxy } from '../../../src/proxy/proxy.ts';
+import { PUBLIC_FILES } from '../../../src/schema/proto-options.ts';
+import { consulSettings } from '../../unit/api/consul/consul-fixture.ts';
+import { listenerContext } from '../../unit/api/contexts.ts';
 import { listenLocally } from '../../support/free-ports.ts';
 import { type HttpFixture, startHttpFixture } from '../../unit/api/http/http-fixture.ts';
 import { FakeContext } from '../../support/cli-context.ts';
 import { repositoryRoot } from '../../support/repository-root.ts';
+import { chartSurface } from './chart-surface.ts';
 import { sdkSurface } from './sdk-surface.ts';
 
-const PROTO_FILES = ['registry', 'cluster', 'access'].map((name) => `rollcall/v1/${name}.proto`);
 const PREFIXES = ['/v1', '', '/registry'];
 /** Routes outside the OpenAPI document. */
 const PAGES = ['/', '/metrics', '/openapi.json', '/healthz', '/readyz'];
@@ -87,6 +92,16 @@ async function httpSurface(http: HttpFixture): Promise<readonly string[]> {
   return lines;
 }
 
+function consulSurface({ env: { node } }: HttpFixture): readonly string[] {
+  const context = { ...listenerContext(node, () => undefined), settings: consulSettings };
+  const queries = new BlockingQueries(context);
+  const routes = consulRoutes(context, queries);
+  queries.close();
+  return routes.map(
+    ({ method, path, id }) => `consul ${method} /v1${path}${id === undefined ? '' : '/{id}'}`,
+  );
+}
+
 function packageSurface(root: string): readonly string[] {
   const manifest = JSON.parse(readFileSync(join(root, 'package.json'), 'utf8')) as {
     readonly bin: object;
@@ -98,26 +113,29 @@ function packageSurface(root: string): readonly string[] {
   ];
 }
 
-/** Sorted, without duplicates. */
 export async function publicSurface(): Promise<readonly string[]> {
   const root = repositoryRoot();
   const protos = new protobuf.Root();
   protos.resolvePath = (_origin, target) => join(root, 'proto', target);
-  protos.loadSync(PROTO_FILES, { keepCase: true });
+  protos.loadSync([...PUBLIC_FILES], { keepCase: true });
   const program = new Command('rollcall');
   addAllCommands(program, new FakeContext());
   await using http = await startHttpFixture();
-  const lines = [
+  return [
     ...protoSurface(protos),
     ...commandSurface(program, 'rollcall'),
     ...Object.entries(EXIT).map(([name, code]) => `exit ${code} ${name}`),
     ...fields.map(({ key, flag, variable }) => `setting ${key} ${flag} ${variable}`),
+    ...fields.flatMap(({ key, defaultText }) =>
+      defaultText === undefined ? [] : `default ${key} = ${JSON.stringify(defaultText)}`,
+    ),
     ...(await httpSurface(http)),
+    ...consulSurface(http),
+    ...chartSurface(join(root, 'cluster/helm/rollcall')),
     ...metricsIn((await http.fetch('/metrics')).text),
     ...(await proxyMetrics()),
     ...packageSurface(root),
     ...sdkSurface('rollcall', join(root, 'src/client/sdk.ts')),
     ...sdkSurface('rollcall/testing', join(root, 'src/client/testing/test-registry.ts')),
   ];
-  return [...new Set(lines)].toSorted();
 }

@@ -3,6 +3,7 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest';
+import { removedSinceReleases } from '../../../repo/compatibility/release-records.ts';
 import { tempDir } from '../../../support/disposable.ts';
 import { FULL } from '../../../support/scenario.ts';
 import { Builds } from '../../operations/upgrade/builds.ts';
@@ -40,6 +41,16 @@ describe.concurrent('static checks', () => {
       mypy --cache-dir /dev/null "$@"`,
       setup.python.newest,
     ));
+
+  test.for([
+    ['go', `go run "${PROGRAMS}/surface.go" "${CLIENTS}/go"`],
+    ['python', `python "${PROGRAMS}/surface.py"`],
+  ] as const)('the %s API of every release exists', async ([language, program]) => {
+    const file = join(scratch.path, `${language}.txt`);
+    await shell(scratch.path, `${program} >"${file}"`, setup.python.newest);
+    const surface = readFileSync(file, 'utf8').trimEnd().split('\n');
+    expect(removedSinceReleases(language, surface)).toEqual({ c66c229: [] });
+  });
 
   test('the generated code matches clients/wire.proto', async () => {
     using fresh = tempDir('generated');

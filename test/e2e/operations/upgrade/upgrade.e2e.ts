@@ -27,6 +27,7 @@ interface Earlier {
 }
 
 const earlierBuilds: readonly Earlier[] = [
+  { commit: 'c66c229', what: 'release 0.4.0', canRollBack: true, level: 19 },
   { commit: 'a6967ec', what: 'release 0.3.0', canRollBack: true, level: 13 },
   {
     commit: '3b0f2b9',
