@@ -1,6 +1,7 @@
 // Serves heartbeat responses without a registry, through either our HTTP API or bare node:http as
 // the baseline.
 import { createServer } from 'node:http';
+import { sharedNamesGuard } from '../../src/api/auth/shared-names.ts';
 import { UnreadResponses } from '../../src/api/handlers/unread-responses.ts';
 import { ConnectionLimit } from '../../src/net/listener/connection-limit.ts';
 import { createHttpServer } from '../../src/api/http/server.ts';
@@ -48,6 +49,7 @@ async function listenApi(): Promise<number> {
     connections: new ConnectionLimit(defaultLimits.connections),
     version: '',
     allowRemoteAdmin: false,
+    registrationGuard: sharedNamesGuard,
     secrets: { random: () => EMPTY, bootstrapSecret: () => Promise.resolve('') },
     origins: [],
     listen: listenAtHost,

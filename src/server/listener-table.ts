@@ -3,6 +3,8 @@
 import type { DnsCounters } from '../api/dns/counters.ts';
 import { createGrpcServer, loadGrpcStack } from '../api/grpc/server.ts';
 import type { HandlerContext } from '../api/http/call.ts';
+import { adsMethod } from '../api/xds/ads-method.ts';
+import type { XdsCounters } from '../api/xds/counters.ts';
 import type { NodeConfig } from '../config/load-config.ts';
 import type { Address } from '../lib/address.ts';
 import type { Listener, ListenerOptions } from '../net/listener/listener.ts';
@@ -14,6 +16,7 @@ export interface ListenerContext extends HandlerContext, Omit<ListenerOptions, '
   /** The part of the open file limit that is reserved for DNS over TCP. */
   readonly dnsConnections: number;
   readonly dnsCounters: DnsCounters;
+  readonly xdsCounters: XdsCounters;
 }
 
 export interface ListenerRow {
@@ -44,7 +47,12 @@ export const LISTENERS = {
     async load(config) {
       const stack = await loadGrpcStack(config.grpcServer);
       return (context) =>
-        createGrpcServer({ ...context, log: componentLogger(context.log, 'grpc'), stack });
+        createGrpcServer({
+          ...context,
+          log: componentLogger(context.log, 'grpc'),
+          stack,
+          extraMethods: adsMethod(context.xdsCounters),
+        });
     },
   },
   // Opened by the peer transport.
@@ -61,7 +69,6 @@ export const LISTENERS = {
         createHttpServer({
           ...context,
           log: componentLogger(context.log, 'http'),
-          dns: config.listenDns && context.dnsCounters,
           dnsZone: config.listenDns && config.dnsZone,
           origins: config.httpOrigins,
           hosts: { check: config.httpHostCheck, allowed: config.httpHosts },

@@ -2,9 +2,10 @@
 import { createThrottledLog } from '../telemetry/throttled-log.ts';
 import { RequestMetrics } from '../api/handlers/request-metrics.ts';
 import { randomBytes } from 'node:crypto';
-import { DnsCounters } from '../api/dns/counters.ts';
+import { sharedNamesGuard } from '../api/auth/shared-names.ts';
+import { DnsCounters, dnsMetrics } from '../api/dns/counters.ts';
 import { UnreadResponses } from '../api/handlers/unread-responses.ts';
-import { XdsCounters } from '../api/xds/counters.ts';
+import { XdsCounters, xdsMetrics } from '../api/xds/counters.ts';
 import { ConfigError } from '../config/config-error.ts';
 import type { NodeConfig } from '../config/load-config.ts';
 import { isLoopback } from '../lib/address-range.ts';
@@ -81,8 +82,7 @@ export async function loadListeners(
   const loaded = await Promise.all(loading);
   return async (node) => {
     const shared = await listenerContext(node, config, log, tls);
-    const dns = config.listenDns && shared.dnsCounters;
-    const context = { ...shared, diagnostics: diagnosticsOf({ ...shared, dns }, settings) };
+    const context = { ...shared, diagnostics: diagnosticsOf(shared, settings) };
     const open: Listener[] = [];
     const stop: Listener['stop'] = async (options) =>
       void (await Promise.all(open.map((listener) => listener.stop(options))));
@@ -113,6 +113,7 @@ async function listenerContext(
   const forDns = config.listenDns === undefined ? 0 : dnsConnections(openFiles);
   const { connections, shortage } = fileBudget(config.limits.connections, openFiles, forDns);
   if (shortage !== undefined) log.warn(shortage.fields, shortage.message);
+  const [dnsCounters, xdsCounters] = [new DnsCounters(), new XdsCounters()];
   return {
     node,
     clock: systemClock,
@@ -123,6 +124,7 @@ async function listenerContext(
     dnsZone: config.dnsZone,
     admitsCertifiedNodes: config.autopilot !== undefined,
     secrets: { random: randomBytes, bootstrapSecret: () => readSecretFile(config.dataDir) },
+    registrationGuard: sharedNamesGuard,
     connections: new ConnectionLimit(connections, () => node.registry.grants.enabled),
     unread: new UnreadResponses(systemClock),
     requests: new RequestMetrics(createThrottledLog(log, systemClock)),
@@ -131,7 +133,8 @@ async function listenerContext(
     requiresTokens:
       config.tlsClientAuth === 'token' ? () => node.registry.grants.enabled : undefined,
     dnsConnections: forDns,
-    dnsCounters: new DnsCounters(),
-    xds: new XdsCounters(),
+    dnsCounters,
+    xdsCounters,
+    integrationMetrics: [dnsMetrics(config.listenDns && dnsCounters), xdsMetrics(xdsCounters)],
   };
 }

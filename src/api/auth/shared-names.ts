@@ -20,7 +20,7 @@ import {
   type RegisterItem,
 } from '../../registry/index.ts';
 import { candidatesOf } from '../consul/entry-index.ts';
-import type { CallContext, Caller } from '../handlers/caller.ts';
+import type { CallContext, Caller, RegistrationGuard } from '../handlers/caller.ts';
 import { staleRead } from '../validation/request.ts';
 import { AccessError } from './access-error.ts';
 import { authorizeRead, resolvePrincipal } from './principal.ts';
@@ -35,8 +35,8 @@ interface NodeView {
 
 const NODE_ID_PREFIX = nodeRecordId('');
 
-/** A cheap test for the hot path. Only an item of level 12 or higher can have an origin. */
-export const mayUseSharedName = (item: RegisterItem): boolean =>
+/** Only an item of level 12 or higher can have an origin. */
+const mayUseSharedName = (item: RegisterItem): boolean =>
   (item.level ?? 0) >= 12 || isLeaseId(item) || isNodeId(item);
 
 const isNodeId = ({ instanceId }: RegisterItem): boolean =>
@@ -47,8 +47,13 @@ const isLeaseId = ({ namespace, instanceId }: RegisterItem): boolean =>
   namespace === DEFAULT_NAMESPACE &&
   LABEL.test(instanceId.slice(LEASE_PREFIX.length));
 
-/** Rejects with AccessError. The state machine authorizes the services themselves. */
-export async function authorizeSharedNames(
+/** A node needs it even without the Consul API, which another node of the cluster may serve. */
+export const sharedNamesGuard: RegistrationGuard = {
+  appliesTo: mayUseSharedName,
+  authorize: authorizeSharedNames,
+};
+
+async function authorizeSharedNames(
   context: CallContext,
   items: readonly RegisterItem[],
   caller: Caller,

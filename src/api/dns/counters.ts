@@ -1,6 +1,6 @@
 // Query counters by QTYPE and RCODE, in shared memory that the DNS thread writes and the main
 // thread reads.
-import type { DnsCounts } from '../handlers/dns-counts.ts';
+import type { IntegrationMetrics } from '../handlers/integration-metrics.ts';
 import { RCODE, RR_TYPE } from './wire.ts';
 
 const TYPES = ['A', 'AAAA', 'SRV', 'PTR', 'SOA', 'ANY', 'other'] as const;
@@ -31,6 +31,14 @@ const RCODE_OFFSETS = Array.from({ length: RCODE.badVersion + 1 }, (_, code) =>
 const QUERY_COUNTERS = TYPES.length * RCODES.length;
 const TRUNCATED = QUERY_COUNTERS;
 const LIMITED = QUERY_COUNTERS + 1;
+
+interface DnsCounts {
+  readonly queries: readonly (readonly [type: string, code: string, count: number])[];
+  /** Truncated responses. */
+  readonly truncated: number;
+  /** Rate-limited queries. */
+  readonly limited: number;
+}
 
 export class DnsCounters {
   readonly #counts: Float64Array;
@@ -76,3 +84,21 @@ export class DnsCounters {
     this.#counts[index] = (this.#counts[index] ?? 0) + 1;
   }
 }
+
+/** `dns` is undefined if DNS is disabled. */
+export const dnsMetrics = (dns: DnsCounters | undefined): IntegrationMetrics => ({
+  counters: [
+    [
+      'dns_questions_total',
+      'DNS queries, by query type and response code',
+      () => (dns?.read().queries ?? []).map(([type, code, count]) => [{ type, code }, count]),
+      ['type', 'code'],
+    ],
+    ['dns_truncated_total', 'Truncated DNS responses', () => dns?.read().truncated ?? 0],
+    [
+      'dns_limited_total',
+      'DNS queries over UDP that exceeded the per-network rate limit and were dropped or truncated',
+      () => dns?.read().limited ?? 0,
+    ],
+  ],
+});

@@ -8,9 +8,7 @@ import { publicSchema } from '../../schema/protos.ts';
 import { MAX_FAILOVER, MAX_PORT_MAPS, MAX_SUBSETS } from '../validation/definition.ts';
 import type { ApiLimits } from '../validation/limits.ts';
 import { defaultRead } from '../validation/request-types.ts';
-import { readInstanceFast } from './plain-instance.ts';
-import { readBeat } from './read-beat.ts';
-import { type Reader, BYTES, VARINT, bytesTag, fieldTag } from './wire-reader.ts';
+import { BYTES, VARINT, bytesTag, fieldTag } from './wire-reader.ts';
 
 /** Scalar kinds and their default values. `revision` is a uint64, `time` an int64. */
 const DEFAULT_VALUES = { text: '', uint32: 0, enum: 0, flag: false, revision: 0, time: 0 } as const;
@@ -46,22 +44,11 @@ export interface FieldShape {
   readonly defaultValue: unknown;
 }
 
-type FastRead = (reader: Reader, end: number, limits: ApiLimits) => object | undefined;
-
-/** Hand-written decoders for messages that profiling shows to be hot. */
-const FAST_PATHS: Readonly<Record<string, FastRead>> = {
-  Beat: readBeat,
-  Instance: readInstanceFast,
-};
-
 export interface MessageShape {
   /** If this message is a member of a oneof, the name of its field in that oneof. */
   readonly kind: string | undefined;
-  /**
-   * Fast path; returns undefined to fall back to the general decoder. Used only for list elements,
-   * because it cannot merge repeated occurrences of a singular message field, as protobuf requires.
-   */
-  readonly fastRead: FastRead | undefined;
+  /** The name of the message type; '' for a map entry. */
+  readonly typeName: string;
   /**
    * Indexed by tag (field number and wire type), so a field with the wrong wire type is treated as
    * an unknown field.
@@ -130,18 +117,14 @@ function typeShape(type: protobuf.Type, kind?: string): MessageShape {
   const fields = type.fieldsArray
     .filter(({ name }) => !OUTPUT_ONLY.has(`${type.name}.${name}`))
     .map((field) => fieldShape(field, type.name));
-  return messageShape(fields, kind, FAST_PATHS[type.name]);
+  return messageShape(fields, kind, type.name);
 }
 
-function messageShape(
-  fields: readonly FieldShape[],
-  kind?: string,
-  fastRead?: FastRead,
-): MessageShape {
+function messageShape(fields: readonly FieldShape[], kind?: string, typeName = ''): MessageShape {
   const defaults = fields.map((field): [string, unknown] => [field.name, field.defaultValue]);
   return {
     kind,
-    fastRead,
+    typeName,
     byTag: indexByTag(fields),
     fields,
     repeated: fields.filter(({ cardinality }) => cardinality !== 'one'),

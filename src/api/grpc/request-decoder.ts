@@ -15,6 +15,8 @@ import {
   messageShapeOf,
   wireTypeOf,
 } from './message-shape.ts';
+import { readInstanceFast } from './plain-instance.ts';
+import { readBeat } from './read-beat.ts';
 import {
   FieldError,
   MalformedMessageError,
@@ -24,6 +26,18 @@ import {
   readText,
   readTime,
 } from './wire-reader.ts';
+
+/** Returns undefined to fall back to the general decoder. */
+type FastRead = (reader: Reader, end: number, limits: ApiLimits) => object | undefined;
+
+/**
+ * Hand-written decoders for messages that profiling shows to be hot. Used only for list elements,
+ * because they cannot merge repeated occurrences of a singular message field, as protobuf requires.
+ */
+const FAST_PATHS: ReadonlyMap<string, FastRead> = new Map<string, FastRead>([
+  ['Beat', readBeat],
+  ['Instance', readInstanceFast],
+]);
 
 /** A message that is being decoded. */
 type Draft = Record<string, unknown>;
@@ -249,7 +263,7 @@ function readEmbedded(
     // instance.
     const { limits } = decoding;
     const isFastPath = position !== undefined && end - reader.pos <= limits.recordBytes;
-    const decoded = isFastPath ? shape.fastRead?.(reader, end, limits) : undefined;
+    const decoded = isFastPath ? FAST_PATHS.get(shape.typeName)?.(reader, end, limits) : undefined;
     if (decoded !== undefined) return decoded;
     return readMessage(reader, end, shape, decoding, merges ? previous : { ...shape.defaultValue });
   } catch (error) {

@@ -16,28 +16,30 @@ import { type ServiceName, serviceNames } from '../../schema/service-names.ts';
 import { ACCESS_CONTROL_OFF, TLS_REQUIRED } from '../../net/tls/rejection.ts';
 import { createTlsServer } from '../../net/tls/secure-server.ts';
 import { OpenStreams } from '../handlers/open-streams.ts';
-import { wrongPortResponse } from '../http/status.ts';
-import { XdsCounters } from '../xds/counters.ts';
-import { ADS_PATH } from '../xds/resource-types.ts';
+import { wrongPortResponse } from '../listener/raw-response.ts';
 import { withAuth } from './authenticate.ts';
 import { backupMethod } from './backup-service.ts';
 import type { HandlerContext } from './call.ts';
 import { ConnectionWatches } from './connection-watches.ts';
 import { HealthService } from './health-service.ts';
 import { heartbeatHandlers } from './heartbeat-service.ts';
-import { lazyMethod } from './lazy-method.ts';
 import { listHandlers } from './list-service.ts';
 import { Redirects } from './redirects.ts';
 import { reflectionMethods } from './reflection-methods.ts';
 import { tableMethods } from './table-methods.ts';
-import { watchMethod } from './watch-service.ts';
+import { watchMethod, type WatchServices } from './watch-service.ts';
 
 export interface GrpcListenerOptions extends HandlerContext, ListenerOptions {
   /** The result of `loadGrpcStack`. Default: the built-in one. */
   readonly stack?: GrpcStack;
-  /** Shared with the metrics endpoint. */
-  readonly xds?: XdsCounters;
+  readonly extraMethods?: ExtraMethods;
 }
+
+/** Creates the methods of an integration, by path. They must authenticate their own clients. */
+export type ExtraMethods = (
+  services: WatchServices,
+  redirects: Redirects,
+) => Readonly<Record<string, Method>>;
 
 export type GrpcStackName = 'builtin' | 'grpc-js';
 
@@ -144,22 +146,15 @@ function allMethods(
   redirects: Redirects,
 ): ReadonlyMap<string, Method> {
   const connections = new ConnectionWatches(context.limits.watchesPerConnection);
-  const ads = lazyMethod('xDS', async () => {
-    const { adsHandler } = await import('../xds/ads-service.ts');
-    return adsHandler(
-      { context, connections, streams },
-      context.xds ?? new XdsCounters(),
-      redirects,
-    );
-  });
+  const watchServices = { context, connections, streams };
   const methods: readonly (readonly [string, Method])[] = [
     ...reflectionMethods(),
-    [ADS_PATH, ads],
+    ...Object.entries(context.extraMethods?.(watchServices, redirects) ?? {}),
     ...methodsOf(context, serviceNames.registry, {
       ...tableMethods(context, serviceNames.registry),
       ...heartbeatHandlers(context, streams),
       ...listHandlers(context),
-      Watch: watchMethod({ context, connections, streams }),
+      Watch: watchMethod(watchServices),
     }),
     ...methodsOf(context, serviceNames.cluster, {
       ...tableMethods(context, serviceNames.cluster),

@@ -3,6 +3,7 @@ import type { Socket } from 'node:net';
 import type { ConnectionLimit } from '../../net/listener/connection-limit.ts';
 import type { Clock } from '../../ports/ports.ts';
 import type { CallOptions, RegistryNode } from '../../ports/registry-node.ts';
+import type { RegisterItem } from '../../registry/index.ts';
 import type { MessageOf } from '../../schema/messages.ts';
 import type { ApiLimits } from '../validation/limits.ts';
 import type { Credentials } from '../auth/credentials.ts';
@@ -25,8 +26,17 @@ export interface CallContext {
   /** The domain of the DNS names that xDS clients may use as targets. Default: any. */
   readonly dnsZone?: string | undefined;
   readonly secrets: Secrets;
+  readonly registrationGuard: RegistrationGuard;
   /** Collects the settings and metrics of the server process, if the node runs in one. */
   readonly diagnostics?: () => Promise<MessageOf<'DiagnosticsResponse'>>;
+}
+
+/** Authorizes what a registration states beyond its own service, which the state machine checks. */
+export interface RegistrationGuard {
+  /** Whether the item needs `authorize`. It runs for every registration, so it must be cheap. */
+  appliesTo(this: void, item: RegisterItem): boolean;
+  /** Rejects with AccessError. */
+  authorize(context: CallContext, items: readonly RegisterItem[], caller: Caller): Promise<void>;
 }
 
 /** Sources of secrets, injected into the API layer. */

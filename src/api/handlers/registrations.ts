@@ -17,7 +17,6 @@ import { accessDenied } from '../auth/access-error.ts';
 import type { CallContext, Caller } from './caller.ts';
 import { checkDrainable, withDrain, parseDrain } from './drains.ts';
 import { submitAsClient, type Principal, viewOf } from '../auth/principal.ts';
-import { authorizeSharedNames, mayUseSharedName } from '../auth/shared-names.ts';
 import type {
   DeregisterInput,
   InputOf,
@@ -41,7 +40,8 @@ export async function register(
   caller: Caller,
 ): Promise<MessageOf<'RegisterResponse'>> {
   const command = parseRegister(input, context.limits);
-  if (mayUseSharedName(command.item)) await authorizeSharedNames(context, [command.item], caller);
+  const guard = context.registrationGuard;
+  if (guard.appliesTo(command.item)) await guard.authorize(context, [command.item], caller);
   const result = await write(context, command, input.requestId, caller, 'registered');
   return {
     revision: result.revision,
@@ -78,8 +78,9 @@ export async function registerBatch(
   caller: Caller,
 ): Promise<MessageOf<'RegisterBatchResponse'>> {
   const command = await context.node.slicer.run(parseRegisterBatch(input, context.limits));
-  const shared = command.items.filter(mayUseSharedName);
-  if (shared.length > 0) await authorizeSharedNames(context, shared, caller);
+  const guard = context.registrationGuard;
+  const guarded = command.items.filter(guard.appliesTo);
+  if (guarded.length > 0) await guard.authorize(context, guarded, caller);
   const result = await write(context, command, input.requestId, caller, 'registered');
   return {
     revision: result.revision,

@@ -7,8 +7,7 @@ import type { Logger } from 'pino';
 import type { Steps } from '../../lib/time-slicing.ts';
 import type { MessageSchema } from '../../schema/message-schemas.ts';
 import type { CallContext, Caller } from '../handlers/caller.ts';
-import type { DnsCounts } from '../handlers/dns-counts.ts';
-import type { XdsCounters } from '../xds/counters.ts';
+import type { IntegrationMetrics } from '../handlers/integration-metrics.ts';
 import { Credentials } from '../auth/credentials.ts';
 import { isExpected } from '../handlers/failure.ts';
 import { SMALL_RESPONSE_BYTES } from '../handlers/unread-responses.ts';
@@ -24,11 +23,9 @@ export interface HandlerContext extends CallContext {
   readonly log: Logger;
   /** The Rollcall version. */
   readonly version: string;
-  /** The DNS server's counters; undefined if DNS is disabled. */
-  readonly dns?: { read(): DnsCounts } | undefined;
   /** The DNS zone of service names; undefined if DNS is disabled. */
   readonly dnsZone?: string | undefined;
-  readonly xds?: XdsCounters;
+  readonly integrationMetrics?: readonly IntegrationMetrics[];
 }
 
 export interface Call<Query, Body> {

@@ -3,12 +3,11 @@
 import { collectDefaultMetrics, Counter, Gauge, Registry } from 'prom-client';
 import { expiresSoon } from '../../model/grant-expiry.ts';
 import { type ErrorCode, REASON_BY_CODE } from '../../model/registry-error.ts';
-import type { DnsCounts } from '../handlers/dns-counts.ts';
+import type { DurationRow, Labelled, MetricRow } from '../handlers/integration-metrics.ts';
 import type { RequestMetrics } from '../handlers/request-metrics.ts';
 import { isReady } from '../handlers/health.ts';
-import type { DurationHistogram, NodeMetrics } from '../../ports/node-metrics.ts';
+import type { NodeMetrics } from '../../ports/node-metrics.ts';
 import type { NodeStatus } from '../../ports/registry-node.ts';
-import { XdsCounters } from '../xds/counters.ts';
 import type { HandlerContext } from './call.ts';
 import { DurationsMetric } from './metrics-durations.ts';
 import { addMirrorMetrics } from './metrics-mirrors.ts';
@@ -16,19 +15,11 @@ import { addMirrorMetrics } from './metrics-mirrors.ts';
 interface Sample {
   readonly status: NodeStatus;
   readonly metrics: NodeMetrics;
-  readonly dns: DnsCounts | undefined;
-  readonly xds: XdsCounters;
   readonly requests: RequestMetrics['series'];
   /** The number of grants that expire soon. */
   readonly expiringGrants: number;
 }
-/** Values with their labels. */
-type Labelled = readonly (readonly [Readonly<Record<string, string>>, number])[];
-type Read = (sample: Sample) => number | Labelled;
-type Row = readonly [name: string, help: string, read: Read, labels?: readonly string[]];
-
-const byType = (counts: Readonly<Record<string, number>>): Labelled =>
-  Object.entries(counts).map(([type, count]) => [{ type }, count]);
+type Row = MetricRow<Sample>;
 
 const GAUGES: readonly Row[] = [
   ['ready', '1 if the node is ready to serve requests', ({ status }) => Number(isReady(status))],
@@ -152,7 +143,6 @@ const GAUGES: readonly Row[] = [
     ({ metrics }) => metrics.checks.overdue,
   ],
   ['watches', 'Open watches', ({ status }) => status.watches],
-  ['xds_streams', 'Open xDS streams, which also count as watches', ({ xds }) => xds.streams],
   ['watches_behind', 'Watches with undelivered changes', ({ metrics }) => metrics.watches.behind],
   [
     'watch_lag_revisions',
@@ -263,42 +253,13 @@ const COUNTERS: readonly Row[] = [
     ({ metrics }) => metrics.checks.late,
   ],
   [
-    'dns_questions_total',
-    'DNS queries, by query type and response code',
-    ({ dns }) =>
-      (dns?.queries ?? []).map(([type, code, count]): Labelled[number] => [{ type, code }, count]),
-    ['type', 'code'],
-  ],
-  [
-    'xds_responses_total',
-    'xDS responses, by resource type',
-    ({ xds }) => byType(xds.responses),
-    ['type'],
-  ],
-  [
-    'xds_nacks_total',
-    'xDS responses that a client rejected, by resource type',
-    ({ xds }) => byType(xds.nacks),
-    ['type'],
-  ],
-  [
     'backup_failures_total',
     'Failed attempts at a scheduled backup',
     ({ metrics }) => metrics.backups?.failures ?? 0,
   ],
-  ['dns_truncated_total', 'Truncated DNS responses', ({ dns }) => dns?.truncated ?? 0],
-  [
-    'dns_limited_total',
-    'DNS queries over UDP that exceeded the per-network rate limit and were dropped or truncated',
-    ({ dns }) => dns?.limited ?? 0,
-  ],
 ];
 
-const DURATIONS: readonly (readonly [
-  name: string,
-  help: string,
-  read: (sample: Sample) => DurationHistogram,
-])[] = [
+const DURATIONS: readonly DurationRow<Sample>[] = [
   [
     'commit_duration_seconds',
     'Latency from proposing a command to applying it (leader only)',
@@ -314,7 +275,6 @@ const DURATIONS: readonly (readonly [
     'Event loop delay: how late timers fire because the process is busy or starved of CPU',
     ({ metrics }) => metrics.lateTimers,
   ],
-  ['xds_ack_duration_seconds', 'Latency from an xDS response to its ACK', ({ xds }) => xds.acks],
 ];
 
 /** The maximum delay of a timer. */
@@ -329,15 +289,13 @@ const labelled = (value: number | Labelled): Labelled =>
 
 /** Returns a function that renders the current metrics in the Prometheus text format. */
 export function createMetrics(
-  context: Pick<HandlerContext, 'node' | 'version' | 'dns' | 'xds' | 'requests' | 'clock'>,
+  context: Pick<HandlerContext, 'node' | 'version' | 'integrationMetrics' | 'requests' | 'clock'>,
 ): () => Promise<string> {
-  const { node, version, dns, xds = new XdsCounters(), clock } = context;
+  const { node, version, clock, integrationMetrics: added = [] } = context;
   const registry = new Registry();
   const takeSample = (): Sample => ({
     status: node.status(),
     metrics: node.metrics(),
-    dns: dns?.read(),
-    xds,
     requests: context.requests?.series ?? [],
     expiringGrants: node.registry.grants.all().filter((one) => expiresSoon(one, clock.unixNow()))
       .length,
@@ -349,7 +307,7 @@ export function createMetrics(
     labelNames,
     registers: [registry],
   });
-  for (const row of GAUGES) {
+  for (const row of [...GAUGES, ...added.flatMap(({ gauges = [] }) => gauges)]) {
     const gauge = new Gauge({
       ...settings(row),
       collect() {
@@ -360,7 +318,7 @@ export function createMetrics(
       },
     });
   }
-  for (const row of COUNTERS) {
+  for (const row of [...COUNTERS, ...added.flatMap(({ counters = [] }) => counters)]) {
     const counter = new Counter({
       ...settings(row),
       collect() {
@@ -369,7 +327,8 @@ export function createMetrics(
       },
     });
   }
-  for (const [name, help, read] of DURATIONS) {
+  const histograms = [...DURATIONS, ...added.flatMap(({ durations = [] }) => durations)];
+  for (const [name, help, read] of histograms) {
     const config = { name: `rollcall_${name}`, help, registers: [] };
     registry.registerMetric(
       new DurationsMetric(config, () => [{ labels: {}, durations: read(sample) }]),

@@ -1,16 +1,10 @@
 // Maps errors to an HTTP status and the body {"error": {"code", "reason", "message", …}}.
 // Fields are reported under their HTTP names.
-import {
-  type ErrorDetails,
-  type FailureStatus,
-  STATUS_CODES,
-  statusOf,
-} from '../../model/error-catalogue.ts';
-import { jsonText } from '../../lib/json-text.ts';
-import { maskTokens } from '../../model/token-text.ts';
+import { type FailureStatus, STATUS_CODES, statusOf } from '../../model/error-catalogue.ts';
 import { ACCESS_CONTROL_OFF } from '../../net/tls/rejection.ts';
 import { InputError } from '../../model/values/input-error.ts';
 import { type Failure, toFailure } from '../handlers/failure.ts';
+import { errorBody, type RawError, rawResponse } from '../listener/raw-response.ts';
 
 /** An HTTP-level error for a request that never reached an API handler. */
 export class HttpError extends Error {
@@ -60,9 +54,6 @@ export function toHttpFailure(error: unknown): HttpFailure {
   };
 }
 
-const errorBody = (code: string, reason: string, message: string, more?: ErrorDetails): string =>
-  maskTokens(jsonText({ error: { code, reason, message, ...more } }));
-
 function inputFailure({ field, message }: InputError): Failure {
   const [path, text] = field === '' ? ['body', `body: ${message}`] : [field, message];
   return { reason: 'invalid_argument', message: text, field: path };
@@ -98,21 +89,6 @@ export const parserError = (errorCode: string | undefined): RawError =>
     'invalid_argument',
     'request: is not HTTP/1.1; this port accepts neither TLS nor gRPC',
   ];
-
-/** Returns the raw response for an HTTP/1 client that connects to the gRPC port. */
-export const wrongPortResponse = (): string =>
-  rawResponse([
-    '400 Bad Request',
-    'invalid_argument',
-    'request: this port serves gRPC; use the HTTP port, set with --listen-http',
-  ]);
-
-type RawError = readonly [status: string, code: FailureStatus, message: string];
-
-function rawResponse([status, code, message]: RawError): string {
-  const body = errorBody(code, '', message);
-  return `HTTP/1.1 ${status}\r\nconnection: close\r\ncontent-type: application/json; charset=utf-8\r\ncontent-length: ${Buffer.byteLength(body)}\r\n\r\n${body}`;
-}
 
 const INVALID_PATH = [
   '400 Bad Request',

@@ -1,5 +1,6 @@
 // Counters of the xDS server since process start, for the metrics endpoint.
 import { Histogram } from '../../lib/histogram.ts';
+import type { IntegrationMetrics, Labelled } from '../handlers/integration-metrics.ts';
 import type { ResourceType } from './resource-types.ts';
 
 export class XdsCounters {
@@ -9,3 +10,27 @@ export class XdsCounters {
   /** The time from a response to its ACK. */
   readonly acks = new Histogram();
 }
+
+const byType = (counts: Readonly<Record<string, number>>): Labelled =>
+  Object.entries(counts).map(([type, count]) => [{ type }, count]);
+
+export const xdsMetrics = (xds: XdsCounters): IntegrationMetrics => ({
+  gauges: [['xds_streams', 'Open xDS streams, which also count as watches', () => xds.streams]],
+  counters: [
+    [
+      'xds_responses_total',
+      'xDS responses, by resource type',
+      () => byType(xds.responses),
+      ['type'],
+    ],
+    [
+      'xds_nacks_total',
+      'xDS responses that a client rejected, by resource type',
+      () => byType(xds.nacks),
+      ['type'],
+    ],
+  ],
+  durations: [
+    ['xds_ack_duration_seconds', 'Latency from an xDS response to its ACK', () => xds.acks],
+  ],
+});

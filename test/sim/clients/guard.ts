@@ -1,5 +1,6 @@
 // Access control for the simulated clients. Calls pass through the authorization shared by all APIs
 // with the client's current token, and each outcome is recorded for the permissions checker.
+import { sharedNamesGuard } from '../../../src/api/auth/shared-names.ts';
 import { defaultRead } from '../../../src/api/validation/request-types.ts';
 import { AccessError } from '../../../src/api/auth/access-error.ts';
 import { authorizeMemberChange } from '../../../src/api/auth/cluster-access.ts';
@@ -89,6 +90,7 @@ export class Guard {
       connections: new ConnectionLimit(defaultLimits.connections),
       unread: new UnreadResponses(clockOf(node)),
       allowRemoteAdmin: true,
+      registrationGuard: sharedNamesGuard,
       secrets: {
         random: (bytes) => Uint8Array.from({ length: bytes }, () => random.integer(0, 256)),
         bootstrapSecret: () => Promise.resolve(''),

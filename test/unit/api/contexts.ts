@@ -1,5 +1,6 @@
 // The contexts that the API's handlers run in, with default limits.
 import { pino } from 'pino';
+import { sharedNamesGuard } from '../../../src/api/auth/shared-names.ts';
 import type { CallContext } from '../../../src/api/handlers/caller.ts';
 import { UnreadResponses } from '../../../src/api/handlers/unread-responses.ts';
 import { ConnectionLimit } from '../../../src/net/listener/connection-limit.ts';
@@ -22,6 +23,7 @@ export function adminContext({ node, clock = systemClock }: Host): CallContext {
     limits: defaultLimits,
     allowRemoteAdmin: true,
     secrets,
+    registrationGuard: sharedNamesGuard,
   };
 }
 

@@ -3,6 +3,9 @@
 import { type ClientOptions, credentials, loadPackageDefinition } from '@grpc/grpc-js';
 import type { Client, ServiceError, ServiceClientConstructor, status } from '@grpc/grpc-js';
 import { pino } from 'pino';
+import { adsMethod } from '../../../../src/api/xds/ads-method.ts';
+import { XdsCounters } from '../../../../src/api/xds/counters.ts';
+import { sharedNamesGuard } from '../../../../src/api/auth/shared-names.ts';
 import type { Secrets } from '../../../../src/api/handlers/caller.ts';
 import type { RequestMetrics } from '../../../../src/api/handlers/request-metrics.ts';
 import { UnreadResponses } from '../../../../src/api/handlers/unread-responses.ts';
@@ -91,9 +94,11 @@ export async function startFixture(options: FixtureOptions = {}): Promise<Server
     limits,
     version: '9.9.9',
     allowRemoteAdmin: false,
+    registrationGuard: sharedNamesGuard,
     secrets: options.secrets ?? secrets,
     listen: listenAtHost,
     tls: options.tls,
+    extraMethods: adsMethod(new XdsCounters()),
     stack: await loadGrpcStack(grpcServer),
   });
   const port = await listener.listen({ host: '127.0.0.1', port: 0 });

@@ -1,4 +1,6 @@
 // Test fixture: a real node with HTTP and gRPC servers, so that their responses can be compared.
+import { dnsMetrics } from '../../../../src/api/dns/counters.ts';
+import { XdsCounters, xdsMetrics } from '../../../../src/api/xds/counters.ts';
 import type { HostRules } from '../../../../src/api/http/hosts.ts';
 import { createHttpServer, type HttpListenerOptions } from '../../../../src/api/http/server.ts';
 import type { Listener } from '../../../../src/net/listener/listener.ts';
@@ -50,6 +52,7 @@ export async function startHttpFixture(
     connections: env.connections,
     ...(options.unread && { unread: options.unread }),
     requests: options.requests,
+    integrationMetrics: [dnsMetrics(undefined), xdsMetrics(new XdsCounters())],
     origins: options.origins ?? [],
     hosts: options.hosts,
     listen: listenAtHost,
